@@ -333,6 +333,23 @@ test("a log in many small pieces goes behind a snapshot, tail and all", () => {
   assert.equal(storage.statistics.segments, 1);
 });
 
+test("a log in many small pieces stays due until a snapshot of it was saved", () => {
+  const parts = setUp(1000, writtenLog(40));
+  const { fileSystem, node, snapshotter, state, time, storage } = parts;
+  snapshotter.applied(node.ready().committedEntries);
+  node.applied(40);
+  state.isGivenUp = true;
+  snapshotter.take(40, 0, "a test");
+  fileSystem.run();
+  time.ms += 2_000;
+  assert.equal(snapshotter.reasonNow(true), "a log in many small segments");
+  state.isGivenUp = false;
+  snapshotter.take(40, 0, "a test");
+  fileSystem.run();
+  snapshotter.applied([ENTRY]);
+  assert.deepEqual([storage.statistics.segments, isDue(snapshotter, true)], [1, false]);
+});
+
 test("none is due while the leader's is being installed: the log it would name is gone", () => {
   const parts = setUp();
   const { fileSystem, snapshotter } = parts;

@@ -54,7 +54,7 @@ export class Snapshotter<Result> {
   #notBeforeMs: MonotonicMs = 0;
   readonly #pause = new RetryPause(RETRIES_AFTER_MS);
   #lastTookMs = 0;
-  /** Only a start adds a small segment, so this is checked once. */
+  /** Only a start adds a small segment, so this is checked once. It holds until a snapshot. */
   #beganScattered: boolean;
   /** The newest snapshot, while more than the tail of the log is kept after it. */
   #held: { readonly metadata: SnapshotMetadata; readonly entriesBefore: number } | undefined;
@@ -139,7 +139,6 @@ export class Snapshotter<Result> {
     const capture = machine.capture();
     const before = this.#since;
     this.#isTaking = true;
-    this.#beganScattered = false;
     this.#beginAnew();
     this.#lastBeganMs = now();
     storage.saveSnapshot({ metadata, summary: capture.summary }, capture.chunks(), (error) => {
@@ -153,6 +152,7 @@ export class Snapshotter<Result> {
         log.warn({ index, error: error.message }, "could not save a snapshot; keeping the log");
         return;
       }
+      this.#beganScattered = false;
       this.#compact(metadata, before.applied.entries);
       log.info({ index, term: metadata.term, reason }, "saved a snapshot");
     });
