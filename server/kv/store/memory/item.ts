@@ -68,7 +68,7 @@ export class Item implements StoredRecord {
 
   /** The distance to the next item. */
   get byteCount(): number {
-    return itemBytes(this.#flags, this.keyLength, this.valueLength);
+    return itemBytes(flagsOf(this), this.keyLength, this.valueLength);
   }
 
   get keyLength(): number {
@@ -81,16 +81,16 @@ export class Item implements StoredRecord {
 
   /** Whether the item cannot be reached any more. */
   get isDead(): boolean {
-    return (this.#flags & IS_DEAD) !== 0;
+    return (flagsOf(this) & IS_DEAD) !== 0;
   }
 
   /** Whether its value has a separate buffer. */
   get isLong(): boolean {
-    return (this.#flags & IS_LONG) !== 0;
+    return (flagsOf(this) & IS_LONG) !== 0;
   }
 
   get isDeletion(): boolean {
-    return (this.#flags & IS_DELETION) !== 0;
+    return (flagsOf(this) & IS_DELETION) !== 0;
   }
 
   get type(): ValueType {
@@ -134,14 +134,14 @@ export class Item implements StoredRecord {
   }
 
   get key(): ByteRange {
-    const from = this.#keyOffset;
+    const from = keyOffsetOf(this);
     return { bytes: this.chunk.bytes, from, to: from + this.keyLength };
   }
 
   get valueBytes(): ByteRange {
     const { bytes } = this.chunk;
     if (this.isLong) return wholeOf(this.chunk.longValueAt(this.offset));
-    const from = this.#keyOffset + this.keyLength;
+    const from = keyOffsetOf(this) + this.keyLength;
     return { bytes, from, to: from + this.valueLength };
   }
 
@@ -182,11 +182,11 @@ export class Item implements StoredRecord {
 
   /** The distance to the last milestone of this key; 0 for a milestone (see milestones.ts). */
   get distance(): number {
-    return this.#flags >>> DISTANCE_SHIFT;
+    return flagsOf(this) >>> DISTANCE_SHIFT;
   }
 
   set distance(versions: number) {
-    const flags = (this.#flags & OTHER_FLAGS) | (versions << DISTANCE_SHIFT);
+    const flags = (flagsOf(this) & OTHER_FLAGS) | (versions << DISTANCE_SHIFT);
     this.chunk.view.setUint8(this.offset + FLAGS, flags);
   }
 
@@ -215,7 +215,7 @@ export class Item implements StoredRecord {
   die(): void {
     assert(!this.isDead, "a version is let go of once");
     this.chunk.dead += this.byteCount;
-    this.chunk.view.setUint8(this.offset + FLAGS, this.#flags | IS_DEAD);
+    this.chunk.view.setUint8(this.offset + FLAGS, flagsOf(this) | IS_DEAD);
     if (this.isLong) this.chunk.dropLong(this.offset);
   }
 
@@ -225,7 +225,7 @@ export class Item implements StoredRecord {
    */
   replace(value: ByteRange, code: number, times: Times): boolean {
     const { chunk, offset, keyLength } = this;
-    const flags = this.#flags;
+    const flags = flagsOf(this);
     const valueLength = value.to - value.from;
     const isPlain = (flags & (IS_LONG | HAS_DEADLINE)) === 0;
     const hasDeadline = times.lease !== 0 || times.expiresAt !== 0;
@@ -252,18 +252,19 @@ export class Item implements StoredRecord {
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   }
 
-  get #flags(): number {
-    return this.chunk.view.getUint8(this.offset + FLAGS);
-  }
-
   /** Whether it has an expiry or a lease. */
   get hasDeadline(): boolean {
-    return (this.#flags & HAS_DEADLINE) !== 0;
+    return (flagsOf(this) & HAS_DEADLINE) !== 0;
   }
+}
 
-  get #keyOffset(): number {
-    return this.offset + HEADER_BYTES + (this.hasDeadline ? DEADLINE_BYTES : 0);
-  }
+/** This and the next are no private getters, because each use of one calls V8's runtime. */
+function flagsOf({ chunk, offset }: Item): number {
+  return chunk.view.getUint8(offset + FLAGS);
+}
+
+function keyOffsetOf(item: Item): number {
+  return item.offset + HEADER_BYTES + (item.hasDeadline ? DEADLINE_BYTES : 0);
 }
 
 /** The numbers that records and deletions have in common. */
@@ -332,7 +333,7 @@ function writeNumbers(
 
 /** The 16 high bits of each number are stored after all low ones. */
 function highOf(field: number): number {
-  return HIGH_BITS + (field - REVISION) / 2;
+  return HIGH_BITS + ((field - REVISION) >> 1);
 }
 
 function uint48At(view: DataView, offset: number, field: number): number {
@@ -349,7 +350,7 @@ function setUint48(view: DataView, offset: number, field: number, value: number)
   const low = value >>> 0;
   assert(low === value || isUint48(value), "what an item counts is whole and below 2^48");
   view.setUint32(offset + field, low, true);
-  view.setUint16(offset + highOf(field), low === value ? 0 : (value - low) / TWO_32, true);
+  view.setUint16(offset + highOf(field), (value / TWO_32) | 0, true);
 }
 
 function copyOf({ bytes, from, to }: ByteRange): Buffer {

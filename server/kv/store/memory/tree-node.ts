@@ -156,7 +156,8 @@ export class TreeNode {
   insert(index: number, slot: number, key: ByteRange, child: TreeNode | undefined): void {
     assert(this.#count < ENTRIES_MAX, "a full node is split first");
     const at = index * ENTRY_BYTES;
-    this.#bytes.copyWithin(at + ENTRY_BYTES, at, this.#count * ENTRY_BYTES);
+    const end = this.#count * ENTRY_BYTES;
+    if (at < end) this.#bytes.copyWithin(at + ENTRY_BYTES, at, end);
     this.#count += 1;
     this.#living += child?.living ?? 1;
     if (child !== undefined) {

@@ -11,7 +11,7 @@
  *   inserts and deletes", 1993).
  */
 import { assert } from "../../../../raft/index.ts";
-import type { ByteRange } from "../byte-range.ts";
+import { type ByteRange, sharedLength } from "../byte-range.ts";
 import type { KeyOfSlot } from "./slots.ts";
 import { ENTRIES_MAX, TreeNode } from "./tree-node.ts";
 
@@ -53,7 +53,7 @@ export class KeyTree {
   /** The key is not in the tree yet. */
   insert(added: Added): void {
     const old = this.#root;
-    const right = this.#insert(old, added, 0);
+    const right = this.#insert(old, added, added.isLast ? this.#sharedWithLast(added.key) : 0);
     if (right === undefined) return;
     this.#root = new TreeNode(this.#keys, []);
     for (const [index, child] of [old, right].entries()) {
@@ -126,6 +126,11 @@ export class KeyTree {
     return this.#check(this.#root).keys;
   }
 
+  /** What a key shares with the greatest one is known in every node on the way to that one. */
+  #sharedWithLast(key: ByteRange): number {
+    return this.#root.count === 0 ? 0 : sharedLength(this.#keys.keyOf(this.#root.greatest), key);
+  }
+
   /** Returns the new following node if this one was split. */
   #insert(node: TreeNode, added: Added, known: number): TreeNode | undefined {
     const { key, isLast } = added;
@@ -138,7 +143,7 @@ export class KeyTree {
     const index = isLast ? node.count - 1 : childIndexOf(node, key, shared);
     const child = node.childAt(index);
     const before = child.living;
-    const right = this.#insert(child, added, node.knownAt(index, key));
+    const right = this.#insert(child, added, isLast ? known : node.knownAt(index, key));
     node.changeLiving(child.living - before);
     node.update(index);
     if (right === undefined) return undefined;
