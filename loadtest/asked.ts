@@ -9,9 +9,12 @@ import {
   ratio,
   rowOf,
   spreadOf,
+  spreadText,
 } from "./figures.ts";
 import type { MeasuredTable } from "./run.ts";
 import {
+  BUILD,
+  EMPTIED,
   ETCD,
   ETCD_GRPC,
   etcdTable,
@@ -26,19 +29,23 @@ import {
   SKELETON,
   STORE,
   TYPE_COMMANDS,
+  UNTOUCHED,
 } from "./tables.ts";
 
-interface Asked {
+export interface Goal {
   readonly what: string;
+  /** Whether `wanted` and `stretch` are lower or upper limits. */
+  readonly bound: "least" | "most";
+  readonly wanted: number;
+  readonly stretch?: number | undefined;
+}
+
+export interface Asked extends Goal {
   readonly table: string;
   readonly row: string;
   /** Undefined if the goal is the measured value itself, not a ratio. */
   readonly beside: string | undefined;
   readonly measure: Measure;
-  /** Whether `wanted` and `stretch` are lower or upper limits. */
-  readonly bound: "least" | "most";
-  readonly wanted: number;
-  readonly stretch: number;
 }
 
 export interface Verdict {
@@ -50,13 +57,19 @@ export interface Verdict {
   readonly isMet: boolean;
 }
 
-type Line = readonly [table: string, what: string, beside: string, wanted: number, stretch: number];
+type Line = readonly [
+  table: string,
+  what: string,
+  beside: string,
+  wanted: number,
+  stretch?: number,
+];
 
-function least([table, what, beside, wanted, stretch]: Line, row = OURS): Asked {
+export function least([table, what, beside, wanted, stretch]: Line, row = OURS): Asked {
   return { what, table, row, beside, measure: perSecond, bound: "least", wanted, stretch };
 }
 
-function most([table, what, beside, wanted, stretch]: Line, measure: Measure): Asked {
+export function most([table, what, beside, wanted, stretch]: Line, measure: Measure): Asked {
   return { what, table, row: OURS, beside, measure, bound: "most", wanted, stretch };
 }
 
@@ -75,6 +88,11 @@ function typed(command: string): Asked {
   const line = ["redis-types", what, inRedis(command), 0.22, 0.3] as const;
   return least(line, command);
 }
+
+export const DELETED_KEYS_ARE_FREE = least(
+  ["deleted", "a list after deletes against one without", UNTOUCHED, 0.8],
+  EMPTIED,
+);
 
 const ASKED: readonly Asked[] = [
   least(["set", "SET against the other store", STORE, 2, 2.7]),
@@ -120,6 +138,7 @@ const ASKED: readonly Asked[] = [
   most(["put", "p99 of HTTP PUT against bare Hono", HONO, 1, 0.5], p99Ms),
   least(["alone", "SET against etcd's put, one connection", ETCD_GRPC, 2, 4]),
   most(["set", "CPU for a SET against the skeleton", SKELETON, 1.3, 1.1], cpuMicrosEach),
+  DELETED_KEYS_ARE_FREE,
   ...Object.keys(TYPE_COMMANDS).map(typed),
   flat("SET", 1, 1.25),
   flat("GET", 1, 1.25),
@@ -127,23 +146,40 @@ const ASKED: readonly Asked[] = [
   flat("GET", 16, 2),
 ];
 
-export function judge(tables: readonly MeasuredTable[]): readonly Verdict[] {
-  return ASKED.map(({ what, table, row, beside, measure, bound, wanted, stretch }) => {
+export function judge(tables: readonly MeasuredTable[], asked = ASKED): readonly Verdict[] {
+  return asked.map(({ table, row, beside, measure, ...goal }) => {
     const found = tables.find(({ id }) => id === table);
     const own = rowOf(found, row);
     const measured =
       beside === undefined
         ? spreadOf(own?.samples.map(measure) ?? [])
         : ratio(own, rowOf(found, beside), measure);
-    const sign = bound === "least" ? ">=" : "<=";
-    return {
-      what,
-      wanted: `${sign} ${wanted}`,
-      stretch: `${sign} ${stretch}`,
-      measured,
-      isMet:
-        measured !== undefined &&
-        (bound === "least" ? measured.median >= wanted : measured.median <= wanted),
-    };
+    return verdictOf(goal, measured);
+  });
+}
+
+export function verdictOf(goal: Goal, measured: Ratio | undefined): Verdict {
+  const { what, bound, wanted, stretch } = goal;
+  const sign = bound === "least" ? ">=" : "<=";
+  return {
+    what,
+    wanted: `${sign} ${wanted}`,
+    stretch: stretch === undefined ? "" : `${sign} ${stretch}`,
+    measured,
+    isMet:
+      measured !== undefined &&
+      (bound === "least" ? measured.median >= wanted : measured.median <= wanted),
+  };
+}
+
+/** A busy machine takes this much from a single round, but not from one side of all rounds. */
+const RATE_KEPT_MIN = 0.75;
+
+/** Returns a line for each table in which the other build was much faster in every round. */
+export function regressionsOf(tables: readonly MeasuredTable[]): readonly string[] {
+  return tables.flatMap((table) => {
+    const kept = ratio(rowOf(table, OURS), rowOf(table, BUILD), perSecond);
+    if (kept === undefined || kept.max >= RATE_KEPT_MIN) return [];
+    return [`SLOWER: ${table.title}: ${spreadText(kept)} of the rate of ${BUILD}`];
   });
 }

@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge } from "./asked.ts";
+import { judge, regressionsOf } from "./asked.ts";
 import { readOutcome } from "./clients.ts";
 import { perSecond, ratio } from "./figures.ts";
+import { GOALS } from "./goals.ts";
 import { keyChooser, seededRandom } from "./key-space.ts";
 import type { Load, Sample } from "./load.ts";
 import { tableText, verdictsText } from "./report.ts";
@@ -10,7 +11,18 @@ import { httpRequest } from "./requests.ts";
 import { merged } from "./results.ts";
 import type { MeasuredRow, MeasuredTable } from "./run.ts";
 import { ownTable } from "./scenarios.ts";
-import { COMPARED, CURVES, OURS, OVER_GRPC, REDIS, SKELETON } from "./tables.ts";
+import {
+  AFTER_DELETES,
+  BUILD,
+  COMPARED,
+  CURVES,
+  GOAL_TABLES,
+  OURS,
+  OVER_GRPC,
+  REDIS,
+  SKELETON,
+  type Table,
+} from "./tables.ts";
 
 const LOAD: Load = {
   via: "redis",
@@ -90,7 +102,8 @@ test("a request over HTTP is one of this store, or one of etcd's gateway", () =>
 
 function samples(...rates: readonly number[]): readonly Sample[] {
   const times = { p50Ms: 1, p99Ms: 2, p999Ms: 3, maxMs: 4 };
-  return rates.map((requests) => ({ requests, seconds: 1, failed: 0, ...times }));
+  const costs = { cpuMicros: 5, flushes: 6 };
+  return rates.map((requests) => ({ requests, seconds: 1, failed: 0, ...times, ...costs }));
 }
 
 function row(name: string, ...rates: readonly number[]): MeasuredRow {
@@ -108,36 +121,53 @@ test("what is asked is met, missed or not measured", () => {
   const set: MeasuredTable = {
     id: "set",
     title: "SET",
-    rows: [row(OURS, 800), row(SKELETON, 1_000), row(REDIS, 8_000)],
+    rows: [row(OURS, 800, 900), row(SKELETON, 1_000, 1_000), row(REDIS, 8_000, 8_000)],
   };
   const verdicts = judge([set]);
   const about = (what: string) => verdicts.find((each) => each.what === what);
   assert.deepEqual(about("SET against the skeleton"), {
     ...{ what: "SET against the skeleton", wanted: ">= 0.75", stretch: ">= 0.9" },
-    ...{ measured: { median: 0.8, min: 0.8, max: 0.8 }, isMet: true },
+    ...{ measured: { median: 0.8, min: 0.8, max: 0.9 }, isMet: true },
   });
   assert.equal(about("SET against redis")?.isMet, false);
   assert.equal(about("GET against redis")?.measured, undefined);
   const text = verdictsText(verdicts);
   assert.match(
     text,
-    /^SET against the skeleton +>= 0.75 +>= 0.9 +met {2}0\.80 \(0\.80 to 0\.80\)$/mu,
+    /^SET against the skeleton +>= 0.75 +>= 0.9 +met {2}0\.80 \(0\.80 to 0\.90\)$/mu,
   );
   assert.match(text, /^SET against redis .+ MISSED {2}0\.10 /mu);
   assert.match(
     tableText(set),
-    /^empty skeleton +1,000 .+ 0\.80 \(0\.80 to 0\.80\) {2}of empty skeleton$/mu,
+    /^empty skeleton +1,000 .+ 0\.80 \(0\.80 to 0\.90\) {2}of empty skeleton$/mu,
   );
 });
 
 test("everything that is asked of is a row of a table", () => {
-  const tables = [...COMPARED, ...OVER_GRPC, ...CURVES].map(({ id, title, rows }) => {
-    return { id, title, rows: rows.map(({ name }) => row(name, 1)) };
-  });
-  const missing = judge(tables).filter(({ what, measured }) => {
-    return measured === undefined && !/^(?:CPU|flushes)/u.test(what);
-  });
-  assert.deepEqual(missing, []);
+  const measure = (tables: readonly Table[]) =>
+    tables.map(({ id, title, rows }) => ({
+      id,
+      title,
+      rows: rows.map(({ name }) => row(name, 1)),
+    }));
+  const verdicts = [
+    ...judge(measure([...COMPARED, ...OVER_GRPC, ...CURVES])),
+    ...judge(measure([...GOAL_TABLES, AFTER_DELETES]), GOALS),
+  ];
+  assert.deepEqual(
+    verdicts.filter(({ measured }) => measured === undefined),
+    [],
+  );
+});
+
+test("a build has become slower only if it lost a quarter in every round", () => {
+  const beside = (...rates: readonly number[]) =>
+    regressionsOf([{ id: "a", title: "SET", rows: [row(OURS, ...rates), row(BUILD, 100, 100)] }]);
+  assert.deepEqual(beside(10, 75), []);
+  assert.deepEqual(beside(60, 74), [
+    "SLOWER: SET: 0.60 (0.60 to 0.74) of the rate of the other build",
+  ]);
+  assert.deepEqual(regressionsOf([{ id: "a", title: "SET", rows: [row(OURS, 1)] }]), []);
 });
 
 test("a table that is measured again takes the place of the one before", () => {

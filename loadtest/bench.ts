@@ -5,20 +5,34 @@
  */
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { judge } from "./asked.ts";
+import { judge, regressionsOf } from "./asked.ts";
 import { machineLine } from "./machine.ts";
-import { count, onOff, program, type Startable, text, UsageError, unknown } from "./options.ts";
+import {
+  count,
+  onOff,
+  path,
+  program,
+  type Startable,
+  text,
+  UsageError,
+  unknown,
+} from "./options.ts";
 import { tableText, verdictsText } from "./report.ts";
 import { merged, readResults, writeResults } from "./results.ts";
 import { type Effort, type How, type MeasuredTable, measureTable, RunningSystems } from "./run.ts";
 import { ownTable, SCENARIO_OPTIONS } from "./scenarios.ts";
-import { COMPARED, CURVES, OVER_GRPC, type Table } from "./tables.ts";
+import { BUILDS, COMPARED, CURVES, OVER_GRPC, type Table } from "./tables.ts";
 
 export const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const ALL = [...COMPARED, ...OVER_GRPC, ...CURVES];
+const ALL = [...COMPARED, ...OVER_GRPC, ...CURVES, ...BUILDS];
 
-const FULL: Effort = { rounds: 5, seconds: 3, warmUpRequests: 100_000 };
-const QUICK: Effort = { rounds: 1, seconds: 1, warmUpRequests: 1 };
+export const FULL: Effort = { rounds: 5, seconds: 3, warmUpRequests: 100_000 };
+export const QUICK: Effort = { rounds: 1, seconds: 1, warmUpRequests: 1 };
+
+export const PLACE_OPTIONS = {
+  etcd: path("DIR", 'where "etcd" and its "benchmark" are, unless on the PATH'),
+  beside: path("FILE", "the raft-kv.cjs of another build, such as the last release"),
+};
 
 function idsOf(tables: readonly Table[]): string {
   return tables.map(({ id }) => id).join(", ");
@@ -33,15 +47,16 @@ export function comparison(usual: readonly Table[], more: string): Startable {
   return program({
     details:
       "The last column says how many times as many requests the first row takes, with the least " +
-      "and the most of all rounds. Ends with code 1 when a request failed.\n\n" +
+      "and the most of all rounds. Ends with code 1 when a request failed, or when " +
+      "this build is a quarter slower than the other one in every round.\n\n" +
       `tables: ${idsOf(ALL)}\ngroups: ${GROUPS.join(", ")}\nwithout a name: ${idsOf(usual)}\n\n${more}`,
     words: "[TABLE ...]",
     options: {
       quick: onOff("one short round of each: shows that it works, and little else"),
       rounds: count(`rounds by turns (${FULL.rounds})`),
       seconds: count(`length of each measurement (${FULL.seconds})`),
-      etcd: text("DIR", 'where "etcd" and its "benchmark" are, unless on the PATH'),
-      store: text("DIR", "another store that speaks the Redis protocol: it has a Procfile there"),
+      ...PLACE_OPTIONS,
+      store: path("DIR", "another store that speaks the Redis protocol: it has a Procfile there"),
       json: text(
         "FILE",
         "where figures go, beside those of other tables (loadtest/results/bench.json)",
@@ -52,7 +67,7 @@ export function comparison(usual: readonly Table[], more: string): Startable {
       ...SCENARIO_OPTIONS,
     },
     run: async (
-      { quick, rounds, seconds, etcd, store, json, check, charts, seed, ...own },
+      { quick, rounds, seconds, etcd, beside, store, json, check, charts, seed, ...own },
       ids,
     ) => {
       const wrong = ids.find((id) => !NAMES.includes(id));
@@ -69,17 +84,15 @@ export function comparison(usual: readonly Table[], more: string): Startable {
       const named = ALL.filter(({ id, group = id }) => ids.includes(id) || ids.includes(group));
       const chosen = composed === undefined ? named : [...named, composed];
       const tables = chosen.length === 0 ? usual : chosen;
-      const absolute = (path: string | undefined) =>
-        path === undefined ? undefined : resolve(path);
       const measured = await measureAll(tables, file, {
         effort: { ...effort, rounds: rounds ?? effort.rounds, seconds: seconds ?? effort.seconds },
         seed,
-        places: { etcd: absolute(etcd), store: absolute(store) },
+        places: { etcd, store, build: beside },
       });
       const verdicts = judge(measured).filter((verdict) => verdict.measured !== undefined);
       if (verdicts.length > 0) console.log(`\nWhat is asked:\n${verdictsText(verdicts)}`);
       console.log(`\nfigures in ${file}`);
-      const failed = failuresOf(measured);
+      const failed = [...failuresOf(measured), ...regressionsOf(measured)];
       for (const line of failed) console.error(line);
       const isMissed = check && verdicts.some(({ isMet }) => !isMet);
       return failed.length > 0 || isMissed ? 1 : 0;
@@ -110,7 +123,7 @@ async function measureAll(tables: readonly Table[], file: string, how: Omit<How,
   return measured;
 }
 
-function failuresOf(measured: readonly MeasuredTable[]): readonly string[] {
+export function failuresOf(measured: readonly MeasuredTable[]): readonly string[] {
   return measured.flatMap(({ title, rows }) =>
     rows
       .filter(({ samples }) => samples.some((each) => each.failed > 0))

@@ -63,5 +63,6 @@ export function spreadOf(values: readonly (number | undefined)[]): Ratio | undef
 }
 
 export function spreadText({ median, min, max }: Ratio): string {
+  if (min === max) return median.toFixed(2);
   return `${median.toFixed(2)} (${min.toFixed(2)} to ${max.toFixed(2)})`;
 }

@@ -5,16 +5,17 @@
  * With `--beside`, another build does the same at the same time. So a busy machine treats both
  * alike, and their CPU times can be compared.
  */
-import { resolve } from "node:path";
 import { type Cluster, createCluster } from "./cluster.ts";
 import { cpuMicrosOf, residentBytesOf } from "./cpu-time.ts";
 import { keyName, seededRandom } from "./key-space.ts";
 import { machineLine } from "./machine.ts";
-import { count, program, text } from "./options.ts";
+import { count, path, program } from "./options.ts";
 import { writeByRedis } from "./redis-writes.ts";
 import { SERVER } from "./systems.ts";
 import { until } from "./until.ts";
 
+const MILLION = 1_000_000;
+const NODES = 3;
 const VALUE_BYTES = 16;
 /** Enough writes to fill the history, which then counts for no key. */
 const HISTORY_WRITES = 420_000;
@@ -32,32 +33,55 @@ interface Build {
   readonly cluster: Cluster;
 }
 
+export interface MillionFigures {
+  /** Without key and value. */
+  readonly bytesPerKey: number;
+  readonly allServeSeconds: number;
+  /** Undefined for a cluster of one node. */
+  readonly oneServesSeconds: number | undefined;
+}
+
 export const RUN = program({
   options: {
-    keyCount: count("keys", 1_000_000),
-    nodes: count("nodes of the cluster", 3),
-    beside: text("FILE", "the raft-kv.cjs of another build, which does the same at the same time"),
+    keyCount: count("keys", MILLION),
+    nodes: count("nodes of the cluster", NODES),
+    beside: path("FILE", "the raft-kv.cjs of another build, which does the same at the same time"),
   },
   run: async ({ keyCount, nodes, beside }) => {
     console.log(machineLine());
-    const scripts = [["this build", SERVER]];
-    if (beside !== undefined) scripts.push(["the other", resolve(beside)]);
-    const builds: Build[] = [];
-    try {
-      for (const [name = "", script = ""] of scripts) {
-        builds.push({ name, cluster: await createCluster({ script, nodes }) });
-      }
-      await Promise.all(builds.map((build) => load(build, keyCount)));
-      for (const build of builds) await restart(build);
-      return 0;
-    } finally {
-      for (const { cluster } of builds) cluster.dispose();
-    }
+    await measureMillion(keyCount, nodes, beside);
+    return 0;
   },
 });
 
-/** Ends with a kill of all nodes right after a write. */
-async function load({ name, cluster }: Build, keyCount: number): Promise<void> {
+/** Prints the figures of each build, and returns them, those of this build first. */
+export async function measureMillion(
+  keyCount = MILLION,
+  nodes = NODES,
+  beside?: string,
+): Promise<readonly MillionFigures[]> {
+  const scripts = [["this build", SERVER]];
+  if (beside !== undefined) scripts.push(["the other", beside]);
+  const builds: Build[] = [];
+  try {
+    for (const [name = "", script = ""] of scripts) {
+      builds.push({ name, cluster: await createCluster({ script, nodes }) });
+    }
+    const loaded = await Promise.all(
+      builds.map(async (build) => ({ build, bytesPerKey: await load(build, keyCount) })),
+    );
+    const figures: MillionFigures[] = [];
+    for (const { build, bytesPerKey } of loaded) {
+      figures.push({ bytesPerKey, ...(await restart(build)) });
+    }
+    return figures;
+  } finally {
+    for (const { cluster } of builds) cluster.dispose();
+  }
+}
+
+/** Ends with a kill of all nodes right after a write. Returns the memory for each key. */
+async function load({ name, cluster }: Build, keyCount: number): Promise<number> {
   const random = seededRandom(SEED);
   cluster.startAll();
   const { nodeId } = await cluster.settled(START_LIMIT_MS);
@@ -90,6 +114,7 @@ async function load({ name, cluster }: Build, keyCount: number): Promise<void> {
     `${name}: ${perKey.toFixed(0)} bytes for each key beside itself, ${cpu.toFixed(1)} us of CPU ` +
       `for each write; the next start replays ${Math.round(replayed)} writes`,
   );
+  return perKey;
 }
 
 /** Of the node with the most. */
@@ -99,18 +124,22 @@ function residentBytes(cluster: Cluster): number {
   );
 }
 
-async function restart({ name, cluster }: Build): Promise<void> {
-  const all = await start(cluster, cluster.nodes);
-  console.log(`${name}: all nodes serve after ${all}`);
-  if (cluster.nodes.length === 1) return;
+async function restart(build: Build): Promise<Omit<MillionFigures, "bytesPerKey">> {
+  const { cluster } = build;
+  const allServeSeconds = await start(build, cluster.nodes, "all nodes serve");
+  if (cluster.nodes.length === 1) return { allServeSeconds, oneServesSeconds: undefined };
   const { nodeId } = await cluster.leader();
   const follower = cluster.nodes.filter(({ id }) => id !== nodeId).slice(0, 1);
   for (const { id } of follower) await cluster.end(id, "SIGKILL");
-  console.log(`${name}: one node serves after ${await start(cluster, follower)}`);
+  return { allServeSeconds, oneServesSeconds: await start(build, follower, "one node serves") };
 }
 
-/** Starts these nodes, and waits until each answers a linearizable read. */
-async function start(cluster: Cluster, nodes: Cluster["nodes"]): Promise<string> {
+/** Starts these nodes, and returns the seconds until each answers a linearizable read. */
+async function start(
+  { name, cluster }: Build,
+  nodes: Cluster["nodes"],
+  what: string,
+): Promise<number> {
   const startedMs = performance.now();
   const pids = nodes.map(({ id }) => cluster.start(id).pid);
   const patience = { what: "the nodes serve", limitMs: START_LIMIT_MS, everyMs: 10 };
@@ -124,7 +153,11 @@ async function start(cluster: Cluster, nodes: Cluster["nodes"]): Promise<string>
       }),
     ),
   );
-  const [seconds, cpu] = [performance.now() - startedMs, (cpuMicrosOf(pids) ?? 0) / 1000];
+  const seconds = (performance.now() - startedMs) / 1000;
+  const cpu = (cpuMicrosOf(pids) ?? 0) / 1e6;
   const mib = Math.round(residentBytes(cluster) / MIB);
-  return `${(seconds / 1000).toFixed(1)} s, with ${(cpu / 1000).toFixed(1)} s of CPU, ${mib} MiB`;
+  console.log(
+    `${name}: ${what} after ${seconds.toFixed(1)} s, with ${cpu.toFixed(1)} s of CPU, ${mib} MiB`,
+  );
+  return seconds;
 }

@@ -4,6 +4,8 @@
  * that.
  */
 import { randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { nearest } from "../server/node/settings/nearest.ts";
 
@@ -92,6 +94,14 @@ export function seed(): Option<number> {
 
 export function text(placeholder: string, about: string): Option<string | undefined> {
   return one(placeholder, about, (given) => given);
+}
+
+/** An option for a file or directory that exists. The value is absolute. */
+export function path(placeholder: string, about: string): Option<string | undefined> {
+  return one(placeholder, about, (given) => {
+    if (!existsSync(given)) throw new UsageError(`names ${given}, which does not exist`);
+    return resolve(given);
+  });
 }
 
 export function one<Value>(

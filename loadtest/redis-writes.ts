@@ -17,7 +17,8 @@ export interface RedisWrites {
   /** `host:port`. */
   readonly address: string;
   readonly count: number;
-  readonly valueBytes: number;
+  /** Without a value, the keys are deleted. */
+  readonly valueBytes: number | undefined;
   /** Returns the key of the nth write, in ASCII. By default, every write has another key. */
   readonly keyOf?: (n: number) => string;
 }
@@ -44,10 +45,13 @@ export async function writeByRedis(writes: RedisWrites): Promise<number> {
  */
 async function writeOnce(writes: RedisWrites): Promise<readonly number[]> {
   const { address, count, valueBytes, keyOf = keyName } = writes;
-  const inFlightMax = Math.min(IN_FLIGHT_MAX, Math.ceil(IN_FLIGHT_BYTES_MAX / (valueBytes + 1)));
+  const [before, after] =
+    valueBytes === undefined
+      ? [`*2\r\n${bulk("DEL")}`, ""]
+      : [`*3\r\n${bulk("SET")}`, bulk("v".repeat(valueBytes))];
+  const inFlightMax = Math.min(IN_FLIGHT_MAX, Math.ceil(IN_FLIGHT_BYTES_MAX / (after.length + 1)));
   const together = Math.ceil(inFlightMax * SENT_TOGETHER_SHARE);
   const [host = "", port = ""] = address.split(":");
-  const value = "v".repeat(valueBytes);
   const refused: number[] = [];
   await new Promise<void>((resolve, reject) => {
     const socket = connect(Number(port), host);
@@ -58,8 +62,7 @@ async function writeOnce(writes: RedisWrites): Promise<readonly number[]> {
       while (sent < count && sent - answered < inFlightMax) {
         let text = "";
         for (const end = Math.min(sent + together, count); sent < end; sent += 1) {
-          const key = keyOf(sent);
-          text += `*3\r\n$3\r\nSET\r\n$${key.length}\r\n${key}\r\n$${valueBytes}\r\n${value}\r\n`;
+          text += before + bulk(keyOf(sent)) + after;
         }
         socket.write(text, "latin1");
       }
@@ -81,4 +84,8 @@ async function writeOnce(writes: RedisWrites): Promise<readonly number[]> {
     });
   });
   return refused;
+}
+
+function bulk(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
 }

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { Clients } from "./clients.ts";
 import { cpuMicrosOf } from "./cpu-time.ts";
 import type { Load, Sample, Shot } from "./load.ts";
+import { writeByRedis } from "./redis-writes.ts";
 import {
   guaranteeOf,
   type Places,
@@ -84,7 +85,7 @@ export class RunningSystems {
 }
 
 export async function measureTable(
-  { id, title, rows }: Table,
+  { id, title, rows, runsOtherCode = false }: Table,
   { effort, places, seed, say }: How,
   systems: RunningSystems,
 ): Promise<MeasuredTable> {
@@ -104,7 +105,8 @@ export async function measureTable(
     await fillAll(contenders);
     for (const contender of contenders) {
       // One shot tells how fast it is.
-      const warmUpRequests = known.has(contender.system) ? 1 : effort.warmUpRequests;
+      const isWarm = known.has(contender.system) && !runsOtherCode;
+      const warmUpRequests = isWarm ? 1 : effort.warmUpRequests;
       await warmUp(clients, contender, { ...effort, warmUpRequests });
     }
     for (let round = 0; round < effort.rounds; round += 1) {
@@ -139,10 +141,16 @@ async function warmUp(
 async function fillAll(contenders: readonly Contender[]): Promise<void> {
   const filled = new Set<string>();
   for (const { system, row } of contenders) {
-    const { keys, valueBytes } = row.load;
+    const { keys, valueBytes, deleted } = row.load;
     const what = JSON.stringify([row.system, keys, valueBytes]);
     if (!filled.has(what)) await system.fill(keys, valueBytes);
     filled.add(what);
+    if (deleted === undefined) continue;
+    await writeByRedis({
+      address: await system.address("redis"),
+      count: deleted,
+      valueBytes: undefined,
+    });
   }
 }
 

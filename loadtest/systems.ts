@@ -13,7 +13,7 @@ import { NODE_FLAGS } from "./service-process.ts";
 import { startHono, startSkeleton } from "./yardsticks.ts";
 
 export interface SystemSpec {
-  readonly kind: "ours" | "skeleton" | "hono" | "redis" | "etcd" | "store";
+  readonly kind: "ours" | "build" | "skeleton" | "hono" | "redis" | "etcd" | "store";
   /** The other fields apply to this store only. Reads use ReadIndex by default. */
   readonly lease?: boolean;
   readonly nodes?: number;
@@ -39,11 +39,14 @@ export interface Places {
   readonly etcd: string | undefined;
   /** The directory of a store that speaks the Redis protocol, with a Procfile. */
   readonly store: string | undefined;
+  /** The `raft-kv.cjs` of another build of this store. */
+  readonly build: string | undefined;
 }
 
 /** Shown beside the results. */
 const GUARANTEES: Readonly<Record<SystemSpec["kind"], string>> = {
   ours: "fsync on a majority; linearizable",
+  build: "fsync on a majority; linearizable",
   skeleton: "fsync on a majority; no elections, no recovery",
   hono: "nothing behind it",
   redis: "fsync, one process: not replicated",
@@ -66,13 +69,16 @@ export function whyMissing({ kind }: SystemSpec, places: Places): string | undef
   if (kind === "store" && findStore(places.store) === undefined) {
     return "no other store is given (--store DIR, with a Procfile)";
   }
+  if (kind === "build" && places.build === undefined) return "it is not given (--beside FILE)";
   return undefined;
 }
 
 export async function startSystem(spec: SystemSpec, places: Places): Promise<System> {
   switch (spec.kind) {
     case "ours":
-      return await startOurs(spec);
+      return await startOurs(spec, SERVER);
+    case "build":
+      return await startOurs(spec, places.build ?? "");
     case "skeleton":
       return await startSkeleton();
     case "hono":
@@ -93,12 +99,15 @@ const SLOW_DISK = new URL("slow-disk.js", import.meta.url);
 /** The clock drift that is assumed when reads use the lease. */
 const LEASE_FLAGS = ["--lease-drift-bound", "0.1"] as const;
 
-async function startOurs({ lease, nodes = 3, diskMs }: SystemSpec): Promise<System> {
+async function startOurs(
+  { lease, nodes = 3, diskMs }: SystemSpec,
+  script: string,
+): Promise<System> {
   const slowed = diskMs === undefined ? [] : ["--import", `${SLOW_DISK.href}?ms=${diskMs}`];
   const cluster = await createCluster({
-    script: SERVER,
+    script,
     nodes,
-    etcd: true,
+    etcd: script === SERVER,
     flags: lease ? LEASE_FLAGS : [],
     nodeFlags: [...NODE_FLAGS, ...slowed],
   });

@@ -17,9 +17,12 @@ export interface Table {
   readonly rows: readonly Row[];
   /** A name for several tables. */
   readonly group?: string;
+  /** Whether the tables before it in its group leave the code for this one cold. */
+  readonly runsOtherCode?: boolean;
 }
 
 export const OURS = "raft-kv";
+export const BUILD = "the other build";
 export const LEASE = "raft-kv, by lease";
 export const SKELETON = "empty skeleton";
 export const HONO = "bare Hono";
@@ -29,6 +32,8 @@ export const ETCD_GRPC = "etcd, gRPC";
 export const STORE = "the other store";
 export const OVERLOADED = "raft-kv, 250 at once";
 export const ONE_NODE = "raft-kv, one node";
+export const EMPTIED = "200,000 deleted";
+export const UNTOUCHED = "none deleted";
 
 const SMALL: Load = {
   via: "redis",
@@ -42,6 +47,7 @@ const overHttpLoad: Load = { ...SMALL, via: "http" };
 const CROWD = 1_000;
 
 const ours: SystemSpec = { kind: "ours" };
+const build: SystemSpec = { kind: "build" };
 const byLease: SystemSpec = { kind: "ours", lease: true };
 const skeleton: SystemSpec = { kind: "skeleton" };
 const redis: SystemSpec = { kind: "redis" };
@@ -153,6 +159,60 @@ export const OVER_HTTP: readonly Table[] = [
   },
 ];
 
+const list: Load = { ...overHttpLoad, operation: "list", keys: 100 };
+
+/** A queue leaves deleted keys before its first job, which stay for as long as the history. */
+export const AFTER_DELETES: Table = {
+  id: "deleted",
+  title: "the first 10 of 100 keys over HTTP, 50 connections",
+  rows: [
+    {
+      name: EMPTIED,
+      system: { kind: "ours", data: EMPTIED },
+      load: { ...list, keys: 200_100, deleted: 200_000 },
+    },
+    { name: UNTOUCHED, system: { kind: "ours", data: UNTOUCHED }, load: list },
+  ],
+};
+
+const SYSTEMS = { [BUILD]: build, [SKELETON]: skeleton, [HONO]: hono, [ETCD]: etcd } as const;
+
+/** Returns the rows of this store and of these others, with the same load. */
+function beside(others: readonly (keyof typeof SYSTEMS)[], load: Load): readonly Row[] {
+  const rows = others.map((name): Row => {
+    return {
+      name,
+      system: SYSTEMS[name],
+      load: name === ETCD ? { ...load, via: "gateway" } : load,
+    };
+  });
+  return [{ name: OURS, system: ours, load }, ...rows];
+}
+
+const MOST_USED = [
+  ["put", "HTTP PUT", overHttpLoad, [SKELETON, HONO, ETCD]],
+  ["get", "HTTP GET", { ...overHttpLoad, operation: "read" }, [HONO, ETCD]],
+  ["set", "SET", SMALL, [SKELETON]],
+] as const;
+
+/** This build beside another one: `npm run bench -- builds --beside FILE`. */
+export const BUILDS: readonly Table[] = MOST_USED.map(([id, name, load]) => ({
+  ...{ id: `builds-${id}`, title: `${name}, 50 connections`, group: "builds" },
+  ...{ runsOtherCode: true, rows: beside([BUILD], load) },
+}));
+
+/** The tables of `npm run bench -- goals` that share their systems. */
+export const GOAL_TABLES: readonly Table[] = [
+  ...MOST_USED.map(([id, name, load, others]) => ({
+    ...{ id, title: `${name}, 50 connections`, runsOtherCode: true },
+    rows: beside([BUILD, ...others], load),
+  })),
+  ...MOST_USED.slice(0, 2).map(([id, name, load]) => ({
+    ...{ id: `${id}-alone`, title: `${name}, one connection` },
+    rows: beside([BUILD, SKELETON, ETCD], { ...load, connections: 1 }),
+  })),
+];
+
 /** The comparisons with other stores: `npm run bench`. */
 export const COMPARED: readonly Table[] = [
   overRedis("set", "SET, 50 connections", {}),
@@ -163,6 +223,7 @@ export const COMPARED: readonly Table[] = [
     pipeline: 16,
   }),
   ...OVER_HTTP,
+  AFTER_DELETES,
   {
     id: "redis-types",
     title: "commands for each type beside redis with AOF always, 50 connections",
