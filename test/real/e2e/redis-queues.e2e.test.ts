@@ -5,6 +5,7 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { QUEUES } from "../runs/queues/queues.ts";
 import { runQueue } from "../runs/queues/run.ts";
+import { threeNodes } from "../runs/queues/servers.ts";
 import { withCluster } from "../support/cluster-process.ts";
 import { inPython, LIBRARIES, skipWithout } from "../support/redis/libraries.ts";
 
@@ -46,8 +47,11 @@ test("no job is lost when nodes are killed", async (context) => {
   for (const [name, { command, skip }] of Object.entries(QUEUES)) {
     // RQ starts a process for each job.
     const jobs = name === "rq" ? 40 : 300;
-    await context.test(name, { skip }, async () => {
-      const { added, missing } = await runQueue({ command, jobs, kills: 2, seed: 1 });
+    // Celery loses the task that a worker is just taking from the killed node (docs/redis.md).
+    const kills = name === "celery" ? 0 : 2;
+    await context.test(kills === 0 ? `${name}, without a kill` : name, { skip }, async () => {
+      const options = { command, jobs, kills, moment: "calm", seed: 1 } as const;
+      const { added, missing } = await runQueue({ ...options, servers: threeNodes("any") });
       assert.equal(added, jobs);
       assert.deepEqual(missing, []);
     });

@@ -39,7 +39,7 @@ func (t *tasks) areOver(count int) bool {
 	return len(t.done) >= count || time.Since(t.last) > quiet
 }
 
-// runQueue does what bull.mjs does: for each number that it reads, it adds as many tasks.
+// runQueue does what jobs.mjs describes: for each number that it reads, it adds as many tasks.
 func runQueue(addresses []string) {
 	nodes := asynq.RedisFailoverClientOpt{MasterName: "mymaster", SentinelAddrs: addresses}
 	all := &tasks{done: map[string]bool{}, last: time.Now()}

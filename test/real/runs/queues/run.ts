@@ -1,17 +1,24 @@
 /**
- * A job queue on three nodes that are killed one after the other. Its program adds jobs and does
- * them (test/real/libraries/bull.mjs); each job that was acknowledged must be done.
+ * A job queue on servers that are killed one after the other. Its program adds jobs and does them
+ * (test/real/libraries/jobs.mjs); each job that was acknowledged must be done.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SeededRandom } from "../../../../raft/index.ts";
-import { type Cluster, until, withCluster } from "../../support/cluster-process.ts";
+import { until } from "../../support/cluster-process.ts";
+import type { Servers, WithServers } from "./servers.ts";
 
 export interface QueueOptions {
   /** The command that starts the program, without the ports of the nodes. */
   readonly command: readonly string[];
+  readonly servers: WithServers;
+  /**
+   * "busy": each kill comes while jobs are added and done. "calm": a while after they were added, so
+   * that a short run seldom waits the minutes after which some libraries find an interrupted job.
+   */
+  readonly moment: "busy" | "calm";
   readonly jobs: number;
   readonly kills: number;
   readonly seed: number;
@@ -27,7 +34,6 @@ export interface QueueReport {
   readonly again: number;
 }
 
-const NODES = 3;
 /** With a killed node, and on a slow machine. */
 const START_MS = 120_000;
 /** The time between the return of a node and the next kill. */
@@ -37,18 +43,17 @@ const DEAD_MS_SPREAD = 1_500;
 
 export async function runQueue(options: QueueOptions): Promise<QueueReport> {
   let report: QueueReport | undefined;
-  await withCluster({ nodes: NODES }, async (cluster) => {
-    report = await useQueue(cluster, options);
+  await options.servers(async (servers) => {
+    report = await useQueue(servers, options);
   });
   if (report === undefined) throw new Error("the program did not run");
   return report;
 }
 
-async function useQueue(cluster: Cluster, options: QueueOptions): Promise<QueueReport> {
-  const { command, jobs, kills, seed, onKill } = options;
-  const ports = cluster.nodes.map(({ redis }) => redis.split(":")[1] ?? "");
+async function useQueue(servers: Servers, options: QueueOptions): Promise<QueueReport> {
+  const { command, moment, jobs, kills, seed, onKill } = options;
   const [file = "", ...words] = command;
-  const child = spawn(file, [...words, ...ports], { stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn(file, [...words, ...servers.ports], { stdio: ["pipe", "pipe", "inherit"] });
   const kill = (): boolean => child.kill("SIGKILL");
   process.once("exit", kill);
   const added = new Set<string>();
@@ -60,21 +65,21 @@ async function useQueue(cluster: Cluster, options: QueueOptions): Promise<QueueR
   });
   const closed = once(child, "close");
   const random = new SeededRandom(seed);
-  for (let left = kills; left > 0; left -= 1) {
-    const before = done.size;
-    child.stdin.write(`${Math.ceil(jobs / kills)}\n`);
+  const share = Math.ceil(jobs / Math.max(1, kills));
+  if (kills === 0) child.stdin.write(`${share}\n`);
+  for (let round = 0; round < kills; round += 1) {
+    const calmMs = CALM_MS_MIN + random.below(CALM_MS_SPREAD);
+    if (moment === "busy") await sleep(calmMs);
+    const id = await servers.choose(random);
+    // Jobs that were lost never count, so only a part of the new ones is waited for.
+    const enough = done.size + 1 + (moment === "busy" ? random.below(Math.ceil(share / 2)) : 0);
+    child.stdin.write(`${share}\n`);
     await until({ what: "the queue does jobs", limitMs: START_MS }, () =>
-      done.size > before || child.exitCode !== null ? true : undefined,
+      done.size >= enough || child.exitCode !== null ? true : undefined,
     );
-    await sleep(CALM_MS_MIN + random.below(CALM_MS_SPREAD));
-    // On a slow machine, a node may not know the leader, or have no time to say it.
-    const [one, isLeader] = [1 + random.below(NODES), random.below(2) === 0];
-    const leader = isLeader ? (await cluster.status(one))?.leaderId : undefined;
-    const id = leader || one;
+    if (moment === "calm") await sleep(calmMs);
     onKill?.(id, done.size);
-    await cluster.end(id, "SIGKILL");
-    await sleep(random.below(DEAD_MS_SPREAD));
-    cluster.start(id);
+    await servers.crash(id, random.below(DEAD_MS_SPREAD));
   }
   child.stdin.end();
   const [code] = await closed;

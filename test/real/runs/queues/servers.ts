@@ -1,0 +1,47 @@
+/** The servers of a queue, as far as a run needs them, and those of this store. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { SeededRandom } from "../../../../raft/index.ts";
+import { type Cluster, withCluster } from "../../support/cluster-process.ts";
+
+export interface Servers {
+  /** Where the Sentinels listen. */
+  readonly ports: readonly string[];
+  /** Returns the number of the server to kill next. */
+  choose(random: SeededRandom): Promise<number>;
+  /** Kills a server, and starts it again after `deadMs` at the earliest. */
+  crash(id: number, deadMs: number): Promise<void>;
+}
+
+export type WithServers = (use: (servers: Servers) => Promise<void>) => Promise<void>;
+
+export const VICTIMS = ["leader", "any"] as const;
+type Victim = (typeof VICTIMS)[number];
+
+const NODES = 3;
+/** With a killed node, and on a slow machine. */
+const LEADER_MS = 120_000;
+
+export function threeNodes(victim: Victim): WithServers {
+  return (use) =>
+    withCluster({ nodes: NODES }, (cluster) =>
+      use({
+        ports: cluster.nodes.map(({ redis }) => redis.split(":")[1] ?? ""),
+        choose: async (random) =>
+          victim === "any"
+            ? await anyNode(cluster, random)
+            : (await cluster.settled(LEADER_MS)).nodeId,
+        crash: async (id, deadMs) => {
+          await cluster.end(id, "SIGKILL");
+          await sleep(deadMs);
+          cluster.start(id);
+        },
+      }),
+    );
+}
+
+async function anyNode(cluster: Cluster, random: SeededRandom): Promise<number> {
+  // On a slow machine, a node may not know the leader, or have no time to say it.
+  const [one, isLeader] = [1 + random.below(NODES), random.below(2) === 0];
+  const leader = isLeader ? (await cluster.status(one))?.leaderId : undefined;
+  return leader || one;
+}
