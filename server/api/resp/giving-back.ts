@@ -34,9 +34,7 @@ interface Back {
 export function giveBack(parts: TakeParts, back: Back): void {
   const { store, clock, waiting } = parts;
   const { key, operation, expiresAt } = back;
-  const { nodeId, incarnation } = store.status();
-  const place = [nodeId, incarnation, store.clocks.clusterTime, waiting.newNumber()];
-  const requestKey = { name: `given-back-${place.join("-")}`, source: 0, keepMs: KEPT_MS };
+  const requestKey = { name: `given-back-${waiting.newName()}`, source: 0, keepMs: KEPT_MS };
   const ttlMs = Math.max(0, expiresAt - store.clocks.clusterTime);
   const expiring = {
     kind: "set-expiry",

@@ -5,9 +5,10 @@
  * looks again after a linearizable read, and waits if there is still nothing.
  *
  * - An election does not end a wait: what was certainly not done is tried again for some seconds.
+ * - An element that was taken when the leader died still reaches its client (remembered-take.ts).
  * - If the client has gone before its elements came, they are given back.
  */
-import { type ByteString, encodeRun } from "../../kv/index.ts";
+import type { ByteString } from "../../kv/index.ts";
 import type { Refusal } from "../../replica/outcome.ts";
 import type { Elements, Take } from "./action.ts";
 import { unchanged } from "./commands/derived.ts";
@@ -15,6 +16,7 @@ import { giveBack } from "./giving-back.ts";
 import type { Store } from "./patience.ts";
 import { type Answer, type PendingParts, PendingReply } from "./pending-reply.ts";
 import { failureText, type ReadRefusal, refusalText, UNKNOWN, WRONG_TYPE } from "./refusals.ts";
+import { submitTake } from "./remembered-take.ts";
 import type { Waiter } from "./waiting.ts";
 
 /** For about as long as it takes to choose a leader several times. */
@@ -117,20 +119,20 @@ export class TakeCall {
     const earlier = keys.slice(0, at);
     const compares = unchanged(earlier, store.reader.revision);
     const transaction = { compares, whenMet: [operation(key)], otherwise: [] };
-    const command = encodeRun([{ kind: "transaction", transaction }], {});
-    store.submit(command, true, (outcome) => {
+    submitTake(this.#parts, transaction, (outcome) => {
+      if (outcome.kind === "undone") return this.#look(after);
       if (outcome.kind === "not-applied") return this.#refused(outcome.reason, true, after);
       if (outcome.kind === "unknown") {
         this.#pending.fail(UNKNOWN);
         return after();
       }
-      const [result] = outcome.result.kind === "run" ? outcome.result.results : [outcome.result];
-      if (result?.kind === "refused") {
+      const { result } = outcome;
+      if (result.kind === "refused") {
         this.#pending.fail(failureText(result));
         return after();
       }
       const [taken] =
-        result?.kind === "transaction" && result.results !== "omitted" ? result.results : [];
+        result.kind === "transaction" && result.results !== "omitted" ? result.results : [];
       if (taken?.kind !== "elements" || taken.items.length === 0) return this.#look(after);
       if (this.#pending.isOver) this.#giveBack(key, taken, expiresAt);
       this.#pending.answer((reply) => answer(key, taken, reply));

@@ -221,6 +221,120 @@ test("what is given back arrives once, although the leader changes meanwhile", a
   }
 });
 
+const LINK_LOST = { kind: "unknown", reason: "link-lost" } as const;
+
+/** The leader dies with the next write of a client, before or after the log has it. */
+function loseLeader({ gateway }: Talker, moment: "before" | "after"): void {
+  const { submit } = gateway;
+  gateway.submit = (command, forward, done) => {
+    gateway.submit = submit;
+    if (moment === "after") submit.call(gateway, command, forward, () => done(LINK_LOST));
+    else done(LINK_LOST);
+  };
+}
+
+test("a client gets its element although the leader dies with the pop", async () => {
+  for (const [command, reply] of [
+    ["BLPOP jobs 0", popped("jobs", "1")],
+    ["BRPOP none jobs 1", popped("jobs", "3")],
+    ["BLMOVE jobs active LEFT RIGHT 0", "$1\r\n1\r\n"],
+    ["LMPOP 1 jobs LEFT", "*2\r\n$4\r\njobs\r\n*1\r\n$1\r\n1\r\n"],
+    ["BZPOPMIN times 0", "*3\r\n$5\r\ntimes\r\n$1\r\na\r\n$1\r\n1\r\n"],
+  ] as const) {
+    for (const moment of ["before", "after"] as const) {
+      const [taking] = clients(1);
+      assert(taking);
+      await taking.command("RPUSH", "jobs", "1", "2", "3");
+      await taking.command("ZADD", "times", "1", "a", "2", "b", "3", "c");
+      loseLeader(taking, moment);
+      assert.equal(await taking.command(...command.split(" ")), reply, `${command}, ${moment}`);
+      const count = command.includes("times") ? ["ZCARD", "times"] : ["LLEN", "jobs"];
+      assert.equal(await taking.command(...count), ":2\r\n");
+    }
+  }
+});
+
+/** Returns a client whose pop was done by a leader that died, and whose node finds no other. */
+async function leftInDoubt() {
+  const [taking, other] = clients(2);
+  assert(taking && other);
+  const { gateway } = taking;
+  await other.command("RPUSH", "jobs", "1", "2");
+  const { submit } = gateway;
+  gateway.submit = (command, forward, done) => {
+    gateway.submit = submit;
+    submit.call(gateway, command, forward, () => {
+      gateway.writeOutcome = { kind: "not-applied", reason: "no-leader", leader: undefined };
+      done(LINK_LOST);
+    });
+  };
+  await taking.command("BLPOP", "jobs", "1");
+  const pass = async (ms: number): Promise<void> => {
+    for (let passed = 0; passed < ms; passed += 100) {
+      taking.clock.advance(100);
+      await taking.say("");
+    }
+  };
+  return { taking, other, gateway, pass };
+}
+
+test("a pop in doubt waits for the next leader, also beyond its own time", async () => {
+  const { taking, gateway, pass } = await leftInDoubt();
+  await pass(5_000);
+  assert.equal(taking.sent, "");
+  gateway.writeOutcome = undefined;
+  await pass(500);
+  assert.equal(taking.sent, popped("jobs", "1"));
+});
+
+test("a pop in doubt is given back if its client goes", async () => {
+  const { taking, other, gateway, pass } = await leftInDoubt();
+  taking.connection.closed();
+  gateway.writeOutcome = undefined;
+  await pass(3_000);
+  assert.equal(await other.command("LINDEX", "jobs", "0"), "$1\r\n1\r\n");
+});
+
+test("a pop stays unknown if no leader comes while the log remembers it", async () => {
+  const { taking, pass } = await leftInDoubt();
+  await pass(13_000);
+  assert.match(taking.sent, /^-ERR outcome unknown/u);
+});
+
+test("a pop that is too large to be remembered is unknown, and is not done twice", async () => {
+  const [taking] = clients(1);
+  assert(taking);
+  const large = "x".repeat(20_000);
+  await taking.command("RPUSH", "jobs", large, large, "3");
+  assert.equal(await taking.command("BLPOP", "jobs", "0"), popped("jobs", large));
+  loseLeader(taking, "after");
+  assert.match(await taking.command("BLPOP", "jobs", "0"), /^-ERR outcome unknown/u);
+  assert.equal(await taking.command("LLEN", "jobs"), ":1\r\n");
+});
+
+test("a node that starts again does not get the element of its last pop once more", async () => {
+  const [before] = clients(1);
+  assert(before);
+  await before.command("RPUSH", "jobs", "1", "2");
+  assert.equal(await before.command("BLPOP", "jobs", "0"), popped("jobs", "1"));
+  before.gateway.clocks.wallTimeMs += 300;
+  const after = new Talker(before.gateway);
+  assert.equal(await after.command("BLPOP", "jobs", "0"), popped("jobs", "2"));
+});
+
+test("pops go on when the log has no room to remember them", async () => {
+  const [taking] = clients(1);
+  assert(taking);
+  const { gateway } = taking;
+  await taking.command("RPUSH", "jobs", "1");
+  const { submit } = gateway;
+  gateway.submit = (_command, _forward, done) => {
+    gateway.submit = submit;
+    done({ kind: "applied", result: { kind: "requests-full" } });
+  };
+  assert.equal(await taking.command("BLPOP", "jobs", "0"), popped("jobs", "1"));
+});
+
 /** Limits the size of all keys that begin with "jobs". */
 function limit({ gateway }: Talker, bytesMax: number): void {
   const changes = [{ name: `${QUOTAS}jobs`, value: quotaToValue({ bytesMax }), ttlMs: 0 }];

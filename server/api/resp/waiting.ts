@@ -55,6 +55,8 @@ const TOLD_BYTES_MAX = 2 * 1024;
 export class Waiting {
   /** What giving-back.ts could not give back yet. */
   readonly homeless = { bytes: 0 };
+  /** Up to this cluster time, remembered-take.ts gives no names to pops. */
+  readonly unnamed = { untilMs: 0 };
   readonly #gateway: WaitingParts["gateway"];
   readonly #clock: WaitingParts["clock"];
   readonly #others: WaitingParts["others"];
@@ -69,6 +71,7 @@ export class Waiting {
   #lastId = 0;
   #lastSince = 0;
   #nodeId: number | undefined;
+  #origin: string | undefined;
   /** What the other nodes will be told at the end of this turn. */
   #begun: Place[] = [];
   #ended: number[] = [];
@@ -84,8 +87,18 @@ export class Waiting {
     return this.#all.size;
   }
 
-  /** Returns another number each time. */
-  newNumber(): number {
+  /** Returns a name for a request that no node has used before. */
+  newName(): string {
+    if (this.#origin === undefined) {
+      const { nodeId, incarnation } = this.#gateway.status();
+      this.#origin = `${nodeId}-${incarnation}`;
+    }
+    // After a restart, the numbers begin again, and the cluster time may still be an old one.
+    const { clusterTime, wallTimeMs } = this.#gateway.clocks;
+    return `${this.#origin}-${wallTimeMs}-${clusterTime}-${this.#newNumber()}`;
+  }
+
+  #newNumber(): number {
     this.#lastId += 1;
     return this.#lastId;
   }
@@ -128,7 +141,7 @@ export class Waiting {
   join(waiter: Waiter): () => void {
     if (this.#all.size === 0) this.#revision = this.#gateway.reader.revision;
     this.#lastSince = Math.max(this.#lastSince, this.#gateway.clocks.clusterTime);
-    const place: Place = { waiter, id: this.newNumber(), since: this.#lastSince, isTrying: false };
+    const place: Place = { waiter, id: this.#newNumber(), since: this.#lastSince, isTrying: false };
     this.#all.add(place);
     for (const key of waiter.keys) {
       const places = this.#places.get(key) ?? new Set<Place>();

@@ -103,4 +103,16 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     ],
     finders: [simulation()],
   },
+  {
+    number: 164,
+    title: "a pop whose leader died is done again, so its first element is lost",
+    edits: [
+      {
+        file: "server/api/resp/remembered-take.ts",
+        find: 'else done({ kind: "applied", result: result.answer });',
+        replace: 'else done({ kind: "undone" });',
+      },
+    ],
+    finders: [testFile("server/api/resp/waiting.test.ts")],
+  },
 ];
