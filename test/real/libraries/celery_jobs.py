@@ -1,4 +1,5 @@
 """Adds tasks to a queue of Celery, and does them, as jobs.mjs describes."""
+import os
 import sys
 from celery import Celery
 from kombu.exceptions import OperationalError
@@ -29,6 +30,6 @@ def mail(name):
 if is_worker:
     end_with_parent()
     alone = ["--without-gossip", "--without-mingle", "--without-heartbeat"]
-    app.worker_main(["--quiet", "worker", "--pool", "solo", "--loglevel", "critical", *alone])
+    app.worker_main(["--quiet", "worker", "--pool", "solo", "--logfile", os.devnull, *alone])
 else:
     add_jobs(__file__, ports, mail.delay, (OperationalError, RedisError))

@@ -34,7 +34,7 @@ export const RUN = program({
     const options = { command, servers, moment: "busy", jobs, kills, seed, onKill } as const;
     const { added, missing, again } = await runQueue(options);
     console.log(`${added} jobs acknowledged, ${missing.length} never done, ${again} done again`);
-    console.log(machineLine());
+    console.log(`${Math.round(performance.now() / 1_000)} s; ${machineLine()}`);
     for (const id of missing.slice(0, JOBS_SHOWN)) console.error(`MISSING: ${id}`);
     return missing.length === 0 ? 0 : 1;
   },

@@ -39,6 +39,8 @@ const START_MS = 120_000;
 /** The time between the return of a node and the next kill. */
 const CALM_MS_MIN = 500;
 const CALM_MS_SPREAD = 2_000;
+/** Jobs that were lost are never done, so no kill waits longer for them. */
+const PACE_MS_MAX = 15_000;
 const DEAD_MS_SPREAD = 1_500;
 
 export async function runQueue(options: QueueOptions): Promise<QueueReport> {
@@ -71,12 +73,14 @@ async function useQueue(servers: Servers, options: QueueOptions): Promise<QueueR
     const calmMs = CALM_MS_MIN + random.below(CALM_MS_SPREAD);
     if (moment === "busy") await sleep(calmMs);
     const id = await servers.choose(random);
-    // Jobs that were lost never count, so only a part of the new ones is waited for.
-    const enough = done.size + 1 + (moment === "busy" ? random.below(Math.ceil(share / 2)) : 0);
+    // The kills keep pace with the work, so that the last jobs meet some, too.
+    const enough = moment === "busy" ? round * share + random.below(Math.ceil(share / 2)) : 0;
+    const [before, lateMs] = [done.size, performance.now() + PACE_MS_MAX];
     child.stdin.write(`${share}\n`);
-    await until({ what: "the queue does jobs", limitMs: START_MS }, () =>
-      done.size >= enough || child.exitCode !== null ? true : undefined,
-    );
+    await until({ what: "the queue does jobs", limitMs: START_MS }, () => {
+      const isTime = done.size > before && (done.size >= enough || performance.now() > lateMs);
+      return isTime || child.exitCode !== null ? true : undefined;
+    });
     if (moment === "calm") await sleep(calmMs);
     onKill?.(id, done.size);
     await servers.crash(id, random.below(DEAD_MS_SPREAD));
