@@ -220,9 +220,13 @@ export class DraftStore implements LoadedStore {
   changedIn({ start, end, reverse }: KeyRange): [ByteString, StoredRecord | undefined][] {
     const first = textOf(start);
     const last = end === undefined ? undefined : textOf(end);
-    const found = [...this.#changed].filter(
-      ([key]) => key >= first && (last === undefined || key < last),
-    );
+    const found: [ByteString, StoredRecord | undefined][] = [];
+    // Scripts come here for most commands, with thousands of changes, so those are not copied.
+    for (const key of this.#changed.keys()) {
+      if (key >= first && (last === undefined || key < last)) {
+        found.push([key, this.#changed.get(key)]);
+      }
+    }
     const sign = reverse === true ? -1 : 1;
     return found.sort(([a], [b]) => (a < b ? -sign : sign));
   }

@@ -164,7 +164,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     try {
       // A new leader does this for the first script, whose own time begins afterwards.
       if (hasScripts(unit)) this.#interpreter.load();
-      limit.begin();
+      limit.begin(unit.watched !== undefined);
       text = run.execute(unit);
     } catch (error) {
       // Only the draft is affected, so the node need not end.

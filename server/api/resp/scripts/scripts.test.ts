@@ -112,6 +112,21 @@ test("a script whose commands take long has done nothing", async () => {
   assert.equal(await client.command("EVAL", "return redis.call('incr', 'a')", "0"), ":1\r\n");
 });
 
+test("a transaction with scripts has twice the time of one script", async () => {
+  const client = talker();
+  const together = async (count: number): Promise<string> => {
+    await client.command("MULTI");
+    for (let left = count; left > 0; left -= 1) {
+      await client.command("EVAL", "return redis.call('incr', 'a')", "0");
+    }
+    return await client.command("EXEC");
+  };
+  client.gateway.workMs = 5;
+  assert.match(await together(12), /^\*12\r\n/u);
+  assert.match(await together(60), /^-ERR the script runs too long/u);
+  assert.equal(await client.command("GET", "a"), "$2\r\n12\r\n");
+});
+
 test("a script ends as soon as it has written too much", async () => {
   const client = talker();
   const script = `local text = string.rep("x", 1000000)

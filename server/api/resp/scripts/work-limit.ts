@@ -11,24 +11,32 @@ export interface WorkClock extends Pick<Clock, "now"> {
 
 /** Meanwhile the node does nothing else. */
 const WORK_MS_MAX = 100;
+/** BullMQ adds a flow as one transaction, with a script for each job. Followers wait for 250 ms. */
+const TRANSACTION_MS_MAX = 200;
+/** Reading the CPU time is a call of the system, so short scripts share one reading. */
+const FRESH_MS = 2;
 
 export class WorkLimit {
   readonly #clock: WorkClock;
   #sinceMs = 0;
   #sinceCpuMs = 0;
+  #mostMs = WORK_MS_MAX;
+  #readAtMs = Number.NEGATIVE_INFINITY;
+  #readCpuMs = 0;
 
   constructor(clock: WorkClock) {
     this.#clock = clock;
     this.begin();
   }
 
-  begin(): void {
+  begin(isTransaction = false): void {
+    this.#mostMs = isTransaction ? TRANSACTION_MS_MAX : WORK_MS_MAX;
     this.#sinceMs = this.#clock.now();
-    this.#sinceCpuMs = this.#clock.cpuMs();
+    this.#sinceCpuMs = this.#cpuMsAt(this.#sinceMs);
   }
 
   get isOver(): boolean {
-    return this.#hasTaken(WORK_MS_MAX);
+    return this.#hasTaken(this.#mostMs);
   }
 
   /** The number of steps ends a script earlier, unless some of them take long. */
@@ -37,8 +45,15 @@ export class WorkLimit {
   }
 
   #hasTaken(ms: number): boolean {
-    const clock = this.#clock;
-    if (clock.now() - this.#sinceMs <= ms) return false;
-    return clock.cpuMs() - this.#sinceCpuMs > ms;
+    const nowMs = this.#clock.now();
+    return nowMs - this.#sinceMs > ms && this.#cpuMsAt(nowMs) - this.#sinceCpuMs > ms;
+  }
+
+  #cpuMsAt(nowMs: number): number {
+    if (nowMs - this.#readAtMs > FRESH_MS) {
+      this.#readAtMs = nowMs;
+      this.#readCpuMs = this.#clock.cpuMs();
+    }
+    return this.#readCpuMs;
   }
 }
