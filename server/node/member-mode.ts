@@ -14,6 +14,7 @@ import {
 } from "../kv/index.ts";
 import { formatCluster } from "../platform/address.ts";
 import { wallTimeMs } from "../platform/clock.ts";
+import { threadCpuMs } from "../platform/cpu-time.ts";
 import { type Quota, Replica, type ReplicatedMachine, type StateKeeper } from "../replica/index.ts";
 import { KeptState } from "./kept-state.ts";
 import { memberStatus } from "./member-status.ts";
@@ -104,7 +105,7 @@ export function serveMachine(
           return wallTimeMs();
         },
       },
-      workClock: { now: () => clock.now(), cpuMs },
+      workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
       log: (text) => log.info({ text }, "a script logs a warning"),
     }),
     openTransport: port.open,
@@ -132,11 +133,6 @@ export function serveMachine(
     leave: (done) => replica.leave(done),
     close: (done) => replica.close(GRACE_MS, done),
   };
-}
-
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1_000;
 }
 
 /** Returns the limit on the state. Nodes of the cluster on the same host share its memory. */

@@ -5,7 +5,7 @@
 import type { Clock } from "../../../../raft/index.ts";
 
 export interface WorkClock extends Pick<Clock, "now"> {
-  /** The CPU time of this process, which takes longer to read than `now`. */
+  /** The CPU time of this thread, which takes longer to read than `now`. */
   readonly cpuMs: () => number;
 }
 
