@@ -167,12 +167,12 @@ function waitToMove({ key, to, from, end }: Move, timeout: ByteString | undefine
   };
 }
 
-const waiting = { keys: [1, -2, 1], arity: -3, flags: ["write", "noscript"] } as const;
+const waiting = { keys: [1, -2, 1], arity: -3, flags: ["write"] } as const;
 const several = { keyCountAt: 1, arity: -4, flags: ["write", "movablekeys"] } as const;
 const waitingSeveral = {
   keyCountAt: 2,
   arity: -5,
-  flags: ["write", "noscript", "movablekeys"],
+  flags: ["write", "movablekeys"],
 } as const;
 
 export const TAKING_COMMANDS: Commands = {
@@ -232,7 +232,7 @@ export const TAKING_COMMANDS: Commands = {
     group: "list",
     keys: [1, 2, 1],
     arity: 6,
-    flags: ["write", "denyoom", "noscript"],
+    flags: ["write", "denyoom"],
     summary: "Does what LMOVE does, and waits for an item if necessary.",
     compile: ([key = "", to = "", from, end, timeout]) =>
       waitToMove({ key, to, from: endOf(from), end: endOf(end) }, timeout),
@@ -241,7 +241,7 @@ export const TAKING_COMMANDS: Commands = {
     group: "list",
     keys: [1, 2, 1],
     arity: 4,
-    flags: ["write", "denyoom", "noscript"],
+    flags: ["write", "denyoom"],
     summary: "Does what RPOPLPUSH does, and waits for an item if necessary.",
     compile: ([key = "", to = "", timeout]) =>
       waitToMove({ key, to, from: "last", end: "first" }, timeout),

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
 import { Talker } from "../testing/talker.ts";
 
 function talker(): Talker {
@@ -237,4 +238,37 @@ test("a script is known by its hash once it was sent", async () => {
   assert.equal(await client.command("SCRIPT", "EXISTS", sha, "x"), "*2\r\n:1\r\n:0\r\n");
   assert.equal(await client.command("SCRIPT", "FLUSH"), "+OK\r\n");
   assert.match(await client.command("EVALSHA", sha, "0"), /^-NOSCRIPT /u);
+});
+
+test("a script can call the commands that wait, and they do not", async () => {
+  const client = new Talker();
+  client.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  const call = (words: string): Promise<string> =>
+    client.command("EVAL", "return redis.call(unpack(ARGV))", "0", ...words.split(" "));
+  for (const words of ["BLPOP a 0", "BLMOVE a b LEFT LEFT 0", "BZMPOP 0 1 a MIN", "BZPOPMAX a 0"]) {
+    assert.equal(await call(words), "$-1\r\n", words);
+  }
+  await client.command("RPUSH", "a", "1", "2");
+  assert.equal(await call("BRPOPLPUSH a b 0"), "$1\r\n2\r\n");
+  assert.equal(await call("BRPOP none a 0"), "*2\r\n$1\r\na\r\n$1\r\n1\r\n");
+});
+
+test("odd arguments of Lua's functions have the effects that they have in Redis 8", async () => {
+  const client = talker();
+  for (const [expression, reply] of [
+    ["{double = -0.1}", "$4\r\n-0.1\r\n"],
+    ["{double = 0/0}", "$3\r\nnan\r\n"],
+    ["tonumber('a\\0b', 16)", ":10\r\n"],
+    [
+      "string.format('%x %x %x', 1e100, 2^63 + 2048, -1)",
+      "$35\r\n0 8000000000000800 ffffffffffffffff\r\n",
+    ],
+    ["string.gsub('a', '(', '<%0>')", "$5\r\n<>a<>\r\n"],
+    ["string.gsub('a', '(', '%1')", "-ERR user_script:1: unfinished capture"],
+    ["string.match('a', '(')", "-ERR user_script:1: unfinished capture"],
+    ["struct.pack('c3', 1)", "-ERR user_script:1: bad argument #3 to 'pack'"],
+  ] as const) {
+    const answer = await client.command("EVAL", `return ${expression}`, "0");
+    assert.equal(answer.slice(0, reply.length), reply, expression);
+  }
 });

@@ -49,11 +49,12 @@ function formatted(lua: Lua, at: number, directive: Directive): ByteString {
       return padded(String.fromCharCode(numberArgument(lua, at, "format") & 0xff), directive);
     case "d":
     case "i":
+      return wholeNumber(int64(numberArgument(lua, at, "format")), directive);
     case "o":
     case "u":
     case "x":
     case "X":
-      return wholeNumber(int64(numberArgument(lua, at, "format")), directive);
+      return wholeNumber(uint64(numberArgument(lua, at, "format")), directive);
     case "e":
     case "E":
     case "f":
@@ -75,6 +76,12 @@ function formatted(lua: Lua, at: number, directive: Directive): ByteString {
 
 function int64(value: number): bigint {
   return Math.abs(value) < 2 ** 63 ? BigInt(Math.trunc(value)) : INT_MIN;
+}
+
+/** As C converts a number without a sign on x86-64. */
+function uint64(value: number): bigint {
+  if (value >= 2 ** 64) return 0n;
+  return value >= 2 ** 63 ? BigInt(value) : int64(value);
 }
 
 function padded(text: ByteString, { flags, width }: Directive): ByteString {
@@ -149,8 +156,10 @@ function quoted(text: ByteString): ByteString {
 function numberWithBase(lua: Lua): number {
   const base = numberArgument(lua, 2, "tonumber");
   if (base < 2 || base > 36) argumentAt(2, "tonumber", "base out of range");
-  const text = lua.typeAt(1) === TYPE.table ? "" : textArgument(lua, 1, "tonumber");
-  lua.spendBytes(text.length * 256);
+  const whole = lua.typeAt(1) === TYPE.table ? "" : textArgument(lua, 1, "tonumber");
+  lua.spendBytes(whole.length * 256);
+  // C takes a zero for the end.
+  const [text = ""] = whole.split("\0", 1);
   const [, sign = "", digits = ""] =
     (base === 16 ? /^\s*([-+]?)(?:0x)?([0-9a-f]+)\s*$/iu : /^\s*([-+]?)([0-9a-z]+)\s*$/iu).exec(
       text,

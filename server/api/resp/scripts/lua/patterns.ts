@@ -15,11 +15,14 @@ const STEPS_PER_LOOK = 4;
 /** Shorter classes and captures cost no more than a step. */
 const LONG_BYTES = 64;
 
+/** Null if it has no end, which is an error only for those who use it. */
+export type Capture = ByteString | number | null;
+
 export interface Match {
   readonly from: number;
   readonly to: number;
   /** Texts, and positions from 1. */
-  readonly captures: readonly (ByteString | number)[];
+  readonly captures: readonly Capture[];
 }
 
 /** One bit for each class, by the code of a byte. */
@@ -75,9 +78,9 @@ export class Pattern {
     return { from, to, captures: this.#starts.map((_, index) => this.#capture(index)) };
   }
 
-  #capture(index: number): ByteString | number {
+  #capture(index: number): Capture {
     const [start = 0, length = OPEN] = [this.#starts[index], this.#lengths[index]];
-    if (length === OPEN) throw new LuaError("unfinished capture");
+    if (length === OPEN) return null;
     return length === POSITION ? start + 1 : this.#text.slice(start, start + length);
   }
 

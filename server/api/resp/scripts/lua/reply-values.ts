@@ -3,9 +3,9 @@
  * rules of Redis: https://redis.io/docs/latest/develop/programmability/lua-api/
  */
 import type { ByteString } from "../../../../kv/index.ts";
+import { textOfDouble } from "../../doubles.ts";
 import type { Protocol } from "../../reply.ts";
 import { type Lua, LuaError, TYPE } from "./lua.ts";
-import { numberText } from "./number-text.ts";
 
 /** Reads one reply of a command, and pushes its value. */
 export class ReplyReader {
@@ -192,7 +192,7 @@ export class ResultWriter {
     if (failed !== undefined) return `-${inOneLine(failed)}\r\n`;
     const ok = this.#field("ok", TYPE.string, () => this.#lua.textAt(-1));
     if (ok !== undefined) return `+${inOneLine(ok)}\r\n`;
-    const double = this.#field("double", TYPE.number, () => numberText(this.#lua.numberAt(-1), 17));
+    const double = this.#field("double", TYPE.number, () => doubleText(this.#lua.numberAt(-1)));
     if (double !== undefined) return this.#client === 3 ? `,${double}\r\n` : bulk(double);
     const map = this.#field("map", TYPE.table, () => this.#pairs(depth, true));
     if (map !== undefined) return map;
@@ -244,6 +244,12 @@ export class ResultWriter {
     lua.cut(-2);
     return `*${count}\r\n${text}`;
   }
+}
+
+/** With the shortest digits, as scores. */
+function doubleText(value: number): ByteString {
+  if (Number.isNaN(value)) return "nan";
+  return Object.is(value, -0) ? "-0" : textOfDouble(value);
 }
 
 function bulk(text: ByteString): ByteString {

@@ -2,7 +2,7 @@
 import type { ByteString } from "../../../../kv/index.ts";
 import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
 import { type HostFunction, type Lua, LuaError, TYPE } from "./lua.ts";
-import { type Match, Pattern } from "./patterns.ts";
+import { type Capture, type Match, Pattern } from "./patterns.ts";
 
 const SPECIAL = /[\^$*+?.([%-]/u;
 
@@ -24,9 +24,15 @@ function pushCaptures(lua: Lua, text: ByteString, match: Match, isWholeIfNone: b
   return captures.length;
 }
 
-function pushCapture(lua: Lua, capture: ByteString | number): void {
-  if (typeof capture === "number") lua.pushNumber(capture);
-  else lua.pushText(capture);
+function pushCapture(lua: Lua, capture: Capture): void {
+  const value = finished(capture);
+  if (typeof value === "number") lua.pushNumber(value);
+  else lua.pushText(value);
+}
+
+function finished(capture: Capture): ByteString | number {
+  if (capture === null) throw new LuaError("unfinished capture");
+  return capture;
 }
 
 function find(lua: Lua): number {
@@ -114,7 +120,7 @@ function replaceAll(lua: Lua): number {
 
 function replacement(lua: Lua, text: ByteString, match: Match, type: number): ByteString {
   const whole = text.slice(match.from, match.to);
-  const first = match.captures[0] ?? whole;
+  const [first = whole] = match.captures;
   if (type === TYPE.number || type === TYPE.string) return expanded(lua.textAt(3), whole, match);
   if (type === TYPE.table) {
     pushCapture(lua, first);
@@ -139,7 +145,7 @@ function expanded(template: ByteString, whole: ByteString, { captures }: Match):
     if (sign === "0" || (sign === "1" && captures.length === 0)) return whole;
     const capture = captures[Number(sign) - 1];
     if (capture === undefined) throw new LuaError("invalid capture index");
-    return String(capture);
+    return String(finished(capture));
   });
 }
 

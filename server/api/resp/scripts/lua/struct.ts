@@ -119,7 +119,8 @@ function packed(lua: Lua, field: Field, at: number): ByteString {
     case "c": {
       const text = textArgument(lua, at, "pack");
       const size = field.size === 0 ? text.length : field.size;
-      if (text.length < size) argumentAt(at, "pack", "string too short");
+      // Redis names the argument behind the text.
+      if (text.length < size) argumentAt(at + 1, "pack", "string too short");
       return text.slice(0, size);
     }
     case "f":
