@@ -27,6 +27,8 @@ const NOT_IN_SCRIPTS = new Set([
   ...NOTHING_THERE.keys(),
   ...["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME", "KEYS", "SCAN", "DBSIZE"],
 ]);
+/** Redis 7.0 refuses most of these in scripts. */
+const WAITING = /^B[LRZ]/u;
 const IN_ANY_ORDER = new Set([
   ...["KEYS", "SCAN", "HGETALL", "HKEYS", "HVALS", "HSCAN", "HRANDFIELD"],
   ...["SMEMBERS", "SSCAN", "SPOP", "SRANDMEMBER", "SINTER", "SUNION", "SDIFF"],
@@ -81,6 +83,7 @@ export async function compareReplies(
   talker.gateway.raiseLevel(family === undefined ? FEATURE_LEVEL : COLLECTIONS_LEVEL);
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
+  const isOld = await redis.isOld();
   const protocol = String(2 + random.below(2));
   await redis.ask(["HELLO", protocol]);
   await talker.command("HELLO", protocol);
@@ -91,6 +94,7 @@ export async function compareReplies(
     const drawing = new Drawing(random, Math.floor(now / 1_000));
     const drawn = drawCommand(drawing, family);
     if (inScripts && (NOT_IN_SCRIPTS.has(drawn[0] ?? "") || isMoment(drawn))) return undefined;
+    if (isOld ? inScripts && WAITING.test(drawn[0] ?? "") : isLowestIndex(drawn)) return undefined;
     const words = inScripts ? drawScript(drawing, drawn) : drawn;
     const [name = ""] = words;
     if (isOpen && (NOT_IN_MULTI.has(name) || isMoment(words))) return undefined;
@@ -146,6 +150,11 @@ function isMoment([name, ...words]: Words): boolean {
   return name === "SET" && words.some((word) => word === "EXAT" || word === "PXAT");
 }
 
+/** Redis 8 takes the lowest 64-bit number for a place in the list (docs/redis.md). */
+function isLowestIndex([name, _key, index]: Words): boolean {
+  return (name === "LSET" || name === "LINDEX") && index === "-9223372036854775808";
+}
+
 /** Removes expired keys by adding an entry, as the log does. */
 async function passTime({ gateway }: Talker): Promise<number> {
   const now = Date.now();
@@ -165,7 +174,25 @@ function differencesIn(asked: readonly Words[], redis: Parsed, ours: Parsed): Di
       differencesIn([each], redis[at + 1] ?? "", ours[at + 1] ?? ""),
     );
   }
-  return isSameReply(words, redis, ours) ? [] : [{ words, redis, ours }];
+  const isSame = words[0] === "EVAL" ? isSameResult : isSameReply;
+  return isSame(words, redis, ours) ? [] : [{ words, redis, ours }];
+}
+
+/** What a script returns of a command is compared like the reply to that command. */
+function isSameResult([, script = "", , ...command]: Words, theirs: Parsed, ours: Parsed): boolean {
+  if (isDeepStrictEqual(theirs, ours)) return true;
+  if (script.includes("{double=")) return isDeepStrictEqual(withScores(theirs), withScores(ours));
+  if (command.length === 0) return false;
+  // Such scripts return something else first, unless the command fails.
+  const hasTwo = script.startsWith("local r");
+  const [one, other] = [theirs, ours].map((reply) => {
+    if (typeof reply === "string") return { reply: reply.replace(/ script: \w{40}, .*$/u, "") };
+    return hasTwo ? { first: reply[1], reply: reply[2] ?? "_" } : { reply };
+  });
+  if (one === undefined || other === undefined) return false;
+  const isOwnError = String(other.reply).startsWith("-") && other.reply !== one.reply;
+  const isFirstSame = isOwnError || isDeepStrictEqual(one.first, other.first);
+  return isFirstSame && isSameReply(command, one.reply, other.reply);
 }
 
 function isSameReply([name = ""]: Words, theirs: Parsed, ours: Parsed): boolean {
@@ -202,15 +229,25 @@ const OWN_NUMBERS: ReadonlySet<unknown> = new Set([
   ...["$idle", "$radix-tree-keys", "$radix-tree-nodes"],
 ]);
 
+/** Fields of XINFO that came after Redis 7.0 (docs/redis.md). */
+const NEWER_FIELD = /^\$(?:inactive$|idmp-|[ip]ids-)/u;
+
 /** Leaves out numbers of streams that need not be equal. */
-function comparable(reply: Parsed): Parsed {
-  if (typeof reply === "string") return reply;
+function comparable(whole: Parsed): Parsed {
+  if (typeof whole === "string") return whole;
+  const isNewer = (one: Parsed | undefined): boolean =>
+    typeof one === "string" && NEWER_FIELD.test(one);
+  const reply = whole.filter((one, at) => !isNewer(one) && !isNewer(whole[at - 1]));
   // An item of XPENDING: id, consumer, idle time and number of deliveries.
   const isPending = reply.length === 5 && /^\$\d+-\d+$/u.test(String(reply[1]));
-  return reply.map((one, at) => {
+  const items = reply.map((one, at) => {
     const isOwn = OWN_NUMBERS.has(reply[at - 1]) || (isPending && at === 3);
     return isOwn ? ":0" : comparable(one);
   });
+  if (items[0] !== "%") return items;
+  // A map that was a table of Lua has an order that depends on all of its fields.
+  const pairs = items.flatMap((one, at) => (at % 2 === 1 ? [[one, items[at + 1] ?? ""]] : []));
+  return ["%", ...pairs.sort(([one], [other]) => (String(one) < String(other) ? -1 : 1))];
 }
 
 function withScores(reply: Parsed): Parsed {

@@ -105,7 +105,7 @@ export function drawScript(draw: Drawing, command: readonly string[]): readonly 
     `return redis.${call}(unpack(ARGV))`,
     `redis.setresp(3) return redis.${call}(unpack(ARGV))`,
     `local r = redis.${call}(unpack(ARGV)) return {type(r), r}`,
-    `redis.${call}(unpack(ARGV)) return redis.call('mget', 'a', 'b')`,
+    `local r = redis.${call}(unpack(ARGV)) return {redis.call('mget', 'a', 'b'), r}`,
   ]);
   const expression = draw.one(EXPRESSIONS)(draw);
   const isCall = draw.one([true, false]);

@@ -42,6 +42,11 @@ export class RedisServer {
     return new RedisServer(child, socket, directory);
   }
 
+  /** Whether it is older than Redis 7.2, which changed some replies. */
+  async isOld(): Promise<boolean> {
+    return /redis_version:(?:[0-6]\.|7\.0\.)/u.test(String(await this.ask(["INFO", "server"])));
+  }
+
   /** Sends one command at a time. */
   async ask(words: readonly string[]): Promise<Parsed> {
     this.#socket.write(encode(words), "latin1");
