@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { PATIENCE_MS, withCluster } from "../support/cluster-process.ts";
+import { PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
 import { LIBRARIES, skipWithout } from "../support/redis/libraries.ts";
+import { snippetsOf } from "../support/snippets.ts";
 
 const JOBS = 300;
 
@@ -63,5 +64,46 @@ test("a queue of BullMQ completes each job when a node is killed", { skip }, asy
     await cluster.process(1).exited;
     cluster.start(1);
     assert.equal((await said.next()).value, `done ${JOBS}`);
+  });
+});
+
+test("the queue of docs/redis.md goes on whichever node is killed", { skip }, async () => {
+  const shown =
+    snippetsOf("docs/redis.md").find(({ text }) => text.includes('"bullmq"'))?.text ?? "";
+  await withCluster({ nodes: 3 }, async (cluster) => {
+    const ports = cluster.nodes.map(({ redis }) => redis.split(":")[1] ?? "");
+    // Only the ports differ from those of `npm start`.
+    const program = shown.replace("63791, 63792, 63793", ports.join());
+    assert.notEqual(program, shown);
+    const child = spawn(process.execPath, ["--input-type=module", "-e", program], {
+      cwd: LIBRARIES,
+      env: { ...process.env, FORCE_COLOR: "0" },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
+    let [newestMs, complaints] = [0, ""];
+    createInterface(child.stdout).on("line", (line) => {
+      newestMs = Math.max(newestMs, Number(/^sent (\d+)$/u.exec(line)?.[1] ?? 0));
+    });
+    child.stderr.on("data", (chunk: Buffer) => {
+      complaints += chunk.toString();
+    });
+    const doesNewJob = async (): Promise<void> => {
+      const sinceMs = Date.now();
+      await until({ what: "a new job is done", limitMs: 6 * PATIENCE_MS }, () => {
+        assert.equal(child.exitCode, null, complaints);
+        return newestMs > sinceMs || undefined;
+      });
+    };
+    try {
+      await doesNewJob();
+      for (const { id } of cluster.nodes) {
+        await cluster.end(id, "SIGKILL");
+        await doesNewJob();
+        cluster.start(id);
+        await cluster.settled(3 * PATIENCE_MS);
+      }
+    } finally {
+      child.kill("SIGKILL");
+    }
   });
 });

@@ -20,7 +20,8 @@ process.stdin.once("data", async () => {
 `;
 
 test("a Redis client that has all addresses goes on when its node is killed", async () => {
-  const snippet = snippetsOf("docs/redis.md").find(({ language }) => language === "js")?.text ?? "";
+  const snippet =
+    snippetsOf("docs/redis.md").find(({ text }) => text.includes('"ioredis"'))?.text ?? "";
   await withCluster({ nodes: 3 }, async (cluster) => {
     await cluster.settled(PATIENCE_MS);
     const ports = [1, 2, 3].map((id) => cluster.node(id).redis.split(":")[1] ?? "");
