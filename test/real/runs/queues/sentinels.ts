@@ -18,7 +18,7 @@ type Sync = (typeof SYNCS)[number];
 
 const HOST = "127.0.0.1";
 const SENTINELS = 3;
-const PATIENCE = { limitMs: 120_000, everyMs: 200 } as const;
+const PATIENCE = { limitMs: 120_000, everyMs: 500 } as const;
 
 export function redisWithSentinels(sync: Sync): WithServers {
   return async (use) => {
@@ -52,25 +52,23 @@ class WatchedRedis implements Servers {
 
   async start(): Promise<void> {
     for (const id of [1, 2]) this.#startServer(id);
-    await this.#replicated();
     const settings = [
       `sentinel monitor mymaster ${HOST} ${this.#portOf(1)} 2`,
       // The defaults, half a minute and three minutes, would only make the run longer.
-      "sentinel down-after-milliseconds mymaster 1000",
+      "sentinel down-after-milliseconds mymaster 2000",
       "sentinel failover-timeout mymaster 5000",
     ];
     for (const port of this.ports) this.#spawn(port, settings, ["--sentinel"]);
     await this.choose();
   }
 
+  /** On a busy machine, the Sentinels may have changed the master by themselves. */
   async choose(): Promise<number> {
-    await this.#replicated();
-    await this.#allSay("know each other", ["MASTER"], /num-other-sentinels\n2\n/u);
-    const replica = new RegExp(
-      `port\\n${this.#portOf(3 - this.#master)}\\n.*flags\\nslave\\n`,
-      "su",
-    );
-    await this.#allSay("see the replica", ["REPLICAS"], replica);
+    const what = "all Sentinels see a master and its replica";
+    this.#master = await until({ what, ...PATIENCE }, async () => {
+      for (const id of [1, 2]) if (await this.#isWatchedMaster(id)) return id;
+      return undefined;
+    });
     return this.#master;
   }
 
@@ -79,8 +77,9 @@ class WatchedRedis implements Servers {
     if (child?.kill("SIGKILL") !== true) throw new Error(`redis-server ${id} does not run`);
     await Promise.all([once(child, "exit"), sleep(deadMs)]);
     this.#master = 3 - id;
-    const named = new RegExp(`^${this.#portOf(this.#master)}$`, "mu");
-    await this.#allSay("name the replica as master", ["GET-MASTER-ADDR-BY-NAME"], named);
+    await until({ what: "the Sentinels name the replica as master", ...PATIENCE }, async () =>
+      (await this.#allName(this.#master)) ? true : undefined,
+    );
     this.#startServer(id);
   }
 
@@ -108,19 +107,22 @@ class WatchedRedis implements Servers {
     this.#processes.set(port, spawn("redis-server", [file, ...flags], { cwd, stdio: "ignore" }));
   }
 
-  async #replicated(): Promise<void> {
-    const port = this.#portOf(3 - this.#master);
-    await until({ what: "the replica has caught up", ...PATIENCE }, async () =>
-      (await ask(port, ["INFO", "replication"])).includes("link_status:up") ? true : undefined,
+  async #isWatchedMaster(id: number): Promise<boolean> {
+    return (
+      (await this.#allName(id)) &&
+      (await ask(this.#portOf(3 - id), ["INFO", "replication"])).includes("link_status:up") &&
+      (await this.#allSay("MASTER", /flags\nmaster\n.*num-other-sentinels\n2\n/su)) &&
+      (await this.#allSay("REPLICAS", /flags\nslave\n/u))
     );
   }
 
-  async #allSay(what: string, words: readonly string[], answer: RegExp): Promise<void> {
-    for (const port of this.ports) {
-      await until({ what: `the Sentinels ${what}`, ...PATIENCE }, async () =>
-        answer.test(await ask(port, ["SENTINEL", ...words, "mymaster"])) ? true : undefined,
-      );
-    }
+  #allName(id: number): Promise<boolean> {
+    return this.#allSay("GET-MASTER-ADDR-BY-NAME", new RegExp(`^${this.#portOf(id)}$`, "mu"));
+  }
+
+  async #allSay(question: string, answer: RegExp): Promise<boolean> {
+    const texts = this.ports.map((port) => ask(port, ["SENTINEL", question, "mymaster"]));
+    return (await Promise.all(texts)).every((text) => answer.test(text));
   }
 }
 
