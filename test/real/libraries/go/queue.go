@@ -16,6 +16,9 @@ import (
 // A task whose worker lost its node is found after a minute and a half.
 const quiet = 3 * time.Minute
 
+// Each server takes one task at a time, so a long run needs many of them.
+const servers = 16
+
 // tasks are those that were done.
 type tasks struct {
 	mutex sync.Mutex
@@ -46,7 +49,7 @@ func runQueue(addresses []string) {
 	mux := asynq.NewServeMux()
 	mux.HandleFunc("mail", all.do)
 	soon := func(int, error, *asynq.Task) time.Duration { return time.Second }
-	for range 2 {
+	for range servers {
 		config := asynq.Config{Concurrency: 10, RetryDelayFunc: soon, LogLevel: asynq.FatalLevel}
 		if err := asynq.NewServer(nodes, config).Start(mux); err != nil {
 			panic(err)
