@@ -23,7 +23,7 @@ import { type CallText, decodeCallText, NEEDS_SCRIPTS, type Unit } from "./call-
 import { Interpreter } from "./interpreter.ts";
 import { ScriptTexts } from "./script-texts.ts";
 import { TOO_MUCH, UnitRun } from "./unit-run.ts";
-import { type WorkClock, WorkLimit } from "./work-limit.ts";
+import { TOGETHER_MS_MAX, UNIT_MS_MAX, type WorkClock, WorkLimit } from "./work-limit.ts";
 
 export interface ScriptHostParts {
   readonly reader: KvReader;
@@ -63,8 +63,8 @@ export class ScriptHost implements CallRunner<KvResult> {
   constructor(parts: ScriptHostParts) {
     this.#parts = parts;
     this.#keyring = new Keyring(parts);
-    this.#limit = new WorkLimit(parts.workClock);
-    this.#limitTogether = new WorkLimit(parts.workClock);
+    this.#limit = new WorkLimit(parts.workClock, UNIT_MS_MAX);
+    this.#limitTogether = new WorkLimit(parts.workClock, TOGETHER_MS_MAX);
     this.#table = new CommandTable(() => parts.reader.featureLevel);
   }
 
@@ -164,7 +164,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     try {
       // A new leader does this for the first script, whose own time begins afterwards.
       if (hasScripts(unit)) this.#interpreter.load();
-      limit.begin(unit.watched !== undefined);
+      limit.begin();
       text = run.execute(unit);
     } catch (error) {
       // Only the draft is affected, so the node need not end.

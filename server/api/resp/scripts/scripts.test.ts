@@ -113,7 +113,7 @@ test("a script whose commands take long has done nothing", async () => {
   assert.equal(await client.command("EVAL", "return redis.call('incr', 'a')", "0"), ":1\r\n");
 });
 
-test("a transaction with scripts has twice the time of one script", async () => {
+test("the commands of a script, or of a transaction with scripts, have a fifth of a second", async () => {
   const client = talker();
   const together = async (count: number): Promise<string> => {
     await client.command("MULTI");
@@ -126,6 +126,9 @@ test("a transaction with scripts has twice the time of one script", async () => 
   assert.match(await together(12), /^\*12\r\n/u);
   assert.match(await together(60), /^-ERR the script runs too long/u);
   assert.equal(await client.command("GET", "a"), "$2\r\n12\r\n");
+  const counting = "for n = 1, ARGV[1] do redis.call('incr', 'a') end return 1";
+  assert.equal(await client.command("EVAL", counting, "0", "25"), ":1\r\n");
+  assert.match(await client.command("EVAL", counting, "0", "50"), /^-ERR the script runs too/u);
 });
 
 test("a script ends as soon as it has written too much", async () => {

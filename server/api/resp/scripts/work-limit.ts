@@ -9,28 +9,32 @@ export interface WorkClock extends Pick<Clock, "now"> {
   readonly cpuMs: () => number;
 }
 
-/** Meanwhile the node does nothing else. */
-const WORK_MS_MAX = 100;
-/** BullMQ adds a flow as one transaction, with a script for each job. Followers wait for 250 ms. */
-const TRANSACTION_MS_MAX = 200;
+/**
+ * Meanwhile the node does nothing else, and followers wait for 250 ms. BullMQ needs that long on a
+ * slow machine: it removes a thousand jobs in one script, and adds a flow in one transaction.
+ */
+export const UNIT_MS_MAX = 200;
+/** After this, the scripts that came together go on in another turn. */
+export const TOGETHER_MS_MAX = 100;
+const FAR_MS_MAX = 300;
 /** Reading the CPU time is a call of the system, so short scripts share one reading. */
 const FRESH_MS = 2;
 
 export class WorkLimit {
   readonly #clock: WorkClock;
+  readonly #mostMs: number;
   #sinceMs = 0;
   #sinceCpuMs = 0;
-  #mostMs = WORK_MS_MAX;
   #readAtMs = Number.NEGATIVE_INFINITY;
   #readCpuMs = 0;
 
-  constructor(clock: WorkClock) {
+  constructor(clock: WorkClock, mostMs: number) {
+    this.#mostMs = mostMs;
     this.#clock = clock;
     this.begin();
   }
 
-  begin(isTransaction = false): void {
-    this.#mostMs = isTransaction ? TRANSACTION_MS_MAX : WORK_MS_MAX;
+  begin(): void {
     this.#sinceMs = this.#clock.now();
     this.#sinceCpuMs = this.#cpuMsAt(this.#sinceMs);
   }
@@ -41,7 +45,7 @@ export class WorkLimit {
 
   /** The number of steps ends a script earlier, unless some of them take long. */
   get isFarOver(): boolean {
-    return this.#hasTaken(3 * WORK_MS_MAX);
+    return this.#hasTaken(FAR_MS_MAX);
   }
 
   #hasTaken(ms: number): boolean {
