@@ -15,8 +15,8 @@ export interface QueueOptions {
   readonly command: readonly string[];
   readonly servers: WithServers;
   /**
-   * "busy": each kill comes while jobs are added and done. "calm": a while after they were added, so
-   * that a short run seldom waits the minutes after which some libraries find an interrupted job.
+   * "busy": each kill comes while jobs are added and done. "calm": a while after they were added,
+   * so that a short run seldom waits the minutes until some libraries find an interrupted job.
    */
   readonly moment: "busy" | "calm";
   readonly jobs: number;

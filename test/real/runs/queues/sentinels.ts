@@ -1,5 +1,5 @@
 /**
- * Real Redis for a comparison: a master, a replica and three Sentinels. Everything is in its favour:
+ * Real Redis for a comparison: a master, a replica and three Sentinels. All is in its favour:
  * the replica is on the same machine, and has caught up before the master is killed again.
  */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
