@@ -2,8 +2,6 @@
 import os
 import sys
 from celery import Celery
-from kombu.exceptions import OperationalError
-from redis.exceptions import RedisError
 
 sys.dont_write_bytecode = True
 from jobs import add_jobs, end_with_parent, say
@@ -32,4 +30,5 @@ if is_worker:
     alone = ["--without-gossip", "--without-mingle", "--without-heartbeat"]
     app.worker_main(["--quiet", "worker", "--pool", "solo", "--logfile", os.devnull, *alone])
 else:
-    add_jobs(__file__, ports, mail.delay, (OperationalError, RedisError))
+    # A connection that is lost while it is renewed raises all kinds of errors.
+    add_jobs(__file__, ports, mail.delay, Exception)
