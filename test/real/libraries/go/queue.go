@@ -16,6 +16,9 @@ import (
 // A task whose worker lost its node is found after a minute and a half.
 const quiet = 3 * time.Minute
 
+// Each server takes one task at a time, so a long run needs many of them.
+const servers = 16
+
 // tasks are those that were done.
 type tasks struct {
 	mutex sync.Mutex
@@ -39,14 +42,14 @@ func (t *tasks) areOver(count int) bool {
 	return len(t.done) >= count || time.Since(t.last) > quiet
 }
 
-// runQueue does what bull.mjs does: for each number that it reads, it adds as many tasks.
+// runQueue does what jobs.mjs describes: for each number that it reads, it adds as many tasks.
 func runQueue(addresses []string) {
 	nodes := asynq.RedisFailoverClientOpt{MasterName: "mymaster", SentinelAddrs: addresses}
 	all := &tasks{done: map[string]bool{}, last: time.Now()}
 	mux := asynq.NewServeMux()
 	mux.HandleFunc("mail", all.do)
 	soon := func(int, error, *asynq.Task) time.Duration { return time.Second }
-	for range 2 {
+	for range servers {
 		config := asynq.Config{Concurrency: 10, RetryDelayFunc: soon, LogLevel: asynq.FatalLevel}
 		if err := asynq.NewServer(nodes, config).Start(mux); err != nil {
 			panic(err)
