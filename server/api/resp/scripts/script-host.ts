@@ -153,7 +153,13 @@ export class ScriptHost implements CallRunner<KvResult> {
     this.#lastTimeUs = Math.max(this.#lastTimeUs + 1, wallUs);
     const limit = this.#limit;
     const run = new UnitRun({
-      ...{ draft, caller, protocol, outbox, limit, log, reader },
+      draft,
+      caller,
+      protocol,
+      outbox,
+      limit,
+      log,
+      reader,
       table: this.#table,
       interpreter: this.#interpreter,
       scripts: this.#scripts,
