@@ -37,6 +37,8 @@ import { TurnTiming } from "./turn-timing.ts";
 
 /** How long the commit index waits for another append, which would carry it to the followers. */
 const COMMIT_NOTICE_MS = 1;
+/** After this many commands at once it waits for the tick, since their clients will send more. */
+const BUSY_COMMANDS = 4;
 
 export class Loop<Result> {
   readonly transport: Transport<Result>;
@@ -56,6 +58,7 @@ export class Loop<Result> {
   readonly #listeners: (() => void)[] = [];
   readonly #timing: TurnTiming;
   #commitNotice: Timer | undefined;
+  #isBusy = false;
   #isClosed = false;
 
   constructor(options: ReplicaOptions<Result>, parts: Parts<Result>, member: MembershipView) {
@@ -126,7 +129,7 @@ export class Loop<Result> {
     // A Ready contains only a few milliseconds of work. The next turn handles the rest of a long
     // backlog, so that heartbeats and reads need not wait for all of it.
     if (node.hasReady()) this.askTurn();
-    else this.#tellCommitSoon(COMMIT_NOTICE_MS);
+    else if (!this.#isBusy) this.#tellCommitSoon(COMMIT_NOTICE_MS);
     if (this.#ticker.isResting && !this.#inbox.isAtRest) this.#ticker.wake();
   }
 
@@ -292,6 +295,7 @@ export class Loop<Result> {
     node.applied(last.index);
     const commandCount = snapshotter.applied(entries, machine.revision - revisionBefore);
     checkpoints?.applied(commandCount);
+    this.#isBusy = commandCount >= BUSY_COMMANDS;
     requests.entriesApplied(entries, last.index);
     changes.applied(entries);
     this.#memberLog.applied(entries, requests.reads.isCaughtUp);

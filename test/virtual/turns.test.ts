@@ -13,6 +13,7 @@ const MIB = 1024 * 1024;
 const ENTRIES_MAX = 700;
 /** The leader waits a millisecond for another write, and then tells what is committed. */
 const NOTICE_MS = 4;
+const TICK_MS = 10;
 /** How long a message takes, so that other delays are small beside it. */
 const HOP_MS = 10;
 const LINEARIZABLE = { consistency: "linearizable", minRevision: 0, forward: true } as const;
@@ -140,6 +141,22 @@ test("a follower applies a lone write soon after its answer, for whoever watches
     const [first, ...others] = cluster.nodes.map(({ machine }) => machine.revision);
     assert.deepEqual(others, [first, first], `after write ${lone}`);
   }
+});
+
+test("after many writes at once, the next append tells what is committed, or else the tick", () => {
+  const cluster = new GuardedCluster(1);
+  cluster.write(1);
+  const revisions = () => new Set(cluster.nodes.map(({ machine }) => machine.revision));
+  let waited = 0;
+  for (let burst = 0; burst < 20; burst += 1) {
+    cluster.run(200 + burst);
+    cluster.burst(10);
+    cluster.run(NOTICE_MS);
+    if (revisions().size > 1) waited += 1;
+    cluster.run(TICK_MS);
+    assert.equal(revisions().size, 1, `after burst ${burst}`);
+  }
+  assert.ok(waited >= 10, `only ${waited} of 20 bursts had no message of their own`);
 });
 
 test("an idle leader wakes up once for each heartbeat, and a follower seldom by itself", (t) => {
