@@ -272,6 +272,32 @@ describe("the verdict", () => {
     assert.throws(() => requireLinearizable(history, options), /^NotLinearizableError: UNDECIDED/u);
   });
 
+  test("comes soon if a write without a revision is read much later, beside lost answers", () => {
+    const keys = ["a", "b", ...Array.from({ length: 10 }, (_, index) => `lost ${index}`)];
+    const reads = keys.map((key) => ({ kind: "get", key }) as const);
+    const nothing = keys.map(() => ({ kind: "record", record: null }) as const);
+    const history = [
+      // The transaction makes one part of all keys.
+      operation(
+        "1 2",
+        { kind: "txn", compare: [], success: reads, failure: [] },
+        { kind: "txn", succeeded: true, results: nothing },
+      ),
+      put("3 30", "b", "y 1 2"),
+      put("4 30", "a", "x"),
+      ...keys.slice(2).map((key, index) => put(String(5 + index), key, key)),
+      put("31 32", "b", "z 2 9"),
+      list("33 34", { a: "x 1 1", b: "z 2 9" }, 50),
+    ];
+    assert.equal(checkHistory(history, { stepsMax: 1_000 }).kind, "linearizable");
+  });
+
+  test("holds a write without a revision to the one with which it was read", () => {
+    const writes = [put("1 2", "a", "x"), put("3 4", "a", "y 2 5")];
+    assertGood(...writes, get("1 9", "a", "x 1 4"));
+    assertBad(...writes, get("1 9", "a", "x 1 6"));
+  });
+
   test("is the same for any order of the lines", () => {
     assert.equal(isGood(...bad.toReversed()), false);
     assert.equal(isGood(...bad.slice(0, 2).toReversed()), true);

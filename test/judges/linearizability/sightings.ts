@@ -1,9 +1,12 @@
 /**
- * Information from the answers of other clients about writes without an answer.
+ * Information from the answers of other clients about writes without an answer, or revision.
  *
  * - If a client saw the value of such a write, the write took effect before the first such client
  *   had its answer, and the record in that answer is also the answer to the write. This is only
  *   certain if no other operation wrote the same value.
+ * - Answers of the Redis protocol name no revision. If a client saw the record with its revision,
+ *   that is added. Otherwise the search would notice a wrong order only at that client's answer,
+ *   and try all groups of the writes without an answer in between.
  * - Values that nobody saw are interchangeable. All such writes get the same value, so that the
  *   search does not try each of them in the place of every other.
  */
@@ -38,6 +41,8 @@ export class Sightings {
   /** The number of writes, by key and value. */
   readonly #writers = new Map<string, number>();
   readonly #sightings = new Map<string, Sighting>();
+  /** The revisions with which records were seen, by key and value. */
+  readonly #revisions = new Map<string, number>();
   /** The keys whose value was compared, whether or not any client saw it. */
   readonly #compared = new Set<string>();
 
@@ -51,7 +56,8 @@ export class Sightings {
   complete(source: HistoryOperation): KvOperation {
     const { input, callOrder } = source;
     if (source.outcome === "ok") {
-      return { source, input, output: source.output, callOrder, returnOrder: source.returnOrder };
+      const { returnOrder } = source;
+      return { source, input, output: this.#withRevision(source), callOrder, returnOrder };
     }
     const open = { source, input, output: undefined, callOrder, returnOrder: undefined };
     switch (input.kind) {
@@ -77,6 +83,21 @@ export class Sightings {
       default:
         return open;
     }
+  }
+
+  #withRevision({ input, output }: AnsweredOperation): Output {
+    if (output.revision !== undefined) return output;
+    let parts: readonly SingleInput[] = [];
+    if (input.kind === "put" && output.kind === "put") parts = [input];
+    else if (input.kind === "txn" && output.kind === "txn") {
+      parts = output.succeeded ? input.success : input.failure;
+    }
+    for (const part of parts) {
+      if (part.kind !== "put" || this.#writers.get(nameOf(part)) !== 1) continue;
+      const revision = this.#revisions.get(nameOf(part));
+      if (revision !== undefined) return { ...output, revision };
+    }
+    return output;
   }
 
   #completeTxn(
@@ -126,6 +147,7 @@ export class Sightings {
   #noteSightings({ input, output, returnOrder }: AnsweredOperation): void {
     for (const { key, record } of recordsSeen(input, output)) {
       const name = nameOf({ key, value: record.value });
+      if (record.revision !== undefined) this.#revisions.set(name, record.revision);
       const earlier = this.#sightings.get(name);
       if (earlier !== undefined && earlier.returnOrder <= returnOrder) continue;
       this.#sightings.set(name, { record, returnOrder });
