@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import * as fs from "node:fs";
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -61,6 +62,31 @@ test("where directories cannot be synced, as on Windows, a node does without", a
   fileSystem.syncDirectorySync(missing);
   const error = await new Promise((resolve) => fileSystem.syncDirectory(missing, resolve));
   assert.equal(error, undefined);
+});
+
+test("nodes that start together may both find that their common folder is missing", (t) => {
+  const common = join(temporaryDirectory(), "data");
+  const { existsSync } = fs;
+  const { mock } = t.mock.method(fs, "existsSync", (path: string) => {
+    const exists = existsSync(path);
+    // The other node creates it right after this one has looked.
+    if (path === common && !exists) fs.mkdirSync(common);
+    return exists;
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+  new NodeFileSystem().makeDirectorySync(join(common, "node1"));
+  assert.ok(mock.callCount() > 0);
+  assert.deepEqual(fs.readdirSync(common), ["node1"]);
+});
+
+test("a link that leads nowhere is no directory", () => {
+  const link = join(temporaryDirectory(), "link");
+  fs.symlinkSync("nowhere", link);
+  assert.throws(() => new NodeFileSystem().makeDirectorySync(link), { errno: "EEXIST" });
 });
 
 test("files and directories are for their owner only", () => {

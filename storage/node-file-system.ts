@@ -282,7 +282,14 @@ class NodeFile implements File {
 function makeMissingDirectories(path: string): readonly string[] {
   const missing: string[] = [];
   for (let at = resolve(path); !nodeFs.existsSync(at); at = dirname(at)) missing.unshift(at);
-  for (const directory of missing) nodeFs.mkdirSync(directory, { mode: DIRECTORY_MODE });
+  for (const directory of missing) {
+    try {
+      nodeFs.mkdirSync(directory, { mode: DIRECTORY_MODE });
+    } catch (error) {
+      // Nodes that start together all create the folder that contains theirs.
+      if (!nodeFs.existsSync(directory)) throw error;
+    }
+  }
   if (nodeFs.statSync(path).isDirectory()) return missing;
   throw new FileSystemError("mkdir", path, "ENOTDIR");
 }
