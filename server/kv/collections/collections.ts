@@ -11,7 +11,7 @@
  * fixed number of them, the same on every replica, since they are part of the state's hash.
  */
 import type { HashSum } from "../snapshot/hash-sum.ts";
-import { type ByteRange, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, wholeOf } from "../store/byte-range.ts";
 import { Deadlines } from "../store/deadlines.ts";
 import type {
   EndingRecords,
@@ -224,8 +224,8 @@ export class Collections {
   /** Returns copies of the first keys of a range. */
   #keysIn(range: KeyRange, countMax: number): readonly ByteRange[] {
     const keys: ByteRange[] = [];
-    this.elements.scan(range, ({ key: { bytes, from, to } }) => {
-      keys.push(wholeOf(Buffer.from(bytes.subarray(from, to))));
+    this.elements.scan(range, ({ key }) => {
+      keys.push(copyOf(key));
       return keys.length < countMax;
     });
     return keys;

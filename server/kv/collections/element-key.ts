@@ -14,7 +14,7 @@
  *   hash, and the value has all of it (element.ts).
  */
 import { createHash } from "node:crypto";
-import { type ByteRange, copyRange, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, copyRange, wholeOf } from "../store/byte-range.ts";
 import type { KeyRange } from "../store/record-store.ts";
 
 export interface CollectionId {
@@ -51,20 +51,20 @@ export const LEFTOVERS: KeyRange = {
 
 /** The key that says that records whose keys begin like this one remain. */
 export function leftoverOf(beginning: ByteRange): ByteRange {
-  const key = Buffer.from(beginning.bytes.subarray(beginning.from, beginning.to));
+  const key = copyOf(beginning).bytes;
   key[0] = LEFTOVER;
   return wholeOf(key);
 }
 
-export function rangeOfLeftover({ bytes, from, to }: ByteRange): KeyRange {
-  const start = Buffer.from(bytes.subarray(from, to));
+export function rangeOfLeftover(leftover: ByteRange): KeyRange {
+  const start = copyOf(leftover).bytes;
   start[0] = ELEMENT;
   return rangeBehind(wholeOf(start));
 }
 
 /** All keys with this beginning. */
 export function rangeBehind(beginning: ByteRange): KeyRange {
-  const end = Buffer.from(beginning.bytes.subarray(beginning.from, beginning.to));
+  const end = copyOf(beginning).bytes;
   // The first byte says what the record is, so there is always a next beginning.
   for (let at = end.length - 1; at >= 0; at -= 1) {
     const byte = (end[at] ?? 0) + 1;
@@ -77,7 +77,7 @@ export function rangeBehind(beginning: ByteRange): KeyRange {
 /** All records of a collection, or those of one order. */
 export function rangeOfCollection(id: CollectionId, order?: Order): KeyRange {
   const start = begun(ELEMENT, id, ORDER_AT + 1);
-  const end = Buffer.from(start);
+  const end = begun(ELEMENT, id, ORDER_AT + 1);
   start[ORDER_AT] = order === undefined ? 0 : ORDERS[order];
   end[ORDER_AT] = order === undefined ? BEHIND_ORDERS : ORDERS[order] + 1;
   return { start: wholeOf(start), end: wholeOf(end) };

@@ -14,7 +14,7 @@ import type {
   SetItemOperation,
   TrimOperation,
 } from "../command/list-operation.ts";
-import { type ByteRange, isEqual, textOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, isEqual, textOf } from "../store/byte-range.ts";
 import type { StoredRecord } from "../store/record-store.ts";
 import { bytesOfRecord, recordBytes } from "../store/version.ts";
 import type { Budget } from "../transaction/budget.ts";
@@ -326,9 +326,4 @@ export class ListOperations {
 
 function newList(revision: number): Changing {
   return { kind: "list", id: { revision, ordinal: 0 }, length: 0, bytes: 0, expiresAt: 0 };
-}
-
-/** Results of a store are only valid until its next write. */
-function copyOf({ bytes, from, to }: ByteRange): ByteRange {
-  return wholeOf(Buffer.from(bytes.subarray(from, to)));
 }

@@ -3,7 +3,7 @@
  * copied page by page while the values are scanned. A head is shown as a record with an empty
  * value, which says what the collection is.
  */
-import { type ByteRange, compareRanges, textOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, compareRanges, copyOf, textOf, wholeOf } from "../store/byte-range.ts";
 import type {
   KeyRange,
   PassOver,
@@ -140,8 +140,4 @@ function shownHead(head: StoredRecord): StoredRecord {
     copy: () => record,
     copyWithKey: () => ({ key: textOf(key), record }),
   };
-}
-
-function copyOf({ bytes, from, to }: ByteRange): ByteRange {
-  return wholeOf(Buffer.from(bytes.subarray(from, to)));
 }

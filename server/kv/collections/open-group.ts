@@ -4,10 +4,10 @@
  */
 import { assert } from "../../../raft/index.ts";
 import type { EntryId } from "../command/stream-operation.ts";
-import { type ByteRange, textOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, textOf, wholeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import { recordBytes } from "../store/version.ts";
-import { copyOf, type OpenStream } from "./open-stream.ts";
+import type { OpenStream } from "./open-stream.ts";
 import {
   consumerKey,
   consumerNameKey,

@@ -2,7 +2,7 @@
  * A stream while one operation changes it. It counts its records, and its head is written at the
  * end. Unlike other collections, a stream may be empty.
  */
-import { type ByteRange, wholeOf } from "../store/byte-range.ts";
+import type { ByteRange } from "../store/byte-range.ts";
 import type { StoredRecord } from "../store/record-store.ts";
 import { bytesOfRecord, recordBytes } from "../store/version.ts";
 import type { Moment } from "../transaction/moment.ts";
@@ -81,9 +81,4 @@ export class OpenStream {
     collections.put(key, head, written);
     records.advance(revision);
   }
-}
-
-/** Results of a store are only valid until its next write. */
-export function copyOf({ bytes, from, to }: ByteRange): ByteRange {
-  return wholeOf(Buffer.from(bytes.subarray(from, to)));
 }

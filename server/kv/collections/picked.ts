@@ -8,7 +8,7 @@ import type {
   ElementsOperation,
   RankOperation,
 } from "../command/collection-operation.ts";
-import { type ByteRange, compareRanges, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, compareRanges, copyOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
 import { DRAWN_MAX, drawRanks } from "./draw.ts";
 import { type Element, elementByScore, elementOf } from "./element.ts";
@@ -144,8 +144,8 @@ function finderOf(
   const wanted = new Set(ranks);
   const keys = new Map<number, ByteRange>();
   let rank = 0;
-  elements.scan(range, ({ key: { bytes, from, to } }) => {
-    if (wanted.has(rank)) keys.set(rank, wholeOf(Buffer.from(bytes.subarray(from, to))));
+  elements.scan(range, ({ key }) => {
+    if (wanted.has(rank)) keys.set(rank, copyOf(key));
     rank += 1;
     return keys.size < wanted.size;
   });
@@ -218,8 +218,7 @@ function visitSpan(
   if (offset > 0) {
     const first = elements.nth(range, offset);
     if (first === undefined) return;
-    const { bytes, from, to } = first.key;
-    const key = wholeOf(Buffer.from(bytes.subarray(from, to)));
+    const key = copyOf(first.key);
     rest = range.reverse === true ? { ...range, end: keyBehind(key) } : { ...range, start: key };
   }
   let left = count;

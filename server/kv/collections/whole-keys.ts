@@ -4,7 +4,7 @@
  */
 import type { OperationResult } from "../answers/result.ts";
 import type { CopyOperation } from "../command/operation.ts";
-import { type ByteRange, isEqual, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, isEqual } from "../store/byte-range.ts";
 import type { KeyRange, RecordView, Removal, StoredRecord } from "../store/record-store.ts";
 import type { Collections, KeyStores } from "./collections.ts";
 import { type CollectionId, rangeOfCollection, withId } from "./element-key.ts";
@@ -107,9 +107,4 @@ function rangesOf(elements: RecordView, head: Head): readonly KeyRange[] {
   return head.stream === undefined
     ? [rangeOfCollection(head.id)]
     : rangesOfStream(elements, head.id);
-}
-
-/** Results of a store are only valid until its next write. */
-function copyOf({ bytes, from, to }: ByteRange): ByteRange {
-  return wholeOf(Buffer.from(bytes.subarray(from, to)));
 }

@@ -2,8 +2,10 @@
  * The elements of collections with changes that are only tried. They never expire, so the store
  * behind them can count, and find an element by its rank.
  */
-import { rangeOf } from "../store/byte-range.ts";
+import { keyBehind } from "../collections/element-key.ts";
+import { copyOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
+import { compareIn, growthBy } from "./draft-changes.ts";
 import { DraftStore } from "./draft-store.ts";
 
 export class DraftElements extends DraftStore {
@@ -15,16 +17,25 @@ export class DraftElements extends DraftStore {
   }
 
   override count(range: KeyRange): number {
-    let count = this.#base.count(range);
-    for (const [key, record] of this.changedIn(range)) {
-      const before = this.#base.find(rangeOf(key));
-      count += (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
-    }
-    return count;
+    return this.#base.count(range) + growthBy(this.changedIn(range));
   }
 
+  /** The store behind finds a record shortly before the wanted one, and a scan does the rest. */
   override nth(range: KeyRange, place: number): StoredRecord | undefined {
-    const isSame = this.changedIn(range).length === 0;
-    return isSame ? this.#base.nth(range, place) : super.nth(range, place);
+    const changes = this.changedIn(range);
+    if (changes.length === 0) return this.#base.nth(range, place);
+    if (place <= changes.length) return super.nth(range, place);
+    // Each change moves a record by one place at most.
+    const nearPlace = place - changes.length;
+    const near = this.#base.nth(range, nearPlace);
+    if (near === undefined) return undefined;
+    const key = copyOf(near.key);
+    const before = changes.filter((change) => compareIn(range, change.key, key) < 0);
+    const { start, end, reverse = false } = range;
+    const rest = reverse ? { start, end: keyBehind(key), reverse } : { start: key, end, reverse };
+    return super.nth(rest, place - nearPlace - growthBy(before));
   }
+
+  /** What changes an element also changes the head, so the log checks only that. */
+  protected override see(): void {}
 }

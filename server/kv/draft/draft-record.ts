@@ -1,5 +1,5 @@
 /** A record that is only tried: it has its own copy of key and value. */
-import { type ByteRange, copyRange, textOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, textOf } from "../store/byte-range.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../store/record-store.ts";
 
@@ -17,8 +17,8 @@ export class DraftRecord implements StoredRecord {
   #value: ByteString | undefined;
 
   constructor(key: ByteRange, value: ByteRange, numbers: RecordNumbers) {
-    this.key = ownCopy(key);
-    this.valueBytes = ownCopy(value);
+    this.key = copyOf(key);
+    this.valueBytes = copyOf(value);
     this.type = numbers.type;
     this.revision = numbers.revision;
     this.createRevision = numbers.createRevision;
@@ -43,10 +43,4 @@ export class DraftRecord implements StoredRecord {
   copyWithKey(): KeyedRecord {
     return { key: textOf(this.key), record: this.copy() };
   }
-}
-
-function ownCopy(range: ByteRange): ByteRange {
-  const bytes = Buffer.allocUnsafe(range.to - range.from);
-  copyRange(range, bytes, 0);
-  return wholeOf(bytes);
 }

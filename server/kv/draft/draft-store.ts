@@ -6,7 +6,7 @@
  * still the same. A record that is due counts as deleted: the log deletes it before anything else.
  */
 import type { ClusterTime } from "../../../raft/index.ts";
-import { type ByteRange, rangeOf, textOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, rangeOf, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import {
   countByScan,
@@ -21,15 +21,10 @@ import {
   type Written,
 } from "../store/record-store.ts";
 import { numbersOfWrite, recordBytes } from "../store/version.ts";
+import { compareIn, type DraftChange, DraftChanges } from "./draft-changes.ts";
 import { DraftRecord } from "./draft-record.ts";
 
-/** What a key had before a change, to undo it. */
-interface Former {
-  readonly key: ByteString;
-  /** Whether the key was changed before. */
-  readonly wasChanged: boolean;
-  readonly record: StoredRecord | undefined;
-}
+type Before = Omit<DraftChange, "key">;
 
 export class DraftStore implements LoadedStore {
   readonly revision: number;
@@ -46,8 +41,7 @@ export class DraftStore implements LoadedStore {
   readonly seen = new Map<ByteString, number>();
   readonly #base: RecordStore;
   readonly #now: ClusterTime;
-  readonly #changed = new Map<ByteString, StoredRecord | undefined>();
-  #former: Former[] = [];
+  readonly #changed = new DraftChanges();
   #keptSize: number;
   #keptBytes: number;
 
@@ -64,29 +58,28 @@ export class DraftStore implements LoadedStore {
 
   /** Makes all changes until now final. */
   keep(): void {
-    this.#former = [];
+    this.#changed.keep();
     this.#keptSize = this.size;
     this.#keptBytes = this.recordBytes;
   }
 
   /** Undoes the changes since `keep`. */
   undo(): void {
-    for (const { key, wasChanged, record } of this.#former.reverse()) {
-      if (wasChanged) this.#changed.set(key, record);
-      else this.#changed.delete(key);
-    }
-    this.#former = [];
+    this.#changed.undo();
     this.size = this.#keptSize;
     this.recordBytes = this.#keptBytes;
   }
 
   find(key: ByteRange): StoredRecord | undefined {
-    const name = textOf(key);
-    const changed = this.#changed.get(name);
-    if (changed !== undefined || this.#changed.has(name)) return changed;
+    const change = this.#changed.find(key);
+    if (change !== undefined) return change.record;
     const found = this.#alive(this.#base.find(key));
-    this.seen.set(name, found?.revision ?? 0);
+    this.see(key, found);
     return found;
+  }
+
+  protected see(key: ByteRange, record: StoredRecord | undefined): void {
+    this.seen.set(textOf(key), record?.revision ?? 0);
   }
 
   /** The revision of a record before any change; 0 without one. */
@@ -95,46 +88,41 @@ export class DraftStore implements LoadedStore {
   }
 
   hasChanged(key: ByteString): boolean {
-    return this.#changed.has(key);
+    return this.#changed.find(rangeOf(key)) !== undefined;
   }
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
     const before = this.#before(key);
-    const numbers = numbersOfWrite(before && numbersOfRecord(before), written);
+    const numbers = numbersOfWrite(before.record && numbersOfRecord(before.record), written);
     const record = new DraftRecord(key, value, numbers);
-    this.#change(textOf(key), before, record);
+    this.#change(record.key, before, record);
     return record;
   }
 
   remove(key: ByteRange): void {
-    this.#change(textOf(key), this.#before(key), undefined);
+    this.#change(copyOf(key), this.#before(key), undefined);
   }
 
   scan(range: KeyRange, visit: Visit): void {
     this.hasReadRanges = true;
     const own = this.changedIn(range);
-    const isBefore = (a: ByteString, b: ByteString): boolean =>
-      range.reverse === true ? a > b : a < b;
     let at = 0;
     let isOver = false;
-    /** Visits the changed records before this key, or all of them. */
-    const visitOwn = (end: ByteString | undefined): boolean => {
-      for (; at < own.length; at += 1) {
-        const [key, record] = own[at] ?? ["", undefined];
-        if (end !== undefined && !isBefore(key, end)) return true;
-        if (record !== undefined && !visit(record)) return false;
+    this.#base.scan(range, (stored) => {
+      for (let change = own[at]; change !== undefined; change = own[at]) {
+        const order = compareIn(range, change.key, stored.key);
+        if (order > 0) break;
+        at += 1;
+        isOver = change.record !== undefined && !visit(change.record);
+        if (isOver || order === 0) return !isOver;
       }
-      return true;
-    };
-    this.#base.scan(range, (record) => {
-      const key = textOf(record.key);
-      isOver = !visitOwn(key);
-      if (!isOver && !this.#changed.has(key) && this.#alive(record) !== undefined) {
-        isOver = !visit(record);
-      }
+      isOver = this.#alive(stored) !== undefined && !visit(stored);
       return !isOver;
     });
-    if (!isOver) visitOwn(undefined);
+    for (; !isOver && at < own.length; at += 1) {
+      const record = own[at]?.record;
+      isOver = record !== undefined && !visit(record);
+    }
   }
 
   count(range: KeyRange): number {
@@ -202,33 +190,23 @@ export class DraftStore implements LoadedStore {
   }
 
   /** Does not count as a look: an unconditional write does not depend on the previous record. */
-  #before(key: ByteRange): StoredRecord | undefined {
-    const name = textOf(key);
-    return this.#changed.has(name) ? this.#changed.get(name) : this.#alive(this.#base.find(key));
+  #before(key: ByteRange): Before {
+    const change = this.#changed.find(key);
+    if (change !== undefined) return change;
+    const record = this.#alive(this.#base.find(key));
+    return { record, wasThere: record !== undefined };
   }
 
-  #change(key: ByteString, before: StoredRecord | undefined, after: StoredRecord | undefined) {
-    const wasChanged = this.#changed.has(key);
-    this.#former.push({ key, wasChanged, record: wasChanged ? before : undefined });
-    this.size += (after === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
-    this.recordBytes += bytesOf(after) - bytesOf(before);
-    this.#changed.set(key, after);
+  #change(key: ByteRange, before: Before, record: StoredRecord | undefined): void {
+    this.size += (record === undefined ? 0 : 1) - (before.record === undefined ? 0 : 1);
+    this.recordBytes += bytesOf(record) - bytesOf(before.record);
+    this.#changed.set({ key, record, wasThere: before.wasThere });
     this.changes += 1;
   }
 
   /** The changed keys of a range, in its order. */
-  changedIn({ start, end, reverse }: KeyRange): [ByteString, StoredRecord | undefined][] {
-    const first = textOf(start);
-    const last = end === undefined ? undefined : textOf(end);
-    const found: [ByteString, StoredRecord | undefined][] = [];
-    // Scripts come here for most commands, with thousands of changes, so those are not copied.
-    for (const key of this.#changed.keys()) {
-      if (key >= first && (last === undefined || key < last)) {
-        found.push([key, this.#changed.get(key)]);
-      }
-    }
-    const sign = reverse === true ? -1 : 1;
-    return found.sort(([a], [b]) => (a < b ? -sign : sign));
+  protected changedIn(range: KeyRange): readonly DraftChange[] {
+    return this.#changed.within(range);
   }
 }
 

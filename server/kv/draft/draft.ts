@@ -42,6 +42,8 @@ export interface Effects {
 }
 
 export class Draft {
+  /** See `KvReader`. */
+  readonly withCollections: Omit<KeyReader, "changesAfter">;
   readonly #store: DraftStore;
   readonly #heads: DraftStore;
   readonly #elements: DraftElements;
@@ -70,6 +72,7 @@ export class Draft {
     const moment = { time, wallMs: 0, index: 0, author };
     const collections = new Collections(this.#heads, this.#elements, deadlines);
     this.#executor = executor.draft({ records: this.#store, collections }, moment);
+    this.withCollections = this.#readerOfAllKeys();
   }
 
   get revision(): number {
@@ -126,8 +129,7 @@ export class Draft {
     return this.#store.hasReadRanges || this.#heads.hasReadRanges;
   }
 
-  /** See `KvReader`. */
-  get withCollections(): Omit<KeyReader, "changesAfter"> {
+  #readerOfAllKeys(): Omit<KeyReader, "changesAfter"> {
     const { records, collections, expiring } = this.#executor;
     const reader = keyReader(() => ({ records, collections, expiring }));
     const { revision } = this;

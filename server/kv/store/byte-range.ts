@@ -3,7 +3,7 @@
  * must be read or copied at once, since the buffer may have other contents later.
  */
 import type { ByteString } from "./record.ts";
-import { WORDS_WORTH_BYTES, wordsOf } from "./words.ts";
+import { areWordsWorthIt, wordsOf } from "./words.ts";
 
 export interface ByteRange {
   readonly bytes: Buffer;
@@ -40,6 +40,13 @@ export function textOf({ bytes, from, to }: ByteRange): ByteString {
   return bytes.toString("latin1", from, to);
 }
 
+/** Returns bytes that may be kept. */
+export function copyOf(range: ByteRange): ByteRange {
+  const bytes = Buffer.allocUnsafe(range.to - range.from);
+  copyRange(range, bytes, 0);
+  return wholeOf(bytes);
+}
+
 export function copyRange(source: ByteRange, target: Buffer, at: number): void {
   const { bytes, from, to } = source;
   if (to - from > SHORT_COPY_BYTES) {
@@ -48,7 +55,7 @@ export function copyRange(source: ByteRange, target: Buffer, at: number): void {
   }
   let next = from;
   let put = at;
-  if (to - from >= WORDS_WORTH_BYTES) {
+  if (areWordsWorthIt(bytes, to - from) && areWordsWorthIt(target, to - from)) {
     const words = wordsOf(bytes);
     const targetWords = wordsOf(target);
     for (; next + 4 <= to; next += 4, put += 4) {

@@ -12,7 +12,7 @@ import { checksumStep, checksumWord, type Int64 } from "../../../storage/index.t
 import type { ByteRange } from "./byte-range.ts";
 import type { ByteString, DeletionCause, KvRecord, ValueType } from "./record.ts";
 import type { RecordNumbers } from "./record-store.ts";
-import { WORDS_WORTH_BYTES, wordsOf } from "./words.ts";
+import { areWordsWorthIt, wordsOf } from "./words.ts";
 
 const ASCII_MAX = 0x7f;
 /** Bits that are never set in four ASCII characters. */
@@ -31,7 +31,7 @@ export function checksumOf({ bytes, from, to }: ByteRange): number {
   }
   let sum = -1;
   let at = from;
-  const words = to - from < WORDS_WORTH_BYTES ? undefined : wordsOf(bytes);
+  const words = areWordsWorthIt(bytes, to - from) ? wordsOf(bytes) : undefined;
   for (; words !== undefined && at + 4 <= to; at += 4) {
     const word = words.getInt32(at, true);
     if ((word & BEYOND_ASCII) !== 0) break;

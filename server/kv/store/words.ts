@@ -5,12 +5,19 @@
  */
 
 /** Below this length, a loop over the bytes is as fast. */
-export const WORDS_WORTH_BYTES = 24;
+const WORDS_WORTH_BYTES = 24;
+/** A shorter buffer, such as the key of an element, is seldom used again. */
+const VIEW_WORTH_BYTES = 160;
 
 let buffer: Uint8Array = new Uint8Array(0);
 let view = viewOf(buffer);
 let otherBuffer = buffer;
 let otherView = view;
+
+/** Whether so many bytes of this buffer are read or written faster as words. */
+export function areWordsWorthIt(bytes: Uint8Array, count: number): boolean {
+  return count >= WORDS_WORTH_BYTES && bytes.length >= VIEW_WORTH_BYTES;
+}
 
 export function wordsOf(bytes: Uint8Array): DataView {
   if (bytes === buffer) return view;

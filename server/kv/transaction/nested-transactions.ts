@@ -21,7 +21,7 @@ import type {
   NestedRead,
   NestedTransaction,
 } from "../command/nested-transaction.ts";
-import { type ByteRange, compareRanges, rangeOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, compareRanges, copyOf, rangeOf } from "../store/byte-range.ts";
 import { withoutValue } from "../store/list-page.ts";
 import type {
   KeyedRecord,
@@ -248,9 +248,8 @@ export class NestedTransactions {
     const found: ByteRange[] = [];
     const previous: KeyedRecord[] = [];
     visit(this.#records, keys, (record) => {
-      const { bytes, from, to } = record.key;
       // Copies the key, because the next steps write.
-      found.push(wholeOf(Buffer.from(bytes.subarray(from, to))));
+      found.push(copyOf(record.key));
       if (wantPrevious) previous.push(record.copyWithKey());
       return true;
     });

@@ -33,7 +33,14 @@ import type {
   SetRangeOperation,
 } from "../command/operation.ts";
 import type { StreamOperation } from "../command/stream-operation.ts";
-import { type ByteRange, copyRange, rangeOf, textOf, wholeOf } from "../store/byte-range.ts";
+import {
+  type ByteRange,
+  copyOf,
+  copyRange,
+  rangeOf,
+  textOf,
+  wholeOf,
+} from "../store/byte-range.ts";
 import type { ValueType } from "../store/record.ts";
 import type { KeyedRecord, RecordStore, Removal, StoredRecord } from "../store/record-store.ts";
 import type { BlockSize } from "./block-size.ts";
@@ -267,10 +274,10 @@ export class Operations {
     const limit = Math.min(operation.limit, COMMAND_LIMITS.keysMax);
     const keys: ByteRange[] = [];
     let isMore = false;
-    this.#records.scan(operation, ({ key: { bytes, from, to } }) => {
+    this.#records.scan(operation, ({ key }) => {
       isMore = keys.length === limit;
       // Copies the key, because the next steps write.
-      if (!isMore) keys.push(wholeOf(Buffer.from(bytes.subarray(from, to))));
+      if (!isMore) keys.push(copyOf(key));
       return !isMore;
     });
     for (const key of keys) this.#remove(key, revision);

@@ -4,7 +4,7 @@
  * the store saves them with its other numbers (store-numbers.ts).
  */
 import { assert } from "../../../../raft/index.ts";
-import { type ByteRange, compareRanges, wholeOf } from "../byte-range.ts";
+import { type ByteRange, compareRanges, copyOf, wholeOf } from "../byte-range.ts";
 import {
   countByScan,
   type KeyRange,
@@ -145,8 +145,4 @@ export class KeyRanks {
     assert(part !== undefined, "each key belongs to a part");
     return part;
   }
-}
-
-function copyOf({ bytes, from, to }: ByteRange): ByteRange {
-  return wholeOf(Buffer.from(bytes.subarray(from, to)));
 }

@@ -1,0 +1,115 @@
+/** Tests that a draft of elements answers like a store with the same changes, and as cheaply. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "../../../raft/index.ts";
+import { HashSum } from "../snapshot/hash-sum.ts";
+import { rangeOf, textOf } from "../store/byte-range.ts";
+import { MemoryStore } from "../store/memory/memory-store.ts";
+import type { KeyRange, RecordStore, Visit } from "../store/record-store.ts";
+import { DraftElements } from "./draft-elements.ts";
+
+const WRITTEN = {
+  type: "binary",
+  revision: 1,
+  lease: 0,
+  expiresAt: 0,
+  time: 0,
+  principal: 0,
+} as const;
+const EVERYTHING: KeyRange = { start: rangeOf(""), end: undefined };
+
+/** Counts the records that scans pass. */
+class CountingStore extends MemoryStore {
+  visited = 0;
+
+  constructor() {
+    super(new HashSum(), { isOfPresent: true });
+  }
+
+  override scan(range: KeyRange, visit: Visit): void {
+    super.scan(range, (record) => {
+      this.visited += 1;
+      return visit(record);
+    });
+  }
+}
+
+function keyOf(number: number): string {
+  return String(number).padStart(5, "0");
+}
+
+/** Without a value, the key is removed. */
+function write(store: RecordStore, key: string, value: string | undefined): void {
+  if (value !== undefined) store.put(rangeOf(key), rangeOf(value), WRITTEN);
+  else if (store.find(rangeOf(key)) !== undefined) store.remove(rangeOf(key), 1);
+}
+
+function scanned(store: RecordStore, range: KeyRange, countMax: number): readonly string[] {
+  const found: string[] = [];
+  store.scan(range, ({ key, value }) => found.push(`${textOf(key)}=${value}`) < countMax);
+  return found;
+}
+
+for (const seed of [1, 2, 3, 4, 5, 6]) {
+  test(`a draft counts, scans and finds ranks like a store, seed ${seed}`, () => {
+    const random = new SeededRandom(seed);
+    const below = (end: number): number => random.below(end);
+    const keys = seed % 2 === 0 ? 12 : 150;
+    const [base, model] = [new CountingStore(), new CountingStore()];
+    for (let left = keys; left > 0; left -= 1) {
+      const key = keyOf(below(keys));
+      for (const store of [base, model]) write(store, key, "old");
+    }
+    for (let drafts = 0; drafts < 20; drafts += 1) {
+      const draft = new DraftElements(base);
+      const kept: (readonly [string, string | undefined])[] = [];
+      let undone: typeof kept = [];
+      for (let step = 0; step < 60; step += 1) {
+        const [key, value] = [keyOf(below(keys)), below(2) === 0 ? undefined : `v${step}`];
+        undone.unshift([key, model.find(rangeOf(key))?.value]);
+        kept.push([key, base.find(rangeOf(key))?.value]);
+        for (const store of [draft, model]) write(store, key, value);
+        if (below(5) === 0) {
+          if (below(2) === 0) draft.keep();
+          else {
+            draft.undo();
+            for (const [one, before] of undone) write(model, one, before);
+          }
+          undone = [];
+        }
+        if (below(3) === 0) continue;
+        const range = {
+          start: rangeOf(keyOf(below(keys / 2))),
+          end: below(4) === 0 ? undefined : rangeOf(keyOf(below(keys + 1))),
+          reverse: below(2) === 0,
+        };
+        const count = model.count(range);
+        assert.equal(draft.count(range), count);
+        assert.equal(draft.size, model.size);
+        const most = 1 + below(count + 1);
+        assert.deepEqual(scanned(draft, range, most), scanned(model, range, most));
+        for (const place of [0, below(count + 1), count - 1, count, count + 40]) {
+          const found = draft.nth(range, place)?.copyWithKey();
+          const wanted = model.nth(range, place)?.copyWithKey();
+          assert.deepEqual([found?.key, found?.record.value], [wanted?.key, wanted?.record.value]);
+        }
+      }
+      for (const [key, before] of kept) write(model, key, before);
+    }
+  });
+}
+
+test("a rank in a changed collection costs its changes, and not its size", () => {
+  const base = new CountingStore();
+  for (let number = 0; number < 20_000; number += 2) write(base, keyOf(number), "old");
+  const draft = new DraftElements(base);
+  write(draft, keyOf(0), undefined);
+  write(draft, keyOf(7), "new");
+  write(draft, keyOf(19_999), "new");
+  const found = [false, true].map((reverse) => draft.nth({ ...EVERYTHING, reverse }, 9_000));
+  assert.deepEqual(
+    found.map((record) => record && textOf(record.key)),
+    [keyOf(18_000), keyOf(2_000)],
+  );
+  assert.ok(base.visited < 20, `${base.visited} records were passed`);
+});
