@@ -148,15 +148,19 @@ export class Cluster {
     return process;
   }
 
-  /** Starts a node. `flags` apply to this process only. */
-  start(id: number, flags: readonly string[] = []): ServiceProcess {
+  /** Starts a node. `flags`, and `nodeFlags` for Node.js itself, apply to this process only. */
+  start(
+    id: number,
+    flags: readonly string[] = [],
+    nodeFlags: readonly string[] = [],
+  ): ServiceProcess {
     const { client, redis, etcd, peerListen, directory } = this.node(id);
     if (this.#processes.get(id)?.isRunning) throw new Error(`node ${id} runs already`);
     const members = this.nodes.map((node) => `${node.id}=${node.peer}/${node.client}`).join(",");
     const service = new ServiceProcess({
       name: `node${id}`,
       enter: this.#options.hosts?.enter(id) ?? [],
-      nodeFlags: this.#options.nodeFlags ?? NODE_FLAGS,
+      nodeFlags: [...(this.#options.nodeFlags ?? NODE_FLAGS), ...nodeFlags],
       script: this.buildOf(id),
       args: [
         ...["server", "--id", String(id), "--cluster", members, "--data", directory],

@@ -11,6 +11,7 @@ import { keyName, seededRandom } from "./key-space.ts";
 import { machineLine } from "./machine.ts";
 import { count, path, program } from "./options.ts";
 import { writeByRedis } from "./redis-writes.ts";
+import { NODE_FLAGS } from "./service-process.ts";
 import { SERVER } from "./systems.ts";
 import { until } from "./until.ts";
 
@@ -27,6 +28,11 @@ const ROUNDS = 12;
 const SEED = 1;
 const START_LIMIT_MS = 300_000;
 const MIB = 1024 * 1024;
+/**
+ * V8 doubles its young generation now and then under any load, up to a limit that does not depend
+ * on the keys. So it begins at that limit here, and counts for no key.
+ */
+const FULL_YOUNG_GENERATION = NODE_FLAGS.map((flag) => flag.replace("--max-", "--min-"));
 
 interface Build {
   readonly name: string;
@@ -83,7 +89,7 @@ export async function measureMillion(
 /** Ends with a kill of all nodes right after a write. Returns the memory for each key. */
 async function load({ name, cluster }: Build, keyCount: number): Promise<number> {
   const random = seededRandom(SEED);
-  cluster.startAll();
+  for (const { id } of cluster.nodes) cluster.start(id, [], FULL_YOUNG_GENERATION);
   const { nodeId } = await cluster.settled(START_LIMIT_MS);
   const address = cluster.node(nodeId).redis;
   const write = async (writes: number, keyOf: (n: number) => string): Promise<void> => {
@@ -111,7 +117,8 @@ async function load({ name, cluster }: Build, keyCount: number): Promise<number>
   await cluster.endAll("SIGKILL");
   const perKey = (most - before) / keyCount - keyName(0).length - VALUE_BYTES;
   console.log(
-    `${name}: ${perKey.toFixed(0)} bytes for each key beside itself, ${cpu.toFixed(1)} us of CPU ` +
+    `${name}: ${perKey.toFixed(0)} bytes for each key beside itself, from ` +
+      `${Math.round(before / MIB)} to ${Math.round(most / MIB)} MiB; ${cpu.toFixed(1)} us of CPU ` +
       `for each write; the next start replays ${Math.round(replayed)} writes`,
   );
   return perKey;
