@@ -187,8 +187,8 @@ test("a lost link and a passed deadline leave the outcome unknown", () => {
   origin.tick(50);
   queue("b", 100);
   origin.flush(3, 5, send);
-  origin.linkLost(1);
-  origin.linkLost(3);
+  origin.linkLost(1, 50);
+  origin.linkLost(3, 50);
   assert.deepEqual(log, ["a: unknown timeout", "b: unknown link-lost"]);
 });
 
@@ -270,7 +270,7 @@ test("what waits for a leader or its answer is bounded in bytes, however it ends
   assert.equal(fill(), 2, "two had not been sent when their patience ended");
   origin.takeWaiting();
   assert.equal(fill(), 2, "two are the leader's by now, which this node is");
-  origin.linkLost(1);
+  origin.linkLost(1, 40);
   origin.stop(NOT_TAKEN);
   assert.equal(fill(), count);
 });
@@ -281,6 +281,43 @@ function entry(index: number, term: number, ...commands: readonly number[]): Ent
     0,
   );
   return { type: "command", group: 0, term, index, time: 1, data };
+}
+
+test("what a leader that died was handed goes to the next one, but for what it carried out", () => {
+  const { origin, queue, send, answer, writesSent, log } = setUp();
+  queue("a");
+  queue("b");
+  origin.flush(1, 4, send);
+  origin.linkLost(1, 5);
+  origin.tick(10);
+  assert.deepEqual(log, [], "the next leader's log will show what was done");
+  origin.applied([entry(1, 4, 1), entry(2, 5)], 20);
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent(), [[1, 2], [2]]);
+  origin.linkBack(1);
+  origin.tick(50);
+  answer({ kind: "applied", result: "done" }, [3]);
+  assert.deepEqual(log, ["a: unknown leadership-lost", "b: done"]);
+});
+
+for (const [end, happen] of Object.entries<(origin: ForwardOrigin<string>) => void>({
+  "no leader comes in time": (origin) => origin.tick(40),
+  "the link comes back": (origin) => origin.linkBack(1),
+  "the node stops": (origin) => origin.stop(NOT_TAKEN),
+})) {
+  test(`a write on a lost link has an unknown outcome when ${end}`, () => {
+    const { origin, queue, send, log } = setUp();
+    queue("a");
+    origin.flush(1, 4, send);
+    origin.linkBack(1);
+    origin.linkLost(1, 5);
+    origin.linkBack(3);
+    origin.tick(39);
+    assert.deepEqual(log, []);
+    happen(origin);
+    assert.deepEqual(log, ["a: unknown link-lost"]);
+    assert.equal(origin.size, 0);
+  });
 }
 
 test("what a leader that hangs was handed goes to the next one, but for what it carried out", () => {

@@ -2,9 +2,10 @@
  * Forwards writes to the leader, and handles both ends.
  *
  * At the origin, writes wait in order of arrival for the end of the turn or for a leader, and leave
- * as one Forward. Each is answered once: by the leader's results, after a lost connection or a
- * timeout (both: outcome unknown), or when the log continues under another leader
- * (passed-entries.ts). Only a write that was certainly not executed is sent again.
+ * as one Forward. Each is answered once: by the leader's results, when the log continues under
+ * another leader (passed-entries.ts), or else with an unknown outcome: after a timeout, or after a
+ * lost connection that no other leader follows. Only a write that was certainly not executed is
+ * sent again.
  *
  * Invariant at the origin: if two writes are both executed, the earlier one comes first in the log,
  * whatever happens to the leaders in between. Connections keep the order, so only a returned write
@@ -39,6 +40,8 @@ interface ClientWrite<Result> {
   to: NodeId;
   term: Term;
   sentAfter: LogIndex;
+  /** The connection to that leader was lost, so that its answer is not expected any more. */
+  isCutOff: boolean;
 }
 
 export class ForwardOrigin<Result> {
@@ -96,7 +99,7 @@ export class ForwardOrigin<Result> {
   ): void {
     const place = this.#nextPlace++;
     this.#bytes += command.length;
-    const unsent = { id: 0, to: 0, term: 0, sentAfter: 0 };
+    const unsent = { id: 0, to: 0, term: 0, sentAfter: 0, isCutOff: false };
     this.#waiting.push({ place, command, patientUntilMs, deadlineMs, done, ...unsent });
   }
 
@@ -133,6 +136,7 @@ export class ForwardOrigin<Result> {
       write.to = leaderId;
       write.term = leaderTerm;
       write.sentAfter = this.#passed.appliedIndex;
+      write.isCutOff = false;
       this.#outstanding.add(write.id, write);
       this.#newestSent = Math.max(this.#newestSent, write.place);
     }
@@ -196,14 +200,30 @@ export class ForwardOrigin<Result> {
     return patientUntilMs > nowMs && !this.#isStopping;
   }
 
-  linkLost(to: NodeId): void {
-    this.#outstanding.forEach((id, outstanding) => {
-      if (outstanding.to === to) this.#settle(id, LINK_LOST);
+  /** The leader has probably died, and the log of the next one will show what it executed. */
+  linkLost(to: NodeId, nowMs: MonotonicMs): void {
+    this.#outstanding.forEach((_id, write) => {
+      if (write.to === to) write.isCutOff = true;
+    });
+    this.#giveUpCutOff((write) => !this.#isPatient(write, nowMs));
+  }
+
+  /** The leader lives, so no other one is likely to show what it executed. */
+  linkBack(to: NodeId): void {
+    this.#giveUpCutOff((write) => write.to === to);
+  }
+
+  #giveUpCutOff(isOver: (write: ClientWrite<Result>) => boolean): void {
+    // A lost connection cuts off all writes that were sent until then, so they are the oldest.
+    if (this.#outstanding.oldest?.value.isCutOff !== true) return;
+    this.#outstanding.forEach((id, write) => {
+      if (write.isCutOff && isOver(write)) this.#settle(id, LINK_LOST);
     });
   }
 
   tick(nowMs: MonotonicMs): void {
     this.#refusingTerm = 0;
+    this.#giveUpCutOff((write) => !this.#isPatient(write, nowMs));
     let { oldest } = this.#outstanding;
     while (oldest !== undefined && oldest.value.deadlineMs <= nowMs) {
       this.#settle(oldest.key, TIMEOUT);
@@ -224,6 +244,7 @@ export class ForwardOrigin<Result> {
   /** Sends nothing more. Sent writes may still be answered. */
   stop(refusal: WriteOutcome<Result>): void {
     this.#isStopping = true;
+    this.#giveUpCutOff(() => true);
     this.#refuse(this.#waiting.splice(0), refusal);
   }
 

@@ -199,8 +199,9 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   }
 
   peerUp(info: PeerInfo): void {
-    const { node, bootstrap, featureLevels, linked, members } = this.#parts;
+    const { node, requests, bootstrap, featureLevels, linked, members } = this.#parts;
     linked.add(info.id);
+    requests.writes.linkBack(info.id);
     featureLevels.peerUp(info);
     bootstrap.peerUp(info);
     members.ownRemoval.peerUp(info.id);

@@ -190,7 +190,11 @@ export class Writes<Result> {
   }
 
   linkLost(peer: number): void {
-    this.#origin.linkLost(peer);
+    this.#origin.linkLost(peer, this.#deps.clock.now());
+  }
+
+  linkBack(peer: number): void {
+    this.#origin.linkBack(peer);
   }
 
   // ---- From the loop ---------------------------------------------------------------------------

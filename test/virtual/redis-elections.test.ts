@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeWords } from "../judges/redis/reply.ts";
-import { calmCluster, nextLeader } from "./failover/calm-cluster.ts";
+import { calmCluster, loseLeader, nextLeader } from "./failover/calm-cluster.ts";
 import type { Cluster } from "./simulation/cluster.ts";
 import type { SimulatedNode } from "./simulation/node.ts";
 import { connectTo } from "./simulation/redis-front.ts";
@@ -52,6 +52,27 @@ test("a write of a leader that was replaced is done by the next one, once", () =
   send(["GET", "n"]);
   cluster.scheduler.runFor(100);
   assert.equal(heard.text, ":1\r\n$1\r\n1\r\n");
+});
+
+test("a write whose leader dies is done once, whether that leader had it or not", () => {
+  const replies = new Set<string>();
+  for (let seed = 1; seed <= 16; seed += 1) {
+    const cluster = calmCluster(seed);
+    const leader = nextLeader(cluster);
+    cluster.scheduler.runFor(2_000);
+    const follower = cluster.nodes.filter((node) => node !== leader)[seed % 2];
+    assert(follower !== undefined);
+    const { heard, send } = connect(cluster, follower);
+    send(["INCR", "n"]);
+    cluster.scheduler.runFor(seed / 4);
+    loseLeader(cluster);
+    replies.add(heard.text.slice(0, 20));
+    heard.text = "";
+    send(["GET", "n"]);
+    cluster.scheduler.runFor(100);
+    assert.equal(heard.text, "$1\r\n1\r\n", `seed ${seed}`);
+  }
+  assert.deepEqual([...replies].sort(), ["-ERR outcome unknown", ":1\r\n"]);
 });
 
 test("nobody notices that there was no majority for a moment", () => {

@@ -8,8 +8,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/forwarder.ts",
-        find: "if (outstanding.to === to) this.#settle(id, LINK_LOST);",
-        replace: "if (outstanding.to === to) this.#settle(id, NO_LEADER);",
+        find: "if (write.to === to) write.isCutOff = true;",
+        replace: "if (write.to === to) this.#settle(write.id, NO_LEADER);",
       },
     ],
     finders: [simulation(), testFile("server/replica/forwarder.test.ts")],
@@ -20,11 +20,11 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/forwarder.ts",
-        find: "if (outstanding.to === to) this.#settle(id, LINK_LOST);",
+        find: "if (write.to === to) write.isCutOff = true;",
         replace:
-          "if (outstanding.to !== to) return;\n" +
-          "      this.#outstanding.take(id);\n" +
-          "      this.#waiting.push(outstanding);",
+          "if (write.to !== to) return;\n" +
+          "      this.#outstanding.take(write.id);\n" +
+          "      this.#waiting.push(write);",
       },
     ],
     finders: [simulation(), testFile("server/replica/forwarder.test.ts")],
