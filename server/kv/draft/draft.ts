@@ -213,10 +213,10 @@ export class Draft {
     this.#results.length = this.#kept;
   }
 
-  /** Undefined if nothing was read or changed. */
-  effects(): Effects | undefined {
+  /** Undefined if nothing was read or changed, unless an entry `isNeeded` for another reason. */
+  effects(isNeeded = false): Effects | undefined {
     const seen = new Set([...this.#store.seen.keys(), ...this.#heads.seen.keys()]);
-    if (seen.size === 0 && this.#steps.length === 0) return undefined;
+    if (seen.size === 0 && this.#steps.length === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
     for (const key of seen) {
       // What changes an element also changes the head.

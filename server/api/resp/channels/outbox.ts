@@ -22,6 +22,10 @@ export class Outbox implements PublishChannels {
     this.#channels = channels;
   }
 
+  get hasMessages(): boolean {
+    return this.#messages.length > 0;
+  }
+
   publish(to: Message["to"], channel: ByteString, text: ByteString): number {
     this.#messages.push({ to, channel, text });
     return this.#channels.receivers(to, channel);

@@ -93,7 +93,9 @@ export class ScriptHost implements CallRunner<KvResult> {
       ran.push(at);
       answers.push(answered);
     }
-    const effects = draft.effects();
+    // Without an entry, the scripts would count as not run if this node fails, and publish again.
+    const hasMessages = answers.some((units) => units.some(({ outbox }) => outbox?.hasMessages));
+    const effects = draft.effects(hasMessages);
     return {
       ran,
       command: effects?.command,

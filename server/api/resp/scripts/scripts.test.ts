@@ -174,6 +174,17 @@ test("a script publishes once it has taken effect", async () => {
   assert.equal(listener.sent.slice(before), `${hi}${ho}`);
 });
 
+test("a script that only publishes leaves an entry, so that no later leader repeats it", async () => {
+  const client = talker();
+  const entriesOf = async (script: string): Promise<number> => {
+    const before = client.gateway.status().commitIndex;
+    assert.equal(await client.command("EVAL", script, "0"), ":0\r\n");
+    return client.gateway.status().commitIndex - before;
+  };
+  assert.equal(await entriesOf("return 0"), 0);
+  assert.equal(await entriesOf("return redis.call('publish', 'news', 'hi')"), 1);
+});
+
 test("a transaction with scripts can publish", async () => {
   const client = talker();
   const listener = new Talker(client.gateway, client.accounts);
