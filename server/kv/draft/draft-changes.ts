@@ -18,7 +18,7 @@ interface Former {
 
 export class DraftChanges {
   /** Scripts read ranges between their writes, so the order is kept all the time. */
-  readonly #sorted: DraftChange[] = [];
+  #sorted: DraftChange[] = [];
   #former: Former[] = [];
 
   find(key: ByteRange): DraftChange | undefined {
@@ -49,11 +49,14 @@ export class DraftChanges {
 
   /** Undoes the changes since `keep`. */
   undo(): void {
+    // They are removed in one pass, since a script that wrote too much has very many.
+    const added = new Set<number>();
     for (const { key, change } of this.#former.reverse()) {
       const index = this.#countBefore(key);
-      if (change === undefined) this.#sorted.splice(index, 1);
+      if (change === undefined) added.add(index);
       else this.#sorted[index] = change;
     }
+    if (added.size > 0) this.#sorted = this.#sorted.filter((_, index) => !added.has(index));
     this.#former = [];
   }
 
