@@ -367,6 +367,26 @@ test("a call goes to the next leader only if the one that hangs has done nothing
   }
 });
 
+test("the outcomes of many writes are found without a pause that would cost the next leader", () => {
+  const { origin, send, sent } = setUp();
+  const commands = Array.from({ length: 10_000 }, (_, at) => Buffer.from(String(10_000 + at)));
+  let unknown = 0;
+  for (const command of commands) origin.queue(command, 40, 100, () => unknown++);
+  origin.flush(1, 4, send);
+  const entries = Array.from({ length: 6 }, (_, at) => {
+    const data = encodeCommands(commands.slice(at * 1_000, (at + 1) * 1_000), 0);
+    return { ...entry(at + 1, 4), data };
+  });
+  const before = process.cpuUsage();
+  origin.applied([...entries, entry(7, 5)], 20);
+  const cpuMs = process.cpuUsage(before).user / 1_000;
+  sent.length = 0;
+  origin.flush(3, 5, send);
+  assert.deepEqual([unknown, sent.flatMap(({ requests }) => requests).length], [6_000, 4_000]);
+  // Comparing each write with each command takes several seconds.
+  assert.ok(cpuMs < 1_000, `${cpuMs} ms`);
+});
+
 test("where a snapshot took the place of entries, nobody knows what they held", () => {
   const { origin, queue, send, writesSent, log } = setUp();
   queue("a");

@@ -5,11 +5,12 @@
  * and never will be.
  *
  * The log has the effects of a call (calls.ts) instead of its bytes. So each command of that leader
- * may be what became of a call.
+ * may be what became of a call. A call without an entry has had no effect.
  *
  * For this purpose, the entries since the oldest unanswered write are kept.
  */
 import { type Entry, forEachCommand, type LogIndex, type Term } from "../../raft/index.ts";
+import { checksum } from "../../storage/index.ts";
 
 /** If the entries are larger than this, the oldest are forgotten. */
 const BYTES_MAX = 16 * 1024 * 1024;
@@ -67,26 +68,22 @@ export class PassedEntries {
    * their effects, which may also be from another write, or its content is not known.
    */
   mayHold<Write extends Sent>(writes: readonly Write[]): ReadonlySet<Write> {
-    const found = new Set(writes.filter(({ sentAfter }) => sentAfter < this.#keptAfter));
-    const calls = writes.filter(({ command }) => this.#isCall(command));
-    const byLength = new Map<number, Write[]>();
-    for (const write of writes) {
-      const alike = byLength.get(write.command.length) ?? [];
-      byLength.set(write.command.length, [...alike, write]);
-    }
+    const logged = new Set<string>();
+    const lastIndexOfTerm = new Map<Term, LogIndex>();
     for (const entry of this.#entries) {
       if (entry.type !== "command") continue;
-      for (const call of calls) {
-        if (call.term === entry.term && call.sentAfter < entry.index) found.add(call);
-      }
+      lastIndexOfTerm.set(entry.term, entry.index);
       forEachCommand(entry.data, (command) => {
-        for (const write of byLength.get(command.length) ?? []) {
-          const isSame = write.term === entry.term && Buffer.compare(command, write.command) === 0;
-          if (isSame) found.add(write);
-        }
+        logged.add(fingerprintOf(command, entry.term));
       });
     }
-    return found;
+    const mayBeDone = ({ command, term, sentAfter }: Write): boolean => {
+      if (sentAfter < this.#keptAfter) return true;
+      const isCall = this.#isCall(command);
+      if (isCall && sentAfter < (lastIndexOfTerm.get(term) ?? 0)) return true;
+      return logged.has(fingerprintOf(command, term));
+    };
+    return new Set(writes.filter(mayBeDone));
   }
 
   #forget(through: LogIndex): void {
@@ -99,6 +96,11 @@ export class PassedEntries {
     }
     if (count > 0) this.#entries.splice(0, count);
   }
+}
+
+/** If two commands have the same by chance, an outcome is unknown that could have been known. */
+function fingerprintOf(command: Uint8Array, term: Term): string {
+  return `${term} ${command.length} ${checksum(command)}`;
 }
 
 function bytesOf(entry: Entry): number {

@@ -185,8 +185,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/passed-entries.ts",
-        find: "call.sentAfter < entry.index) found.add(call);",
-        replace: "call.sentAfter > entry.index) found.add(call);",
+        find: "isCall && sentAfter < (lastIndexOfTerm",
+        replace: "isCall && sentAfter > (lastIndexOfTerm",
       },
     ],
     finders: [testFile("server/replica/forwarder.test.ts")],
