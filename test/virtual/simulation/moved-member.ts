@@ -51,8 +51,11 @@ function move(cluster: Cluster, random: SeededRandom, place: Place, done: () => 
     isOver = true;
     cluster.openChanges -= 1;
     if (outcome === "committed") {
-      restart(cluster, random, place);
-      done();
+      // The leader answers within its turn, which it would finish even after a crash.
+      scheduler.after(0, () => {
+        restart(cluster, random, place);
+        done();
+      });
       return;
     }
     scheduler.after(between(random, ASK_MS_MIN, ASK_MS_MAX), () =>
