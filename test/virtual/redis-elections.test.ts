@@ -72,7 +72,7 @@ test("a write whose leader dies is done once, whether that leader had it or not"
     cluster.scheduler.runFor(100);
     assert.equal(heard.text, "$1\r\n1\r\n", `seed ${seed}`);
   }
-  assert.deepEqual([...replies].sort(), ["-ERR outcome unknown", ":1\r\n"]);
+  assert.deepEqual(replies, new Set(["-ERR outcome unknown", ":1\r\n"]));
 });
 
 test("nobody notices that there was no majority for a moment", () => {
