@@ -142,6 +142,12 @@ export function keyBehind({ bytes, from, to }: ByteRange): ByteRange {
   return wholeOf(next);
 }
 
+/** Returns the rest of a range in its order, beginning with a copy of this key. */
+export function rangeFrom(range: KeyRange, key: ByteRange): KeyRange {
+  const isReverse = range.reverse === true;
+  return isReverse ? { ...range, end: keyBehind(key) } : { ...range, start: copyOf(key) };
+}
+
 /** Writes a number so that the bytes have its order. There is only one zero. */
 export function writeScore(target: Buffer, at: number, score: number): void {
   target.writeDoubleBE(score === 0 ? 0 : score, at);

@@ -17,6 +17,7 @@ import {
   keyBehind,
   keyByName,
   type Order,
+  rangeFrom,
   rangeOfCollection,
 } from "./element-key.ts";
 import type { Head } from "./head.ts";
@@ -218,8 +219,7 @@ function visitSpan(
   if (offset > 0) {
     const first = elements.nth(range, offset);
     if (first === undefined) return;
-    const key = copyOf(first.key);
-    rest = range.reverse === true ? { ...range, end: keyBehind(key) } : { ...range, start: key };
+    rest = rangeFrom(range, first.key);
   }
   let left = count;
   elements.scan(rest, (record) => {

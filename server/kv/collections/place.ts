@@ -4,7 +4,7 @@
  * all digits, and each push the next digit on its side. An item between two neighbours gets the
  * next digit of one of them, or one digit more.
  */
-import { type ByteRange, compareRanges, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, compareRanges, copyOf, wholeOf } from "../store/byte-range.ts";
 
 const DIGIT_BYTES = 6;
 const MIDDLE = 2 ** 47;
@@ -30,8 +30,8 @@ export function placeBeyond(outermost: ByteRange, isBehind: boolean): ByteRange 
 }
 
 /** Returns the place with the same beginning and the next digit at its end. */
-function stepFrom({ bytes, from, to }: ByteRange, by: 1 | -1): ByteRange | undefined {
-  const place = Buffer.from(bytes.subarray(from, to));
+function stepFrom(neighbour: ByteRange, by: 1 | -1): ByteRange | undefined {
+  const place = copyOf(neighbour).bytes;
   const at = place.length - DIGIT_BYTES;
   const digit = place.readUIntBE(at, DIGIT_BYTES) + by;
   if (digit < 1 || digit > DIGIT_MAX) return undefined;

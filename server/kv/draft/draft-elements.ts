@@ -2,8 +2,7 @@
  * The elements of collections with changes that are only tried. They never expire, so the store
  * behind them can count, and find an element by its rank.
  */
-import { keyBehind } from "../collections/element-key.ts";
-import { copyOf } from "../store/byte-range.ts";
+import { rangeFrom } from "../collections/element-key.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
 import { compareIn, growthBy } from "./draft-changes.ts";
 import { DraftStore } from "./draft-store.ts";
@@ -29,11 +28,8 @@ export class DraftElements extends DraftStore {
     const nearPlace = place - changes.length;
     const near = this.#base.nth(range, nearPlace);
     if (near === undefined) return undefined;
-    const key = copyOf(near.key);
-    const before = changes.filter((change) => compareIn(range, change.key, key) < 0);
-    const { start, end, reverse = false } = range;
-    const rest = reverse ? { start, end: keyBehind(key), reverse } : { start: key, end, reverse };
-    return super.nth(rest, place - nearPlace - growthBy(before));
+    const before = changes.filter(({ key }) => compareIn(range, key, near.key) < 0);
+    return super.nth(rangeFrom(range, near.key), place - nearPlace - growthBy(before));
   }
 
   /** What changes an element also changes the head, so the log checks only that. */
