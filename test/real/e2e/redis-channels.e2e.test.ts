@@ -3,7 +3,7 @@
  * nodes.
  */
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
@@ -14,6 +14,7 @@ import { createClient } from "redis";
 import { Server } from "socket.io";
 import { io } from "socket.io-client";
 import { type Cluster, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
+import { inPython } from "../support/redis/libraries.ts";
 
 const NODES = [1, 2, 3] as const;
 const PATIENCE = { what: "a message arrives", limitMs: PATIENCE_MS };
@@ -161,25 +162,15 @@ test("subscriptions of GraphQL get what another node publishes", async () => {
   });
 });
 
-const PYTHON = `
-import sys, redis
-here, there = (redis.Redis(port=int(port), decode_responses=True) for port in sys.argv[1:3])
-with here.pubsub(ignore_subscribe_messages=True) as channels:
-    channels.subscribe("news")
-    channels.psubscribe("al*")
-    while channels.get_message(timeout=1): pass
-    print(there.publish("news", "hello"), there.publish("alerts", "fire"))
-    print(*(m["type"] + ":" + m["data"] for m in (channels.get_message(timeout=5), channels.get_message(timeout=5))))
-    print(there.pubsub_numsub("news"), there.pubsub_channels(), there.pubsub_numpat())
-`;
-const HAS_REDIS_PY = spawnSync("python3", ["-c", "import redis"]).status === 0;
+const redisPy = inPython("channels.py", "redis");
 
-test("redis-py subscribes and publishes", { skip: !HAS_REDIS_PY }, async () => {
+test("redis-py subscribes and publishes", { skip: redisPy.skip }, async () => {
   await withCluster({ nodes: 3 }, async (cluster) => {
     await cluster.settled(PATIENCE_MS);
     const ports = [1, 2].map((id) => String(portOf(cluster, id)));
     const options = { encoding: "utf8", timeout: PATIENCE_MS } as const;
-    assert.deepEqual(execFileSync("python3", ["-c", PYTHON, ...ports], options).split("\n"), [
+    const [python = "", ...words] = redisPy.command;
+    assert.deepEqual(execFileSync(python, [...words, ...ports], options).split("\n"), [
       "1 1",
       "message:hello pmessage:fire",
       "[('news', 1)] ['news'] 1",
