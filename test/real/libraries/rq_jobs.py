@@ -22,7 +22,8 @@ def work(ports):
     end_with_parent()
     while True:
         try:
-            worker = Worker(["mails"], connection=connect(ports), maintenance_interval=5)
+            # An idle worker looks for interrupted jobs only when its wait ends, after worker_ttl - 15 s.
+            worker = Worker(["mails"], connection=connect(ports), maintenance_interval=5, worker_ttl=20)
             worker.work(logging_level="CRITICAL")
         except RedisError:
             time.sleep(0.1)
