@@ -122,10 +122,15 @@ export class ClientPorts {
   /** Takes no new requests; `done` when those under way are answered, or out of time. */
   close(graceMs: number, done: () => void): void {
     this.#certificate?.close();
-    if (this.#http === undefined) done();
-    else this.#http.drain(graceMs, done);
-    this.#redis?.close();
-    this.#etcd?.close();
+    let left = [this.#http, this.#redis, this.#etcd].filter((port) => port !== undefined).length;
+    if (left === 0) done();
+    const closed = (): void => {
+      left -= 1;
+      if (left === 0) done();
+    };
+    this.#http?.drain(graceMs, closed);
+    this.#redis?.close(graceMs, closed);
+    this.#etcd?.close(graceMs, closed);
   }
 
   #createHttp(): HttpServer {

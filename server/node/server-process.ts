@@ -6,7 +6,7 @@
  * what it could still answer is not to be trusted.
  */
 
-import { SystemClock } from "../platform/clock.ts";
+import { SystemClock, whileAlive } from "../platform/clock.ts";
 import { createLogger, type Logger } from "../platform/logger.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
 import { whenSupervisorIsGone } from "./dev/lifeline.ts";
@@ -91,14 +91,20 @@ function stopSignal(log: Logger): Promise<void> {
 }
 
 function stopServer(server: RunningNode, log: Logger): Promise<void> {
+  const clock = new SystemClock();
+  const endsMs = clock.now() + STOP_PATIENCE_MS;
+  const exit = (code: number): void => {
+    const open = [...new Set(process.getActiveResourcesInfo())].join(", ");
+    log.warn({ open }, "the shutdown takes too long: exiting now");
+    process.exit(code);
+  };
   return new Promise((resolve) => {
-    const patience = new SystemClock().after(STOP_PATIENCE_MS, () => {
-      log.warn({}, "the shutdown takes too long: exiting now");
-      process.exit(1);
-    });
+    const patience = clock.after(STOP_PATIENCE_MS, () => exit(1));
     server.stop(() => {
       patience.cancel();
       log.info({}, "stopped");
+      // A supervisor waits for the exit, which any forgotten timer or socket would prevent.
+      whileAlive(Math.max(0, endsMs - clock.now()), () => exit(0));
       resolve();
     });
   });

@@ -10,7 +10,7 @@ import { Certificate } from "../../platform/tls/certificate.ts";
 import { OwnFiles, pem } from "../../platform/tls/testing/files.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { PREFACE, settingsFrame } from "./http2/frames.ts";
-import { startServer, withPort } from "./testing/etcd-port.ts";
+import { closeServer, startServer, withPort } from "./testing/etcd-port.ts";
 import { GrpcClient } from "./testing/grpc-client.ts";
 import { PUT_REQUEST, PUT_RESPONSE, RANGE_REQUEST } from "./wire/kv-messages.ts";
 
@@ -75,7 +75,7 @@ test("bytes that arrive one at a time are put together, and cost nothing while t
       assert.match(answer.toString("latin1"), bytes === hello ? /^\0\0/u : /^HTTP\/1\.1 /u);
       socket.destroy();
     }
-    server.close();
+    await closeServer(server);
   }
   files.remove();
 });
@@ -93,7 +93,7 @@ test("over TLS, clients that also know HTTP/1.1 get it, with the pages that it h
     chosen.push(socket.alpnProtocol);
     socket.destroy();
   }
-  server.close();
+  await closeServer(server);
   files.remove();
   assert.deepEqual(chosen, ["http/1.1", "h2", "h2"]);
 });
@@ -116,7 +116,7 @@ test("a client that does not take its answers is closed before they fill the mem
   await until(() => server.connectionCount === 1);
   assert.ok("prev_kv" in (await healthy.call("KV/Put", put, { key: "b", value: "1" })));
   healthy.session.destroy();
-  server.close();
+  await closeServer(server);
 });
 
 test("answers in JSON that a client does not read count, too", async () => {
@@ -141,7 +141,7 @@ test("answers in JSON that a client does not read count, too", async () => {
   await until(() => server.connectionCount <= 5);
   assert.ok((await ask("/v3/kv/range", { key: "YTA=" })).ok);
   for (const socket of careless) socket.destroy();
-  server.close();
+  await closeServer(server);
 });
 
 test("a node that has not caught up with its cluster greets nobody yet", async () => {
@@ -166,5 +166,49 @@ test("a node that has not caught up with its cluster greets nobody yet", async (
   gateway.statusOverrides = {};
   await until(() => greeting > 0);
   socket.destroy();
-  server.close();
+  await closeServer(server);
+});
+
+/** Longer than any test, so that only connections that are closed on purpose end. */
+const LONG_GRACE_MS = 600_000;
+
+test("a closed port greets nobody who had connected before", { timeout: LIMIT_MS }, async () => {
+  const gateway = new FakeGateway();
+  gateway.statusOverrides = { caughtUp: false };
+  const server = await startServer(gateway);
+  const hello = Buffer.concat([PREFACE, settingsFrame([])]);
+  let greeting = 0;
+  const clients = [0, 1, hello.length].map((sent) => {
+    const socket = connect(server.port, "127.0.0.1");
+    socket.on("error", () => socket.destroy());
+    socket.on("data", (chunk: Buffer) => {
+      greeting += chunk.length;
+    });
+    socket.write(hello.subarray(0, sent));
+    return { socket, rest: hello.subarray(sent) };
+  });
+  await until(() => server.connectionCount === clients.length);
+  assert.ok((await fetch(`http://127.0.0.1:${server.port}/version`)).ok);
+  const closed = closeServer(server, LONG_GRACE_MS);
+  gateway.statusOverrides = {};
+  for (const { socket, rest } of clients) socket.write(rest);
+  await closed;
+  await until(() => clients.every(({ socket }) => socket.closed));
+  assert.equal(greeting, 0);
+});
+
+test("a closed port answers a request in progress, and then closes its connection", async () => {
+  await withPort(async ({ gateway, server, url }) => {
+    const { submitted } = gateway;
+    gateway.isHolding = true;
+    const answer = fetch(`${url}/v3/kv/put`, { method: "POST", body: '{"key":"YQ=="}' });
+    await until(() => gateway.submitted > submitted);
+    const closed = closeServer(server, LONG_GRACE_MS);
+    gateway.release();
+    assert.equal((await answer).status, 200);
+    const answeredMs = performance.now();
+    await closed;
+    // The client would keep it for four seconds.
+    assert.ok(performance.now() - answeredMs < 3_000);
+  });
 });

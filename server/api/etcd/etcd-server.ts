@@ -7,6 +7,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { Socket } from "node:net";
 import type { Clock } from "../../../raft/index.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { Keyring } from "../access/keyring.ts";
@@ -52,6 +53,8 @@ const LINGER_MS = 2_000;
 /** A client must begin to speak, and to read, within this time. */
 const SILENCE_MS = 60_000;
 const HANDSHAKE_MS = 5_000;
+/** How often a closed port looks for connections of HTTP/1.1 without a request. */
+const IDLE_LOOK_MS = 20;
 /** What is read from a client before the others have their turn. */
 const TURN_BYTES = 64 * 1024;
 /** No method of HTTP/1.1 begins with these two bytes, and HTTP/2 always does. */
@@ -70,6 +73,10 @@ export class EtcdServer {
   readonly #entrance: Entrance;
   readonly #memory: HeldMemory;
   readonly #sockets = new Map<Socket, GrpcConnection | undefined>();
+  /** Sockets that have not shown their protocol yet, or wait for their greeting. */
+  readonly #arriving = new Set<Socket>();
+  readonly #portSockets: PortSockets;
+  #isClosed = false;
 
   constructor(options: EtcdServerOptions) {
     this.#options = options;
@@ -88,6 +95,7 @@ export class EtcdServer {
     this.#methods = new Methods({ ...parts, visitors: this.#visitors });
     this.#leadership = new LeaderWatch(gateway, clock);
     this.#server = this.#createServer(new Pages(gateway, metrics));
+    this.#portSockets = new PortSockets(this.#server, clock);
   }
 
   #createServer(pages: Pages): Server | SecureServer {
@@ -126,7 +134,8 @@ export class EtcdServer {
     const older = server.listeners(event);
     server.removeAllListeners(event);
     server.on(event, (socket: Socket) => {
-      if (this.#sockets.size >= this.#options.connectionsMax) {
+      // A TLS handshake may end after the port was closed.
+      if (this.#isClosed || this.#sockets.size >= this.#options.connectionsMax) {
         socket.destroy();
         return;
       }
@@ -138,7 +147,11 @@ export class EtcdServer {
 
   #accept(socket: Socket, toHttp: () => void): void {
     this.#sockets.set(socket, undefined);
-    socket.on("close", () => this.#sockets.delete(socket));
+    this.#arriving.add(socket);
+    socket.on("close", () => {
+      this.#sockets.delete(socket);
+      this.#arriving.delete(socket);
+    });
     socket.on("error", () => socket.destroy());
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
@@ -148,9 +161,13 @@ export class EtcdServer {
     socket.on("end", close);
     let first = Buffer.alloc(0);
     let isWaiting = false;
-    const enter = (): void => {
+    const stopLooking = (): void => {
+      this.#arriving.delete(socket);
       socket.off("readable", look);
       socket.unshift(first);
+    };
+    const enter = (): void => {
+      stopLooking();
       this.#speakGrpc(socket);
     };
     const look = (): void => {
@@ -167,8 +184,7 @@ export class EtcdServer {
         } else if (first.length > WAITING_BYTES_MAX) socket.destroy();
         return;
       }
-      socket.off("readable", look);
-      socket.unshift(first);
+      stopLooking();
       socket.setTimeout(0);
       socket.removeAllListeners("timeout");
       socket.off("end", close);
@@ -266,12 +282,21 @@ export class EtcdServer {
     for (const connection of this.#sockets.values()) connection?.stop();
   }
 
-  /** Accepts no more connections, and closes each one after its calls were answered. */
-  close(): void {
+  /**
+   * Accepts no more connections, and closes each one after its calls were answered, or after
+   * `graceMs`. `done` is called once none is left.
+   */
+  close(graceMs: number, done: () => void): void {
+    this.#isClosed = true;
     this.#opening.stop();
-    this.#server.close();
+    // node:http keeps a connection open after an answer that was in progress.
+    const look = this.#options.clock.every(IDLE_LOOK_MS, () => this.#server.closeIdleConnections());
+    this.#portSockets.close(graceMs, () => {
+      look.cancel();
+      done();
+    });
+    for (const socket of this.#arriving) socket.destroy();
     this.dismiss();
-    this.#server.closeIdleConnections();
   }
 }
 

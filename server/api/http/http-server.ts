@@ -26,6 +26,7 @@ import {
   CONNECTIONS_PER_ADDRESS_MAX,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
+import { PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { RequestMeters } from "../insight/index.ts";
@@ -127,6 +128,7 @@ export class HttpServer {
   readonly #connections: Connections;
   readonly #requests: RequestMeters;
   /** Connections with ordinary requests, which need no node:http. */
+  readonly #portSockets: PortSockets;
   readonly #direct: DirectConnections;
   readonly #streams: Streams;
   /** Callbacks of requests whose answer may take long. */
@@ -158,6 +160,7 @@ export class HttpServer {
     const timeouts = options.timeouts ?? HTTP_TIMEOUTS;
     this.#server = this.#createServer(timeouts);
     this.#direct = this.#readDirectly(timeouts);
+    this.#portSockets = new PortSockets(this.#server, options.clock);
     // `connections` enforces the limits. It needs one more open connection to decide.
     this.#server.maxConnections = inAll + spareConnections(inAll) + streams + 1;
   }
@@ -215,15 +218,7 @@ export class HttpServer {
    */
   drain(deadlineMs: number, done: () => void): void {
     this.#isDraining = true;
-    const { clock } = this.#options;
-    const deadline = clock.after(deadlineMs, () => {
-      this.#direct.cutOff();
-      this.#server.closeAllConnections();
-    });
-    this.#server.close(() => {
-      deadline.cancel();
-      done();
-    });
+    this.#portSockets.close(deadlineMs, done);
     this.#streams.end();
     for (const stop of this.#waiting) stop();
     for (const socket of this.#connections.all()) this.#retire(socket);

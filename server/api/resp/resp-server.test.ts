@@ -65,7 +65,7 @@ test("a client beyond the limit is told so, and nothing is left of it when it go
   assert.equal(told, "-ERR max number of clients reached\r\n");
   leave();
   await closed;
-  server.close();
+  await new Promise<void>((resolve) => server.close(0, resolve));
 });
 
 test("a client that does not close after the end is cut off", async () => {
@@ -75,5 +75,5 @@ test("a client that does not close after the end is cut off", async () => {
   cutOff();
   await closed;
   leave();
-  server.close();
+  await new Promise<void>((resolve) => server.close(0, resolve));
 });

@@ -3,6 +3,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
@@ -59,7 +60,9 @@ export class RespServer {
   >();
   readonly #node: NodeView;
   readonly #waiting: Waiting;
+  readonly #portSockets: PortSockets;
   #lastId = 0;
+  #isClosed = false;
 
   constructor(options: RespServerOptions) {
     this.#options = options;
@@ -75,6 +78,7 @@ export class RespServer {
     this.#notifications = new Notifications(gateway, (step) => work.add(step));
     this.#opening = new Opening(gateway, clock);
     this.#server = this.#createServer();
+    this.#portSockets = new PortSockets(this.#server, clock);
     const clients = (): readonly ClientInfo[] =>
       [...this.#connections.values()].map(({ client }) => client);
     this.#node = {
@@ -164,14 +168,18 @@ export class RespServer {
     return address !== null && typeof address === "object" ? address.port : 0;
   }
 
-  /** Accepts no more connections, and closes each one after its commands were answered. */
   /** Ends all connections, because their data is gone. */
   hangUp(): void {
     for (const socket of this.#connections.keys()) endSoon(socket, this.#options.clock);
   }
 
-  close(): void {
-    this.#server.close();
+  /**
+   * Accepts no more connections, and closes each one after its commands were answered, or after
+   * `graceMs`. `done` is called once none is left.
+   */
+  close(graceMs: number, done: () => void): void {
+    this.#isClosed = true;
+    this.#portSockets.close(graceMs, done);
     for (const { connection } of this.#connections.values()) connection.stop();
   }
 
@@ -179,6 +187,11 @@ export class RespServer {
     socket.on("error", () => {
       // "close" follows, and needs no further action.
     });
+    // A TLS handshake may end after the port was closed.
+    if (this.#isClosed) {
+      socket.destroy();
+      return;
+    }
     if (this.#connections.size >= this.#options.connectionsMax) {
       socket.write(TOO_MANY);
       endSoon(socket, this.#options.clock);

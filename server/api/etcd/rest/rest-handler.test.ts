@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import type { EtcdServer } from "../etcd-server.ts";
-import { startServer } from "../testing/etcd-port.ts";
+import { closeServer, startServer } from "../testing/etcd-port.ts";
 
 const SILENCE_MS = 20;
 
@@ -22,7 +22,7 @@ async function openWatch({ port }: EtcdServer): Promise<Socket> {
 test("a client that leaves before its watch begins leaves nothing behind", async (context) => {
   const gateway = new FakeGateway();
   const server = await startServer(gateway);
-  context.after(() => server.close());
+  context.after(() => closeServer(server));
   // The first call of all waits for a write.
   gateway.isHolding = true;
   const socket = await openWatch(server);
@@ -37,7 +37,7 @@ test("a client that leaves before its watch begins leaves nothing behind", async
 
 test("a watch of a quiet key stays open", async (context) => {
   const server = await startServer(new FakeGateway(), { silenceMs: SILENCE_MS });
-  context.after(() => server.close());
+  context.after(() => closeServer(server));
   const socket = await openWatch(server);
   context.after(() => socket.destroy());
   await once(socket, "data");

@@ -41,6 +41,10 @@ export async function startServer(
   return server;
 }
 
+export function closeServer(server: EtcdServer, graceMs = 0): Promise<void> {
+  return new Promise((resolve) => server.close(graceMs, resolve));
+}
+
 /** Runs `use` with a client, and closes everything behind it. */
 export async function withPort(use: (port: EtcdPort) => Promise<void>): Promise<void> {
   const gateway = new FakeGateway();
@@ -52,6 +56,6 @@ export async function withPort(use: (port: EtcdPort) => Promise<void>): Promise<
     await use({ gateway, server, client, url: `http://127.0.0.1:${server.port}` });
   } finally {
     client.session.destroy();
-    server.close();
+    await closeServer(server);
   }
 }

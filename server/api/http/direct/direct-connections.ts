@@ -6,7 +6,7 @@ import { DirectConnection, type DirectParts } from "./direct-connection.ts";
 export class DirectConnections {
   readonly #parts: DirectParts;
   readonly #checkMs: number;
-  readonly #open = new Map<DirectConnection, Socket>();
+  readonly #open = new Set<DirectConnection>();
   #timer: Timer | undefined;
 
   constructor(parts: Omit<DirectParts, "left">, checkMs: number) {
@@ -15,17 +15,13 @@ export class DirectConnections {
   }
 
   open(socket: Socket): void {
-    this.#open.set(new DirectConnection(socket, this.#parts), socket);
+    this.#open.add(new DirectConnection(socket, this.#parts));
     this.#timer ??= this.#nextCheck();
   }
 
   /** Closes idle connections at once, and the others after their answer. */
   retire(): void {
-    for (const connection of this.#open.keys()) connection.retire();
-  }
-
-  cutOff(): void {
-    for (const socket of this.#open.values()) socket.destroy();
+    for (const connection of this.#open) connection.retire();
   }
 
   #forget(connection: DirectConnection): void {
@@ -40,7 +36,7 @@ export class DirectConnections {
     return clock.after(this.#checkMs, () => {
       this.#timer = this.#nextCheck();
       const nowMs = clock.now();
-      for (const connection of this.#open.keys()) connection.check(nowMs);
+      for (const connection of this.#open) connection.check(nowMs);
     });
   }
 }

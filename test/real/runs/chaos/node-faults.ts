@@ -64,20 +64,24 @@ function freeze({ world: { cluster }, random }: FaultContext, ids: readonly numb
 
 /**
  * A node that is asked to stop must answer its pending requests, pass on its leadership and exit
- * with 0.
+ * with 0, and nothing may be left that keeps its process running.
  */
+export async function stop({ world, violation }: FaultContext, id: number): Promise<void> {
+  const { code, signal } = await world.cluster.end(id, "SIGTERM");
+  const lastLine = world.cluster.process(id).lastWords(1);
+  if (code === 0 && !lastLine.includes("the shutdown takes too long")) return;
+  violation(`node ${id} was asked to stop: code ${code}, signal ${signal}\n${lastLine}`);
+}
+
 export const stopOne: DrawFault = (context) => {
-  const { world, random, violation } = context;
+  const { world, random } = context;
   const { cluster } = world;
   const ids = random.below(2) === 0 ? anyone(context) : leader(context);
   return {
     text: `stop node ${ids.join(", ")}`,
     lastsMs: drawMs(random, DEAD_MS.min, DEAD_MS.max),
     begin: async () => {
-      for (const id of ids) {
-        const { code, signal } = await cluster.end(id, "SIGTERM");
-        if (code !== 0) violation(`node ${id} was asked to stop: code ${code}, signal ${signal}`);
-      }
+      for (const id of ids) await stop(context, id);
     },
     end: async () => revive(cluster, ids),
     fired: () => ids.length,

@@ -1,0 +1,109 @@
+/** No client can keep a node running that was asked to stop, at any of its ports. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, type Socket } from "node:net";
+import { describe, type TestContext, test } from "node:test";
+import { connect as connectSecurely } from "node:tls";
+import { PREFACE, settingsFrame } from "../../../server/api/etcd/http2/frames.ts";
+import { OwnFiles, pem } from "../../../server/platform/tls/testing/files.ts";
+import { PATIENCE_MS, startCluster, until } from "../support/cluster-process.ts";
+
+const GREETING = Buffer.concat([PREFACE, settingsFrame([])]);
+const START_OF_HANDSHAKE = Buffer.of(0x16, 3, 1);
+const LARGE = "v".repeat(512 * 1024);
+const AGAIN_MS = 50;
+const CUT_SHORT = /the shutdown takes too long/u;
+
+const setLarge = `*3\r\n$3\r\nSET\r\n$1\r\na\r\n$${LARGE.length}\r\n${LARGE}\r\n`;
+const post = (path: string, body: string, length = body.length): string =>
+  `POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${length}\r\n\r\n${body}`;
+
+/** What a client sends before the signal, and what it sends repeatedly after it. It reads nothing. */
+interface Habit {
+  readonly before?: string | Buffer;
+  readonly after?: string | Buffer;
+}
+
+const HABITS: Readonly<Record<"client" | "redis" | "etcd", readonly Habit[]>> = {
+  client: [{}, { before: "GET /v1/st" }, { before: post("/v1/txn", "{", 100) }],
+  redis: [{}, { before: "*2\r\n$3\r\nGET" }, { before: setLarge + "GET a\r\n".repeat(100) }],
+  etcd: [
+    {},
+    { before: "P" },
+    { before: GREETING },
+    { after: GREETING },
+    { before: post("/v3/kv/put", "{", 100) },
+    { before: post("/v3/kv/put", "", 1_000_000), after: " " },
+  ],
+};
+
+function keep<Kind extends Socket>(context: TestContext, socket: Kind): Kind {
+  // The node cuts these clients off.
+  socket.on("error", () => socket.destroy());
+  context.after(() => socket.destroy());
+  return socket;
+}
+
+async function stopsDespiteClients(
+  context: TestContext,
+  port: keyof typeof HABITS,
+  isSecure: boolean,
+): Promise<void> {
+  const files = new OwnFiles();
+  context.after(() => files.remove());
+  const flags = isSecure ? ["--tls-cert", files.certificate, "--tls-key", files.key] : [];
+  const cluster = await startCluster({ nodes: 1, etcd: true, flags });
+  context.after(() => cluster.dispose());
+  const node = cluster.process(1);
+  const says = (text: string): Promise<string> =>
+    until({ what: `the node says ${text}`, limitMs: PATIENCE_MS }, async () =>
+      node.lines.find((line) => line.includes(text)),
+    );
+  await says("won the election");
+  await says('"serving"');
+
+  const [host = "", number] = cluster.node(1)[port].split(":");
+  const where = { host, port: Number(number), allowHalfOpen: true };
+  const open = async (withTls: boolean, bytes: string | Buffer = ""): Promise<Socket> => {
+    const secure = { ...where, servername: "localhost", ca: pem("authority.pem") };
+    const socket = keep(context, withTls ? connectSecurely(secure) : connect(where));
+    await once(socket, withTls ? "secureConnect" : "connect");
+    await new Promise((sent) => socket.write(bytes, sent));
+    return socket;
+  };
+  if (isSecure) await Promise.all([open(false), open(false, START_OF_HANDSHAKE)]);
+  const habits = HABITS[port];
+  const sockets = await Promise.all(habits.map(({ before }) => open(isSecure, before)));
+  // The node has accepted and read the others when it answers this one.
+  await once(await open(isSecure, port === "redis" ? setLarge : post("/version", "")), "data");
+
+  const ending = cluster.end(1, "SIGTERM");
+  await says('"stopping"');
+  const talk = setInterval(() => {
+    for (const [at, { after }] of habits.entries()) if (after) sockets[at]?.write(after);
+  }, AGAIN_MS);
+  context.after(() => clearInterval(talk));
+  assert.deepEqual(await ending, { code: 0, signal: null }, node.lastWords());
+  assert.doesNotMatch(node.lastWords(), CUT_SHORT);
+}
+
+describe("a node ends with 0 on SIGTERM", { concurrency: 4 }, () => {
+  for (const isSecure of [false, true]) {
+    for (const port of ["client", "redis", "etcd"] as const) {
+      const kind = isSecure ? "with TLS" : "without TLS";
+      test(`whatever its clients do at the ${port} port ${kind}`, (context) =>
+        stopsDespiteClients(context, port, isSecure));
+    }
+  }
+
+  test("although a timer was forgotten, and says so", async (context) => {
+    const nodeFlags = ["--import", "data:text/javascript,setInterval(() => {}, 1000)"];
+    const cluster = await startCluster({ nodes: 1, nodeFlags });
+    context.after(() => cluster.dispose());
+    await cluster.settled(PATIENCE_MS);
+    assert.deepEqual(await cluster.end(1, "SIGTERM"), { code: 0, signal: null });
+    const lastLine = cluster.process(1).lastWords(1);
+    assert.match(lastLine, CUT_SHORT);
+    assert.match(lastLine, /"open":"[^"]*Timeout/u);
+  });
+});
