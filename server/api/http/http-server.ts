@@ -315,12 +315,13 @@ export class HttpServer {
       rejectUnauthorized: false,
     });
     certificate.onRenewed((context) => server.setSecureContext(context));
-    sortByFirstByte(server, (socket) => {
+    const plain = (socket: Socket): void => {
       socket.destroySoon = () => endGently(socket, this.#options.clock);
       socket.on("error", () => socket.destroy());
       socket.resume();
       this.#refuse(socket, badRequest("This port speaks TLS: use https:// in the address."));
-    });
+    };
+    sortByFirstByte(server, { silenceMs: handshakeTimeout, plain });
     return server;
   }
 

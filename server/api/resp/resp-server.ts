@@ -133,11 +133,12 @@ export class RespServer {
     });
     certificate.onRenewed((context) => server.setSecureContext(context));
     server.on("secureConnection", connected);
-    sortByFirstByte(server, (socket) => {
+    const plain = (socket: Socket): void => {
       socket.on("error", () => socket.destroy());
       socket.write(SPEAKS_TLS);
       endSoon(socket, clock);
-    });
+    };
+    sortByFirstByte(server, { silenceMs: HANDSHAKE_MS, plain });
     return server;
   }
 

@@ -8,23 +8,27 @@ import type { Server } from "node:tls";
 /** A handshake begins with this byte; no request of HTTP or Redis does. */
 const HANDSHAKE = 0x16;
 
-/**
- * Passes connections that do not begin with a TLS handshake to `plain`, with the first byte still
- * unread. `opened` gets all connections before any byte is read.
- */
-export function sortByFirstByte(
-  server: Server,
-  plain: (socket: Socket) => void,
-  opened: (socket: Socket) => void = () => {},
-): void {
+export interface Sorting {
+  /** The time for the first byte. The server's timeout for handshakes only begins after it. */
+  readonly silenceMs: number;
+  /** Gets connections that do not begin with a TLS handshake, with the first byte still unread. */
+  readonly plain: (socket: Socket) => void;
+  /** Gets all connections before any byte is read. */
+  readonly opened?: (socket: Socket) => void;
+}
+
+export function sortByFirstByte(server: Server, { silenceMs, plain, opened }: Sorting): void {
   const secure = server.listeners("connection");
   server.removeAllListeners("connection");
   server.on("connection", (socket: Socket) => {
-    opened(socket);
+    opened?.(socket);
     // A reset before the first byte is ignored. Later there are other listeners.
     const ignore = (): void => {};
     socket.on("error", ignore);
+    const cutOff = (): void => void socket.destroy();
+    socket.setTimeout(silenceMs, cutOff);
     socket.once("readable", () => {
+      socket.setTimeout(0, cutOff);
       const first: Buffer | null = socket.read(1);
       socket.off("error", ignore);
       if (first === null) {

@@ -95,22 +95,22 @@ export class PeerServer {
     });
     // Sockets without a completed handshake, by the address of the other end.
     const beginning = new Map<string, Socket>();
-    sortByFirstByte(
-      server,
-      (socket) => {
+    sortByFirstByte(server, {
+      silenceMs: LIMITS.headersTimeout,
+      plain: (socket) => {
         // The socket is handled as if it had been decrypted. A separate server for it would not
         // listen, and Node.js enforces the timeout for headers only on the connections of a
         // listening server.
         if (encryption === "accepted") server.emit("secureConnection", socket as TLSSocket);
         else socket.resume().end(ONLY_ENCRYPTED);
       },
-      (socket) => {
+      opened: (socket) => {
         this.#keep(socket);
         const caller = callerOf(socket);
         beginning.set(caller, socket);
         socket.once("close", () => beginning.delete(caller));
       },
-    );
+    });
     server.on("secureConnection", (socket) => {
       const below = beginning.get(callerOf(socket));
       if (below !== undefined) this.#strangers.remove(below);
