@@ -39,8 +39,10 @@ export const RUN = program({
     });
     for (const line of describeReport(report)) console.log(line);
     console.log(machineLine());
-    if (report.violations.length > 0) {
-      console.log(`broken with seed ${seed}, see ${report.directory}`);
+    const [first] = report.violations;
+    if (first !== undefined) {
+      // Logs of CI often keep only the last line.
+      console.log(`broken with seed ${seed}: ${first.split("\n", 1)[0]}; see ${report.directory}`);
       return 1;
     }
     console.log("kept: every promise");
