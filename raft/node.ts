@@ -40,7 +40,7 @@ import {
 import type { Random } from "./random.ts";
 import type { Ready } from "./ready.ts";
 import { collectReady, hasReady } from "./ready-collector.ts";
-import { neededFrom, peerOf, tellCommit } from "./replication.ts";
+import { broadcastHeartbeat, neededFrom, peerOf, tellCommit } from "./replication.ts";
 import { type RaftStatus, statusOf } from "./status.ts";
 import type {
   ClusterTime,
@@ -214,6 +214,19 @@ export class RaftNode {
     if (leaderIdOf(state) === 0) return NO_LEADER;
     state.reads.register(context);
     return PENDING;
+  }
+
+  /**
+   * Sends a round of heartbeats and returns its number, or 0 unless this node leads. A peer whose
+   * `ackedRound` reaches the number was up after this call. No other message proves that, because
+   * it may have been sent long before it arrived.
+   */
+  startRound(now: MonotonicMs): number {
+    const state = this.#observe(now);
+    const { role } = state;
+    if (role.kind !== "leader") return 0;
+    broadcastHeartbeat(state, role, true);
+    return role.reads.newestRound;
   }
 
   transferLeadership(to: NodeId, now: MonotonicMs): TransferStarted {

@@ -85,12 +85,14 @@ export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
  * Sends heartbeats, which keep leadership, tell the commit index and confirm waiting reads. While
  * the group is idle, every second one asks for no answer.
  */
-export function broadcastHeartbeat(state: NodeState, leader: LeaderRole): void {
+export function broadcastHeartbeat(
+  state: NodeState,
+  leader: LeaderRole,
+  wantsAnswers = isAnswerNeeded(state, leader),
+): void {
   const { commitIndex } = state.log;
   const readIndex = hasCommittedInOwnTerm(state) ? commitIndex : undefined;
-  const readRound = isAnswerNeeded(state, leader)
-    ? leader.reads.startRound(state.nowMs, readIndex)
-    : 0;
+  const readRound = wantsAnswers ? leader.reads.startRound(state.nowMs, readIndex) : 0;
   leader.heartbeatSentMs = state.nowMs;
   const time = clusterTime(state);
   for (const peer of leader.peers) {

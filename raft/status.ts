@@ -3,15 +3,7 @@ import { leaderIdOf, type NodeState, publicRole } from "./node-state.ts";
 import type { ProgressState } from "./progress.ts";
 import type { Election } from "./quorum.ts";
 import { isActive } from "./replication.ts";
-import type {
-  Configuration,
-  LogIndex,
-  MemberRole,
-  MonotonicMs,
-  NodeId,
-  Role,
-  Term,
-} from "./types.ts";
+import type { Configuration, LogIndex, MemberRole, NodeId, Role, Term } from "./types.ts";
 
 export interface ProgressStatus {
   readonly id: NodeId;
@@ -21,8 +13,8 @@ export interface ProgressStatus {
   readonly nextIndex: LogIndex;
   /** The node was heard within the last election timeout. */
   readonly active: boolean;
-  /** When a message of this term last came from the node. */
-  readonly heardMs: MonotonicMs;
+  /** The newest round of heartbeats that the node has answered in this term. */
+  readonly ackedRound: number;
   /** Appends that are not acknowledged. */
   readonly inflight: number;
 }
@@ -94,7 +86,7 @@ function progressOf(state: NodeState): readonly ProgressStatus[] {
     matchIndex: peer.matchIndex,
     nextIndex: peer.nextIndex,
     active: isActive(state, peer),
-    heardMs: peer.heardMs,
+    ackedRound: peer.ackedRound,
     inflight: peer.inflight,
   }));
 }

@@ -45,6 +45,20 @@ describe("thesis 6.4, linearizable reads", () => {
     assert.deepEqual(bench.reads, [{ context: 7, index: 1 }]);
   });
 
+  test("a round that the caller starts shows who was up after the call", () => {
+    const bench = new Bench();
+    assert.equal(bench.node.startRound(bench.nowMs), 0, "only a leader has rounds");
+    const term = bench.leadAndCommit([2, 3]);
+    const earlier = bench.node.startRound(bench.nowMs);
+    const round = bench.node.startRound(bench.nowMs);
+    bench.work();
+    assert.equal(newestRound(bench.take()), round);
+    bench.receive(2, term, heard(earlier));
+    bench.receive(3, term, heard(round));
+    const haveAnswered = bench.node.status().progress.map(({ ackedRound }) => ackedRound >= round);
+    assert.deepEqual(haveAnswered, [false, true]);
+  });
+
   test("a lost round is repeated under a new number (etcd 20418)", () => {
     const bench = new Bench();
     const term = bench.leadAndCommit([2, 3]);

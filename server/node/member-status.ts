@@ -36,7 +36,8 @@ export function memberStatus(member: Member): ReplicaStatus {
     unmet: replica.unmet,
     startDoubt: replica.startDoubt,
     upgrade: replica.upgrade,
-    progress: raft.progress,
+    // The numbers of rounds mean nothing outside the leader.
+    progress: raft.progress.map(({ ackedRound: _, ...shown }) => shown),
     holdings: holdingsOf(member),
     storage: { ...statistics, logLimitHits: replica.logLimitHits },
     uptimeMs: replica.uptimeMs,

@@ -85,7 +85,7 @@ function followerAt(id: number, matchIndex: number) {
     role: "voter",
     state: "replicate",
     active: true,
-    heardMs: 0,
+    ackedRound: 0,
     inflight: 0,
   } as const;
   return { id, matchIndex, nextIndex: matchIndex + 1, ...progress };

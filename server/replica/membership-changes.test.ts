@@ -29,7 +29,9 @@ class Bench {
   role: Role = "leader";
   /** The members that the leader hears. */
   heard: readonly number[] = [2, 3, 4];
-  heardMs = 1;
+  /** The newest round of heartbeats that was sent, and that all members have answered. */
+  round = 7;
+  ackedRound = 7;
   /** The members whose acknowledgements count. */
   counted: readonly number[] = [2, 3, 4];
   isRecovering = false;
@@ -51,6 +53,11 @@ class Bench {
     return this.answer;
   }
 
+  startRound(): number {
+    this.round += 1;
+    return this.round;
+  }
+
   status() {
     const configuration = { members: [1, 2, 3, 4].map(member) };
     const progress = [2, 3, 4].map((id) => ({
@@ -60,15 +67,22 @@ class Bench {
       matchIndex: 4,
       nextIndex: 5,
       active: this.heard.includes(id),
-      heardMs: this.heardMs,
+      ackedRound: this.ackedRound,
       inflight: 0,
     }));
     const uncounted = [2, 3, 4].filter((id) => !this.counted.includes(id));
     return { id: 1, isRecovering: this.isRecovering, configuration, progress, uncounted };
   }
 
-  propose(change = REMOVE): void {
+  request(change = REMOVE): void {
     this.changes.propose(change, 0, (outcome) => this.outcomes.push(outcome));
+  }
+
+  /** Requests a change, and lets the members answer the leader's heartbeats. */
+  propose(change = REMOVE): void {
+    this.request(change);
+    this.ackedRound = this.round;
+    this.changes.tick(0);
   }
 }
 
@@ -134,14 +148,17 @@ describe("a change of the membership", () => {
     assert.equal(reasonFor({ kind: "add-learner", member: member(5) }, []), "proposed");
   });
 
-  test("waits until most of the future voters have answered after the request", () => {
+  test("waits until most of the future voters answer a round sent after the request", () => {
     for (const change of [REMOVE, { kind: "promote", id: 4 }] as const) {
       const bench = new Bench();
-      bench.heardMs = 0;
-      bench.propose(change);
+      bench.ackedRound = 6;
+      bench.request(change);
+      // The answer to an earlier round arrives late.
+      bench.ackedRound = 7;
       bench.changes.tick(20);
       assert.deepEqual([bench.proposals, bench.outcomes.length], [0, 0]);
-      bench.heardMs = 30;
+      assert.equal(bench.round, 9, "a round without an answer is repeated");
+      bench.ackedRound = 8;
       bench.changes.tick(40);
       assert.equal(bench.proposals, 1);
       bench.changes.tick(40 + TIMEOUT_MS - 1);
@@ -153,16 +170,20 @@ describe("a change of the membership", () => {
 
   test("is refused if they do not answer, or if the process ends", () => {
     const bench = new Bench();
-    bench.heardMs = 0;
-    bench.propose();
+    bench.request();
     bench.heard = [3, 4];
-    bench.changes.tick(250);
+    bench.changes.tick(1);
     bench.heard = [2, 3, 4];
-    bench.propose();
+    bench.request();
+    bench.changes.tick(TIMEOUT_MS - 1);
+    assert.equal(bench.outcomes.length, 1);
+    bench.changes.tick(TIMEOUT_MS);
+    bench.request();
     bench.changes.abandon();
     bench.changes.tick(300);
     assert.equal(bench.proposals, 0);
     assert.deepEqual(bench.outcomes, [
+      { kind: "refused", reason: "majority-away", leader: LEADER },
       { kind: "refused", reason: "majority-away", leader: LEADER },
       { kind: "refused", reason: "stopping", leader: LEADER },
     ]);

@@ -46,7 +46,10 @@ export type MembershipOutcome =
   | { readonly kind: "unknown" };
 
 interface Deps {
-  readonly node: Pick<RaftNode, "proposeConfChange" | "confChangeRefusal" | "role"> & {
+  readonly node: Pick<
+    RaftNode,
+    "proposeConfChange" | "confChangeRefusal" | "startRound" | "role"
+  > & {
     status(): HeardMembers;
   };
   readonly timeoutMs: number;
@@ -70,9 +73,14 @@ interface Pending {
 /** A change that waits until the members on which it would depend have answered once more. */
 interface Awaiting {
   readonly change: ConfChange;
-  readonly sinceMs: MonotonicMs;
+  /** The first round of heartbeats after the request. */
+  readonly round: number;
+  readonly deadlineMs: MonotonicMs;
   readonly done: (outcome: MembershipOutcome) => void;
 }
+
+/** No member has answered this round. */
+const NO_ROUND_YET = Number.POSITIVE_INFINITY;
 
 export class MembershipChanges {
   readonly #deps: Deps;
@@ -92,13 +100,26 @@ export class MembershipChanges {
     const isFirst = this.#awaiting === undefined;
     const reason = this.refusalOf(change, nowMs) ?? (isFirst ? undefined : "change-pending");
     if (reason !== undefined) done(this.#refused(reason));
-    else this.#appendOrWait({ change, sinceMs: nowMs, done }, nowMs);
+    else if (!this.#mustWait(change, NO_ROUND_YET)) this.#append(change, nowMs, done);
+    else {
+      const { node, timeoutMs } = this.#deps;
+      const round = node.startRound(nowMs);
+      this.#awaiting = { change, round, deadlineMs: nowMs + timeoutMs, done };
+    }
   }
 
-  #appendOrWait(awaiting: Awaiting, nowMs: MonotonicMs): void {
-    const { change, sinceMs, done } = awaiting;
-    if (this.#mustWait(change, sinceMs)) this.#awaiting = awaiting;
-    else this.#append(change, nowMs, done);
+  #lookAgain(awaiting: Awaiting, nowMs: MonotonicMs): void {
+    const { change, round, deadlineMs, done } = awaiting;
+    this.#awaiting = undefined;
+    const reason = this.#ownRefusal(change);
+    if (reason !== undefined) done(this.#refused(reason));
+    else if (!this.#mustWait(change, round)) this.#append(change, nowMs, done);
+    else if (deadlineMs <= nowMs) done(this.#refused("majority-away"));
+    else {
+      // The heartbeats or their answers may have been lost.
+      this.#deps.node.startRound(nowMs);
+      this.#awaiting = awaiting;
+    }
   }
 
   #append(
@@ -129,21 +150,15 @@ export class MembershipChanges {
   /**
    * A member counts as up for an election timeout after its last message. If it lost its disk in
    * this time, the removal of another one could leave the group without a majority for good. So
-   * most of the future voters must have answered after the request for the change.
+   * most of the future voters must answer a heartbeat that was sent after the request for the change.
    */
-  #mustWait(change: ConfChange, sinceMs: MonotonicMs): boolean {
+  #mustWait(change: ConfChange, round: number): boolean {
     const { node } = this.#deps;
-    return node.role === "leader" && !leavesMajority(node.status(), change, sinceMs);
+    return node.role === "leader" && !leavesMajority(node.status(), change, round);
   }
 
   tick(nowMs: MonotonicMs): void {
-    const awaiting = this.#awaiting;
-    if (awaiting !== undefined) {
-      this.#awaiting = undefined;
-      const reason = this.#ownRefusal(awaiting.change);
-      if (reason === undefined) this.#appendOrWait(awaiting, nowMs);
-      else awaiting.done(this.#refused(reason));
-    }
+    if (this.#awaiting !== undefined) this.#lookAgain(this.#awaiting, nowMs);
     this.#expire(nowMs);
   }
 
@@ -193,12 +208,12 @@ export class MembershipChanges {
  * Whether most of the future voters are up and able to vote. If a leader removes one of the few
  * members that are up, it cannot commit the change and loses leadership. Recovering members, and
  * those that never had an entry, do not vote to help (raft/recovering.ts, replica/bootstrap.ts).
- * With `sinceMs`, only members that were heard after it count as up.
+ * With `round`, only members that have answered it, or a later one, count as up.
  */
 function leavesMajority(
   { id: self, isRecovering, configuration, progress, uncounted }: HeardMembers,
   change: ConfChange,
-  sinceMs = Number.NEGATIVE_INFINITY,
+  round = 0,
 ): boolean {
   if (!mayCostMajority(configuration, change)) return true;
   const isKept = (id: NodeId) => change.kind !== "remove" || id !== change.id;
@@ -212,7 +227,7 @@ function leavesMajority(
     if (id === self) return !isRecovering;
     if (isMoving(id)) return false;
     const peer = progress.find((candidate) => candidate.id === id);
-    const isUp = peer?.active === true && peer.heardMs > sinceMs;
+    const isUp = peer?.active === true && peer.ackedRound >= round;
     // The core decides whether the learner has caught up, and refuses one that is away.
     if (isRaised(id)) return isUp || peer?.active !== true;
     return isUp && !uncounted.includes(id);

@@ -66,6 +66,7 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   transferLeadership: other("hands over"),
   applied: other("has applied"),
   tellCommit: other("tells what is committed"),
+  startRound: other("starts a round"),
   entriesRead: other("has read entries"),
   compact: other("compacts"),
   snapshotInstalled: other("has installed a snapshot"),

@@ -52,8 +52,6 @@ export class Cluster {
   openChanges = 0;
   /** The machines that are only removed to be added again. */
   readonly returning = new Set<SimulatedNode>();
-  /** The members that have lost their disks, with the time until which they may still be heard. */
-  readonly lostDisks = new Map<number, number>();
   readonly #nodes: SimulatedNode[];
   #newestId: number;
   #wiped = 0;
@@ -150,7 +148,8 @@ export class Cluster {
   wipe(node: SimulatedNode): SimulatedNode {
     const at = this.#nodes.indexOf(node);
     require(at >= 0, () => `node ${node.id} is gone`);
-    this.#loseDisk(node);
+    node.retire();
+    this.#wiped += 1;
     const empty = this.#node(node.id, node.settings, `wiped ${this.#wiped}`);
     empty.peerAddress = node.peerAddress;
     empty.faults.wipeDisk();
@@ -163,7 +162,8 @@ export class Cluster {
   foundAgain(node: SimulatedNode, hasSecret: boolean): SimulatedNode {
     const at = this.#nodes.indexOf(node);
     require(at >= 0, () => `node ${node.id} is gone`);
-    this.#loseDisk(node);
+    node.retire();
+    this.#wiped += 1;
     const settings = { ...settingsOf(this.shape, [node.id]), founding: this.#wiped };
     const empty = this.#node(node.id, settings, `founder ${this.#wiped}`);
     empty.peerAddress = node.peerAddress;
@@ -174,15 +174,8 @@ export class Cluster {
     return empty;
   }
 
-  #loseDisk(node: SimulatedNode): void {
-    node.retire();
-    this.#wiped += 1;
-    this.lostDisks.set(node.id, this.network.heardUntilMs(node.id));
-  }
-
   retire(node: SimulatedNode): void {
     require(this.membership.isRemoved(node.id), () => `node ${node.id} is still a member`);
-    this.lostDisks.delete(node.id);
     const at = this.#nodes.indexOf(node);
     if (at < 0) return;
     node.retire();

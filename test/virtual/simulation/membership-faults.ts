@@ -83,14 +83,9 @@ class Operator {
    * Whether a membership change may begin. wiped-disk.ts replaces members with wiped disks, and the
    * present members must be there to outvote a wrong state. Disks under repair do not prevent
    * changes.
-   *
-   * A late message shows a leader a member that is lost already. If it then removes another one,
-   * the majority is gone, just as if the disk was lost during the change, which no fault does here.
    */
   get mayBegin(): boolean {
-    const { nodes, lostDisks, scheduler } = this.#striking.cluster;
-    const isLostOneHeard = [...lostDisks.values()].some((untilMs) => scheduler.nowMs <= untilMs);
-    return !isLostOneHeard && nodes.every(({ faults }) => !faults.isDeceived);
+    return this.#striking.cluster.nodes.every(({ faults }) => !faults.isDeceived);
   }
 
   /** The members in the leader's configuration, committed or not; empty without a leader. */

@@ -119,8 +119,6 @@ export class SimulatedNetwork {
   /** By link, the number of faults that cut it. */
   readonly #cuts = new Map<number, number>();
   readonly #lastArrivalMs = new Map<number, number>();
-  /** By node, when the last of its messages arrives, late copies included. */
-  readonly #heardUntilMs = new Map<number, number>();
   /** By link, the current connection. */
   readonly #talks = new Map<number, Talk>();
 
@@ -243,10 +241,6 @@ export class SimulatedNetwork {
     });
   }
 
-  heardUntilMs(id: number): number {
-    return this.#heardUntilMs.get(id) ?? 0;
-  }
-
   port(id: number): Port | undefined {
     const port = this.#ports.get(id);
     return port?.isOpen === true ? port : undefined;
@@ -265,7 +259,6 @@ export class SimulatedNetwork {
   #arriveAt(atMs: number, from: number, to: number, arrive: (port: Port) => void): void {
     const link = linkOf(from, to);
     const talk = this.#talks.get(link);
-    this.#heardUntilMs.set(from, Math.max(atMs, this.heardUntilMs(from)));
     this.scheduler.at(atMs, () => {
       if (this.isCut(from, to)) {
         this.#tally.count("lost in a cut");

@@ -71,7 +71,6 @@ function bringBack(cluster: Cluster, random: SeededRandom, founder: SimulatedNod
   returning.add(founder);
   if (membership.isRemoved(id)) {
     membership.forget(id);
-    cluster.lostDisks.delete(id);
     add(cluster, random, founder, () => {
       returning.delete(founder);
       tally.count("a wiped founder is back");
