@@ -122,15 +122,11 @@ export class ClientPorts {
   /** Takes no new requests; `done` when those under way are answered, or out of time. */
   close(graceMs: number, done: () => void): void {
     this.#certificate?.close();
-    let left = [this.#http, this.#redis, this.#etcd].filter((port) => port !== undefined).length;
-    if (left === 0) done();
-    const closed = (): void => {
-      left -= 1;
-      if (left === 0) done();
-    };
-    this.#http?.drain(graceMs, closed);
-    this.#redis?.close(graceMs, closed);
-    this.#etcd?.close(graceMs, closed);
+    if (this.#http === undefined) done();
+    else this.#http.drain(graceMs, done);
+    // Nothing waits for these ports, because an idle client may take seconds to notice its end.
+    this.#redis?.close(graceMs);
+    this.#etcd?.close(graceMs);
   }
 
   #createHttp(): HttpServer {

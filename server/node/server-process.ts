@@ -8,6 +8,7 @@
 
 import { SystemClock, whileAlive } from "../platform/clock.ts";
 import { createLogger, type Logger } from "../platform/logger.ts";
+import { LEAVING_ELECTION_TIMEOUTS } from "../replica/index.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
 import { whenSupervisorIsGone } from "./dev/lifeline.ts";
 import { serverHelp } from "./settings/cli-help.ts";
@@ -18,8 +19,8 @@ import { type RunningNode, startNode } from "./start-node.ts";
 import { onStopSignal } from "./stop-signal.ts";
 import { readVersion } from "./version.ts";
 
-/** A second signal, or this long after the first, ends the process without grace. */
-const STOP_PATIENCE_MS = 6_000;
+/** A second signal, or this long after the time for a hand-over, ends the process without grace. */
+const STOP_PATIENCE_MS = 5_500;
 
 /** `raft-kv join`: the first argument says who this node is, and in which cluster. */
 export function runJoin(sources: OptionSources): Promise<number> {
@@ -61,7 +62,8 @@ export async function runServer(sources: OptionSources): Promise<number> {
     // Until here a signal ends the process at once. Reading a log blocks the event loop, so Node
     // would hear of it only afterwards, and a start may be cut short anywhere.
     await Promise.race([stopSignal(log), removed]);
-    await stopServer(server, log);
+    const handOverMs = LEAVING_ELECTION_TIMEOUTS * config.electionTimeoutMs;
+    await stopServer(server, handOverMs + STOP_PATIENCE_MS, log);
     return 0;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
@@ -90,16 +92,16 @@ function stopSignal(log: Logger): Promise<void> {
   });
 }
 
-function stopServer(server: RunningNode, log: Logger): Promise<void> {
+function stopServer(server: RunningNode, patienceMs: number, log: Logger): Promise<void> {
   const clock = new SystemClock();
-  const endsMs = clock.now() + STOP_PATIENCE_MS;
+  const endsMs = clock.now() + patienceMs;
   const exit = (code: number): void => {
     const open = [...new Set(process.getActiveResourcesInfo())].join(", ");
     log.warn({ open }, "the shutdown takes too long: exiting now");
     process.exit(code);
   };
   return new Promise((resolve) => {
-    const patience = clock.after(STOP_PATIENCE_MS, () => exit(1));
+    const patience = clock.after(patienceMs, () => exit(1));
     server.stop(() => {
       patience.cancel();
       log.info({}, "stopped");

@@ -28,6 +28,8 @@ import type { ServerConfig } from "./settings/config.ts";
 
 /** What was under way is answered by then. */
 const LAST_ANSWERS_MS = 100;
+/** The replica refuses its last requests at its first tick after the grace, and clients must hear it. */
+const PORTS_GRACE_MS = GRACE_MS + 500;
 
 export interface RunningNode {
   readonly gateway: NodeGateway;
@@ -151,6 +153,6 @@ function end({ clients, modes, lock, insight, adminToken }: Running, done: () =>
     left--;
     if (left === 0) lock.release().then(done, done);
   };
-  clients.close(GRACE_MS, oneDone);
+  clients.close(PORTS_GRACE_MS, oneDone);
   modes.close(oneDone);
 }

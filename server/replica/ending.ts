@@ -10,7 +10,7 @@ import type { CalledBack } from "./recall.ts";
 import type { Divergence } from "./state-guard.ts";
 
 /** How long a departing leader looks for a successor while it still serves clients. */
-const LEAVING_ELECTION_TIMEOUTS = 2;
+export const LEAVING_ELECTION_TIMEOUTS = 2;
 
 export class Ending<Result> {
   readonly #options: ReplicaOptions<Result>;

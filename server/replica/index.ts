@@ -2,6 +2,7 @@
 export { AcceptedCallers } from "./accepted-callers.ts";
 export type { AppliedEntries } from "./applied-entries.ts";
 export type { CallRunner, CallsRun } from "./calls.ts";
+export { LEAVING_ELECTION_TIMEOUTS } from "./ending.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
 export type { MembershipOutcome } from "./membership-changes.ts";

@@ -212,3 +212,18 @@ test("a closed port answers a request in progress, and then closes its connectio
     assert.ok(performance.now() - answeredMs < 3_000);
   });
 });
+
+test("a closed port lets a slow client read all of a large answer", async () => {
+  await withPort(async ({ server, url }) => {
+    const ask = (path: string, body: object): Promise<Response> =>
+      fetch(url + path, { method: "POST", body: JSON.stringify(body) });
+    const value = Buffer.alloc(MIB, "v").toString("base64");
+    const keys = Array.from({ length: 12 }, (_, at) => Buffer.from(`a${at}`).toString("base64"));
+    for (const key of keys) assert.ok((await ask("/v3/kv/put", { key, value })).ok);
+    const answer = await ask("/v3/kv/range", { key: "YQ==", range_end: "Yg==" });
+    const closed = closeServer(server, LONG_GRACE_MS);
+    await sleep(100);
+    assert.equal(JSON.parse(await answer.text()).kvs.length, keys.length);
+    await closed;
+  });
+});

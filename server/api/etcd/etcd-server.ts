@@ -286,7 +286,7 @@ export class EtcdServer {
    * Accepts no more connections, and closes each one after its calls were answered, or after
    * `graceMs`. `done` is called once none is left.
    */
-  close(graceMs: number, done: () => void): void {
+  close(graceMs: number, done: () => void = () => {}): void {
     this.#isClosed = true;
     this.#opening.stop();
     // node:http keeps a connection open after an answer that was in progress.

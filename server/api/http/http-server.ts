@@ -127,8 +127,8 @@ export class HttpServer {
   readonly #listener: Listener;
   readonly #connections: Connections;
   readonly #requests: RequestMeters;
-  /** Connections with ordinary requests, which need no node:http. */
   readonly #portSockets: PortSockets;
+  /** Connections with ordinary requests, which need no node:http. */
   readonly #direct: DirectConnections;
   readonly #streams: Streams;
   /** Callbacks of requests whose answer may take long. */

@@ -178,7 +178,7 @@ export class RespServer {
    * Accepts no more connections, and closes each one after its commands were answered, or after
    * `graceMs`. `done` is called once none is left.
    */
-  close(graceMs: number, done: () => void): void {
+  close(graceMs: number, done: () => void = () => {}): void {
     this.#isClosed = true;
     this.#portSockets.close(graceMs, done);
     for (const { connection } of this.#connections.values()) connection.stop();

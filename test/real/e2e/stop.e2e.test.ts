@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { describe, type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectSecurely } from "node:tls";
 import { PREFACE, settingsFrame } from "../../../server/api/etcd/http2/frames.ts";
 import { OwnFiles, pem } from "../../../server/platform/tls/testing/files.ts";
@@ -12,6 +13,7 @@ const GREETING = Buffer.concat([PREFACE, settingsFrame([])]);
 const START_OF_HANDSHAKE = Buffer.of(0x16, 3, 1);
 const LARGE = "v".repeat(512 * 1024);
 const AGAIN_MS = 50;
+const READ_WITHIN_MS = 700;
 const CUT_SHORT = /the shutdown takes too long/u;
 
 const setLarge = `*3\r\n$3\r\nSET\r\n$1\r\na\r\n$${LARGE.length}\r\n${LARGE}\r\n`;
@@ -42,6 +44,17 @@ function keep<Kind extends Socket>(context: TestContext, socket: Kind): Kind {
   socket.on("error", () => socket.destroy());
   context.after(() => socket.destroy());
   return socket;
+}
+
+/** Resolves with the first bytes of the answer, or with none if the connection ends before. */
+function firstAnswer(context: TestContext, address: string, request: string): Promise<string> {
+  const [host, port] = address.split(":");
+  const socket = keep(context, connect(Number(port), host));
+  socket.write(request);
+  return new Promise((resolve) => {
+    socket.on("data", (chunk) => resolve(String(chunk)));
+    socket.on("close", () => resolve(""));
+  });
 }
 
 async function stopsDespiteClients(
@@ -95,6 +108,35 @@ describe("a node ends with 0 on SIGTERM", { concurrency: 4 }, () => {
         stopsDespiteClients(context, port, isSecure));
     }
   }
+
+  test("and tells each client of a write that it could not finish", async (context) => {
+    // The leader looks for a successor for so long that the stop takes more than six seconds.
+    const flags = ["--election-timeout-ms", "2500", "--request-timeout-ms", "20000"];
+    const cluster = await startCluster({ nodes: 3, etcd: true, flags });
+    context.after(() => cluster.dispose());
+    const { nodeId } = await cluster.settled(PATIENCE_MS);
+    const { client, redis, etcd } = cluster.node(nodeId);
+    const writes = [
+      [client, post("/v1/txn", '{"then":[{"op":"put","key":"a","value":1}]}')],
+      [redis, "SET a 1\r\n"],
+      [etcd, post("/v3/kv/put", '{"key":"YQ=="}')],
+    ] as const;
+    const writeAll = (): Promise<string[]> =>
+      Promise.all(writes.map(([address, request]) => firstAnswer(context, address, request)));
+    await until({ what: "all ports take writes", limitMs: PATIENCE_MS }, async () => {
+      const answers = await writeAll();
+      return answers.every((answer) => /^(?:HTTP\/1.1 200|\+OK)/u.test(answer)) || undefined;
+    });
+    for (const { id } of cluster.nodes) if (id !== nodeId) cluster.process(id).signal("SIGSTOP");
+    const answers = writeAll();
+    await sleep(READ_WITHIN_MS);
+    const exit = await cluster.end(nodeId, "SIGTERM");
+    const [overHttp = "", overRedis = "", overEtcd = ""] = await answers;
+    assert.match(overHttp, /^HTTP\/1.1 50\d/u);
+    assert.match(overRedis, /^-ERR outcome unknown/u);
+    assert.match(overEtcd, /^HTTP\/1.1 50\d/u);
+    assert.deepEqual(exit, { code: 0, signal: null });
+  });
 
   test("although a timer was forgotten, and says so", async (context) => {
     const nodeFlags = ["--import", "data:text/javascript,setInterval(() => {}, 1000)"];

@@ -21,6 +21,8 @@ const HTTP_STATUS: Readonly<Record<Code, number>> = {
 };
 
 const JSON_TYPE = "application/json";
+/** The kernel takes this much without waiting for the client. */
+const SENT_AT_ONCE_BYTES = 8 * 1024;
 
 /** Returns the size of the answer. */
 export function sendJson(
@@ -31,7 +33,10 @@ export function sendJson(
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
   response.writeHead(status, { "Content-Type": JSON_TYPE, "Content-Length": length });
   for (const piece of pieces) response.write(piece);
-  response.end();
+  // After `end`, node:http takes the connection for idle, and a stop would close it before a slow
+  // client has read the rest.
+  if (length <= SENT_AT_ONCE_BYTES) response.end();
+  else response.write("", () => response.end());
   return length;
 }
 
