@@ -92,6 +92,21 @@ describe("a caller is heard", () => {
   });
 });
 
+test("a member is no longer called at an address that it has left (seed 700086)", () => {
+  const moved = { ...member(2), peerAddress: "new:1" };
+  const bench = new Bench(4, membersOf(1, 2, 3), { members: [member(1), moved, member(3)] });
+  const { acceptedCallers } = bench;
+  const address = () => acceptedCallers.members.find(({ id }) => id === 2)?.peerAddress;
+  acceptedCallers.check(caller(2, 9));
+  assert.equal(address(), "node2:1", "it knows of its move, but has not moved yet");
+  // A crash takes the entry of the move from its log.
+  acceptedCallers.check(caller(2, 4));
+  assert.equal(address(), "node2:1");
+  acceptedCallers.check({ ...caller(2, 4), peerAddress: "new:1" });
+  assert.ok(acceptedCallers.haveChanged);
+  assert.equal(address(), "new:1");
+});
+
 describe("a guest is forgotten", () => {
   test("when the configuration it knew is committed without it", () => {
     const bench = new Bench(4, membersOf(1, 2, 3));

@@ -74,7 +74,10 @@ export class AcceptedCallers {
     const { id, incarnation } = caller;
     let standing = checkMember(configuration, id, incarnation);
     if (standing === "unknown") standing = checkMember(committed.configuration, id, incarnation);
-    if (!this.#knowsMore(caller)) return standing;
+    if (!this.#knowsMore(caller)) {
+      if (standing === "member") this.#forgetLeftAddress(caller);
+      return standing;
+    }
     if (standing === "member") {
       this.#locate(caller);
       return standing;
@@ -144,6 +147,12 @@ export class AcceptedCallers {
     this.#moved.set(caller.id, caller);
     this.#haveCallersChanged = true;
     this.#changed();
+  }
+
+  /** A member may restart elsewhere, and have lost the entry by which it knew more. */
+  #forgetLeftAddress({ id, peerAddress }: Caller): void {
+    const known = this.#moved.get(id);
+    if (known !== undefined && known.peerAddress !== peerAddress) this.#forget(id);
   }
 
   #welcome(caller: Caller): void {
