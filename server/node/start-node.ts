@@ -28,7 +28,7 @@ import type { ServerConfig } from "./settings/config.ts";
 
 /** What was under way is answered by then. */
 const LAST_ANSWERS_MS = 100;
-/** The replica refuses its last requests at its first tick after the grace, and clients must hear it. */
+/** Clients must get the last answers, which the replica gives in a tick after its grace. */
 const PORTS_GRACE_MS = GRACE_MS + 500;
 
 export interface RunningNode {

@@ -150,7 +150,7 @@ export class MembershipChanges {
   /**
    * A member counts as up for an election timeout after its last message. If it lost its disk in
    * this time, the removal of another one could leave the group without a majority for good. So
-   * most of the future voters must answer a heartbeat that was sent after the request for the change.
+   * most of the future voters must answer a heartbeat that was sent after the request.
    */
   #mustWait(change: ConfChange, round: number): boolean {
     const { node } = this.#deps;

@@ -20,7 +20,7 @@ const setLarge = `*3\r\n$3\r\nSET\r\n$1\r\na\r\n$${LARGE.length}\r\n${LARGE}\r\n
 const post = (path: string, body: string, length = body.length): string =>
   `POST ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${length}\r\n\r\n${body}`;
 
-/** What a client sends before the signal, and what it sends repeatedly after it. It reads nothing. */
+/** What a client sends before the signal, and repeatedly after it. It reads nothing. */
 interface Habit {
   readonly before?: string | Buffer;
   readonly after?: string | Buffer;
