@@ -170,6 +170,23 @@ describe("members, asked on any node", () => {
     assert.equal(scene.roles, `${[leader.id, alive.id].sort((a, b) => a - b).join(" ")}`);
   });
 
+  test("a member that is silent for a moment prevents no change", () => {
+    for (const kind of ["remove", "transfer"] as const) {
+      const scene = new OperatedScene(39);
+      const { leader, cluster } = scene;
+      const [silent, other] = scene.followers;
+      assert.ok(silent !== undefined && other !== undefined);
+      cluster.network.cut(silent.id, leader.id);
+      scene.run(400);
+      const wish = kind === "remove" ? { kind, id: other.id } : { kind, to: silent.id };
+      const answers = scene.begin(leader, wish);
+      scene.run(50);
+      cluster.network.mend(silent.id, leader.id);
+      scene.until("an answer", () => answers.length > 0);
+      assert.equal(answers[0]?.kind, "done", JSON.stringify(answers));
+    }
+  });
+
   test("ids and addresses belong to one member each", () => {
     const scene = new OperatedScene(37);
     const other = { ...addition(2), clientAddress: "elsewhere:2" } as MemberWish;

@@ -23,6 +23,12 @@ import {
 const ASK_AGAIN_MS = 500;
 /** The pause after a leader could not execute the change. */
 const PAUSE_MS = 30;
+/**
+ * On a busy machine, a member that is up may be silent for an election timeout. So refusals that
+ * rest on such a silence are final only after this share of the time for a question.
+ */
+const DOUBT_SHARE = 0.2;
+const SILENCES: ReadonlySet<MemberRefusal> = new Set(["majority-away", "member-away"]);
 /** From this feature level on, every member supports the messages. */
 const LEVEL = 3;
 /** How many questions this node may ask at a time. */
@@ -52,6 +58,8 @@ interface Pending {
   /** Whether an earlier leader has executed a part. */
   hasBegun: boolean;
   reason: MemberRefusal;
+  /** From this time on, a refusal because of silent members is final. */
+  doubtEndsMs?: MonotonicMs;
 }
 
 export class MemberQuestions {
@@ -153,15 +161,22 @@ export class MemberQuestions {
     if (verdict.kind === "done") {
       const hasChanged = verdict.hasChanged || pending.hasBegun;
       this.#finish(id, pending, { ...verdict, hasChanged });
-    } else if (verdict.kind === "refused") {
-      this.#finish(id, pending, verdict);
-    } else {
+    } else if (verdict.kind === "again") {
       pending.question = { ...pending.question, wish: verdict.wish };
       pending.hasBegun ||= verdict.hasBegun;
-      pending.mayBeDone = verdict.hasBegun;
-      pending.reason = verdict.reason;
-      pending.nextMs = nowMs + PAUSE_MS;
+      repeatSoon(pending, verdict, nowMs);
+    } else if (this.#isDoubted(pending, verdict.reason, nowMs)) {
+      repeatSoon(pending, { reason: verdict.reason, hasBegun: false }, nowMs);
+    } else {
+      this.#finish(id, pending, verdict);
     }
+  }
+
+  #isDoubted(pending: Pending, reason: MemberRefusal, nowMs: MonotonicMs): boolean {
+    if (!SILENCES.has(reason)) return false;
+    const doubtMs = DOUBT_SHARE * this.#deps.timeoutMs;
+    pending.doubtEndsMs ??= Math.min(nowMs + doubtMs, pending.deadlineMs - doubtMs);
+    return nowMs < pending.doubtEndsMs;
   }
 
   #giveUp(id: number, pending: Pending, reason = pending.reason): void {
@@ -174,6 +189,16 @@ export class MemberQuestions {
     this.#pending.delete(id);
     pending.done(answer);
   }
+}
+
+function repeatSoon(
+  pending: Pending,
+  { reason, hasBegun }: Pick<Pending, "reason" | "hasBegun">,
+  nowMs: MonotonicMs,
+): void {
+  pending.mayBeDone = hasBegun;
+  pending.reason = reason;
+  pending.nextMs = nowMs + PAUSE_MS;
 }
 
 function parsed(text: string): unknown {
