@@ -1,10 +1,14 @@
-/**
- * Closes a port within a given time. A protocol only knows the connections that have begun to speak
- * it, so this class keeps all sockets, also those that are silent or within a TLS handshake.
- */
+/** Closes a port, or one of its connections, within a given time. */
 import type { Server, Socket } from "node:net";
 import type { Clock } from "../../raft/index.ts";
 
+/** The time for a client to read the last answers and to close the connection. */
+const LINGER_MS = 2_000;
+
+/**
+ * A protocol only knows the connections that have begun to speak it, so this class keeps all
+ * sockets, also those that are silent or within a TLS handshake.
+ */
 export class PortSockets {
   readonly #server: Server;
   readonly #clock: Pick<Clock, "after">;
@@ -34,4 +38,16 @@ export class PortSockets {
     });
     for (const socket of this.#sockets) if (socket.bytesRead === 0) socket.destroy();
   }
+}
+
+/**
+ * Sends the written data, then closes the connection. A client that does not read or close is cut
+ * off, since it would use memory and a place, and delay the end of the process. Further input is
+ * dropped, because the end of the connection is only noticed after it.
+ */
+export function endSoon(socket: Socket, clock: Pick<Clock, "after">): void {
+  socket.end();
+  socket.resume();
+  const timer = clock.after(LINGER_MS, () => socket.destroy());
+  socket.once("close", () => timer.cancel());
 }

@@ -7,7 +7,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { Socket } from "node:net";
 import type { Clock } from "../../../raft/index.ts";
 import type { Logger } from "../../platform/logger.ts";
-import { PortSockets } from "../../platform/port-sockets.ts";
+import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { Keyring } from "../access/keyring.ts";
@@ -48,8 +48,6 @@ export interface EtcdServerOptions {
 }
 
 const KEEP_ALIVE_MS = 60_000;
-/** The time for a client to read the last answers and to close the connection. */
-const LINGER_MS = 2_000;
 /** A client must begin to speak, and to read, within this time. */
 const SILENCE_MS = 60_000;
 const HANDSHAKE_MS = 5_000;
@@ -76,7 +74,6 @@ export class EtcdServer {
   /** Sockets that have not shown their protocol yet, or wait for their greeting. */
   readonly #arriving = new Set<Socket>();
   readonly #portSockets: PortSockets;
-  #isClosed = false;
 
   constructor(options: EtcdServerOptions) {
     this.#options = options;
@@ -135,7 +132,7 @@ export class EtcdServer {
     server.removeAllListeners(event);
     server.on(event, (socket: Socket) => {
       // A TLS handshake may end after the port was closed.
-      if (this.#isClosed || this.#sockets.size >= this.#options.connectionsMax) {
+      if (!this.#server.listening || this.#sockets.size >= this.#options.connectionsMax) {
         socket.destroy();
         return;
       }
@@ -287,7 +284,6 @@ export class EtcdServer {
    * `graceMs`. `done` is called once none is left.
    */
   close(graceMs: number, done: () => void = () => {}): void {
-    this.#isClosed = true;
     this.#opening.stop();
     // node:http keeps a connection open after an answer that was in progress.
     const look = this.#options.clock.every(IDLE_LOOK_MS, () => this.#server.closeIdleConnections());
@@ -298,12 +294,4 @@ export class EtcdServer {
     for (const socket of this.#arriving) socket.destroy();
     this.dismiss();
   }
-}
-
-/** Sends the written data, then closes the connection. A client that does not read is cut off. */
-function endSoon(socket: Socket, clock: Clock): void {
-  socket.end();
-  socket.resume();
-  const timer = clock.after(LINGER_MS, () => socket.destroy());
-  socket.once("close", () => timer.cancel());
 }

@@ -3,7 +3,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
 import type { Logger } from "../../platform/logger.ts";
-import { PortSockets } from "../../platform/port-sockets.ts";
+import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
@@ -39,8 +39,6 @@ export interface RespServerOptions {
 }
 
 const KEEP_ALIVE_MS = 60_000;
-/** The time for a client to read the last replies and to close the connection. */
-const LINGER_MS = 2_000;
 const HANDSHAKE_MS = 5_000;
 const SPEAKS_TLS = "-ERR This port speaks TLS.\r\n";
 const TOO_MANY = "-ERR max number of clients reached\r\n";
@@ -62,7 +60,6 @@ export class RespServer {
   readonly #waiting: Waiting;
   readonly #portSockets: PortSockets;
   #lastId = 0;
-  #isClosed = false;
 
   constructor(options: RespServerOptions) {
     this.#options = options;
@@ -179,7 +176,6 @@ export class RespServer {
    * `graceMs`. `done` is called once none is left.
    */
   close(graceMs: number, done: () => void = () => {}): void {
-    this.#isClosed = true;
     this.#portSockets.close(graceMs, done);
     for (const { connection } of this.#connections.values()) connection.stop();
   }
@@ -189,7 +185,7 @@ export class RespServer {
       // "close" follows, and needs no further action.
     });
     // A TLS handshake may end after the port was closed.
-    if (this.#isClosed) {
+    if (!this.#server.listening) {
       socket.destroy();
       return;
     }
@@ -249,18 +245,6 @@ export class RespServer {
       libraryVersion: "",
     };
   }
-}
-
-/**
- * Sends the written data, then closes the connection. A client that does not read or close is cut
- * off, since it would use memory and a place, and delay the end of the process. Further input is
- * dropped, because the end of the connection is only noticed after it.
- */
-function endSoon(socket: Socket, clock: Clock): void {
-  socket.end();
-  socket.resume();
-  const timer = clock.after(LINGER_MS, () => socket.destroy());
-  socket.once("close", () => timer.cancel());
 }
 
 function portOf(socket: Socket, clock: Clock): Port {
