@@ -181,13 +181,16 @@ export class ClientPorts {
   }
 
   #createEtcd(bindAddress: string): EtcdServer {
-    const { modes, keyring, insight, log } = this.#parts;
+    const { config, modes, keyring, insight, log } = this.#parts;
     return new EtcdServer({
       gateway: modes.gateway,
       keyring,
       clock: new SystemClock(),
       logger: log,
       bindAddress,
+      ownHost: (config.etcdAdvertise ?? parseHostPort(config.own.client))?.host,
+      allowedHosts: config.allowedHosts,
+      allowedOrigins: config.allowedOrigins,
       connectionsMax: this.#places.etcd,
       certificate: this.#certificate,
       members: (done) => {

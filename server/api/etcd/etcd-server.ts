@@ -12,6 +12,7 @@ import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { Keyring } from "../access/keyring.ts";
 import type { NodeGateway } from "../gateway.ts";
+import { SiteCheck, type SiteOptions } from "../http/index.ts";
 import { clientOf } from "./client-of.ts";
 import { Entrance } from "./entrance.ts";
 import { GrpcConnection } from "./grpc/grpc-connection.ts";
@@ -28,13 +29,12 @@ import { Turns } from "./services/turns.ts";
 import { Visitors } from "./visitors.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
 
-export interface EtcdServerOptions {
+export interface EtcdServerOptions extends SiteOptions {
   readonly gateway: NodeGateway;
   /** By default, the rights depend on the gateway's state. */
   readonly keyring?: Keyring | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly bindAddress: string;
   readonly connectionsMax: number;
   /** How long a client may be silent while it speaks, or does not read. */
   readonly silenceMs?: number;
@@ -65,6 +65,7 @@ export class EtcdServer {
   readonly #server: Server | SecureServer;
   readonly #methods: Methods;
   readonly #visitors: Visitors;
+  readonly #sites: SiteCheck;
   readonly #leadership: LeaderWatch;
   readonly #hub: WatchHub;
   readonly #opening: Opening;
@@ -91,7 +92,9 @@ export class EtcdServer {
     const parts = { gateway, identity, work, longReads, members, hub };
     this.#methods = new Methods({ ...parts, visitors: this.#visitors });
     this.#leadership = new LeaderWatch(gateway, clock);
-    this.#server = this.#createServer(new Pages(gateway, metrics));
+    this.#sites = new SiteCheck(options);
+    const pages = new Pages({ gateway, metrics, visitors: this.#visitors, sites: this.#sites });
+    this.#server = this.#createServer(pages);
     this.#portSockets = new PortSockets(this.#server, clock);
   }
 
@@ -100,9 +103,10 @@ export class EtcdServer {
     const answer = restHandler({
       methods: this.#methods,
       visitors: this.#visitors,
+      sites: this.#sites,
       leadership: this.#leadership,
       memory: this.#memory,
-      answerPage: (path, response) => pages.answer(path, response),
+      pages,
     });
     if (certificate === undefined) {
       const server = createServer(answer);
@@ -206,6 +210,7 @@ export class EtcdServer {
       },
       methods: this.#methods,
       visitors: this.#visitors,
+      sites: this.#sites,
       leadership: this.#leadership,
       client: clientOf(socket),
       clock,

@@ -78,6 +78,23 @@ test("a token's name and the token are a user and a password", async () => {
   });
 });
 
+test("the metrics need a token, and the health checks need none", async () => {
+  await withPort(async ({ gateway, url }) => {
+    const statusOf = async (path: string, token?: string): Promise<number> => {
+      const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+      const answer = await fetch(url + path, { headers });
+      await answer.text();
+      return answer.status;
+    };
+    assert.equal(await statusOf("/metrics"), 200);
+    const token = await closed(gateway);
+    assert.equal(await statusOf("/metrics"), 401);
+    assert.equal(await statusOf("/metrics", newToken()), 401);
+    assert.equal(await statusOf("/metrics", token), 200);
+    for (const path of ["/livez", "/version"]) assert.equal(await statusOf(path), 200);
+  });
+});
+
 test("a watch needs the right to read, and ends with its token", async () => {
   await withPort(async ({ gateway, client }) => {
     const token = await closed(gateway);

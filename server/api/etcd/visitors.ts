@@ -129,17 +129,18 @@ export class Visitors {
   /** `done` is called once, now or later. */
   admit(papers: Papers, done: (visitor: Visitor | Status) => void): void {
     if (this.#opening.isOpen) {
-      this.#identify(papers, done);
+      this.identify(papers, done);
       return;
     }
     // Nobody without a token can open the port.
-    this.#identify(papers, (visitor) => {
+    this.identify(papers, (visitor) => {
       if (visitor instanceof Status) done(visitor);
       else this.#opening.open((refusal) => done(refusal ?? visitor));
     });
   }
 
-  #identify(papers: Papers, done: (visitor: Visitor | Status) => void): void {
+  /** Like `admit`, for a caller that is no client of etcd, and so does not open the port. */
+  identify(papers: Papers, done: (visitor: Visitor | Status) => void): void {
     if (this.keyring.isOpen) {
       done(this.#everybody);
       return;

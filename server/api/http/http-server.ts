@@ -53,22 +53,15 @@ import {
   urlTooLong,
 } from "./refusal.ts";
 import { isPreflight, RequestGate } from "./request-gate.ts";
+import { SiteCheck, type SiteOptions } from "./site-check.ts";
 import { Streams } from "./streams.ts";
 import { isAboutNode } from "./target.ts";
 
-export interface HttpServerOptions {
+export interface HttpServerOptions extends SiteOptions {
   readonly app: App;
   readonly clock: Clock;
   readonly logger: HttpLogger;
   readonly node: NodeHeaders;
-  /** The address to listen on. On a loopback address, only known host names are accepted. */
-  readonly bindAddress: string;
-  /** The host name under which other nodes refer clients to this one. */
-  readonly ownHost?: string | undefined;
-  /** Accepted host names. If there are any, others are refused, except this node's own. */
-  readonly allowedHosts?: readonly string[] | undefined;
-  /** Origins whose pages may use this server, besides its own. */
-  readonly allowedOrigins?: readonly string[] | undefined;
   readonly bodyBytesMax?: (() => number) | undefined;
   /** The limit for all arriving bodies together. */
   readonly arrivingBytesMax?: number | undefined;
@@ -143,13 +136,8 @@ export class HttpServer {
   constructor(options: HttpServerOptions) {
     this.#options = options;
     this.#origins = new Origins(options.allowedOrigins ?? []);
-    this.#gate = new RequestGate({
-      bindAddress: options.bindAddress,
-      ownHost: options.ownHost,
-      allowedHosts: options.allowedHosts ?? [],
-      origins: this.#origins,
-      bodyBytesMax: options.bodyBytesMax ?? (() => LIMITS.valueBytesMax),
-    });
+    const bodyBytesMax = options.bodyBytesMax ?? (() => LIMITS.valueBytesMax);
+    this.#gate = new RequestGate(new SiteCheck(options), bodyBytesMax);
     const inAll = options.socketsMax ?? CONNECTIONS_MAX;
     const perAddress = options.socketsPerAddressMax ?? CONNECTIONS_PER_ADDRESS_MAX;
     this.#connections = new Connections({ inAll, perAddress }, options.clock);

@@ -17,3 +17,4 @@ export { answerLocally, type LocalRequest } from "./local-request.ts";
 export type { HttpLogger } from "./logger.ts";
 export { NodeHeaders, type NodeName } from "./node-headers.ts";
 export type { RequestView } from "./request-view.ts";
+export { SiteCheck, type SiteOptions } from "./site-check.ts";

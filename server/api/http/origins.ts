@@ -35,15 +35,11 @@ export class Origins {
     this.#allowed = new Set(allowed);
   }
 
-  allow(origin: string): boolean {
-    return this.#allowed.has(origin);
-  }
-
   /** Added to every answer, because a cache must not use one origin's answer for another. */
   addTo(headers: OutgoingHttpHeaders, origin: string | undefined): void {
     if (this.#allowed.size === 0) return;
     headers["Vary"] = "Accept, Origin";
-    if (origin === undefined || !this.allow(origin)) return;
+    if (origin === undefined || !this.#allowed.has(origin)) return;
     headers["Access-Control-Allow-Origin"] = origin;
     headers["Access-Control-Expose-Headers"] = EXPOSED_HEADERS;
   }

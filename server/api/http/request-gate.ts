@@ -1,52 +1,24 @@
 /**
  * Checks every request before it is routed: sizes, Host, origin, encoding of the body. This happens
  * before any byte of the body is read.
- *
- * Two rules concern browsers. A page can point its own host name at 127.0.0.1 (DNS rebinding), so a
- * server on loopback only accepts known names, and so does every server with configured names. And
- * a page can send simple cross-site requests without a preflight (CSRF), so a write with a foreign
- * Origin is refused.
  */
 import type { IncomingMessage } from "node:http";
 import { LIMITS } from "../../../clients/contract.ts";
-import { isLoopback } from "../../platform/address.ts";
-import type { Origins } from "./origins.ts";
 import { pathMeant } from "./other-paths.ts";
 import { badRequest, headersTooLarge, RequestRefusal, tooLarge, urlTooLong } from "./refusal.ts";
+import type { SiteCheck } from "./site-check.ts";
 import { ownBodyBytesMax } from "./target.ts";
 
 /** The fields of a request that are checked, whichever way it is read. */
 export type GatedRequest = Pick<IncomingMessage, "method" | "url" | "headers" | "httpVersionMinor">;
 
-export interface GateOptions {
-  /** The address of the server. On a loopback address, the Host header is checked. */
-  readonly bindAddress: string;
-  /** The host name under which other nodes refer clients to this one, if any. */
-  readonly ownHost: string | undefined;
-  /**
-   * Additional host names without ports. Any of them turns the check of the Host header on; `*`
-   * turns it off.
-   */
-  readonly allowedHosts: readonly string[];
-  readonly origins: Origins;
-  readonly bodyBytesMax: () => number;
-}
-
 export class RequestGate {
-  readonly #knownHosts: ReadonlySet<string> | undefined;
-  readonly #origins: Origins;
+  readonly #sites: SiteCheck;
   readonly #bodyBytesMax: () => number;
-  /** Most requests of a node have the same Host, so it is parsed only once. */
-  #lastGoodHost: string | undefined;
 
-  constructor(options: GateOptions) {
-    const { bindAddress, ownHost = bindAddress, allowedHosts } = options;
-    const names = [bindAddress, ownHost, ...allowedHosts].map(asHostName);
-    const isAny = allowedHosts.includes("*");
-    const isRestricted = !isAny && (isLoopback(bindAddress) || allowedHosts.length > 0);
-    this.#knownHosts = isRestricted ? new Set(names) : undefined;
-    this.#origins = options.origins;
-    this.#bodyBytesMax = options.bodyBytesMax;
+  constructor(sites: SiteCheck, bodyBytesMax: () => number) {
+    this.#sites = sites;
+    this.#bodyBytesMax = bodyBytesMax;
   }
 
   /** Returns the reason for a refusal, or undefined. May change `incoming.url`. */
@@ -67,17 +39,7 @@ export class RequestGate {
         ? undefined
         : badRequest("The Host header is missing.");
     }
-    if (host === this.#lastGoodHost) return undefined;
-    const name = hostName(host);
-    if (name === undefined)
-      return badRequest("The Host header must be a host with an optional port.");
-    const isKnown = this.#knownHosts?.has(name) ?? true;
-    if (!isKnown && !isLoopback(name.replace(/^\[|\]$/g, ""))) {
-      const message = "This node does not accept that Host; --allowed-hosts adds names.";
-      return new RequestRefusal("UNKNOWN_HOST", message);
-    }
-    this.#lastGoodHost = host;
-    return undefined;
+    return this.#sites.checkHost(host);
   }
 
   #checkBody(incoming: GatedRequest): RequestRefusal | undefined {
@@ -114,15 +76,10 @@ export class RequestGate {
    */
   #checkOrigin(incoming: GatedRequest): RequestRefusal | undefined {
     const { origin, host } = incoming.headers;
-    if (origin === undefined || this.#origins.allow(origin)) return undefined;
+    if (origin === undefined) return undefined;
     if (incoming.method === "GET" || incoming.method === "HEAD") return undefined;
-    const authority = /^https?:\/\/(.+)$/i.exec(origin)?.[1];
-    // A preflight always concerns another site. Without Host, no origin is the same.
-    const isSame = authority !== undefined && authority.toLowerCase() === host?.toLowerCase();
-    if (isSame && !isPreflight(incoming)) return undefined;
-    const message =
-      "Pages of other web sites may not write here; --allowed-origins adds exceptions.";
-    return new RequestRefusal("FORBIDDEN", message);
+    // A preflight always concerns another site.
+    return this.#sites.checkOrigin(origin, isPreflight(incoming) ? undefined : host);
   }
 }
 
@@ -178,15 +135,4 @@ function normalizeTarget(incoming: IncomingMessage): RequestRefusal | undefined 
 /** Whether a browser asks what a page of another origin may send. */
 export function isPreflight({ method, headers }: GatedRequest): boolean {
   return method === "OPTIONS" && headers["access-control-request-method"] !== undefined;
-}
-
-/** Returns the name of `name:port` in lower case, with brackets; undefined if it is neither. */
-function hostName(host: string): string | undefined {
-  const match = /^([a-z0-9._-]+|\[[0-9a-f:.]+\])(?::\d{1,5})?$/i.exec(host);
-  return match?.[1]?.toLowerCase();
-}
-
-/** Returns an address or a name in the format of a Host header. */
-function asHostName(host: string): string {
-  return host.includes(":") && !host.startsWith("[") ? `[${host}]` : host.toLowerCase();
 }

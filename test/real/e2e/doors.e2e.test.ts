@@ -24,7 +24,7 @@ import { Hop } from "../../../server/replica/peer/testing/hop.ts";
 import { MemorySnapshotStore } from "../../../server/replica/peer/testing/memory-snapshots.ts";
 import type { Headers, WireConnection } from "../../../server/replica/peer/wire.ts";
 import { findIdentity, type Identity, NodeFileSystem } from "../../../storage/index.ts";
-import { type Cluster, ROOT, withCluster } from "../support/cluster-process.ts";
+import { type Cluster, type ClusterNode, ROOT, withCluster } from "../support/cluster-process.ts";
 
 /** An action that has not succeeded after this time counts as refused. */
 const SILENCE_MS = 3_000;
@@ -153,7 +153,7 @@ interface HttpAnswer {
   readonly isReadableElsewhere: boolean;
 }
 
-function http(url: string, method: string, headers: Headers): Promise<HttpAnswer> {
+function http(url: string, method: string, headers: Headers, body = ""): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const call = request(url, { method, headers }, (answer) => {
       answer.resume();
@@ -161,7 +161,7 @@ function http(url: string, method: string, headers: Headers): Promise<HttpAnswer
       answer.on("end", () => resolve({ status: answer.statusCode ?? 0, isReadableElsewhere }));
     });
     call.on("error", reject);
-    call.end(method === "PUT" ? "x" : undefined);
+    call.end(method === "PUT" ? "x" : body);
   });
 }
 
@@ -186,6 +186,18 @@ async function tryClientPort(address: string, isPage: boolean): Promise<Deeds> {
     vote: messages.status < 400,
     "be called": challenge.status < 400,
   };
+}
+
+/** The page's requests to the ports for etcd and Redis would each write a key. */
+async function assertPageIsRefused({ etcd, redis, client }: ClusterNode): Promise<void> {
+  const origin = "http://page.example";
+  const put = JSON.stringify({ key: btoa("by-page") });
+  for (const headers of [{ origin }, { origin, host: "page.example" }]) {
+    assert.equal((await http(`http://${etcd}/v3/kv/put`, "POST", headers, put)).status, 403);
+    const command = http(`http://${redis}/`, "POST", headers, "\r\nSET by-page x\r\n");
+    await assert.rejects(command, { code: "ECONNRESET" });
+  }
+  assert.equal((await http(`http://${client}/v1/kv/by-page`, "GET", {})).status, 404);
 }
 
 async function callersOf(cluster: Cluster): Promise<ReadonlyMap<string, Caller>> {
@@ -231,7 +243,7 @@ function documented(): Readonly<Record<string, readonly string[]>> {
 }
 
 test("each port lets everybody do what SECURITY.md says, and no more", async () => {
-  await withCluster({ nodes: 3 }, async (cluster) => {
+  await withCluster({ nodes: 3, etcd: true }, async (cluster) => {
     await cluster.end(3, "SIGKILL");
     const { nodeId, term } = await cluster.settled();
     const leader = cluster.node(nodeId);
@@ -248,5 +260,6 @@ test("each port lets everybody do what SECURITY.md says, and no more", async () 
       return [name, cells] as const;
     });
     assert.deepEqual(Object.fromEntries(await Promise.all(tried)), documented());
+    await assertPageIsRefused(leader);
   });
 });

@@ -2,7 +2,10 @@
  * One gRPC call on a stream of HTTP/2. Its method is called once the caller is known. What arrives
  * before that waits, within the window of the stream.
  */
+
 import type { Clock, Timer } from "../../../../raft/index.ts";
+import type { SiteCheck } from "../../http/index.ts";
+import { checkBrowser } from "../browsers.ts";
 import type { Receiver, Stream } from "../http2/stream.ts";
 import type { Caller, Done, Inlet, Method, Pieces, StreamMethod, UnaryMethod } from "../method.ts";
 import type { Methods } from "../methods.ts";
@@ -17,6 +20,7 @@ export interface CallParts {
   readonly methods: Pick<Methods, "find">;
   readonly visitors: Visitors;
   readonly client: Client;
+  readonly sites: SiteCheck;
   readonly leadership: Leadership;
   readonly clock: Pick<Clock, "after">;
   /** Called once, when the call causes no more work. */
@@ -57,6 +61,8 @@ export class Call implements Receiver, Caller {
   #inlet: Inlet | undefined;
   #isFinished = false;
   /** The caller is looked up, or a unary method is called. */
+  #host: string | undefined;
+  #origin: string | undefined;
   #isBusy = false;
   #hasHead = false;
   #isOver = false;
@@ -72,11 +78,18 @@ export class Call implements Receiver, Caller {
     else if (name === "token" || name === "authorization") this.#token = value;
     else if (name === "hasleader") this.#needsLeader = value === "true";
     else if (name === "grpc-timeout") this.#timeout = value;
+    else if (name === ":authority") this.#host = value;
+    else if (name === "origin") this.#origin = value;
   }
 
   opened(stream: Stream): void {
     this.#stream = stream;
-    const { methods, visitors, leadership, client } = this.#parts;
+    const { methods, visitors, sites, leadership, client } = this.#parts;
+    const refusal = checkBrowser(sites, this.#origin, this.#host);
+    if (refusal !== undefined) {
+      this.#end(refusal);
+      return;
+    }
     this.#method = methods.find(this.#path);
     if (this.#method === undefined) {
       this.#end(unknownMethod(this.#path));

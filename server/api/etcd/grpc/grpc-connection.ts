@@ -1,6 +1,7 @@
 /** A connection of a gRPC client: HTTP/2 whose requests are calls. */
 
 import type { Clock } from "../../../../raft/index.ts";
+import type { SiteCheck } from "../../http/index.ts";
 import { Connection, type Port } from "../http2/connection.ts";
 import type { Methods } from "../methods.ts";
 import type { Client, Visitors } from "../visitors.ts";
@@ -10,6 +11,7 @@ export interface GrpcConnectionParts {
   readonly port: Port;
   readonly methods: Pick<Methods, "find">;
   readonly visitors: Visitors;
+  readonly sites: SiteCheck;
   readonly leadership: Leadership;
   readonly client: Client;
   readonly clock: Pick<Clock, "after">;

@@ -1,27 +1,37 @@
-/** The pages of etcd that are no methods: its version, its health, and the node's metrics. */
-import type { ServerResponse } from "node:http";
+/**
+ * The pages of etcd that are no methods: its version, its health, and the node's metrics. Only the
+ * metrics say something about the data, so they have the same protection as at the HTTP port.
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { QUIET_LEASES_LEVEL } from "../../../kv/index.ts";
 import type { NodeGateway } from "../../gateway.ts";
+import type { SiteCheck } from "../../http/index.ts";
+import { checkHost } from "../browsers.ts";
+import { clientOf } from "../client-of.ts";
+import { INVALID_TOKEN, Status, USER_EMPTY } from "../status.ts";
 import { ETCD_VERSION } from "../version.ts";
-import { sendObject } from "./answers.ts";
+import type { Visitors } from "../visitors.ts";
+import { sendObject, sendStatus } from "./answers.ts";
 
 const TEXT_FORMAT = "text/plain; version=0.0.4; charset=utf-8";
 const CLUSTER_VERSION = ETCD_VERSION.replace(/\d+$/u, "0");
 
-export class Pages {
-  readonly #gateway: Pick<NodeGateway, "isReady" | "leader" | "reader">;
-  readonly #metrics: () => Promise<string | undefined>;
+interface PageParts {
+  readonly gateway: Pick<NodeGateway, "isReady" | "leader" | "reader">;
+  readonly visitors: Pick<Visitors, "identify">;
+  readonly sites: SiteCheck;
+  readonly metrics: () => Promise<string | undefined>;
+}
 
-  constructor(
-    gateway: Pick<NodeGateway, "isReady" | "leader" | "reader">,
-    metrics: () => Promise<string | undefined>,
-  ) {
-    this.#gateway = gateway;
-    this.#metrics = metrics;
+export class Pages {
+  readonly #parts: PageParts;
+
+  constructor(parts: PageParts) {
+    this.#parts = parts;
   }
 
   /** Returns false if there is no such page. */
-  answer(path: string, response: ServerResponse): boolean {
+  answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
     switch (path) {
       case "/version": {
         const version = { etcdserver: ETCD_VERSION, etcdcluster: CLUSTER_VERSION };
@@ -35,24 +45,41 @@ export class Pages {
         sendText(response, 200, "ok\n");
         return true;
       case "/readyz":
-        if (this.#gateway.isReady()) sendText(response, 200, "ok\n");
+        if (this.#parts.gateway.isReady()) sendText(response, 200, "ok\n");
         else sendText(response, 503, "this node cannot commit writes now\n");
         return true;
       case "/metrics":
-        void this.#metrics().then((text) => {
-          if (text === undefined) sendText(response, 503, "this node is starting\n");
-          else sendText(response, 200, text);
-        });
+        this.#metrics(request, response);
         return true;
       default:
         return false;
     }
   }
 
+  #metrics({ headers, socket }: IncomingMessage, response: ServerResponse): void {
+    const { sites, visitors, metrics } = this.#parts;
+    const refusal = checkHost(sites, headers.host);
+    if (refusal !== undefined) {
+      sendStatus(response, refusal);
+      return;
+    }
+    visitors.identify({ token: headers.authorization, ...clientOf(socket) }, (visitor) => {
+      if (visitor instanceof Status) {
+        // Prometheus expects 401, and etcd's status for a missing token is 400.
+        sendStatus(response, visitor === USER_EMPTY ? INVALID_TOKEN : visitor);
+        return;
+      }
+      void metrics().then((text) => {
+        if (text === undefined) sendText(response, 503, "this node is starting\n");
+        else sendText(response, 200, text);
+      });
+    });
+  }
+
   #health(response: ServerResponse): void {
-    const { reader } = this.#gateway;
-    const isHealthy = this.#gateway.isReady() && reader.featureLevel >= QUIET_LEASES_LEVEL;
-    const hasLeader = this.#gateway.leader() !== undefined;
+    const { gateway } = this.#parts;
+    const isHealthy = gateway.isReady() && gateway.reader.featureLevel >= QUIET_LEASES_LEVEL;
+    const hasLeader = gateway.leader() !== undefined;
     const reason = hasLeader ? "RAFT NOT READY" : "RAFT NO LEADER";
     const health = { health: String(isHealthy), reason: isHealthy ? "" : reason };
     sendObject(response, isHealthy ? 200 : 503, health);

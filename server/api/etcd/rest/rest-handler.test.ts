@@ -4,6 +4,7 @@ import { connect, type Socket } from "node:net";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
+import { request } from "../../http/testing/http-fixture.ts";
 import type { EtcdServer } from "../etcd-server.ts";
 import { closeServer, startServer } from "../testing/etcd-port.ts";
 
@@ -43,4 +44,12 @@ test("a watch of a quiet key stays open", async (context) => {
   await once(socket, "data");
   await sleep(5 * SILENCE_MS);
   assert.equal(server.watchCount, 1);
+});
+
+test("a request for the metrics does not change how long history is kept", async (context) => {
+  const gateway = new FakeGateway();
+  const server = await startServer(gateway);
+  context.after(() => closeServer(server));
+  assert.equal((await request(server.port, "GET /metrics")).status, 200);
+  assert.equal(gateway.submitted, 0);
 });

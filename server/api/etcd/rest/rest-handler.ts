@@ -3,6 +3,8 @@
  * stream come as lines; a request has one message, or several as lines.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { SiteCheck } from "../../http/index.ts";
+import { checkBrowser } from "../browsers.ts";
 import { clientOf } from "../client-of.ts";
 import type { Leadership } from "../grpc/call.ts";
 import type { Held, HeldMemory } from "../held-memory.ts";
@@ -13,14 +15,15 @@ import { CODES, OK, REQUEST_TOO_LARGE, Status } from "../status.ts";
 import type { Visitor, Visitors } from "../visitors.ts";
 import { JSON_FORM } from "../wire/form.ts";
 import { beginLines, lastLine, sendJson, sendStatus } from "./answers.ts";
+import type { Pages } from "./pages.ts";
 
 export interface RestParts {
   readonly methods: Pick<Methods, "find">;
   readonly visitors: Visitors;
   readonly leadership: Leadership;
   readonly memory: Pick<HeldMemory, "of">;
-  /** Answers paths that are no methods, such as /version; false if there is none. */
-  readonly answerPage: (path: string, response: ServerResponse) => boolean;
+  readonly sites: SiteCheck;
+  readonly pages: Pages;
 }
 
 /** Base64 is longer by a third, and names and braces are around it. */
@@ -33,11 +36,14 @@ export function restHandler(parts: RestParts) {
     const [path = ""] = (request.url ?? "").split("?");
     const method = parts.methods.find(path);
     if (method === undefined) {
-      if (!parts.answerPage(path, response)) sendStatus(response, NOT_FOUND);
+      if (!parts.pages.answer(path, request, response)) sendStatus(response, NOT_FOUND);
       return;
     }
-    if (request.method !== "POST") {
-      sendStatus(response, NOT_ALLOWED);
+    const { origin, host } = request.headers;
+    const refusal =
+      request.method === "POST" ? checkBrowser(parts.sites, origin, host) : NOT_ALLOWED;
+    if (refusal !== undefined) {
+      sendStatus(response, refusal);
       return;
     }
     const held = parts.memory.of(request.socket);

@@ -2,6 +2,7 @@
 import { SystemClock } from "../../../platform/clock.ts";
 import { SlicedWork } from "../../../platform/sliced-work.ts";
 import { Keyring } from "../../access/keyring.ts";
+import { SiteCheck } from "../../http/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { GrpcConnection } from "../grpc/grpc-connection.ts";
 import type { Port } from "../http2/connection.ts";
@@ -24,7 +25,8 @@ export function openInnerPort(gateway = new FakeGateway()) {
   const identity = new Identity(gateway, clock);
   const parts = { gateway, identity, work, hub, visitors, longReads: new Turns(1) };
   const methods = new Methods({ ...parts, members: (done) => done([]) });
-  const shared = { methods, visitors, leadership: new LeaderWatch(gateway, clock), clock };
+  const sites = new SiteCheck({ bindAddress: "127.0.0.1" });
+  const shared = { methods, visitors, sites, leadership: new LeaderWatch(gateway, clock), clock };
   const client = { address: "", certificateName: undefined };
   const connect = (write: Port["write"]): GrpcConnection => {
     const port = { write, end: () => {}, pause: () => {}, resume: () => {} };
