@@ -17,6 +17,7 @@ function connect(cluster: Cluster, { process }: SimulatedNode) {
       return true;
     },
     end: () => {},
+    cutOff: () => assert.fail("the client reads everything"),
     pause: () => {},
     resume: () => {},
   });

@@ -87,6 +87,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["The HTTP adapter failed", "request-failed"],
   ["the HTTP server reported an error", "http-problem"],
   ["the server for Redis clients reported an error", "redis-problem"],
+  ["closed the connection of a Redis client", "replies-unread"],
   ["the server for etcd's clients reported an error", "etcd-problem"],
   ["the warning limit of a quota is exceeded", "quota-warned"],
   ["the warning limit of a quota is no longer exceeded", "quota-fits"],

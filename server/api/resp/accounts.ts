@@ -19,6 +19,7 @@ import { type Command, lastKeyOf } from "./commands/command.ts";
 import { literalPrefix } from "./glob.ts";
 import { Outage, PatientStore } from "./patience.ts";
 import { Runs } from "./runs.ts";
+import type { WorkClock } from "./scripts/work-limit.ts";
 import type { Waiting } from "./waiting.ts";
 
 const NO_AUTH = fail("NOAUTH Authentication required.");
@@ -43,6 +44,7 @@ const ABOUT_OTHERS: ReadonlySet<string> = new Set(["list", "kill"]);
 export interface AccountParts {
   readonly gateway: NodeGateway;
   readonly clock: Pick<Clock, "after" | "now">;
+  readonly workClock: WorkClock;
   readonly keyring: Keyring;
   readonly longCalls: LongCalls;
   readonly waiting: Waiting;
@@ -64,9 +66,9 @@ export class Accounts {
 
   /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
   runsOf(caller: Caller | undefined, hasGone: () => boolean): Runs {
-    const { clock, waiting } = this.parts;
+    const { clock, workClock, waiting } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
-    return new Runs({ store, clock, waiting });
+    return new Runs({ store, clock, workClock, waiting });
   }
 
   #gatewayOf(caller: Caller | undefined): Gateway {

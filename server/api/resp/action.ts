@@ -201,9 +201,7 @@ export interface LongSurroundings {
   readonly work: (step: () => boolean) => void;
 }
 
-/**
- * Takes the whole reply in pieces. Each is requested after the client has read the previous one.
- */
+/** Takes the whole reply in pieces. Each is requested in a step of its own. */
 export type LongDone = (pieces: Iterator<ByteString>) => void;
 
 export type StartLong = (surroundings: LongSurroundings, done: LongDone) => void;

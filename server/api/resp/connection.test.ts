@@ -78,22 +78,6 @@ test("nobody is told that nothing happened when it may have", async () => {
   assert.match(await talker.command("GET", "a"), /^-LOADING/u);
 });
 
-test("a client that takes nothing is given nothing more, and sends no more", async () => {
-  const talker = start();
-  await talker.command("SET", "a", "x".repeat(1_000));
-  talker.isTaking = false;
-  await talker.command("GET", "a");
-  const before = talker.sent.length;
-  const many = encode(["GET", "a"]).repeat(RESP_LIMITS.waitingBytesMax / 10);
-  await talker.say(many);
-  assert.equal(talker.sent.length, before);
-  assert.equal(talker.isPaused, true);
-  talker.isTaking = true;
-  talker.connection.drained();
-  for (let left = 100; left > 0 && talker.isPaused; left -= 1) await talker.say("");
-  assert.equal(talker.isPaused, false);
-});
-
 test("a page in a browser cannot make its visitor write", async () => {
   const talker = start();
   const request = "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nSET a 1\r\n";

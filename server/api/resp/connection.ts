@@ -2,6 +2,10 @@
  * One connection of a Redis client, independent of its socket. It keeps the order of commands: one
  * run of commands is in progress at a time, and the next one contains everything that arrived
  * meanwhile, so a busy connection creates its own batches.
+ *
+ * Commands usually wait until the client has read the earlier replies. But many clients read only
+ * after they have written a whole pipeline. So when their input piles up, it is executed, and the
+ * replies wait instead (output.ts).
  */
 import type { ByteString } from "../../kv/index.ts";
 import { Account, type Accounts } from "./accounts.ts";
@@ -11,22 +15,13 @@ import { ChosenDatabase } from "./chosen-database.ts";
 import type { CommandTable } from "./command-table.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { Opening } from "./opening.ts";
+import { type AllOutput, Output, type Port } from "./output.ts";
 import { CommandParser, type Parsed } from "./parser.ts";
 import { Reply } from "./reply.ts";
 import { isShort, isSlow, type Short, type Slow, type Way, wayOf } from "./runs.ts";
 import type { ClientInfo, NodeView, ReplyMode, Session } from "./session.ts";
 import { type SubscriptionSources, Subscriptions } from "./subscriptions.ts";
 import { TransactionState } from "./transaction.ts";
-
-/** The output of a connection. */
-export interface Port {
-  /** Returns false if the writer must wait for `drained`. */
-  write(text: ByteString): boolean;
-  /** Sends the written data, then closes the connection. */
-  end(): void;
-  pause(): void;
-  resume(): void;
-}
 
 interface Waiting {
   readonly action: Action;
@@ -44,6 +39,7 @@ export interface ConnectionParts extends SubscriptionSources {
   /** These are shared by all connections of a port. */
   readonly opening: Opening;
   readonly allUnread: AllUnread;
+  readonly allOutput: AllOutput;
   readonly work: LongSurroundings["work"];
   readonly valueBytesMax: () => number;
 }
@@ -81,10 +77,14 @@ export class Connection {
   /** This one is too early: the cluster has just started. */
   #early: Understood | undefined;
   #isBusy = false;
-  /** The rest of a long reply. Each piece is created after the client has read the previous one. */
+  /** The rest of a long reply. It may pin a revision, so it does not wait for the client. */
   #pieces: Iterator<ByteString> | undefined;
-  /** The written data waits for the client to read it. */
-  #isFull = false;
+  /** The next piece waits until there is room for it. */
+  #needsRoom = false;
+  readonly #output: Output;
+  #isAdvancing = false;
+  /** The time that was used since other work had its turn. */
+  #usedMs = 0;
   /** The messages of subscriptions. Those of one callback are written together. */
   readonly #unread: Unread;
   readonly #continue = (): void => this.#advance();
@@ -109,6 +109,9 @@ export class Connection {
     });
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
     this.#unread = new Unread(parts.allUnread);
+    const { port, accounts, allOutput: all } = parts;
+    const retry = (): void => this.#useRoom();
+    this.#output = new Output({ port, clock: accounts.parts.clock, all, retry });
     this.#account = new Account(parts.accounts, address, () => this.stop());
     const account = this.#account;
     const transaction = new TransactionState();
@@ -150,10 +153,14 @@ export class Connection {
 
   /** The client has read the written data. */
   drained(): void {
-    this.#isFull = false;
-    this.#unread.clear();
+    this.#output.drained();
+    if (!this.#output.isFull) this.#unread.clear();
+    this.#useRoom();
+  }
+
+  #useRoom(): void {
     if (this.#pieces === undefined) this.#advance();
-    else this.#sendPieces(this.#pieces);
+    else if (this.#needsRoom) this.#sendPieces(this.#pieces);
   }
 
   /** The node stops. Earlier commands are still answered. */
@@ -169,6 +176,7 @@ export class Connection {
     this.#pieces?.return?.();
     this.#pieces = undefined;
     this.#session.subscriptions.close();
+    this.#output.clear();
     this.#unread.take();
     this.#unread.clear();
   }
@@ -176,8 +184,10 @@ export class Connection {
   /** Sends a message between replies. A client that does not read messages is disconnected. */
   #tell(text: ByteString): void {
     if (this.#isOver) return;
-    if (!this.#unread.add(text)) this.#end();
-    else if (!this.#hasToldSome) {
+    if (!this.#unread.add(text)) {
+      this.#output.clear();
+      this.#end();
+    } else if (!this.#hasToldSome) {
       this.#hasToldSome = true;
       queueMicrotask(() => this.#sendTold());
     }
@@ -188,26 +198,59 @@ export class Connection {
     if (this.#pieces !== undefined) return;
     this.#hasToldSome = false;
     this.#send(this.#unread.take());
-    if (!this.#isFull) this.#unread.clear();
+    if (!this.#output.isFull) this.#unread.clear();
+  }
+
+  get #hasMuchInput(): boolean {
+    return this.#parser.pendingBytes > RESP_LIMITS.waitingBytesMax;
+  }
+
+  get #mayStart(): boolean {
+    if (this.#isBusy || this.#isOver) return false;
+    return !this.#output.isFull || (this.#hasMuchInput && this.#output.hasRoom);
   }
 
   #advance(): void {
-    while (!this.#isBusy && !this.#isFull && !this.#isOver) {
-      const run = this.#nextRun();
-      if (run.length === 0 || this.#isOver) break;
-      this.#isBusy = true;
-      const [first] = run;
-      if (first?.kind === "long") this.#startLong(first);
-      else if (first !== undefined && isSlow(first)) this.#startSlow(first);
-      else this.#start(run.filter(isShort));
+    // A run that is answered at once returns to the loop below.
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
+    const { workClock } = this.#parts.accounts.parts;
+    const sinceMs = workClock.now() - this.#usedMs;
+    while (this.#mayStart) {
+      if (this.#usedMs > RESP_LIMITS.sliceMs) this.#yield();
+      else if (this.#startNext()) this.#usedMs = workClock.now() - sinceMs;
+      else break;
     }
+    this.#isAdvancing = false;
     this.#pace();
+  }
+
+  #yield(): void {
+    this.#usedMs = 0;
+    this.#isBusy = true;
+    this.#parts.work(() => {
+      this.#done(0);
+      return true;
+    });
+  }
+
+  /** Returns false if there is no command to execute. */
+  #startNext(): boolean {
+    const run = this.#nextRun();
+    const [first] = run;
+    if (first === undefined || this.#isOver) return false;
+    this.#isBusy = true;
+    if (first.kind === "long") this.#startLong(first);
+    else if (isSlow(first)) this.#startSlow(first);
+    else this.#start(run.filter(isShort));
+    return true;
   }
 
   /** An unfinished command may grow, but further input stays in the client. */
   #pace(): void {
-    const isWaiting = this.#isBusy || this.#isFull || this.#early !== undefined;
-    const isMuch = isWaiting && this.#parser.pendingBytes > RESP_LIMITS.waitingBytesMax;
+    const isWaiting = !this.#mayStart || this.#early !== undefined;
+    // After the end, input is dropped, since the client may read only when it has written all.
+    const isMuch = isWaiting && this.#hasMuchInput && !this.#isOver;
     if (isMuch === this.#isPaused) return;
     this.#isPaused = isMuch;
     if (isMuch) this.#parts.port.pause();
@@ -269,12 +312,14 @@ export class Connection {
 
   #sendPieces(pieces: Iterator<ByteString>): void {
     this.#pieces = pieces;
+    this.#needsRoom = false;
     this.#parts.work(() => {
-      if (this.#isOver || this.#isFull || this.#pieces !== pieces) return true;
+      this.#needsRoom = !this.#output.hasRoom;
+      if (this.#isOver || this.#needsRoom) return true;
       const { done, value } = pieces.next();
       if (done !== true) {
         this.#sendReply(value);
-        return this.#isFull;
+        return false;
       }
       this.#pieces = undefined;
       this.#sendTold();
@@ -383,7 +428,7 @@ export class Connection {
 
   #send(text: ByteString): void {
     this.#account.spend(text.length);
-    if (text !== "" && !this.#isOver && !this.#parts.port.write(text)) this.#isFull = true;
+    if (!this.#isOver) this.#output.write(text);
   }
 
   /** Earlier replies are still sent. */
@@ -393,6 +438,6 @@ export class Connection {
     this.#isOver = true;
     // Nothing that it would get now could be sent.
     this.#leaveQueue?.(false);
-    this.#parts.port.end();
+    this.#output.end();
   }
 }

@@ -16,6 +16,13 @@ export const RESP_LIMITS = {
   waitingBytesMax: 256 * KIB,
   /** The size of the commands that wait on all connections. */
   allBytesMax: 128 * MIB,
+  /** The size of the replies that one client has not read yet, and of those of all clients. */
+  replyBytesMax: 128 * MIB,
+  allReplyBytesMax: 256 * MIB,
+  /** Beyond these, a client that reads nothing for so long is disconnected. */
+  stalledMs: 10_000,
+  /** How long the commands of one connection may keep the node from other work. */
+  sliceMs: 10,
   /**
    * The size of the messages that a client has not read yet, and of those of all clients. Beyond
    * that limit, each client may only have `toldBytesMin`.

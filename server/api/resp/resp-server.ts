@@ -2,6 +2,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
+import { threadCpuMs } from "../../platform/cpu-time.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
@@ -13,11 +14,12 @@ import type { Gateway, NodeGateway } from "../gateway.ts";
 import { Accounts } from "./accounts.ts";
 import type { Channels } from "./channels/channels.ts";
 import { CommandTable } from "./command-table.ts";
-import { Connection, type Port } from "./connection.ts";
+import { Connection } from "./connection.ts";
 import { infoText, runIdOf, type ServerFacts } from "./info.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { Notifications } from "./notifications.ts";
 import { Opening } from "./opening.ts";
+import type { Port } from "./output.ts";
 import type { ClientInfo, NodeView } from "./session.ts";
 import { REDIS_VERSION } from "./version.ts";
 import { Waiting } from "./waiting.ts";
@@ -52,6 +54,7 @@ export class RespServer {
   readonly #notifications: Notifications;
   readonly #opening: Opening;
   readonly #allUnread = { bytes: 0 };
+  readonly #allOutput = { bytes: 0 };
   readonly #connections = new Map<
     Socket,
     { readonly connection: Connection; readonly client: ClientInfo }
@@ -69,7 +72,8 @@ export class RespServer {
     const longCalls = new LongCalls(keyring, clock);
     this.#waiting = new Waiting({ gateway, clock, others: options.channels.others });
     const waiting = this.#waiting;
-    this.#accounts = new Accounts({ gateway, clock, keyring, longCalls, waiting });
+    const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
+    this.#accounts = new Accounts({ gateway, clock, workClock, keyring, longCalls, waiting });
     const work = new SlicedWork(clock);
     this.#work = work;
     this.#notifications = new Notifications(gateway, (step) => work.add(step));
@@ -197,7 +201,7 @@ export class RespServer {
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     const client = this.#clientOf(socket);
     const connection = new Connection({
-      port: portOf(socket, this.#options.clock),
+      port: portOf(socket, client, this.#options),
       table: this.#table,
       accounts: this.#accounts,
       client,
@@ -206,6 +210,7 @@ export class RespServer {
       notifications: this.#notifications,
       opening: this.#opening,
       allUnread: this.#allUnread,
+      allOutput: this.#allOutput,
       work: (step) => this.#work.add(step),
       valueBytesMax: this.#options.valueBytesMax,
     });
@@ -247,10 +252,16 @@ export class RespServer {
   }
 }
 
-function portOf(socket: Socket, clock: Clock): Port {
+function portOf(socket: Socket, client: ClientInfo, { clock, logger }: RespServerOptions): Port {
   return {
     write: (text) => socket.write(text, "latin1"),
     end: () => endSoon(socket, clock),
+    cutOff: (unreadBytes) => {
+      const advice = "read the replies while sending, or send shorter pipelines";
+      const facts = { client: client.address, name: client.name, unreadBytes, advice };
+      logger.warn(facts, "closed the connection of a Redis client that does not read its replies");
+      socket.destroy();
+    },
     pause: () => socket.pause(),
     resume: () => socket.resume(),
   };

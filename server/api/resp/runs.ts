@@ -4,7 +4,8 @@
  * order, and a read sees all earlier writes.
  *
  * - A run ends where reads are followed by writes or the other way round.
- * - Commands that would exceed the limits of a run are left for the next one.
+ * - Commands that would exceed the limits of a run are left for the next one. So are reads
+ *   once the run has used its slice of time: the next run is confirmed in a later turn.
  */
 import type { Clock } from "../../../raft/index.ts";
 import { type ByteString, encodePut, encodeRun, type Run, type RunDone } from "../../kv/index.ts";
@@ -39,6 +40,7 @@ import type { PatientStore } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import { Reply } from "./reply.ts";
 import { callLeader, isCalling } from "./scripts/call-leader.ts";
+import { UNIT_MS_MAX, type WorkClock, WorkLimit } from "./scripts/work-limit.ts";
 import { FollowCall } from "./streams/follow-call.ts";
 import { TakeCall, type TakeParts } from "./takes.ts";
 
@@ -65,6 +67,7 @@ const RUN_READ_BYTES_MAX = 4 * REPLY_BYTES_MAX;
  */
 const DUE_AGAIN_MS = 10;
 const DUE_TIMES_MAX = 10;
+const TOO_LONG = `ERR the reads of a transaction can take ${UNIT_MS_MAX} ms; send fewer in one`;
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 /** Which way an action goes. A run has only one. */
@@ -87,12 +90,14 @@ function isKnown(action: Action): boolean {
 
 interface RunParts extends TakeParts {
   readonly store: PatientStore;
+  readonly workClock: WorkClock;
 }
 
 export class Runs {
   readonly #parts: RunParts;
   readonly #store: PatientStore;
   readonly #clock: Pick<Clock, "after">;
+  #limit: WorkLimit | undefined;
 
   constructor(parts: RunParts) {
     this.#parts = parts;
@@ -185,9 +190,11 @@ export class Runs {
   /** Called within a granted read, or if nothing is read. */
   #answerAll(run: readonly Short[], reply: Reply): number {
     let [answered, readBytes] = [0, 0];
+    const { workClock } = this.#parts;
+    const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
     for (const action of run) {
       const isMuch = reply.length > REPLY_BYTES_MAX || readBytes > RUN_READ_BYTES_MAX;
-      if (answered > 0 && isMuch) break;
+      if (answered > 0 && (isMuch || workClock.now() > untilMs)) break;
       const room: Room = { bytes: RESP_LIMITS.readBytesMax };
       if (action.kind === "exec") this.#readTogether(action, reply, room);
       else if (!isCalling(action)) this.#answer(action, reply, room);
@@ -235,7 +242,13 @@ export class Runs {
       return;
     }
     reply.list(actions.length);
-    for (const action of actions) this.#answer(action, reply, room);
+    // All reads see one state, so nothing else can be done between them.
+    this.#limit ??= new WorkLimit(this.#parts.workClock, UNIT_MS_MAX);
+    this.#limit.begin();
+    for (const action of actions) {
+      if (action.kind !== "now" && this.#limit.isOver) reply.error(TOO_LONG);
+      else this.#answer(action, reply, room);
+    }
   }
 
   // ---- Writes ----------------------------------------------------------------------------------

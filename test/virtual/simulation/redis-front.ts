@@ -8,9 +8,10 @@ import { LongCalls } from "../../../server/api/access/long-calls.ts";
 import { Accounts } from "../../../server/api/resp/accounts.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
-import { Connection, type Port } from "../../../server/api/resp/connection.ts";
+import { Connection } from "../../../server/api/resp/connection.ts";
 import { Notifications } from "../../../server/api/resp/notifications.ts";
 import { Opening } from "../../../server/api/resp/opening.ts";
+import type { Port } from "../../../server/api/resp/output.ts";
 import { Waiting } from "../../../server/api/resp/waiting.ts";
 import { fork } from "./chance.ts";
 import type { Cluster } from "./cluster.ts";
@@ -58,6 +59,7 @@ function partsOf(process: Process, cluster: Cluster): Parts {
     table: new CommandTable(() => gateway.reader.featureLevel),
     accounts: new Accounts({
       ...{ gateway, clock, keyring, longCalls },
+      workClock: { now: () => clock.now(), cpuMs: () => 0 },
       waiting: new Waiting({ gateway, clock, others: channels.others }),
     }),
     node: {
@@ -77,6 +79,7 @@ function partsOf(process: Process, cluster: Cluster): Parts {
     notifications: new Notifications(gateway, work),
     opening: new Opening(gateway, clock),
     allUnread: { bytes: 0 },
+    allOutput: { bytes: 0 },
     work,
     valueBytesMax: () => VALUE_BYTES_MAX,
   };

@@ -85,6 +85,7 @@ export class Line {
         return !isSlow;
       },
       end: () => this.#carry("here", this.#onEnd),
+      cutOff: () => this.#carry("here", this.#onEnd),
       pause: () => {},
       resume: () => {},
     });

@@ -66,12 +66,13 @@ export class FakeGateway implements NodeGateway {
     this.#workedMs += this.workMs;
     return this.#workedMs;
   };
+  readonly workClock = { now: this.#work, cpuMs: this.#work };
   /** The clock only advances when a test tells it to. */
   readonly clock = new ManualClock();
   readonly channels = new Channels(this.clock);
   readonly #calls = new ScriptHost({
     channels: this.channels,
-    workClock: { now: this.#work, cpuMs: this.#work },
+    workClock: this.workClock,
     reader: this.reader,
     clocks: clocksOf(this),
     log: (text) => this.logged.push(text),

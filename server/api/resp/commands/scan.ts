@@ -20,6 +20,8 @@ import { typeOf } from "./keys.ts";
 
 /** The number of keys in one step, which takes a few hundred microseconds. */
 const SLICE_KEYS = 500;
+/** A longer pattern takes longer for each key, so a step has fewer keys. */
+const SHORT_PATTERN_BYTES = 64;
 const COUNT_DEFAULT = 10;
 const COUNT_MAX = 1_000;
 
@@ -37,6 +39,11 @@ function keysIn(reader: Listing, { start, end }: Range, limit: number) {
   return { keys: page.items.map(({ key }) => key), items: page.items, next: page.next };
 }
 
+/** Returns how many keys can be compared with this pattern instead of `keys` with a short one. */
+function keysFor({ length }: ByteString, keys: number): number {
+  return Math.ceil(keys * Math.min(1, SHORT_PATTERN_BYTES / length));
+}
+
 /** Visits the same state twice, because clients need the number before the first key. */
 function listKeys(pattern: ByteString): Action {
   return {
@@ -49,7 +56,8 @@ function listKeys(pattern: ByteString): Action {
       let count = 0;
       let next: ByteString | undefined = range.start;
       work(() => {
-        const slice = keysIn(pinned, { start: next ?? "", end: range.end }, SLICE_KEYS);
+        const rest = { start: next ?? "", end: range.end };
+        const slice = keysIn(pinned, rest, keysFor(pattern, SLICE_KEYS));
         for (const key of slice.keys) if (matches(pattern, key)) count += 1;
         next = slice.next;
         if (next !== undefined) return false;
@@ -69,7 +77,7 @@ function* matching(
   yield `*${count}\r\n`;
   let next: ByteString | undefined = range.start;
   while (next !== undefined) {
-    const slice = keysIn(reader, { start: next, end: range.end }, SLICE_KEYS);
+    const slice = keysIn(reader, { start: next, end: range.end }, keysFor(pattern, SLICE_KEYS));
     next = slice.next;
     let text = "";
     for (const key of slice.keys) {
@@ -127,7 +135,7 @@ function parseScan(options: readonly ByteString[]): ScanOptions | Action {
       count = Math.min(wanted, COUNT_MAX);
     } else return SYNTAX_ERROR;
   }
-  return { pattern, count, type };
+  return { pattern, count: Math.min(count, keysFor(pattern, COUNT_MAX)), type };
 }
 
 type Answer = Pick<Reply, "list" | "bulk" | "bulks">;

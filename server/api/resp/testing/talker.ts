@@ -24,10 +24,12 @@ export class Talker {
   readonly clock: ManualClock;
   sent = "";
   isEnded = false;
+  isCutOff = false;
   isPaused = false;
   /** Whether the client reads. */
   isTaking = true;
 
+  readonly allOutput = { bytes: 0 };
   readonly accounts: Accounts;
   readonly channels: Channels;
 
@@ -47,7 +49,7 @@ export class Talker {
     this.accounts =
       accounts ??
       new Accounts({
-        ...{ gateway, clock, keyring, longCalls },
+        ...{ gateway, clock, keyring, longCalls, workClock: gateway.workClock },
         waiting: new Waiting({ gateway, clock, others: this.channels.others }),
       });
     this.connection = new Connection({
@@ -58,6 +60,10 @@ export class Talker {
         },
         end: () => {
           this.isEnded = true;
+        },
+        cutOff: () => {
+          this.isCutOff = true;
+          this.connection.closed();
         },
         pause: () => {
           this.isPaused = true;
@@ -96,6 +102,7 @@ export class Talker {
       notifications: new Notifications(gateway, work),
       opening: new Opening(gateway, clock),
       allUnread: { bytes: 0 },
+      allOutput: this.allOutput,
       work,
       valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
     });

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RESP_LIMITS } from "./limits.ts";
+import { encode, Talker } from "./testing/talker.ts";
+
+const GET = encode(["GET", "a"]);
+
+async function start(): Promise<Talker> {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(5);
+  await talker.command("SET", "a", "1");
+  return talker;
+}
+
+test("a pipeline of slow reads is confirmed anew after each slice of time", async (context) => {
+  const talker = await start();
+  const { mock } = context.mock.method(talker.gateway, "read");
+  await talker.say(GET.repeat(8));
+  assert.equal(mock.callCount(), 1);
+  talker.gateway.workMs = RESP_LIMITS.sliceMs + 1;
+  assert.equal(await talker.say(GET.repeat(8)), "$1\r\n1\r\n".repeat(8));
+  assert.equal(mock.callCount(), 9);
+});
+
+test("a pipeline of slow commands that read nothing lets other work in between", async () => {
+  const talker = await start();
+  talker.gateway.workMs = RESP_LIMITS.sliceMs + 1;
+  talker.sent = "";
+  talker.connection.receive(Buffer.from(encode(["PING"]).repeat(8)));
+  assert.equal(talker.sent, "+PONG\r\n");
+  await talker.say("");
+  assert.equal(talker.sent, "+PONG\r\n".repeat(8));
+});
+
+test("the reads of a transaction are refused after a fifth of a second", async () => {
+  const talker = await start();
+  await talker.say(encode(["MULTI"]) + GET.repeat(100));
+  talker.gateway.workMs = 30;
+  const reply = await talker.command("EXEC");
+  assert.match(reply, /^\*100\r\n(\$1\r\n1\r\n){1,7}(-ERR the reads of a [^\r]*\r\n){93,99}$/u);
+});
+
+test("a long pattern is compared with fewer keys at a time", async () => {
+  const talker = await start();
+  await talker.say(Array.from({ length: 200 }, (_, n) => encode(["SET", `${n}`, "x"])).join(""));
+  const pattern = "*".repeat(640);
+  const scanned = await talker.command("SCAN", "0", "MATCH", pattern, "COUNT", "1000");
+  assert.match(scanned, /^\*2\r\n\$\d+\r\n[1-9]\d*\r\n\*100\r\n/u);
+  assert.match(await talker.command("KEYS", pattern), /^\*201\r\n/u);
+});
