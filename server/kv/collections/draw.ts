@@ -3,11 +3,10 @@
  * of what the log means, and never changes.
  */
 import type { ElementPick } from "../command/collection-operation.ts";
+import { COMMAND_LIMITS } from "../transaction/limits.ts";
 
 type Drawn = Extract<ElementPick<never>, { readonly by: "random" }>;
 
-/** More are not drawn at once, because an engine visits a hundred elements for each. */
-export const DRAWN_MAX = 1_000;
 const TWO_32 = 2 ** 32;
 
 /** Returns ranks below `length`. */
@@ -15,7 +14,7 @@ export function* drawRanks({ seed, count, isDistinct }: Drawn, length: number): 
   if (length === 0) return;
   const next = numbersFrom(seed);
   const below = (end: number): number => Math.floor((next() / TWO_32) * end);
-  const wanted = Math.min(count, DRAWN_MAX);
+  const wanted = Math.min(count, COMMAND_LIMITS.drawnMax);
   if (!isDistinct) {
     for (let left = wanted; left > 0; left -= 1) yield below(length);
     return;

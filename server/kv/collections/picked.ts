@@ -10,7 +10,8 @@ import type {
 } from "../command/collection-operation.ts";
 import { type ByteRange, compareRanges, copyOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
-import { DRAWN_MAX, drawRanks } from "./draw.ts";
+import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import { drawRanks } from "./draw.ts";
 import { type Element, elementByScore, elementOf } from "./element.ts";
 import {
   boundOfScore,
@@ -120,7 +121,7 @@ export function weightOf(
 }
 
 function drawnBy(pick: Drawn, head: Pick<Head, "length">): number {
-  return isOfAll(head, pick) ? 0 : Math.min(pick.count, DRAWN_MAX);
+  return isOfAll(head, pick) ? 0 : Math.min(pick.count, COMMAND_LIMITS.drawnMax);
 }
 
 const ALL = { by: "rank", first: 0, last: -1, reverse: false } as const;
@@ -173,12 +174,9 @@ export function countPicked(elements: Elements, head: Head, pick: ElementPick<By
   }
 }
 
-/** Removing more elements than this is left to later entries, if nothing else remains. */
-const FEW_ELEMENTS = 100;
-
 /** Whether all elements go, so that only the head has to go. */
 export function isDropped(head: Head, pick: ElementPick<ByteRange>, count: number): boolean {
-  return isOnceEach(pick) && count === head.length && count > FEW_ELEMENTS;
+  return isOnceEach(pick) && count === head.length && count > COMMAND_LIMITS.fewElements;
 }
 
 /** Whether it picks no element twice, and only those that exist. */

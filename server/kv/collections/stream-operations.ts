@@ -30,11 +30,6 @@ type SettingLast = Extract<StreamChange<ByteRange>, { readonly does: "set-last" 
 
 /** How many entries go at most when a script adds one, unless all have to. */
 const REMOVED_IN_SCRIPT = 10;
-/**
- * The size of the entries that one operation of a script answers. With the last entry, it is less
- * than all of them may answer together, beyond which the script ends (draft/draft.ts).
- */
-const ANSWERED_IN_SCRIPT = COMMAND_LIMITS.answerBytesMax / 2;
 
 export class StreamOperations {
   readonly #keys: KeyStores;
@@ -70,12 +65,14 @@ export class StreamOperations {
     if (operation.at === undefined) return this.#change(operation, revision, moment);
     const budget = new Budget();
     budget.begin();
-    budget.answerBytes = ANSWERED_IN_SCRIPT;
-    const { elements } = budget;
+    // With the last entry, this is less than all operations of a script may answer together, beyond
+    // which the script ends (draft/draft.ts).
+    budget.answerBytes = COMMAND_LIMITS.answerBytesMax / 2;
+    const { elements, answerBytes } = budget;
     this.#budget = budget;
     const result = this.#change(operation, revision, moment);
     this.#shared.elements -= elements - budget.elements;
-    this.#shared.answerBytes -= ANSWERED_IN_SCRIPT - budget.answerBytes;
+    this.#shared.answerBytes -= answerBytes - budget.answerBytes;
     return result;
   }
 

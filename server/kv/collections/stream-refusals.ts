@@ -13,7 +13,7 @@ import { itemAt } from "./picked.ts";
 import { LAST_ID, nextId, ZERO_ID } from "./stream-id.ts";
 import { consumerKey, entryInKey, groupKey, STREAM_NAME_BYTES_MAX } from "./stream-key.ts";
 import { type GroupState, groupIn, ORDINAL_MAX } from "./stream-records.ts";
-import { DELIVERED_MAX } from "./stream-sizes.ts";
+import { deliveredMax } from "./stream-sizes.ts";
 
 type Reason = Refused["reason"];
 
@@ -56,7 +56,7 @@ function refusalOfRead(
 }
 
 function refusalOfSize(change: StreamChange<ByteRange>): Reason | undefined {
-  const idsMax = change.does === "claim" ? DELIVERED_MAX : COMMAND_LIMITS.elementsMax;
+  const idsMax = change.does === "claim" ? deliveredMax() : COMMAND_LIMITS.elementsMax;
   if ("ids" in change && change.ids.length > idsMax) return "too-many-keys";
   if (change.does === "add") {
     return lengthOf(change.value) > COMMAND_LIMITS.valueBytesMax ? "too-large" : undefined;

@@ -30,7 +30,10 @@ const NO_LIMIT = 0xffff_ffff;
  * records. So one command of the log delivers a thousand.
  */
 export const ELEMENTS_PER_DELIVERY = 5;
-export const DELIVERED_MAX = COMMAND_LIMITS.elementsMax / ELEMENTS_PER_DELIVERY;
+
+export function deliveredMax(): number {
+  return COMMAND_LIMITS.elementsMax / ELEMENTS_PER_DELIVERY;
+}
 
 interface Grown {
   readonly key: ByteRange;
@@ -87,7 +90,7 @@ export function changedInStream(
     case "deliver-again":
     case "claim-idle": {
       if (at === undefined) return 0;
-      const most = Math.min(change.limit, deliverableBy(collections, key, change), DELIVERED_MAX);
+      const most = Math.min(change.limit, deliverableBy(collections, key, change), deliveredMax());
       return most * ELEMENTS_PER_DELIVERY;
     }
     case "add":

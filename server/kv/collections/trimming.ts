@@ -21,9 +21,6 @@ export interface Trimming {
   readonly writtenBytes: number;
 }
 
-/** Moving fewer items than this is not worth it. */
-const FEW_ITEMS = 100;
-
 type Kept = Pick<TrimOperation<ByteRange>, "first" | "last">;
 
 function remainderOf({ length }: Head, { first, last }: Kept) {
@@ -31,7 +28,7 @@ function remainderOf({ length }: Head, { first, last }: Kept) {
   const to = Math.min(length, Math.max(from, (last < 0 ? length + last : last) + 1));
   const [kept, removed] = [to - from, length - (to - from)];
   const isFew = kept < removed && kept <= COMMAND_LIMITS.elementsMax;
-  return { from, to, kept, removed, isMovable: removed > FEW_ITEMS && isFew };
+  return { from, to, kept, removed, isMovable: removed > COMMAND_LIMITS.fewElements && isFew };
 }
 
 /** Returns how many items are measured to find out whether they can move. */

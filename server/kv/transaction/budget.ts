@@ -1,12 +1,6 @@
 /** What the operations of one command may still do together (limits.ts). */
 import { COMMAND_LIMITS } from "./limits.ts";
 
-/**
- * How much more a block may answer. With the last element, it still fits into a message between
- * nodes (FRAME_BYTES_MAX); what was removed and not told would be lost.
- */
-const WHOLE_ANSWER_BYTES = COMMAND_LIMITS.answerBytesMax / 2;
-
 export type Spent = Readonly<
   Record<"answerBytes" | "compared" | "elements" | "writtenBytes", number>
 >;
@@ -52,9 +46,12 @@ export class Budget {
     return this.isWhole && (isSpent || isLong || this.compared <= -COMMAND_LIMITS.comparedMax);
   }
 
-  /** Whether an element can be removed and shown. */
+  /**
+   * Whether an element can be removed and shown. A block may answer half as much again: with the
+   * last element, that still fits into a message between nodes (FRAME_BYTES_MAX).
+   */
   get canTell(): boolean {
-    return this.answerBytes > (this.isWhole ? -WHOLE_ANSWER_BYTES : 0);
+    return this.answerBytes > (this.isWhole ? -COMMAND_LIMITS.answerBytesMax / 2 : 0);
   }
 
   /** How many elements an operation may remove. */

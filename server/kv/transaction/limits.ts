@@ -1,6 +1,7 @@
 /**
  * The limits of one command. All replicas execute it at the same time, and none of them answers a
- * heartbeat meanwhile. They affect the meaning of the log, so no setting changes them.
+ * heartbeat meanwhile. They affect the meaning of the log, so no setting changes them. Tests
+ * make them tiny (testing/limits.ts), so no module keeps a copy of one.
  */
 import { LIMITS } from "../../../clients/contract.ts";
 
@@ -16,6 +17,10 @@ export const COMMAND_LIMITS = {
   nestedKeysMax: 5_000,
   /** How many elements of collections it may write or remove, for the same reason. */
   elementsMax: 5_000,
+  /** If more elements than this go and few or none stay, later entries remove those that go. */
+  fewElements: 100,
+  /** How many elements it may draw at random. An engine visits a hundred elements for each. */
+  drawnMax: 1_000,
   /** How many items of lists it may compare with a value. This takes about 20 ms in memory. */
   comparedMax: 200_000,
   /** The total size of its writes, including copied values. */
