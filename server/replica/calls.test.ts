@@ -84,3 +84,23 @@ test("a call that waited too long is given back", () => {
   assert.equal(calls.take(1_000).length, 1);
   assert.equal(calls.size, 0);
 });
+
+test("calls without effects that do not fit together run in turns of their own", () => {
+  const runner: CallRunner<number> = {
+    isCall: () => true,
+    run: () => ({ ran: [0], command: undefined, answers: () => [1] }),
+  };
+  let [answered, turns] = [0, 0];
+  const calls = new Calls(
+    runner,
+    () => answered++,
+    () => turns++,
+  );
+  const waiter = { kind: "forwarded", from: 1, incarnation: 1, id: 1 } as const;
+  for (const _ of [1, 2]) calls.add({ command: Uint8Array.of(0), waiter, patientUntilMs: 1_000 });
+  turns = 0;
+  calls.run(true);
+  assert.deepEqual([answered, turns], [1, 1]);
+  calls.run(true);
+  assert.deepEqual([answered, turns], [2, 1]);
+});

@@ -84,26 +84,28 @@ export class Calls<Result> {
     this.#askTurn();
   }
 
-  /** Runs the waiting calls, unless they have to wait. */
+  /**
+   * Runs the waiting calls, unless they have to wait. Those that do not fit run in a later turn,
+   * also if these had no effects, so that heartbeats are sent in between.
+   */
   run(isAlone: boolean): Effects<Result> | undefined {
-    while (this.#runner !== undefined && !this.#isRunning && this.#waiting.length > 0) {
-      if (this.#needsAlone && !isAlone) return undefined;
-      const first = this.#waiting.slice(0, TOGETHER_MAX);
-      const run = this.#runner.run(
-        first.map(({ command }) => command),
-        isAlone,
-      );
-      if (run === "alone") {
-        this.#needsAlone = true;
-        return undefined;
-      }
-      this.#needsAlone = false;
-      const ran = new Set(run.ran);
-      const calls = first.filter((_, at) => ran.has(at));
-      this.#waiting = this.#waiting.filter((_, at) => !ran.has(at));
-      if (run.command !== undefined) return this.#effects(run.command, run, calls);
-      this.#settle(calls, run.answers(undefined) ?? []);
+    if (this.#runner === undefined || this.#isRunning || this.#waiting.length === 0) {
+      return undefined;
     }
+    if (this.#needsAlone && !isAlone) return undefined;
+    const first = this.#waiting.slice(0, TOGETHER_MAX);
+    const run = this.#runner.run(
+      first.map(({ command }) => command),
+      isAlone,
+    );
+    this.#needsAlone = run === "alone";
+    if (run === "alone") return undefined;
+    const ran = new Set(run.ran);
+    const calls = first.filter((_, at) => ran.has(at));
+    this.#waiting = this.#waiting.filter((_, at) => !ran.has(at));
+    if (run.command !== undefined) return this.#effects(run.command, run, calls);
+    if (this.#waiting.length > 0) this.#askTurn();
+    this.#settle(calls, run.answers(undefined) ?? []);
     return undefined;
   }
 

@@ -348,7 +348,7 @@ test("so does what comes while nobody knows that it hangs, as long as its client
   assert.deepEqual(writesSent(), [[1, 2], [2]]);
 });
 
-test("a call goes to the next leader only if the one that hangs has done nothing since", () => {
+test("a call goes to the next leader only if the one that died has done nothing since", () => {
   for (const [others, told] of [
     [[], []],
     // The effects of a call look like any other command.
@@ -359,12 +359,41 @@ test("a call goes to the next leader only if the one that hangs has done nothing
     queue("a");
     queue("b");
     origin.flush(1, 4, send);
+    origin.linkLost(1, 8);
     origin.applied([entry(2, 4, ...others)].slice(0, others.length), 10);
     origin.applied([entry(3, 5, 8)], 20);
     assert.deepEqual(log, told);
     origin.flush(3, 5, send);
     assert.deepEqual(writesSent()[1], told.length === 0 ? [1, 2] : [2]);
   }
+});
+
+/** A call and a write were sent to a leader that is replaced without a word. */
+function replacedSilently() {
+  const parts = setUp(([number]) => number === 1);
+  parts.queue("call", 5_000, 1_000);
+  parts.queue("write", 5_000, 1_000);
+  parts.origin.flush(1, 4, parts.send);
+  parts.origin.applied([entry(1, 5)], 300);
+  parts.origin.tick(350);
+  return parts;
+}
+
+test("a call that may have hung its leader is not sent to the next one", () => {
+  const { origin, send, writesSent, log } = replacedSilently();
+  origin.tick(400);
+  origin.flush(3, 5, send);
+  assert.deepEqual(log, ["call: unknown timeout"]);
+  assert.deepEqual(writesSent(), [[1, 2], [2]]);
+});
+
+test("a call that the replaced leader refuses in time is sent to the next one", () => {
+  const { origin, send, answer, writesSent, log } = replacedSilently();
+  answer(NOT_TAKEN, [1], 360);
+  origin.tick(400);
+  origin.flush(3, 5, send);
+  assert.deepEqual(log, []);
+  assert.deepEqual(writesSent()[1], [1, 2]);
 });
 
 test("the outcomes of many writes are found without a pause that would cost the next leader", () => {

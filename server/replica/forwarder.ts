@@ -7,6 +7,10 @@
  * lost connection that no other leader follows. Only a write that was certainly not executed is
  * sent again.
  *
+ * A call (calls.ts) may be the reason why its leader hangs, and would then stop the next one, too.
+ * So it is sent again only if that leader has refused it, or if its connection was closed, as when
+ * a process ends.
+ *
  * Invariant at the origin: if two writes are both executed, the earlier one comes first in the log,
  * whatever happens to the leaders in between. Connections keep the order, so only a returned write
  * could be overtaken; it is refused once a later one may have been executed.
@@ -25,6 +29,9 @@ import { SlidingWindow } from "./sliding-window.ts";
 /** The amount that a leader accepts before it has committed any of it. */
 const FORWARDED_BYTES_MAX = 64 * 1024 * 1024;
 
+/** How long a replaced leader that still works may take to answer its last calls. */
+const LAST_ANSWER_MS = 100;
+
 /** A write from a client of this node. */
 interface ClientWrite<Result> {
   /** Increases in order of arrival. */
@@ -34,7 +41,7 @@ interface ClientWrite<Result> {
   readonly command: Uint8Array;
   /** Until then, the write may wait for a leader. */
   readonly patientUntilMs: MonotonicMs;
-  readonly deadlineMs: MonotonicMs;
+  deadlineMs: MonotonicMs;
   readonly done: (outcome: WriteOutcome<Result>) => void;
   /** The leader to which it was last sent, and its term. */
   to: NodeId;
@@ -51,6 +58,7 @@ export class ForwardOrigin<Result> {
   readonly #outstanding = new SlidingWindow<ClientWrite<Result>>();
   readonly #self: { readonly id: NodeId; readonly incarnation: number };
   readonly #passed: PassedEntries;
+  readonly #isCall: (command: Uint8Array) => boolean;
   /** The size of all commands for which this node waits. */
   #bytes = 0;
   #nextPlace = 1;
@@ -70,6 +78,7 @@ export class ForwardOrigin<Result> {
     isCall: (command: Uint8Array) => boolean = () => false,
   ) {
     this.#self = self;
+    this.#isCall = isCall;
     this.#passed = new PassedEntries(appliedIndex, isCall);
   }
 
@@ -182,7 +191,9 @@ export class ForwardOrigin<Result> {
     const refused: ClientWrite<Result>[] = [];
     for (const write of left) {
       if (mayBeDone.has(write)) this.#settle(write.id, LEADER_LOST);
-      else if (!this.#isPatient(write, nowMs)) this.#settle(write.id, NO_LEADER);
+      else if (this.#isCall(write.command) && !write.isCutOff) {
+        write.deadlineMs = Math.min(write.deadlineMs, nowMs + LAST_ANSWER_MS);
+      } else if (!this.#isPatient(write, nowMs)) this.#settle(write.id, NO_LEADER);
       else {
         this.#outstanding.take(write.id);
         refused.push(write);
