@@ -5,15 +5,15 @@
 import type { ByteString } from "../../../kv/index.ts";
 import type { Protocol } from "../reply.ts";
 import { BIT_LIBRARY } from "./lua/bits.ts";
-import { STEPS_MAX } from "./lua/budget.ts";
+import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
 import { CJSON_LIBRARY } from "./lua/cjson.ts";
 import { FORMAT_FUNCTIONS } from "./lua/format.ts";
-import { type HostFunction, Lua, LuaError, TYPE } from "./lua/lua.ts";
+import { type HostFunction, Lua, TYPE } from "./lua/lua.ts";
 import { Randomness } from "./lua/mathematics.ts";
 import { MESSAGE_PACK_LIBRARY } from "./lua/message-pack.ts";
 import { PRELUDE } from "./lua/prelude.ts";
 import { RedisLibrary, type Surroundings } from "./lua/redis-library.ts";
-import { ResultWriter } from "./lua/reply-values.ts";
+import { inOneLine, ResultWriter } from "./lua/reply-values.ts";
 import { STRING_FUNCTIONS } from "./lua/strings.ts";
 import { STRUCT_LIBRARY } from "./lua/struct.ts";
 
@@ -69,14 +69,16 @@ export class Interpreter {
   }
 
   /** Returns why the text is no program, or undefined. */
-  check(program: Program): ByteString | undefined {
+  check(program: Program, isLate: () => boolean): ByteString | undefined {
+    if (isLate()) return TOO_LONG;
     return this.#guarded(
       (loaded) => {
         const compiled = compile(loaded, program);
         return typeof compiled === "string" ? compiled : undefined;
       },
-      () => BROKEN,
+      (error) => error,
       STEPS_MAX,
+      isLate,
     );
   }
 
@@ -88,8 +90,9 @@ export class Interpreter {
         if (typeof compiled === "string") return { kind: "reply", text: `-${compiled}\r\n` };
         return call(loaded, program.sha, compiled, invocation);
       },
-      () => ({ kind: "excess", text: `-${BROKEN}\r\n` }),
+      (error) => ({ kind: "excess", text: `-${error}\r\n` }),
       steps,
+      invocation.isLate,
     );
   }
 
@@ -99,19 +102,25 @@ export class Interpreter {
   }
 
   /** An exception here means that the state of Lua may be damaged. */
-  #guarded<Result>(work: (loaded: Loaded) => Result, broken: () => Result, steps: number): Result {
+  #guarded<Result>(
+    work: (loaded: Loaded) => Result,
+    broken: (error: ByteString) => Result,
+    steps: number,
+    isLate: () => boolean,
+  ): Result {
     this.#loaded ??= load();
     const loaded = this.#loaded;
     try {
-      loaded.lua.restart(steps);
+      loaded.lua.restart(steps, isLate);
       const result = work(loaded);
       loaded.lua.cut(0);
-      this.steps = loaded.lua.budget.used;
       if (loaded.lua.memoryBytes > KEPT_BYTES_MAX) this.#loaded = undefined;
       return result;
     } catch {
       this.#loaded = undefined;
-      return broken();
+      return broken(loaded.lua.budget.excess ?? BROKEN);
+    } finally {
+      this.steps = loaded.lua.budget.used;
     }
   }
 }
@@ -119,7 +128,7 @@ export class Interpreter {
 function load(): Loaded {
   const lua = new Lua();
   const redis = new RedisLibrary();
-  lua.restart(STEPS_MAX);
+  lua.restart(STEPS_MAX, () => false);
   const { api } = lua;
   lua.openLibrary(api.luaopen_base, "");
   lua.openLibrary(api.luaopen_table, "table");
@@ -166,7 +175,7 @@ function pushFunctions(lua: Lua, functions: Readonly<Record<string, HostFunction
 
 /** Counts the bytes that a function of Lua handles in one step. */
 function spend(lua: Lua): number {
-  if (!lua.budget.spendBytes(lua.numberAt(1))) throw new LuaError(lua.budget.excess ?? "");
+  lua.spendBytes(lua.numberAt(1));
   return 0;
 }
 
@@ -195,7 +204,6 @@ function call(
   invocation: Invocation,
 ): Ended {
   redis.use(invocation);
-  lua.budget.isLate = invocation.isLate;
   lua.pushKept(globals);
   pushTexts(lua, invocation.keys);
   lua.setField(-2, "KEYS");
@@ -207,18 +215,10 @@ function call(
   const isDone = lua.tryCall(0, 1, 1);
   const { excess } = lua.budget;
   if (excess !== undefined) return { kind: "excess", text: `-${excess}\r\n` };
-  if (isDone) return resultOf(lua, invocation.protocol, redis.protocol);
-  return { kind: "reply", text: `-${errorText(lua, sha)}\r\n` };
-}
-
-function resultOf(lua: Lua, client: Protocol, script: Protocol): Ended {
-  try {
-    return { kind: "reply", text: new ResultWriter(lua, client, script).take() };
-  } catch (error) {
-    const { excess } = lua.budget;
-    if (excess === undefined) throw error;
-    return { kind: "excess", text: `-${excess}\r\n` };
-  }
+  const text = isDone
+    ? new ResultWriter(lua, invocation.protocol, redis.protocol).take()
+    : `-${inOneLine(lua, errorText(lua, sha))}\r\n`;
+  return { kind: "reply", text };
 }
 
 function pushTexts(lua: Lua, texts: readonly ByteString[]): void {
@@ -239,5 +239,5 @@ function errorText(lua: Lua, sha: string): string {
     return text;
   });
   const place = source === "" ? "" : ` script: ${sha}, on ${source}:${line}.`;
-  return `${message}${place}`.replaceAll(/[\r\n]/gu, " ");
+  return `${message}${place}`;
 }

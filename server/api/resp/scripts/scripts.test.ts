@@ -277,6 +277,7 @@ test("odd arguments of Lua's functions have the effects that they have in Redis 
       "string.format('%x %x %x', 1e100, 2^63 + 2048, -1)",
       "$35\r\n0 8000000000000800 ffffffffffffffff\r\n",
     ],
+    ["string.format('%q', 'a\\r\\0\\n')", '$11\r\n"a\\r\\000\\\n"\r\n'],
     ["string.gsub('a', '(', '<%0>')", "$5\r\n<>a<>\r\n"],
     ["string.gsub('a', '(', '%1')", "-ERR user_script:1: unfinished capture"],
     ["string.match('a', '(')", "-ERR user_script:1: unfinished capture"],

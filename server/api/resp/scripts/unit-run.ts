@@ -129,7 +129,7 @@ export class UnitRun {
   }
 
   #manage([, what, ...shas]: readonly ByteString[]): ByteString {
-    const { scripts, interpreter } = this.#parts;
+    const { scripts, interpreter, limit } = this.#parts;
     const reply = new Reply();
     if (what === "flush") {
       scripts.clear();
@@ -141,7 +141,9 @@ export class UnitRun {
       const [sha = ""] = shas;
       const heading = shebangOf(scripts.find(sha) ?? "");
       const problem =
-        typeof heading === "string" ? heading : interpreter.check({ sha, text: heading.program });
+        typeof heading === "string"
+          ? heading
+          : interpreter.check({ sha, text: heading.program }, () => limit.isFarOver);
       if (problem === undefined) reply.bulk(sha);
       else reply.error(problem);
     }

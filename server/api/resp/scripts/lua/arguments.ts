@@ -8,11 +8,7 @@ export function argumentAt(at: number, name: string, problem: string): never {
 
 export function textArgument(lua: Lua, at: number, name: string): ByteString {
   const type = lua.typeAt(at);
-  if (type === TYPE.string || type === TYPE.number) {
-    const text = lua.textAt(at);
-    lua.spendBytes(text.length);
-    return text;
-  }
+  if (type === TYPE.string || type === TYPE.number) return lua.textAt(at);
   return argumentAt(at, name, `string expected, got ${lua.typeNameAt(at)}`);
 }
 

@@ -1,7 +1,7 @@
 /**
  * Counts what a script costs, in steps of Lua, so that a script that runs too long ends at the same
  * place wherever it runs. Work that is done in one step, such as copying a long text, counts as
- * many.
+ * many. The time is checked as well, for work whose cost cannot be known before.
  */
 
 /** About a tenth of a second. Meanwhile the node does nothing else. */
@@ -9,6 +9,8 @@ export const STEPS_MAX = 5_000_000;
 /** What a command costs, besides what it does. */
 export const STEPS_PER_CALL = 600;
 const BYTES_PER_STEP = 32;
+/** A function that counts its work checks the time after so many steps. */
+const STEPS_UNTIMED_MAX = 20_000;
 /** What a script may use at one time, besides Lua itself. */
 const MEMORY_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -18,12 +20,15 @@ const TOO_LARGE = "ERR the script needs too much memory; nothing was done";
 export class Budget {
   #most = STEPS_MAX;
   #left = STEPS_MAX;
-  /** Whether it has taken too long, whatever its steps were. */
-  isLate: () => boolean = () => false;
+  #untimed = 0;
+  #isLate: () => boolean = () => false;
   /** Why the script has to end, although it may still catch errors. */
   excess: string | undefined;
 
-  restart(steps: number): void {
+  /** `isLate` says whether the script has taken too long, whatever its steps were. */
+  restart(steps: number, isLate: () => boolean): void {
+    this.#isLate = isLate;
+    this.#untimed = 0;
     this.#most = steps;
     this.#left = steps;
     this.excess = undefined;
@@ -44,12 +49,19 @@ export class Budget {
     this.#left -= steps;
     // What is no number must not become a budget without an end.
     if (!(this.#left >= 0)) this.excess ??= TOO_LONG;
+    this.#untimed += steps;
+    if (this.#untimed > STEPS_UNTIMED_MAX) this.#checkTime();
     return this.excess === undefined;
+  }
+
+  #checkTime(): void {
+    this.#untimed = 0;
+    if (this.#isLate()) this.end(TOO_LONG);
   }
 
   /** Must be called now and then, since some steps take long. */
   look(steps: number): boolean {
-    if (this.isLate()) this.end(TOO_LONG);
+    this.#checkTime();
     return this.spend(steps);
   }
 

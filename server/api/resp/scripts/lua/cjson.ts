@@ -23,13 +23,14 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\x7f": "\\u007f",
 };
 
-function quoted(text: ByteString): ByteString {
+function quoted(lua: Lua, text: ByteString): ByteString {
   let result = '"';
   let from = 0;
   for (let at = 0; at < text.length; at += 1) {
     const code = text.charCodeAt(at);
     const isPlain = code >= 0x20 && code !== 0x7f && code !== 0x22 && code !== 0x2f;
     if (isPlain && code !== 0x5c) continue;
+    lua.spend(1);
     const escaped = ESCAPES[text[at] ?? ""] ?? `\\u${code.toString(16).padStart(4, "0")}`;
     result += text.slice(from, at) + escaped;
     from = at + 1;
@@ -43,7 +44,7 @@ function encoded(lua: Lua, depth: number): ByteString {
   lua.spendValue();
   switch (lua.typeAt(-1)) {
     case TYPE.string:
-      return quoted(lua.textAt(-1));
+      return quoted(lua, lua.textAt(-1));
     case TYPE.number: {
       const value = lua.numberAt(-1);
       if (!Number.isFinite(value)) {
@@ -107,7 +108,7 @@ function object(lua: Lua, depth: number): ByteString {
     if (text.length > 1) text += ",";
     const type = lua.typeAt(-2);
     if (type === TYPE.number) text += `"${numberText(lua.numberAt(-2), DIGITS)}":`;
-    else if (type === TYPE.string) text += `${quoted(lua.textAt(-2))}:`;
+    else if (type === TYPE.string) text += `${quoted(lua, lua.textAt(-2))}:`;
     else throw new LuaError("Cannot serialise table: table key must be a number or string");
     text += encoded(lua, depth);
     lua.cut(-2);

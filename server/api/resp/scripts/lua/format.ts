@@ -6,6 +6,7 @@ import type { ByteString } from "../../../../kv/index.ts";
 import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
 import { type Lua, LuaError, TYPE } from "./lua.ts";
 import { numberText } from "./number-text.ts";
+import { replaced } from "./replacing.ts";
 
 const DIRECTIVE = /%([-+ #0]*)(\d*)(?:\.(\d*))?([\s\S]?)/gu;
 const WIDTH_DIGITS_MAX = 2;
@@ -25,9 +26,11 @@ function format(lua: Lua): number {
   lua.spendBytes(template.length * 64);
   const { top } = lua;
   let at = 1;
-  const result = template.replaceAll(
+  const result = replaced(
+    lua,
+    template,
     DIRECTIVE,
-    (whole, flags: string, width: string, precision: string | undefined, kind: string) => {
+    ([whole, flags = "", width = "", precision, kind = ""]) => {
       if (whole === "%%") return "%";
       if (Math.max(width.length, precision?.length ?? 0) > WIDTH_DIGITS_MAX) {
         throw new LuaError("invalid format (width or precision too long)");
@@ -62,7 +65,7 @@ function formatted(lua: Lua, at: number, directive: Directive): ByteString {
     case "G":
       return fraction(numberArgument(lua, at, "format"), directive);
     case "q":
-      return quoted(textArgument(lua, at, "format"));
+      return quoted(lua, textArgument(lua, at, "format"));
     case "s": {
       const text = textArgument(lua, at, "format");
       if (precision === undefined && text.length >= SHORT_TEXT_BYTES) return text;
@@ -144,8 +147,8 @@ function fixed(size: number, precision: number): string {
   return `${BigInt(size)}${precision > 0 ? `.${"0".repeat(precision)}` : ""}`;
 }
 
-function quoted(text: ByteString): ByteString {
-  const escaped = text.replaceAll(/["\\\n\r\0]/gu, (sign) => {
+function quoted(lua: Lua, text: ByteString): ByteString {
+  const escaped = replaced(lua, text, /["\\\n\r\0]/gu, ([sign]) => {
     if (sign === "\r") return "\\r";
     return sign === "\0" ? "\\000" : `\\${sign}`;
   });

@@ -66,7 +66,7 @@ export class JsonParser {
 
   #value(token: Token, depth: number): void {
     const lua = this.#lua;
-    lua.reserve();
+    lua.expectValue();
     switch (token.kind) {
       case "string":
         lua.pushText(token.text);
@@ -127,7 +127,7 @@ export class JsonParser {
 
   #next(): Token {
     const text = this.#text;
-    while (" \t\n\r".includes(text[this.#at] ?? "-")) this.#at += 1;
+    while (isSpace(text.charCodeAt(this.#at))) this.#at += 1;
     const at = this.#at;
     const sign = text[at];
     const token = (kind: Kind, value = "", number = 0): Token => ({
@@ -162,6 +162,7 @@ export class JsonParser {
     let value = "";
     this.#at += 1;
     for (;;) {
+      this.#lua.spend(1);
       PLAIN.lastIndex = this.#at;
       const [plain = ""] = PLAIN.exec(text) ?? [];
       value += plain;
@@ -205,6 +206,10 @@ export class JsonParser {
     const digits = /^\\u([0-9a-fA-F]{4})/u.exec(this.#text.slice(at, at + 6))?.[1];
     return digits === undefined ? undefined : Number.parseInt(digits, 16);
   }
+}
+
+function isSpace(code: number): boolean {
+  return code === 0x20 || code === 0x09 || code === 0x0a || code === 0x0d;
 }
 
 function nameOf(kind: Kind, text: ByteString): string {

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { metered } from "./metering.ts";
 import { type FunctionTable, Instance, type Memory, Module } from "./web-assembly.ts";
 
 /** A pointer in the memory of the module, or a position on Lua's stack. */
@@ -70,16 +71,23 @@ export interface LuaHost {
   mayGrow(bytes: number): boolean;
   /** The memory was replaced by a larger one. */
   grown(): void;
+  /** Its loops have done much work. An exception ends it, and leaves the state unusable. */
+  looped(): void;
 }
 
 const PAGE_BYTES = 64 * 1024;
 const PLACES = ["./lua.wasm", "../bin/lua.wasm", "../../../../bin/lua.wasm"];
 
+/** Less than a millisecond in most loops. */
+const ITERATIONS_PER_LOOK = 100_000;
+/** Only `os.clock`, which is not loaded, calls this import, so the loops can use it. */
+const LOOPED = { name: "_emscripten_get_now_is_monotonic", index: 5 } as const;
+
 let module: Module | undefined;
 
 /** The build puts the module beside the program; the sources use the package. */
 function luaModule(): Module {
-  module ??= new Module(luaBytes());
+  module ??= new Module(metered(luaBytes(), LOOPED.index));
   return module;
 }
 
@@ -128,6 +136,10 @@ export function loadLua(host: LuaHost): LuaApi {
       lua.memory.grow(Math.ceil((wanted - byteLength) / PAGE_BYTES));
       host.grown();
       return 1;
+    },
+    [LOOPED.name]: () => {
+      host.looped();
+      return ITERATIONS_PER_LOOK;
     },
     environ_sizes_get: () => 0,
     environ_get: () => 0,

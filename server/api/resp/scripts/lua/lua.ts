@@ -77,6 +77,9 @@ export class Lua {
         if (!mayGrow) this.#watch(1);
         return mayGrow;
       },
+      looped: () => {
+        if (!budget.look(0)) throw new Error("the script was interrupted");
+      },
       grown: () => {
         this.#memory = Buffer.from(this.api.memory.buffer);
       },
@@ -108,10 +111,10 @@ export class Lua {
   }
 
   /** Begins to count the steps. */
-  restart(steps: number): void {
+  restart(steps: number, isLate: () => boolean): void {
     this.#functions.length -= this.#oneTime;
     this.#oneTime = 0;
-    this.budget.restart(steps);
+    this.budget.restart(steps, isLate);
     this.#state = this.#main;
     this.#watch(STEPS_PER_LOOK);
   }
@@ -125,6 +128,11 @@ export class Lua {
     this.api.lua_error(state);
   }
 
+  /** Ends the script if it has done too much. Every loop of a function here must count its work. */
+  spend(steps: number): void {
+    if (!this.budget.spend(steps)) throw new LuaError(this.budget.excess ?? "");
+  }
+
   /** Ends the script if it has handled too many bytes. */
   spendBytes(bytes: number): void {
     if (!this.budget.spendBytes(bytes)) throw new LuaError(this.budget.excess ?? "");
@@ -135,8 +143,7 @@ export class Lua {
    * itself, many times.
    */
   spendValue(): void {
-    this.budget.look(STEPS_PER_VALUE);
-    this.spendBytes(this.typeAt(-1) === TYPE.string ? this.lengthAt(-1) : 0);
+    this.spend(STEPS_PER_VALUE);
   }
 
   #called(state: number): number {
@@ -185,11 +192,16 @@ export class Lua {
     return TYPE_NAMES[this.typeAt(at) + 1] ?? "no value";
   }
 
-  /** Returns a text or a number as text. Lua turns the number on the stack into a text, too. */
+  /**
+   * Returns a text or a number as text, and counts its bytes. Lua turns the number on the stack
+   * into a text, too.
+   */
   textAt(at: number): ByteString {
     const from = this.api.lua_tolstring(this.#state, at, this.#length);
     if (from === 0) return "";
-    return this.#memory.toString("latin1", from, from + this.#memory.readUInt32LE(this.#length));
+    const length = this.#memory.readUInt32LE(this.#length);
+    this.spendBytes(length);
+    return this.#memory.toString("latin1", from, from + length);
   }
 
   numberAt(at: number): number {
@@ -213,6 +225,12 @@ export class Lua {
   /** Makes room on the stack. Returns false if there cannot be more. */
   reserve(slots = SLOTS): boolean {
     return this.api.lua_checkstack(this.#state, slots) !== 0;
+  }
+
+  /** Must be called before each value that is decoded: the input decides how many there are. */
+  expectValue(): void {
+    this.spend(1);
+    if (!this.reserve(2)) throw new LuaError("stack overflow (too many values at once)");
   }
 
   pushText(text: ByteString): void {

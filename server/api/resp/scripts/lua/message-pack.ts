@@ -138,7 +138,7 @@ class Unpacker {
 
   push(): void {
     const lua = this.#lua;
-    lua.reserve();
+    lua.expectValue();
     const first = this.#unsigned(1);
     if (first <= 0x7f) lua.pushNumber(first);
     else if (first >= 0xe0) lua.pushNumber(first - 0x100);

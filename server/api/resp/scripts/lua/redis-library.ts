@@ -22,6 +22,8 @@ const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2,
 const STEPS_PER_LINE = 10_000;
 /** As in Redis. */
 const LINE_BYTES_MAX = 1_024;
+/** The lookbehind keeps the search linear. */
+const OUTER_LINE_ENDS = /^[\r\n]+|(?<![\r\n])[\r\n]+$/gu;
 const VERSION_NUMBER = REDIS_VERSION.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);
 
 export class RedisLibrary {
@@ -55,7 +57,7 @@ export class RedisLibrary {
       call: (lua) => this.#call(lua, true),
       pcall: (lua) => this.#call(lua, false),
       error_reply: (lua) => {
-        const text = onlyText(lua)?.replaceAll(/^[\r\n]+|[\r\n]+$/gu, "");
+        const text = onlyText(lua)?.replaceAll(OUTER_LINE_ENDS, "");
         if (text === undefined) pushFailure(lua, "ERR wrong number or type of arguments");
         else pushFailure(lua, text.startsWith("-") ? text.slice(1) : withCode(text));
         return 1;
@@ -74,7 +76,6 @@ export class RedisLibrary {
       sha1hex: (lua) => {
         if (lua.top !== 1) throw failure("ERR wrong number of arguments");
         const text = lua.textAt(1);
-        lua.budget.spendBytes(text.length);
         lua.pushText(createHash("sha1").update(text, "latin1").digest("hex"));
         return 1;
       },
@@ -129,8 +130,7 @@ export class RedisLibrary {
       else throw failure("ERR Lua redis lib command arguments must be strings or integers");
     }
     const reply = surroundings.call(words, this.protocol);
-    const bytes = words.reduce((sum, { length }) => sum + length, reply.length);
-    if (!lua.budget.spend(STEPS_PER_CALL) || !lua.budget.spendBytes(bytes)) {
+    if (!lua.budget.spend(STEPS_PER_CALL) || !lua.budget.spendBytes(reply.length)) {
       throw failure(lua.budget.excess ?? "");
     }
     if (isRaising && reply.startsWith("-")) throw failure(reply.slice(1, -2));

@@ -6,6 +6,7 @@ import type { ByteString } from "../../../../kv/index.ts";
 import { textOfDouble } from "../../doubles.ts";
 import type { Protocol } from "../../reply.ts";
 import { type Lua, LuaError, TYPE } from "./lua.ts";
+import { replaced } from "./replacing.ts";
 
 /** Reads one reply of a command, and pushes its value. */
 export class ReplyReader {
@@ -189,9 +190,9 @@ export class ResultWriter {
   /** A table with a field that says what it is. */
   #special(depth: number): ByteString | undefined {
     const failed = this.#field("err", TYPE.string, () => this.#lua.textAt(-1));
-    if (failed !== undefined) return `-${inOneLine(failed)}\r\n`;
+    if (failed !== undefined) return `-${this.#line(failed)}\r\n`;
     const ok = this.#field("ok", TYPE.string, () => this.#lua.textAt(-1));
-    if (ok !== undefined) return `+${inOneLine(ok)}\r\n`;
+    if (ok !== undefined) return `+${this.#line(ok)}\r\n`;
     const double = this.#field("double", TYPE.number, () => doubleText(this.#lua.numberAt(-1)));
     if (double !== undefined) return this.#client === 3 ? `,${double}\r\n` : bulk(double);
     const map = this.#field("map", TYPE.table, () => this.#pairs(depth, true));
@@ -199,13 +200,18 @@ export class ResultWriter {
     const set = this.#field("set", TYPE.table, () => this.#pairs(depth, false));
     if (set !== undefined) return set;
     const big = this.#field("big_number", TYPE.string, () => this.#lua.textAt(-1));
-    if (big !== undefined) return this.#client === 3 ? `(${inOneLine(big)}\r\n` : bulk(big);
+    if (big !== undefined) return this.#client === 3 ? `(${this.#line(big)}\r\n` : bulk(big);
     return this.#field("verbatim_string", TYPE.table, () => {
       const format = this.#field("format", TYPE.string, () => this.#lua.textAt(-1)) ?? "txt";
       const text = this.#field("string", TYPE.string, () => this.#lua.textAt(-1)) ?? "";
       if (this.#client === 2) return bulk(text);
       return `=${text.length + 4}\r\n${format.slice(0, 3).padEnd(3)}:${text}\r\n`;
     });
+  }
+
+  /** In C, a text also ends before a zero. */
+  #line(text: ByteString): ByteString {
+    return inOneLine(this.#lua, text.split("\0", 1)[0] ?? "");
   }
 
   /** Reads a field of the table on top if it has this type. */
@@ -256,9 +262,8 @@ function bulk(text: ByteString): ByteString {
   return `$${text.length}\r\n${text}\r\n`;
 }
 
-/** In C, a text also ends before a zero. */
-function inOneLine(text: ByteString): ByteString {
-  return (text.split("\0", 1)[0] ?? "").replaceAll(/[\r\n]/gu, " ");
+export function inOneLine(lua: Lua, text: ByteString): ByteString {
+  return replaced(lua, text, /[\r\n]/gu, () => " ");
 }
 
 /** Numbers lose their fraction. Those that do not fit into 64 bits become the lowest one. */

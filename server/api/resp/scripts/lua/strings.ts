@@ -3,7 +3,11 @@ import type { ByteString } from "../../../../kv/index.ts";
 import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
 import { type HostFunction, type Lua, LuaError, TYPE } from "./lua.ts";
 import { type Capture, type Match, Pattern } from "./patterns.ts";
+import { replaced } from "./replacing.ts";
 
+/** For longer texts, the time of `indexOf` can be the product of both lengths. */
+const SHORT_BYTES = 250;
+const BYTES_PER_LOOK = 2 ** 16;
 const SPECIAL = /[\^$*+?.([%-]/u;
 
 /** Returns the place where a search begins, from 0. */
@@ -41,7 +45,7 @@ function find(lua: Lua): number {
   const start = startOf(lua, "find", text.length);
   if (lua.booleanAt(4) || !SPECIAL.test(pattern)) {
     lua.budget.spendBytes(text.length);
-    const at = text.indexOf(pattern, start);
+    const at = indexOf(text, pattern, start, lua);
     if (at === -1) {
       lua.pushNil();
       return 1;
@@ -58,6 +62,28 @@ function find(lua: Lua): number {
   lua.pushNumber(match.from + 1);
   lua.pushNumber(match.to);
   return 2 + pushCaptures(lua, text, match, false);
+}
+
+/** Long texts are found by the method of Knuth, Morris and Pratt. */
+function indexOf(text: ByteString, wanted: ByteString, start: number, lua: Lua): number {
+  if (wanted.length <= SHORT_BYTES) return text.indexOf(wanted, start);
+  if (wanted.length > text.length - start) return -1;
+  // For each beginning of `wanted`, the length of the longest shorter one with which it ends.
+  const borders = new Int32Array(wanted.length + 1);
+  const extended = (matched: number, code: number, at: number): number => {
+    if (at % BYTES_PER_LOOK === 0) lua.spendBytes(BYTES_PER_LOOK);
+    let length = matched;
+    while (length > 0 && wanted.charCodeAt(length) !== code) length = borders[length] ?? 0;
+    return wanted.charCodeAt(length) === code ? length + 1 : 0;
+  };
+  for (let at = 1; at < wanted.length; at += 1) {
+    borders[at + 1] = extended(borders[at] ?? 0, wanted.charCodeAt(at), at);
+  }
+  for (let [at, matched] = [start, 0]; at < text.length; at += 1) {
+    matched = extended(matched, text.charCodeAt(at), at + 1);
+    if (matched === wanted.length) return at + 1 - matched;
+  }
+  return -1;
 }
 
 function matchFirst(lua: Lua): number {
@@ -102,9 +128,7 @@ function replaceAll(lua: Lua): number {
     const match = matcher.matchAt(at, isAnchored ? 1 : 0);
     if (match !== undefined) {
       count += 1;
-      const replaced = replacement(lua, text, match, type);
-      if (!lua.budget.spendBytes(replaced.length)) throw new LuaError(lua.budget.excess ?? "");
-      result += replaced;
+      result += replacement(lua, text, match, type);
     }
     if (match !== undefined && match.to > at) at = match.to;
     else if (at < text.length) {
@@ -121,7 +145,7 @@ function replaceAll(lua: Lua): number {
 function replacement(lua: Lua, text: ByteString, match: Match, type: number): ByteString {
   const whole = text.slice(match.from, match.to);
   const [first = whole] = match.captures;
-  if (type === TYPE.number || type === TYPE.string) return expanded(lua.textAt(3), whole, match);
+  if (type === TYPE.number || type === TYPE.string) return expanded(lua, whole, match);
   if (type === TYPE.table) {
     pushCapture(lua, first);
     lua.getField(3);
@@ -134,19 +158,21 @@ function replacement(lua: Lua, text: ByteString, match: Match, type: number): By
   if (!isKept && found !== TYPE.string && found !== TYPE.number) {
     throw new LuaError(`invalid replacement value (a ${lua.typeNameAt(-1)})`);
   }
-  const replaced = isKept ? whole : lua.textAt(-1);
+  const value = isKept ? whole : lua.textAt(-1);
   lua.cut(-2);
-  return replaced;
+  return value;
 }
 
-function expanded(template: ByteString, whole: ByteString, { captures }: Match): ByteString {
-  return template.replaceAll(/%([\s\S]?)/gu, (_all, sign: string) => {
+/** Returns the third argument with the captures in it. */
+function expanded(lua: Lua, whole: ByteString, { captures }: Match): ByteString {
+  const textOf = (sign: string): ByteString => {
     if (!/[0-9]/u.test(sign)) return sign;
     if (sign === "0" || (sign === "1" && captures.length === 0)) return whole;
     const capture = captures[Number(sign) - 1];
     if (capture === undefined) throw new LuaError("invalid capture index");
     return String(finished(capture));
-  });
+  };
+  return replaced(lua, lua.textAt(3), /%([\s\S]?)/gu, ([, sign = ""]) => textOf(sign));
 }
 
 function repeat(lua: Lua): number {

@@ -106,7 +106,8 @@ function pack(lua: Lua): number {
       text += packed(lua, field, at);
       at += 1;
     }
-    if (!lua.budget.spendBytes(field.size)) throw new LuaError(lua.budget.excess ?? "");
+    lua.spend(1);
+    lua.spendBytes(field.size);
   }
   lua.pushText(text);
   return 1;
@@ -141,7 +142,7 @@ function unpack(lua: Lua): number {
   /** The last number, which is the length of a text with the format `c0`. */
   let last: number | undefined;
   for (let field = format.next(at); field !== undefined; field = format.next(at)) {
-    lua.reserve();
+    lua.expectValue();
     at += field.padding;
     const isCounted = field.option === "c" && field.size === 0;
     if (isCounted && last === undefined) {

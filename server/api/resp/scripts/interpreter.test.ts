@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Interpreter } from "./interpreter.ts";
+import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
+
+const interpreter = new Interpreter();
+/** More than the few instructions around the work of a script can cause. */
+const LOOKS_MAX = 5;
+
+/** The script is late once it has called a command and has then checked the time a few times. */
+function run(text: string, values: readonly string[] = []): string {
+  let looks = Number.NEGATIVE_INFINITY;
+  const call = (): string => {
+    looks = 0;
+    return "+OK\r\n";
+  };
+  const isLate = (): boolean => ++looks > LOOKS_MAX;
+  const invocation = { keys: [], values, protocol: 2, log: () => {}, call, isLate } as const;
+  return interpreter.run({ sha: text, text }, invocation, STEPS_MAX).text;
+}
+
+const LONG = "local a = ('a'):rep(1e6) local b = a .. 'b'";
+const DIGITS = "local a = '0.' .. ('1'):rep(1e6)";
+const LINES = "local a = ('\\n'):rep(3e5)";
+const EMPTIED = "local t = {} for n = 1, 2e5 do t[n] = 1 end for n = 1, 2e5 do t[n] = nil end";
+/** Lua hashes only every ninth byte of these texts, from the last one. */
+const COLLIDING = `local t = {} for n = 1000, 2000 do t[n - 999] = ('x'):rep(265) .. n .. 'x' end
+  local a = cjson.encode(t)`;
+
+for (const [name, preparation, work] of [
+  ["comparing long texts", LONG, "a < b"],
+  ["sorting long texts", `${LONG} local t = {a, b, a, b}`, "table.sort(t)"],
+  ["tonumber", DIGITS, "tonumber(a)"],
+  ["arithmetic on a text", DIGITS, "a + 1"],
+  ["compiling", "local a = 'local a return a' .. (' and a'):rep(2000)", "loadstring(a) and 1"],
+  ["next in an emptied table", EMPTIED, "{next(t), next(t), next(t), next(t)}"],
+  ["decoding texts with one hash", COLLIDING, "#cjson.decode(a)"],
+  ["a plain search", LONG, "a:rep(8):find(b, 1, true)"],
+  ["a pattern", LONG, "a:sub(1, 1e5):find('a*$')"],
+  ["a replacement with many captures", "local a = ('%1'):rep(3e5)", "('a'):gsub('(b*)a', a)"],
+  ["string.format with many directives", "local a = ('%%'):rep(3e5)", "#a:format()"],
+  ["string.format with %q", LINES, "#('%q'):format(a)"],
+  ["cjson.encode of escapes", LINES, "#cjson.encode(a)"],
+  ["cjson.decode of escapes", `local a = '"' .. ('\\\\n'):rep(3e5) .. '"'`, "#cjson.decode(a)"],
+  ["cmsgpack.unpack", "local a = '\\221\\0\\4\\0\\0' .. ('\\192'):rep(2^18)", "cmsgpack.unpack(a)"],
+  ["struct.pack", "local a = ('x'):rep(3e5)", "#struct.pack(a)"],
+  ["struct.unpack", "local a = ('x'):rep(3e5)", "struct.unpack(a, a)"],
+  ["many long arguments", LONG, "redis.log(0, a, a, a, a, a, a, a, a)"],
+  ["a status with many lines", LINES, "{ok = a}"],
+  ["an error with many lines", LINES, "error(a)"],
+]) {
+  test(`a late script is ended in the middle of ${name}`, () => {
+    const reply = run(`${preparation} redis.call('ping') return ${work}`);
+    assert.equal(reply.slice(0, 99), `-${TOO_LONG}\r\n`);
+    assert.equal(run("return 1"), ":1\r\n");
+  });
+}
+
+test("pcall does not catch the end of a long instruction", () => {
+  const script = `${LONG} redis.call('ping') pcall(function() return a < b end) return 1`;
+  assert.equal(run(script), `-${TOO_LONG}\r\n`);
+});
+
+test("loading a script is ended when it takes too long", () => {
+  const program = { sha: "slow", text: `local a return a${" and a".repeat(2_000)}` };
+  let looks = 0;
+  assert.equal(
+    interpreter.check(program, () => ++looks > LOOKS_MAX),
+    TOO_LONG,
+  );
+  assert.equal(
+    interpreter.check(program, () => false),
+    undefined,
+  );
+});
+
+test("a plain search for a long text finds what indexOf finds", () => {
+  const script = "return ARGV[1]:find(ARGV[2], ARGV[3], true) or 0";
+  // Fibonacci words overlap themselves in many ways.
+  let [text, before] = ["ab", "a"];
+  while (text.length < 4_000) [text, before] = [text + before, text];
+  for (let from = 0; from < 3_000; from += 97) {
+    for (const wanted of [text.slice(from, from + 300), `${text.slice(from, from + 300)}b`]) {
+      const found = text.indexOf(wanted, from >> 1) + 1;
+      assert.equal(run(script, [text, wanted, `${(from >> 1) + 1}`]), `:${found}\r\n`);
+    }
+  }
+});
+
+test("texts that almost match everywhere take linear time", () => {
+  const half = "('a'):rep(2e5)";
+  assert.equal(run(`return ('a'):rep(4e6):find(${half} .. 'b' .. ${half}, 1, true)`), "$-1\r\n");
+  const lines = "'\\r\\na b' .. ('\\n'):rep(1e6) .. 'c\\r\\n'";
+  assert.equal(run(`return #redis.error_reply(${lines}).err`), ":1000004\r\n");
+});
+
+test("more decoded values than Lua's stack holds are an error", () => {
+  for (const decoding of ["cmsgpack.unpack(a)", "struct.unpack(('b'):rep(#a), a)"]) {
+    const script = `local a = ('x'):rep(ARGV[1]) return select(7000, ${decoding}) + 0`;
+    assert.equal(run(script, ["7000"]), ":120\r\n");
+    assert.match(run(script, ["100000"]), /^-ERR user_script:1: stack overflow/u);
+  }
+});
