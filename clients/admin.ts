@@ -21,6 +21,7 @@ import {
 } from "./access-contract.ts";
 import { CALL } from "./arguments.ts";
 import type { ClusterCaller } from "./caller.ts";
+import type { Listed } from "./compatible-types.ts";
 import { API_PREFIX } from "./contract.ts";
 import { decode } from "./decode.ts";
 import type { Duration } from "./duration.ts";
@@ -53,17 +54,17 @@ export class Admin {
   async createToken(
     { ttlMs, ttl, ...grant }: TokenWanted,
     options: CallOptions = {},
-  ): Promise<NewToken> {
+  ): Promise<Listed<NewToken>> {
     CALL.check(options);
     const body = JSON.stringify({ ...grant, ttlMs: inMs(ttlMs, ttl) });
     const answer = await this.#caller.call({ method: "POST", path: TOKENS, body }, options);
-    return decode(newTokenSchema, answer, "unknown");
+    return decode(newTokenSchema, answer, "unknown") as Listed<NewToken>;
   }
 
-  async tokens(options: CallOptions = {}): Promise<readonly TokenInfo[]> {
+  async tokens(options: CallOptions = {}): Promise<readonly Listed<TokenInfo>[]> {
     CALL.check(options);
     const answer = await this.#caller.read({ path: TOKENS }, options);
-    return decode(tokenListSchema, answer?.body).tokens;
+    return decode(tokenListSchema, answer?.body).tokens as readonly Listed<TokenInfo>[];
   }
 
   /** Replaces the limits of a token; `{}` removes them. */
@@ -81,10 +82,10 @@ export class Admin {
     await this.#caller.call({ method: "DELETE", path: `${TOKENS}/${id}` }, options);
   }
 
-  async roles(options: CallOptions = {}): Promise<readonly RoleInfo[]> {
+  async roles(options: CallOptions = {}): Promise<readonly Listed<RoleInfo>[]> {
     CALL.check(options);
     const answer = await this.#caller.read({ path: ROLES }, options);
-    return decode(roleListSchema, answer?.body).roles;
+    return decode(roleListSchema, answer?.body).roles as readonly Listed<RoleInfo>[];
   }
 
   /** Sets the rights of all tokens with this role. Without `roles`, the role is removed. */

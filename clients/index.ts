@@ -7,6 +7,7 @@ export type { Admin, TokenWanted } from "./admin.ts";
 export type { BackupOptions } from "./backup.ts";
 export { type ClientClock, systemClock } from "./clock.ts";
 export type { Collection, Item } from "./collection.ts";
+export type { ImportProgress } from "./compatible-types.ts";
 export type {
   BackupInfo,
   ClusterSettings,
@@ -39,7 +40,7 @@ export {
 export type { ExportedLines, ExportOptions } from "./export-lines.ts";
 export type { Finding } from "./findings.ts";
 export type { Fetch, FetchInit, FetchResponse } from "./http-try.ts";
-export type { ImportOptions, ImportProgress } from "./import/import-lines.ts";
+export type { ImportOptions } from "./import/import-lines.ts";
 export type { Key } from "./key.ts";
 export { KvClient } from "./kv-client.ts";
 export type { Lease, Lock } from "./lock.ts";
