@@ -5,7 +5,8 @@ import { AbortedError, ClientClosedError, CompactedError } from "./errors.ts";
 import type { Fetch, StreamReader } from "./http-try.ts";
 import { KvClient } from "./kv-client.ts";
 import { FakeClock } from "./testing/fake-clock.ts";
-import { rejection } from "./testing/harness.ts";
+import { failure } from "./testing/fake-cluster.ts";
+import { harness, rejection } from "./testing/harness.ts";
 import type { WatchEvent, WatchOptions } from "./watch.ts";
 
 /** The events on a connection, which then ends or hangs. */
@@ -153,6 +154,14 @@ test("who missed something and wants no snapshot is told so", async () => {
   const beyond = await rejection(take(stranger, { from: 9 }, 1));
   assert(beyond instanceof CompactedError);
   assert.match(beyond.message, /^revision 9 does not exist in this cluster yet/u);
+});
+
+test("a watch from a revision that the cluster lacks ends with a CompactedError", async () => {
+  const { client, clock, cluster } = harness();
+  cluster.fault = () => failure("UNKNOWN_REVISION");
+  const error = await clock.settle(rejection(client.watch({ from: 9 }).next()));
+  assert(error instanceof CompactedError);
+  assert.match(error.message, /^revision 9 does not exist in this cluster yet/u);
 });
 
 test("a silent connection, and a node without a leader, are left for another node", async () => {

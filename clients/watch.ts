@@ -11,7 +11,7 @@ import type { ClusterCaller } from "./caller.ts";
 import { API_PREFIX } from "./contract.ts";
 import { decode } from "./decode.ts";
 import type { Entry } from "./entry.ts";
-import { ClientClosedError, CompactedError } from "./errors.ts";
+import { ClientClosedError, CompactedError, RefusedError } from "./errors.ts";
 import { readEvents, type ServerEvent } from "./event-reader.ts";
 import { type Key, type QueryParameters, withQuery } from "./key.ts";
 import type { Range } from "./options.ts";
@@ -70,7 +70,10 @@ export async function* watch(
       yield* progress.cutOff();
     }
   } catch (error) {
-    throw caller.closing.aborted ? new ClientClosedError() : error;
+    if (caller.closing.aborted) throw new ClientClosedError();
+    // Programs list the keys again after a CompactedError, which is the remedy here, too.
+    const isUnknown = error instanceof RefusedError && error.code === "UNKNOWN_REVISION";
+    throw isUnknown ? lostError(notYet(progress.revision), undefined) : error;
   } finally {
     for (const each of ignore) each();
   }
@@ -94,6 +97,10 @@ class Progress {
   constructor(options: WatchOptions) {
     this.#options = options;
     this.#revision = options.from;
+  }
+
+  get revision(): number | undefined {
+    return this.#revision;
   }
 
   get path(): string {
@@ -130,7 +137,7 @@ class Progress {
         return this.#reset();
       case "compacted":
         if (this.#options.snapshot) return undefined;
-        throw lostError(decode(compactedSchema, data).oldestRevision, this.#revision);
+        throw compactedError(decode(compactedSchema, data).oldestRevision, this.#revision);
       default:
         return undefined;
     }
@@ -163,11 +170,17 @@ class Progress {
   }
 }
 
-function lostError(oldestRevision: number | undefined, from: number | undefined): CompactedError {
-  const isBeyond = oldestRevision !== undefined && from !== undefined && from >= oldestRevision;
-  const why = isBeyond
-    ? `revision ${from} does not exist in this cluster yet. Does it belong to another cluster?`
-    : "changes are missing because they are no longer kept.";
+function compactedError(oldest: number | undefined, from: number | undefined): CompactedError {
+  const isBeyond = oldest !== undefined && from !== undefined && from >= oldest;
+  const why = isBeyond ? notYet(from) : "changes are missing because they are no longer kept.";
+  return lostError(why, oldest);
+}
+
+function notYet(revision: number | undefined): string {
+  return `revision ${revision} does not exist in this cluster yet. Does it belong to another cluster?`;
+}
+
+function lostError(why: string, oldestRevision: number | undefined): CompactedError {
   const message = `${why} List the keys again`;
   return new CompactedError(message, { outcome: "not_applied" }, { oldestRevision });
 }

@@ -18,6 +18,8 @@ export class Streams {
 
   /** Gives the answer a place until it is closed, or returns why that is impossible. */
   admit(answer: ServerResponse): string | undefined {
+    // The client has left while its request waited, so no event would free the place again.
+    if (answer.destroyed) return "The connection is closed.";
     const address = answer.req.socket.remoteAddress ?? "";
     const held = this.#byAddress.get(address) ?? 0;
     const perAddress = Math.ceil(this.#max / 4);

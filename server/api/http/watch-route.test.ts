@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Socket } from "node:net";
 import { after, before, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
 import { HISTORY_LEVEL } from "../../kv/index.ts";
 import {
   errorCode,
@@ -122,7 +123,7 @@ test("a browser that comes back goes on behind the last id, without the snapshot
 });
 
 test("a browser that cannot go on is told to stop trying", async () => {
-  const stream = await openStream("/v1/watch?prefix=&from=999999");
+  const stream = await openStream("/v1/watch?prefix=", ["Last-Event-ID: 999999"]);
   const [, id = ""] = await stream.until(/id: (\w+)\nevent: compacted\ndata: .*\n\n/u);
   await stream.closed();
   const answer = await request(fixture.port, "GET /v1/watch?prefix=", [`Last-Event-ID: ${id}`]);
@@ -147,8 +148,52 @@ test("a long poll answers with the first change, or with nothing and where to go
   const leaving = await openStream(`/v1/watch?key=poll&from=${next + 1}&waitMs=60000`);
   leaving.socket.end();
   await leaving.until(/"events":\[\]/u);
-  const gone = await request(fixture.port, "GET /v1/watch?key=poll&from=999999&waitMs=9000");
-  assert.deepEqual([gone.status, errorCode(gone)], [410, "COMPACTED"]);
+});
+
+test("a watch from a revision that the cluster lacks is refused as a read is", async (context) => {
+  const { gateway, port, close } = await startFixture();
+  context.after(close);
+  gateway.raiseLevel(HISTORY_LEVEL);
+  const next = gateway.reader.revision + 1;
+  gateway.readOutcome = { kind: "refused", reason: "beyond", leader: undefined };
+  for (const query of [`from=${next + 1}`, "from=999999", "from=999999&wait=9s"]) {
+    const answer = await request(port, `GET /v1/watch?key=k&${query}`);
+    assert.deepEqual([answer.status, errorCode(answer)], [400, "UNKNOWN_REVISION"], query);
+  }
+  assert.equal((await request(port, `GET /v1/watch?key=k&from=${next}&waitMs=1`)).status, 200);
+});
+
+test("a client that leaves while its revision is confirmed keeps no place", async (context) => {
+  const { gateway, server, port, close } = await startFixture({ streamsMax: 1 });
+  context.after(close);
+  gateway.raiseLevel(HISTORY_LEVEL);
+  const asked = new Promise<() => void>((resolve) => {
+    const hold: typeof gateway.read = (_, done) =>
+      resolve(() => done({ kind: "granted", used: "stale" }));
+    context.mock.method(gateway, "read", hold, { times: 1 });
+  });
+  const get = "GET /v1/watch?key=k&from=999 HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  const leaving = await openSocket(port);
+  leaving.write(get);
+  const grant = await asked;
+  leaving.resetAndDestroy();
+  while (server.connectionCount > 0) await setImmediate();
+  grant();
+  const next = new Stream(await openSocket(port));
+  next.socket.write(get);
+  const [status] = await next.until(/^HTTP\/1\.1 \d+/u);
+  next.socket.destroy();
+  assert.equal(status, "HTTP/1.1 200");
+});
+
+test("with a snapshot, a watch from such a revision begins anew", async () => {
+  const stream = await openStream("/v1/watch?key=none&from=999999&snapshot=true");
+  await stream.until(/event: synced\ndata: .*\n\n/u);
+  assert.deepEqual(
+    eventsIn(stream.text).map(([name]) => name),
+    ["reset", "synced"],
+  );
+  stream.socket.destroy();
 });
 
 test("streams have places of their own, and leave them with their connection", async () => {

@@ -28,7 +28,13 @@ import {
 } from "../watch/index.ts";
 import { tooManyWatches } from "./access/limited.ts";
 import { type Answer, type Answering, jsonAnswer, writeHeaders } from "./answer.ts";
-import { compactedResponse, errorResponse, forbidden, refuse } from "./error-response.ts";
+import {
+  compactedResponse,
+  errorResponse,
+  forbidden,
+  readRefusedResponse,
+  refuse,
+} from "./error-response.ts";
 import { booleanParameter, parseDigits, parseQuery, type Query, timeParameter } from "./query.ts";
 import { badKey, badRequest, Parts, RequestRefusal } from "./refusal.ts";
 import type { RequestView } from "./request-view.ts";
@@ -44,6 +50,8 @@ const HEADERS = {
   // Without this header, nginx would buffer events.
   "X-Accel-Buffering": "no",
 };
+
+const REACHED = { consistency: "stale", forward: true, awaitsWrites: false } as const;
 
 const NOW: Start = { kind: "now" };
 const SNAPSHOT: Start = { kind: "snapshot" };
@@ -80,6 +88,33 @@ export function watch(deps: WatchDeps, request: RequestView): Answering {
   const missing = missingFor(deps.gateway, asked.interest);
   if (missing !== undefined) return forbidden(missing);
   if (request.method === "HEAD") return { status: 200, headers: { ...HEADERS }, body: null };
+  const revision = revisionToConfirm(deps.gateway, request, asked.start);
+  if (revision === undefined) return open(deps, request, asked);
+  return new Promise((resolve) => {
+    deps.gateway.read({ ...REACHED, minRevision: revision }, (outcome) => {
+      const isUnknown = outcome.kind === "refused" && outcome.reason === "beyond";
+      resolve(isUnknown ? readRefusedResponse(outcome) : open(deps, request, asked));
+    });
+  });
+}
+
+/**
+ * Returns the revision that the cluster must have for this watch, if this node lacks it. A watch
+ * may begin after the next revision. A browser that reconnects cannot read a refusal, and a watch
+ * with a snapshot needs no history.
+ */
+function revisionToConfirm(
+  { reader }: Gateway,
+  request: RequestView,
+  start: Start,
+): number | undefined {
+  if (start.kind !== "after" || start.orSnapshot || request.header("last-event-id")) {
+    return undefined;
+  }
+  return start.revision - 1 > reader.revision ? start.revision - 1 : undefined;
+}
+
+function open(deps: WatchDeps, request: RequestView, asked: WatchRequest): Answering {
   const allowance = deps.allowances.of(deps.caller);
   const leave = allowance === undefined ? () => {} : allowance.openWatch();
   if (leave === undefined) return tooManyWatches(request);

@@ -171,11 +171,13 @@ export class Watcher {
     return "more";
   }
 
-  /** The history does not continue from here. */
+  /** The history does not continue from here. After a foreign revision, `reset` says enough. */
   #tellLoss(reader: KvReader, nowMs: number): Served {
     const { start, subscriber } = this;
     const goesOn = start.kind === "snapshot" || (start.kind === "after" && start.orSnapshot);
-    this.#told(subscriber.compacted(reader.compactedRevision, !goesOn), nowMs);
+    if (!goesOn || this.#revision <= reader.revision) {
+      this.#told(subscriber.compacted(reader.compactedRevision, !goesOn), nowMs);
+    }
     if (!goesOn) return "ended";
     this.#resetSnapshot(reader, nowMs);
     return "more";

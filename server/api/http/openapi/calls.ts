@@ -168,7 +168,7 @@ const KEYS: readonly Call[] = [
       },
       { status: 204, says: "Tells a browser that reconnects to stop." },
     ],
-    errors: ["BAD_KEY", "COMPACTED", "READ_TIMEOUT"],
+    errors: ["BAD_KEY", "COMPACTED", "UNKNOWN_REVISION", "READ_TIMEOUT"],
   },
 ];
 
