@@ -3,18 +3,18 @@
  * with it. Heartbeats carry it, too, so that it advances without writes and across changes of the
  * leader.
  *
- * Every node keeps a reading: the cluster time at a moment of its own monotonic clock. A new leader
- * continues from there, without the time in which there was no leader. No wall clock enters after
- * the first stamp of the log.
+ * Every node keeps a reading: the cluster time at a moment of its own monotonic clock. No wall
+ * clock enters after the first stamp of the log. The time stands still while nobody can renew a
+ * lease: without a leader, while the leader's process is suspended, and while it cannot commit.
  *
  * Invariants: no stamp is smaller than the one before it; a reading comes from a leader, never from
  * this node's own log of an earlier life, which cannot say how much time has passed since.
  */
-import type { NodeState } from "./node-state.ts";
+import type { LeaderRole, NodeState } from "./node-state.ts";
 import type { ClusterTime, MonotonicMs, Term } from "./types.ts";
 
-/** The time that replacing a leader certainly takes less than, in election timeouts. */
-const LEADERLESS_TIMEOUTS_MAX = 20;
+/** A pause of the process, or the wait for a commit, counts for this many election timeouts. */
+const STALL_TIMEOUTS_MAX = 2;
 
 export interface TimeReading {
   readonly time: ClusterTime;
@@ -25,28 +25,60 @@ export interface TimeReading {
 
 /** Returns the stamp, in whole milliseconds, that an entry would get now if this node led. */
 export function clusterTime(state: NodeState): ClusterTime {
-  const { timeReading: reading, nowMs, log } = state;
-  if (reading === undefined) return log.lastTime;
-  return Math.max(log.lastTime, Math.floor(reading.time + (nowMs - reading.atMs)));
+  return Math.max(state.log.lastTime, Math.floor(exactTime(state)));
 }
 
 /** Takes the cluster time from a heartbeat, and ignores an older one that arrives late. */
 export function hearTime(state: NodeState, time: ClusterTime): void {
   const { timeReading: last, term, nowMs: atMs } = state;
-  if (last !== undefined && last.term === term && time <= last.time) return;
+  if (last !== undefined && last.term === term && time < last.time) return;
   state.timeReading = { time, atMs, term };
 }
 
 /**
  * Begins to keep the cluster time, as the leader does. It continues from the last message of the
- * previous leader, because nobody could renew what would expire while there was no leader. If this
- * node heard of no leader for much longer than an election takes, it has missed one, and counts the
- * rest of that time.
+ * previous leader, however long ago that was. A node that merely missed those messages cannot turn
+ * the time back far: it needs every committed entry to be elected, and a leader logs the time while
+ * something can expire (server/replica/leader-duties.ts).
  */
 export function leadTime(state: NodeState): void {
-  const { nowMs, config, term } = state;
-  const silentMs = nowMs - (state.timeReading?.atMs ?? nowMs);
-  const leaderlessMs = Math.min(silentMs, LEADERLESS_TIMEOUTS_MAX * config.electionTimeoutMs);
-  const time = Math.max(state.log.lastTime, clusterTime(state) - leaderlessMs);
+  const { nowMs, term, log } = state;
+  const time = Math.max(log.lastTime, state.timeReading?.time ?? 0);
   state.timeReading = { time, atMs: nowMs, term };
+}
+
+/**
+ * A follower has a leader again. Until the first heartbeat, it assumes that it has not missed one,
+ * so that it calls no lease expired that the leader still keeps.
+ */
+export function resumeTime(state: NodeState): void {
+  const { timeReading: reading, nowMs: atMs } = state;
+  if (reading !== undefined) state.timeReading = { ...reading, atMs };
+}
+
+/** Renews the leader's own reading, and stops the time while an entry waits for its commit. */
+export function tickTime(state: NodeState, leader: LeaderRole): void {
+  const { log, nowMs, term } = state;
+  const time = exactTime(state);
+  state.timeReading = { time, atMs: nowMs, term };
+  const waitingSince = log.entry(log.commitIndex + 1)?.time ?? time;
+  leader.isTimeStopped = time - waitingSince >= stallMsMax(state);
+}
+
+/** Leaves out a long pause of this process, which ends `now`. */
+export function skipPause(state: NodeState, now: MonotonicMs): void {
+  const { timeReading: reading } = state;
+  const skippedMs = now - state.nowMs - stallMsMax(state);
+  if (reading === undefined || skippedMs <= 0) return;
+  state.timeReading = { ...reading, atMs: reading.atMs + skippedMs };
+}
+
+function exactTime({ timeReading: reading, nowMs, log, role }: NodeState): number {
+  if (reading === undefined) return log.lastTime;
+  const isStopped = role.kind === "leader" && role.isTimeStopped;
+  return isStopped ? reading.time : reading.time + (nowMs - reading.atMs);
+}
+
+function stallMsMax({ config }: NodeState): number {
+  return STALL_TIMEOUTS_MAX * config.electionTimeoutMs;
 }

@@ -4,7 +4,7 @@
  */
 import { assert } from "./assert.ts";
 import { campaign, canCampaign, hasElectionTimedOut, isCampaignDue } from "./candidate.ts";
-import { hearTime } from "./cluster-time.ts";
+import { hearTime, resumeTime } from "./cluster-time.ts";
 import type { AppendEntries, Heartbeat, InstallSnapshot, ReadIndexResponse } from "./message.ts";
 import { type NodeState, send, sendAfterSync } from "./node-state.ts";
 import { contradictsCommitted, isOther } from "./overruled.ts";
@@ -29,6 +29,7 @@ export function followLeader(state: NodeState, from: NodeId): void {
     const isFirst = role.kind !== "follower" || role.leaderId === 0;
     assert(isFirst, "at most one leader is elected in a term");
     becomeFollower(state, state.term, from);
+    resumeTime(state);
   }
   const awakeMs = state.time.heard();
   if (state.leaderHeardTerm === state.term) {

@@ -7,6 +7,7 @@
  * a quorum.
  */
 import { assert } from "./assert.ts";
+import { tickTime } from "./cluster-time.ts";
 import { entryBytes } from "./log.ts";
 import type {
   AppendEntriesResponse,
@@ -54,6 +55,7 @@ export function tickLeader(state: NodeState, leader: LeaderRole): void {
     becomeFollower(state, state.term, 0);
     return;
   }
+  tickTime(state, leader);
   const { transfer } = leader;
   if (transfer !== undefined && nowMs - transfer.startedMs >= config.electionTimeoutMs) {
     leader.transfer = undefined;

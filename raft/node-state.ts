@@ -75,6 +75,8 @@ export interface LeaderRole {
    * undefined.
    */
   overdueSinceMs: MonotonicMs | undefined;
+  /** Whether the cluster time stands still until the next tick (cluster-time.ts). */
+  isTimeStopped: boolean;
   /** The patience with its followers, which says nothing about a later leader. */
   readonly patience: Patience;
   uncommittedBytes: number;

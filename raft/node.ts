@@ -6,7 +6,7 @@
  */
 import { assert } from "./assert.ts";
 import { countOwnVote, tickCandidate } from "./candidate.ts";
-import { clusterTime } from "./cluster-time.ts";
+import { clusterTime, skipPause } from "./cluster-time.ts";
 import type { RaftConfig } from "./config.ts";
 import type { IndexedConfiguration } from "./configuration-history.ts";
 import { receive } from "./dispatch.ts";
@@ -181,6 +181,12 @@ export class RaftNode {
     return propose(this.#observe(now), { type: "time" });
   }
 
+  /** Stops the cluster time until the next tick, because this leader refuses writes. */
+  stopTime(): void {
+    const { role } = this.#state;
+    if (role.kind === "leader") role.isTimeStopped = true;
+  }
+
   proposeFeatureLevel(level: number, now: MonotonicMs): Proposed {
     return propose(this.#observe(now), { type: "feature-level", level });
   }
@@ -346,6 +352,11 @@ export class RaftNode {
     if (state.role.kind === "leader") advanceCommit(state, state.role);
   }
 
+  /** The stamp of the last entry of the log. */
+  get lastTime(): ClusterTime {
+    return this.#state.log.lastTime;
+  }
+
   /** Returns the cluster time as far as this node knows it. A leader stamps proposals with it. */
   clusterTime(now: MonotonicMs): ClusterTime {
     return clusterTime(this.#observe(now));
@@ -377,7 +388,10 @@ export class RaftNode {
   }
 
   #observe(now: MonotonicMs): NodeState {
-    if (now > this.#state.nowMs) this.#state.nowMs = now;
-    return this.#state;
+    const state = this.#state;
+    if (now <= state.nowMs) return state;
+    skipPause(state, now);
+    state.nowMs = now;
+    return state;
   }
 }

@@ -305,7 +305,7 @@ describe("cluster time", () => {
     bench.leadAndCommit([2, 3]);
     const anchor = bench.node.clusterTime(bench.nowMs);
     assert.ok(anchor >= 5_000_000);
-    bench.stall(1234);
+    bench.stall(123);
     bench.node.proposeTime(bench.nowMs);
     bench.node.proposeTime(bench.nowMs - 1000);
     bench.work();
@@ -314,7 +314,7 @@ describe("cluster time", () => {
       times,
       times.toSorted((one, other) => one - other),
     );
-    assert.ok((times.at(-1) ?? 0) >= anchor + 1234);
+    assert.ok((times.at(-1) ?? 0) >= anchor + 123);
     for (const time of times) assert.ok(Number.isSafeInteger(time));
   });
 
@@ -334,19 +334,44 @@ describe("cluster time", () => {
     bench.leadAndCommit([2, 3]);
     const noop = bench.persisted.at(-1);
     assert.equal(noop?.time, 60_000, "while nobody led, nobody could renew anything");
-    bench.stall(1_000);
-    assert.equal(bench.node.clusterTime(bench.nowMs), 61_000);
+    bench.stall(100);
+    assert.equal(bench.node.clusterTime(bench.nowMs), 60_100);
   });
 
-  test("who was away for long does not take all of that time for one without a leader", () => {
+  test("no time without a leader counts, however long it was", () => {
     const bench = new Bench({ entries: [{ ...command(1, 1), time: 100 }], isAged: true });
     bench.receive(2, 1, heartbeat(0, 1, 60_000));
-    const heardMs = bench.nowMs;
     bench.stall(600_000);
     bench.leadAndCommit([2, 3]);
-    const electionTimeoutMs = ELECTION_TICKS * TICK_MS;
-    const silentMs = bench.nowMs - heardMs;
-    assert.equal(bench.persisted.at(-1)?.time, 60_000 + silentMs - 20 * electionTimeoutMs);
+    assert.equal(bench.persisted.at(-1)?.time, 60_000);
+  });
+
+  test("a follower forgets the time without a leader as soon as it has one again", () => {
+    const bench = new Bench();
+    bench.receive(2, 1, heartbeat(0, 1, 60_000));
+    bench.stall(40);
+    bench.receive(3, 2, append(0, 0, []));
+    assert.equal(bench.node.clusterTime(bench.nowMs), 60_000);
+  });
+
+  test("a pause of the leader counts for two election timeouts at most", () => {
+    const bench = new Bench({ isAged: true });
+    bench.leadAndCommit([2, 3]);
+    const before = bench.node.clusterTime(bench.nowMs);
+    bench.stall(600_000);
+    assert.equal(bench.node.clusterTime(bench.nowMs), before + 2 * ELECTION_TICKS * TICK_MS);
+  });
+
+  test("a leader that refuses writes stops the time until its next tick", () => {
+    const bench = new Bench({ isAged: true });
+    bench.leadAndCommit([2, 3]);
+    bench.tick();
+    const before = bench.node.clusterTime(bench.nowMs);
+    bench.node.stopTime();
+    bench.tick();
+    assert.equal(bench.node.clusterTime(bench.nowMs), before);
+    bench.tick();
+    assert.equal(bench.node.clusterTime(bench.nowMs), before + TICK_MS);
   });
 
   test("a heartbeat that was overtaken does not turn the time back", () => {

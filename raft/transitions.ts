@@ -128,6 +128,7 @@ export function becomeLeader(state: NodeState, election: Election): void {
     // The first heartbeat can wait, because the noop below announces the leader.
     heartbeatSentMs: state.nowMs,
     overdueSinceMs: undefined,
+    isTimeStopped: false,
     patience,
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,

@@ -10,6 +10,8 @@ class Bench {
   role: Role = "leader";
   term = 1;
   hasRoom = true;
+  isServing = true;
+  timesStopped = 0;
   /** The members to which leadership was to be transferred, once for each attempt. */
   readonly offers: number[] = [];
   timesProposed = 0;
@@ -36,6 +38,10 @@ class Bench {
         lastIndex: 7,
         status: () => ({ id: SELF, progress: [followerAt(2, 5), followerAt(3, 6)] }),
         clusterTime: () => 100,
+        lastTime: 0,
+        stopTime: () => {
+          this.timesStopped += 1;
+        },
         proposeTime: () => {
           this.timesProposed += 1;
           return { kind: "overloaded" };
@@ -58,6 +64,7 @@ class Bench {
           return level();
         },
       },
+      isServing: () => this.isServing,
       wallClock: () => 1_700_000_000_000,
       submit: (command, done) => {
         this.submitted.push(command);
@@ -162,4 +169,15 @@ test("what the machine wants is proposed by a leader, and then what it wants nex
   bench.wanted = [];
   bench.tick("leader", true);
   assert.equal(bench.submitted.length, 4);
+});
+
+test("the cluster time stops while the leader has a full disk, or does not serve", () => {
+  const bench = new Bench();
+  bench.tick("leader", true);
+  assert.equal(bench.timesStopped, 0);
+  bench.tick("leader", false);
+  assert.equal(bench.timesStopped, 1);
+  bench.isServing = false;
+  bench.tick("leader", true);
+  assert.equal(bench.timesStopped, 2);
 });

@@ -1,7 +1,7 @@
 /**
  * The tasks of a leader on each tick, besides those of Raft: transfer leadership if its disk is
- * full, advance the cluster time if something is due, and propose the commands that the state
- * machine requests.
+ * full, stop the cluster time while it refuses writes, log that time while something can expire,
+ * and propose the commands that the state machine requests.
  */
 import {
   encodeCommands,
@@ -16,16 +16,25 @@ import type { Storage } from "../../storage/index.ts";
 import { LIST_LEVEL } from "./command-batch.ts";
 import type { ReplicatedMachine } from "./options.ts";
 
-type Leader = Pick<
-  RaftNode,
-  "role" | "term" | "lastIndex" | "clusterTime" | "proposeTime" | "propose" | "transferLeadership"
-> & { status(): Pick<RaftStatus, "id" | "progress"> };
+/**
+ * The cluster time may be this far ahead of the log, or a part of the time until the next deadline
+ * if that is more. A leader that knows only the log continues from there, so expiry is that late.
+ */
+const UNLOGGED_MS = 5_000;
+const UNLOGGED_PART = 0.01;
+
+type Leader = Pick<RaftNode, "role" | "term" | "lastIndex" | "propose" | "transferLeadership"> &
+  Pick<RaftNode, "clusterTime" | "lastTime" | "proposeTime" | "stopTime"> & {
+    status(): Pick<RaftStatus, "id" | "progress">;
+  };
 
 interface Deps<Result> {
   readonly node: Leader;
   readonly storage: Pick<Storage, "hasRoom">;
   readonly machine: Pick<ReplicatedMachine<Result>, "nextDeadline" | "featureLevel" | "wanted">;
   readonly wallClock: () => number;
+  /** False while the node catches up after its start, or the states of the members differ. */
+  readonly isServing: () => boolean;
   /** Proposes a command. `done` is called once its outcome is known. */
   readonly submit: (command: Uint8Array, done: () => void) => void;
   /** Whether there is a connection to the member now. */
@@ -45,10 +54,11 @@ export class LeaderDuties<Result> {
   }
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { node, storage } = this.#deps;
+    const { node, storage, isServing } = this.#deps;
     const hasRoom = storage.hasRoom(0);
     if (hasRoom) this.#gaveWayIn = 0;
     if (node.role !== "leader") return;
+    if (!hasRoom || !isServing()) node.stopTime();
     if (hasRoom) {
       this.#carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);
@@ -99,14 +109,17 @@ export class LeaderDuties<Result> {
   }
 
   /**
-   * Proposes one entry at a time, if a deadline is due and no other entry advanced the time. An
-   * empty list of commands also contains the wall-clock time; a time entry, which older members
-   * support, does not.
+   * Proposes one entry at a time, if a deadline is due or the log is far behind the time. An empty
+   * list of commands also contains the wall-clock time; a time entry, which older members support,
+   * does not.
    */
   #carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
     const { node, machine, wallClock } = this.#deps;
     const deadline = machine.nextDeadline();
-    if (deadline === undefined || deadline > node.clusterTime(nowMs)) return;
+    if (deadline === undefined) return;
+    const time = node.clusterTime(nowMs);
+    const unloggedMsMax = Math.max(UNLOGGED_MS, UNLOGGED_PART * (deadline - time));
+    if (time < deadline && time - node.lastTime < unloggedMsMax) return;
     if (this.#timeIndex > appliedIndex && this.#timeIndex <= node.lastIndex) return;
     const proposed =
       machine.featureLevel < LIST_LEVEL

@@ -70,16 +70,18 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     requests.writes.submit(command, false, done);
   };
   const { wallClock } = options;
-  const leaderDuties = new LeaderDuties({ node, storage, machine, wallClock, isLinked, submit });
-  const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const trustsState = (): boolean => stateGuard.trustsState;
+  const isCaughtUp = (): boolean => requests.reads.isCaughtUp;
+  const isServing = (): boolean => isCaughtUp() && trustsState();
+  const forDuties = { node, storage, machine, wallClock, isServing, isLinked, submit };
+  const leaderDuties = new LeaderDuties(forDuties);
+  const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
   const featureLevels = new FeatureLevels({
     ...{ node, machine, self: storage.identity.nodeId, own: options.featureLevelMax },
     risesAlone: options.levelRisesAlone === true,
     absentFounders: options.absentFounders,
   });
-  const isCaughtUp = (): boolean => requests.reads.isCaughtUp;
   const start = { node, mayVote, startedAtMs, isLinked, isCaughtUp };
   const forMembers = { node, changes, leaderDuties, featureLevels, askTurn, tell: owner.tell };
   return {

@@ -35,7 +35,7 @@ type Getter =
   | ("uncommittedBytes" | "isRecovering" | "isInStep" | "neededFrom" | "configuration")
   | ("configurationIndex" | "isCommitUntold")
   | ("committedConfiguration" | "entry" | "confChangeRefusal" | "hasReady" | "clusterTime")
-  | ("snapshotMetadata" | "status");
+  | ("lastTime" | "snapshotMetadata" | "status");
 type InputOf = (args: readonly unknown[], result: unknown) => Input;
 
 const other = (name: string): InputOf => {
@@ -64,6 +64,7 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   allowVoting: same({ kind: "trusted" }),
   whole: same({ kind: "trusted" }),
   transferLeadership: other("hands over"),
+  stopTime: other("stops the time"),
   applied: other("has applied"),
   tellCommit: other("tells what is committed"),
   startRound: other("starts a round"),

@@ -1,6 +1,8 @@
 /** Bugs that make locks unsafe. */
 import { type PlantedBug, testFile } from "./planted-bug.ts";
 
+const OUTAGES = testFile("test/virtual/locks/outages.test.ts");
+
 export const LOCK_BUGS: readonly PlantedBug[] = [
   {
     number: 91,
@@ -56,10 +58,52 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "raft/cluster-time.ts",
-        find: "clusterTime(state) - leaderlessMs",
+        find: "state.timeReading?.time ?? 0",
         replace: "clusterTime(state)",
       },
     ],
     finders: [testFile("raft/thesis-reads.test.ts")],
+  },
+  {
+    number: 165,
+    title: "a lease ends during an outage that is longer than any election",
+    edits: [
+      {
+        file: "raft/cluster-time.ts",
+        find: "state.timeReading?.time ?? 0",
+        replace: "state.timeReading?.time ?? 0, clusterTime(state) - 5_000",
+      },
+    ],
+    finders: [OUTAGES],
+  },
+  {
+    number: 166,
+    title: "a node that missed the leader turns back every expiry",
+    edits: [
+      {
+        file: "server/replica/leader-duties.ts",
+        find: "time < deadline && time - node.lastTime < unloggedMsMax",
+        replace: "time < deadline",
+      },
+    ],
+    finders: [OUTAGES],
+  },
+  {
+    number: 167,
+    title: "a lease ends while the whole cluster is suspended",
+    edits: [{ file: "raft/node.ts", find: "skipPause(state, now);", replace: "" }],
+    finders: [OUTAGES],
+  },
+  {
+    number: 168,
+    title: "a lease ends while hanging disks let no renewal commit",
+    edits: [
+      {
+        file: "raft/cluster-time.ts",
+        find: "time - waitingSince >= stallMsMax(state)",
+        replace: "false",
+      },
+    ],
+    finders: [OUTAGES],
   },
 ];

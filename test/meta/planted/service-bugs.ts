@@ -53,7 +53,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "raft/cluster-time.ts",
-        find: "const time = Math.max(state.log.lastTime, clusterTime(state) - leaderlessMs);",
+        find: "const time = Math.max(log.lastTime, state.timeReading?.time ?? 0);",
         replace: "const time = state.config.initialTime;",
       },
     ],

@@ -1,4 +1,4 @@
-/** Three production replicas in virtual time, which have no faults except the loss of leaders. */
+/** Production replicas in virtual time, which have no faults except the loss of leaders. */
 import assert from "node:assert/strict";
 import { Cluster } from "../simulation/cluster.ts";
 import type { SimulatedNode } from "../simulation/node.ts";
@@ -11,9 +11,9 @@ const DOWN_MS = 300;
 /** A busy follower may be silent for this long. */
 const AWAY_MS = 600;
 
-export function calmCluster(seed: number): Cluster {
+export function calmCluster(seed: number, nodes = 3): Cluster {
   const { timing, ...drawn } = drawShape(1);
-  const shape = { ...drawn, nodes: 3, diskMsMax: 2, pieceMs: 0, usesWire: false };
+  const shape = { ...drawn, nodes, diskMsMax: 2, pieceMs: 0, usesWire: false };
   return new Cluster(seed, { ...shape, timing: { ...timing, tickMs: 10 } }, false);
 }
 
