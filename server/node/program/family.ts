@@ -1,9 +1,17 @@
 /**
  * A program and all processes that it has started in the same session, which must end before a lock
  * is released. They stay in their process group, so that the terminal treats them normally.
+ *
+ * They are found in two ways, because a process may lose its parent or clear its environment.
  */
 import { SystemClock } from "../../platform/clock.ts";
-import { descendantsOf, standingOf, startedWith } from "./processes.ts";
+import {
+  inSessions,
+  listedByPs,
+  standingOf,
+  wasStartedWith,
+  withDescendants,
+} from "./processes.ts";
 
 /** The time for a process to end by itself. */
 const PATIENCE_MS = 2_000;
@@ -17,22 +25,28 @@ export class Family {
   readonly #clock = new SystemClock();
   /** An environment variable that only these processes have, as `NAME=VALUE`. */
   readonly #setting: string;
-  readonly #session = standingOf("self")?.session;
-  #known: ReadonlySet<number>;
+  /** This session, and the one that the program may begin; undefined except on Linux. */
+  readonly #sessions: readonly number[] | undefined;
+  /** The start time of each process that was found last, by its id. */
+  #known: ReadonlyMap<number, number>;
   #ending: Promise<void> | undefined;
 
   constructor(program: number, setting: string) {
-    this.#known = new Set([program]);
+    const session = standingOf(process.pid)?.session;
+    this.#sessions = session === undefined ? undefined : [session, program];
+    this.#known = new Map([[program, standingOf(program)?.startedAt ?? 0]]);
     this.#setting = setting;
   }
 
-  /** Returns the processes that are alive. */
+  /** Returns the processes that are alive, and remembers them in case their parents end. */
   look(): readonly number[] {
-    const session = this.#session;
-    const found =
-      session === undefined ? descendantsOf(this.#known) : startedWith(this.#setting, session);
-    this.#known = new Set(found);
-    return found;
+    const found = withDescendants(
+      this.#sessions === undefined ? listedByPs() : inSessions(this.#sessions),
+      ({ pid, startedAt }) =>
+        this.#known.get(pid) === startedAt || wasStartedWith(pid, this.#setting),
+    );
+    this.#known = new Map(found.map(({ pid, startedAt }) => [pid, startedAt]));
+    return [...this.#known.keys()];
   }
 
   /** Sends the signal to all of them. */

@@ -5,27 +5,40 @@
 import { spawn } from "node:child_process";
 import { standingOf } from "./processes.ts";
 
+/** Finds the same processes as family.ts. */
 const SCRIPT = `
 read -r _ && exit
+setting=$1 session=$2 program=$3 family=" $3 "
 for signal in TERM KILL; do
-  for file in $(grep -lsF -e "$1" /proc/[0-9]*/environ); do
+  known=$family family=" " before=
+  for file in $(grep -lsF -e "$setting" /proc/[0-9]*/environ); do
     folder=\${file%/environ}
-    tr '\\0' '\\n' < "$file" | grep -qxF -e "$1" || continue
-    sed 's/.*) //' "$folder/stat" | { read -r _ _ _ session _; [ "$session" = "$2" ]; } || continue
-    kill -s "$signal" "\${folder#/proc/}"
+    tr '\\0' '\\n' < "$file" | grep -qxF -e "$setting" && known="$known\${folder#/proc/} "
   done
+  while [ "$family" != "$before" ]; do
+    before=$family
+    for file in /proc/[0-9]*/stat; do
+      read -r line < "$file" || continue
+      set -- \${line%% *} \${line##*) }
+      pid=$1 parent=$3
+      [ "$5" = "$session" ] || [ "$5" = "$program" ] || continue
+      case $family in *" $pid "*) continue ;; *" $parent "*) known="$known$pid " ;; esac
+      case $known in *" $pid "*) family="$family$pid " ;; esac
+    done
+  done
+  kill -s "$signal" $family
   sleep 2
 done`;
 
 /**
- * `setting` is an environment variable that only these processes have. Returns a function that
- * cancels the guard.
+ * `setting` is an environment variable that only the processes of the program have. Returns a
+ * function that cancels the guard.
  */
-export function guard(setting: string): () => void {
-  const session = standingOf("self")?.session;
+export function guard(program: number, setting: string): () => void {
+  const session = standingOf(process.pid)?.session;
   if (session === undefined) return () => {};
   // It has its own session, so it survives whatever ends this process.
-  const shell = spawn("sh", ["-c", SCRIPT, "sh", setting, String(session)], {
+  const shell = spawn("sh", ["-c", SCRIPT, "sh", setting, String(session), String(program)], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
     env: { PATH: process.env["PATH"] },

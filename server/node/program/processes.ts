@@ -8,8 +8,18 @@ import { readdirSync, readFileSync } from "node:fs";
 
 /** The directory in which Linux shows its processes. */
 const FILES = "/proc";
+/** The position of `starttime` in the file `stat`, after the state: see proc(5). */
+const STARTED_AT_FIELD = 18;
 
-interface Standing {
+/** A process that has not ended. */
+export interface Listed {
+  readonly pid: number;
+  readonly parent: number;
+  /** Tells the process from a later one with the same id; 0 if the system does not report it. */
+  readonly startedAt: number;
+}
+
+interface Standing extends Listed {
   readonly group: number;
   readonly session: number;
   /** The process group in the foreground of the terminal; -1 without one. */
@@ -17,43 +27,51 @@ interface Standing {
 }
 
 /** Returns undefined if the process has ended, or if the system does not report it. */
-export function standingOf(pid: number | "self"): Standing | undefined {
+export function standingOf(pid: number): Standing | undefined {
   const text = textOf(`${FILES}/${pid}/stat`);
   if (text === undefined) return undefined;
   // The name may contain any character, even a parenthesis.
-  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  const [, , group, session, , foreground] = fields.map(Number);
-  if (group === undefined || session === undefined || foreground === undefined) return undefined;
-  return { group, session, foreground };
+  const [state, ...fields] = text.slice(text.lastIndexOf(")") + 2).split(" ");
+  const [parent = 0, group = 0, session = 0, , foreground = -1] = fields.map(Number);
+  const startedAt = Number(fields[STARTED_AT_FIELD] ?? 0);
+  return state === "Z" ? undefined : { pid, parent, startedAt, group, session, foreground };
 }
 
-/**
- * Returns the processes of a session that were started with `setting` (`NAME=VALUE`) in their
- * environment.
- */
-export function startedWith(setting: string, session: number): readonly number[] {
-  return readdirSync(FILES)
-    .map(Number)
-    .filter((pid) => {
-      if (Number.isNaN(pid) || pid === process.pid) return false;
-      // Processes of other users cannot be read, and ended ones have no environment.
-      const environment = textOf(`${FILES}/${pid}/environ`) ?? "";
-      return `\0${environment}`.includes(`\0${setting}\0`) && standingOf(pid)?.session === session;
-    });
+/** Returns the other processes of these sessions. Only for Linux. */
+export function inSessions(sessions: readonly number[]): readonly Listed[] {
+  const pids = readdirSync(FILES).map(Number);
+  return pids.flatMap((pid) => {
+    const standing = Number.isNaN(pid) || pid === process.pid ? undefined : standingOf(pid);
+    return standing !== undefined && sessions.includes(standing.session) ? [standing] : [];
+  });
 }
 
-/** Returns these processes and all their descendants, unless a process in between has ended. */
-export function descendantsOf(ancestors: ReadonlySet<number>): readonly number[] {
+/** Returns all processes, on any system. */
+export function listedByPs(): readonly Listed[] {
   const { stdout } = spawnSync("ps", ["-A", "-o", "pid=,ppid=,stat="], { encoding: "latin1" });
-  const lines = (stdout ?? "").trim().split("\n");
-  const processes = lines.map((line) => line.trim().split(/\s+/u));
-  const family = new Set<number>();
-  for (let size = -1; size < family.size; ) {
-    size = family.size;
-    for (const [pid = "", parent = "", state = ""] of processes) {
-      const isRelated = ancestors.has(Number(pid)) || family.has(Number(parent));
-      if (isRelated && !state.startsWith("Z")) family.add(Number(pid));
-    }
+  return (stdout ?? "").split("\n").flatMap((line) => {
+    const [pid, parent, state = "Z"] = line.trim().split(/\s+/u);
+    return state.startsWith("Z")
+      ? []
+      : [{ pid: Number(pid), parent: Number(parent), startedAt: 0 }];
+  });
+}
+
+/** Whether the process was started with `setting` (`NAME=VALUE`) in its environment. */
+export function wasStartedWith(pid: number, setting: string): boolean {
+  // Processes of other users cannot be read.
+  return `\0${textOf(`${FILES}/${pid}/environ`) ?? ""}`.includes(`\0${setting}\0`);
+}
+
+/** Returns the ancestors and all their descendants, unless a process in between has ended. */
+export function withDescendants(
+  processes: readonly Listed[],
+  isAncestor: (process: Listed) => boolean,
+): readonly Listed[] {
+  const family = new Set(processes.filter(isAncestor));
+  // The iteration of a set also visits what is added meanwhile.
+  for (const { pid } of family) {
+    for (const other of processes) if (other.parent === pid) family.add(other);
   }
   return [...family];
 }

@@ -37,10 +37,12 @@ export async function runProgram(
   }
   const setting = Object.entries(env).map((pair) => pair.join("="))[0] ?? "";
   const family = new Family(child.pid, setting);
-  const callOff = guard(setting);
+  const callOff = guard(child.pid, setting);
   let isTold = false;
   const pass = (name: NodeJS.Signals): void => {
     isTold ||= !HARMLESS.has(name);
+    // If the signal ends the program, nothing links it to children that cleared their environment.
+    family.look();
     if (!FROM_KEYS.has(name)) child.kill(name);
     // The terminal has sent the signal to all of them, and a second one often means "at once".
     else if (!isOnTerminal()) family.tell(name);
@@ -69,6 +71,6 @@ export async function runProgram(
 
 /** Whether this process gets the input of the terminal. */
 function isOnTerminal(): boolean {
-  const standing = standingOf("self");
+  const standing = standingOf(process.pid);
   return standing === undefined ? isatty(0) : standing.foreground === standing.group;
 }

@@ -106,4 +106,16 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     ],
     finders: [OUTAGES],
   },
+  {
+    number: 169,
+    title: "a program that has cleared its environment runs on after its lock is lost",
+    edits: [
+      {
+        file: "server/node/program/family.ts",
+        find: "this.#known.get(pid) === startedAt || ",
+        replace: "",
+      },
+    ],
+    finders: [testFile("test/real/e2e/lost-lock.e2e.test.ts")],
+  },
 ];

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { test } from "node:test";
-import { descendantsOf } from "../../../server/node/program/processes.ts";
+import { listedByPs, withDescendants } from "../../../server/node/program/processes.ts";
 import {
   type Cluster,
   PATIENCE_MS,
@@ -29,8 +29,9 @@ interface Locked {
   readonly ended: Promise<unknown>;
 }
 
-function lock(cluster: Cluster, name: string, script: string): Locked {
-  const words = [serverScript(), "lock", name, "--ttl", "3000", "--", "sh", "-c", script];
+function lock(cluster: Cluster, name: string, script: string, starter = "env"): Locked {
+  const program = [...starter.split(" "), "sh", "-c", script];
+  const words = [serverScript(), "lock", name, "--ttl", "3000", "--", ...program];
   return watched(spawn(process.execPath, words, surroundings(cluster)));
 }
 
@@ -68,21 +69,24 @@ function isRunning(pid: string | undefined): boolean {
 test("nothing that ran under a lock is left when the lock is free", async () => {
   await withCluster({ nodes: 1 }, async (cluster) => {
     const endings = [
-      ["SIGTERM", 143],
-      ["SIGINT", 130],
-      ["SIGHUP", 129],
-      ["SIGKILL", null],
+      ["SIGTERM", 143, "env"],
+      ["SIGINT", 130, "env"],
+      ["SIGHUP", 129, "env"],
+      ["SIGKILL", null, "env"],
+      ["SIGTERM", 143, "env -i"],
+      ["SIGHUP", 129, "env -i"],
+      ["SIGKILL", null, "setsid env -i"],
     ] as const;
     await Promise.all(
-      endings.map(async ([signal, code]) => {
-        const locked = lock(cluster, signal, WORK);
+      endings.map(async ([signal, code, starter]) => {
+        const locked = lock(cluster, `${signal} ${starter}`, WORK, starter);
         const [work] = await said(locked, /\d+\n/u);
         assert.ok(isRunning(work));
         locked.child.kill(signal);
         assert.equal(await locked.ended, code);
         // A killed command cannot wait for the others, so a guard process ends them.
         if (code === null) await happens("the work ends", () => !isRunning(work));
-        assert.ok(!isRunning(work), signal);
+        assert.ok(!isRunning(work), `${signal} ${starter}`);
       }),
     );
     const daemon = "nohup sleep 30 > /dev/null 2>&1 & echo $!";
@@ -109,9 +113,9 @@ test("a program under a lock has the terminal to itself", async () => {
 
 test("where the system does not tell who was started with what, descendants are found", async () => {
   const child = spawn("sh", ["-c", "sleep 30 | sleep 30; true"]);
-  const ancestors = new Set([Number(child.pid)]);
-  await happens("all three have begun", () => descendantsOf(ancestors).length === 3);
-  for (const pid of descendantsOf(ancestors)) process.kill(pid);
+  const family = () => withDescendants(listedByPs(), ({ pid }) => pid === child.pid);
+  await happens("all three have begun", () => family().length === 3);
+  for (const { pid } of family()) process.kill(pid);
   await once(child, "exit");
-  assert.deepEqual(descendantsOf(ancestors), []);
+  assert.deepEqual(family(), []);
 });
