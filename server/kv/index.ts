@@ -83,6 +83,7 @@ export type {
   Step,
   Transaction,
 } from "./command/operation.ts";
+export { SortedPuts } from "./command/sorted-puts.ts";
 export type { NewId, StreamChange, StreamPart, Trim } from "./command/stream-operation.ts";
 export type { SystemWrite } from "./command/system-write.ts";
 export {

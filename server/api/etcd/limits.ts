@@ -12,6 +12,12 @@ export const ETCD_LIMITS = {
   messageBytesMax: 2 * MIB,
   /** The number of comparisons of a transaction, and of operations in each branch. */
   operationsMax: 128,
+  /** The same for a transaction with all inner ones. */
+  nestedOperationsMax: 20_000,
+  /** How many of its own puts its ranges may cover together. */
+  ownKeysReadMax: 20_000,
+  /** How many present keys its ranges of earlier revisions may cover, if there are several. */
+  keysPassedMax: 200_000,
   /** The number of watches on one stream. */
   watchesMax: 10_000,
   /** The size of the records in one answer. */

@@ -131,6 +131,12 @@ export const TOO_MUCH_TO_ANSWER = new Status(
   "raft-kv: an answer has at most 128 MiB; set a limit, and read the rest from the next key on",
 );
 const TOO_MANY_KEYS = invalid("raft-kv: one call can change or compare at most 2,000 keys");
+export const TOO_MANY_NESTED = invalid(
+  "raft-kv: a transaction with its inner ones can have at most 20,000 operations and comparisons",
+);
+export const RANGES_TOO_WIDE = invalid(
+  "raft-kv: the ranges of a transaction cover too many keys together; read them with Range",
+);
 export const UPGRADING = new Status(
   CODES.failedPrecondition,
   "raft-kv: this call works once all nodes are upgraded; see raft-kv upgrade finish",

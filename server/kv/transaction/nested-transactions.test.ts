@@ -222,3 +222,19 @@ test("transactions that are nested too deeply are malformed", () => {
   transaction = { compares: [], whenMet: [{ kind: "transaction", transaction }], otherwise: [] };
   assert.equal(log.apply(encodeNested(transaction)).kind, "malformed");
 });
+
+test("the checks of many puts and reads do not compare each with each", (context) => {
+  const { done } = start();
+  // Buffer compares long keys, so its calls can be counted.
+  const keys = Array.from({ length: 1_000 }, (_, n) => `${"k".repeat(200)}${n}`);
+  let compared = 0;
+  const { compare } = Buffer.prototype;
+  context.after(() => Object.assign(Buffer.prototype, { compare }));
+  Buffer.prototype.compare = function (this: Buffer, ...rest: readonly unknown[]): number {
+    compared += 1;
+    return Reflect.apply(compare, this, rest);
+  };
+  const results = done(...keys.flatMap((key) => [put(key, "v"), read({ key })]));
+  assert.equal(results.filter((one) => one.kind === "read" && one.count === 1).length, keys.length);
+  assert.ok(compared > keys.length && compared < 100 * keys.length, `${compared} comparisons`);
+});

@@ -21,11 +21,11 @@ import type {
   NestedRead,
   NestedTransaction,
 } from "../command/nested-transaction.ts";
+import { SortedPuts } from "../command/sorted-puts.ts";
 import { type ByteRange, compareRanges, copyOf, rangeOf } from "../store/byte-range.ts";
 import { withoutValue } from "../store/list-page.ts";
 import type {
   KeyedRecord,
-  KeyRange,
   KeysLeft,
   RecordStore,
   RecordView,
@@ -116,10 +116,13 @@ export class NestedTransactions {
 
   #refusalOf(operations: readonly Plain[], left: Left): Refused | undefined {
     const puts = operations.filter((operation) => operation.kind === "put");
+    const written = new SortedPuts(puts, ({ value }) =>
+      value === undefined ? 0 : lengthOf(value),
+    );
     const reason =
       firstOf(operations, (operation) => this.#impossible(operation)) ??
       firstOf(puts, (put) => this.#attachRefusal(put, left)) ??
-      firstOf(operations, (operation) => this.#excessOf(operation, puts, left)) ??
+      firstOf(operations, (operation) => this.#excessOf(operation, written, left)) ??
       (this.#isOverQuota(operations) ? "over-quota" : undefined);
     return reason === undefined ? undefined : { kind: "refused", reason, at: 0 };
   }
@@ -153,7 +156,7 @@ export class NestedTransactions {
   }
 
   /** Earlier puts of the same transaction may lie in a range, too, so they count in addition. */
-  #excessOf(operation: Plain, puts: readonly NestedPut[], left: Left): Reason | undefined {
+  #excessOf(operation: Plain, written: SortedPuts, left: Left): Reason | undefined {
     switch (operation.kind) {
       case "put": {
         const current = this.#records.find(operation.key);
@@ -170,9 +173,7 @@ export class NestedTransactions {
         const view = isNewest ? this.#records : this.#records.at(operation.revision);
         const isShown = operation.wants === "records";
         this.#count(view, operation.keys, isShown, left, operation.limit);
-        for (const { key, value } of isShown && isNewest ? puts : NO_PUTS) {
-          if (value !== undefined && isIn(key, operation.keys)) left.answerBytes -= lengthOf(value);
-        }
+        if (isShown && isNewest) left.answerBytes -= written.weightIn(operation.keys);
         break;
       }
       default:
@@ -278,8 +279,6 @@ export class NestedTransactions {
   }
 }
 
-const NO_PUTS: readonly NestedPut[] = [];
-
 /** The operations of all transactions, in order. */
 function plainIn({ parts }: Chosen): readonly Plain[] {
   return parts.flatMap((part) => ("parts" in part ? plainIn(part) : part));
@@ -303,12 +302,6 @@ function visit(view: RecordView, keys: Keys, each: (record: StoredRecord) => boo
   }
   const record = view.find(keys.key);
   if (record !== undefined) each(record);
-}
-
-function isIn(key: ByteRange, keys: Keys | KeyRange): boolean {
-  if ("key" in keys) return compareRanges(key, keys.key) === 0;
-  const isBefore = keys.end === undefined || compareRanges(key, keys.end) < 0;
-  return isBefore && compareRanges(key, keys.start) >= 0;
 }
 
 /** Returns how the record compares with the operand. */

@@ -176,3 +176,47 @@ test("a key with a list of a Redis client can neither be created nor be read as 
     assert.equal(refused.text, "raft-kv: the key has a collection of Redis clients, and no value");
   });
 });
+
+type Operation = NonNullable<Given<TransactionRequest>["success"]>[number];
+
+/** Returns `outer` times `outer` inner transactions, each with `inner` times these operations. */
+function nested(outer: number, inner: number, operationsFor: (key: string) => Operation[]) {
+  const level = (count: number, of: (at: number) => Operation[]) => ({
+    success: Array.from({ length: count }, (_, at) => of(at)).flat(),
+  });
+  return level(outer, (a) => [
+    {
+      request_txn: level(outer, (b) => [
+        { request_txn: level(inner, (c) => operationsFor(`k${a}.${b}.${c}`)) },
+      ]),
+    },
+  ]);
+}
+
+test("a transaction that would hold every node for long is refused before the log", async () => {
+  await withPort(async (port) => {
+    const { submitted } = port.gateway;
+    const all = { request_range: { key: "k", range_end: "l", keys_only: true } };
+    const wide = nested(3, 20, (key) => [{ request_put: { key } }, all]);
+    assert.match(JSON.stringify(await transact(port, wide)), /cover too many keys together/u);
+    const many = nested(20, 50, (key) => [{ request_delete_range: { key } }]);
+    assert.match(JSON.stringify(await transact(port, many)), /at most 20,000 operations/u);
+    assert.equal(port.gateway.submitted, submitted);
+    const narrow = nested(3, 20, (key) => [{ request_put: { key } }, { request_range: { key } }]);
+    assert.ok("responses" in (await transact(port, narrow)));
+  });
+});
+
+test("many ranges of a past revision cannot pass over the newer keys again and again", async () => {
+  await withPort(async (port) => {
+    const { revision } = port.gateway.reader;
+    await transact(
+      port,
+      nested(10, 20, (key) => [{ request_put: { key } }]),
+    );
+    const past = { request_range: { key: "k", range_end: "l", revision } };
+    const reading = (count: number) => transact(port, { success: new Array(count).fill(past) });
+    assert.ok("responses" in (await reading(100)));
+    assert.match(JSON.stringify(await reading(101)), /cover too many keys together/u);
+  });
+});

@@ -22,6 +22,7 @@ import type { TransactionRequest, TransactionResponse } from "../wire/kv-message
 import { isSerializable, refusalOf, transactionOf } from "./operations.ts";
 import { responseOf } from "./results.ts";
 import { submit, unexpected } from "./submit.ts";
+import { refusalOfCost } from "./transaction-cost.ts";
 
 export function transact(
   identity: Identity,
@@ -34,8 +35,11 @@ export function transact(
     answer(transaction);
     return;
   }
-  if (writesTwice(transaction)) {
-    answer(DUPLICATE_KEY);
+  const refusal =
+    refusalOfCost(transaction, gateway.reader) ??
+    (writesTwice(transaction) ? DUPLICATE_KEY : undefined);
+  if (refusal !== undefined) {
+    answer(refusal);
     return;
   }
   const done = (result: NestedDone | Refused | Status): void => {
