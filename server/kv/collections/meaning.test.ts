@@ -4,7 +4,6 @@
  * feature level, and test it beside this one.
  */
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import { test } from "node:test";
 import type { ElementPick } from "../command/collection-operation.ts";
 import type { Operation } from "../command/operation.ts";
@@ -12,6 +11,7 @@ import type { StreamChange } from "../command/stream-operation.ts";
 import { encodeRun } from "../command/wide-command.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 import { captureChunks, LogWriter } from "../testing/entries.ts";
+import { digestOf } from "../testing/samples.ts";
 import { idAt, idBehind, ZERO_ID } from "./stream-id.ts";
 import { packFields } from "./stream-records.ts";
 
@@ -85,12 +85,6 @@ function* operations(): Generator<Operation<string>> {
   yield { kind: "trim", key: "list", first: 5, last: 40 };
   const all = { start: "set", end: "set 3", limit: 10 } as const;
   yield { kind: "delete-range", ...all, withCollections: true };
-}
-
-function digestOf(parts: readonly Uint8Array[]): string {
-  const hash = createHash("sha256");
-  for (const part of parts) hash.update(part);
-  return hash.digest("hex").slice(0, 16);
 }
 
 function digestsOf(operations: Iterable<Operation<string>>) {

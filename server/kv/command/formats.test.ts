@@ -1,0 +1,38 @@
+/**
+ * The bytes of the commands of each feature level, what they are decoded to, and how damaged ones
+ * are refused. Logs with them exist, so `bytes` may never change; a new feature level gets samples
+ * and digests of its own. `damaged` may only change because a code or a flag that was unknown has
+ * got a meaning.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
+import { decodeCommand } from "./command-decoder.ts";
+import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
+
+const DIGESTS = [
+  [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "7aed900afba1ad14" }],
+  [3, { bytes: "54971337a852de12", decoded: "f5c8c6e1bb570315", damaged: "ad9c4a89ba573ae5" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "f347412e2d3cfd18", damaged: "21f2c144f77f3e7e" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "7cb0134f1508ac4f", damaged: "2127f4dbbe3b5561" }],
+] as const;
+
+function decoded(command: Buffer): string {
+  return outcomeOf(() => decodeCommand(command));
+}
+
+for (const [level, digests] of DIGESTS) {
+  test(`the commands of feature level ${level} keep their format (seed ${level})`, () => {
+    const samples = new Samples(level);
+    const commands = Array.from({ length: 1_000 }, () => SAMPLE_COMMANDS[level](samples));
+    const damaged = commands.flatMap((command) => samples.damaged(command));
+    assert.deepEqual(
+      {
+        bytes: digestOf(commands),
+        decoded: digestOf(commands.map(decoded)),
+        damaged: digestOf(damaged.map(decoded)),
+      },
+      digests,
+    );
+  });
+}
