@@ -1,81 +1,61 @@
-/**
- * The format of results about collections. All items of a list have the same fields, which a byte
- * before them names: 1 for names, 2 for values, 4 for scores.
- */
+/** The formats of results about collections. */
 import type { Element } from "../collections/element.ts";
-import type { CollectionKind, KvRecord } from "../store/record.ts";
-import { readRecord, writeRecord } from "../store/record-codec.ts";
-import type { ChangedResult, ElementsResult } from "./result.ts";
-import { FLAGS, listOf, type ResultReader, type ResultWriter } from "./result-items.ts";
+import { choice, FLAG, type PortableFormat, type Reader } from "../format.ts";
+import type { KvRecord } from "../store/record.ts";
+import type { ElementsResult } from "./result.ts";
+import { RECORD } from "./result-items.ts";
 
 const [HAS_NAMES, HAS_VALUES, HAS_SCORES] = [1, 2, 4];
 const SCORE_BYTES = 8;
+
+/** All items have the same fields, which a number before them names. */
+export const ELEMENTS: PortableFormat<ElementsResult> = {
+  write(writer, { length, count, items, isMore }) {
+    writer.uint(length);
+    writer.uint(count);
+    FLAG.write(writer, isMore);
+    const fields = fieldsOf(items);
+    writer.uint(fields);
+    writer.uint(items.length);
+    for (const item of items) {
+      FLAG.write(writer, item !== undefined);
+      if (item === undefined) continue;
+      if ((fields & HAS_NAMES) !== 0) writer.latin1(item.name);
+      if ((fields & HAS_VALUES) !== 0) writer.latin1(item.value);
+      if ((fields & HAS_SCORES) !== 0) writer.latin1(scoreToBytes(item.score));
+    }
+  },
+  read(reader) {
+    const length = reader.uint();
+    const count = reader.uint();
+    const isMore = FLAG.read(reader);
+    const fields = reader.uint();
+    const items: (Element | undefined)[] = [];
+    for (let left = reader.uint(); left > 0; left -= 1) {
+      items.push(FLAG.read(reader) ? readElement(reader, fields) : undefined);
+    }
+    return { kind: "elements", length, count, items, isMore };
+  },
+};
+
 /** The first is for a key with a value. */
-const KINDS: readonly (CollectionKind | "none")[] = [
-  "none",
-  "hash",
-  "set",
-  "sorted-set",
-  "list",
-  "stream",
-];
+const KIND = choice("none", "hash", "set", "sorted-set", "list", "stream");
 
-export function writeElements(writer: ResultWriter, result: ElementsResult): void {
-  const { length, count, items, isMore } = result;
-  writer.uint(length);
-  writer.uint(count);
-  writer.u8(isMore ? 1 : 0);
-  const fields = fieldsOf(items);
-  writer.uint(fields);
-  writer.uint(items.length);
-  for (const item of items) {
-    writer.u8(item === undefined ? 0 : 1);
-    if (item === undefined) continue;
-    if ((fields & HAS_NAMES) !== 0) writer.latin1(item.name);
-    if ((fields & HAS_VALUES) !== 0) writer.latin1(item.value);
-    if ((fields & HAS_SCORES) !== 0) writer.latin1(scoreToBytes(item.score));
-  }
-}
-
-export function readElements(reader: ResultReader): ElementsResult {
-  const length = reader.uint();
-  const count = reader.uint();
-  const isMore = reader.choice(FLAGS);
-  const fields = reader.uint();
-  const items = listOf(reader, () =>
-    reader.choice(FLAGS) ? readElement(reader, fields) : undefined,
-  );
-  return { kind: "elements", length, count, items, isMore };
-}
-
-export function writeChanged(writer: ResultWriter, result: ChangedResult): void {
-  writer.uint(result.length);
-  writer.uint(result.created);
-  writer.uint(result.changed);
-}
-
-export function readChanged(reader: ResultReader): ChangedResult {
-  const length = reader.uint();
-  const created = reader.uint();
-  return { kind: "changed", length, created, changed: reader.uint() };
-}
-
-export function writeDescribed(writer: ResultWriter, record: KvRecord | undefined): void {
-  writer.u8(record === undefined ? 0 : 1);
-  if (record === undefined) return;
-  const { collection } = record;
-  writer.u8(KINDS.indexOf(collection?.kind ?? "none"));
-  if (collection !== undefined) writer.uint(collection.length);
-  writeRecord(writer, record);
-}
-
-export function readDescribed(reader: ResultReader): KvRecord | undefined {
-  if (!reader.choice(FLAGS)) return undefined;
-  const kind = reader.choice(KINDS);
-  const collection = kind === "none" ? undefined : { kind, length: reader.uint() };
-  const record = readRecord(reader);
-  return collection === undefined ? record : { ...record, collection };
-}
+/** A record, after the kind and the length of its collection. */
+export const DESCRIPTION: PortableFormat<KvRecord> = {
+  write(writer, record) {
+    const { collection } = record;
+    KIND.write(writer, collection?.kind ?? "none");
+    if (collection !== undefined) writer.uint(collection.length);
+    RECORD.write(writer, record);
+  },
+  read(reader) {
+    const kind = KIND.read(reader);
+    const collection = kind === "none" ? undefined : { kind, length: reader.uint() };
+    const record = RECORD.read(reader);
+    return collection === undefined ? record : { ...record, collection };
+  },
+};
 
 function fieldsOf(items: ElementsResult["items"]): number {
   let fields = 0;
@@ -88,7 +68,7 @@ function fieldsOf(items: ElementsResult["items"]): number {
   return fields;
 }
 
-function readElement(reader: ResultReader, fields: number): Element {
+function readElement(reader: Reader, fields: number): Element {
   const name = (fields & HAS_NAMES) === 0 ? "" : reader.latin1();
   const value = (fields & HAS_VALUES) === 0 ? "" : reader.latin1();
   const score = (fields & HAS_SCORES) === 0 ? 0 : scoreFromBytes(reader.latin1());

@@ -1,16 +1,8 @@
 /** The results of nested transactions, and their format beside that of other results. */
-import { unreachable } from "../../../raft/index.ts";
+import { FLAG, list, optional, type PortableFormat, recursive, UINT, union } from "../format.ts";
 import type { KvRecord } from "../store/record.ts";
-import { readRecord, writeRecord } from "../store/record-codec.ts";
 import type { KeyedRecord } from "../store/record-store.ts";
-import {
-  FLAGS,
-  listOf,
-  type ResultReader,
-  type ResultWriter,
-  readItems,
-  writeItems,
-} from "./result-items.ts";
+import { ITEMS, RECORD } from "./result-items.ts";
 
 /** `revision` is that of the store after the operation. */
 export type NestedResult =
@@ -45,68 +37,17 @@ export interface NestedDone {
   readonly results: readonly NestedResult[];
 }
 
-/** Positions are part of the format: only add at the end. */
-const KINDS: readonly NestedResult["kind"][] = ["put", "deleted", "read", "nested"];
+export const NESTED_DONE = {
+  succeeded: FLAG,
+  revision: UINT,
+  results: recursive((): PortableFormat<readonly NestedResult[]> => NESTED_RESULTS),
+};
 
-export function writeNestedDone(writer: ResultWriter, done: NestedDone): void {
-  writer.u8(done.succeeded ? 1 : 0);
-  writer.uint(done.revision);
-  writer.uint(done.results.length);
-  for (const result of done.results) writeNestedResult(writer, result);
-}
+const NESTED_RESULT: PortableFormat<NestedResult> = union("kind", {
+  put: [0, { revision: UINT, previous: optional(RECORD) }],
+  deleted: [1, { revision: UINT, deleted: UINT, previous: ITEMS }],
+  read: [2, { revision: UINT, count: UINT, items: ITEMS }],
+  nested: [3, NESTED_DONE],
+});
 
-function writeNestedResult(writer: ResultWriter, result: NestedResult): void {
-  writer.u8(KINDS.indexOf(result.kind));
-  switch (result.kind) {
-    case "put":
-      writer.uint(result.revision);
-      writer.u8(result.previous === undefined ? 0 : 1);
-      if (result.previous !== undefined) writeRecord(writer, result.previous);
-      return;
-    case "deleted":
-      writer.uint(result.revision);
-      writer.uint(result.deleted);
-      writeItems(writer, result.previous);
-      return;
-    case "read":
-      writer.uint(result.revision);
-      writer.uint(result.count);
-      writeItems(writer, result.items);
-      return;
-    case "nested":
-      writeNestedDone(writer, result);
-      return;
-    default:
-      unreachable(result);
-  }
-}
-
-export function readNestedDone(reader: ResultReader): NestedDone {
-  const succeeded = reader.choice(FLAGS);
-  const revision = reader.uint();
-  return { kind: "nested", succeeded, revision, results: listOf(reader, readNestedResult) };
-}
-
-function readNestedResult(reader: ResultReader): NestedResult {
-  const kind = reader.choice(KINDS);
-  switch (kind) {
-    case "put": {
-      const revision = reader.uint();
-      return { kind, revision, previous: reader.choice(FLAGS) ? readRecord(reader) : undefined };
-    }
-    case "deleted": {
-      const revision = reader.uint();
-      const deleted = reader.uint();
-      return { kind, revision, deleted, previous: readItems(reader) };
-    }
-    case "read": {
-      const revision = reader.uint();
-      const count = reader.uint();
-      return { kind, revision, count, items: readItems(reader) };
-    }
-    case "nested":
-      return readNestedDone(reader);
-    default:
-      return unreachable(kind);
-  }
-}
+const NESTED_RESULTS = list(UINT, NESTED_RESULT);

@@ -3,9 +3,9 @@
  * records. See session.ts for the limits.
  */
 import { assert, InvariantError } from "../../../raft/index.ts";
+import type { Reader, Writer } from "../format.ts";
 import type { OperationResult, TransactionDone } from "./result.ts";
 import { isWriteResult, readResult, writeResult } from "./result-codec.ts";
-import type { ResultReader, ResultWriter } from "./result-items.ts";
 
 /** Results of commands that may change something. Others are not remembered. */
 export type WriteResult = OperationResult | TransactionDone;
@@ -38,7 +38,7 @@ export function withoutRecords(result: WriteResult): WriteResult {
 const HAVE_OTHERS: ReadonlySet<WriteResult["kind"]> = new Set(["range", "described", "elements"]);
 const OMITTED_RECORD: WriteResult = { kind: "record", record: "omitted" };
 
-class NumberWriter implements ResultWriter {
+class NumberWriter implements Writer {
   readonly numbers: number[] = [];
 
   u8(value: number): void {
@@ -58,7 +58,7 @@ class NumberWriter implements ResultWriter {
   }
 }
 
-class NumberReader implements ResultReader {
+class NumberReader implements Reader {
   readonly #numbers: readonly number[];
   #at = 0;
 

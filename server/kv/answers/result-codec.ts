@@ -1,79 +1,99 @@
 /**
  * The format of a result: as bytes in the answers to forwarded writes, and as numbers in sessions,
  * and so in snapshots and in the hash of the state.
- *
- * Positions in the closed lists are part of the formats: only add at the end.
  */
-
-import { assert, unreachable } from "../../../raft/index.ts";
-import { readRecord, writeRecord } from "../store/record-codec.ts";
+import { assert } from "../../../raft/index.ts";
 import {
-  readChanged,
-  readDescribed,
-  readElements,
-  writeChanged,
-  writeDescribed,
-  writeElements,
-} from "./element-result.ts";
-import { readNestedDone, writeNestedDone } from "./nested-result.ts";
+  type CaseOf,
+  choice,
+  FLAG,
+  INT,
+  list,
+  optional,
+  type PortableFormat,
+  type Reader,
+  STRING,
+  struct,
+  UINT,
+  union,
+  type Writer,
+} from "../format.ts";
+import { DESCRIPTION, ELEMENTS } from "./element-result.ts";
+import { NESTED_DONE } from "./nested-result.ts";
 import type {
   AnsweredRecord,
   BlockDone,
+  KeyedAnswer,
   KvResult,
-  LockResult,
   OperationResult,
-  Refused,
   RequestFate,
   StepResult,
   TransactionDone,
 } from "./result.ts";
-import {
-  FLAGS,
-  listOf,
-  type ResultReader,
-  type ResultWriter,
-  readItems,
-  writeItems,
-} from "./result-items.ts";
+import { ITEMS, RECORD } from "./result-items.ts";
 
-const KINDS: readonly KvResult["kind"][] = [
-  "put",
-  "deleted",
-  "condition-failed",
-  "session-opened",
-  "session-closed",
-  "session-expired",
-  "session-conflict",
-  "sessions-full",
-  "malformed",
-  "record",
-  "range",
-  "transaction",
-  "refused",
-  "lease",
-  "lock",
-  "run",
-  "keyed",
-  "request-settled",
-  "request-conflict",
-  "requests-full",
-  "number",
-  "nested",
-  "elements",
-  "changed",
-  "described",
-];
+/** `none`: the result does not have this field. */
+const RECORDS = ["none", "absent", "present", "omitted"] as const;
+/** With an additional value for the deletion of a range: whether it still has keys. */
+const DELETIONS = [...RECORDS, "whole", "more"] as const;
 
-/** The same numbers as in the format. */
-const OPERATION_KINDS: readonly (OperationResult["kind"] | undefined)[] = KINDS.map((kind) =>
-  isOperationKind(kind) ? kind : undefined,
-);
+const ANSWERED_RECORD: PortableFormat<AnsweredRecord> = {
+  write(writer, record) {
+    const isPresent = typeof record === "object";
+    writer.u8(RECORDS.indexOf(isPresent ? "present" : (record ?? "absent")));
+    if (isPresent) RECORD.write(writer, record);
+  },
+  read: (reader) => readAnswered(reader, reader.choice(RECORDS)),
+};
 
-const STEP_KINDS: readonly (StepResult["kind"] | undefined)[] = KINDS.map((kind) =>
-  kind === "transaction" || isOperationKind(kind) ? kind : undefined,
-);
+function readAnswered(reader: Reader, what: (typeof RECORDS)[number]): AnsweredRecord {
+  if (what === "present") return RECORD.read(reader);
+  return what === "omitted" ? what : undefined;
+}
 
-const REASONS: readonly Refused["reason"][] = [
+function writePrevious(writer: Writer, result: { readonly previous?: AnsweredRecord }): void {
+  if ("previous" in result) ANSWERED_RECORD.write(writer, result.previous);
+  else writer.u8(RECORDS.indexOf("none"));
+}
+
+const PUT: PortableFormat<CaseOf<OperationResult, "kind", "put">> = {
+  write(writer, result) {
+    writer.uint(result.revision);
+    writer.uint(result.createRevision);
+    writer.uint(result.version);
+    writePrevious(writer, result);
+  },
+  read(reader) {
+    const revision = reader.uint();
+    const createRevision = reader.uint();
+    const version = reader.uint();
+    const what = reader.choice(RECORDS);
+    if (what === "none") return { kind: "put", revision, createRevision, version };
+    return { kind: "put", revision, createRevision, version, previous: readAnswered(reader, what) };
+  },
+};
+
+const DELETED: PortableFormat<CaseOf<OperationResult, "kind", "deleted">> = {
+  write(writer, result) {
+    writer.uint(result.deleted);
+    writer.uint(result.revision);
+    if (result.isMore === undefined) writePrevious(writer, result);
+    else writer.u8(DELETIONS.indexOf(result.isMore ? "more" : "whole"));
+  },
+  read(reader) {
+    const kind = "deleted";
+    const deleted = reader.uint();
+    const revision = reader.uint();
+    const what = reader.choice(DELETIONS);
+    if (what === "none") return { kind, deleted, revision };
+    if (what === "whole" || what === "more") {
+      return { kind, deleted, revision, isMore: what === "more" };
+    }
+    return { kind, deleted, revision, previous: readAnswered(reader, what) };
+  },
+};
+
+const REASON = choice(
   "not-a-number",
   "overflow",
   "too-large",
@@ -91,328 +111,101 @@ const REASONS: readonly Refused["reason"][] = [
   "wrong-type",
   "out-of-range",
   "no-such-group",
-];
-const LOCK_STATES: readonly LockResult["state"][] = ["held", "waiting", "taken"];
+);
 
-/** `none`: the result does not have this field. */
-const RECORDS = ["none", "absent", "present", "omitted"] as const;
-/** With an additional value for the deletion of a range: whether it still has keys. */
-const DELETIONS = [...RECORDS, "whole", "more"] as const;
+const OF_OPERATIONS = {
+  put: [0, PUT],
+  deleted: [1, DELETED],
+  "condition-failed": [2, { revision: UINT, currentRevision: UINT, current: ANSWERED_RECORD }],
+  record: [9, { record: ANSWERED_RECORD }],
+  range: [10, { isMore: FLAG, items: ITEMS }],
+  refused: [12, { reason: REASON, at: UINT }],
+  number: [20, { value: UINT }],
+  elements: [22, ELEMENTS],
+  changed: [23, { length: UINT, created: UINT, changed: UINT }],
+  described: [24, { record: optional(DESCRIPTION) }],
+} as const;
+
+const OPERATION_RESULT: PortableFormat<OperationResult> = union("kind", OF_OPERATIONS);
 
 /** Replaces the number of results if they are omitted. */
 const OMITTED = 0xffff_ffff;
 
-export function writeResult(writer: ResultWriter, result: KvResult): void {
-  writer.u8(KINDS.indexOf(result.kind));
-  switch (result.kind) {
-    case "put":
-    case "deleted":
-    case "condition-failed":
-    case "record":
-    case "range":
-    case "refused":
-    case "number":
-    case "elements":
-    case "changed":
-    case "described":
-      writeOperationResult(writer, result);
-      return;
-    case "transaction":
-      writer.u8(result.succeeded ? 1 : 0);
-      writer.uint(result.revision);
-      writer.uint(result.results === "omitted" ? OMITTED : result.results.length);
-      if (result.results === "omitted") return;
-      for (const one of result.results) writeResult(writer, one);
-      return;
-    case "nested":
-      writeNestedDone(writer, result);
-      return;
-    case "run":
-      writer.uint(result.results.length);
-      for (const one of result.results) writeRunResult(writer, one);
-      return;
-    case "session-opened":
-      writer.latin1(result.id);
-      writer.uint(result.ttlMs);
-      return;
-    case "lease":
-      writer.int(result.lease);
-      writer.uint(result.ttlMs);
-      return;
-    case "lock":
-      writer.u8(LOCK_STATES.indexOf(result.state));
-      writer.uint(result.token);
-      writer.uint(result.revision);
-      writer.uint(result.expiresAt);
-      return;
-    case "keyed":
-      writer.uint(result.leftMs);
-      writer.uint(result.keys.length);
-      for (const key of result.keys) writer.latin1(key);
-      writeResult(writer, result.answer);
-      return;
-    case "request-settled":
-      writer.uint(result.leftMs);
-      return;
-    case "session-closed":
-    case "session-expired":
-    case "session-conflict":
-    case "sessions-full":
-    case "request-conflict":
-    case "requests-full":
-    case "malformed":
-      return;
-    default:
-      unreachable(result);
-  }
-}
+const OPERATION_RESULTS: PortableFormat<TransactionDone["results"]> = {
+  write(writer, results) {
+    writer.uint(results === "omitted" ? OMITTED : results.length);
+    if (results === "omitted") return;
+    for (const result of results) OPERATION_RESULT.write(writer, result);
+  },
+  read(reader) {
+    const count = reader.uint();
+    if (count === OMITTED) return "omitted";
+    const results: OperationResult[] = [];
+    while (results.length < count) results.push(OPERATION_RESULT.read(reader));
+    return results;
+  },
+};
 
-function writeRunResult(writer: ResultWriter, result: StepResult | BlockDone): void {
-  const isBlock = result.kind === "block";
-  writer.u8(isBlock ? 1 : 0);
-  if (!isBlock) {
-    writeResult(writer, result);
-    return;
-  }
-  writer.u8(result.succeeded ? 1 : 0);
-  writer.uint(result.results.length);
-  for (const one of result.results) writeResult(writer, one);
-}
+const OF_STEPS = {
+  ...OF_OPERATIONS,
+  transaction: [11, { succeeded: FLAG, revision: UINT, results: OPERATION_RESULTS }],
+} as const;
 
-function writeOperationResult(writer: ResultWriter, result: OperationResult): void {
-  switch (result.kind) {
-    case "put":
-      writer.uint(result.revision);
-      writer.uint(result.createRevision);
-      writer.uint(result.version);
-      writePrevious(writer, result);
-      return;
-    case "deleted":
-      writer.uint(result.deleted);
-      writer.uint(result.revision);
-      if (result.isMore === undefined) writePrevious(writer, result);
-      else writer.u8(DELETIONS.indexOf(result.isMore ? "more" : "whole"));
-      return;
-    case "condition-failed":
-      writer.uint(result.revision);
-      writer.uint(result.currentRevision);
-      writeShown(writer, result.current);
-      return;
-    case "record":
-      writeShown(writer, result.record);
-      return;
-    case "number":
-      writer.uint(result.value);
-      return;
-    case "elements":
-      writeElements(writer, result);
-      return;
-    case "changed":
-      writeChanged(writer, result);
-      return;
-    case "described":
-      writeDescribed(writer, result.record);
-      return;
-    case "range":
-      writer.u8(result.isMore ? 1 : 0);
-      writeItems(writer, result.items);
-      return;
-    case "refused":
-      writer.u8(REASONS.indexOf(result.reason));
-      writer.uint(result.at);
-      return;
-    default:
-      unreachable(result);
-  }
-}
+const STEP_RESULT: PortableFormat<StepResult> = union("kind", OF_STEPS);
 
-export function readResult(reader: ResultReader): KvResult {
-  const kind = reader.choice(KINDS);
-  switch (kind) {
-    case "put":
-    case "deleted":
-    case "condition-failed":
-    case "record":
-    case "range":
-    case "refused":
-    case "number":
-    case "elements":
-    case "changed":
-    case "described":
-      return readOperationResult(reader, kind);
-    case "transaction":
-      return readTransactionDone(reader);
-    case "nested":
-      return readNestedDone(reader);
-    case "run":
-      return { kind, results: listOf(reader, readRunResult) };
-    case "session-opened":
-      return { kind, id: reader.latin1(), ttlMs: reader.uint() };
-    case "lease":
-      return { kind, lease: reader.int(), ttlMs: reader.uint() };
-    case "lock": {
-      const state = reader.choice(LOCK_STATES);
-      const token = reader.uint();
-      const revision = reader.uint();
-      return { kind, state, token, revision, expiresAt: reader.uint() };
-    }
-    case "keyed": {
-      const leftMs = reader.uint();
-      const keys = listOf(reader, (from) => from.latin1());
-      const answer = readResult(reader);
-      assert(!isFate(answer), "what is remembered by key is the answer to a write");
-      return { kind, answer, keys, leftMs };
-    }
-    case "request-settled":
-      return { kind, leftMs: reader.uint() };
-    case "session-closed":
-    case "session-expired":
-    case "session-conflict":
-    case "sessions-full":
-    case "request-conflict":
-    case "requests-full":
-    case "malformed":
-      return { kind };
-    default:
-      return unreachable(kind);
-  }
-}
+const BLOCK: PortableFormat<Omit<BlockDone, "kind">> = struct({
+  succeeded: FLAG,
+  results: list(UINT, STEP_RESULT),
+});
 
-function readTransactionDone(reader: ResultReader): TransactionDone {
-  const succeeded = reader.choice(FLAGS);
-  const revision = reader.uint();
-  return { kind: "transaction", succeeded, revision, results: readResults(reader) };
-}
+/** A flag says whether it is a block. */
+const STEP_OR_BLOCK: PortableFormat<StepResult | BlockDone> = {
+  write(writer, result) {
+    FLAG.write(writer, result.kind === "block");
+    if (result.kind === "block") BLOCK.write(writer, result);
+    else STEP_RESULT.write(writer, result);
+  },
+  read: (reader) =>
+    FLAG.read(reader) ? { kind: "block", ...BLOCK.read(reader) } : STEP_RESULT.read(reader),
+};
 
-function readResults(reader: ResultReader): readonly OperationResult[] | "omitted" {
-  const count = reader.uint();
-  if (count === OMITTED) return "omitted";
-  const results: OperationResult[] = [];
-  // Memory is only allocated for results that exist, not for the claimed count.
-  while (results.length < count) {
-    results.push(readOperationResult(reader, reader.choice(OPERATION_KINDS)));
-  }
-  return results;
-}
+const KEYED_ANSWER: PortableFormat<KeyedAnswer> = {
+  write: (writer, answer) => writeResult(writer, answer),
+  read(reader) {
+    const answer = readResult(reader);
+    assert(!isFate(answer), "what is remembered by key is the answer to a write");
+    return answer;
+  },
+};
 
-function readRunResult(reader: ResultReader): StepResult | BlockDone {
-  const isBlock = reader.choice(FLAGS);
-  if (!isBlock) return readStepResult(reader);
-  const succeeded = reader.choice(FLAGS);
-  return { kind: "block", succeeded, results: listOf(reader, readStepResult) };
-}
+const LOCK_STATE = choice("held", "waiting", "taken");
 
-function readStepResult(reader: ResultReader): StepResult {
-  const kind = reader.choice(STEP_KINDS);
-  return kind === "transaction" ? readTransactionDone(reader) : readOperationResult(reader, kind);
-}
+const RESULT: PortableFormat<KvResult> = union("kind", {
+  ...OF_STEPS,
+  "session-opened": [3, { id: STRING, ttlMs: UINT }],
+  "session-closed": [4, {}],
+  "session-expired": [5, {}],
+  "session-conflict": [6, {}],
+  "sessions-full": [7, {}],
+  malformed: [8, {}],
+  lease: [13, { lease: INT, ttlMs: UINT }],
+  lock: [14, { state: LOCK_STATE, token: UINT, revision: UINT, expiresAt: UINT }],
+  run: [15, { results: list(UINT, STEP_OR_BLOCK) }],
+  keyed: [16, { leftMs: UINT, keys: list(UINT, STRING), answer: KEYED_ANSWER }],
+  "request-settled": [17, { leftMs: UINT }],
+  "request-conflict": [18, {}],
+  "requests-full": [19, {}],
+  nested: [21, NESTED_DONE],
+});
 
-function readOperationResult(reader: ResultReader, kind: OperationResult["kind"]): OperationResult {
-  switch (kind) {
-    case "put": {
-      const revision = reader.uint();
-      const createRevision = reader.uint();
-      return { kind, revision, createRevision, version: reader.uint(), ...readShown(reader) };
-    }
-    case "deleted": {
-      const deleted = reader.uint();
-      return { kind, deleted, revision: reader.uint(), ...readDeletion(reader) };
-    }
-    case "condition-failed": {
-      const revision = reader.uint();
-      const currentRevision = reader.uint();
-      return { kind, revision, currentRevision, current: readShown(reader).previous };
-    }
-    case "record":
-      return { kind, record: readShown(reader).previous };
-    case "number":
-      return { kind, value: reader.uint() };
-    case "elements":
-      return readElements(reader);
-    case "changed":
-      return readChanged(reader);
-    case "described":
-      return { kind, record: readDescribed(reader) };
-    case "range": {
-      const isMore = reader.choice(FLAGS);
-      return { kind, items: readItems(reader), isMore };
-    }
-    case "refused": {
-      const reason = reader.choice(REASONS);
-      return { kind, reason, at: reader.uint() };
-    }
-    default:
-      return unreachable(kind);
-  }
-}
+export const writeResult = RESULT.write;
+export const readResult = RESULT.read;
 
 /** Distinguishes the outcome of an earlier write from the result of a command. */
 export function isFate(result: KvResult): result is RequestFate {
   return result.kind === "keyed" || result.kind === "request-settled";
 }
 
-export function isWriteResult(result: KvResult): result is OperationResult | TransactionDone {
-  return result.kind === "transaction" || isOperationKind(result.kind);
-}
-
-function isOperationKind(kind: KvResult["kind"]): kind is OperationResult["kind"] {
-  switch (kind) {
-    case "put":
-    case "deleted":
-    case "condition-failed":
-    case "record":
-    case "range":
-    case "refused":
-    case "number":
-    case "elements":
-    case "changed":
-    case "described":
-      return true;
-    default:
-      return false;
-  }
-}
-
-interface WithPrevious {
-  readonly previous?: AnsweredRecord;
-}
-
-const NO_PREVIOUS: WithPrevious = {};
-
-function writePrevious(writer: ResultWriter, result: WithPrevious): void {
-  if ("previous" in result) writeShown(writer, result.previous);
-  else writer.u8(RECORDS.indexOf("none"));
-}
-
-function writeShown(writer: ResultWriter, record: AnsweredRecord): void {
-  if (record === undefined || record === "omitted") {
-    writer.u8(RECORDS.indexOf(record ?? "absent"));
-    return;
-  }
-  writer.u8(RECORDS.indexOf("present"));
-  writeRecord(writer, record);
-}
-
-function readDeletion(reader: ResultReader): WithPrevious & { readonly isMore?: boolean } {
-  const what = reader.choice(DELETIONS);
-  return what === "whole" || what === "more" ? { isMore: what === "more" } : shownAs(what, reader);
-}
-
-function readShown(reader: ResultReader): WithPrevious {
-  return shownAs(reader.choice(RECORDS), reader);
-}
-
-function shownAs(what: (typeof RECORDS)[number], reader: ResultReader): WithPrevious {
-  switch (what) {
-    case "none":
-      return NO_PREVIOUS;
-    case "absent":
-      return { previous: undefined };
-    case "omitted":
-      return { previous: what };
-    case "present":
-      return { previous: readRecord(reader) };
-    default:
-      return unreachable(what);
-  }
+export function isWriteResult(result: KvResult): result is StepResult {
+  return Object.hasOwn(OF_STEPS, result.kind);
 }

@@ -5,7 +5,6 @@
  *     kind 1 | id 10 | number of elements 6 | their size 6 | [state of a stream]
  */
 import { assert } from "../../../raft/index.ts";
-import { COLLECTION_KINDS } from "../command/collection-codec.ts";
 import { type ByteRange, wholeOf } from "../store/byte-range.ts";
 import type { CollectionKind } from "../store/record.ts";
 import { type BytesOf, bytesOfRecord } from "../store/version.ts";
@@ -28,6 +27,8 @@ export interface Head {
   readonly stream?: StreamState | undefined;
 }
 
+/** The positions are part of the format. */
+const COLLECTION_KINDS: readonly CollectionKind[] = ["hash", "set", "sorted-set", "list", "stream"];
 const NUMBER_BYTES = 6;
 const REVISION_AT = 1;
 const ORDINAL_AT = 7;

@@ -1,16 +1,11 @@
 /**
  * The requests for leases and locks. Each can be repeated safely: a lease that was created twice
  * expires unused, and the same owner gets the same lock again.
- *
- * The format is a code in 1 byte, then the fields in the order of these types. Numbers take eight
- * bytes; names and owners follow their length in two bytes. Codes are part of the log: only add at
- * the end, with a new feature level.
  */
-import { LIMITS } from "../../../clients/contract.ts";
-import { unreachable } from "../../../raft/index.ts";
-import type { ByteReader, ByteWriter } from "../bytes.ts";
-import { SnapshotFormatError, UnsupportedCommandError } from "../errors.ts";
+import { UnsupportedCommandError } from "../errors.ts";
+import { type Format, openUnion, UINT } from "../format.ts";
 import type { ByteString } from "../store/record.ts";
+import { NAME } from "./field-formats.ts";
 
 export type Coordination =
   | { readonly kind: "lease-grant"; readonly ttlMs: number }
@@ -44,99 +39,19 @@ export interface LockAcquire {
   readonly waitMs: number;
 }
 
-const KINDS: readonly (Coordination["kind"] | undefined)[] = [
-  undefined,
-  "lease-grant",
-  "lease-renew",
-  "lease-revoke",
-  "lock-acquire",
-  "lock-renew",
-  "lock-release",
-  "lock-leave",
-];
+export const COORDINATION: Format<Coordination> = openUnion("kind", unknownRequest, {
+  "lease-grant": [1, { ttlMs: UINT }],
+  "lease-renew": [2, { lease: UINT }],
+  "lease-revoke": [3, { lease: UINT }],
+  "lock-acquire": [4, { name: NAME, owner: NAME, ttlMs: UINT, waitMs: UINT }],
+  "lock-renew": [5, { name: NAME, token: UINT, ttlMs: UINT }],
+  "lock-release": [6, { name: NAME, token: UINT }],
+  "lock-leave": [7, { name: NAME, place: UINT, revision: UINT }],
+});
 
-export function writeCoordination(writer: ByteWriter, request: Coordination): void {
-  writer.u8(KINDS.indexOf(request.kind));
-  switch (request.kind) {
-    case "lease-grant":
-      writer.uint(request.ttlMs);
-      return;
-    case "lease-renew":
-    case "lease-revoke":
-      writer.uint(request.lease);
-      return;
-    case "lock-acquire":
-      writeName(writer, request.name);
-      writeName(writer, request.owner);
-      writer.uint(request.ttlMs);
-      writer.uint(request.waitMs);
-      return;
-    case "lock-renew":
-      writeName(writer, request.name);
-      writer.uint(request.token);
-      writer.uint(request.ttlMs);
-      return;
-    case "lock-release":
-      writeName(writer, request.name);
-      writer.uint(request.token);
-      return;
-    case "lock-leave":
-      writeName(writer, request.name);
-      writer.uint(request.place);
-      writer.uint(request.revision);
-      return;
-    default:
-      unreachable(request);
-  }
-}
-
-export function readCoordination(reader: ByteReader): Coordination {
-  const code = reader.u8();
-  const kind = KINDS[code];
-  switch (kind) {
-    case undefined:
-      throw new UnsupportedCommandError(
-        `a committed command asks leases or locks for ${code}, which this build does not know; ` +
-          "start the build that the other members run",
-      );
-    case "lease-grant":
-      return { kind, ttlMs: reader.uint() };
-    case "lease-renew":
-    case "lease-revoke":
-      return { kind, lease: reader.uint() };
-    case "lock-acquire": {
-      const name = readName(reader);
-      const owner = readName(reader);
-      const ttlMs = reader.uint();
-      return { kind, name, owner, ttlMs, waitMs: reader.uint() };
-    }
-    case "lock-renew": {
-      const name = readName(reader);
-      const token = reader.uint();
-      return { kind, name, token, ttlMs: reader.uint() };
-    }
-    case "lock-release": {
-      const name = readName(reader);
-      return { kind, name, token: reader.uint() };
-    }
-    case "lock-leave": {
-      const name = readName(reader);
-      const place = reader.uint();
-      return { kind, name, place, revision: reader.uint() };
-    }
-    default:
-      return unreachable(kind);
-  }
-}
-
-function writeName(writer: ByteWriter, name: ByteString): void {
-  writer.u16(name.length);
-  writer.bytes(name);
-}
-
-/** Names and owners follow the rules of keys. */
-function readName(reader: ByteReader): ByteString {
-  const length = reader.u16();
-  if (length >= 1 && length <= LIMITS.keyBytesMax) return reader.bytes(length);
-  throw new SnapshotFormatError("a name has from 1 to 1,024 bytes");
+function unknownRequest(code: number): UnsupportedCommandError {
+  return new UnsupportedCommandError(
+    `a committed command asks leases or locks for ${code}, which this build does not know; ` +
+      "start the build that the other members run",
+  );
 }

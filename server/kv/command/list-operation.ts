@@ -75,7 +75,7 @@ const LIST_OPERATIONS = [
   "trim",
 ] as const satisfies readonly ListOperation<unknown>["kind"][];
 
-export function isOfLists(kind: string): kind is ListOperation<unknown>["kind"] {
+function isOfLists(kind: string): kind is ListOperation<unknown>["kind"] {
   return LIST_OPERATIONS.some((one) => one === kind);
 }
 

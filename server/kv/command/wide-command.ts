@@ -10,18 +10,7 @@
  *        8   lock: name length 2, name, token 8
  *        16  request key: length 1, key, source 4, milliseconds to remember the answer 4
  *        32  nothing: some operation concerns collections, which exist from feature level 5 on
- *        then the body:
- *        write        one operation (operation-codec.ts)
- *        transaction  number of compares 2, compares, number of operations 2, operations for when
- *                     all of them hold, number 2, operations for when one does not
- *        compact      revision 8: nobody reads what was there before it any more
- *        coordination what is asked of leases and locks (coordination.ts)
- *        run          number of steps 2, steps: 1 and an operation, 2 and a transaction, or 3,
- *                     number of compares 2, compares, number of steps 2, steps
- *        system       what is changed in the system space (system-write.ts)
- *        nested       a transaction with others in it (nested-transaction.ts)
- *        lease        what is requested of a lease (lease-request.ts)
- *        before       revision 8: a client needs no older ones
+ *        then the body of its kind (`BODIES`)
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
  * the level rises must send the same body, or its session would take it for another write.
@@ -29,70 +18,35 @@
 import { assert } from "../../../raft/index.ts";
 import { asBuffer, ByteReader, ByteWriter } from "../bytes.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../errors.ts";
+import {
+  type CaseOf,
+  CaseTable,
+  type Fields,
+  type Format,
+  fieldsOf,
+  struct,
+  UINT,
+  type Writable,
+} from "../format.ts";
 import type { ByteString } from "../store/record.ts";
 import { COLLECTIONS_LEVEL } from "./collection-operation.ts";
 import type { SessionStamp } from "./command.ts";
 import { fingerprintOf } from "./command-layout.ts";
-import { type Coordination, readCoordination, writeCoordination } from "./coordination.ts";
-import {
-  type LeaseRequest,
-  QUIET_LEASES_LEVEL,
-  readLeaseRequest,
-  writeLeaseRequest,
-} from "./lease-request.ts";
-import {
-  NESTED_LEVEL,
-  type NestedTransaction,
-  readNestedTransaction,
-  writeNestedTransaction,
-} from "./nested-transaction.ts";
-import type { Bytes, Compare, LockGuard, Operation, Run, Step, Transaction } from "./operation.ts";
-import {
-  concernsCollections,
-  readCompare,
-  readOperation,
-  writeCompare,
-  writeOperation,
-} from "./operation-codec.ts";
-import { readSystemWrite, type SystemWrite, writeSystemWrite } from "./system-write.ts";
-import { readKey, writeKey } from "./text-codec.ts";
+import { COORDINATION, type Coordination } from "./coordination.ts";
+import { KEY } from "./field-formats.ts";
+import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
+import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
+import type { Bytes, LockGuard, Operation, Run, Step, Transaction } from "./operation.ts";
+import { concernsCollections, OPERATION } from "./operation-codec.ts";
+import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
+import { RUN, TRANSACTION } from "./transaction-codec.ts";
 
 export const WIDE_VERSION = 3;
 /** The feature level from which on the log may contain most of these commands. */
 const WIDE_LEVEL = 3;
 
-const KIND_WRITE = 1;
-const KIND_TRANSACTION = 2;
-/** 3 and 4 are reserved for other protocols. */
-const KIND_COORDINATION = 5;
-const KIND_RUN = 3;
-const KIND_SETTLE = 6;
-const KIND_COMPACT = 4;
-const KIND_SYSTEM = 7;
-const KIND_NESTED = 8;
-const KIND_LEASE = 9;
-const KIND_COMPACT_BEFORE = 10;
-
 /** The feature level from which on clients may compact the history. */
 export const COMPACTION_LEVEL = 4;
-
-/** The feature level from which on the log may contain each kind. */
-const LEVELS: ReadonlyMap<number, number> = new Map([
-  [KIND_WRITE, WIDE_LEVEL],
-  [KIND_TRANSACTION, WIDE_LEVEL],
-  [KIND_RUN, WIDE_LEVEL],
-  [KIND_COMPACT, WIDE_LEVEL],
-  [KIND_COORDINATION, WIDE_LEVEL],
-  [KIND_SETTLE, WIDE_LEVEL],
-  [KIND_SYSTEM, WIDE_LEVEL],
-  [KIND_NESTED, NESTED_LEVEL],
-  [KIND_LEASE, QUIET_LEASES_LEVEL],
-  [KIND_COMPACT_BEFORE, COMPACTION_LEVEL],
-]);
-
-const STEP_OPERATION = 1;
-const STEP_TRANSACTION = 2;
-const STEP_BLOCK = 3;
 
 const HAS_REQUEST_ID = 1;
 const HAS_SESSION = 2;
@@ -145,16 +99,48 @@ interface Decoded {
   readonly hasCollections: boolean;
 }
 
-export type WideCommand =
-  | (Decoded & { readonly kind: "operation"; readonly operation: Operation })
-  | (Decoded & { readonly kind: "transaction"; readonly transaction: Transaction })
-  | (Decoded & { readonly kind: "coordination"; readonly request: Coordination })
-  | (Decoded & { readonly kind: "run"; readonly run: Run })
-  | (Decoded & { readonly kind: "nested"; readonly transaction: NestedTransaction })
-  | (Decoded & { readonly kind: "lease"; readonly request: LeaseRequest })
-  | (Decoded & { readonly kind: "settle" })
-  | (Decoded & { readonly kind: "system"; readonly write: SystemWrite })
-  | (Decoded & { readonly kind: "compact" | "compact-before"; readonly revision: number });
+type Body =
+  | { readonly kind: "operation"; readonly operation: Operation }
+  | { readonly kind: "transaction"; readonly transaction: Transaction }
+  | { readonly kind: "coordination"; readonly request: Coordination }
+  | { readonly kind: "run"; readonly run: Run }
+  | { readonly kind: "nested"; readonly transaction: NestedTransaction }
+  | { readonly kind: "lease"; readonly request: LeaseRequest }
+  | { readonly kind: "settle" }
+  | { readonly kind: "system"; readonly write: SystemWrite }
+  /** Nobody reads what was there before `revision` any more; `compact-before` is from a client. */
+  | { readonly kind: "compact" | "compact-before"; readonly revision: number };
+
+export type WideCommand = Decoded & Body;
+
+const BODIES: {
+  readonly [Kind in Body["kind"]]: {
+    readonly code: number;
+    /** The feature level from which on the log may contain it. */
+    readonly level: number;
+    readonly fields: Fields<Omit<CaseOf<Body, "kind", Kind>, "kind">>;
+  };
+} = {
+  operation: { code: 1, level: WIDE_LEVEL, fields: { operation: OPERATION } },
+  transaction: { code: 2, level: WIDE_LEVEL, fields: { transaction: TRANSACTION } },
+  run: { code: 3, level: WIDE_LEVEL, fields: { run: RUN } },
+  compact: { code: 4, level: WIDE_LEVEL, fields: { revision: UINT } },
+  coordination: { code: 5, level: WIDE_LEVEL, fields: { request: COORDINATION } },
+  settle: { code: 6, level: WIDE_LEVEL, fields: {} },
+  system: { code: 7, level: WIDE_LEVEL, fields: { write: SYSTEM_WRITE } },
+  nested: { code: 8, level: NESTED_LEVEL, fields: { transaction: NESTED_TRANSACTION } },
+  lease: { code: 9, level: QUIET_LEASES_LEVEL, fields: { request: LEASE_REQUEST } },
+  "compact-before": { code: 10, level: COMPACTION_LEVEL, fields: { revision: UINT } },
+};
+
+const KINDS = new CaseTable(
+  Object.entries(BODIES).map(([name, { code, level, fields }]) => {
+    const { write, readInto } = fieldsOf<ByteReader, ByteWriter>(fields);
+    return { name, code, level, write, readInto };
+  }),
+);
+
+const LOCK: Format<LockGuard> = struct({ name: KEY, token: UINT });
 
 const FIRST_CAPACITY = 4_096;
 /** The writer below keeps its memory for commands up to this size. */
@@ -162,52 +148,32 @@ const KEPT_CAPACITY = 256 * 1024;
 let scratch = new ByteWriter(FIRST_CAPACITY);
 
 export function encodeOperation(operation: Operation<Bytes>, context: WideContext): Buffer {
-  const flags = concernsCollections(operation) ? HAS_COLLECTIONS : 0;
-  return encode(KIND_WRITE, context, (writer) => writeOperation(writer, operation), flags);
+  return encode({ kind: "operation", operation }, context, concernsCollections(operation));
 }
 
 export function encodeTransaction(transaction: Transaction<Bytes>, context: WideContext): Buffer {
-  const flags = inTransaction(transaction) ? HAS_COLLECTIONS : 0;
-  const write = (writer: ByteWriter): void => writeTransaction(writer, transaction);
-  return encode(KIND_TRANSACTION, context, write, flags);
+  return encode({ kind: "transaction", transaction }, context, inTransaction(transaction));
 }
 
 export function encodeNested(
   transaction: NestedTransaction<Bytes>,
   { requestId }: Pick<WideContext, "requestId"> = {},
 ): Buffer {
-  return encode(KIND_NESTED, { requestId }, (writer) =>
-    writeNestedTransaction(writer, transaction),
-  );
+  return encode({ kind: "nested", transaction }, { requestId });
 }
 
 export function encodeLease(
   request: LeaseRequest,
   { requestId }: Pick<WideContext, "requestId"> = {},
 ): Buffer {
-  return encode(KIND_LEASE, { requestId }, (writer) => writeLeaseRequest(writer, request));
+  return encode({ kind: "lease", request }, { requestId });
 }
 
 export function encodeRun(run: Run<Bytes>, context: WideContext): Buffer {
-  const isWithin = run.some((part) =>
+  const hasCollections = run.some((part) =>
     part.kind === "block" ? part.steps.some(inStep) : inStep(part),
   );
-  const flags = isWithin ? HAS_COLLECTIONS : 0;
-  return encode(KIND_RUN, context, (writer) => writeRun(writer, run), flags);
-}
-
-function writeRun(writer: ByteWriter, run: Run<Bytes>): void {
-  writer.u16(run.length);
-  for (const step of run) {
-    if (step.kind !== "block") {
-      writeStep(writer, step);
-      continue;
-    }
-    writer.u8(STEP_BLOCK);
-    writeCompares(writer, step.compares);
-    writer.u16(step.steps.length);
-    for (const one of step.steps) writeStep(writer, one);
-  }
+  return encode({ kind: "run", run }, context, hasCollections);
 }
 
 function inStep(step: Step<Bytes>): boolean {
@@ -221,20 +187,20 @@ function inTransaction({ whenMet, otherwise }: Transaction<Bytes>): boolean {
 }
 
 export function encodeCoordination(request: Coordination, context: WideContext = {}): Buffer {
-  return encode(KIND_COORDINATION, context, (writer) => writeCoordination(writer, request));
+  return encode({ kind: "coordination", request }, context);
 }
 
 /** Encodes the command that settles the outcome of a key. */
 export function encodeSettle(requestKey: RequestKey, context: WideContext = {}): Buffer {
-  return encode(KIND_SETTLE, { ...context, requestKey }, () => {});
+  return encode({ kind: "settle" }, { ...context, requestKey });
 }
 
 export function encodeSystemWrite(write: SystemWrite, context: WideContext = {}): Buffer {
-  return encode(KIND_SYSTEM, context, (writer) => writeSystemWrite(writer, write));
+  return encode({ kind: "system", write }, context);
 }
 
 export function encodeCompaction(revision: number): Buffer {
-  return encode(KIND_COMPACT, {}, (writer) => writer.uint(revision));
+  return encode({ kind: "compact", revision }, {});
 }
 
 /** Encodes the request of a client to remove the history before a revision. */
@@ -242,44 +208,21 @@ export function encodeCompactBefore(
   revision: number,
   { requestId }: Pick<WideContext, "requestId"> = {},
 ): Buffer {
-  return encode(KIND_COMPACT_BEFORE, { requestId }, (writer) => writer.uint(revision));
-}
-
-function writeStep(writer: ByteWriter, step: Step<Bytes>): void {
-  if (step.kind === "operation") {
-    writer.u8(STEP_OPERATION);
-    writeOperation(writer, step.operation);
-  } else {
-    writer.u8(STEP_TRANSACTION);
-    writeTransaction(writer, step.transaction);
-  }
-}
-
-function writeTransaction(writer: ByteWriter, transaction: Transaction<Bytes>): void {
-  writeCompares(writer, transaction.compares);
-  for (const operations of [transaction.whenMet, transaction.otherwise]) {
-    writer.u16(operations.length);
-    for (const operation of operations) writeOperation(writer, operation);
-  }
-}
-
-function writeCompares(writer: ByteWriter, compares: readonly Compare<Bytes>[]): void {
-  writer.u16(compares.length);
-  for (const compare of compares) writeCompare(writer, compare);
+  return encode({ kind: "compact-before", revision }, { requestId });
 }
 
 function encode(
-  kind: number,
+  body: Writable<Body>,
   { requestId, session, principal, lock, requestKey }: WideContext,
-  writeBody: (writer: ByteWriter) => void,
-  flags = 0,
+  hasCollections = false,
 ): Buffer {
+  const { code, write } = KINDS.named(body.kind);
   const writer = scratch;
   assert(writer.length === 0, "one command is encoded at a time");
   writer.u8(WIDE_VERSION);
-  writer.u8(kind);
+  writer.u8(code);
   writer.u8(
-    flags |
+    (hasCollections ? HAS_COLLECTIONS : 0) |
       (requestId === undefined ? 0 : HAS_REQUEST_ID) |
       (session === undefined ? 0 : HAS_SESSION) |
       (principal === undefined ? 0 : HAS_PRINCIPAL) |
@@ -294,17 +237,14 @@ function encode(
     writer.uint(session.lowestUnanswered);
   }
   if (principal !== undefined) writer.u32(principal);
-  if (lock !== undefined) {
-    writeKey(writer, lock.name);
-    writer.uint(lock.token);
-  }
+  if (lock !== undefined) LOCK.write(writer, lock);
   if (requestKey !== undefined) {
     writer.u8(requestKey.name.length);
     writer.bytes(requestKey.name);
     writer.u32(requestKey.source);
     writer.u32(requestKey.keepMs);
   }
-  writeBody(writer);
+  write(writer, body);
   const { length } = writer;
   const command = writer.take(length);
   if (length > KEPT_CAPACITY) scratch = new ByteWriter(FIRST_CAPACITY);
@@ -328,76 +268,41 @@ function decode(command: Buffer): WideCommand | undefined {
   const reader = new ByteReader();
   reader.reset(command, 0, command.length);
   reader.u8();
-  const kind = reader.u8();
+  const code = reader.u8();
   const flags = reader.u8();
   if ((flags & ~KNOWN_FLAGS) !== 0) throw unsupportedCommand("flags", flags);
   if ((flags & HAS_REQUEST_ID) !== 0) reader.uint();
   const session = (flags & HAS_SESSION) === 0 ? undefined : readSession(reader);
   const author = (flags & HAS_PRINCIPAL) === 0 ? 0 : reader.u32();
-  const lock = (flags & HAS_LOCK) === 0 ? undefined : readLock(reader);
+  const lock = (flags & HAS_LOCK) === 0 ? undefined : LOCK.read(reader);
   const requestKey = (flags & HAS_REQUEST_KEY) === 0 ? undefined : readRequestKey(reader);
+  const found = KINDS.byCode[code];
+  if (found === undefined) throw unsupportedCommand("kind", code);
+  const kind = found.name;
+  if ((kind === "nested" || kind === "lease") && (flags & ~FLAGS_OF_NESTED) !== 0) return undefined;
   const isRepeatable = session !== undefined || requestKey !== undefined;
-  const body = command.subarray(command.length - reader.remaining);
-  const fingerprint = isRepeatable ? fingerprintOf(body, WIDE_VERSION * 256 + kind) : 0;
+  const fingerprint = isRepeatable
+    ? fingerprintOf(command.subarray(command.length - reader.remaining), WIDE_VERSION * 256 + code)
+    : 0;
   const hasCollections = (flags & HAS_COLLECTIONS) !== 0;
-  const rest = { requestKey, fingerprint, hasCollections };
-  const decoded = Object.assign(rest, { principal: "", session, author, lock } as const);
-  switch (kind) {
-    case KIND_WRITE: {
-      const operation = readOperation(reader);
-      reader.finish();
-      return Object.assign(decoded, { kind: "operation", operation } as const);
-    }
-    case KIND_TRANSACTION: {
-      const transaction = readTransaction(reader);
-      reader.finish();
-      return { kind: "transaction", transaction, ...decoded };
-    }
-    case KIND_COORDINATION: {
-      const request = readCoordination(reader);
-      reader.finish();
-      return { kind: "coordination", request, ...decoded };
-    }
-    case KIND_COMPACT:
-    case KIND_COMPACT_BEFORE: {
-      const revision = reader.uint();
-      reader.finish();
-      const by = kind === KIND_COMPACT ? "compact" : "compact-before";
-      return { kind: by, revision, ...decoded };
-    }
-    case KIND_RUN: {
-      const run = readRun(reader);
-      reader.finish();
-      return Object.assign(decoded, { kind: "run", run } as const);
-    }
-    case KIND_NESTED: {
-      if ((flags & ~FLAGS_OF_NESTED) !== 0) return undefined;
-      const transaction = readNestedTransaction(reader);
-      reader.finish();
-      return { kind: "nested", transaction, ...decoded };
-    }
-    case KIND_LEASE: {
-      if ((flags & ~FLAGS_OF_NESTED) !== 0) return undefined;
-      const request = readLeaseRequest(reader);
-      reader.finish();
-      return { kind: "lease", request, ...decoded };
-    }
-    case KIND_SYSTEM: {
-      const write = readSystemWrite(reader);
-      reader.finish();
-      return { kind: "system", write, ...decoded };
-    }
-    case KIND_SETTLE:
-      reader.finish();
-      return { kind: "settle", ...decoded };
-    default:
-      throw unsupportedCommand("kind", kind);
-  }
+  const decoded: Decoded & { readonly kind: string } = {
+    kind,
+    session,
+    principal: "",
+    author,
+    lock,
+    requestKey,
+    fingerprint,
+    hasCollections,
+  };
+  found.readInto(reader, decoded);
+  reader.finish();
+  return decoded as WideCommand;
 }
 
 /** Whether every member can read such a command at this feature level. */
 export function isKnownWide(kind: number, flags: number, featureLevel: number): boolean {
-  const level = LEVELS.get(kind) ?? Number.POSITIVE_INFINITY;
+  const level = KINDS.byCode[kind]?.level ?? Number.POSITIVE_INFINITY;
   const known = featureLevel < COLLECTIONS_LEVEL ? FIRST_FLAGS : KNOWN_FLAGS;
   return featureLevel >= level && (flags & ~known) === 0;
 }
@@ -426,43 +331,10 @@ function readSession(reader: ByteReader): SessionStamp {
   throw new SnapshotFormatError("sequences count from 1");
 }
 
-function readLock(reader: ByteReader): LockGuard {
-  const name = readKey(reader);
-  return { name, token: reader.uint() };
-}
-
 function readRequestKey(reader: ByteReader): RequestKey {
   const name = reader.bytes(reader.u8());
   const source = reader.u32();
   const keepMs = reader.u32();
   if (name.length > 0 && keepMs > 0) return { name, source, keepMs };
   throw new SnapshotFormatError("a request has a key, and is remembered");
-}
-
-function readTransaction(reader: ByteReader): Transaction {
-  const compares = listOf(reader, readCompare);
-  const whenMet = listOf(reader, readOperation);
-  return { compares, whenMet, otherwise: listOf(reader, readOperation) };
-}
-
-function readRun(reader: ByteReader): Run {
-  return listOf(reader, () => {
-    const kind = reader.u8();
-    if (kind !== STEP_BLOCK) return readStep(reader, kind);
-    const compares = listOf(reader, readCompare);
-    return { kind: "block", compares, steps: listOf(reader, () => readStep(reader, reader.u8())) };
-  });
-}
-
-function readStep(reader: ByteReader, kind: number): Step {
-  if (kind === STEP_OPERATION) return { kind: "operation", operation: readOperation(reader) };
-  if (kind !== STEP_TRANSACTION) throw unsupportedCommand("step", kind);
-  return { kind: "transaction", transaction: readTransaction(reader) };
-}
-
-/** Reads a list: its number of items in two bytes, then the items. */
-function listOf<Item>(reader: ByteReader, read: (reader: ByteReader) => Item): Item[] {
-  const items: Item[] = [];
-  for (let left = reader.u16(); left > 0; left -= 1) items.push(read(reader));
-  return items;
 }

@@ -1,0 +1,113 @@
+/** The formats of the numbers, keys and values in commands. Numbers are little-endian. */
+import { LIMITS } from "../../../clients/contract.ts";
+import { asBuffer, type ByteWriter } from "../bytes.ts";
+import { SnapshotFormatError, unsupportedCommand } from "../errors.ts";
+import { FLAG, type Format } from "../format.ts";
+import { type ByteRange, textOf, wholeOf } from "../store/byte-range.ts";
+import type { ByteString, ValueType } from "../store/record.ts";
+import { valueTypeCode, valueTypeOf } from "../store/record-codec.ts";
+import type { Bytes, Range } from "./operation.ts";
+
+export const U16: Format<number> = {
+  write: (writer, number) => writer.u16(number),
+  read: (reader) => reader.u16(),
+};
+
+export const U32: Format<number> = {
+  write: (writer, number) => writer.u32(number),
+  read: (reader) => reader.u32(),
+};
+
+export const BIGINT: Format<bigint> = {
+  write: (writer, number) => writer.int64(number),
+  read: (reader) => reader.int64(),
+};
+
+export const F64: Format<number> = {
+  write: (writer, number) => writer.f64(number),
+  read: (reader) => reader.f64(),
+};
+
+/** A whole number that may be negative. */
+export const WHOLE: Format<number> = { write: F64.write, read: (reader) => reader.whole() };
+
+/** The flags of feature level 3, in which every byte except 1 means false. */
+export const LENIENT_FLAG: Format<boolean> = {
+  write: FLAG.write,
+  read: (reader) => reader.u8() === 1,
+};
+
+export const VALUE_TYPE: Format<ValueType> = {
+  write: (writer, type) => writer.u8(valueTypeCode(type)),
+  read(reader) {
+    const code = reader.u8();
+    const type = valueTypeOf(code);
+    if (type === undefined) throw unsupportedCommand("value type", code);
+    return type;
+  },
+};
+
+/** The length in four bytes, then the bytes, which stay in the buffer when they are read. */
+export const VALUE: Format<ByteRange> = {
+  write(writer, value) {
+    writer.u32(lengthOf(value));
+    writeBytes(writer, value);
+  },
+  read: (reader) => reader.range(reader.u32()),
+};
+
+/** An end of a range: like a key, but it may be empty. */
+export const BOUND: Format<ByteRange> = {
+  write(writer, key) {
+    writer.u16(lengthOf(key));
+    writeBytes(writer, key);
+  },
+  read(reader) {
+    const length = reader.u16();
+    if (length <= LIMITS.keyBytesMax) return reader.range(length);
+    throw new SnapshotFormatError("a key is longer than any can be");
+  },
+};
+
+/** The length in two bytes, then from 1 to LIMITS.keyBytesMax bytes. */
+export const KEY: Format<ByteRange> = {
+  write: BOUND.write,
+  read(reader) {
+    const key = BOUND.read(reader);
+    if (key.to > key.from) return key;
+    throw new SnapshotFormatError("a key is not empty");
+  },
+};
+
+/** The names of locks, owners and system records follow the rules of keys. */
+export const NAME: Format<ByteString> = {
+  write: KEY.write,
+  read: (reader) => textOf(KEY.read(reader)),
+};
+
+/** Whether there is an end, then the start and the end. */
+export const RANGE: Format<Range<ByteRange>> = {
+  write(writer, { start, end }) {
+    LENIENT_FLAG.write(writer, end !== undefined);
+    BOUND.write(writer, start);
+    if (end !== undefined) BOUND.write(writer, end);
+  },
+  read(reader) {
+    const hasEnd = LENIENT_FLAG.read(reader);
+    return { start: BOUND.read(reader), end: hasEnd ? BOUND.read(reader) : undefined };
+  },
+};
+
+function lengthOf(bytes: Bytes): number {
+  return isRange(bytes) ? bytes.to - bytes.from : bytes.length;
+}
+
+function isRange(bytes: Bytes): bytes is ByteRange {
+  return typeof bytes !== "string" && !(bytes instanceof Uint8Array);
+}
+
+function writeBytes(writer: ByteWriter, bytes: Bytes): void {
+  if (typeof bytes === "string") writer.bytes(bytes);
+  else if (isRange(bytes)) writer.range(bytes);
+  else writer.range(wholeOf(asBuffer(bytes)));
+}

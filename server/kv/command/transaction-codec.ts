@@ -1,0 +1,53 @@
+/** The formats of conditions, transactions and runs. */
+import { unsupportedCommand } from "../errors.ts";
+import { type CaseOf, choice, type Format, list, openUnion, struct, UINT } from "../format.ts";
+import { KEY, LENIENT_FLAG, RANGE, U16, VALUE } from "./field-formats.ts";
+import type { Block, Compare, Run, Step, Transaction } from "./operation.ts";
+import { OPERATION } from "./operation-codec.ts";
+
+const OPERATOR = choice("=", "!=", "<", ">", "<=", ">=");
+const OF_NUMBER = { operator: OPERATOR, key: KEY, operand: UINT };
+
+const UNCHANGED_SINCE: Format<CaseOf<Compare, "kind", "unchanged-since">> = {
+  write(writer, compare) {
+    RANGE.write(writer, compare);
+    writer.uint(compare.revision);
+  },
+  read(reader) {
+    const { start, end } = RANGE.read(reader);
+    return { kind: "unchanged-since", start, end, revision: reader.uint() };
+  },
+};
+
+const COMPARE: Format<Compare> = openUnion("kind", unknown("compare"), {
+  revision: [1, OF_NUMBER],
+  "create-revision": [2, OF_NUMBER],
+  version: [3, OF_NUMBER],
+  value: [4, { operator: OPERATOR, key: KEY, operand: VALUE }],
+  exists: [5, { operand: LENIENT_FLAG, key: KEY }],
+  "unchanged-since": [6, UNCHANGED_SINCE],
+});
+
+export const TRANSACTION: Format<Transaction> = struct({
+  compares: list(U16, COMPARE),
+  whenMet: list(U16, OPERATION),
+  otherwise: list(U16, OPERATION),
+});
+
+const STEPS = {
+  operation: [1, { operation: OPERATION }],
+  transaction: [2, { transaction: TRANSACTION }],
+} as const;
+
+const STEP: Format<Step> = openUnion("kind", unknown("step"), STEPS);
+
+const STEP_OR_BLOCK: Format<Step | Block> = openUnion("kind", unknown("step"), {
+  ...STEPS,
+  block: [3, { compares: list(U16, COMPARE), steps: list(U16, STEP) }],
+});
+
+export const RUN: Format<Run> = list(U16, STEP_OR_BLOCK);
+
+function unknown(what: string): (code: number) => Error {
+  return (code) => unsupportedCommand(what, code);
+}
