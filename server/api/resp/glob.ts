@@ -6,12 +6,32 @@
  */
 import type { ByteString } from "../../kv/index.ts";
 
+export const TOO_SLOW_PATTERN = "ERR the pattern takes too long for these names; use a shorter one";
+/** About a tenth of a second, besides one step for each byte of the names. */
+const STEPS_MAX = 10_000_000;
+
 export function matches(pattern: ByteString, text: ByteString): boolean {
+  return matchesWithin(pattern, text, { steps: Number.POSITIVE_INFINITY });
+}
+
+/** For names of any length or number. Returns undefined if the comparison takes too long. */
+export function allMatching<Item>(
+  pattern: ByteString,
+  items: readonly Item[],
+  nameOf: (item: Item) => ByteString,
+): readonly Item[] | undefined {
+  const left = { steps: items.reduce((sum, item) => sum + nameOf(item).length, STEPS_MAX) };
+  const found = items.filter((item) => matchesWithin(pattern, nameOf(item), left));
+  return left.steps < 0 ? undefined : found;
+}
+
+/** The result means nothing if no steps are left. */
+function matchesWithin(pattern: ByteString, text: ByteString, left: { steps: number }): boolean {
   let at = 0;
   let of = 0;
   let starAt = -1;
   let starOf = 0;
-  while (of < text.length) {
+  while (of < text.length && --left.steps >= 0) {
     const end = at < pattern.length ? matchOne(pattern, at, text.charCodeAt(of)) : -1;
     if (pattern[at] === "*") {
       starAt = at;
@@ -28,7 +48,7 @@ export function matches(pattern: ByteString, text: ByteString): boolean {
       at = starAt + 1;
     }
   }
-  while (pattern[at] === "*") at += 1;
+  while (pattern[at] === "*" && --left.steps >= 0) at += 1;
   return at === pattern.length;
 }
 

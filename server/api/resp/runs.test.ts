@@ -48,3 +48,16 @@ test("a long pattern is compared with fewer keys at a time", async () => {
   assert.match(scanned, /^\*2\r\n\$\d+\r\n[1-9]\d*\r\n\*100\r\n/u);
   assert.match(await talker.command("KEYS", pattern), /^\*201\r\n/u);
 });
+
+test("a pattern that would take too long for the names is refused", async () => {
+  const talker = await start();
+  const refused = /^-ERR the pattern takes too long/u;
+  await talker.command("HSET", "h", `${"a".repeat(100_000)}b`, "1");
+  const scan = (pattern: string) => talker.command("HSCAN", "h", "0", "MATCH", pattern);
+  assert.match(await scan(`*${"a".repeat(50_000)}b`), refused);
+  assert.match(await scan("*aab"), /ab\r\n\$1\r\n1\r\n$/u);
+  const channels = Array.from({ length: 100 }, (_, n) => `${"a".repeat(1_000)}${n}`);
+  await new Talker(talker.gateway).command("SUBSCRIBE", ...channels);
+  assert.match(await talker.command("PUBSUB", "CHANNELS", `*${"a".repeat(500)}b`), refused);
+  assert.match(await talker.command("PUBSUB", "CHANNELS", "*a7?"), /^\*10\r\n/u);
+});

@@ -4,7 +4,7 @@
  */
 import type { ByteString, CollectionKind } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { matches } from "../glob.ts";
+import { allMatching, TOO_SLOW_PATTERN } from "../glob.ts";
 import { integer, placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import { cursorOf, ScanCursors } from "../scan-cursors.ts";
@@ -43,11 +43,16 @@ export function scanElements(
   const cursors = new ScanCursors();
 
   function answer({ length }: Elements, page: Page, { pattern }: Options, reply: Reply): void {
+    const found = allMatching(pattern, page.elements, ({ name }) => name);
+    if (found === undefined) {
+      reply.error(TOO_SLOW_PATTERN);
+      return;
+    }
     const last = page.elements.at(-1);
     const isOver = page.isLast || last === undefined || page.elements.length === length;
     reply.list(2);
     reply.bulk(isOver ? "0" : String(cursors.cursorFor(last.name)));
-    reply.bulks(page.elements.filter(({ name }) => matches(pattern, name)).flatMap(textsOf));
+    reply.bulks(found.flatMap(textsOf));
   }
 
   return ([key = "", text, ...words]: readonly ByteString[]): Action => {

@@ -4,7 +4,7 @@ import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, now, unknownPart } from "../action.ts";
 import type { NameKind } from "../channels/names.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
-import { matches } from "../glob.ts";
+import { allMatching, TOO_SLOW_PATTERN } from "../glob.ts";
 import { mayHaveEvents } from "../notifications.ts";
 import type { Session } from "../session.ts";
 import { LONG_CHANNEL } from "../subscriptions.ts";
@@ -52,9 +52,11 @@ function list(
   kind: NameKind,
   [pattern = "*"]: readonly ByteString[],
 ): Action {
-  return now((reply) =>
-    reply.bulks([...channels.all(kind).keys()].filter((name) => matches(pattern, name))),
-  );
+  return now((reply) => {
+    const found = allMatching(pattern, [...channels.all(kind).keys()], (name) => name);
+    if (found === undefined) reply.error(TOO_SLOW_PATTERN);
+    else reply.bulks(found);
+  });
 }
 
 function count(channels: PublishChannels, kind: NameKind, names: readonly ByteString[]): Action {
