@@ -34,7 +34,7 @@ export interface Reader {
   choice<Value>(values: readonly (Value | undefined)[]): Value;
 }
 
-interface Codec<Read, Written, R, W> {
+export interface Codec<Read, Written, R, W> {
   readonly write: (writer: W, value: Written) => void;
   readonly read: (reader: R) => Read;
 }
