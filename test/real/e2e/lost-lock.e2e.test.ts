@@ -1,14 +1,15 @@
 /** Tests which processes end when `raft-kv lock` loses its lock. No cluster is needed for that. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { listedByPs } from "../../../server/node/program/processes.ts";
 import { runProgram } from "../../../server/node/program/run-program.ts";
-import { PATIENCE_MS, until } from "../support/cluster-process.ts";
 
-/** Writes its process id to the file in `$0`, and works longer than the test waits. */
+/** Writes its process id to the pipe in `$0`, and works until it is ended. */
 const WORK = `sh -c 'echo $$ > "$0"; exec sleep 20' "$0"`;
 const TERMINATED = 143;
 
@@ -17,12 +18,12 @@ async function outlivesLock(starter: readonly string[], script: string): Promise
   const folder = mkdtempSync(join(tmpdir(), "raft-kv-lock-"));
   try {
     const file = join(folder, "pid");
-    writeFileSync(file, "");
+    execFileSync("mkfifo", [file]);
     const lock = new AbortController();
     const words = [...starter, "sh", "-c", script, file];
     const ended = runProgram(words, { RAFT_KV_LOCK: folder }, lock.signal);
-    const wait = { what: "the work begins", limitMs: PATIENCE_MS };
-    const work = await until(wait, () => Number(readFileSync(file, "latin1")) || undefined);
+    const work = Number(await readFile(file, "latin1"));
+    assert.ok(work > 0);
     lock.abort();
     assert.equal(await ended, TERMINATED);
     const isRunning = listedByPs().some(({ pid }) => pid === work);
