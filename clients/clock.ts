@@ -24,3 +24,8 @@ export const systemClock: ClientClock = {
     return () => clearTimeout(timer);
   },
 };
+
+/** Returns milliseconds since 1970, only to compare them with the times in an imported file. */
+export function wallTimeMs(): number {
+  return Date.now();
+}

@@ -14,7 +14,7 @@ import {
 } from "../import/record.ts";
 import type { Key } from "../key.ts";
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
-import { type Context, complain, EXIT } from "./context.ts";
+import { type ClientIo, type Context, complain, EXIT } from "./context.ts";
 import { OutputError, write } from "./output.ts";
 import { Progress } from "./progress.ts";
 import { shown, shownJson, typedKey, typedPrefix } from "./text.ts";
@@ -100,7 +100,8 @@ export async function importKeys(
     return `${counted(written)} written up to ${unit} ${line}${others}${leftOut(done)}${as}`;
   };
   try {
-    for await (done of client.importLines(io.stdin, options)) await progress.tell(told());
+    const input = await checkedInput(io, fromLine, options);
+    for await (done of client.importLines(input, options)) await progress.tell(told());
   } catch (error) {
     const isRefused = error instanceof InvalidArgumentError;
     if (isRefused && done.form === "") return await refuseFile(context, error);
@@ -131,9 +132,22 @@ function selectionOf(values: Values): SnapshotSelection {
   return { stringsOnly: values["strings-only"], database };
 }
 
-function leftOut({ leased, others = 0 }: Pick<ImportProgress, "leased" | "others">): string {
-  const withLease = leased > 0 ? `, ${leased} with a lease left out` : "";
-  return others > 0 ? `${withLease}, ${others} of other types left out` : withLease;
+function leftOut(counts: Pick<ImportProgress, "leased" | "others" | "expired">): string {
+  const { leased, others = 0, expired = 0 } = counts;
+  const told = (count: number, which: string) => (count > 0 ? `, ${count} ${which} left out` : "");
+  return told(leased, "with a lease") + told(others, "of other types") + told(expired, "expired");
+}
+
+/** Checks all records of a file first. A pipe can be read only once, so it is returned as it is. */
+async function checkedInput(
+  io: ClientIo,
+  fromLine: number,
+  selection: SnapshotSelection,
+): Promise<ClientIo["stdin"]> {
+  const again = io.stdinAgain?.();
+  if (again === undefined) return io.stdin;
+  for await (const _item of readImport(io.stdin, fromLine, selection));
+  return again;
 }
 
 async function refuseFile(context: Context, error: InvalidArgumentError) {
@@ -154,12 +168,13 @@ const SHOWN_RECORDS = 3;
 /** Reads all of a file, and shows what would be written first. */
 async function showImport(context: Context, fromLine: number, values: Values): Promise<number> {
   const { io, isJson } = context;
-  let [form, keys, leased, others] = ["", 0, 0, 0];
+  let [form, keys, leased, others, expired] = ["", 0, 0, 0, 0];
   try {
     for await (const item of readImport(io.stdin, fromLine, selectionOf(values))) {
       ({ form } = item);
       if (item.record === "leased") leased += 1;
       if (item.record === "other") others += 1;
+      if (item.record === "expired") expired += 1;
       if (item.record === undefined || typeof item.record === "string") continue;
       keys += 1;
       if (keys > SHOWN_RECORDS) continue;
@@ -172,8 +187,9 @@ async function showImport(context: Context, fromLine: number, values: Values): P
     if (error instanceof InvalidArgumentError) return await refuseFile(context, error);
     throw error;
   }
-  const found = isEmpty(form) ? NO_KEYS : `${form}: ${counted(keys)}${leftOut({ leased, others })}`;
+  const left = { leased, ...(others > 0 ? { others } : {}), ...(expired > 0 ? { expired } : {}) };
+  const found = isEmpty(form) ? NO_KEYS : `${form}: ${counted(keys)}${leftOut(left)}`;
   const text = `${found}; nothing was written`;
-  await new Progress(context).end(text, { form, keys, leased, ...(others > 0 ? { others } : {}) });
+  await new Progress(context).end(text, { form, keys, ...left });
   return EXIT.ok;
 }

@@ -21,6 +21,11 @@ export interface Terminal {
 export interface ClientIo {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly stdin: AsyncIterable<Uint8Array | string>;
+  /**
+   * If standard input is a file, returns its bytes a second time, to be read after `stdin` has
+   * ended.
+   */
+  readonly stdinAgain?: () => AsyncIterable<Uint8Array | string> | undefined;
   readonly stdout: OutputStream;
   readonly stderr: OutputStream;
   /**

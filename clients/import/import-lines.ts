@@ -56,6 +56,8 @@ export interface ImportProgress {
   readonly leased: number;
   /** With `stringsOnly`: the number of skipped values of other types. */
   readonly others?: number;
+  /** The number of skipped records whose time has ended since the export, if there are any. */
+  readonly expired?: number;
 }
 
 /** The functions of the client that an import needs. */
@@ -123,6 +125,7 @@ export async function* importLines(
     done.unit = place.unit;
     if (record === "leased") done.leased += 1;
     else if (record === "other") done.others = (done.others ?? 0) + 1;
+    else if (record === "expired") done.expired = (done.expired ?? 0) + 1;
     else if (record !== undefined) {
       if (!batch.hasRoomFor(record)) yield await flush(place.number - 1);
       batch.add(record);

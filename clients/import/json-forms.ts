@@ -7,6 +7,7 @@ import {
   type Fields,
   type Given,
   invalid,
+  type LeftOut,
   OWN_FORM,
   readOwn,
   textOrBytes,
@@ -15,11 +16,8 @@ import {
 
 export interface JsonForm {
   readonly name: string;
-  /**
-   * "leased" for a record with a lease, and undefined for one that did not exist any more during
-   * the export.
-   */
-  readonly read: (record: Fields, json: string) => Given | "leased" | undefined;
+  /** Undefined for a record that did not exist any more during the export. */
+  readonly read: (record: Fields, json: string) => Given | LeftOut | undefined;
 }
 
 const OWN: JsonForm = { name: OWN_FORM, read: readOwn };

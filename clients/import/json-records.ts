@@ -19,6 +19,9 @@ import { type Bytes, inText, linesOf, textOf } from "./text.ts";
 
 /** Other fields may follow the records, such as the header if a program has sorted them. */
 const END_OF_ANSWER = /^[^{}]*(?:\{[^{}]*\}[^{}]*)*\}\s*$/u;
+const NO_VALUES =
+  "no key has a value: etcdctl was run with --keys-only; if all values are empty, import the " +
+  "output of jq -c '.kvs[]'";
 const COMMENT = /^(?:#|\/[/*])/u;
 
 class JsonRecords {
@@ -38,7 +41,7 @@ class JsonRecords {
         );
       }
       const given = form.read(record, json);
-      const isWritten = given !== undefined && given !== "leased";
+      const isWritten = typeof given === "object";
       return { place, form: form.name, record: isWritten ? toRecord(place, given) : given };
     } catch (error) {
       throw error instanceof InvalidArgumentError ? badPlace(place, error.message) : error;
@@ -91,24 +94,28 @@ export async function* arrayItems(bytes: Bytes, opening: string, from: number): 
   const array = new ArrayReader(linesIn(opening) + 1);
   let number = 0;
   let left = opening.length;
+  let hasValues = false;
   for await (const text of textOf(bytes)) {
     const chunk = text.slice(left);
     left = Math.max(0, left - text.length);
     for (const element of array.take(chunk)) {
       number += 1;
+      hasValues ||= element.json.includes('"value"');
       if (number >= from) yield records.read(placeOf(number, element), element.json);
     }
   }
   if (array.rest === undefined) invalid("the array is not closed: the file is incomplete");
-  checkEnd(array.rest, isAnswer);
+  checkEnd(opening, array.rest, isAnswer);
+  // etcd omits empty values, so nothing else tells such a file from one of empty values.
+  if (isAnswer && number > 1 && !hasValues) invalid(NO_VALUES);
 }
 
 function placeOf(number: number, { line }: Element): Place {
   return { unit: "record", number, name: `record ${number} (line ${line})` };
 }
 
-function checkEnd(rest: string, isAnswer: boolean): void {
-  if (isAnswer && /"more"\s*:\s*true/u.test(rest)) {
+function checkEnd(opening: string, rest: string, isAnswer: boolean): void {
+  if (isAnswer && /"more"\s*:\s*true/u.test(opening + rest)) {
     invalid("the file does not contain all keys: etcdctl was run with --limit");
   }
   const isWhole = isAnswer ? END_OF_ANSWER.test(rest) : rest.trim() === "";

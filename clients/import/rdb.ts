@@ -3,10 +3,20 @@
  *
  * - Lists, hashes and other types are errors, because skipped ones might not be noticed in time,
  *   unless the caller wants only the strings.
- * - A key keeps the remaining time that it had when the snapshot was made.
+ * - A key ends at its wall-clock time, as in a Redis that loads the file.
+ * - The checksum and whatever follows it come last, so no record is certain before the end.
  */
+import { wallTimeMs } from "../clock.ts";
+import { crc64 } from "./crc64.ts";
 import { passOver } from "./rdb-values.ts";
-import { invalid, ONE_DATABASE, type SnapshotSelection, STRINGS_ALONE } from "./record.ts";
+import {
+  invalid,
+  type LeftOut,
+  ONE_DATABASE,
+  type SnapshotSelection,
+  STRINGS_ALONE,
+  TAKE_SNAPSHOT,
+} from "./record.ts";
 
 export interface RedisString {
   readonly key: Uint8Array;
@@ -38,33 +48,31 @@ const KINDS: ReadonlyMap<string, readonly number[]> = new Map([
 ]);
 
 const HEADER_BYTES = 9;
+const CHECKSUM_BYTES = 8;
+/** Earlier versions of the format have no checksum. */
+const CHECKSUM_VERSION = 5;
+/** `redis-cli --rdb -` leaves the mark that ended the transfer. Other tools add padding. */
+const HARMLESS_END = /^(?:[0-9a-f]{40})?[\s\0]*$/u;
+const REST_BYTES_MAX = 1024 * 1024;
+/** LZF makes this many bytes of one at most. */
+const PACKING_MAX = 88;
+const APPEND_ONLY = `so the snapshot in it has old values; ${TAKE_SNAPSHOT}`;
 const DAMAGED = "the snapshot is damaged";
 const text = new TextDecoder();
 
-/**
- * Returns all strings in a file that begins with REDIS, and with `stringsOnly` "other" for each
- * value of another type.
- */
+/** Returns the strings in a file that begins with REDIS, and why each other key is left out. */
 export function* stringsIn(
   file: Uint8Array,
   { stringsOnly = false, database: wanted }: SnapshotSelection,
-): Generator<RedisString | "other", void, undefined> {
+): Generator<RedisString | LeftOut, void, undefined> {
   const reader = new Reader(file);
-  reader.take(HEADER_BYTES);
-  let madeAtMs = 0;
+  const version = Number(text.decode(reader.take(HEADER_BYTES)).slice("REDIS".length));
+  if (!(version > 0)) invalid(DAMAGED);
   let database: number | undefined;
   let endsAtMs: number | undefined;
   let found = false;
-  for (;;) {
-    const operation = reader.byte();
-    if (operation === END) {
-      if (wanted !== undefined && !found) invalid(`it has no keys in database ${wanted}`);
-      return;
-    }
-    if (operation === AUX) {
-      const [name, value] = [text.decode(reader.string()), text.decode(reader.string())];
-      if (name === "ctime") madeAtMs = Number(value) * 1_000;
-    } else if (operation === DATABASE) {
+  for (let operation = reader.byte(); operation !== END; operation = reader.byte()) {
+    if (operation === DATABASE) {
       const next = reader.length();
       if (database !== undefined && wanted === undefined) {
         invalid(`it has keys of the databases ${database} and ${next}, ${ONE_DATABASE}`);
@@ -73,29 +81,58 @@ export function* stringsIn(
       found ||= next === wanted;
     } else if (operation === ENDS_AT_MS) endsAtMs = reader.whole(8);
     else if (operation === ENDS_AT_S) endsAtMs = reader.whole(4) * 1_000;
-    else if (operation === FREQUENCY) reader.take(1);
-    else if (operation === IDLE) reader.length();
-    else if (operation === FUNCTION) reader.string();
-    else if (operation === SIZES || operation === SLOT_SIZES) {
-      for (let count = operation === SIZES ? 2 : 3; count > 0; count -= 1) reader.length();
-    } else if (operation > TYPE_LAST) {
-      invalid("the snapshot contains data of a module, or of a newer Redis");
-    } else {
+    else if (operation > TYPE_LAST) passOverNote(operation, reader);
+    else {
       const key = reader.string();
+      const ttlMs = endsAtMs === undefined ? undefined : endsAtMs - wallTimeMs();
+      endsAtMs = undefined;
+      const isExpired = ttlMs !== undefined && ttlMs <= 0;
       const isWanted = wanted === undefined || database === wanted;
-      if (!isWanted || operation !== STRING) {
-        if (isWanted && !stringsOnly) refuseKind(operation, key);
-        if (operation === STRING) reader.string();
-        else passOver(operation, reader);
-        endsAtMs = undefined;
-        if (isWanted) yield "other";
+      if (operation === STRING) {
+        const value = reader.string();
+        if (isWanted) yield isExpired ? "expired" : { key, value, ttlMs };
         continue;
       }
-      const value = reader.string();
-      const leftMs = endsAtMs === undefined ? undefined : Math.max(1, endsAtMs - madeAtMs);
-      endsAtMs = undefined;
-      yield { key, value, ttlMs: leftMs };
+      if (isWanted && !isExpired && !stringsOnly) refuseKind(operation, key);
+      passOver(operation, reader);
+      if (isWanted) yield isExpired ? "expired" : "other";
     }
+  }
+  if (version >= CHECKSUM_VERSION) checkSum(reader);
+  checkRest(reader.unread);
+  if (wanted !== undefined && !found) invalid(`it has no keys in database ${wanted}`);
+}
+
+/** Passes over a part of the file that is neither a key nor its expiry. */
+function passOverNote(operation: number, reader: Reader): void {
+  if (operation === AUX) {
+    const [name, value] = [text.decode(reader.string()), text.decode(reader.string())];
+    // Since Redis 7, the later writes are in other files, so this one looks complete.
+    if (name === "aof-base" && value === "1") {
+      invalid(`this is the base of an append-only log of Redis, ${APPEND_ONLY}`);
+    }
+  } else if (operation === FREQUENCY) reader.take(1);
+  else if (operation === IDLE) reader.length();
+  else if (operation === FUNCTION) reader.string();
+  else if (operation === SIZES || operation === SLOT_SIZES) {
+    for (let count = operation === SIZES ? 2 : 3; count > 0; count -= 1) reader.length();
+  } else invalid("the snapshot contains data of a module, or of a newer Redis");
+}
+
+/** A server with `rdbchecksum no` writes zeros. */
+function checkSum(reader: Reader): void {
+  const covered = reader.read;
+  const stored = reader
+    .take(CHECKSUM_BYTES)
+    .reduceRight((sum, byte) => sum * 256n + BigInt(byte), 0n);
+  if (stored !== 0n && stored !== crc64(covered)) invalid(`${DAMAGED}: its checksum is wrong`);
+}
+
+function checkRest(rest: Uint8Array): void {
+  const begin = text.decode(rest.subarray(0, REST_BYTES_MAX));
+  if (/^(?:\*\d|#TS:)/u.test(begin)) invalid(`this is an append-only log of Redis, ${APPEND_ONLY}`);
+  if (rest.length > REST_BYTES_MAX || !HARMLESS_END.test(begin)) {
+    invalid("there is other data after the end of the snapshot; import one file at a time");
   }
 }
 
@@ -110,6 +147,14 @@ class Reader {
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
+  }
+
+  get read(): Uint8Array {
+    return this.#bytes.subarray(0, this.#at);
+  }
+
+  get unread(): Uint8Array {
+    return this.#bytes.subarray(this.#at);
   }
 
   take(length: number): Uint8Array {
@@ -150,6 +195,7 @@ class Reader {
     if (first < 0x40) return [low, false];
     if (first < 0x80) return [low * 256 + this.byte(), false];
     if (first >= 0xc0) return [low, true];
+    if (first > 0x81) invalid(DAMAGED);
     const bytes = this.take(first === 0x81 ? 8 : 4);
     return [bytes.reduce((sum, byte) => sum * 256 + byte, 0), false];
   }
@@ -164,6 +210,7 @@ class Reader {
 
 /** Unpacks LZF: bytes that are copied unchanged, and references to earlier output. */
 function unpacked(packed: Uint8Array, length: number): Uint8Array {
+  if (length > packed.length * PACKING_MAX) invalid(DAMAGED);
   const full = new Uint8Array(length);
   let [from, to] = [0, 0];
   const next = () => packed[from++] ?? invalid(DAMAGED);

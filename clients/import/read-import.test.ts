@@ -1,9 +1,19 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { Readable } from "node:stream";
+import { beforeEach, mock, test } from "node:test";
+import { InvalidArgumentError } from "../errors.ts";
 import { readImport } from "./read-import.ts";
 import type { SnapshotSelection } from "./record.ts";
 
 const ENCODER = new TextEncoder();
+/** The time at which `SNAPSHOT` was saved, which is before all expiries in the other snapshots. */
+const SAVED_MS = 0x6b2cc863 * 1_000;
+
+let nowMs = SAVED_MS;
+mock.method(Date, "now", () => nowMs);
+beforeEach(() => {
+  nowMs = SAVED_MS;
+});
 
 /**
  * Returns the records to write and the detected format. `step` is the number of bytes in each piece
@@ -113,6 +123,12 @@ test("an answer of etcd is read in whatever order a program has put its fields",
   }
   const part = `{${records},${HEADER},"more":true,"count":9}`;
   await assert.rejects(read(part), /does not contain all keys/u);
+  await assert.rejects(read(`{"more":true,${records}}`), /does not contain all keys/u);
+});
+
+test("an answer of etcd without values is not taken for one with empty values", async () => {
+  const keysOnly = ETCD.replaceAll(/,"value":"[^"]*"/gu, "");
+  await assert.rejects(read(keysOnly), { message: /^no key has a value: .* --keys-only;/u });
 });
 
 test("what redis-dump prints keeps its time, with and without base64", async () => {
@@ -179,6 +195,72 @@ test("the strings of a snapshot of Redis are read, and nothing else is passed ov
   const list = file.with(color - 1, 18);
   const message = "color is a list, but raft-kv stores only strings";
   await assert.rejects(read(list), { message });
+});
+
+/** Returns the refusal of a snapshot, which must come before its first record. */
+async function refusalOf(...parts: readonly (Uint8Array | string)[]): Promise<string> {
+  const items = readImport(Readable.from(parts));
+  const error = await items.next().then(
+    () => assert.fail("a record was returned"),
+    (thrown: unknown) => thrown,
+  );
+  assert.ok(error instanceof InvalidArgumentError, String(error));
+  return error.message;
+}
+
+/** Returns a snapshot as a server with `rdbchecksum no` writes it. */
+function unsummed(snapshot: string): Buffer {
+  const file = Buffer.from(snapshot, "base64");
+  return file.fill(0, file.length - 8);
+}
+
+test("a snapshot with any changed bit, or without its end, is refused as a whole", async () => {
+  const file = Uint8Array.from(Buffer.from(SNAPSHOT, "base64"));
+  for (const [at, byte] of file.entries()) {
+    for (let bit = 1; bit < 256; bit *= 2) await refusalOf(file.with(at, byte ^ bit));
+    if (at > "REDIS".length) {
+      assert.equal(await refusalOf(file.subarray(0, at)), "the snapshot is incomplete");
+    }
+  }
+  const glue = file.with(Buffer.from(file).indexOf("blue"), "g".charCodeAt(0));
+  assert.equal(await refusalOf(glue), "the snapshot is damaged: its checksum is wrong");
+  // A compressed string of one byte that claims a length of 2^56.
+  const huge = Buffer.from("REDIS0010\0\x01k\xc3\x01\x81\x01\0\0\0\0\0\0\0\0", "latin1");
+  assert.equal(await refusalOf(huge), "the snapshot is damaged");
+});
+
+test("a snapshot may lack its checksum, and may end with the mark of redis-cli", async () => {
+  const file = Buffer.from(SNAPSHOT, "base64");
+  const expected = await read(file);
+  const version4 = Buffer.concat([Buffer.from("REDIS0004"), file.subarray(9, -8)]);
+  const ends = ["2bc8ada2100a3ec579d735d341a53fb402a1db86", "\n", "\0\0\0"];
+  const longer = ends.map((end) => Buffer.concat([file, Buffer.from(end)]));
+  for (const other of [unsummed(SNAPSHOT), version4, ...longer]) {
+    assert.deepEqual(await read(other), expected);
+  }
+});
+
+test("the snapshot of an append-only log is refused, with or without the later writes", async () => {
+  const file = Buffer.from(SNAPSHOT, "base64");
+  const later = "*2\r\n$3\r\nDEL\r\n$5\r\ncolor\r\n";
+  const log = /^this is an append-only log of Redis, .* redis-cli --rdb FILE$/u;
+  assert.match(await refusalOf(file, later), log);
+  assert.match(await refusalOf(file, `#TS:1700000000\r\n${later}`), log);
+  const base = unsummed(SNAPSHOT);
+  base[base.indexOf("aof-base") + "aof-base".length + 1] = 1;
+  assert.match(await refusalOf(base), /^this is the base of an append-only log of Redis/u);
+  assert.match(await refusalOf(file, file), /^there is other data after the end of the snapshot/u);
+});
+
+test("a key of a snapshot ends at its time, however old the snapshot is", async () => {
+  const soon = async () => (await read(Buffer.from(SNAPSHOT, "base64"))).records[1];
+  nowMs += 4_000_000;
+  assert.deepEqual(await soon(), ["soon", "x", 994_844]);
+  nowMs += 994_844;
+  assert.equal(await soon(), "expired");
+  // An expired set, with the time in seconds as before Redis 2.6, is no reason for a refusal.
+  const set = Buffer.from("REDIS0002\xfd\x01\0\0\0\x02\x01k\x01\x01a\xff", "latin1");
+  assert.deepEqual((await read(set)).records, ["expired"]);
 });
 
 /**
@@ -349,6 +431,21 @@ test("the time of a record that somebody wrote by hand is kept or refused", asyn
   }
 });
 
+test("an exported key ends at its time, however old the export is", async () => {
+  const line = (ending: string) => `{"key":"a","value":"1",${ending}}\n`;
+  const exported = line(`"ttlMs":5000,"expiresAt":${SAVED_MS + 5_000}`);
+  for (const [laterMs, record] of [
+    [-60_000, ["a", "1", 5_000]],
+    [3_000, ["a", "1", 2_000]],
+    [5_000, "expired"],
+  ] as const) {
+    nowMs = SAVED_MS + laterMs;
+    assert.deepEqual((await read(exported)).records, [record]);
+  }
+  assert.deepEqual((await read(line(`"expiresAt":${nowMs + 7}`))).records, [["a", "1", 7]]);
+  await assert.rejects(read(line('"expiresAt":"2030-01-01"')), /its expiresAt is not in milli/u);
+});
+
 test("what is not known is refused by name", async () => {
   const refused: readonly (readonly [string | Uint8Array, RegExp])[] = [
     ['{"color":"blue","size":"10"}', /^line 1: it has no key; import takes what/u],
@@ -375,6 +472,8 @@ test("what is not known is refused by name", async () => {
     ['key,value\na,"b\n', /^line 2: a quote is never closed$/u],
     [Buffer.from("key,value\na,\xe9\n", "latin1"), /^this is not UTF-8; save it as UTF-8/u],
     [Buffer.from('{"key":"a","value":"\xe9"}', "latin1"), /^line 1: it is not UTF-8$/u],
+    [Buffer.from("key,value\na,\ud800\n", "utf16le"), /^the file begins as UTF-16, but is dam/u],
+    [Buffer.from("key,value\na,12", "utf16le").subarray(0, -1), /damaged or incomplete$/u],
     [Uint8Array.of(0x1f, 0x8b, 8, 0), /^this is compressed: gunzip/u],
     [`\u0001${"\0".repeat(20)}{"backup":1,`, /^this is a backup, which begins a new cluster/u],
     [

@@ -4,7 +4,7 @@
  */
 import { findHeader } from "./csv.ts";
 import { arrayItems, lineItems } from "./json-records.ts";
-import { FORMS, invalid, type ReadItems, type SnapshotSelection } from "./record.ts";
+import { FORMS, invalid, type ReadItems, type SnapshotSelection, TAKE_SNAPSHOT } from "./record.ts";
 import { snapshotItems } from "./redis-records.ts";
 import { tableItems } from "./table-records.ts";
 import { both, inUtf8 } from "./text.ts";
@@ -17,7 +17,7 @@ const OTHERS: readonly (readonly [mark: string, at: number, advice: string])[] =
   ['{"backup":', 21, "a backup, which begins a new cluster: raft-kv server --restore FILE"],
   ["\x1f\x8b", 0, "compressed: gunzip -c FILE | raft-kv import"],
   ["PK\x03\x04", 0, "a workbook, or another archive: save it as CSV"],
-  ["*2\r\n$6\r\nSELECT", 0, "a log of Redis: take a snapshot of the server: redis-cli --rdb FILE"],
+  ["*2\r\n$6\r\nSELECT", 0, `a log of Redis: ${TAKE_SNAPSHOT}`],
   ["\xed\xda\x0c\xed", 16, "a snapshot of etcd: use etcdctl get --prefix '' -w json"],
   ['"ClusterID" : ', 0, "a list of etcd's fields: use etcdctl get --prefix '' -w json"],
 ];

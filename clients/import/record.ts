@@ -2,6 +2,7 @@
  * A checked record that can be written, and the parser for the format of `raft-kv export`. JSON
  * values stay text, so that large numbers keep all their digits.
  */
+import { wallTimeMs } from "../clock.ts";
 import { LIMITS } from "../contract.ts";
 import { A_DURATION, durationMs } from "../duration.ts";
 import { fromBase64, toKey } from "../entry.ts";
@@ -39,16 +40,19 @@ export interface ImportedRecord extends Given {
   readonly members: string;
 }
 
+/**
+ * Why a record is left out: it has a lease, it is a value of Redis that is no string, or its time
+ * has ended since the file was written.
+ */
+export type LeftOut = "leased" | "other" | "expired";
+
 /** The content of the file at one place. */
 export interface ReadItem {
   readonly place: Place;
   /** The recognized format, as a text. */
   readonly form: string;
-  /**
-   * "leased" for a record with a lease, "other" for a value of Redis that is no string; undefined
-   * if there is nothing to write.
-   */
-  readonly record: ImportedRecord | "leased" | "other" | undefined;
+  /** Undefined if there is no record at this place. */
+  readonly record: ImportedRecord | LeftOut | undefined;
 }
 
 export type ReadItems = AsyncGenerator<ReadItem, void, undefined>;
@@ -72,6 +76,7 @@ export function badPlace({ name }: Place, why: string): InvalidArgumentError {
 export class KeyExistsError extends InvalidArgumentError {}
 
 export const STRINGS_ALONE = "but raft-kv stores only strings";
+export const TAKE_SNAPSHOT = "take a snapshot of the server: redis-cli --rdb FILE";
 export const ONE_DATABASE = "but raft-kv has only one";
 
 /** Which records of a Redis snapshot are imported. Undefined: all, or none if some cannot be. */
@@ -123,12 +128,17 @@ export function inOrder(bytes: Uint8Array): string {
 }
 
 /** `json` is the text that the record was parsed from. */
-export function readOwn(record: Fields, json: string): Given | "leased" {
+export function readOwn(record: Fields, json: string): Given | LeftOut {
   const key = keyOf(record);
   const ttlMs = timeLeft(record);
-  if (record["lease"] !== undefined) return "leased";
-  const ending = ttlMs === undefined ? {} : { ttlMs };
-  return { key, ...valueIn(record, json), ...ending };
+  const { lease, expiresAt } = record;
+  if (lease !== undefined) return "leased";
+  const given = { key, ...valueIn(record, json) };
+  if (expiresAt === undefined) return { ...given, ttlMs };
+  if (!Number.isSafeInteger(expiresAt)) invalid("its expiresAt is not in milliseconds since 1970");
+  // `ttlMs` is the time that was left at the export, so a clock that is behind adds nothing to it.
+  const leftMs = Math.min(Number(expiresAt) - wallTimeMs(), ttlMs ?? Number.POSITIVE_INFINITY);
+  return leftMs > 0 ? { ...given, ttlMs: leftMs } : "expired";
 }
 
 /** An export has `ttlMs`. Records that were written by hand may have `ttl`, as in a transaction. */
@@ -155,12 +165,24 @@ function valueIn(record: Fields, json: string): Pick<Given, "value" | "type"> {
   const { value, text, type = typeof value === "string" ? "text" : "json" } = record;
   if (value === undefined) return invalid("it has no value");
   if (type === "json") {
-    return { type, value: typeof text === "string" ? text : memberText(json, "value") };
+    return {
+      type,
+      value: typeof text === "string" ? checkedJson(text) : memberText(json, "value"),
+    };
   }
   if (typeof value !== "string") return invalid("its value is not a string");
   if (type === "text") return { type, value };
   if (type !== "binary") return invalid("its type is not text, json or binary");
   return { type, value: fromBase64(value) ?? invalid("its value is not base64") };
+}
+
+function checkedJson(text: string): string {
+  try {
+    JSON.parse(text);
+    return text;
+  } catch {
+    return invalid("the value is not JSON");
+  }
 }
 
 /**

@@ -3,6 +3,7 @@ import { InvalidArgumentError } from "../errors.ts";
 import { type RedisString, stringsIn } from "./rdb.ts";
 import {
   badPlace,
+  type LeftOut,
   type ReadItem,
   type ReadItems,
   type SnapshotSelection,
@@ -28,6 +29,8 @@ export async function* snapshotItems(
     file.set(chunk, at);
     at += chunk.length;
   }
+  // Damage may show only at the end, and must be found before the first record is written.
+  for (const _record of stringsIn(file, selection));
   let number = 0;
   for (const record of stringsIn(file, selection)) {
     number += 1;
@@ -35,9 +38,9 @@ export async function* snapshotItems(
   }
 }
 
-function read(number: number, found: RedisString | "other"): ReadItem {
+function read(number: number, found: RedisString | LeftOut): ReadItem {
   const place = { unit: "record", number, name: `record ${number}` } as const;
-  if (found === "other") return { place, form: FORM, record: "other" };
+  if (typeof found === "string") return { place, form: FORM, record: found };
   const { key, value, ttlMs } = found;
   try {
     const record = toRecord(place, { key: textOrBytes(key), ...typedValue(value), ttlMs });

@@ -34,11 +34,24 @@ export async function* inUtf8(
     ({ decode } = opened);
     if (opened.rest.length > 0) yield opened.rest;
   }
+  decode?.();
   if (head !== undefined) head = openText(head).rest;
   if (head !== undefined && head.length > 0) yield head;
 }
 
-type Decode = (bytes: Uint8Array) => string;
+/** Decodes the next piece. Without one, it checks that the text has ended between characters. */
+type Decode = (bytes?: Uint8Array) => string;
+
+function strictDecoder(encoding: string, refusal: string): Decode {
+  const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
+  return (bytes) => {
+    try {
+      return decoder.decode(bytes, { stream: bytes !== undefined });
+    } catch {
+      return invalid(refusal);
+    }
+  };
+}
 
 /**
  * Returns the text after the byte order mark in UTF-8, and the decoder for the rest if it is not
@@ -50,8 +63,7 @@ function openText(head: Uint8Array): { readonly rest: Uint8Array; readonly decod
   const encoding = marked ?? encodingOf(head);
   const rest = head.subarray(mark.length);
   if (encoding === "utf-8") return { rest };
-  const decoder = new TextDecoder(encoding);
-  const decode = (bytes: Uint8Array) => decoder.decode(bytes, { stream: true });
+  const decode = strictDecoder(encoding, "the file begins as UTF-16, but is damaged or incomplete");
   return { rest: encoder.encode(decode(rest)), decode };
 }
 
@@ -102,14 +114,8 @@ export function inText(bytes: Uint8Array, place: Place): string {
 
 /** Decodes the bytes in pieces that end between characters. */
 export async function* textOf(bytes: Bytes): AsyncGenerator<string, void, undefined> {
-  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-  const decode = (chunk?: Uint8Array) => {
-    try {
-      return decoder.decode(chunk, { stream: chunk !== undefined });
-    } catch {
-      return invalid("this is not UTF-8; save it as UTF-8 (in a spreadsheet: CSV UTF-8)");
-    }
-  };
+  const advice = "save it as UTF-8 (in a spreadsheet: CSV UTF-8)";
+  const decode = strictDecoder("utf-8", `this is not UTF-8; ${advice}`);
   for await (const chunk of bytes) yield decode(chunk);
   yield decode();
 }

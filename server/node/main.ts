@@ -4,13 +4,14 @@
  * 0 done, 1 failed, 2 wrong settings; the client commands say more in their help. Each part is
  * loaded when it is wanted: a node that was killed has to be back within a second.
  */
-import { fstatSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
 import type { ClientIo } from "../../clients/cli/cli.ts";
 import { readControlFile } from "./dev/control-file.ts";
 import { nodeVersionProblem } from "./node-version.ts";
 import { runProgram } from "./program/run-program.ts";
+import { standardInput, standardInputAgain } from "./standard-input.ts";
 import { onStopSignal } from "./stop-signal.ts";
 
 const OWN_OPTIONS: ReadonlySet<string> = new Set(["-h", "--help", "-v", "--version"]);
@@ -87,7 +88,13 @@ function clientIo(): ClientIo {
   const terminal = () => (isTerminal ? { input: process.stdin, output: stdout } : undefined);
   const otherCommands = async () => (await import("./settings/cli-help.ts")).processCommands();
   const backupFiles = async () => (await import("./backup/backup-files.ts")).backupFiles;
-  const streams = { stdin: standardInput(), stdout, stderr, terminal };
+  const streams = {
+    stdin: standardInput(),
+    stdinAgain: standardInputAgain,
+    stdout,
+    stderr,
+    terminal,
+  };
   const ports = { run: runProgram, otherCommands, backupFiles, interrupted };
   return { env, ...streams, devEndpoints, ...ports };
 }
@@ -100,12 +107,6 @@ function interrupted(): AbortSignal {
     controller.abort();
   });
   return controller.signal;
-}
-
-/** Node takes a directory for an empty file: `raft-kv put KEY - < DIRECTORY` would empty a key. */
-async function* standardInput(): AsyncGenerator<Uint8Array | string> {
-  if (fstatSync(0).isDirectory()) throw new Error("it is a directory");
-  yield* process.stdin;
 }
 
 /** Node's own code for a program that waits for what never comes. */

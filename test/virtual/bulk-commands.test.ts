@@ -97,6 +97,15 @@ test("an import that ends early names the line, and how to go on", async () => {
   assert.deepEqual(await run(["get", "k120"]), [0, "other\n", ""]);
 });
 
+test("an import says how many keys had expired", async () => {
+  const file = '{"key":"a","value":"1"}\n{"key":"b","value":"1","ttlMs":5000,"expiresAt":1}\n';
+  const about = "raft-kv export: 1 key, 1 expired left out; nothing was written\n";
+  assert.deepEqual(await run(["import", "--dry-run"], file), [0, "a\t1\n", about]);
+  const told = "1 key written up to line 2, 1 expired left out\n";
+  assert.deepEqual(await run(["import"], file), [0, "", told]);
+  assert.deepEqual(await run(["list", "--count"]), [0, "1\n", ""]);
+});
+
 test("an import says what it took the file for, and shows it before with --dry-run", async () => {
   const records = ["a", "b", "c", "d"].map((key) => ({ key, flags: 0, value: "Ymx1ZQ==" }));
   const file = JSON.stringify(records, null, 2);

@@ -77,7 +77,8 @@ const VALUES: readonly (readonly [Key, string | Uint8Array, "text" | "json" | "b
   ["long", "x".repeat(1_000_000), "text"],
 ];
 
-test("what is exported and imported is the same, byte by byte", async () => {
+test("what is exported and imported is the same, byte by byte", async (t) => {
+  t.mock.method(Date, "now", () => gateway.clocks.wallTimeMs);
   for (const [key, value, type] of VALUES) await client.put(key, value, { type });
   await client.put("ends", "soon", { ttlMs: 60_000 });
   const lease = await client.lease();

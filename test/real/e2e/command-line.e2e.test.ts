@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type Server as TcpServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { createServer as createTlsServer } from "node:tls";
 import { PATIENCE_MS, serverScript, withCluster } from "../support/cluster-process.ts";
@@ -12,9 +15,9 @@ interface Answer {
   readonly complaints: string;
 }
 
-/** Runs a complete command line in a shell. */
-function type(line: string): Promise<Answer> {
-  const command = `node ${serverScript()} ${line}`;
+/** Runs a complete command line in a shell, after the commands in `before`. */
+function type(line: string, before = ""): Promise<Answer> {
+  const command = `${before} node ${serverScript()} ${line}`;
   return new Promise((resolve) => {
     execFile("sh", ["-c", command], { timeout: PATIENCE_MS }, (error, output, complaints) => {
       resolve({ code: Number(error?.code ?? 0), output, complaints });
@@ -63,6 +66,27 @@ test("a full disk and a directory are not taken for what they are not", async ()
     const refused = await type(`put a - ${endpoint} < /`);
     assert.deepEqual([refused.code, refused.output], [2, ""]);
     assert.equal((await type(`get a ${endpoint}`)).output, "1\n");
+  });
+});
+
+test("a file is checked to its end before its first record is imported", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "raft-kv-import-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "keys.ndjson");
+  const lines = Array.from({ length: 300 }, (_, at) => `{"key":"k${at}","value":"1"}\n`).join("");
+  await withCluster({ nodes: 1 }, async (cluster) => {
+    const endpoint = `-e ${cluster.node(1).client}`;
+    writeFileSync(file, `${lines}{"key":"cut`);
+    const refused = await type(`import ${endpoint} < ${file}`);
+    assert.equal(refused.code, 3);
+    assert.match(refused.complaints, /^line 301: it is not JSON/u);
+    // The second pass begins where the first did, and finds none of the keys.
+    writeFileSync(file, `a title\n${lines}`);
+    const imported = await type(`import ${endpoint}`, `exec < ${file}; read -r title;`);
+    assert.deepEqual(
+      [imported.code, imported.complaints],
+      [0, "300 keys written up to line 300\n"],
+    );
   });
 });
 
