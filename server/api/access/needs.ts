@@ -12,6 +12,7 @@ import {
   type NestedTransaction,
   type Operation,
   type Run,
+  rightsOf,
   type Step,
   type Transaction,
 } from "../../kv/index.ts";
@@ -149,10 +150,8 @@ function ofNested<Part>(
   text: Text<Part>,
   isMet: Visit,
 ): Need | undefined {
-  const needOf = (right: Right, keys: Keys<Part>): Need =>
-    "key" in keys ? { right, key: text(keys.key) } : rangeNeed(right, keys, text);
   const compared = first(
-    compares.map(({ keys }) => needOf("read", keys)),
+    compares.map(({ keys }) => needOf("read", keys, text)),
     isMet,
   );
   if (compared !== undefined) return compared;
@@ -164,70 +163,20 @@ function ofNested<Part>(
     }
     const keys = operation.kind === "put" ? { key: operation.key } : operation.keys;
     const isRead = operation.kind === "read";
-    const needs = isRead || operation.wantPrevious ? [needOf("read", keys)] : [];
-    const need = first(isRead ? needs : [needOf("write", keys), ...needs], isMet);
+    const needs = isRead || operation.wantPrevious ? [needOf("read", keys, text)] : [];
+    const need = first(isRead ? needs : [needOf("write", keys, text), ...needs], isMet);
     if (need !== undefined) return need;
   }
   return undefined;
 }
 
 function ofOperation<Part>(operation: Operation<Part>, text: Text<Part>, isMet: Visit) {
-  switch (operation.kind) {
-    case "put":
-    case "delete": {
-      const key = text(operation.key);
-      const isShown = operation.wantPrevious || operation.condition.kind !== "none";
-      return first([{ right: "write", key }, ...(isShown ? [reads(key)] : [])], isMet);
-    }
-    case "get":
-      return first([reads(text(operation.key))], isMet);
-    case "range":
-      return first([rangeNeed("read", operation, text)], isMet);
-    case "delete-range":
-      return first([rangeNeed("write", operation, text)], isMet);
-    case "move-item":
-    case "copy":
-    case "rename": {
-      const [key, to] = [text(operation.key), text(operation.to)];
-      const needs: Need[] = [reads(key), reads(to), { right: "write", key: to }];
-      if (operation.kind !== "copy") needs.push({ right: "write", key });
-      return first(needs, isMet);
-    }
-    case "set-expiry":
-      return first([{ right: "write", key: text(operation.key) }], isMet);
-    case "add":
-    case "append":
-    case "add-decimal":
-    case "set-range":
-    case "set-bit": {
-      const key = text(operation.key);
-      return first([{ right: "write", key }, reads(key)], isMet);
-    }
-    case "elements":
-    case "rank":
-    case "describe":
-    case "read-stream":
-      return first([reads(text(operation.key))], isMet);
-    // Their answers say something about the elements before.
-    case "set-elements":
-    case "add-to-element":
-    case "take":
-    case "push":
-    case "set-item":
-    case "insert-item":
-    case "remove-items":
-    case "trim":
-    case "change-stream": {
-      const key = text(operation.key);
-      return first([{ right: "write", key }, reads(key)], isMet);
-    }
-    default:
-      return unreachable(operation);
-  }
+  const needs = rightsOf(operation).map(({ right, keys }) => needOf(right, keys, text));
+  return first(needs, isMet);
 }
 
-function reads(key: string): Need {
-  return { right: "read", key };
+function needOf<Part>(right: Right, keys: Keys<Part>, text: Text<Part>): Need {
+  return "key" in keys ? { right, key: text(keys.key) } : rangeNeed(right, keys, text);
 }
 
 function rangeNeed<Part>(

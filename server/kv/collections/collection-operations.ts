@@ -5,11 +5,9 @@
  * - An operation that cannot be executed changes nothing and returns the reason.
  * - A collection without elements does not exist.
  */
-import { unreachable } from "../../../raft/index.ts";
 import type { OperationResult, Refused } from "../answers/result.ts";
 import type {
   AddToElementOperation,
-  CollectionOperation,
   ElementOf,
   ElementsOperation,
   Permission,
@@ -19,17 +17,15 @@ import type {
 } from "../command/collection-operation.ts";
 import { type ByteRange, rangeOf, textOf } from "../store/byte-range.ts";
 
-import type { CollectionKind } from "../store/record.ts";
 import type { StoredRecord } from "../store/record-store.ts";
-import type { Budget } from "../transaction/budget.ts";
-import { ELEMENT_ANSWER_BYTES } from "../transaction/element-count.ts";
+import { type Budget, ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { Collections, KeyStores } from "./collections.ts";
 import { describe } from "./described.ts";
 import { type Element, keysOfElement, scoreOf, valueOfElement } from "./element.ts";
 import { isLongName, keyByName, keyByScore } from "./element-key.ts";
-import { type Head, headIn } from "./head.ts";
+import { type ChangingHead, type Head, newHead } from "./head.ts";
 import {
   countPicked,
   effortOf,
@@ -40,16 +36,12 @@ import {
   visitPicked,
   weightOf,
 } from "./picked.ts";
-import { refusalOnCollection } from "./refusals.ts";
 import { sumOf } from "./sum.ts";
 
 const NO_TEXT = rangeOf("");
 const ALWAYS: Permission = { when: "always", than: "any" };
 const TOO_LARGE: Refused = { kind: "refused", reason: "too-large", at: 0 };
 const TOO_MANY: Refused = { kind: "refused", reason: "too-many-keys", at: 0 };
-
-/** A collection that an operation changes. It keeps its deadline. */
-type Changing = { -readonly [Field in keyof Head]: Head[Field] } & { readonly expiresAt: number };
 
 export class CollectionOperations {
   readonly #keys: KeyStores;
@@ -62,44 +54,18 @@ export class CollectionOperations {
     this.#budget = budget;
   }
 
-  do(operation: CollectionOperation<ByteRange>, revision: number, moment: Moment): OperationResult {
-    if (operation.kind === "describe") return this.#describe(operation.key);
-    const found = this.#find(operation.key);
-    const reason = refusalOnCollection(this.#keys, operation, found);
-    if (reason !== undefined) return { kind: "refused", reason, at: 0 };
-    if (operation.kind === "elements" || operation.kind === "rank") {
-      this.#budget.compared -= effortOf(operation, found);
-      return operation.kind === "rank"
-        ? this.#rank(operation, found)
-        : this.#elements(operation, found);
-    }
-    if (this.#budget.isOverdrawn) return TOO_MANY;
-    const head = found ?? newHead(operation, revision);
-    switch (operation.kind) {
-      case "set-elements":
-        return this.#set(operation, head, revision, moment);
-      case "add-to-element":
-        return this.#add(operation, head, revision, moment);
-      case "take":
-        return this.#take(operation, head, revision, moment);
-      default:
-        return unreachable(operation);
-    }
-  }
-
   // ---- Reads -----------------------------------------------------------------------------------
 
-  #describe(key: ByteRange): OperationResult {
+  describe(key: ByteRange): OperationResult {
     const head = this.#collections.find(key);
     const record = this.#keys.records.find(key) ?? head;
     const described = record === undefined ? undefined : describe(record, head);
     return { kind: "described", record: described };
   }
 
-  #elements(
-    { pick, shows }: ElementsOperation<ByteRange>,
-    head: Head | undefined,
-  ): OperationResult {
+  read(operation: ElementsOperation<ByteRange>, head: Head | undefined): OperationResult {
+    const { pick, shows } = operation;
+    this.#budget.compared -= effortOf(operation, head);
     const length = head?.length ?? 0;
     const { elements } = this.#collections;
     const items: (Element | undefined)[] = [];
@@ -123,7 +89,9 @@ export class CollectionOperations {
     return { kind: "elements", length, count: countOf(items), items, isMore };
   }
 
-  #rank({ name, reverse }: RankOperation<ByteRange>, head: Head | undefined): OperationResult {
+  rank(operation: RankOperation<ByteRange>, head: Head | undefined): OperationResult {
+    const { name, reverse } = operation;
+    this.#budget.compared -= effortOf(operation, head);
     const { elements } = this.#collections;
     const record = head === undefined ? undefined : elements.find(keyByName(head.id, name));
     const length = head?.length ?? 0;
@@ -139,16 +107,16 @@ export class CollectionOperations {
 
   // ---- Writes ----------------------------------------------------------------------------------
 
-  #set(
+  set(
     operation: SetElementsOperation<ByteRange>,
-    found: Changing,
+    found: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
     const { key } = operation;
     const isNew = operation.replaces === true;
     if (isNew) this.#clear(key, revision, moment);
-    const head = isNew ? newHead(operation, revision) : found;
+    const head = isNew ? newHead(operation.of, revision) : found;
     const before = head.length;
     let changed = 0;
     for (const element of operation.elements) {
@@ -161,9 +129,9 @@ export class CollectionOperations {
     return { kind: "changed", length: head.length, created, changed };
   }
 
-  #add(
+  add(
     operation: AddToElementOperation<ByteRange>,
-    head: Changing,
+    head: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -181,9 +149,9 @@ export class CollectionOperations {
     return { kind: "elements", length: head.length, count, items, isMore: false };
   }
 
-  #take(
+  take(
     operation: TakeOperation<ByteRange>,
-    head: Changing,
+    head: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -228,7 +196,7 @@ export class CollectionOperations {
       one !== undefined && this.#remove(head, one, isOnce) ? one : undefined,
     );
     const count = countOf(items);
-    // As element-count.ts counts them.
+    // As operations/collections.ts counts them.
     budget.elements -= (isByName ? found.length : count) * each;
     if (count > 0) this.#save(key, head, revision, moment);
     const isMore = isByName ? found.length < pick.names.length : count < wanted;
@@ -238,16 +206,8 @@ export class CollectionOperations {
     return { kind: "elements", length: head.length, count, items: answered, isMore };
   }
 
-  /** Returns a copy that the operation changes, and that `save` keeps. */
-  #find(key: ByteRange): Changing | undefined {
-    const record = this.#collections.find(key);
-    if (record === undefined) return undefined;
-    const { kind, id, length, bytes } = headIn(record.valueBytes);
-    return { kind, id, length, bytes, expiresAt: record.expiresAt };
-  }
-
   /** Returns false if the element stays as it is. */
-  #put(head: Changing, element: ElementOf<ByteRange>, permission: Permission): boolean {
+  #put(head: ChangingHead, element: ElementOf<ByteRange>, permission: Permission): boolean {
     const { kind } = head;
     const collections = this.#collections;
     const isFirst = head.length === 0;
@@ -283,7 +243,7 @@ export class CollectionOperations {
   }
 
   /** `isOnce`: it is certainly there. Otherwise, returns false if it is gone already. */
-  #remove(head: Changing, { name, score }: Element, isOnce: boolean): boolean {
+  #remove(head: ChangingHead, { name, score }: Element, isOnce: boolean): boolean {
     const range = rangeOf(name);
     if (!isOnce && this.#recordOf(head, range) === undefined) return false;
     head.length -= 1;
@@ -293,7 +253,7 @@ export class CollectionOperations {
     return true;
   }
 
-  #save(key: ByteRange, head: Changing, revision: number, moment: Moment): void {
+  #save(key: ByteRange, head: ChangingHead, revision: number, moment: Moment): void {
     const { wallMs: time, author: principal } = moment;
     const { heads } = this.#collections;
     if (head.length === 0) heads.remove(key, revision, { cause: "write", time, principal });
@@ -334,12 +294,6 @@ export class CollectionOperations {
     budget.answerBytes -= ELEMENT_ANSWER_BYTES + bytes;
     return true;
   }
-}
-
-/** Its first element gives it an id. */
-function newHead({ of }: { readonly of: CollectionKind | "members" }, revision: number): Changing {
-  const kind = of === "members" ? "set" : of;
-  return { kind, id: { revision, ordinal: 0 }, length: 0, bytes: 0, expiresAt: 0 };
 }
 
 function isPermitted(

@@ -29,7 +29,7 @@ import {
   leftoverOf,
   rangeOfLeftover,
 } from "./element-key.ts";
-import { bytesOfCollection, type Head, headIn, writeHead } from "./head.ts";
+import { bytesOfCollection, type ChangingHead, type Head, headIn, writeHead } from "./head.ts";
 
 const [HEADS, ELEMENTS] = [0, 1];
 const NOBODY_TOLD: EndingRecords = { add: () => {}, remove: () => {} };
@@ -137,6 +137,14 @@ export class Collections {
   headOf(key: ByteRange): Head | undefined {
     const record = this.find(key);
     return record === undefined ? undefined : headIn(record.valueBytes);
+  }
+
+  /** Returns a copy of a head for an operation that may change it. */
+  open(key: ByteRange): ChangingHead | undefined {
+    const record = this.find(key);
+    if (record === undefined) return undefined;
+    const { kind, id, length, bytes, stream } = headIn(record.valueBytes);
+    return { kind, id, length, bytes, stream, expiresAt: record.expiresAt };
   }
 
   /** Returns an id that no collection had before. */

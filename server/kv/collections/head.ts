@@ -8,6 +8,7 @@ import { assert } from "../../../raft/index.ts";
 import { type ByteRange, wholeOf } from "../store/byte-range.ts";
 import type { CollectionKind } from "../store/record.ts";
 import { type BytesOf, bytesOfRecord } from "../store/version.ts";
+import type { KeyStores } from "./collections.ts";
 import type { CollectionId } from "./element-key.ts";
 import {
   STREAM_STATE_BYTES,
@@ -25,6 +26,38 @@ export interface Head {
   readonly bytes: number;
   /** Only of a stream, which always has one. */
   readonly stream?: StreamState | undefined;
+}
+
+/** A copy of a head that an operation changes and then saves. The collection keeps its deadline. */
+export type ChangingHead = { -readonly [Field in keyof Head]: Head[Field] } & {
+  readonly expiresAt: number;
+};
+
+/** The collection gets its id with its first element. */
+export function newHead(kind: CollectionKind, revision: number): ChangingHead {
+  return {
+    kind,
+    id: { revision, ordinal: 0 },
+    length: 0,
+    bytes: 0,
+    stream: undefined,
+    expiresAt: 0,
+  };
+}
+
+/**
+ * Whether a key has a value, or a collection of another kind. `head` is the collection that it has;
+ * `members` stands for a set or a sorted set.
+ */
+export function isOtherThan(
+  wanted: CollectionKind | "members",
+  { records }: KeyStores,
+  key: ByteRange,
+  head: Head | undefined,
+): boolean {
+  if (head === undefined) return records.find(key) !== undefined;
+  const { kind } = head;
+  return wanted === "members" ? kind !== "set" && kind !== "sorted-set" : kind !== wanted;
 }
 
 /** The positions are part of the format. */

@@ -2,12 +2,11 @@
  * Executes the operations on lists (command/list-operation.ts). An item is stored like the field of
  * a hash, under its place as the name (place.ts).
  */
-import { assert, unreachable } from "../../../raft/index.ts";
+import { assert } from "../../../raft/index.ts";
 import type { OperationResult, Refused } from "../answers/result.ts";
 import type {
   InsertItemOperation,
   ListEnd,
-  ListOperation,
   MoveItemOperation,
   PushOperation,
   RemoveItemsOperation,
@@ -21,15 +20,11 @@ import type { Budget } from "../transaction/budget.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { Collections, KeyStores } from "./collections.ts";
 import { keyByName, nameInKey, rangeOfCollection } from "./element-key.ts";
-import { type Head, headIn } from "./head.ts";
-import { refusalOnList } from "./list-refusals.ts";
+import { type ChangingHead, type Head, newHead } from "./head.ts";
 import { itemAt } from "./picked.ts";
 import { FIRST_PLACE, placeBetween, placeBeyond } from "./place.ts";
 import { visitEqual } from "./searching.ts";
-import { measuredBy, trimmingOf } from "./trimming.ts";
-
-/** A list that an operation changes. It keeps its deadline. */
-type Changing = { -readonly [Field in keyof Head]: Head[Field] } & { readonly expiresAt: number };
+import { trimmingOf } from "./trimming.ts";
 
 function refused(reason: Refused["reason"]): Refused {
   return { kind: "refused", reason, at: 0 };
@@ -48,37 +43,15 @@ export class ListOperations {
     this.#budget = budget;
   }
 
-  do(operation: ListOperation<ByteRange>, revision: number, moment: Moment): OperationResult {
-    const found = this.#find(operation.key);
-    if (operation.kind === "trim" && found !== undefined) {
-      this.#budget.compared -= measuredBy(found, operation);
-    }
-    const reason = refusalOnList(this.#keys, operation, found);
-    if (reason !== undefined) return refused(reason);
-    if (this.#budget.isOverdrawn) return refused("too-many-keys");
-    const head = found ?? newList(revision);
+  /** Begins an operation on the list that was found, or on a new one. */
+  begin(found: ChangingHead | undefined, revision: number): ChangingHead {
     this.#revision = revision;
-    switch (operation.kind) {
-      case "push":
-        return this.#push(operation, head, revision, moment);
-      case "move-item":
-        return this.#move(operation, head, revision, moment);
-      case "set-item":
-        return this.#set(operation, head, revision, moment);
-      case "insert-item":
-        return this.#insert(operation, head, revision, moment);
-      case "remove-items":
-        return this.#removeEqual(operation, head, revision, moment);
-      case "trim":
-        return this.#trim(operation, head, revision, moment);
-      default:
-        return unreachable(operation);
-    }
+    return found ?? newHead("list", revision);
   }
 
-  #push(
+  push(
     { key, end, values, onlyExisting }: PushOperation<ByteRange>,
-    head: Changing,
+    head: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -90,9 +63,9 @@ export class ListOperations {
     return { kind: "changed", length: head.length, created, changed: 0 };
   }
 
-  #move(
+  move(
     { key, from, to, end }: MoveItemOperation<ByteRange>,
-    source: Changing,
+    source: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -111,7 +84,7 @@ export class ListOperations {
       this.#save(key, source, revision, moment);
     } else {
       this.#save(key, source, revision, moment);
-      const target = this.#find(to) ?? newList(revision);
+      const target = this.#collections.open(to) ?? newHead("list", revision);
       this.#append(target, end, [value]);
       this.#save(to, target, revision, moment);
     }
@@ -119,9 +92,9 @@ export class ListOperations {
     return { kind: "elements", length: source.length, count: 1, items, isMore: false };
   }
 
-  #set(
+  set(
     { key, rank, value }: SetItemOperation<ByteRange>,
-    head: Changing,
+    head: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -135,9 +108,9 @@ export class ListOperations {
     return { kind: "changed", length: head.length, created: 0, changed: 1 };
   }
 
-  #insert(
+  insert(
     { key, pivot, value, isBefore }: InsertItemOperation<ByteRange>,
-    head: Changing,
+    head: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -170,9 +143,9 @@ export class ListOperations {
     return after === undefined ? FIRST_PLACE : placeBeyond(after, false);
   }
 
-  #removeEqual(
+  removeEqual(
     { key, value, count }: RemoveItemsOperation<ByteRange>,
-    head: Changing,
+    head: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -194,9 +167,9 @@ export class ListOperations {
     return { kind: "elements", length: head.length, count: places.length, items: [], isMore };
   }
 
-  #trim(
+  trim(
     operation: TrimOperation<ByteRange>,
-    head: Changing,
+    head: ChangingHead,
     revision: number,
     moment: Moment,
   ): OperationResult {
@@ -217,7 +190,7 @@ export class ListOperations {
    * Moves the items from rank `from` up to and without `to` to a new collection. The others remain
    * for later entries, so it does not matter how many they are.
    */
-  #keepOnly(head: Changing, from: number, to: number): void {
+  #keepOnly(head: ChangingHead, from: number, to: number): void {
     const values = this.#keysAt(head, from, to).map((key) => {
       const value = this.#collections.elements.find(key)?.valueBytes;
       assert(value !== undefined, "an item that remains exists");
@@ -271,7 +244,7 @@ export class ListOperations {
     return this.#itemAt(head, end === "first" ? 0 : head.length - 1);
   }
 
-  #append(head: Changing, end: ListEnd, values: readonly ByteRange[]): void {
+  #append(head: ChangingHead, end: ListEnd, values: readonly ByteRange[]): void {
     const isBehind = end === "last";
     const outermost = this.#outermost(head, end);
     let place = outermost === undefined ? undefined : copyOf(nameInKey(outermost.key));
@@ -281,7 +254,7 @@ export class ListOperations {
     }
   }
 
-  #put(head: Changing, place: ByteRange, value: ByteRange): void {
+  #put(head: ChangingHead, place: ByteRange, value: ByteRange): void {
     // Also for a list that was emptied before: only ids of this revision are certainly new.
     if (head.length === 0) head.id = this.#collections.newId(this.#revision);
     const key = keyByName(head.id, place);
@@ -291,7 +264,7 @@ export class ListOperations {
     this.#budget.elements -= 1;
   }
 
-  #remove(head: Changing, place: ByteRange): void {
+  #remove(head: ChangingHead, place: ByteRange): void {
     const key = keyByName(head.id, place);
     const record = this.#collections.elements.find(key);
     if (record === undefined) return;
@@ -303,15 +276,7 @@ export class ListOperations {
 
   // ---- Heads -----------------------------------------------------------------------------------
 
-  /** Returns a copy that the operation changes, and that `save` keeps. */
-  #find(key: ByteRange): Changing | undefined {
-    const record = this.#collections.find(key);
-    if (record === undefined) return undefined;
-    const { kind, id, length, bytes } = headIn(record.valueBytes);
-    return { kind, id, length, bytes, expiresAt: record.expiresAt };
-  }
-
-  #save(key: ByteRange, head: Changing, revision: number, moment: Moment): void {
+  #save(key: ByteRange, head: ChangingHead, revision: number, moment: Moment): void {
     const { wallMs: time, author: principal } = moment;
     const { expiresAt } = head;
     if (head.length > 0) {
@@ -322,8 +287,4 @@ export class ListOperations {
     }
     this.#keys.records.advance(revision);
   }
-}
-
-function newList(revision: number): Changing {
-  return { kind: "list", id: { revision, ordinal: 0 }, length: 0, bytes: 0, expiresAt: 0 };
 }

@@ -6,8 +6,8 @@ import type { OperationResult } from "../answers/result.ts";
 import type {
   ChangeStreamOperation,
   EntryId,
+  ReadStreamOperation,
   StreamChange,
-  StreamOperation,
   Trim,
 } from "../command/stream-operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
@@ -22,7 +22,6 @@ import { OpenStream } from "./open-stream.ts";
 import { nextId, ZERO_ID } from "./stream-id.ts";
 import { entryInKey, entryKey } from "./stream-key.ts";
 import { readStream } from "./stream-reads.ts";
-import { refusalOnStream } from "./stream-refusals.ts";
 import { examinedInStream, isExact } from "./stream-sizes.ts";
 
 type Adding = Extract<StreamChange<ByteRange>, { readonly does: "add" }>;
@@ -43,24 +42,21 @@ export class StreamOperations {
     this.#budget = budget;
   }
 
-  do(operation: StreamOperation<ByteRange>, revision: number, moment: Moment): OperationResult {
-    const reason = refusalOnStream(this.#keys, operation);
-    if (reason !== undefined) return { kind: "refused", reason, at: 0 };
+  read(operation: ReadStreamOperation<ByteRange>): OperationResult {
     this.#shared.compared -= examinedInStream(this.#keys.collections, operation);
-    return operation.kind === "read-stream"
-      ? readStream(this.#keys, this.#shared, operation)
-      : this.#changeWithin(operation, revision, moment);
+    return readStream(this.#keys, this.#shared, operation);
   }
 
   /**
    * What a script was told must be what the log does, whatever comes before it there. So each
    * operation of a script has the limits of a whole command, when it is tried and in the log.
    */
-  #changeWithin(
+  change(
     operation: ChangeStreamOperation<ByteRange>,
     revision: number,
     moment: Moment,
   ): OperationResult {
+    this.#shared.compared -= examinedInStream(this.#keys.collections, operation);
     this.#budget = this.#shared;
     if (operation.at === undefined) return this.#change(operation, revision, moment);
     const budget = new Budget();

@@ -1,14 +1,14 @@
 /** Why operations on streams cannot be executed. Asked before anything changes. */
 import type { Refused } from "../answers/result.ts";
 import type {
+  ChangeStreamOperation,
   ReadStreamOperation,
   StreamChange,
-  StreamOperation,
 } from "../command/stream-operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { KeyStores } from "./collections.ts";
-import type { Head } from "./head.ts";
+import { type Head, isOtherThan } from "./head.ts";
 import { itemAt } from "./picked.ts";
 import { LAST_ID, nextId, ZERO_ID } from "./stream-id.ts";
 import { consumerKey, entryInKey, groupKey, STREAM_NAME_BYTES_MAX } from "./stream-key.ts";
@@ -21,18 +21,13 @@ const GROUPS_MAX = 1_000;
 /** Of one group. */
 const CONSUMERS_MAX = 20_000;
 
-export function refusalOnStream(
+export function refusalOfWrite(
   keys: KeyStores,
-  operation: StreamOperation<ByteRange>,
+  { key, change }: ChangeStreamOperation<ByteRange>,
+  head: Head | undefined,
 ): Reason | undefined {
-  const { records, collections } = keys;
-  const head = collections.headOf(operation.key);
-  const isOther =
-    head === undefined ? records.find(operation.key) !== undefined : head.kind !== "stream";
-  if (isOther) return "wrong-type";
-  return operation.kind === "read-stream"
-    ? refusalOfRead(keys, head, operation)
-    : (refusalOfSize(operation.change) ?? refusalOfChange(keys, head, operation.change));
+  if (isOtherThan("stream", keys, key, head)) return "wrong-type";
+  return refusalOfSize(change) ?? refusalOfChange(keys, head, change);
 }
 
 function findGroup(
@@ -44,11 +39,12 @@ function findGroup(
   return record === undefined ? undefined : groupIn(record.valueBytes);
 }
 
-function refusalOfRead(
+export function refusalOfRead(
   keys: KeyStores,
+  { key, part }: ReadStreamOperation<ByteRange>,
   head: Head | undefined,
-  { part }: ReadStreamOperation<ByteRange>,
 ): Reason | undefined {
+  if (isOtherThan("stream", keys, key, head)) return "wrong-type";
   if (part.part === "state") return undefined;
   if (head === undefined) return "no-such-key";
   if (part.part === "groups" || findGroup(keys, head, part.group) !== undefined) return undefined;

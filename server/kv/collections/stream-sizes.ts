@@ -6,6 +6,7 @@ import type {
   StreamPart,
   Trim,
 } from "../command/stream-operation.ts";
+import type { Grown } from "../operations/grown.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import { recordBytes } from "../store/version.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
@@ -33,13 +34,6 @@ export const ELEMENTS_PER_DELIVERY = 5;
 
 export function deliveredMax(): number {
   return COMMAND_LIMITS.elementsMax / ELEMENTS_PER_DELIVERY;
-}
-
-interface Grown {
-  readonly key: ByteRange;
-  readonly bytes: number;
-  readonly keys: number;
-  readonly isWork?: boolean;
 }
 
 /**

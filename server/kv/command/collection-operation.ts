@@ -1,6 +1,6 @@
 /**
- * The operations on collections: hashes, sets, sorted sets and lists. Types only;
- * collection-codec.ts encodes them, and collections/ executes them.
+ * The operations on collections: hashes, sets, sorted sets and lists. Types only; their rows are in
+ * operations/collections.ts.
  *
  * An absent key is an empty collection of every kind. `of` says which kind is expected: a key with
  * anything else refuses the operation.

@@ -1,6 +1,6 @@
 /**
- * The operations on lists that other collections do not have. Types only; list-codec.ts encodes
- * them, and collections/list-operations.ts executes them. An absent key is an empty list.
+ * The operations on lists that other collections do not have. Types only; their rows are in
+ * operations/lists.ts. An absent key is an empty list.
  */
 
 /** The first item of a list is on its left. */
@@ -65,22 +65,3 @@ export type ListOperation<Text> =
   | InsertItemOperation<Text>
   | RemoveItemsOperation<Text>
   | TrimOperation<Text>;
-
-const LIST_OPERATIONS = [
-  "push",
-  "move-item",
-  "set-item",
-  "insert-item",
-  "remove-items",
-  "trim",
-] as const satisfies readonly ListOperation<unknown>["kind"][];
-
-function isOfLists(kind: string): kind is ListOperation<unknown>["kind"] {
-  return LIST_OPERATIONS.some((one) => one === kind);
-}
-
-export function isListOperation<Text>(
-  operation: ListOperation<Text> | { readonly kind: string },
-): operation is ListOperation<Text> {
-  return isOfLists(operation.kind);
-}

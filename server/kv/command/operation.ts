@@ -1,6 +1,6 @@
 /**
  * The operations of the store, from which writes, transactions and all protocols are built. Types
- * only; operation-codec.ts encodes them, and transaction/ executes them.
+ * only; each has a row in operations/.
  *
  * `Text` is the type of keys and values: strings or bytes when encoding, positions in a log entry
  * when executing.
@@ -137,7 +137,7 @@ export interface CopyOperation<Text> {
   readonly isReplacing: boolean;
 }
 
-export type Operation<Text = ByteRange> =
+export type ValueOperation<Text> =
   | PutOperation<Text>
   | DeleteOperation<Text>
   | DeleteRangeOperation<Text>
@@ -149,7 +149,10 @@ export type Operation<Text = ByteRange> =
   | SetRangeOperation<Text>
   | SetBitOperation<Text>
   | SetExpiryOperation<Text>
-  | CopyOperation<Text>
+  | CopyOperation<Text>;
+
+export type Operation<Text = ByteRange> =
+  | ValueOperation<Text>
   | CollectionOperation<Text>
   | ListOperation<Text>
   | StreamOperation<Text>;

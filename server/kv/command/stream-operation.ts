@@ -1,7 +1,7 @@
 /**
- * The operations on streams that other collections do not have. Types only; stream-codec.ts encodes
- * them, and collections/stream-operations.ts executes them. Entries are read like the elements of
- * other collections: their names are their ids.
+ * The operations on streams that other collections do not have. Types only; their rows are in
+ * operations/streams.ts. Entries are read like the elements of other collections: their names are
+ * their ids.
  */
 import type { ByteString } from "../store/record.ts";
 

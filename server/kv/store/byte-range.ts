@@ -36,6 +36,10 @@ export function wholeOf(bytes: Buffer): ByteRange {
   return { bytes, from: 0, to: bytes.length };
 }
 
+export function lengthOf({ from, to }: ByteRange): number {
+  return to - from;
+}
+
 export function textOf({ bytes, from, to }: ByteRange): ByteString {
   return bytes.toString("latin1", from, to);
 }

@@ -9,13 +9,14 @@ import type { QuotaLimits } from "../../../clients/contract.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection } from "../collections/head.ts";
 import type { Operation } from "../command/operation.ts";
+import type { Grown } from "../operations/grown.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import { rangeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { RecordStore } from "../store/record-store.ts";
 import { type BytesOf, bytesOfRecord } from "../store/version.ts";
 import { prefixEnd } from "../text/key.ts";
-import { type Grown, grownBy } from "../transaction/growth.ts";
+import { grownBy } from "../transaction/growth.ts";
 import type { SystemReader } from "./system-space.ts";
 
 export const QUOTAS = "quota/";

@@ -1,6 +1,9 @@
 /** What the operations of one command may still do together (limits.ts). */
 import { COMMAND_LIMITS } from "./limits.ts";
 
+/** A short element costs about as much in an answer as so many bytes. */
+export const ELEMENT_ANSWER_BYTES = 64;
+
 export type Spent = Readonly<
   Record<"answerBytes" | "compared" | "elements" | "writtenBytes", number>
 >;

@@ -32,6 +32,7 @@ import { Book } from "../coordination/book.ts";
 import { Coordinator, type HandOver } from "../coordination/coordinator.ts";
 import { LeaseTable } from "../coordination/lease-table.ts";
 import { Lessor } from "../coordination/lessor.ts";
+import { rowOf } from "../operations/table.ts";
 import type { HashSum } from "../snapshot/hash-sum.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
 import { Deadlines, type Expiring } from "../store/deadlines.ts";
@@ -43,7 +44,6 @@ import { QUOTAS, type Usage } from "../system/usage.ts";
 import { BlockSize } from "./block-size.ts";
 import type { Spent } from "./budget.ts";
 import { holds } from "./compare.ts";
-import { elementsOf } from "./element-count.ts";
 import { allLeft, refusalOf } from "./feasible.ts";
 import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
@@ -325,7 +325,9 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     if (step.kind === "operation") return !this.#operations.mustWait(step.operation);
     if (step.kind === "block") return true;
     const { whenMet, otherwise } = step.transaction;
-    const counts = [...whenMet, ...otherwise].map((operation) => elementsOf(this, operation));
+    const counts = [...whenMet, ...otherwise].map((operation) =>
+      rowOf(operation).elementCost.changed(this.collections, operation),
+    );
     return this.#operations.canChange(counts.reduce((sum, count) => sum + count, 0));
   }
 

@@ -22,6 +22,7 @@ import type {
   NestedTransaction,
 } from "../command/nested-transaction.ts";
 import { SortedPuts } from "../command/sorted-puts.ts";
+import { grownByPut, grownByRemoval } from "../operations/grown.ts";
 import { type ByteRange, compareRanges, copyOf, rangeOf } from "../store/byte-range.ts";
 import { withoutValue } from "../store/list-page.ts";
 import type {
@@ -33,7 +34,6 @@ import type {
 } from "../store/record-store.ts";
 import { keptFrom } from "../store/version.ts";
 import type { Usage } from "../system/usage.ts";
-import { grownByPut, grownByRemoval } from "./growth.ts";
 import { COMMAND_LIMITS } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import type { Leases } from "./operations.ts";

@@ -83,7 +83,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a value that grows lives forever",
     edits: [
       {
-        file: "server/kv/transaction/operations.ts",
+        file: "server/kv/transaction/value-operations.ts",
         find: 'type, expiry: { kind: "keep" } }, revision);',
         replace: 'type, expiry: { kind: "none" } }, revision);',
       },
