@@ -99,6 +99,20 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
   });
 }
 
+test("pops from either end do not pass the elements that earlier pops removed", () => {
+  const base = new CountingStore();
+  for (let number = 0; number < 5_000; number += 1) write(base, keyOf(number), "old");
+  const draft = new DraftElements(base);
+  for (let popped = 0; popped < 1_000; popped += 1) {
+    for (const reverse of [false, true]) {
+      const key = keyOf(reverse ? 4_999 - popped : popped);
+      assert.deepEqual(scanned(draft, { ...EVERYTHING, reverse }, 1), [`${key}=old`]);
+      write(draft, key, undefined);
+    }
+  }
+  assert.ok(base.visited < 12_000, `${base.visited} records were passed`);
+});
+
 test("a rank in a changed collection costs its changes, and not its size", () => {
   const base = new CountingStore();
   for (let number = 0; number < 20_000; number += 2) write(base, keyOf(number), "old");

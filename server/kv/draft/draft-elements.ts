@@ -1,37 +1,89 @@
 /**
  * The elements of collections with changes that are only tried. They never expire, so the store
- * behind them can count, and find an element by its rank.
+ * behind them can count, and find an element by its rank. No read visits the elements that the draft
+ * has removed before it again and again, or a thousand pops would cost a million visits.
  */
-import { rangeFrom } from "../collections/element-key.ts";
-import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
-import { compareIn, growthBy } from "./draft-changes.ts";
+import { keyBehind, rangeFrom } from "../collections/element-key.ts";
+import { type ByteRange, compareRanges, textOf } from "../store/byte-range.ts";
+import type { KeyRange, RecordStore, StoredRecord, Visit } from "../store/record-store.ts";
+import { growthBy } from "./draft-changes.ts";
 import { DraftStore } from "./draft-store.ts";
 
 export class DraftElements extends DraftStore {
   readonly #base: RecordStore;
+  /** By the side at which scans begin: the store behind has only changed records before this key. */
+  readonly #changedUpTo = new Map<string, ByteRange>();
 
   constructor(base: RecordStore) {
     super(base, 0);
     this.#base = base;
   }
 
+  override undo(): void {
+    super.undo();
+    this.#changedUpTo.clear();
+  }
+
   override count(range: KeyRange): number {
     return this.#base.count(range) + growthBy(this.changedIn(range));
   }
 
-  /** The store behind finds a record shortly before the wanted one, and a scan does the rest. */
+  override scan(range: KeyRange, visit: Visit): void {
+    const key = this.changes === 0 ? undefined : this.#lastChangedAtFront(range);
+    if (key === undefined) {
+      super.scan(range, visit);
+      return;
+    }
+    for (const { record } of this.changedIn(rangeBefore(range, key))) {
+      if (record !== undefined && !visit(record)) return;
+    }
+    super.scan(rangeFrom(range, key), visit);
+  }
+
+  /** Looks for the last change before the wanted record, behind which the store can count alone. */
   override nth(range: KeyRange, place: number): StoredRecord | undefined {
+    if (place === 0) return super.nth(range, place);
     const changes = this.changedIn(range);
-    if (changes.length === 0) return this.#base.nth(range, place);
-    if (place <= changes.length) return super.nth(range, place);
-    // Each change moves a record by one place at most.
-    const nearPlace = place - changes.length;
-    const near = this.#base.nth(range, nearPlace);
-    if (near === undefined) return undefined;
-    const before = changes.filter(({ key }) => compareIn(range, key, near.key) < 0);
-    return super.nth(rangeFrom(range, near.key), place - nearPlace - growthBy(before));
+    let [low, high, growth] = [0, changes.length, 0];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const change = changes[middle];
+      if (change === undefined) break;
+      const grown = growth + growthBy(changes.slice(low, middle));
+      const before = rangeBefore(range, change.key);
+      // An engine need not take an empty range.
+      const rank = (isWithin(before, before.start) ? this.#base.count(before) : 0) + grown;
+      if (rank === place && change.record !== undefined) return change.record;
+      if (rank > place) high = middle;
+      else [low, growth] = [middle + 1, grown + growthBy([change])];
+    }
+    return this.#base.nth(range, place - growth);
   }
 
   /** What changes an element also changes the head, so the log checks only that. */
   protected override see(): void {}
+
+  /** Undefined if the first record that the store behind has in the range is unchanged. */
+  #lastChangedAtFront(range: KeyRange): ByteRange | undefined {
+    const { start, end, reverse } = range;
+    const side = reverse === true ? `<${end && textOf(end)}` : `>${textOf(start)}`;
+    const known = this.#changedUpTo.get(side);
+    let last = known !== undefined && isWithin(range, known) ? known : undefined;
+    this.#base.scan(last === undefined ? range : rangeFrom(range, last), ({ key }) => {
+      const change = this.changeOf(key);
+      last = change?.key ?? last;
+      return change !== undefined;
+    });
+    if (last !== undefined) this.#changedUpTo.set(side, last);
+    return last;
+  }
+}
+
+/** The part of a range that is visited before a key. */
+function rangeBefore(range: KeyRange, key: ByteRange): KeyRange {
+  return range.reverse === true ? { ...range, start: keyBehind(key) } : { ...range, end: key };
+}
+
+function isWithin({ start, end }: KeyRange, key: ByteRange): boolean {
+  return compareRanges(start, key) <= 0 && (end === undefined || compareRanges(key, end) < 0);
 }
