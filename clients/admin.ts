@@ -26,9 +26,9 @@ import { API_PREFIX } from "./contract.ts";
 import { decode } from "./decode.ts";
 import type { Duration } from "./duration.ts";
 import { withQuery } from "./key.ts";
-import type { CallOptions, ListOptions } from "./options.ts";
+import type { CallOptions } from "./options.ts";
 import { inMs } from "./request-options.ts";
-import { countCollections } from "./strings-only.ts";
+import { type CollectionCountOptions, countCollections } from "./strings-only.ts";
 
 const TOKENS = `${API_PREFIX}/tokens`;
 const ROLES = `${API_PREFIX}/roles`;
@@ -122,7 +122,7 @@ export class Admin {
    * Counts the keys of a range that lists lack, because Redis clients have stored a hash, a list, a
    * set or a stream there. Stops at 2,000.
    */
-  countCollections(range: ListOptions = {}): Promise<number> {
+  countCollections(range: CollectionCountOptions = {}): Promise<number> {
     return countCollections(this.#caller, range);
   }
 

@@ -253,6 +253,7 @@ export const countResponseSchema = object({
   count: whole,
   /** How many keys of the range have a hash, a list or a set; up to a limit. */
   collections: optional(whole),
+  changedCollections: optional(whole),
   revision: whole,
 });
 

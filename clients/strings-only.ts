@@ -10,9 +10,18 @@ import { afterKey, type Key } from "./key.ts";
 import { readRange } from "./listing.ts";
 import type { CallOptions, ListOptions } from "./options.ts";
 
-export async function countCollections(caller: ClusterCaller, range: ListOptions): Promise<number> {
+export interface CollectionCountOptions extends ListOptions {
+  /** Counts only the collections that `revision` has created, changed or removed. */
+  readonly changed?: boolean | undefined;
+}
+
+export async function countCollections(
+  caller: ClusterCaller,
+  { changed, ...range }: CollectionCountOptions,
+): Promise<number> {
   const body = await readRange(caller, { ...range, limit: 1 }, [["count", "true"]]);
-  return decode(countResponseSchema, body).collections ?? 0;
+  const { collections = 0, changedCollections = 0 } = decode(countResponseSchema, body);
+  return changed === true ? changedCollections : collections;
 }
 
 /** Refuses if a key that seems to be absent cannot be created, because it has a collection. */

@@ -3,7 +3,7 @@ import { LIMITS } from "../contract.ts";
 import type { Entry } from "../entry.ts";
 import { afterKey, type Key, keyBytes } from "../key.ts";
 import { wholeNumber } from "./arguments.ts";
-import { A_COLLECTION, hasCollection, tellOfCollections } from "./collections.ts";
+import { A_COLLECTION, tellOfCollections } from "./collections.ts";
 import { type Context, complain, EXIT } from "./context.ts";
 import { jsonEntry, jsonKey, jsonLine, shownValue } from "./format.ts";
 import { write, writeLines } from "./output.ts";
@@ -112,11 +112,16 @@ export async function undo(
   if (keys.length === 0) return await refuse(`no key was written in revision ${revision}`);
   const batches = await batchesBefore(context, keys, revision);
   for (const { key, entry } of batches.flat()) {
-    if (entry === undefined && (await hasCollection(context, key, revision - 1))) {
+    const before = { start: key, end: afterKey(key), revision: revision - 1, signal };
+    if (entry === undefined && (await client.admin.countCollections(before)) > 0) {
       return await refuse(
         `${shown(key)} had ${A_COLLECTION}, which only a backup has; nothing changed`,
       );
     }
+  }
+  // The values may have moved from there or to there, so undoing only their half would lose data.
+  if ((await client.admin.countCollections({ revision, changed: true, signal })) > 0) {
+    return await refuse(`that revision also changed ${A_COLLECTION}; nothing changed`);
   }
   const transactionOf = (batch: readonly Before[]) => {
     const txn = client.txn();

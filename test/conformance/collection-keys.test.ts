@@ -5,6 +5,7 @@ import { runClientCommand } from "../../clients/cli/cli.ts";
 import { KvClient } from "../../clients/kv-client.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
+import { Talker } from "../../server/api/resp/testing/talker.ts";
 import { COLLECTIONS_LEVEL, encodeOperation, type Operation } from "../../server/kv/index.ts";
 
 let fixture: Fixture;
@@ -83,6 +84,33 @@ test("undo does not say that a collection is back which a value has replaced", a
   const refused = `replaced had ${OTHERS}, which only a backup has; nothing changed\n`;
   assert.deepEqual(await type("undo", String(revision)), [1, "", refused]);
   assert.equal((await client.get("replaced"))?.value, "gone");
+});
+
+test("undo refuses a revision that also changed a collection", async () => {
+  const refused = [1, "", `that revision also changed ${OTHERS}; nothing changed\n`];
+  const { gateway } = fixture;
+  await addMember("jobs");
+  await client.put("name", "ann");
+  await execute({ kind: "rename", key: "jobs", to: "name", isReplacing: true });
+  assert.deepEqual(await type("undo", String(gateway.reader.revision)), refused);
+  assert.equal(gateway.reader.withCollections.get("name")?.collection?.kind, "sorted-set");
+
+  const move = "return redis.call('set', 'taken', redis.call('zpopmin', 'name')[1])";
+  assert.equal(await new Talker(gateway).command("EVAL", move, "0"), "+OK\r\n");
+  assert.deepEqual(await type("undo", String(gateway.reader.revision)), refused);
+  assert.equal((await client.get("taken"))?.value, "ann");
+
+  const { revision } = await client.put("plain", "x");
+  await addMember("later");
+  assert.equal((await type("undo", String(revision)))[0], 0);
+});
+
+test("undo does not replace a collection that was stored since", async () => {
+  await client.put("reused", "old");
+  const { revision } = await client.delete("reused");
+  await addMember("reused");
+  assert.equal((await type("undo", String(revision)))[0], 1);
+  assert.ok(fixture.gateway.reader.withCollections.get("reused")?.collection);
 });
 
 test("the past is counted as it was", async () => {

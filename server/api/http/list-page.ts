@@ -39,6 +39,8 @@ export interface Page extends Place {
 export interface CountedPage extends Place {
   /** How many keys with a collection the count lacks, up to a limit. */
   readonly collections?: number | undefined;
+  /** How many collections of the range the revision has changed, up to a limit. */
+  readonly changedCollections?: number | undefined;
   readonly count: number;
 }
 
@@ -114,8 +116,10 @@ function endedBefore(key: ByteString, page: Page, { reverse }: Listing): Page {
 }
 
 export function countToJson(counted: CountedPage, listing: Listing): string {
-  const { count, collections = 0 } = counted;
-  const others = collections === 0 ? "" : `"collections":${collections},`;
+  const { count, collections = 0, changedCollections: changed = 0 } = counted;
+  const others =
+    (collections === 0 ? "" : `"collections":${collections},`) +
+    (changed === 0 ? "" : `"changedCollections":${changed},`);
   return `{"count":${count},${others}${placeToJsonFields(counted, listing)}}`;
 }
 

@@ -49,7 +49,8 @@ export function list(deps: KvDeps, request: RequestView): Answering {
     const headers = listHeaders(reader.revision, used);
     if (isKnown(asked, reader.revision, present)) return notModifiedAnswer(headers);
     const listing = pinnedTo(reader.revision, asked.listing, present);
-    const granted = { request, read, listing, shown, limit, reader, headers };
+    const isPast = asked.listing.revision !== 0;
+    const granted = { request, read, listing, shown, limit, reader, headers, isPast };
     if (isStream) return answerStream(deps, granted);
     return shown === "count" ? answerCount(deps, granted) : answerPage(deps, granted);
   };
@@ -63,6 +64,8 @@ interface Granted extends Pick<ListRequest, "read" | "listing" | "shown" | "limi
   readonly request: RequestView;
   readonly reader: RevisionReader;
   readonly headers: Headers;
+  /** The request names its revision. */
+  readonly isPast: boolean;
 }
 
 /** Whether the client already has this list, because nothing in its range has changed since. */
@@ -124,10 +127,14 @@ function answerCount({ gateway, work, answers }: KvDeps, granted: Granted): Answ
   const { start, end } = listing;
   const { revision } = reader;
   const range = { start, end, revision, limit: FIRST_COUNTED };
-  const collections = gateway.reader.withCollections.countCollections(range);
+  const { withCollections } = gateway.reader;
+  const others = {
+    collections: withCollections.countCollections(range),
+    changedCollections: granted.isPast ? withCollections.countChangedCollections(range) : 0,
+  };
   const { count, next } = reader.count({ ...listing, limit: Math.min(limit, FIRST_COUNTED) });
   if (next === undefined || count === limit) {
-    const counted = { count, collections, next, revision };
+    const counted = { count, ...others, next, revision };
     return jsonAnswer(countToJson(counted, listing), headers);
   }
   const answer = answers.begin(request, "list", 0);
@@ -135,7 +142,7 @@ function answerCount({ gateway, work, answers }: KvDeps, granted: Granted): Answ
   return new Promise((resolve) => {
     countRange(work, reader.pin(), granted, (counted) => {
       answer.end();
-      resolve(jsonAnswer(countToJson({ ...counted, collections }, listing), headers));
+      resolve(jsonAnswer(countToJson({ ...counted, ...others }, listing), headers));
     });
   });
 }

@@ -1,5 +1,5 @@
 /** Shows protocols that know collections all keys. */
-import { passingRangeOf, rangeOf } from "../store/byte-range.ts";
+import { passingRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
 import type { Expiring } from "../store/deadlines.ts";
 import { countKeys, countPage, listPage } from "../store/list-page.ts";
 import type { KeyReader, PinnedReader } from "../store/reader.ts";
@@ -34,6 +34,17 @@ export function keyReader(present: () => Present): KeyReader {
       const then = revision >= heads.revision ? heads : heads.at(revision);
       then.scan(range, () => {
         count += 1;
+        return count < limit;
+      });
+      return count;
+    },
+    countChangedCollections: ({ start, end, revision, limit }) => {
+      const { heads } = present().collections;
+      let count = 0;
+      heads.changesAfter(Math.max(revision - 1, heads.compactedRevision), (change) => {
+        if (change.revision !== revision) return false;
+        const key = textOf(change.key);
+        if (key >= start && (end === undefined || key < end)) count += 1;
         return count < limit;
       });
       return count;

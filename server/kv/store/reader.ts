@@ -131,6 +131,8 @@ export interface KeyReader
    * `limit`. Lists of values lack them.
    */
   countCollections(range: CollectionRange): number;
+  /** The same for the collections that the revision has created, changed or removed. */
+  countChangedCollections(range: CollectionRange): number;
 }
 
 /**

@@ -115,6 +115,9 @@ export const count = z
     collections: whole
       .optional()
       .describe("Keys of the range with a hash, list or set, which lists lack; counted to 2,000."),
+    changedCollections: whole
+      .optional()
+      .describe("With `revision`: those that this revision created, changed or removed."),
     ...place,
   })
   .describe("The number of items.");
