@@ -6,6 +6,8 @@
  * - The outbox is limited, and lasts as long as its connection. Messages that waited when the
  *   connection was lost are dropped and never sent again. Raft repeats what is still needed, and a
  *   forwarded write must not arrive after its outcome was reported as unknown.
+ * - Answers to forwarded writes wait for room in the outbox. Nobody repeats them, and they may have
+ *   the only copy of what a write removed.
  * - A connection survives an interruption of the network, but the kernel doubles the wait before
  *   each repetition of a lost packet. So if a peer does not answer, the channel opens another
  *   connection beside the current one, and uses the first that answers. A peer that is only slow
@@ -19,7 +21,7 @@ import { CARRIER_PREFIX_BYTES, type Carrier } from "./carrier.ts";
 import { Dial, type DialOutcome } from "./dial.ts";
 import type { ChannelName } from "./handshake.ts";
 import type { CallRefusal, PeerCaller } from "./member-calls.ts";
-import { encodeEnvelope, encodeForward, encodeForwardResults } from "./peer-codec.ts";
+import { encodeEnvelope, encodeForward, encodeResultsFrame } from "./peer-codec.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "./peer-message.ts";
 import { PostCarrier } from "./post-carrier.ts";
 import { encodeReplicaMessage } from "./replica-message-codec.ts";
@@ -63,6 +65,8 @@ export class PeerChannel {
   readonly #events: ChannelEvents;
   readonly #name: ChannelName;
   readonly #outbox = new ByteWriter(CARRIER_PREFIX_BYTES, OUTBOX_BYTES);
+  /** Answers that are not in the outbox yet, each from its result `next` on. */
+  #results: { readonly message: ForwardResults; next: number }[] = [];
   #member: Member;
   #carrier: Carrier | undefined;
   /** A new connection, to be used when the last POST has arrived. */
@@ -115,7 +119,10 @@ export class PeerChannel {
   }
 
   forwardResults(message: ForwardResults): boolean {
-    return this.#hasRoom() && this.#filled(encodeForwardResults(this.#outbox, message));
+    if (this.#carrier === undefined) return false;
+    this.#results.push({ message, next: 0 });
+    this.#encodeResults();
+    return true;
   }
 
   tell(message: ReplicaMessage): boolean {
@@ -131,6 +138,7 @@ export class PeerChannel {
   }
 
   tick(): void {
+    this.#encodeResults();
     const isSilent = this.#carrier?.isAwaiting === true;
     this.#carrier?.tick();
     this.#probe?.tick();
@@ -152,6 +160,7 @@ export class PeerChannel {
    * connection is opened.
    */
   heard(): void {
+    this.#encodeResults();
     if (this.#doubt !== undefined || !this.#isSilent) return;
     const { clock, heartbeatMs } = this.#context;
     const leftMs = this.#patienceMs - (this.#dial?.silentMs ?? 0);
@@ -180,6 +189,14 @@ export class PeerChannel {
     const carrier = this.#carrier;
     if (carrier === undefined) return false;
     return this.#outbox.length + carrier.queuedBytes < this.#context.outboxBytesMax;
+  }
+
+  #encodeResults(): void {
+    for (let first = this.#results[0]; first && this.#hasRoom(); first = this.#results[0]) {
+      first.next = encodeResultsFrame(this.#outbox, first.message, first.next);
+      if (first.next === first.message.results.length) this.#results.shift();
+      this.#filled(true);
+    }
   }
 
   #filled(isEncoded: boolean): boolean {
@@ -285,6 +302,7 @@ export class PeerChannel {
   #lost(reason: string): void {
     this.#carrier = undefined;
     this.#outbox.reuse();
+    this.#results = [];
     this.#events.down(reason);
   }
 

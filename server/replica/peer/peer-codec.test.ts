@@ -6,15 +6,10 @@ import { FRAME_BYTES_MAX } from "../../platform/limits.ts";
 import { PeerProtocolError } from "./errors.ts";
 import { FRAME_FORMAT_VERSION, FRAMES } from "./frame.ts";
 import { FrameReader } from "./frame-reader.ts";
-import {
-  decodeFrame,
-  encodeEnvelope,
-  encodeForward,
-  encodeForwardResults,
-  encodeKeepAlive,
-} from "./peer-codec.ts";
+import { decodeFrame, encodeEnvelope, encodeForward, encodeKeepAlive } from "./peer-codec.ts";
 import type { ForwardResults, PeerMessage } from "./peer-message.ts";
 import { encodeReplicaMessage } from "./replica-message-codec.ts";
+import { encodeForwardResults } from "./testing/all-results.ts";
 import { commandEntry, envelope } from "./testing/loopback.ts";
 import { PEER_MESSAGES } from "./testing/sample-messages.ts";
 

@@ -9,7 +9,7 @@
 
 import { assert, type Envelope, type Message, unreachable } from "../../../raft/index.ts";
 import { ByteReader, type ByteWriter } from "../../../storage/index.ts";
-import { GATHERED_BYTES_MAX } from "../../platform/limits.ts";
+import { FRAME_BYTES_MAX, GATHERED_BYTES_MAX } from "../../platform/limits.ts";
 import { readSnapshotMetadata, writeSnapshotMetadata } from "./configuration-codec.ts";
 import { readEntries, writeEntries } from "./entries-codec.ts";
 import { PeerProtocolError, RECEIVED } from "./errors.ts";
@@ -59,31 +59,36 @@ export function encodeForward(writer: ByteWriter, forward: Forward): boolean {
 }
 
 /**
- * Encodes answers. They are independent of each other, so a large batch is split into several
- * frames.
+ * Encodes one frame of answers, which are independent of each other, and returns where the next one
+ * begins. A large answer is left for a frame of its own, and dropped if it does not fit even there.
  */
-export function encodeForwardResults(writer: ByteWriter, message: ForwardResults): boolean {
-  let next = 0;
-  let isComplete = true;
-  while (next < message.results.length) {
-    const start = beginFrame(writer, FRAME_KINDS["forward-results"]);
-    writer.uint(message.from);
-    writer.uint(message.to);
-    writer.uint(message.originIncarnation);
-    const countAt = writer.length;
-    writer.u32(0);
-    const first = next;
-    while (next < message.results.length && writer.length - start < GATHERED_BYTES_MAX) {
-      const result = message.results[next];
-      assert(result !== undefined, "results have no holes");
-      writer.uint(result.id);
-      writeOutcome(writer, result.outcome);
-      next += 1;
+export function encodeResultsFrame(
+  writer: ByteWriter,
+  message: ForwardResults,
+  first: number,
+): number {
+  const start = beginFrame(writer, FRAME_KINDS["forward-results"]);
+  writer.uint(message.from);
+  writer.uint(message.to);
+  writer.uint(message.originIncarnation);
+  const countAt = writer.length;
+  writer.u32(0);
+  let next = first;
+  while (next < message.results.length && writer.length - start < GATHERED_BYTES_MAX) {
+    const result = message.results[next];
+    assert(result !== undefined, "results have no holes");
+    const { length } = writer;
+    writer.uint(result.id);
+    writeOutcome(writer, result.outcome);
+    if (next > first && writer.length - start > FRAME_BYTES_MAX) {
+      writer.truncate(length);
+      break;
     }
-    writer.patchU32(countAt, next - first);
-    isComplete = endFrame(writer, start) && isComplete;
+    next += 1;
   }
-  return isComplete;
+  writer.patchU32(countAt, next - first);
+  endFrame(writer, start);
+  return next;
 }
 
 /**

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { createServer as createHttpServer } from "node:http";
 import { afterEach, test } from "node:test";
 import type { Envelope } from "../../../raft/index.ts";
+import { answerToCall } from "../../kv/index.ts";
 import { OTHER_DISK } from "./member-calls.ts";
 import type { Forward, ForwardResults } from "./peer-message.ts";
 import { Hop } from "./testing/hop.ts";
@@ -156,6 +157,25 @@ test("a full outbox refuses forwards and drops envelopes, and drains", TIMEOUT, 
   await new Promise((resolve) => setImmediate(resolve));
   assert.equal(first.transport.forward(forwardOf(2)), true);
   await second.untilMessages(sent);
+});
+
+test("answers to forwarded writes wait for room in a full outbox", TIMEOUT, async () => {
+  const [first, second] = await pair();
+  const result = answerToCall(["x".repeat(1_000_000)]);
+  for (let id = 1; id <= 12; id += 1) {
+    const results = [{ id, outcome: { kind: "applied", result } }] as const;
+    const ends = { from: 1, to: 2, originIncarnation: 5 };
+    first.transport.forwardResults({ kind: "forward-results", ...ends, results });
+  }
+  assert.equal(first.transport.statistics.droppedMessages, 0);
+  while (second.messages.length < 12) {
+    second.transport.send([envelope(2, 1, { kind: "heartbeat-response", readRound: 0 })]);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  assert.deepEqual(
+    second.messages.map((message) => message.kind === "forward-results" && message.results[0]?.id),
+    Array.from({ length: 12 }, (_, at) => at + 1),
+  );
 });
 
 test("a lost link is reported, comes back, and repeats no forward", TIMEOUT, async () => {

@@ -9,9 +9,9 @@ import {
   decodeFrame,
   encodeEnvelope,
   encodeForward,
-  encodeForwardResults,
 } from "../../../server/replica/peer/peer-codec.ts";
 import { encodeReplicaMessage } from "../../../server/replica/peer/replica-message-codec.ts";
+import { encodeForwardResults } from "../../../server/replica/peer/testing/all-results.ts";
 import { ByteWriter } from "../../../storage/index.ts";
 import { Violation } from "./violation.ts";
 
