@@ -13,6 +13,10 @@ import { type Element, presentIn } from "./elements.ts";
 /** As in Redis, small collections are returned as a whole. */
 const COUNT_MIN = 128;
 const COUNT_MAX = 1_000;
+const ALL = 2 ** 32 - 1;
+/** The cursor of the beginning, where 0 would end the scan. */
+const AGAIN = 1;
+const SEARCHES_MAX = 1_000;
 
 interface Options {
   readonly pattern: ByteString;
@@ -41,56 +45,100 @@ export function scanElements(
   textsOf: (element: Element) => readonly ByteString[],
 ) {
   const cursors = new ScanCursors();
+  const searches = new CursorSearches();
 
-  function answer({ length }: Elements, page: Page, { pattern }: Options, reply: Reply): void {
-    const found = allMatching(pattern, page.elements, ({ name }) => name);
+  function answer({ elements, next }: Page, { pattern }: Options, reply: Reply): void {
+    const found = allMatching(pattern, elements, ({ name }) => name);
     if (found === undefined) {
       reply.error(TOO_SLOW_PATTERN);
       return;
     }
-    const last = page.elements.at(-1);
-    const isOver = page.isLast || last === undefined || page.elements.length === length;
     reply.list(2);
-    reply.bulk(isOver ? "0" : String(cursors.cursorFor(last.name)));
+    reply.bulk(String(next));
     reply.bulks(found.flatMap(textsOf));
   }
 
+  /** An empty page that is not the last one has the same cursor again. */
+  function pageOf(elements: readonly Element[], isLast: boolean, cursor: number): Page {
+    const last = elements.at(-1);
+    if (isLast) return { elements, next: 0 };
+    return { elements, next: last === undefined ? cursor || AGAIN : cursors.cursorFor(last.name) };
+  }
+
+  /**
+   * The cursor is old or from another node. Each call examines as many elements as one reply can
+   * have. If its element was deleted, the scan begins again: it may return elements twice, and must
+   * not leave any out.
+   */
+  function search(key: ByteString, cursor: number, options: Options): Action {
+    const after = searches.take(key, cursor);
+    return read(of, key, after, ALL, (found, reply) => {
+      const all = presentIn(found);
+      const at = all.findIndex(({ name }) => cursorOf(name) === cursor);
+      const name = all[at]?.name;
+      if (name === undefined && (found.isMore || after !== undefined)) {
+        if (found.isMore) searches.keep(key, cursor, all.at(-1)?.name ?? after);
+        answer({ elements: [], next: found.isMore ? cursor : AGAIN }, options, reply);
+        return;
+      }
+      if (name !== undefined) cursors.cursorFor(name);
+      const end = at + 1 + options.count;
+      const isLast = !found.isMore && end >= all.length;
+      answer(pageOf(all.slice(at + 1, end), isLast, cursor), options, reply);
+    });
+  }
+
   return ([key = "", text, ...words]: readonly ByteString[]): Action => {
-    const cursor = integer(text);
-    if (cursor === undefined || cursor < 0n) return fail("ERR invalid cursor");
+    const number = integer(text);
+    if (number === undefined || number < 0n) return fail("ERR invalid cursor");
     const options = parse(words);
     if (!("pattern" in options)) return options;
-    const isFirst = cursor === 0n;
-    const name = isFirst ? undefined : cursors.find(Number(cursor));
-    const isKnown = isFirst || name !== undefined;
-    const limit = isKnown ? options.count : 2 ** 32 - 1;
-    const pick = { by: "after", name, limit } as const;
-    return {
-      kind: "ask",
-      operations: [{ kind: "elements", of, key, pick, shows: "all" }],
-      answer: ([found], reply) => {
-        if (found?.kind !== "elements") return;
-        const all = presentIn(found);
-        const page = isKnown
-          ? { elements: all, isLast: !found.isMore && all.length < limit }
-          : pageAfter(Number(cursor), all, options.count);
-        answer(found, page, options, reply);
-      },
-    };
+    const cursor = Number(number);
+    const name = cursors.find(cursor);
+    if (name === undefined && cursor > AGAIN) return search(key, cursor, options);
+    return read(of, key, name, options.count, (found, reply) => {
+      const all = presentIn(found);
+      const isLast = all.length === found.length || (!found.isMore && all.length < options.count);
+      answer(pageOf(all, isLast, cursor), options, reply);
+    });
   };
 }
 
 interface Page {
   readonly elements: readonly Element[];
-  readonly isLast: boolean;
+  readonly next: number;
 }
 
-/**
- * The cursor is old or from another node. If its element was deleted, the scan begins again: it may
- * return elements twice, and must not leave any out.
- */
-function pageAfter(cursor: number, all: readonly Element[], count: number): Page {
-  const start = all.findIndex(({ name }) => cursorOf(name) === cursor) + 1;
-  const elements = all.slice(start, start + count);
-  return { elements, isLast: start + count >= all.length };
+function read(
+  of: CollectionKind,
+  key: ByteString,
+  after: ByteString | undefined,
+  limit: number,
+  answer: (found: Elements, reply: Reply) => void,
+): Action {
+  const pick = { by: "after", name: after, limit } as const;
+  return {
+    kind: "ask",
+    operations: [{ kind: "elements", of, key, pick, shows: "all" }],
+    answer: ([found], reply) => {
+      if (found?.kind === "elements") answer(found, reply);
+    },
+  };
+}
+
+/** Up to which name the unfinished searches have come. */
+class CursorSearches {
+  readonly #names = new Map<string, ByteString | undefined>();
+
+  take(key: ByteString, cursor: number): ByteString | undefined {
+    const name = this.#names.get(`${cursor} ${key}`);
+    this.#names.delete(`${cursor} ${key}`);
+    return name;
+  }
+
+  keep(key: ByteString, cursor: number, name: ByteString | undefined): void {
+    this.#names.set(`${cursor} ${key}`, name);
+    const [oldest] = this.#names.keys();
+    if (oldest !== undefined && this.#names.size > SEARCHES_MAX) this.#names.delete(oldest);
+  }
 }
