@@ -102,6 +102,7 @@ export {
 export { writesTwice } from "./command/written-twice.ts";
 export type { HandOver } from "./coordination/coordinator.ts";
 export { Draft } from "./draft/draft.ts";
+export { BlockTrials } from "./draft/trial.ts";
 export {
   KvError,
   SnapshotFormatError,
@@ -176,4 +177,5 @@ export {
 } from "./text/value.ts";
 export { HISTORY_LEVEL } from "./transaction/executor.ts";
 export { parseInteger } from "./transaction/integer.ts";
+export { limitMetBy } from "./transaction/limit-met.ts";
 export { COMMAND_LIMITS } from "./transaction/limits.ts";

@@ -5,6 +5,8 @@ import { randomBytes } from "node:crypto";
 import type { DurableStorage } from "../../storage/index.ts";
 import { ScriptHost } from "../api/resp/scripts/script-host.ts";
 import {
+  BlockTrials,
+  type Clocks,
   FEATURE_LEVEL_MAX,
   historyLimits,
   isSupportedCommand,
@@ -74,6 +76,14 @@ export function serveMachine(
   const { identity } = storage;
   const parts = { config, clock, random, log, insight, channels, fail: context.fail };
   const port = new PeerPort({ ...parts, identity, snapshots: storage });
+  const clocks: Clocks = {
+    get clusterTime() {
+      return replica.clusterTime;
+    },
+    get wallTimeMs() {
+      return wallTimeMs();
+    },
+  };
   const replica: Replica<KvResult> = new Replica<KvResult>({
     initialConfiguration: { members: config.members },
     absentFounders: config.absentFounders,
@@ -94,17 +104,11 @@ export function serveMachine(
     featureLevelMax: FEATURE_LEVEL_MAX,
     levelRisesAlone: config.autoUpgrade,
     quota,
+    trials: machine === store ? new BlockTrials(store.reader, clocks) : undefined,
     calls: new ScriptHost({
       channels,
       reader: store.reader,
-      clocks: {
-        get clusterTime() {
-          return replica.clusterTime;
-        },
-        get wallTimeMs() {
-          return wallTimeMs();
-        },
-      },
+      clocks,
       workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
       log: (text) => log.info({ text }, "a script logs a warning"),
     }),
@@ -118,14 +122,7 @@ export function serveMachine(
   return {
     replica,
     reader: store.reader,
-    clocks: {
-      get clusterTime() {
-        return replica.clusterTime;
-      },
-      get wallTimeMs() {
-        return wallTimeMs();
-      },
-    },
+    clocks,
     readLog: (from, done) => replica.readLog(from, done),
     status: () => memberStatus({ replica, machine: store, storage, stateBytesMax }),
     onHandOver: (listener) => store.onHandOver(listener),

@@ -31,7 +31,7 @@ function setUp() {
   };
   /** Applies effects as the log does: only if the number is still the one that was seen. */
   const apply = (effects: ReturnType<typeof calls.run>): void => {
-    assert.ok(effects !== undefined);
+    assert.ok(typeof effects === "object");
     const [seen = 0, more = 0] = effects.command;
     const result = state.number;
     if (result === seen) state.number += more;
@@ -72,7 +72,9 @@ test("calls run again, and alone, if something changed that they had seen", () =
 test("calls whose outcome is unknown do not run again", () => {
   const { answers, calls, add } = setUp();
   add(1);
-  calls.run(false)?.settle({ kind: "unknown", reason: "leadership-lost" });
+  const effects = calls.run(false);
+  assert.ok(typeof effects === "object");
+  effects.settle({ kind: "unknown", reason: "leadership-lost" });
   assert.deepEqual(answers, ["1: unknown"]);
   assert.equal(calls.size, 0);
 });

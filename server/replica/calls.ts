@@ -6,8 +6,9 @@
  *   effects of these are applied, so nothing is guessed.
  * - If something changed in between, nothing was done, and they run again. The second time, other
  *   writes wait until everything in the log is applied, so that nothing can change any more.
+ * - Commands that need a trial (trials.ts) wait in the same queue, so that neither kind starves.
  */
-import type { MonotonicMs } from "../../raft/index.ts";
+import { assert, type MonotonicMs } from "../../raft/index.ts";
 import type { WriteOutcome } from "./outcome.ts";
 import type { Waiter } from "./pending-proposals.ts";
 
@@ -24,19 +25,26 @@ export interface CallsRun<Result> {
   answers(result: Result | undefined): readonly Result[] | undefined;
 }
 
+export interface Call {
+  readonly command: Uint8Array;
+  /** Its answer has to fit into a message between members. */
+  readonly isForwarded: boolean;
+}
+
 export interface CallRunner<Result> {
   isCall(command: Uint8Array): boolean;
   /**
    * Runs the first call, and others that can share a command with it. `isAlone`: everything before
    * the effects is applied. If it is needed and missing, the result is "alone".
    */
-  run(calls: readonly Uint8Array[], isAlone: boolean): CallsRun<Result> | "alone";
+  run(calls: readonly Call[], isAlone: boolean): CallsRun<Result> | "alone";
 }
 
 export interface Waiting<Result> {
   readonly command: Uint8Array;
   readonly waiter: Waiter<Result>;
   readonly patientUntilMs: MonotonicMs;
+  readonly needsTrial?: boolean;
 }
 
 /** The effects of some calls, to be appended, and what then happens. */
@@ -85,28 +93,38 @@ export class Calls<Result> {
   }
 
   /**
-   * Runs the waiting calls, unless they have to wait. Those that do not fit run in a later turn,
-   * also if these had no effects, so that heartbeats are sent in between.
+   * Runs the waiting calls, unless they have to wait, or a command that needs a trial is first.
+   * Those that do not fit run in a later turn, also if these had no effects, so that heartbeats are
+   * sent in between. `isAlone`: all writes that the leader has accepted are applied.
    */
-  run(isAlone: boolean): Effects<Result> | undefined {
-    if (this.#runner === undefined || this.#isRunning || this.#waiting.length === 0) {
-      return undefined;
-    }
+  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "trial" | undefined {
+    const [next] = this.#waiting;
+    if (this.#isRunning || next === undefined) return undefined;
+    this.#needsAlone ||= next.needsTrial === true || !areQuotasKnown;
     if (this.#needsAlone && !isAlone) return undefined;
-    const first = this.#waiting.slice(0, TOGETHER_MAX);
+    if (next.needsTrial === true) return "trial";
+    assert(this.#runner !== undefined, "only a runner takes a command for a call");
+    const first = this.#waiting.filter((one) => one.needsTrial !== true).slice(0, TOGETHER_MAX);
     const run = this.#runner.run(
-      first.map(({ command }) => command),
+      first.map(({ command, waiter }) => ({ command, isForwarded: waiter.kind === "forwarded" })),
       isAlone,
     );
     this.#needsAlone = run === "alone";
     if (run === "alone") return undefined;
-    const ran = new Set(run.ran);
-    const calls = first.filter((_, at) => ran.has(at));
-    this.#waiting = this.#waiting.filter((_, at) => !ran.has(at));
+    const calls = run.ran.flatMap((at) => first[at] ?? []);
+    const ran = new Set(calls);
+    this.#waiting = this.#waiting.filter((call) => !ran.has(call));
     if (run.command !== undefined) return this.#effects(run.command, run, calls);
     if (this.#waiting.length > 0) this.#askTurn();
     this.#settle(calls, run.answers(undefined) ?? []);
     return undefined;
+  }
+
+  /** Offers each command that needs a trial, in their order. Those that `tries` declines stay. */
+  takeTrials(tries: (write: Waiting<Result>) => boolean): void {
+    this.#needsAlone = false;
+    this.#waiting = this.#waiting.filter((write) => write.needsTrial !== true || !tries(write));
+    if (this.#waiting.length > 0) this.#askTurn();
   }
 
   #effects(

@@ -1,7 +1,7 @@
 /** The public interface of server/replica/. Read loop.ts first, then inbox.ts and requests.ts. */
 export { AcceptedCallers } from "./accepted-callers.ts";
 export type { AppliedEntries } from "./applied-entries.ts";
-export type { CallRunner, CallsRun } from "./calls.ts";
+export type { Call, CallRunner, CallsRun } from "./calls.ts";
 export { LEAVING_ELECTION_TIMEOUTS } from "./ending.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";

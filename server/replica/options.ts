@@ -14,6 +14,7 @@ import type { CallRunner } from "./calls.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
 import type { CalledBack } from "./recall.ts";
 import type { Divergence } from "./state-guard.ts";
+import type { TrialRunner } from "./trials.ts";
 
 /** A state machine that counts its changes and can be compared with those of other members. */
 export interface ReplicatedMachine<Result> extends StateMachine<Result> {
@@ -149,6 +150,8 @@ export interface ReplicaOptions<Result> {
   readonly featureLevelMax: number;
   /** Runs the commands of which the log gets only the effects. */
   readonly calls?: CallRunner<Result> | undefined;
+  /** Tries the commands that the log could execute only in part. */
+  readonly trials?: TrialRunner | undefined;
   /** Undefined: the state may grow without limit. */
   readonly quota?: Quota | undefined;
   readonly openTransport: (

@@ -182,6 +182,7 @@ function buildRequests<Result>(
     accepts: options.acceptsCommand,
     quota: options.quota,
     calls: options.calls,
+    trials: options.trials,
     askTurn,
   });
 }

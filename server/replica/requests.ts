@@ -10,6 +10,7 @@ import type { Transport } from "./peer/index.ts";
 import { Reads } from "./reads.ts";
 import { Service } from "./service.ts";
 import type { Trust } from "./state-guard.ts";
+import type { TrialRunner } from "./trials.ts";
 import { Writes } from "./writes.ts";
 
 interface Deps<Result> {
@@ -27,6 +28,7 @@ interface Deps<Result> {
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
   readonly quota: Quota | undefined;
   readonly calls: CallRunner<Result> | undefined;
+  readonly trials: TrialRunner | undefined;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }

@@ -25,6 +25,7 @@ import type { Milestones, Refusal, WriteOutcome } from "./outcome.ts";
 import type { Forward, ForwardResults, Transport } from "./peer/index.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import type { Service } from "./service.ts";
+import { type TrialRunner, Trials } from "./trials.ts";
 
 interface Deps<Result> {
   readonly node: Pick<
@@ -41,6 +42,7 @@ interface Deps<Result> {
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
   readonly quota: Quota | undefined;
   readonly calls?: CallRunner<Result> | undefined;
+  readonly trials?: TrialRunner | undefined;
   readonly service: Service;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
@@ -65,9 +67,12 @@ export class Writes<Result> {
   readonly #origin: ForwardOrigin<Result>;
   readonly #intake: ForwardIntake<Result>;
   readonly #calls: Calls<Result>;
+  readonly #trials: Trials;
   /** Writes that wait until the calls before them have run alone. */
   #behindCalls: Waiting<Result>[] = [];
   #appliedIndex: LogIndex;
+  /** The last entry with writes that this node has proposed. */
+  #lastProposed = { term: 0, index: 0 };
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
@@ -75,6 +80,7 @@ export class Writes<Result> {
     const answer = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void =>
       this.#answer(waiter, outcome);
     this.#calls = new Calls(deps.calls, answer, deps.askTurn);
+    this.#trials = new Trials(deps.trials);
     const isCall = (command: Uint8Array): boolean => this.#calls.isCall(command);
     this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, isCall);
     this.#intake = new ForwardIntake(deps.self.id);
@@ -240,7 +246,7 @@ export class Writes<Result> {
   entriesApplied(entries: readonly Entry[]): void {
     this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
     this.#origin.applied(entries, this.#deps.clock.now());
-    const isCallDue = this.#calls.needsAlone && this.#appliedIndex === this.#deps.node.lastIndex;
+    const isCallDue = this.#calls.needsAlone && this.#isAllApplied;
     if (this.#origin.hasWaiting || this.#held.size > 0 || isCallDue) this.#deps.askTurn();
     if (this.#proposals.size === 0) return;
     for (const entry of entries) {
@@ -320,9 +326,11 @@ export class Writes<Result> {
 
   /** Accepts a command on the leader, to be proposed with the others of this turn. */
   #take(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { clock, requestTimeoutMs, service } = this.#deps;
-    if (this.#calls.isCall(command)) {
-      this.#calls.add({ command, waiter, patientUntilMs: clock.now() + requestTimeoutMs });
+    const { node, clock, requestTimeoutMs, service } = this.#deps;
+    const isCall = this.#calls.isCall(command);
+    if (isCall || this.#trials.isNeeded(command, node.term)) {
+      const patientUntilMs = clock.now() + requestTimeoutMs;
+      this.#calls.add({ command, waiter, patientUntilMs, needsTrial: !isCall });
     } else if (this.#calls.needsAlone) {
       const patientUntilMs = clock.now() + service.patienceMs;
       this.#behindCalls.push({ command, waiter, patientUntilMs });
@@ -332,25 +340,59 @@ export class Writes<Result> {
   /** Runs calls. If they need it, other writes wait until everything in the log is applied. */
   #runCalls(): void {
     if (this.#calls.size === 0) return;
-    const isAlone = this.#batch.size === 0 && this.#appliedIndex === this.#deps.node.lastIndex;
-    const effects = this.#calls.run(isAlone);
-    if (effects !== undefined) {
-      this.#add(effects.command, { kind: "local", forward: false, done: effects.settle });
+    const { term } = this.#deps.node;
+    const isAlone = this.#batch.size === 0 && this.#isAllApplied;
+    if (isAlone) this.#trials.allApplied(term);
+    const next = this.#calls.run(isAlone, this.#trials.areQuotasKnown(term));
+    if (next === "trial") this.#runTrials();
+    else if (next !== undefined) {
+      this.#add(next.command, { kind: "local", forward: false, done: next.settle });
     }
     if (!this.#calls.needsAlone) this.#goOn();
   }
 
+  /** Entries that only carry the time may follow: a draft takes what is due for deleted. */
+  get #isAllApplied(): boolean {
+    const { term, lastIndex } = this.#deps.node;
+    return (
+      this.#appliedIndex >=
+      (this.#lastProposed.term === term ? this.#lastProposed.index : lastIndex)
+    );
+  }
+
+  /** The commands that pass share one entry, so that nothing can come between them. */
+  #runTrials(): void {
+    const trial = this.#trials.begin();
+    const refused: (readonly [Waiter<Result>, Refusal])[] = [];
+    this.#calls.takeTrials(({ command, waiter }) => {
+      if (trial?.isFull === true || !this.#batch.hasRoomFor(command)) return false;
+      const refusal = this.#refusalOf(command) ?? trial?.refusalOf(command);
+      if (refusal === undefined) this.#addToBatch(command, waiter);
+      else refused.push([waiter, refusal]);
+      return true;
+    });
+    const { service } = this.#deps;
+    for (const [waiter, refusal] of refused) this.#answer(waiter, service.writeRefusal(refusal));
+  }
+
+  /** A quota among the waiting writes makes a trial necessary for some behind it. */
   #goOn(): void {
-    for (const { command, waiter } of this.#behindCalls.splice(0)) this.#add(command, waiter);
+    const { node } = this.#deps;
+    for (const { command, waiter } of this.#behindCalls.splice(0)) {
+      if (this.#trials.isNeeded(command, node.term)) this.#take(command, waiter);
+      else this.#add(command, waiter);
+    }
   }
 
   #add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, machine, service, askTurn } = this.#deps;
     const refusal = this.#refusalOf(command);
-    if (refusal !== undefined) {
-      this.#answer(waiter, service.writeRefusal(refusal));
-      return;
-    }
+    if (refusal === undefined) this.#addToBatch(command, waiter);
+    else this.#answer(waiter, this.#deps.service.writeRefusal(refusal));
+  }
+
+  #addToBatch(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { node, machine, askTurn } = this.#deps;
+    this.#trials.accepted(command);
     if (!this.#batch.hasRoomFor(command)) this.#propose();
     if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
     this.#batch.add(command, waiter, node.term);
@@ -371,6 +413,7 @@ export class Writes<Result> {
     const proposed = node.propose(data, nowMs);
     if (proposed.kind === "appended") {
       const { index, term } = proposed.id;
+      this.#lastProposed = proposed.id;
       this.#proposals.add(index, term, waiters, nowMs + requestTimeoutMs);
       if (this.#isExplained) this.#explain(index, waiters, nowMs);
       return;

@@ -36,6 +36,8 @@ const LONG = [
   "server/node/backup/journal.test.ts",
   "test/judges/trace/trace.test.ts",
   "test/virtual/order.test.ts",
+  "test/virtual/limits/real-sizes.test.ts",
+  "test/virtual/limits/random.test.ts",
   "server/api/watch/model.test.ts",
   "server/kv/store/engine/engine-store.test.ts",
   "server/kv/compaction.test.ts",

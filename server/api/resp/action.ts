@@ -78,8 +78,10 @@ export type Action =
       readonly isOver?: (result: StepResult) => boolean;
       /** It may be repeated although others follow it: the log then stops behind it. */
       readonly stopsRun?: boolean;
-      /** What is answered if the first part of it was done, and no other can be. */
-      readonly begun?: () => StepResult | undefined;
+      /** Answers instead of this error, which is untrue if a part was done (parts.ts). */
+      readonly failed?: ((text: string, reply: Reply) => void) | undefined;
+      /** Is called instead of the step if that may compare more items than one command can. */
+      readonly whenTooLong?: (() => void) | undefined;
     }
   /** EXEC: executes everything atomically, unless a watched key has changed. */
   | Exec

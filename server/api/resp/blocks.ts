@@ -109,14 +109,19 @@ export function answerBlock(
   }
 }
 
-export function answerWrite({ refusals, answer }: Write, result: StepResult, reply: Reply): void {
+export function answerWrite(write: Write, result: StepResult, reply: Reply): void {
   if (result.kind !== "refused") {
-    answer(result, reply);
+    write.answer(result, reply);
     return;
   }
-  const own = refusals?.[result.reason];
-  if (own === undefined) reply.error(failureText(result));
+  const own = write.refusals?.[result.reason];
+  if (own === undefined) answerFailure(write, failureText(result), reply);
   else own(reply, result.at);
+}
+
+export function answerFailure({ failed }: Write, text: string, reply: Reply): void {
+  if (failed === undefined) reply.error(text);
+  else failed(text, reply);
 }
 
 function answerRead(

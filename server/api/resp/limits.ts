@@ -1,6 +1,6 @@
 /** The limits of one connection, and of all together. */
 import { COMMAND_LIMITS } from "../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import { FRAME_BYTES_MAX, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -38,4 +38,6 @@ export const RESP_LIMITS = {
   keysPerCommandMax: COMMAND_LIMITS.keysMax,
   /** The size of the values that one command reads. The last one may exceed it. */
   readBytesMax: 16 * MIB,
+  /** The size of the replies of scripts that another node has sent, which get one frame. */
+  forwardedReplyBytesMax: FRAME_BYTES_MAX - KIB,
 } as const;

@@ -8,12 +8,9 @@
  *   once the run has used its slice of time: the next run is confirmed in a later turn.
  */
 import type { Clock } from "../../../raft/index.ts";
-import { type ByteString, encodePut, encodeRun, type Run, type RunDone } from "../../kv/index.ts";
-import type { WriteOutcome } from "../../replica/outcome.ts";
-import type { Gateway } from "../gateway.ts";
+import type { ByteString } from "../../kv/index.ts";
 import {
   type Action,
-  type Bytes,
   type Derived,
   type Exec,
   type Follow,
@@ -24,7 +21,6 @@ import {
   type Take,
   TOO_MUCH_TO_READ,
 } from "./action.ts";
-import { answerBlock, answerWrite, blockOf } from "./blocks.ts";
 import { derive } from "./deriving.ts";
 import {
   answerAsked,
@@ -37,12 +33,13 @@ import {
 } from "./found.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { PatientStore } from "./patience.ts";
-import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
+import { refusalText } from "./refusals.ts";
 import { Reply } from "./reply.ts";
 import { callLeader, isCalling } from "./scripts/call-leader.ts";
 import { UNIT_MS_MAX, type WorkClock, WorkLimit } from "./scripts/work-limit.ts";
 import { FollowCall } from "./streams/follow-call.ts";
 import { TakeCall, type TakeParts } from "./takes.ts";
+import { writeRun } from "./write-run.ts";
 
 export type Short = Exclude<Action, { kind: "long" | "take" | "follow" | "derived" }>;
 /** A command that needs several requests, and has one reply. */
@@ -107,7 +104,7 @@ export class Runs {
 
   start(run: readonly Short[], reply: Reply, done: Done): void {
     if (run.some(isCalling)) callLeader(this.#store, run, reply, done);
-    else if (run.some(isWriting)) this.#write(run, reply, done);
+    else if (run.some(isWriting)) writeRun(this.#store, run, reply, done);
     else if (run.every(isKnown)) done(this.#answerAll(run, reply));
     else this.#read(run, reply, done, DUE_TIMES_MAX);
   }
@@ -250,27 +247,6 @@ export class Runs {
       else this.#answer(action, reply, room);
     }
   }
-
-  // ---- Writes ----------------------------------------------------------------------------------
-
-  #write(run: readonly Short[], reply: Reply, done: Done): void {
-    const { featureLevel } = this.#store.reader;
-    const steps = run.flatMap((action) => stepOf(action, featureLevel));
-    this.#store.submit(encodeSteps(steps), true, (outcome) => {
-      const results = resultsOf(outcome);
-      if (typeof results !== "string") {
-        done(answerWrites(run, results, reply, this.#store));
-        return;
-      }
-      for (const action of run) {
-        const begun = action.kind === "write" ? action.begun?.() : undefined;
-        if (action.kind === "now") action.answer(reply);
-        else if (action.kind === "write" && begun !== undefined) answerWrite(action, begun, reply);
-        else reply.error(results);
-      }
-      done(run.length);
-    });
-  }
 }
 
 function keysRead(action: Short): readonly ByteString[] {
@@ -279,69 +255,4 @@ function keysRead(action: Short): readonly ByteString[] {
   return operations.flatMap((operation) =>
     "key" in operation && typeof operation.key === "string" ? [operation.key] : [],
   );
-}
-
-/** Returns nothing for an action with an immediate reply. */
-function stepOf(action: Short, featureLevel: number): Run<Bytes> {
-  if (action.kind === "write") return [action.step];
-  return action.kind === "exec" ? [blockOf(action, featureLevel)] : [];
-}
-
-/** A single command in the oldest format, which every version supports, keeps this format. */
-function encodeSteps(steps: Run<Bytes>): Buffer {
-  const [first] = steps;
-  if (steps.length === 1 && first?.kind === "operation") {
-    const { operation } = first;
-    const isPlain =
-      operation.kind === "put" &&
-      !operation.wantPrevious &&
-      operation.condition.kind === "none" &&
-      operation.expiry.kind === "none";
-    if (isPlain) {
-      const { key, value, type } = operation;
-      return encodePut({ key, value, type });
-    }
-  }
-  return encodeRun(steps, {});
-}
-
-/** Returns the results, or one reply for all commands. */
-function resultsOf(outcome: WriteOutcome): RunDone["results"] | string {
-  switch (outcome.kind) {
-    case "applied":
-      if (outcome.result.kind === "run") return outcome.result.results;
-      if (outcome.result.kind === "refused") return failureText(outcome.result);
-      return outcome.result.kind === "put" ? [outcome.result] : UNKNOWN;
-    case "not-applied":
-      return refusalText(outcome.reason);
-    case "unknown":
-      return UNKNOWN;
-  }
-}
-
-function answerWrites(
-  run: readonly Short[],
-  results: RunDone["results"],
-  reply: Reply,
-  { clocks }: Pick<Gateway, "clocks">,
-): number {
-  let answered = 0;
-  let at = 0;
-  for (const action of run) {
-    if (action.kind === "now") action.answer(reply);
-    else {
-      const result = results[at];
-      // The log stopped at this step, so the rest is sent again.
-      if (result === undefined) return answered;
-      at += 1;
-      if (action.kind === "exec") answerBlock(action, result, reply, clocks);
-      else if (action.kind === "write" && result.kind !== "block") {
-        // The next run repeats the action, until nothing is left to do.
-        if (action.isOver?.(result) === false) return answered;
-        answerWrite(action, result, reply);
-      }
-    }
-    answered += 1;
-  }
-  return answered;
 }

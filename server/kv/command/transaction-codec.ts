@@ -41,9 +41,11 @@ const STEPS = {
 
 const STEP: Format<Step> = openUnion("kind", unknown("step"), STEPS);
 
+export const BLOCK_CODE = 3;
+
 const STEP_OR_BLOCK: Format<Step | Block> = openUnion("kind", unknown("step"), {
   ...STEPS,
-  block: [3, { compares: list(U16, COMPARE), steps: list(U16, STEP) }],
+  block: [BLOCK_CODE, { compares: list(U16, COMPARE), steps: list(U16, STEP) }],
 });
 
 export const RUN: Format<Run> = list(U16, STEP_OR_BLOCK);

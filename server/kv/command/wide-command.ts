@@ -31,7 +31,7 @@ import {
 import type { ByteString } from "../store/record.ts";
 import { COLLECTIONS_LEVEL } from "./collection-operation.ts";
 import type { SessionStamp } from "./command.ts";
-import { fingerprintOf } from "./command-layout.ts";
+import { AUTHOR_BYTES, fingerprintOf } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
 import { KEY } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
@@ -39,7 +39,7 @@ import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nest
 import type { Bytes, LockGuard, Operation, Run, Step, Transaction } from "./operation.ts";
 import { concernsCollections, OPERATION } from "./operation-codec.ts";
 import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
-import { RUN, TRANSACTION } from "./transaction-codec.ts";
+import { BLOCK_CODE, RUN, TRANSACTION } from "./transaction-codec.ts";
 
 export const WIDE_VERSION = 3;
 /** The feature level from which on the log may contain most of these commands. */
@@ -62,6 +62,7 @@ const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL;
 
 const HEADER_BYTES = 3;
 const NUMBER_BYTES = 8;
+const COUNT_BYTES = 2;
 
 /**
  * The Idempotency-Key of a write, with which repetitions are safe without a session; see
@@ -312,6 +313,19 @@ export function requestIdOf(command: Uint8Array): number | undefined {
   const reader = new ByteReader();
   reader.reset(asBuffer(command), HEADER_BYTES, command.length);
   return ((command[2] ?? 0) & HAS_REQUEST_ID) === 0 ? undefined : reader.uint();
+}
+
+export function isSystemWrite(command: Uint8Array): boolean {
+  return command[1] === BODIES.system.code && command[0] === WIDE_VERSION;
+}
+
+/** Whether it is a run whose first step is a block. Runs have no session and no lock. */
+export function beginsWithBlock(command: Uint8Array): boolean {
+  if (command[1] !== BODIES.run.code || command[0] !== WIDE_VERSION) return false;
+  const flags = command[2] ?? 0;
+  const idBytes = (flags & HAS_REQUEST_ID) === 0 ? 0 : NUMBER_BYTES;
+  const authorBytes = (flags & HAS_PRINCIPAL) === 0 ? 0 : AUTHOR_BYTES;
+  return command[HEADER_BYTES + idBytes + authorBytes + COUNT_BYTES] === BLOCK_CODE;
 }
 
 /** Returns where the number of the author belongs in a command without one. */

@@ -1,7 +1,7 @@
 /**
  * The elements of collections with changes that are only tried. They never expire, so the store
- * behind them can count, and find an element by its rank. No read visits the elements that the draft
- * has removed before it again and again, or a thousand pops would cost a million visits.
+ * behind them can count, and find an element by its rank. Reads skip the elements that the draft has
+ * removed at either end, or a thousand pops would cost half a million visits.
  */
 import { keyBehind, rangeFrom } from "../collections/element-key.ts";
 import { type ByteRange, compareRanges, textOf } from "../store/byte-range.ts";
@@ -11,7 +11,7 @@ import { DraftStore } from "./draft-store.ts";
 
 export class DraftElements extends DraftStore {
   readonly #base: RecordStore;
-  /** By the side at which scans begin: the store behind has only changed records before this key. */
+  /** For each bound at which scans began: up to this key, the draft has changed every record. */
   readonly #changedUpTo = new Map<string, ByteRange>();
 
   constructor(base: RecordStore) {

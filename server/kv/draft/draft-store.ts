@@ -25,6 +25,8 @@ import { compareIn, type DraftChange, DraftChanges } from "./draft-changes.ts";
 import { DraftRecord } from "./draft-record.ts";
 
 type Before = Omit<DraftChange, "key">;
+/** Gets each record that comes or goes. */
+type Count = (record: StoredRecord, sign: 1 | -1) => void;
 
 export class DraftStore implements LoadedStore {
   readonly revision: number;
@@ -41,11 +43,13 @@ export class DraftStore implements LoadedStore {
   readonly seen = new Map<ByteString, number>();
   readonly #base: RecordStore;
   readonly #now: ClusterTime;
+  readonly #count: Count | undefined;
   readonly #changed = new DraftChanges();
   #keptSize: number;
   #keptBytes: number;
 
-  constructor(base: RecordStore, now: ClusterTime) {
+  constructor(base: RecordStore, now: ClusterTime, count?: Count) {
+    this.#count = count;
     this.#base = base;
     this.#now = now;
     this.revision = base.revision;
@@ -200,8 +204,14 @@ export class DraftStore implements LoadedStore {
   #change(key: ByteRange, before: Before, record: StoredRecord | undefined): void {
     this.size += (record === undefined ? 0 : 1) - (before.record === undefined ? 0 : 1);
     this.recordBytes += bytesOf(record) - bytesOf(before.record);
+    if (before.record !== undefined) this.#count?.(before.record, -1);
+    if (record !== undefined) this.#count?.(record, 1);
     this.#changed.set({ key, record, wasThere: before.wasThere });
     this.changes += 1;
+  }
+
+  protected changeOf(key: ByteRange): DraftChange | undefined {
+    return this.#changed.find(key);
   }
 
   /** The changed keys of a range, in its order. */

@@ -5,8 +5,9 @@
  * It is only valid until the next entry is applied.
  */
 import type { ClusterTime } from "../../../raft/index.ts";
-import type { StepResult } from "../answers/result.ts";
+import type { RunDone, StepResult } from "../answers/result.ts";
 import { Collections } from "../collections/collections.ts";
+import { bytesOfCollection } from "../collections/head.ts";
 import { keyReader } from "../collections/key-reader.ts";
 import { decodeCommand } from "../command/command-decoder.ts";
 import type { Bytes, Compare, Run, Step } from "../command/operation.ts";
@@ -23,6 +24,9 @@ import type {
   WalkQuery,
 } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
+import type { StoredRecord } from "../store/record-store.ts";
+import { type BytesOf, bytesOfRecord } from "../store/version.ts";
+import { Usage } from "../system/usage.ts";
 import { BlockSize } from "../transaction/block-size.ts";
 import type { Spent } from "../transaction/budget.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
@@ -48,6 +52,9 @@ export class Draft {
   readonly #heads: DraftStore;
   readonly #elements: DraftElements;
   readonly #executor: RecordExecutor;
+  /** The use of quotas with all steps, and with those that are kept. */
+  readonly #usage = new Usage();
+  readonly #keptUsage = new Usage();
   readonly #author: number;
   /** What streams use as the time, here and in the log. */
   readonly #now: StreamTime;
@@ -64,14 +71,20 @@ export class Draft {
   constructor(executor: RecordExecutor, time: ClusterTime, author = 0, wallMs = 0) {
     this.#now = { time, wallMs };
     const { heads, elements, deadlines } = executor.collections;
-    this.#store = new DraftStore(executor.records, time);
-    this.#heads = new DraftStore(heads, time);
+    const usage = this.#usage.copyFrom(executor.usage);
+    this.#keptUsage.copyFrom(usage);
+    const counting = (bytesOf: BytesOf) =>
+      usage.isLimited
+        ? (record: StoredRecord, sign: 1 | -1) => usage.count(record.key, bytesOf(record), sign)
+        : undefined;
+    this.#store = new DraftStore(executor.records, time, counting(bytesOfRecord));
+    this.#heads = new DraftStore(heads, time, counting(bytesOfCollection));
     this.#elements = new DraftElements(elements);
     this.#author = author;
     this.#size = new BlockSize(executor, []);
-    const moment = { time, wallMs: 0, index: 0, author };
+    const moment = { time, wallMs, index: 0, author };
     const collections = new Collections(this.#heads, this.#elements, deadlines);
-    this.#executor = executor.draft({ records: this.#store, collections }, moment);
+    this.#executor = executor.draft({ records: this.#store, collections }, usage, moment);
     this.withCollections = this.#readerOfAllKeys();
   }
 
@@ -124,9 +137,13 @@ export class Draft {
     return this.#steps.length;
   }
 
-  /** Whether the log cannot check that everything is still the same. */
   get hasReadRanges(): boolean {
     return this.#store.hasReadRanges || this.#heads.hasReadRanges;
+  }
+
+  /** Whether the log cannot check that everything is still the same: a range, or a quota. */
+  get needsAlone(): boolean {
+    return this.hasReadRanges || this.#usage.hasAllowedGrowth;
   }
 
   #readerOfAllKeys(): Omit<KeyReader, "changesAfter"> {
@@ -176,19 +193,30 @@ export class Draft {
     if (this.#changes > changes) {
       this.#steps.push(step);
       this.#bytes += encoded.length;
-      const { answerBytes, writtenBytes, elements, compared } = this.#executor.spent;
-      this.#spent = {
-        answerBytes: this.#spent.answerBytes + answerBytes,
-        writtenBytes: this.#spent.writtenBytes + writtenBytes,
-        elements: this.#spent.elements + elements,
-        compared: this.#spent.compared + compared,
-      };
+      this.#countSpent();
       for (const one of command.run) {
         if (one.kind === "block") for (const each of one.steps) this.#size.add(each);
       }
       this.#results.push(result);
     }
     return result;
+  }
+
+  /** Executes a whole command as the log would. It does not become a part of `effects`. */
+  run(run: Run, author: number): RunDone {
+    const done = this.#executor.run(run, author);
+    this.#countSpent();
+    return done;
+  }
+
+  #countSpent(): void {
+    const { answerBytes, writtenBytes, elements, compared } = this.#executor.spent;
+    this.#spent = {
+      answerBytes: this.#spent.answerBytes + answerBytes,
+      writtenBytes: this.#spent.writtenBytes + writtenBytes,
+      elements: this.#spent.elements + elements,
+      compared: this.#spent.compared + compared,
+    };
   }
 
   /** The log gives one reason for all blocks that would do too much, but a step has its own. */
@@ -203,20 +231,26 @@ export class Draft {
   /** All steps until now belong together with the later ones. */
   keep(): void {
     for (const store of [this.#store, this.#heads, this.#elements]) store.keep();
+    this.#keptUsage.copyFrom(this.#usage);
     this.#kept = this.#steps.length;
   }
 
   /** Undoes the steps since `keep`. */
   undo(): void {
     for (const store of [this.#store, this.#heads, this.#elements]) store.undo();
+    this.#usage.copyFrom(this.#keptUsage);
     this.#steps.length = this.#kept;
     this.#results.length = this.#kept;
   }
 
-  /** Undefined if nothing was read or changed, unless an entry `isNeeded` for another reason. */
+  /**
+   * Undefined if nothing was read or changed, unless an entry `isNeeded` for another reason. Reads
+   * need an entry, too: only its commit shows that this node still led when it made them.
+   */
   effects(isNeeded = false): Effects | undefined {
     const seen = new Set([...this.#store.seen.keys(), ...this.#heads.seen.keys()]);
-    if (seen.size === 0 && this.#steps.length === 0 && !isNeeded) return undefined;
+    const hasRead = seen.size > 0 || this.hasReadRanges;
+    if (!hasRead && this.#steps.length === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
     for (const key of seen) {
       // What changes an element also changes the head.

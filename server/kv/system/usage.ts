@@ -47,6 +47,8 @@ type Records = Pick<RecordStore, "scan" | "size" | "recordBytes">;
 
 export class Usage {
   #counted: readonly Counted[] = [];
+  /** Whether a write was allowed that more use of its quota would have refused. */
+  hasAllowedGrowth = false;
 
   get isLimited(): boolean {
     return this.#counted.length > 0;
@@ -65,6 +67,12 @@ export class Usage {
     });
   }
 
+  /** Continues with the quotas and the use of another one, which stays as it is. */
+  copyFrom(other: Usage): this {
+    this.#counted = other.#counted.map((quota) => ({ ...quota }));
+    return this;
+  }
+
   /** A key with `bytes` was added or removed. */
   count(key: ByteRange, bytes: number, sign: 1 | -1): void {
     for (const quota of this.#counted) {
@@ -81,12 +89,17 @@ export class Usage {
   }
 
   refusesGrowth(grown: readonly Grown[]): boolean {
-    return this.#counted.some((quota) => isBeyond(quota, grown));
+    const isRefused = this.#counted.some((quota) => isBeyond(quota, grown));
+    this.hasAllowedGrowth ||=
+      !isRefused && this.#counted.some((quota) => isBeyond({ ...quota, ...USED_UP }, grown));
+    return isRefused;
   }
 }
 
 /** How many times a quota may be used before nobody gets entries of streams any more. */
 const WORK_TIMES_MAX = 4;
+
+const USED_UP = { bytes: Number.POSITIVE_INFINITY, keys: Number.POSITIVE_INFINITY };
 
 function isBeyond({ start, bytesMax, keysMax, bytes, keys }: Counted, grown: readonly Grown[]) {
   let [moreBytes, moreKeys] = [0, 0];

@@ -107,6 +107,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   readonly records: LoadedStore;
   readonly collections: Collections;
   readonly system: SystemSpace;
+  readonly usage: Usage;
   readonly #deadlines: Deadlines;
   readonly #operations: Operations;
   readonly #nested: NestedTransactions;
@@ -116,14 +117,15 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #keepsHistory = false;
   #hasCollections = false;
 
-  /** With `isDraft`, the records are those of another executor, and changes are only tried. */
-  constructor(state: RecordState, onHandOver: (told: HandOver) => void, isDraft = false) {
+  /** With `draftUsage`, the records are those of another executor, and changes are only tried. */
+  constructor(state: RecordState, onHandOver: (told: HandOver) => void, draftUsage?: Usage) {
     const { records, collections, deadlines, leases, book, system } = state;
     this.records = records;
     this.collections = collections;
     this.system = system;
     this.#deadlines = deadlines;
-    if (system.size > 0 && !isDraft) deadlines.usage.restart(system, this);
+    this.usage = draftUsage ?? deadlines.usage;
+    if (system.size > 0 && draftUsage === undefined) this.usage.restart(system, this);
     this.#lessor = new Lessor(leases, records, deadlines);
     this.#coordinator = new Coordinator(book, this.#lessor, records, onHandOver);
     this.#operations = new Operations(this, this.#lessor);
@@ -132,10 +134,6 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   get revision(): number {
     return this.records.revision;
-  }
-
-  get usage(): Usage {
-    return this.#deadlines.usage;
   }
 
   get leases(): LeaseTable {
@@ -205,11 +203,11 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     if (this.#hasCollections) this.collections.end();
   }
 
-  /** Returns an executor for `stores`, which begin as these do. Only they change. */
-  draft(stores: KeyStores, moment: Moment): RecordExecutor {
+  /** Returns an executor for `stores` and `usage`, which begin as these do. Only they change. */
+  draft(stores: KeyStores, usage: Usage, moment: Moment): RecordExecutor {
     const { system, leases, book } = this;
     const state = { ...stores, deadlines: this.#deadlines, leases, book, system };
-    const draft = new RecordExecutor(state, () => {}, true);
+    const draft = new RecordExecutor(state, () => {}, usage);
     draft.#moment = moment;
     draft.#keepsHistory = true;
     return draft;

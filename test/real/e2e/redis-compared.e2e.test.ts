@@ -14,6 +14,7 @@ import { LCS_COMMANDS } from "../../../server/api/resp/commands/lcs.ts";
 import { scanCommands } from "../../../server/api/resp/commands/scan.ts";
 import { STRING_COMMANDS } from "../../../server/api/resp/commands/strings.ts";
 import { transactionCommands } from "../../../server/api/resp/commands/transactions.ts";
+import { compareAtLimits } from "../../virtual/limits/compare-at-limits.ts";
 import { compareReplies } from "../support/redis/compare.ts";
 import { COLLECTION_DRAWS, FAMILIES } from "../support/redis/random-collections.ts";
 import { DRAWS } from "../support/redis/random-commands.ts";
@@ -52,6 +53,21 @@ test("random commands are answered as a redis-server answers them", {
         const differences = await compareReplies(redis, seed, COLLECTION_COMMANDS_EACH, { family });
         assert.deepEqual(differences, [], `${family}, seed ${seed}`);
       }
+    }
+  } finally {
+    redis.stop();
+  }
+});
+
+test("at tiny limits, a command does what a redis-server does, or is refused and does nothing", {
+  skip: hasRedis ? false : "needs redis-server",
+}, async (context) => {
+  const redis = await RedisServer.start();
+  try {
+    for (let seed = 101; seed <= 112; seed += 1) {
+      const { commands, refused, difference } = await compareAtLimits(redis, seed, 500);
+      assert.deepEqual(difference, undefined, `seed ${seed}`);
+      context.diagnostic(`seed ${seed}: ${refused} of ${commands} commands were refused`);
     }
   } finally {
     redis.stop();

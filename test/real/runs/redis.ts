@@ -1,6 +1,7 @@
 /** Sends random commands to a redis-server and to this store, and compares the answers. */
 import { count, one, oneOf, onOff, program } from "../../../loadtest/options.ts";
-import { compareReplies } from "../support/redis/compare.ts";
+import { compareAtLimits } from "../../virtual/limits/compare-at-limits.ts";
+import { compareReplies, type Difference } from "../support/redis/compare.ts";
 import { FAMILIES } from "../support/redis/random-collections.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
 
@@ -14,21 +15,36 @@ export const RUN = program({
     together: count("up to how many commands are sent at once", 1),
     scripts: onOff("the commands are called from scripts"),
     type: one("TYPE", "most commands are for this type (strings)", oneOf(FAMILIES)),
+    limits: onOff("all types in a cluster with tiny limits and quotas; the data is compared, too"),
   },
-  run: async ({ from, seeds, commands, together, scripts, type }) => {
+  run: async ({ from, seeds, commands, together, scripts, type, limits }) => {
     const redis = await RedisServer.start();
-    let differing = 0;
+    let [differing, sent, refused] = [0, 0, 0];
     for (let seed = from; seed < from + seeds; seed += 1) {
-      const kind = { family: type, together, inScripts: scripts };
-      const differences = await compareReplies(redis, seed, commands, kind);
-      differing += differences.length;
-      for (const { words, redis: theirs, ours } of differences) {
-        console.log(`seed ${seed}: ${JSON.stringify(words)}`);
-        console.log(`  redis: ${JSON.stringify(theirs)}\n  ours:  ${JSON.stringify(ours)}`);
+      if (limits) {
+        const compared = await compareAtLimits(redis, seed, commands);
+        sent += compared.commands;
+        refused += compared.refused;
+        if (compared.difference === undefined) continue;
+        differing += 1;
+        print(seed, compared.difference);
+        for (const unit of compared.difference.after) console.log(`  ${JSON.stringify(unit)}`);
+      } else {
+        const kind = { family: type, together, inScripts: scripts };
+        const differences = await compareReplies(redis, seed, commands, kind);
+        differing += differences.length;
+        for (const difference of differences) print(seed, difference);
       }
     }
     redis.stop();
+    const share = ((100 * refused) / sent).toFixed(1);
+    if (limits) console.log(`${refused} of ${sent} commands were refused for a limit (${share} %)`);
     console.log(`${seeds} seeds of ${commands} commands: ${differing} differences`);
     return differing === 0 ? 0 : 1;
   },
 });
+
+function print(seed: number, { words, redis, ours }: Difference): void {
+  console.log(`seed ${seed}: ${JSON.stringify(words)}`);
+  console.log(`  redis: ${JSON.stringify(redis)}\n  ours:  ${JSON.stringify(ours)}`);
+}

@@ -3,7 +3,11 @@
  * recovers as a server does: it sets its state aside, and starts again without data.
  */
 import { type Entry, type Member, type OnResult, SeededRandom } from "../../../raft/index.ts";
+import { Channels } from "../../../server/api/resp/channels/channels.ts";
+import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
 import {
+  BlockTrials,
+  type Clocks,
   encodePut,
   FEATURE_LEVEL_MAX,
   isSupportedCommand,
@@ -13,7 +17,12 @@ import {
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import { Replica } from "../../../server/replica/replica.ts";
 import type { Divergence } from "../../../server/replica/state-guard.ts";
-import { openStorage, type StorageOptions, setAside } from "../../../storage/index.ts";
+import {
+  openStorage,
+  type Storage,
+  type StorageOptions,
+  setAside,
+} from "../../../storage/index.ts";
 import { Drive } from "../simulation/drive.ts";
 import { Scheduler } from "../simulation/scheduler.ts";
 import { SimulatedClock } from "../simulation/simulated-clock.ts";
@@ -24,6 +33,7 @@ import { Wire } from "../simulation/wire.ts";
 
 const DIRECTORY = "/data";
 const SEGMENT_BYTES = 64 * 1024;
+const WALL_CLOCK_MS = 1_700_000_000_000;
 
 /**
  * A state machine that executes another command than the one in the log when a test asks for it.
@@ -52,10 +62,10 @@ export class GuardedNode {
   readonly lines: string[] = [];
   machine = new FallibleMachine();
   replica: Replica<KvResult>;
+  #storage: Storage | undefined;
   readonly #cluster: GuardedCluster;
   readonly #drive: Drive;
   readonly #founders: readonly Member[];
-  /** The clock of the current process. */
   #clock: SimulatedClock | undefined;
   readonly #random: SeededRandom;
 
@@ -72,6 +82,27 @@ export class GuardedNode {
     this.#random = random;
     this.#drive = new Drive(cluster.scheduler, random, 1);
     this.replica = this.#start();
+  }
+
+  /** The clock of the current process. */
+  get clock(): SimulatedClock {
+    if (this.#clock === undefined) throw new Error("a node starts when it is made");
+    return this.#clock;
+  }
+
+  get storage(): Storage {
+    if (this.#storage === undefined) throw new Error("a node starts when it is made");
+    return this.#storage;
+  }
+
+  get clocks(): Clocks {
+    const clusterTime = (): number => this.replica.clusterTime;
+    return {
+      get clusterTime() {
+        return clusterTime();
+      },
+      wallTimeMs: WALL_CLOCK_MS,
+    };
   }
 
   /** Makes the next command have another effect on this node than on the others. */
@@ -129,13 +160,14 @@ export class GuardedNode {
       },
     };
     const storage = openStorage(options);
+    this.#storage = storage;
     this.machine = new FallibleMachine();
     const ports: Port[] = [];
     const replica = new Replica<KvResult>({
       initialConfiguration: { members: this.#founders },
       absentFounders: [],
       place: `${this.id}`,
-      wallClock: () => 1_700_000_000_000,
+      wallClock: () => WALL_CLOCK_MS,
       processIncarnation: this.#random.below(2 ** 31),
       timing: {
         tickMs: 10,
@@ -157,6 +189,8 @@ export class GuardedNode {
       storage,
       machine: this.machine,
       acceptsCommand: isSupportedCommand,
+      calls: this.#scriptHost(clock),
+      trials: new BlockTrials(this.machine.reader, this.clocks),
       featureLevelMax: FEATURE_LEVEL_MAX,
       openTransport: (events, member) => {
         const port: Port = {
@@ -195,6 +229,17 @@ export class GuardedNode {
     });
     for (const port of ports) network.open(port);
     return replica;
+  }
+
+  /** Scripts take no time here, so only their other limits end them. */
+  #scriptHost(clock: SimulatedClock): ScriptHost {
+    return new ScriptHost({
+      reader: this.machine.reader,
+      channels: new Channels(clock),
+      clocks: this.clocks,
+      workClock: { now: () => 0, cpuMs: () => 0 },
+      log: (text) => this.#note(text),
+    });
   }
 
   #note(message: string): void {

@@ -9,6 +9,7 @@
  */
 import type { Configuration, Envelope, RaftStatus, SeededRandom } from "../../../raft/index.ts";
 import {
+  BlockTrials,
   FEATURE_LEVEL_MAX,
   isSupportedCommand,
   type KvResult,
@@ -319,7 +320,7 @@ export class SimulatedNode {
       onInstalled: (index) => this.#watch.snapshot("installed", index),
     });
     const opened: { port?: Port } = {};
-    const replica = new Replica<KvResult>({
+    const replica: Replica<KvResult> = new Replica<KvResult>({
       initialConfiguration: this.#initialConfiguration,
       absentFounders: [],
       listenMs: founding === undefined ? 0 : LISTEN_MS,
@@ -335,6 +336,12 @@ export class SimulatedNode {
       machine,
       keeper: lasting?.keeperOf(machine),
       acceptsCommand: isSupportedCommand,
+      trials: new BlockTrials(machine.reader, {
+        get clusterTime(): number {
+          return replica.clusterTime;
+        },
+        wallTimeMs: WALL_CLOCK_MS,
+      }),
       featureLevelMax: this.featureLevelMax,
       promotesLearners: this.settings.promotesLearners,
       openTransport: (events, member) => {

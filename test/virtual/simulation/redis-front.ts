@@ -3,8 +3,10 @@
  * replies, without a socket. The ledger learns of commands before they are submitted, and checks
  * what they read.
  */
+import type { Clock } from "../../../raft/index.ts";
 import { Keyring } from "../../../server/api/access/keyring.ts";
 import { LongCalls } from "../../../server/api/access/long-calls.ts";
+import type { NodeGateway } from "../../../server/api/gateway.ts";
 import { Accounts } from "../../../server/api/resp/accounts.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
@@ -27,8 +29,14 @@ const shared = new WeakMap<Process, Parts>();
 
 /** Must be called inside the process. */
 export function connectTo(process: Process, cluster: Cluster, port: Port): Connection {
-  const parts = shared.get(process) ?? partsOf(process, cluster);
+  const parts =
+    shared.get(process) ??
+    partsOf(new ProcessGateway(cluster, process, fork(cluster.seed, "redis")), process.clock);
   shared.set(process, parts);
+  return connectWith(parts, port);
+}
+
+export function connectWith(parts: Parts, port: Port): Connection {
   return new Connection({
     ...parts,
     port,
@@ -44,14 +52,12 @@ export function connectTo(process: Process, cluster: Cluster, port: Port): Conne
   });
 }
 
-function partsOf(process: Process, cluster: Cluster): Parts {
-  const gateway = new ProcessGateway(cluster, process, fork(cluster.seed, "redis"));
+export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
   const work = (step: () => boolean): void => {
-    process.clock.soon(() => {
+    clock.soon(() => {
       if (!step()) work(step);
     });
   };
-  const { clock } = process;
   const keyring = new Keyring(gateway);
   const longCalls = new LongCalls(keyring, clock);
   const channels = new Channels(clock);

@@ -181,7 +181,7 @@ export class FakeGateway implements NodeGateway {
 
   /** As a leader does that has no other writes. */
   #call(command: Uint8Array, done: (outcome: WriteOutcome) => void): void {
-    const run = this.#calls.run([command], true);
+    const run = this.#calls.run([{ command, isForwarded: false }], true);
     if (run === "alone") throw new Error("the call is alone");
     const settle = (result: KvResult | undefined): void => {
       const [answer] = run.answers(result) ?? [];

@@ -11,9 +11,9 @@ import type {
   ListOperation,
   OperationResult,
   Refused,
-  StepResult,
 } from "../../../kv/index.ts";
-import { type Action, type Bytes, type Elements, TOO_MUCH_TO_READ } from "../action.ts";
+import { type Action, type Bytes, type Elements, TOO_MUCH_TO_READ, type Write } from "../action.ts";
+import { inParts } from "../parts.ts";
 import type { Reply } from "../reply.ts";
 
 export type Element = ElementOf<ByteString>;
@@ -89,27 +89,34 @@ export function takeOrAdd(
   operation: Exclude<Writing, { kind: "insert-item" | "push" | "set-elements" | "set-item" }>,
   answer: (done: Elements, reply: Reply) => void,
   refusals: Refusals = {},
-): Action {
-  // One command of the log removes a limited number of elements.
-  let earlier = 0;
-  const isOver = (result: StepResult): boolean => {
-    if (result.kind !== "elements" || !result.isMore) return true;
-    earlier += result.count;
-    return false;
-  };
-  const isRepeated = isEndless(operation);
-  // Who does not ask again gets all of it, or an error.
-  const whole = operation.kind === "take" ? { ...operation, isWhole: !isRepeated } : operation;
-  return {
+): Write {
+  const isInParts = isEndless(operation);
+  const write: Write = {
     kind: "write",
-    step: { kind: "operation", operation: whole },
+    step: stepOf(operation.kind === "take" ? { ...operation, isWhole: !isInParts } : operation),
     refusals,
-    ...(isRepeated ? { isOver, stopsRun: true } : undefined),
     answer: (result, reply) => {
-      if (result.kind !== "elements") reply.error(TOO_MUCH_TO_READ);
-      else answer({ ...result, count: earlier + result.count }, reply);
+      if (result.kind === "elements") answer(result, reply);
+      else reply.error(TOO_MUCH_TO_READ);
     },
   };
+  if (!isInParts) return write;
+  return inParts({ ...write, stopsRun: true }, (removed) => stepOf(restOf(operation, removed)));
+}
+
+function stepOf(operation: Writing): Write["step"] {
+  return { kind: "operation", operation };
+}
+
+/** The parts remove from the lowest rank on, so the ranks that count across that gap change. */
+function restOf(operation: Writing, removed: number): Writing {
+  if (operation.kind !== "take" || operation.pick.by !== "rank") return operation;
+  const { first, last } = operation.pick;
+  const ranks = {
+    first: first < 0 ? first + removed : first,
+    last: last < 0 ? last : last - removed,
+  };
+  return { ...operation, pick: { ...operation.pick, ...ranks } };
 }
 
 export function answerLength({ length }: Elements, reply: Reply): void {

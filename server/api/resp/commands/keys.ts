@@ -17,6 +17,7 @@ import {
   unknownPart,
 } from "../action.ts";
 import { durationOf, MILLISECONDS, SECONDS, UNIX_MILLISECONDS, UNIX_SECONDS } from "../expiry.ts";
+import { inParts } from "../parts.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import type { Commands } from "./command.ts";
@@ -214,12 +215,11 @@ function flush([mode]: readonly ByteString[], { node }: Session): Action {
   const withCollections = isWhole ? { withCollections: true } : undefined;
   const limit = COMMAND_LIMITS.keysMax;
   const range = { start: "", end: undefined, limit, ...withCollections } as const;
-  return {
+  return inParts({
     kind: "write",
     step: { kind: "operation", operation: { kind: "delete-range", ...range } },
-    isOver: (result) => result.kind !== "deleted" || result.isMore !== true,
     answer: (_result, reply) => reply.ok(),
-  };
+  });
 }
 
 function countKeys({ withCollections }: Looked, reply: Reply): void {

@@ -15,6 +15,7 @@ import {
   takeOrAdd,
 } from "./elements.ts";
 import { findPlaces } from "./list-places.ts";
+import { removeAllEqual } from "./remove-equal.ts";
 
 const of = "list";
 /** The ends of a list: its first item is on the left. */
@@ -120,6 +121,7 @@ function insert([key = "", where, pivot = "", value = ""]: readonly ByteString[]
 function removeItems([key = "", amount, value = ""]: readonly ByteString[]): Action {
   const count = placeIn(amount);
   if (count === undefined) return NOT_AN_INTEGER;
+  if (count === 0) return removeAllEqual(key, value);
   return takeOrAdd({ kind: "remove-items", key, value, count }, answerCount);
 }
 

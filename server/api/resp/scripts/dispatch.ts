@@ -4,13 +4,15 @@
  * actions as elsewhere.
  */
 import { unreachable } from "../../../../raft/index.ts";
-import type {
-  ByteString,
-  Clocks,
-  Draft,
-  KvRecord,
-  Refused,
-  TransactionDone,
+import {
+  type ByteString,
+  type Clocks,
+  type Draft,
+  type KvRecord,
+  limitMetBy,
+  type Refused,
+  type StepResult,
+  type TransactionDone,
 } from "../../../kv/index.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
@@ -69,6 +71,10 @@ export interface DispatcherParts {
 }
 
 export class Dispatcher {
+  /** How often a limit or a quota has stopped a command. */
+  limitsMet = 0;
+  /** A command was given up after some of its parts, so the draft must be undone. */
+  isHalfDone = false;
   readonly #table: CommandTable;
   readonly #draft: Draft;
   readonly #caller: Caller;
@@ -92,7 +98,9 @@ export class Dispatcher {
     const refusal = this.#table.earlyText(name) ?? refusalOf(words, command, options);
     if (refusal !== undefined || command === undefined) reply.error(refusal ?? "");
     else {
-      const action = badKeyOf(words, command) ?? this.#compile(words, command);
+      const badKey = badKeyOf(words, command);
+      if (badKey !== undefined) this.limitsMet += 1;
+      const action = badKey ?? this.#compile(words, command);
       const isUnknown = action.kind === "now" && action.isUnknown === true && options.isScript;
       if (isUnknown) reply.error(UNKNOWN_COMMAND);
       else this.#act(action, reply);
@@ -161,9 +169,15 @@ export class Dispatcher {
     action.answer(found, reply, this.#clocks);
   }
 
+  #do(step: Write["step"]): StepResult {
+    const result = this.#draft.do(step);
+    if (limitMetBy(step, result) !== undefined) this.limitsMet += 1;
+    return result;
+  }
+
   #ask(operations: Ask["operations"]): TransactionDone | Refused {
     const transaction = { compares: [], whenMet: operations, otherwise: [] };
-    const result = this.#draft.do({ kind: "transaction", transaction });
+    const result = this.#do({ kind: "transaction", transaction });
     if (result.kind === "transaction" || result.kind === "refused") return result;
     throw new Error("a transaction has its own result");
   }
@@ -191,7 +205,7 @@ export class Dispatcher {
       if (record === undefined) continue;
       const isRight = record.collection?.kind === of;
       const step = { kind: "operation", operation: operation(key) } as const;
-      const result = isRight ? this.#draft.do(step) : undefined;
+      const result = isRight ? this.#do(step) : undefined;
       if (result?.kind === "elements") answer(key, result, reply);
       else reply.error(result?.kind === "refused" ? failureText(result) : WRONG_TYPE);
       return;
@@ -201,11 +215,17 @@ export class Dispatcher {
 
   #write(action: Write, reply: Reply): void {
     for (let left = REPEATS_MAX; left > 0; left -= 1) {
-      const result = this.#draft.do(action.step);
+      const result = this.#do(action.step);
       if (action.isOver?.(result) === false) continue;
       answerWrite(action, result, reply);
       return;
     }
+    this.isHalfDone = true;
+    this.#giveUp(reply);
+  }
+
+  #giveUp(reply: Reply): void {
+    this.limitsMet += 1;
     reply.error(TOO_MUCH_WORK);
   }
 
@@ -232,7 +252,7 @@ export class Dispatcher {
         left -= 1;
       }
     });
-    if (text === undefined || left === 0) reply.error(TOO_MUCH_WORK);
+    if (text === undefined || left === 0) this.#giveUp(reply);
     else reply.whole(text);
   }
 }

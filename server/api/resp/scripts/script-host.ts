@@ -13,12 +13,12 @@ import {
   type KvResult,
   type StepResult,
 } from "../../../kv/index.ts";
-import type { CallRunner, CallsRun } from "../../../replica/index.ts";
+import type { Call, CallRunner, CallsRun } from "../../../replica/index.ts";
 import { type Caller, Keyring } from "../../access/keyring.ts";
 import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
-import { failureText } from "../refusals.ts";
+import { RESP_LIMITS } from "../limits.ts";
 import { type CallText, decodeCallText, NEEDS_SCRIPTS, type Unit } from "./call-text.ts";
 import { Interpreter } from "./interpreter.ts";
 import { ScriptTexts } from "./script-texts.ts";
@@ -37,6 +37,12 @@ export interface ScriptHostParts {
 
 const STEPS_TOGETHER_MAX = 2_000_000;
 const BROKEN = "-ERR the script failed because of an error in this node; nothing was done\r\n";
+const TOO_LONG_REPLY =
+  "-ERR the reply is too large to be passed on: read less, or ask the leader; nothing was done\r\n";
+const HALF_DONE =
+  "-ERR outcome unknown: a command of the script was refused, and its others were applied\r\n";
+/** More than a reply needs besides its text in a message between nodes. */
+const REPLY_HEAD_BYTES = 80;
 const NO_AUTH = "-NOAUTH Authentication required.\r\n";
 
 /** What one unit of a call did. */
@@ -72,9 +78,9 @@ export class ScriptHost implements CallRunner<KvResult> {
     return isCall(command);
   }
 
-  run(calls: readonly Uint8Array[], isAlone: boolean): CallsRun<KvResult> | "alone" {
+  run(calls: readonly Call[], isAlone: boolean): CallsRun<KvResult> | "alone" {
     const { reader, clocks } = this.#parts;
-    const decoded = calls.map((call) => decodeCall(call));
+    const decoded = calls.map(({ command }) => decodeCall(command));
     const author = decoded[0]?.author ?? 0;
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
@@ -87,8 +93,10 @@ export class ScriptHost implements CallRunner<KvResult> {
       if (call !== undefined && call.author !== author) continue;
       if (ran.length > 0 && (this.#isMuch || draft.isFull)) break;
       const text = decodeCallText(call?.payload ?? "");
-      const answered = this.#answer(text, draft, caller, ran.length === 0);
-      if (draft.hasReadRanges && !isAlone) return "alone";
+      const isForwarded = calls[at]?.isForwarded === true;
+      const room = isForwarded ? RESP_LIMITS.forwardedReplyBytesMax : Number.POSITIVE_INFINITY;
+      const answered = this.#answer(text, draft, caller, ran.length === 0, room);
+      if (draft.needsAlone && !isAlone) return "alone";
       if (answered === undefined) break;
       ran.push(at);
       answers.push(answered);
@@ -103,28 +111,31 @@ export class ScriptHost implements CallRunner<KvResult> {
     };
   }
 
-  /** Undefined if nothing of it fits to what other calls did. */
+  /** Undefined if nothing of it fits to what other calls did. The replies have `room` bytes. */
   #answer(
     call: CallText,
     draft: Draft,
     caller: Caller | undefined,
     isFirst: boolean,
+    room: number,
   ): readonly Answered[] | undefined {
     for (const text of call.scripts) this.#scripts.add(text);
     if (!call.isLastTry && !call.units.every((unit) => this.#knowsScripts(unit))) {
       return [{ text: NEEDS_SCRIPTS, end: draft.stepCount, outbox: undefined }];
     }
     const answered: Answered[] = [];
+    let replyBytes = 0;
     for (const unit of call.units) {
       if (answered.length > 0 && this.#isMuch) break;
       const outbox = new Outbox(this.#parts.channels);
       let text = caller === undefined ? NO_AUTH : this.#runUnit(unit, call, draft, caller, outbox);
-      if (draft.isFull) {
+      replyBytes += text.length + REPLY_HEAD_BYTES;
+      if (draft.isFull || replyBytes > room) {
         draft.undo();
         outbox.clear();
         if (answered.length > 0) break;
-        if (!isFirst) return undefined;
-        text = `-${TOO_MUCH}\r\n`;
+        if (!isFirst && draft.isFull) return undefined;
+        text = draft.isFull ? `-${TOO_MUCH}\r\n` : TOO_LONG_REPLY;
       }
       draft.keep();
       answered.push({ text, end: draft.stepCount, outbox });
@@ -207,12 +218,12 @@ function answersFor(
   let from = 0;
   return answers.map((units) => {
     const texts = units.map(({ text, end, outbox }) => {
-      const refused = results
+      const isOther = results
         .slice(from, end)
-        .find((one, place) => one.kind === "refused" && expected[from + place]?.kind !== one.kind);
+        .some((one, place) => one.kind === "refused" && expected[from + place]?.kind !== one.kind);
       from = end;
-      // A quota was reached meanwhile.
-      if (refused?.kind === "refused") return `-${failureText(refused)}\r\n`;
+      // The draft is meant to exclude this. If it ever fails to, the reply must not hide that.
+      if (isOther) return HALF_DONE;
       outbox?.send();
       return text;
     });

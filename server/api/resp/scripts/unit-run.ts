@@ -36,7 +36,7 @@ const NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL.";
 export class UnitRun {
   readonly #parts: UnitRunParts;
   readonly #dispatcher: Dispatcher;
-  /** The error if a script had to end: then nothing of the whole unit may count. */
+  /** The error if a limit has ended a script or a command: then nothing of the unit may count. */
   excess: ByteString | undefined;
   /** How much was done, in steps of Lua. */
   steps = 0;
@@ -74,7 +74,18 @@ export class UnitRun {
     return !draft.hasChanged(key) && isUnchanged(reader, key, revision);
   }
 
+  /**
+   * In Redis, the commands before a failed one stay. But Redis would not have failed here, so no
+   * program expects that half. A script that catches the refusal has seen it, and goes on.
+   */
   #one(words: readonly ByteString[]): ByteString {
+    const { limitsMet } = this.#dispatcher;
+    const reply = this.#replyTo(words);
+    if (this.#dispatcher.limitsMet > limitsMet && reply.startsWith("-")) this.excess ??= reply;
+    return reply;
+  }
+
+  #replyTo(words: readonly ByteString[]): ByteString {
     const { protocol } = this.#parts;
     switch (words[0]) {
       case "evalsha":
@@ -93,7 +104,8 @@ export class UnitRun {
   #carryOut(words: readonly ByteString[], options: DispatchOptions): ByteString {
     const { draft, limit, interpreter } = this.#parts;
     const reply = this.#dispatcher.carryOut(words, options);
-    const excess = draft.isFull ? TOO_MUCH : limit.isOver ? TOO_LONG : undefined;
+    const isMuch = draft.isFull || this.#dispatcher.isHalfDone;
+    const excess = isMuch ? TOO_MUCH : limit.isOver ? TOO_LONG : undefined;
     if (excess !== undefined) {
       this.excess = `-${excess}\r\n`;
       interpreter.end(excess);

@@ -55,7 +55,7 @@ function aboutStream(key: ByteString): Action {
       endOf(key, false),
       endOf(key, true),
     ],
-    answer: ([found, first, last], reply) => {
+    answer: ofAll(([found, first, last], reply) => {
       const [item] = itemsOf(found);
       if (item === undefined || found?.kind !== "elements") {
         reply.error("ERR no such key");
@@ -77,7 +77,7 @@ function aboutStream(key: ByteString): Action {
         entry("last-entry", itemsOf(last)[0]),
       ];
       answerPairs(pairs, reply);
-    },
+    }),
   };
 }
 

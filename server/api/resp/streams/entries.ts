@@ -26,6 +26,7 @@ import {
   presentIn,
 } from "../commands/elements.ts";
 import { safeInteger } from "../numbers.ts";
+import { inParts } from "../parts.ts";
 import type { Reply } from "../reply.ts";
 import {
   bulkId,
@@ -65,30 +66,29 @@ export function errorOf(text: string): (reply: Reply) => void {
   return (reply) => reply.error(text);
 }
 
-/**
- * For a change that one command of the log may only begin. It is repeated, or `rest` follows: then
- * the reply does not depend on that.
- */
-export function untilDone(write: Write, rest?: Write["step"]): Write {
-  let begun: Elements | undefined;
-  let earlier = 0;
+/** For a change that one command of the log may only begin. */
+export function untilDone(write: Write): Write {
+  return inParts({ ...write, stopsRun: true });
+}
+
+/** The client gets the id of its entry even if the trim is interrupted: the next one goes on. */
+function trimmingAfter(add: Write, trim: Write): Write {
+  let added: StepResult | undefined;
+  const failed: Write["failed"] = (text, reply) =>
+    added === undefined ? reply.error(text) : add.answer(added, reply);
   return {
-    ...write,
+    ...add,
     get step() {
-      return begun === undefined || rest === undefined ? write.step : rest;
+      return added === undefined ? add.step : trim.step;
     },
     isOver: (result) => {
-      if (result.kind !== "elements" || !result.isMore) return true;
-      begun ??= result;
-      earlier += result.count;
-      return false;
+      const isMore = result.kind === "elements" && result.isMore;
+      if (isMore) added ??= result;
+      return !isMore;
     },
     stopsRun: true,
-    answer: (result, reply) => {
-      if (result.kind !== "elements") write.answer(result, reply);
-      else write.answer({ ...(begun ?? result), count: earlier + result.count }, reply);
-    },
-    ...(rest === undefined ? undefined : { begun: () => begun }),
+    answer: (result, reply) => add.answer(added ?? result, reply),
+    failed,
   };
 }
 
@@ -155,7 +155,7 @@ function add([key = "", ...words]: readonly ByteString[]): Action {
   );
   return trim === undefined
     ? write
-    : untilDone(write, changeStream(key, { does: "trim", trim }, answerCount).step);
+    : trimmingAfter(write, changeStream(key, { does: "trim", trim }, answerCount));
 }
 
 export function entriesIn({ first, last }: IdRange, limit: number, reverse = false): Picked {

@@ -195,7 +195,7 @@ function isSameResult([, script = "", , ...command]: Words, theirs: Parsed, ours
   return isFirstSame && isSameReply(command, one.reply, other.reply);
 }
 
-function isSameReply([name = ""]: Words, theirs: Parsed, ours: Parsed): boolean {
+export function isSameReply([name = ""]: Words, theirs: Parsed, ours: Parsed): boolean {
   const isRefusedHere = typeof ours === "string" && ours.startsWith("-ERR ");
   if (isRefusedHere && NOTHING_THERE.get(name)?.includes(String(theirs)) === true) return true;
   const isMissing = theirs === WRONG_TYPE || String(theirs).startsWith("-NOGROUP ");

@@ -35,7 +35,8 @@ export class RedisServer {
     const directory = mkdtempSync(join(tmpdir(), "raft-kv-redis-"));
     const path = join(directory, "socket");
     const words = ["--port", "0", "--unixsocket", path, "--save", "", "--dir", directory];
-    const child = spawn("redis-server", words, { stdio: "ignore" });
+    // Commands that wait end with a tick, of which there are only ten a second by default.
+    const child = spawn("redis-server", [...words, "--hz", "500"], { stdio: "ignore" });
     const socket = await until({ what: "redis-server listens", limitMs: PATIENCE_MS }, () =>
       connected(path),
     );
@@ -47,17 +48,24 @@ export class RedisServer {
     return /redis_version:(?:[0-6]\.|7\.0\.)/u.test(String(await this.ask(["INFO", "server"])));
   }
 
-  /** Sends one command at a time. */
   async ask(words: readonly string[]): Promise<Parsed> {
-    this.#socket.write(encode(words), "latin1");
-    for (;;) {
+    const [reply = ""] = await this.askAll([words]);
+    return reply;
+  }
+
+  /** Sends the commands as one pipeline. */
+  async askAll(commands: readonly (readonly string[])[]): Promise<readonly Parsed[]> {
+    this.#socket.write(commands.map(encode).join(""), "latin1");
+    const replies: Parsed[] = [];
+    while (replies.length < commands.length) {
       const first = firstReply(this.#text);
-      if (first !== undefined) {
+      if (first === undefined) await new Promise((resolve) => this.#socket.once("data", resolve));
+      else {
         this.#text = this.#text.slice(first.end);
-        return first.reply;
+        replies.push(first.reply);
       }
-      await new Promise((resolve) => this.#socket.once("data", resolve));
     }
+    return replies;
   }
 
   stop(): void {

@@ -1,0 +1,66 @@
+/**
+ * LREM with 0, which removes all equal items in parts. Each part compares the list from its
+ * beginning again, so on a very long list a late part would be refused. Such a list is read first,
+ * and the command is refused before it has removed anything.
+ */
+import { type ByteString, COMMAND_LIMITS, type StepResult } from "../../../kv/index.ts";
+import type { Write } from "../action.ts";
+import { failureText } from "../refusals.ts";
+import { answerCount, presentIn, takeOrAdd } from "./elements.ts";
+
+const TOO_LONG = failureText({ kind: "refused", reason: "too-many-keys", at: 0 });
+
+export function removeAllEqual(key: ByteString, value: ByteString): Write {
+  const removal = takeOrAdd({ kind: "remove-items", key, value, count: 0 }, answerCount);
+  let phase: "untried" | "reading" | "removing" | "refused" = "untried";
+  /** The items that were read, those among them that one part compares, and its equal ones. */
+  let [read, compared, equal] = [0, 0, 0];
+
+  function beginReading(): void {
+    phase = "reading";
+  }
+
+  function examine(page: StepResult): typeof phase {
+    if (page.kind !== "elements") return "removing";
+    for (const item of presentIn(page)) {
+      read += 1;
+      compared += 1;
+      if (compared > COMMAND_LIMITS.comparedMax) return "refused";
+      if (item.value !== value) continue;
+      equal += 1;
+      if (equal <= COMMAND_LIMITS.elementsMax) continue;
+      compared -= COMMAND_LIMITS.elementsMax;
+      equal = 1;
+    }
+    return page.isMore ? "reading" : "removing";
+  }
+
+  return {
+    kind: "write",
+    get step() {
+      if (phase !== "reading") return removal.step;
+      const pick = { by: "rank", first: read, last: -1, reverse: false } as const;
+      const operation = { kind: "elements", of: "list", key, pick, shows: "all" } as const;
+      return { kind: "operation", operation } as const;
+    },
+    get stopsRun() {
+      return phase !== "reading";
+    },
+    get whenTooLong() {
+      return phase === "untried" ? beginReading : undefined;
+    },
+    isOver: (result) => {
+      if (phase === "reading") {
+        phase = examine(result);
+        return phase === "refused";
+      }
+      phase = "removing";
+      return removal.isOver?.(result) !== false;
+    },
+    answer: (result, reply) => {
+      if (phase === "refused") reply.error(TOO_LONG);
+      else removal.answer(result, reply);
+    },
+    failed: removal.failed,
+  };
+}

@@ -1,0 +1,119 @@
+/** Sends the writes of a run as one command of the log, and answers those that it executed. */
+import { encodePut, encodeRun, type Run, type RunDone } from "../../kv/index.ts";
+import type { WriteOutcome } from "../../replica/outcome.ts";
+import type { Gateway } from "../gateway.ts";
+import { type Bytes, TOO_MUCH_IN_ONE } from "./action.ts";
+import { answerBlock, answerFailure, answerWrite, blockOf } from "./blocks.ts";
+import type { Store } from "./patience.ts";
+import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
+import type { Reply } from "./reply.ts";
+import type { Done, Short } from "./runs.ts";
+
+/** The log stops before a step that may compare too much, but only if another step is before it. */
+const NO_STEP = {
+  kind: "transaction",
+  transaction: { compares: [], whenMet: [], otherwise: [] },
+} as const;
+
+export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, done: Done): void {
+  const firstAt = waiting.findIndex(({ kind }) => kind !== "now");
+  const first = waiting[firstAt];
+  // The leader looks for blocks only in a command that begins with one (kv/draft/trial.ts).
+  const blockAt = first?.kind === "exec" ? -1 : waiting.findIndex(({ kind }) => kind === "exec");
+  const run = blockAt === -1 ? waiting : waiting.slice(0, blockAt);
+  const steps = run.flatMap((action) => stepOf(action, store.reader.featureLevel));
+  const whenTooLong = first?.kind === "write" ? first.whenTooLong : undefined;
+  const command = encodeSteps(whenTooLong === undefined ? steps : [NO_STEP, ...steps]);
+  store.submit(command, true, (outcome) => {
+    const results = resultsOf(outcome);
+    if (typeof results !== "string") {
+      if (results.length === 1) whenTooLong?.();
+      const ofRun = whenTooLong === undefined ? results : results.slice(1);
+      done(answerWrites(run, ofRun, reply, store));
+      return;
+    }
+    const refusal = first?.kind === "exec" ? refusalByTrial(outcome) : undefined;
+    // The leader refuses the whole command for one of its blocks, which need not be the first.
+    if (refusal !== undefined && steps.length > 1) {
+      writeRun(store, run.slice(0, firstAt + 1), reply, done);
+      return;
+    }
+    for (const action of run) {
+      if (action.kind === "now") action.answer(reply);
+      else if (action.kind === "write") answerFailure(action, results, reply);
+      else reply.error(refusal ?? results);
+    }
+    done(run.length);
+  });
+}
+
+function refusalByTrial(outcome: WriteOutcome): string | undefined {
+  if (outcome.kind !== "not-applied") return undefined;
+  if (outcome.reason === "too-large") return TOO_MUCH_IN_ONE;
+  return outcome.reason === "over-quota" ? refusalText(outcome.reason) : undefined;
+}
+
+/** Returns nothing for an action with an immediate reply. */
+function stepOf(action: Short, featureLevel: number): Run<Bytes> {
+  if (action.kind === "write") return [action.step];
+  return action.kind === "exec" ? [blockOf(action, featureLevel)] : [];
+}
+
+/** A single command in the oldest format, which every version supports, keeps this format. */
+function encodeSteps(steps: Run<Bytes>): Buffer {
+  const [first] = steps;
+  if (steps.length === 1 && first?.kind === "operation") {
+    const { operation } = first;
+    const isPlain =
+      operation.kind === "put" &&
+      !operation.wantPrevious &&
+      operation.condition.kind === "none" &&
+      operation.expiry.kind === "none";
+    if (isPlain) {
+      const { key, value, type } = operation;
+      return encodePut({ key, value, type });
+    }
+  }
+  return encodeRun(steps, {});
+}
+
+/** Returns the results, or one reply for all commands. */
+function resultsOf(outcome: WriteOutcome): RunDone["results"] | string {
+  switch (outcome.kind) {
+    case "applied":
+      if (outcome.result.kind === "run") return outcome.result.results;
+      if (outcome.result.kind === "refused") return failureText(outcome.result);
+      return outcome.result.kind === "put" ? [outcome.result] : UNKNOWN;
+    case "not-applied":
+      return refusalText(outcome.reason);
+    case "unknown":
+      return UNKNOWN;
+  }
+}
+
+function answerWrites(
+  run: readonly Short[],
+  results: RunDone["results"],
+  reply: Reply,
+  { clocks }: Pick<Gateway, "clocks">,
+): number {
+  let answered = 0;
+  let at = 0;
+  for (const action of run) {
+    if (action.kind === "now") action.answer(reply);
+    else {
+      const result = results[at];
+      // The log stopped at this step, so the rest is sent again.
+      if (result === undefined) return answered;
+      at += 1;
+      if (action.kind === "exec") answerBlock(action, result, reply, clocks);
+      else if (action.kind === "write" && result.kind !== "block") {
+        // The next run repeats the action, until nothing is left to do.
+        if (action.isOver?.(result) === false) return answered;
+        answerWrite(action, result, reply);
+      }
+    }
+    answered += 1;
+  }
+  return answered;
+}

@@ -1,0 +1,128 @@
+/**
+ * Lets the leader try a block (`MULTI`) on a draft before it appends it.
+ *
+ * The log only predicts the size of a block, from the state before its first step. A step may still
+ * meet a limit or a quota, and the log then goes on with the next one: the read of a list fails,
+ * and its deletion is done. That is the meaning of such entries, so the leader keeps them out of
+ * the log.
+ */
+import type { Refused, RunDone } from "../answers/result.ts";
+import { recordsPerElement } from "../collections/picked.ts";
+import { decodeCommand } from "../command/command-decoder.ts";
+import type { Block, Operation, Run } from "../command/operation.ts";
+import { beginsWithBlock, isSystemWrite } from "../command/wide-command.ts";
+import type { ByteRange } from "../store/byte-range.ts";
+import type { KvReader } from "../store/reader.ts";
+import type { Clocks } from "../text/value.ts";
+import { limitMetBy } from "../transaction/limit-met.ts";
+import { COMMAND_LIMITS } from "../transaction/limits.ts";
+
+type Refusal = "over-quota" | "too-large";
+
+export class BlockTrials {
+  readonly #reader: KvReader;
+  readonly #clocks: Clocks;
+
+  constructor(reader: KvReader, clocks: Clocks) {
+    this.#reader = reader;
+    this.#clocks = clocks;
+  }
+
+  mayChangeQuotas(command: Uint8Array): boolean {
+    return isSystemWrite(command);
+  }
+
+  /** Redis connections put a block first in its run, so that other runs are not decoded here. */
+  isNeeded(command: Uint8Array, areQuotasKnown: boolean): boolean {
+    if (!beginsWithBlock(command)) return false;
+    const isPredictable = areQuotasKnown && this.#reader.quotas.length === 0;
+    return runIn(command).run.some(
+      (part) => part.kind === "block" && hasSeveralSteps(part) && !(isPredictable && isFixed(part)),
+    );
+  }
+
+  /** Each trial sees the effects of the earlier ones that were not refused. */
+  begin(): { readonly isFull: boolean; refusalOf(command: Uint8Array): Refusal | undefined } {
+    const { clusterTime, wallTimeMs } = this.#clocks;
+    const draft = this.#reader.draft(clusterTime, 0, wallTimeMs);
+    return {
+      get isFull() {
+        return draft.isFull;
+      },
+      refusalOf: (command) => {
+        const { run, author } = runIn(command);
+        const reason = limitInBlocks(run, draft.run(run, author));
+        if (reason === undefined) draft.keep();
+        else draft.undo();
+        return reason && (reason === "over-quota" ? reason : "too-large");
+      },
+    };
+  }
+}
+
+/** A malformed command does nothing. */
+function runIn(command: Uint8Array): { readonly run: Run; readonly author: number } {
+  const decoded = decodeCommand(command);
+  return decoded.kind === "run" ? decoded : { run: [], author: 0 };
+}
+
+function limitInBlocks(run: Run, { results }: RunDone): Refused["reason"] | undefined {
+  for (const [at, done] of results.entries()) {
+    const part = run[at];
+    if (part?.kind !== "block" || done.kind !== "block" || !hasSeveralSteps(part)) continue;
+    for (const [place, step] of part.steps.entries()) {
+      const result = done.results[place];
+      const reason = result && limitMetBy(step, result);
+      if (reason !== undefined) return reason;
+    }
+  }
+  return undefined;
+}
+
+/** One step does everything or nothing by itself. */
+function hasSeveralSteps({ steps }: Block): boolean {
+  return steps.length > 1;
+}
+
+/** Whether the block is within the limits if the log predicts that, whatever the keys have. */
+function isFixed({ steps }: Block): boolean {
+  const operations = steps.flatMap((step) =>
+    step.kind === "operation"
+      ? step.operation
+      : [...step.transaction.whenMet, ...step.transaction.otherwise],
+  );
+  // Names count for nothing in the prediction if an earlier step creates their collection.
+  const named = operations.reduce((sum, operation) => sum + recordsNamedBy(operation), 0);
+  return named <= COMMAND_LIMITS.elementsMax && operations.every(hasFixedSize);
+}
+
+function recordsNamedBy(operation: Operation): number {
+  if (operation.kind !== "take" || operation.pick.by !== "name") return 0;
+  return operation.pick.names.length * recordsPerElement(operation.of);
+}
+
+function hasFixedSize(operation: Operation): boolean {
+  switch (operation.kind) {
+    case "put":
+    case "delete":
+      return !operation.wantPrevious;
+    case "add":
+    case "describe":
+    case "set-expiry":
+      return true;
+    case "elements":
+      return operation.shows === "count";
+    case "take":
+      return operation.shows === "count" && operation.pick.by === "name";
+    case "push":
+      return operation.values.every((value) => fitsElement(value));
+    case "set-elements":
+      return operation.elements.every(({ name, value }) => fitsElement(name, value));
+    default:
+      return false;
+  }
+}
+
+function fitsElement(...parts: readonly ByteRange[]): boolean {
+  return parts.reduce((sum, { from, to }) => sum + to - from, 0) <= COMMAND_LIMITS.valueBytesMax;
+}

@@ -1,0 +1,48 @@
+/** Tells a step that a limit or a quota has stopped from one that fails in Redis, too. */
+import type { OperationResult, Refused, StepResult } from "../answers/result.ts";
+import type { Bytes, Operation, Step } from "../command/operation.ts";
+
+type Reason = Refused["reason"];
+
+const LIMITS: ReadonlySet<Reason> = new Set([
+  "too-large",
+  "too-many-keys",
+  "no-room",
+  "over-quota",
+]);
+
+/** Returns why the step was refused, was done in part, or could not show all that it read. */
+export function limitMetBy(step: Step<Bytes> | Step, result: StepResult): Reason | undefined {
+  if (result.kind === "refused") return LIMITS.has(result.reason) ? result.reason : undefined;
+  if (result.kind !== "transaction") {
+    return step.kind === "operation" && isCut(step.operation, result) ? "too-large" : undefined;
+  }
+  if (step.kind !== "transaction" || result.results === "omitted") return undefined;
+  const operations = result.succeeded ? step.transaction.whenMet : step.transaction.otherwise;
+  for (const [at, one] of result.results.entries()) {
+    const operation = operations[at];
+    const reason = operation && limitMetBy({ kind: "operation", operation }, one);
+    if (reason !== undefined) return reason;
+  }
+  return undefined;
+}
+
+function isCut(operation: Operation<Bytes> | Operation, result: OperationResult): boolean {
+  switch (result.kind) {
+    case "record":
+      return result.record === "omitted";
+    case "condition-failed":
+      return result.current === "omitted" && "wantPrevious" in operation && operation.wantPrevious;
+    case "elements":
+      return result.isMore && !isPage(operation);
+    default:
+      return false;
+  }
+}
+
+/** HSCAN and XREAD read behind a name, and their clients ask for the rest. */
+function isPage(operation: Operation<Bytes> | Operation): boolean {
+  if (operation.kind !== "elements") return false;
+  const { of, pick } = operation;
+  return pick.by === "after" || (of === "stream" && pick.by === "lex" && pick.isMinOpen);
+}

@@ -1,0 +1,116 @@
+/** Three production replicas in virtual time, with Redis connections to each of them. */
+import type { NodeGateway } from "../../../server/api/gateway.ts";
+import { encode } from "../../../server/api/resp/testing/talker.ts";
+import {
+  COLLECTIONS_LEVEL,
+  encodeSystemWrite,
+  QUOTAS,
+  quotaToValue,
+} from "../../../server/kv/index.ts";
+import { memberStatus } from "../../../server/node/member-status.ts";
+import type { Words } from "../../real/support/redis/random-commands.ts";
+import { firstReply, type Parsed } from "../../real/support/redis/reply.ts";
+import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
+import { connectWith, partsOf } from "../simulation/redis-front.ts";
+
+/** Long enough for a former leader to catch up. */
+const SETTLE_MS = 300;
+
+export class RedisCluster extends GuardedCluster {
+  readonly #ports = new Map(
+    this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock)] as const),
+  );
+
+  constructor(seed: number) {
+    super(seed);
+    this.until("all nodes have collections", () =>
+      this.nodes.every(({ machine }) => machine.featureLevel >= COLLECTIONS_LEVEL),
+    );
+    this.ask(this.leader, ["FLUSHALL"]);
+    this.until("all nodes are empty", () => this.areEqual());
+  }
+
+  get follower(): GuardedNode {
+    const [follower] = this.followers;
+    if (follower === undefined) throw new Error("nobody follows");
+    return follower;
+  }
+
+  /** Sends a pipeline on a new connection. The returned list gets the replies as they arrive. */
+  send(node: GuardedNode, commands: readonly Words[]): readonly Parsed[] {
+    const port = this.#ports.get(node);
+    if (port === undefined) throw new Error(`node ${node.id} has no Redis port`);
+    const replies: Parsed[] = [];
+    let text = "";
+    const write = (more: string): boolean => {
+      text += more;
+      for (let next = firstReply(text); next !== undefined; next = firstReply(text)) {
+        replies.push(next.reply);
+        text = text.slice(next.end);
+      }
+      if (replies.length === commands.length) node.clock.soon(() => connection.closed());
+      return true;
+    };
+    const connection = connectWith(port, { write, end() {}, cutOff() {}, pause() {}, resume() {} });
+    const bytes = Buffer.from(commands.map(encode).join(""), "latin1");
+    node.clock.deliver(() => connection.receive(bytes));
+    return replies;
+  }
+
+  askAll(node: GuardedNode, commands: readonly Words[]): readonly Parsed[] {
+    const replies = this.send(node, commands);
+    this.until("all commands are answered", () => replies.length === commands.length);
+    return replies;
+  }
+
+  /** Sends a pipeline, and returns its last reply. */
+  ask(node: GuardedNode, ...commands: readonly Words[]): Parsed {
+    return this.askAll(node, commands).at(-1) ?? "";
+  }
+
+  switchLinks(node: GuardedNode, how: "cut" | "mend"): void {
+    for (const { id } of this.nodes.filter((other) => other !== node)) {
+      this.network[how](id, node.id);
+      this.network[how](node.id, id);
+    }
+  }
+
+  /** Cuts the leader off until the others have elected another one. */
+  replaceLeader(): void {
+    const former = this.leader;
+    this.switchLinks(former, "cut");
+    this.until("another node leads", () =>
+      this.nodes.some((node) => node !== former && node.replica.raft.role === "leader"),
+    );
+    this.switchLinks(former, "mend");
+    this.run(SETTLE_MS);
+  }
+
+  /** Hands a quota to the leader, or its removal, and does not wait for the log. */
+  setQuota(prefix: string, limits: Parameters<typeof quotaToValue>[0] | undefined): void {
+    const value = limits === undefined ? undefined : quotaToValue(limits);
+    const changes = [{ name: `${QUOTAS}${prefix}`, value, ttlMs: 0 }];
+    const { clock, replica } = this.leader;
+    const command = encodeSystemWrite({ compares: [], changes });
+    clock.deliver(() => replica.submit(command, true, () => {}));
+  }
+}
+
+function gatewayOf(node: GuardedNode): NodeGateway {
+  const { replica, machine } = node;
+  const unused = (): never => {
+    throw new Error("commands for data do not ask for this");
+  };
+  return {
+    reader: machine.reader,
+    clocks: node.clocks,
+    submit: (command, forward, done) => replica.submit(command, forward, done),
+    read: (request, done) => replica.read(request, done),
+    leader: () => replica.leader,
+    isReady: () => replica.isReady,
+    onAdvance: (listener) => replica.onAdvance(listener),
+    onHandOver: unused,
+    status: () => memberStatus({ replica, machine, storage: node.storage }),
+    askMembers: unused,
+  };
+}

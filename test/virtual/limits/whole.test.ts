@@ -1,0 +1,196 @@
+/** A command does all that it says, or nothing: one example for each way in which that can fail. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { type CommandLimits, setCommandLimits } from "../../../server/kv/testing/limits.ts";
+import type { Words } from "../../real/support/redis/random-commands.ts";
+import { RedisCluster } from "./redis-cluster.ts";
+
+function clusterWith(context: TestContext, limits: Partial<CommandLimits> = {}): RedisCluster {
+  const cluster = new RedisCluster(1);
+  setCommandLimits(limits);
+  context.after(() => setCommandLimits());
+  return cluster;
+}
+
+function times(count: number, wordsOf: (at: number) => Words): readonly Words[] {
+  return Array.from({ length: count }, (_, at) => wordsOf(at));
+}
+
+const MOVE_ALL =
+  "for _, k in ipairs(ARGV) do redis.call('set', 'out/' .. k, redis.call('getdel', 'in/' .. k)) end";
+const MOVE_BOTH: Readonly<Record<string, readonly Words[]>> = {
+  script: [["EVAL", MOVE_ALL, "0", "a", "b"]],
+  transaction: [
+    ["MULTI"],
+    ...["a", "b"].flatMap((key) => [
+      ["SET", `out/${key}`, key],
+      ["DEL", `in/${key}`],
+    ]),
+    ["EXEC"],
+  ],
+};
+
+for (const [kind, commands] of Object.entries(MOVE_BOTH)) {
+  test(`a ${kind} that meets a quota does nothing, even if the quota is only proposed`, (context) => {
+    const cluster = clusterWith(context);
+    const { leader } = cluster;
+    cluster.ask(leader, ...commands, ["FLUSHALL"], ["MSET", "in/a", "a", "in/b", "b"]);
+    cluster.setQuota("out/", { keysMax: 1 });
+    assert.match(String(cluster.ask(leader, ...commands)), /^-OOM /u);
+    assert.deepEqual(cluster.ask(leader, ["KEYS", "*"]), ["*", "$in/a", "$in/b"]);
+  });
+
+  test(`a ${kind} does nothing if a write before it takes its room in a quota`, (context) => {
+    const cluster = clusterWith(context);
+    const { leader } = cluster;
+    cluster.setQuota("out/", { keysMax: 2 });
+    cluster.ask(leader, ...commands, ["FLUSHALL"], ["MSET", "in/a", "a", "in/b", "b"]);
+    cluster.send(leader, [["SET", "out/other", "x"]]);
+    assert.match(String(cluster.ask(leader, ...commands)), /^-OOM /u);
+    assert.equal(cluster.ask(leader, ["EXISTS", "in/a", "in/b"]), ":2");
+  });
+}
+
+test("a script that catches the refusal of a quota goes on", (context) => {
+  const cluster = clusterWith(context);
+  cluster.setQuota("out/", { keysMax: 1 });
+  const script =
+    "redis.call('set', 'out/a', 1) local r = redis.pcall('set', 'out/b', 1) return r.err";
+  assert.match(String(cluster.ask(cluster.follower, ["EVAL", script, "0"])), /^\$OOM /u);
+  assert.deepEqual(cluster.ask(cluster.follower, ["KEYS", "*"]), ["*", "$out/a"]);
+});
+
+test("a refused transaction does not affect the other commands of its pipeline", (context) => {
+  const cluster = clusterWith(context, { answerBytesMax: 200 });
+  const drain = (key: string) => [["MULTI"], ["LRANGE", key, "0", "-1"], ["DEL", key], ["EXEC"]];
+  const replies = cluster.askAll(cluster.follower, [
+    ["RPUSH", "long", ..."abcdefgh"],
+    ["RPUSH", "short", "a"],
+    ...[...drain("short"), ...drain("long"), ["INCR", "n"], ["LLEN", "long"]],
+  ]);
+  assert.deepEqual(replies[5], ["*", ["*", "$a"], ":1"]);
+  assert.match(String(replies[9]), /^-EXECABORT /u);
+  assert.deepEqual(replies.slice(10), [":1", ":8"]);
+});
+
+test("ZREMRANGEBYRANK in parts removes the ranks that it names", (context) => {
+  const cluster = clusterWith(context, { elementsMax: 4 });
+  const { follower } = cluster;
+  const names = [..."abcdefghij"];
+  for (const [first, last] of [
+    [0, 4],
+    [2, -2],
+    [-7, -3],
+    [-8, 6],
+    [-99, 5],
+  ] as const) {
+    cluster.askAll(follower, [...times(10, (at) => ["ZADD", "z", String(at), names[at] ?? ""])]);
+    const removed = names.slice(first, last + 1);
+    const reply = cluster.ask(follower, ["ZREMRANGEBYRANK", "z", String(first), String(last)]);
+    assert.equal(reply, `:${removed.length}`);
+    const left = names.filter((name) => !removed.includes(name)).map((name) => `$${name}`);
+    assert.deepEqual(cluster.ask(follower, ["ZRANGE", "z", "0", "-1"]), ["*", ...left]);
+  }
+});
+
+test("LREM on a list that is too long to compare removes all equal items, or none", (context) => {
+  const cluster = clusterWith(context, { elementsMax: 2, comparedMax: 12, answerBytesMax: 300 });
+  const { follower } = cluster;
+  for (const [key, others] of [
+    ["mostly equal", 8],
+    ["mostly other", 13],
+  ] as const) {
+    const items = [..."x".repeat(9), ..."o".repeat(others), "x"];
+    cluster.askAll(
+      follower,
+      items.map((item) => ["RPUSH", key, item]),
+    );
+  }
+  const [done, refused, ...lengths] = cluster.askAll(follower, [
+    ["LREM", "mostly equal", "0", "x"],
+    ["LREM", "mostly other", "0", "x"],
+    ["RPUSH", "mostly equal", "x"],
+    ["LLEN", "mostly other"],
+  ]);
+  assert.equal(done, ":10");
+  assert.match(String(refused), /^-ERR .* nothing was done$/u);
+  assert.deepEqual(lengths, [":9", ":23"]);
+});
+
+const IN_PARTS: readonly (readonly [fill: (at: number) => Words, command: Words])[] = [
+  [(at) => ["SET", `k${at}`, "v"], ["FLUSHALL"]],
+  [() => ["RPUSH", "k", "x"], ["LREM", "k", "0", "x"]],
+  [(at) => ["ZADD", "k", "1", `m${at}`], ["ZREMRANGEBYSCORE", "k", "0", "2"]],
+  [() => ["XADD", "k", "*", "f", "v"], ["XTRIM", "k", "MAXLEN", "1"]],
+];
+
+for (const [fill, command] of IN_PARTS) {
+  test(`${command[0]} that is interrupted between its parts says so`, (context) => {
+    const cluster = clusterWith(context, { elementsMax: 4, keysMax: 4 });
+    const { leader } = cluster;
+    cluster.askAll(leader, times(20, fill));
+    const { revision } = leader.machine;
+    const { replica } = leader;
+    const submit = replica.submit.bind(replica);
+    context.mock.method(replica, "submit", ((part, forward, done) => {
+      if (leader.machine.revision === revision) submit(part, forward, done);
+      else done({ kind: "not-applied", reason: "disk-full", leader: undefined });
+    }) satisfies typeof submit);
+    const partly = /^-ERR the command is only partly done: it removed [24], and then: MISCONF/u;
+    const reply = String(cluster.ask(leader, command));
+    assert.match(reply, partly);
+    assert.doesNotMatch(reply, /nothing/u);
+  });
+}
+
+for (const [scan, add] of [
+  ["HSCAN", (name: string) => ["HSET", "k", name, "v"]],
+  ["SSCAN", (name: string) => ["SADD", "k", name]],
+  ["ZSCAN", (name: string) => ["ZADD", "k", "1", name]],
+] as const) {
+  test(`${scan} returns every element if each call goes to another node`, (context) => {
+    const cluster = clusterWith(context, { answerBytesMax: 300 });
+    const names = Array.from({ length: 40 }, (_, at) => `name ${10 + at}`);
+    cluster.askAll(cluster.leader, names.map(add));
+    const seen: string[] = [];
+    let [cursor, calls] = ["0", 0];
+    do {
+      const [, next, page = []] = cluster.ask(cluster.node(1 + (calls % 3)), [scan, "k", cursor]);
+      cursor = String(next).slice(1);
+      seen.push(...[...page].map(String).filter((word) => word.startsWith("$name")));
+      calls += 1;
+      assert.ok(calls < 200, "the scan ends");
+    } while (cursor !== "0");
+    assert.deepEqual(
+      seen,
+      names.map((name) => `$${name}`),
+    );
+  });
+}
+
+test("a scan whose cursor stands for a deleted element begins again at another node", (context) => {
+  const cluster = clusterWith(context, { answerBytesMax: 300 });
+  const [one, other] = [cluster.leader, cluster.follower];
+  cluster.ask(one, ["SADD", "k", ..."abcdefghijklmnop"]);
+  const [, first, page = []] = cluster.ask(one, ["SSCAN", "k", "0"]);
+  const deleted = String(page.at(-1));
+  cluster.ask(one, ["SREM", "k", deleted.slice(1)]);
+  const seen = new Set([...page]);
+  for (let cursor = String(first); cursor !== "$0"; ) {
+    const [, next, more = []] = cluster.ask(other, ["SSCAN", "k", cursor.slice(1)]);
+    cursor = String(next);
+    for (const name of more) seen.add(name);
+  }
+  assert.deepEqual(seen, new Set(["*", ...[..."abcdefghijklmnop"].map((name) => `$${name}`)]));
+});
+
+for (const read of ["'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'get', 'k'"]) {
+  test(`a leader that is cut off does not answer a script with ${read}`, (context) => {
+    const cluster = clusterWith(context);
+    const { leader } = cluster;
+    const script = ["EVAL", `return redis.call(${read})`, "0"];
+    assert.doesNotMatch(String(cluster.ask(leader, script)), /^-/u);
+    cluster.switchLinks(leader, "cut");
+    assert.match(String(cluster.ask(leader, script)), /^-(?:CLUSTERDOWN|ERR outcome unknown)/u);
+  });
+}
