@@ -11,6 +11,7 @@ import { ELECTION_BUGS } from "./election-bugs.ts";
 import { ETCD_BUGS } from "./etcd-bugs.ts";
 import { FIRST_RELEASE_BUGS } from "./first-release-bugs.ts";
 import { HISTORY_BUGS } from "./history-bugs.ts";
+import { LIMIT_BUGS } from "./limit-bugs.ts";
 import { LOCK_BUGS } from "./lock-bugs.ts";
 import { MEMBERSHIP_BUGS } from "./membership-bugs.ts";
 import type { PlantedBug } from "./planted-bug.ts";
@@ -51,4 +52,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...DAMAGE_BUGS,
   ...ETCD_BUGS,
   ...STREAM_BUGS,
+  ...LIMIT_BUGS,
 ].toSorted((a, b) => a.number - b.number);

@@ -1,0 +1,164 @@
+/** Commands that meet a limit, and are done in part or answered wrongly. */
+import { type PlantedBug, testFile } from "./planted-bug.ts";
+
+const RANDOM = testFile("test/virtual/limits/random.test.ts");
+const EXAMPLES = testFile("test/virtual/limits/whole.test.ts");
+
+export const LIMIT_BUGS: readonly PlantedBug[] = [
+  {
+    number: 170,
+    title: "each part of ZREMRANGEBYRANK removes the same ranks again",
+    edits: [
+      {
+        file: "server/api/resp/commands/elements.ts",
+        find: "stepOf(restOf(operation, removed))",
+        replace: "stepOf(restOf(operation, 0 * removed))",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
+  {
+    number: 171,
+    title: "the read of a MULTI fails for its size, and the delete behind it is applied",
+    edits: [
+      {
+        file: "server/kv/transaction/limit-met.ts",
+        find: "return result.isMore && !isPage(operation);",
+        replace: "return result.isMore && isPage(operation);",
+      },
+    ],
+    finders: [RANDOM],
+  },
+  {
+    number: 172,
+    title: "a script goes on behind a write that the log refuses for a quota",
+    edits: [
+      {
+        file: "server/kv/draft/draft-store.ts",
+        find: "if (record !== undefined) this.#count?.(record, 1);",
+        replace: "",
+      },
+    ],
+    finders: [RANDOM, EXAMPLES],
+  },
+  {
+    number: 173,
+    title: "a script counts on room in a quota that an earlier write takes",
+    edits: [
+      {
+        file: "server/kv/draft/draft.ts",
+        find: "return this.hasReadRanges || this.#usage.hasAllowedGrowth;",
+        replace: "return this.hasReadRanges;",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
+  {
+    number: 174,
+    title: "a transaction or a script does not see a quota that is proposed before it",
+    edits: [
+      {
+        file: "server/replica/writes.ts",
+        find: "this.#trials.accepted(command);",
+        replace: "",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
+  {
+    number: 175,
+    title: "a script that a limit ends keeps what it wrote until then",
+    edits: [
+      {
+        file: "server/api/resp/scripts/unit-run.ts",
+        find: "this.excess ??= reply;",
+        replace: "this.steps += 1;",
+      },
+    ],
+    finders: [RANDOM],
+  },
+  {
+    number: 176,
+    title: "a script is applied although its reply cannot reach the follower",
+    edits: [
+      {
+        file: "server/replica/calls.ts",
+        find: 'isForwarded: waiter.kind === "forwarded"',
+        replace: "isForwarded: waiter === undefined",
+      },
+    ],
+    finders: [testFile("test/virtual/limits/real-sizes.test.ts")],
+  },
+  {
+    number: 177,
+    title: "answers for a follower are dropped when its outbox is full",
+    edits: [
+      {
+        file: "server/replica/peer/peer-channel.ts",
+        find: "if (this.#carrier === undefined) return false;\n    this.#results.push",
+        replace: "if (!this.#hasRoom()) return false;\n    this.#results.push",
+      },
+    ],
+    finders: [testFile("server/replica/peer/peer-transport.test.ts")],
+  },
+  {
+    number: 178,
+    title: "LREM on a very long list is refused after it has removed items",
+    edits: [
+      {
+        file: "server/api/resp/write-run.ts",
+        find: "if (results.length === 1) whenTooLong?.();",
+        replace: "if (results.length === 1 && first?.kind === 'write') first.isOver?.(results[0]);",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
+  {
+    number: 179,
+    title: "a command that is interrupted between its parts says that nothing was done",
+    edits: [
+      {
+        file: "server/api/resp/parts.ts",
+        find: "first === undefined || text === UNKNOWN ? text : partly",
+        replace: "text",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
+  {
+    number: 180,
+    title: "undo restores the values of a revision that also moved a list",
+    edits: [
+      {
+        file: "server/api/http/list-route.ts",
+        find: "const isPast = asked.listing.revision !== 0;",
+        replace: "const isPast = false;",
+      },
+    ],
+    finders: [testFile("test/conformance/collection-keys.test.ts")],
+  },
+  {
+    number: 181,
+    title: "HSCAN at another node takes the end of one reply for the end of the hash",
+    edits: [
+      {
+        file: "server/api/resp/commands/scan-elements.ts",
+        find: "const isLast = !found.isMore && end >= all.length;",
+        replace: "const isLast = end >= all.length;",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
+  {
+    number: 182,
+    title: "a former leader answers a script that only reads ranges",
+    edits: [
+      {
+        file: "server/kv/draft/draft.ts",
+        find: "const hasRead = seen.size > 0 || this.hasReadRanges;",
+        replace: "const hasRead = seen.size > 0;",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
+];
