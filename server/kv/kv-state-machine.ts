@@ -417,8 +417,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   #applyCommand(data: Uint8Array, entry: CommandEntry): KvResult {
     const command = decodeCommand(data);
-    const isEarly = "hasCollections" in command && command.hasCollections;
-    if (isEarly && this.#state.featureLevel < COLLECTIONS_LEVEL) return MALFORMED;
+    if ("level" in command && command.level > this.#state.featureLevel) return MALFORMED;
     if (this.#system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
     if (!("requestKey" in command) || command.requestKey === undefined) {
       return this.#execute(command, entry);

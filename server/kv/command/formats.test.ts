@@ -12,9 +12,9 @@ import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "7aed900afba1ad14" }],
-  [3, { bytes: "54971337a852de12", decoded: "f5c8c6e1bb570315", damaged: "ad9c4a89ba573ae5" }],
-  [4, { bytes: "1312d3f5866c07bd", decoded: "f347412e2d3cfd18", damaged: "21f2c144f77f3e7e" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "7cb0134f1508ac4f", damaged: "2127f4dbbe3b5561" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "d980093fc5eb38d7" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "b365d2daeb182124" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "16be1448ebf47a01" }],
 ] as const;
 
 function decoded(command: Buffer): string {

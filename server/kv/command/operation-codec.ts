@@ -19,10 +19,16 @@ const KINDS = new CaseTable(
   }),
 );
 
-/** Whether builds without feature level 5 cannot read the operation, or would read another one. */
-export function concernsCollections(operation: Operation<Bytes>): boolean {
+/**
+ * The flag that a command has in its header if it contains an operation of this feature level. So a
+ * leader sees without decoding it whether all members can read it.
+ */
+export const LEVEL_FLAGS = { 3: 0, 5: 32 } as const;
+
+export function levelFlagOf(operation: Operation<Bytes>): number {
+  // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;
-  return isWider || KINDS.named(operation.kind).level >= COLLECTIONS_LEVEL;
+  return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ROWS[operation.kind].level];
 }
 
 export const OPERATION: Format<Operation> = {

@@ -9,7 +9,7 @@
  *        4   principal 4
  *        8   lock: name length 2, name, token 8
  *        16  request key: length 1, key, source 4, milliseconds to remember the answer 4
- *        32  nothing: some operation concerns collections, which exist from feature level 5 on
+ *        32  nothing: some operation is of feature level 5 (`LEVEL_FLAGS`)
  *        then the body of its kind (`BODIES`)
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
@@ -29,15 +29,14 @@ import {
   type Writable,
 } from "../format.ts";
 import type { ByteString } from "../store/record.ts";
-import { COLLECTIONS_LEVEL } from "./collection-operation.ts";
 import type { SessionStamp } from "./command.ts";
 import { AUTHOR_BYTES, fingerprintOf } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
 import { KEY } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
 import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
-import type { Bytes, LockGuard, Operation, Run, Step, Transaction } from "./operation.ts";
-import { concernsCollections, OPERATION } from "./operation-codec.ts";
+import type { Bytes, LockGuard, Operation, Run, Transaction } from "./operation.ts";
+import { LEVEL_FLAGS, levelFlagOf, OPERATION } from "./operation-codec.ts";
 import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
 import { BLOCK_CODE, RUN, TRANSACTION } from "./transaction-codec.ts";
 
@@ -53,10 +52,9 @@ const HAS_SESSION = 2;
 export const HAS_PRINCIPAL = 4;
 const HAS_LOCK = 8;
 const HAS_REQUEST_KEY = 16;
-const HAS_COLLECTIONS = 32;
-/** Those of feature level 3. */
-const FIRST_FLAGS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
-const KNOWN_FLAGS = FIRST_FLAGS | HAS_COLLECTIONS;
+const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
+const LEVELS = Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag }));
+const KNOWN_FLAGS = LEVELS.reduce((flags, { flag }) => flags | flag, FLAGS_OF_FIELDS);
 /** Nested transactions and requests for leases have neither sessions nor locks. */
 const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL;
 
@@ -96,8 +94,8 @@ interface Decoded {
   readonly requestKey: RequestKey | undefined;
   /** Distinguishes different commands with the same sequence number or key; 0 without either. */
   readonly fingerprint: number;
-  /** The command has a meaning from feature level 5 on. */
-  readonly hasCollections: boolean;
+  /** The feature level that its flags demand; 0 for none. */
+  readonly level: number;
 }
 
 type Body =
@@ -149,7 +147,7 @@ const KEPT_CAPACITY = 256 * 1024;
 let scratch = new ByteWriter(FIRST_CAPACITY);
 
 export function encodeOperation(operation: Operation<Bytes>, context: WideContext): Buffer {
-  return encode({ kind: "operation", operation }, context, concernsCollections(operation));
+  return encode({ kind: "operation", operation }, context, levelFlagOf(operation));
 }
 
 export function encodeTransaction(transaction: Transaction<Bytes>, context: WideContext): Buffer {
@@ -171,20 +169,24 @@ export function encodeLease(
 }
 
 export function encodeRun(run: Run<Bytes>, context: WideContext): Buffer {
-  const hasCollections = run.some((part) =>
-    part.kind === "block" ? part.steps.some(inStep) : inStep(part),
-  );
-  return encode({ kind: "run", run }, context, hasCollections);
+  return encode({ kind: "run", run }, context, inSteps(run));
 }
 
-function inStep(step: Step<Bytes>): boolean {
-  return step.kind === "operation"
-    ? concernsCollections(step.operation)
-    : inTransaction(step.transaction);
+/** Returns the flags for the feature levels of all operations. */
+function inSteps(steps: Run<Bytes>): number {
+  let flags = 0;
+  for (const step of steps) {
+    if (step.kind === "operation") flags |= levelFlagOf(step.operation);
+    else flags |= step.kind === "block" ? inSteps(step.steps) : inTransaction(step.transaction);
+  }
+  return flags;
 }
 
-function inTransaction({ whenMet, otherwise }: Transaction<Bytes>): boolean {
-  return whenMet.some(concernsCollections) || otherwise.some(concernsCollections);
+function inTransaction({ whenMet, otherwise }: Transaction<Bytes>): number {
+  let flags = 0;
+  for (const operation of whenMet) flags |= levelFlagOf(operation);
+  for (const operation of otherwise) flags |= levelFlagOf(operation);
+  return flags;
 }
 
 export function encodeCoordination(request: Coordination, context: WideContext = {}): Buffer {
@@ -215,7 +217,7 @@ export function encodeCompactBefore(
 function encode(
   body: Writable<Body>,
   { requestId, session, principal, lock, requestKey }: WideContext,
-  hasCollections = false,
+  levelFlags = 0,
 ): Buffer {
   const { code, write } = KINDS.named(body.kind);
   const writer = scratch;
@@ -223,7 +225,7 @@ function encode(
   writer.u8(WIDE_VERSION);
   writer.u8(code);
   writer.u8(
-    (hasCollections ? HAS_COLLECTIONS : 0) |
+    levelFlags |
       (requestId === undefined ? 0 : HAS_REQUEST_ID) |
       (session === undefined ? 0 : HAS_SESSION) |
       (principal === undefined ? 0 : HAS_PRINCIPAL) |
@@ -285,7 +287,6 @@ function decode(command: Buffer): WideCommand | undefined {
   const fingerprint = isRepeatable
     ? fingerprintOf(command.subarray(command.length - reader.remaining), WIDE_VERSION * 256 + code)
     : 0;
-  const hasCollections = (flags & HAS_COLLECTIONS) !== 0;
   const decoded: Decoded & { readonly kind: string } = {
     kind,
     session,
@@ -294,7 +295,7 @@ function decode(command: Buffer): WideCommand | undefined {
     lock,
     requestKey,
     fingerprint,
-    hasCollections,
+    level: levelOfFlags(flags),
   };
   found.readInto(reader, decoded);
   reader.finish();
@@ -304,8 +305,13 @@ function decode(command: Buffer): WideCommand | undefined {
 /** Whether every member can read such a command at this feature level. */
 export function isKnownWide(kind: number, flags: number, featureLevel: number): boolean {
   const level = KINDS.byCode[kind]?.level ?? Number.POSITIVE_INFINITY;
-  const known = featureLevel < COLLECTIONS_LEVEL ? FIRST_FLAGS : KNOWN_FLAGS;
-  return featureLevel >= level && (flags & ~known) === 0;
+  return featureLevel >= Math.max(level, levelOfFlags(flags)) && (flags & ~KNOWN_FLAGS) === 0;
+}
+
+function levelOfFlags(flags: number): number {
+  let highest = 0;
+  for (const { level, flag } of LEVELS) if ((flags & flag) !== 0) highest = level;
+  return highest;
 }
 
 /** Returns the request id of a command, by which tests find their commands. */

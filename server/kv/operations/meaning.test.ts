@@ -10,12 +10,12 @@ import { sampleOperation } from "../command/testing/sample-operations.ts";
 import { decodeWideCommand, encodeOperation } from "../command/wide-command.ts";
 import { HashSum } from "../snapshot/hash-sum.ts";
 import { openMemoryStore } from "../store/memory/memory-store.ts";
+import { setCommandLimits } from "../testing/limits.ts";
 import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
 import { BlockSize } from "../transaction/block-size.ts";
 import { emptyRecords, RecordExecutor } from "../transaction/executor.ts";
 import { allLeft, refusalOf } from "../transaction/feasible.ts";
 import { grownBy } from "../transaction/growth.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
 
 const TINY_LIMITS = {
   keysMax: 2,
@@ -73,8 +73,7 @@ test("operations keep their refusals, costs, growth and results (seed 1)", () =>
 });
 
 test("operations keep their meaning at the limits of one command (seed 2)", (t) => {
-  const limits = { ...COMMAND_LIMITS };
-  t.after(() => Object.assign(COMMAND_LIMITS, limits));
-  Object.assign(COMMAND_LIMITS, TINY_LIMITS);
+  t.after(() => setCommandLimits());
+  setCommandLimits(TINY_LIMITS);
   assert.deepEqual(digestsOf(2), { predictions: "c64dfa5bac386877", results: "a1b4932eed7a9e08" });
 });

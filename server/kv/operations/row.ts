@@ -11,6 +11,7 @@ import type { ChangingHead, Head } from "../collections/head.ts";
 import type { ListOperations } from "../collections/list-operations.ts";
 import type { StreamOperations } from "../collections/stream-operations.ts";
 import type { Operation } from "../command/operation.ts";
+import type { LEVEL_FLAGS } from "../command/operation-codec.ts";
 import type { FlaggedFormat } from "../command/value-codec.ts";
 import type { CaseOf, Fields, Format } from "../format.ts";
 import type { ByteRange } from "../store/byte-range.ts";
@@ -31,7 +32,7 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   /** Its first byte in the log. */
   readonly code: number;
   /** The feature level from which on the log may contain it. */
-  readonly level: 3 | 5;
+  readonly level: keyof typeof LEVEL_FLAGS;
   readonly format: Fields<Omit<One, "kind">> | Format<One> | FlaggedFormat<One>;
   readonly rights: <Text>(operation: OperationOf<Kind, Text>) => readonly Access<Text>[];
   /** Why it cannot be executed. Asked before anything changes; `head` is what its key has. */
