@@ -1,7 +1,7 @@
 /**
  * The elements of collections with changes that are only tried. They never expire, so the store
- * behind them can count, and find an element by its rank. Reads skip the elements that the draft has
- * removed at either end, or a thousand pops would cost half a million visits.
+ * behind them can count, and find an element by its rank. Reads skip the elements that the draft
+ * has removed at either end, or a thousand pops would cost half a million visits.
  */
 import { keyBehind, rangeFrom } from "../collections/element-key.ts";
 import { type ByteRange, compareRanges, textOf } from "../store/byte-range.ts";
