@@ -111,7 +111,7 @@ function hasFixedSize(operation: Operation): boolean {
     case "set-expiry":
       return true;
     case "elements":
-      return operation.shows === "count";
+      return operation.shows === "count" && operation.pick.by === "rank";
     case "take":
       return operation.shows === "count" && operation.pick.by === "name";
     case "push":

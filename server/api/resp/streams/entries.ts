@@ -169,15 +169,23 @@ function range(reverse: boolean) {
     if (!("first" in ids)) return ids;
     const limit = countFrom(options);
     if (typeof limit !== "number") return limit;
-    if (limit === 0) return ask({ of, key, pick: ALL, shows: "count" }, answerNothing);
+    if (limit === 0) return readNothing(key);
     const pick = entriesIn(ids, limit, reverse);
     return ask({ of, key, pick }, (found, reply) => answerEntries(presentIn(found), reply));
   };
 }
 
-function answerNothing({ length }: Elements, reply: Reply): void {
-  if (length === 0) reply.list(0);
-  else reply.noList();
+/** With a count of 0, Redis tells a missing stream from one that exists, even without entries. */
+function readNothing(key: ByteString): Action {
+  return {
+    kind: "ask",
+    operations: [{ kind: "read-stream", key, part: { part: "state" } }],
+    answer: ([found], reply) => {
+      const isThere = found?.kind === "elements" && (found.count > 0 || found.isMore);
+      if (isThere) reply.noList();
+      else reply.list(0);
+    },
+  };
 }
 
 function countFrom(options: readonly ByteString[]): number | Action {

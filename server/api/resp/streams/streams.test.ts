@@ -194,3 +194,10 @@ test("who waits for a stream at a node without the cluster is told to go elsewhe
   assert.match(reading.sent.slice(before), /^-CLUSTERDOWN /u);
   assert.match(inGroup.sent, /^-CLUSTERDOWN /u);
 });
+
+test("XRANGE with a count of 0 tells an emptied stream from a missing one", async () => {
+  const [one] = clients(1);
+  assert.equal(await ask(one, "XRANGE s - + COUNT 0"), "*0\r\n");
+  await ask(one, "XADD s MAXLEN 0 1-1 f v");
+  assert.equal(await ask(one, "XRANGE s - + COUNT 0"), "*-1\r\n");
+});
