@@ -5,7 +5,7 @@ import type {
   ReadStreamOperation,
   StreamChange,
 } from "../command/stream-operation.ts";
-import type { ByteRange } from "../store/byte-range.ts";
+import { type ByteRange, lengthOf } from "../store/byte-range.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { KeyStores } from "./collections.ts";
 import { type Head, isOtherThan } from "./head.ts";
@@ -112,8 +112,4 @@ function refusalInGroup(
 function isFull({ stream }: Head): boolean {
   const { groups, groupsMade } = stream ?? { groups: 0, groupsMade: 0 };
   return groups >= GROUPS_MAX || groupsMade >= ORDINAL_MAX;
-}
-
-function lengthOf({ from, to }: ByteRange): number {
-  return to - from;
 }

@@ -7,7 +7,7 @@ import type {
   Trim,
 } from "../command/stream-operation.ts";
 import type { Grown } from "../operations/grown.ts";
-import type { ByteRange } from "../store/byte-range.ts";
+import { type ByteRange, lengthOf } from "../store/byte-range.ts";
 import { recordBytes } from "../store/version.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Collections } from "./collections.ts";
@@ -214,8 +214,4 @@ function trimmedBy(collections: Collections, key: ByteRange, trim: Trim, added: 
     return count < trim.limit && count <= COMMAND_LIMITS.elementsMax;
   });
   return count;
-}
-
-function lengthOf({ from, to }: ByteRange): number {
-  return to - from;
 }

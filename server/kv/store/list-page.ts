@@ -4,7 +4,7 @@
  * however many there are.
  */
 import { prefixEnd } from "../text/key.ts";
-import { type ByteRange, rangeOf, textOf } from "./byte-range.ts";
+import { type ByteRange, lengthOf, rangeOf, textOf } from "./byte-range.ts";
 import type { Counted, Grouping, ListPage, ListQuery, WalkQuery } from "./reader.ts";
 import type { ByteString } from "./record.ts";
 import type { KeyedRecord, KeyRange, RecordView, StoredRecord } from "./record-store.ts";
@@ -100,10 +100,6 @@ function rangeBehind(group: ByteString, { start, end, reverse }: KeyRange): KeyR
   if (reverse === true) return { start, end: rangeOf(group), reverse };
   const next = prefixEnd(group);
   return next === undefined ? undefined : { start: rangeOf(next), end };
-}
-
-function lengthOf({ from, to }: ByteRange): number {
-  return to - from;
 }
 
 /** Returns a copy of the record with an empty value. */
