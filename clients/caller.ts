@@ -13,7 +13,14 @@ import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "./contract.ts
 import { decode } from "./decode.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
 import { ClientClosedError, InvalidArgumentError, TimeoutError } from "./errors.ts";
-import type { Answer, Body, Fetch, Refusal, StreamReader } from "./http-try.ts";
+import {
+  type Answer,
+  type Body,
+  type Fetch,
+  isReader,
+  type Refusal,
+  type StreamReader,
+} from "./http-try.ts";
 import { LeaderFinder } from "./leader-finder.ts";
 import { refusalError } from "./next-step.ts";
 import { Operation } from "./operation.ts";
@@ -105,6 +112,7 @@ export class ClusterCaller {
       random,
       retry: retryPolicy(options.retry),
       closing: this.#closing.signal,
+      endpoints: this.endpoints,
     });
     this.#contention = new Contention(clock, random);
     this.#leader = new LeaderFinder(this.endpoints);
@@ -352,8 +360,4 @@ export class ClusterCaller {
 /** Whether the cluster may still reach a revision. If it never will, there is no Retry-After. */
 function isYetToCome({ code, retryAfterMs }: Refusal): boolean {
   return code === "UNKNOWN_REVISION" && retryAfterMs > 0;
-}
-
-function isReader(body: unknown): body is StreamReader {
-  return typeof body === "object" && body !== null && "read" in body;
 }

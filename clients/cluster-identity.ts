@@ -1,12 +1,8 @@
 /**
- * Remembers the cluster of this client and which addresses belong to it. The first node that serves
- * determines the cluster; from then on only its nodes count. Addresses change their owners: the old
- * address of a leader may belong to a node of another cluster by now.
- *
- * The first node is not checked with the others. Most programs on a command line make a single
- * call, so only a check before it would help them, and it would have to wait for nodes that are
- * down.
- * `raft-kv doctor` compares the addresses (cli/other-clusters.ts).
+ * Remembers the cluster of this client and which addresses belong to it. A survey of the endpoints
+ * (cluster-survey.ts), or else the first node that serves, determines the cluster; from then on
+ * only its nodes count. Addresses change their owners: the old address of a leader may belong to a
+ * node of another cluster by now.
  *
  * A node that does not serve cannot determine the cluster: after losing its disk, it may not know
  * to which one it belongs.

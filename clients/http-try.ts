@@ -30,6 +30,8 @@ export interface FetchInit {
 }
 
 export interface FetchResponse {
+  /** Empty or missing in a response that a program has built itself. */
+  readonly url?: string | undefined;
   readonly status: number;
   readonly headers: { get(name: string): string | null };
   text(): Promise<string>;
@@ -150,8 +152,8 @@ async function readResponse(response: FetchResponse, expects: Expected): Promise
   }
   if (isGood && expects === "bytes") {
     const body = new Uint8Array(await response.arrayBuffer());
-    // Every answer from a network has a content type.
-    const isWritten = headers.get("content-type") === null;
+    // Any bytes could be a value, so only the lack of all signs of a server shows a mock.
+    const isWritten = !response.url && SERVER_HEADERS.every((name) => headers.get(name) === null);
     return {
       kind: "answer",
       status,
@@ -166,8 +168,10 @@ async function readResponse(response: FetchResponse, expects: Expected): Promise
     : readRefusal(response, origin, body);
 }
 
+const SERVER_HEADERS = ["content-type", "date"] as const;
+
 /** The answer may come from a mock in a test, without a node. */
-const NO_CLUSTER = "(none)";
+export const NO_CLUSTER = "(none)";
 
 /** Whether the body looks like an answer to a call of the first release. */
 function isOurs(body: unknown): boolean {
@@ -239,4 +243,8 @@ function innermostMessage(error: unknown, depth = 0): string {
   const inner: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
   if (inner instanceof Error && depth < 4) return innermostMessage(inner, depth + 1);
   return error.message;
+}
+
+export function isReader(body: unknown): body is StreamReader {
+  return typeof body === "object" && body !== null && "read" in body;
 }

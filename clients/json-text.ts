@@ -12,6 +12,7 @@ export function keepingJsonText(fetch: Fetch): Fetch {
   return async (url, init) => {
     const response = await fetch(url, init);
     return {
+      url: response.url,
       status: response.status,
       headers: response.headers,
       text: async () => new Records(await response.text()).withValuesQuoted(),

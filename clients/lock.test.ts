@@ -127,7 +127,7 @@ test("the signal also ends the first renewal", async () => {
     /renew|keepalive/u.test(path) ? "refused" : { status: 200, body: { token: 7, id: 7 } };
   const fetch: Fetch = async (url, init) => {
     // The answer comes so late that the lock has to be renewed at once.
-    const isTaken = !/renew|keepalive|readyz/u.test(url);
+    const isTaken = !/renew|keepalive|readyz|status/u.test(url);
     if (isTaken) await new Promise<void>((resolve) => clock.after(1_500, resolve));
     return await cluster.fetch(url, init);
   };

@@ -6,11 +6,12 @@
  * sequence number, can be repeated after an attempt with an unknown outcome. Other writes cannot,
  * and end with "outcome unknown".
  */
-import type { ClientClock } from "./clock.ts";
 import { ClusterIdentity } from "./cluster-identity.ts";
+import { type Candidates, type SurveyParts, survey } from "./cluster-survey.ts";
 import type { EndpointChooser, Target } from "./endpoint.ts";
-import type { Answer, Body, Expected, Fetch, Refusal, TryLimits, TryResult } from "./http-try.ts";
-import { sendOnce } from "./http-try.ts";
+import { UnexpectedResponseError } from "./errors.ts";
+import type { Answer, Body, Expected, Refusal, TryLimits, TryResult } from "./http-try.ts";
+import { isReader, NO_CLUSTER, sendOnce } from "./http-try.ts";
 import { afterTry, type Repeatability, type Stranger } from "./next-step.ts";
 import { NodeWatch } from "./node-watch.ts";
 import type { Operation } from "./operation.ts";
@@ -30,9 +31,7 @@ export interface Request extends Repeatability {
   readonly headers?: () => Record<string, string>;
 }
 
-export interface RequesterParts {
-  readonly fetch: Fetch;
-  readonly clock: ClientClock;
+export interface RequesterParts extends SurveyParts {
   /** Returns a fraction from 0 up to, not including, 1. */
   readonly random: () => number;
   readonly retry: RetryPolicy;
@@ -51,6 +50,8 @@ export class Requester {
   readonly #parts: RequesterParts;
   readonly #cluster = new ClusterIdentity();
   readonly #nodes: NodeWatch;
+  /** Concurrent calls share it. It stays after a conflict, so that no outage settles that. */
+  #survey: Promise<Candidates> | undefined = undefined;
 
   constructor(parts: RequesterParts) {
     this.#parts = parts;
@@ -103,8 +104,9 @@ export class Requester {
    * without one, another cluster could apply the write.
    */
   async #strangerAt({ endpoint }: Target, request: Request, operation: Operation) {
-    if (!request.isWrite || request.isRepeatable) return undefined;
-    if (this.#cluster.trusts(endpoint)) return undefined;
+    if (!request.isWrite) return undefined;
+    if (this.#isUndecided) await this.#decide(endpoint, operation);
+    if (request.isRepeatable || this.#cluster.trusts(endpoint)) return undefined;
     const seen = this.#judged(
       endpoint,
       await operation.wait(this.#nodes.look(`${endpoint}/livez`)),
@@ -128,7 +130,37 @@ export class Requester {
       expects: request.expects ?? "json",
     };
     const limits = this.#limits(request, endpoint, chooser, operation);
-    return this.#judged(endpoint, await sendOnce(fetch, clock, http, limits));
+    const result = await sendOnce(fetch, clock, http, limits);
+    let judged: TryResult | Stranger | undefined;
+    try {
+      if (this.#isUndecided && isFromServingNode(result)) {
+        if (request.isWrite && result.kind === "answer") operation.doubt();
+        await this.#decide(endpoint, operation);
+      }
+      judged = this.#judged(endpoint, result);
+      return judged;
+    } finally {
+      // The stream of a watch that is not passed on would stay open for ever.
+      const isDropped = judged !== result && result.kind === "answer";
+      if (isDropped && isReader(result.body)) void result.body.cancel().catch(() => undefined);
+    }
+  }
+
+  get #isUndecided(): boolean {
+    return this.#cluster.id === undefined && this.#parts.endpoints.length > 1;
+  }
+
+  /** Rejects if the endpoints leave open which cluster the caller means. */
+  async #decide(endpoint: string, operation: Operation): Promise<void> {
+    this.#survey ??= survey(this.#parts, endpoint);
+    const candidates = [...(await operation.wait(this.#survey))];
+    if (candidates.length > 1) {
+      const places = candidates.map(([id, place]) => `${place} to ${id}`).join(", ");
+      const message = `the endpoints belong to different clusters, ${places}: raft-kv doctor compares the addresses`;
+      throw new UnexpectedResponseError(message, { outcome: operation.outcome });
+    }
+    this.#survey = undefined;
+    for (const [id, place] of candidates) this.#cluster.admits(place, id, true);
   }
 
   /** An attempt may use the remaining time of the call, unless another one should follow. */
@@ -168,4 +200,10 @@ export class Requester {
       result.kind === "refusal" ? result : ({ outcome: "unknown", retryAfterMs: 0 } as const);
     return { kind: "stranger", status, message, outcome, retryAfterMs };
   }
+}
+
+/** A mock in a test is no node, and expects no further requests. */
+function isFromServingNode(result: TryResult): boolean {
+  if (result.kind === "lost" || result.status === UNAVAILABLE) return false;
+  return result.cluster !== undefined && result.cluster !== NO_CLUSTER;
 }

@@ -3,11 +3,13 @@
  * cluster.
  */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { test } from "node:test";
 import { KvClientError, TimeoutError, UnexpectedResponseError } from "./errors.ts";
 import { KvClient } from "./kv-client.ts";
 import { BAD_GATEWAY, FakeCluster, type FakeResponse, failure } from "./testing/fake-cluster.ts";
-import { type Harness, harness, NODES, rejection } from "./testing/harness.ts";
+import { type Harness, NODES, rejection, surveyedHarness } from "./testing/harness.ts";
 
 const HTML = { "content-type": "text/html" };
 const PORTAL: FakeResponse = {
@@ -22,7 +24,7 @@ function at(node: string) {
 }
 
 test("a portal's page is no value, and no error takes long", async () => {
-  const h = harness();
+  const h = surveyedHarness();
   h.cluster.fault = () => PORTAL;
   const { client } = h;
   for (const ask of [() => client.getBytes("a"), () => client.get("a"), () => client.list()]) {
@@ -33,8 +35,43 @@ test("a portal's page is no value, and no error takes long", async () => {
   assert.ok(h.clock.now() < 1_000, `${h.clock.now()} ms`);
 });
 
+test("a server that answers everything with 200 and a page gives no bytes", async (context) => {
+  const variants = [{}, { "cache-control": "no-store" }, HTML];
+  let headers = {};
+  const server = createServer((_, response) => {
+    response.sendDate = false;
+    response.writeHead(200, headers).end("<html>please log in</html>");
+  }).listen(0, "127.0.0.1");
+  context.after(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  const endpoints = `127.0.0.1:${Object(server.address()).port}`;
+  for (headers of variants) {
+    for (const json of ["value", "text"] as const) {
+      const kv = new KvClient({
+        endpoints,
+        json,
+        session: false,
+        retry: { delayMsMax: 1, delayMsMin: 1 },
+      });
+      const reads = [() => kv.getBytes("a"), () => kv.journal(0), () => kv.backup().next()];
+      for (const read of [...reads, () => kv.exportLines().next(), () => kv.watch({}).next()]) {
+        await assert.rejects(read, /comes from a server that is not raft-kv$/u, String(read));
+      }
+      await kv.close();
+    }
+  }
+});
+
+test("behind a proxy that takes our headers away, a page can be a value", async () => {
+  const { clock, client, cluster } = surveyedHarness();
+  cluster.fault = ({ path }) =>
+    stripped(path === "/v1/status" ? { status: 200, body: { clusterId: "ours" } } : PORTAL);
+  const bytes = await clock.settle(client.getBytes("a"));
+  assert.equal(new TextDecoder().decode(bytes), PORTAL.body);
+});
+
 test("a page that says that nothing is there does not make a key absent", async () => {
-  const h = harness();
+  const h = surveyedHarness();
   h.cluster.fault = () => ({ ...PORTAL, status: 404, body: "<html>not found</html>" });
   assert.ok(
     (await h.clock.settle(rejection(h.client.get("a")))) instanceof UnexpectedResponseError,
@@ -42,14 +79,14 @@ test("a page that says that nothing is there does not make a key absent", async 
 });
 
 test("a route that does not exist does not make a key absent", async () => {
-  const h = harness();
+  const h = surveyedHarness();
   h.cluster.fault = () => failure("NO_SUCH_ROUTE");
   const error = await rejection(h.client.get("a"));
   assert.equal(error instanceof Error && "code" in error && error.code, "NO_SUCH_ROUTE");
 });
 
 test("one wrong address among right ones does no harm", async () => {
-  const h = harness();
+  const h = surveyedHarness();
   h.cluster.leader = NODES[2];
   h.cluster.fault = (request) => (at(NODES[0])(request) ? PORTAL : undefined);
   await h.clock.settle(h.client.put("a", "1"));
@@ -57,14 +94,14 @@ test("one wrong address among right ones does no harm", async () => {
 });
 
 test("a proxy that has lost its node is asked again until the deadline", async () => {
-  const h = harness({ timeoutMs: 3_000 });
+  const h = surveyedHarness({ timeoutMs: 3_000 });
   h.cluster.fault = () => BAD_GATEWAY;
   assert.ok((await h.clock.settle(rejection(h.client.get("a")))) instanceof TimeoutError);
   assert.ok(h.clock.now() > 2_500);
 });
 
 test("a proxy is left alone for as long as it asks for when it is asked too much", async () => {
-  const h = harness();
+  const h = surveyedHarness();
   const headers = { "retry-after": "2" };
   const tooMany: FakeResponse = { status: 429, body: "slow down", cluster: null, headers };
   h.cluster.fault = () => (h.cluster.seen.length === 1 ? tooMany : undefined);
@@ -73,7 +110,7 @@ test("a proxy is left alone for as long as it asks for when it is asked too much
 });
 
 test("a proxy's wish to wait is no reason not to ask another address", async () => {
-  const h = harness();
+  const h = surveyedHarness();
   const down: FakeResponse = { ...BAD_GATEWAY, headers: { "retry-after": "3600" } };
   h.cluster.leader = NODES[1];
   h.cluster.fault = (request) => (at(NODES[0])(request) ? down : undefined);
@@ -85,7 +122,7 @@ test("a proxy's wish to wait is no reason not to ask another address", async () 
 /** Creates a client whose node n1 names a leader address that now belongs to another cluster. */
 function withStrayHint(options: { readonly session: boolean }): Harness & { other: FakeCluster } {
   const other = new FakeCluster("moved:8001");
-  const h = harness({ endpoints: [NODES[0]], ...options });
+  const h = surveyedHarness({ endpoints: [NODES[0]], ...options });
   h.cluster.leader = "moved:8001";
   h.cluster.fault = (request) =>
     at("moved:8001")(request) ? { ...other.serve(request), cluster: "another" } : undefined;
@@ -162,7 +199,7 @@ for (const session of [true, false]) {
 
 test("an address behind such a proxy may change hands: then it is left", async () => {
   const other = new FakeCluster(NODES[0]);
-  const h = harness({ endpoints: [NODES[0]], timeoutMs: 3_000 });
+  const h = surveyedHarness({ endpoints: [NODES[0]], timeoutMs: 3_000 });
   let now = { cluster: h.cluster, clusterId: "ours" };
   h.cluster.fault = (request) =>
     request.path.startsWith("/v1/status")
@@ -176,7 +213,7 @@ test("an address behind such a proxy may change hands: then it is left", async (
 });
 
 test("a node that serves nobody does not say which cluster the caller meant", async () => {
-  const h = harness();
+  const h = surveyedHarness();
   h.cluster.leader = NODES[2];
   const wiped: FakeResponse = { ...failure("NO_LEADER"), cluster: "founded anew" };
   h.cluster.fault = (request) => (at(NODES[0])(request) ? wiped : undefined);

@@ -30,14 +30,16 @@ interface Known {
 export function withClusterNames(fetch: Fetch, clock: ClientClock): Fetch {
   const known = new Map<string, Known>();
 
-  async function ask(endpoint: string, { signal }: FetchInit): Promise<string> {
+  /** Returns undefined for a server that is no node. */
+  async function ask(endpoint: string, { signal }: FetchInit): Promise<string | undefined> {
     const url = `${endpoint}${API_PREFIX}/status`;
     const request = { url, method: "GET", headers: {}, body: null, expects: "json" } as const;
     const limits = { timeoutMs: ANSWER_MS, answerMs: ANSWER_MS, signal };
     const told = await sendOnce(fetch, clock, request, limits);
-    if (told.kind !== "answer" || !statusSchema.accepts(told.body)) {
+    if (told.kind !== "answer") {
       throw new TypeError("the node does not say which cluster it belongs to");
     }
+    if (!statusSchema.accepts(told.body)) return undefined;
     const { clusterId: cluster } = told.body;
     known.set(endpoint, { cluster, untilMs: clock.now() + KNOWN_MS });
     return cluster;
@@ -52,7 +54,8 @@ export function withClusterNames(fetch: Fetch, clock: ClientClock): Fetch {
     const isAboutSessions = url.includes(`${API_PREFIX}/sessions`) || status === SESSION_IS_GONE;
     const before = isAboutSessions ? undefined : known.get(endpoint);
     const isKnown = before !== undefined && clock.now() < before.untilMs;
-    return named(response, isKnown ? before.cluster : await ask(endpoint, init));
+    const cluster = isKnown ? before.cluster : await ask(endpoint, init);
+    return cluster === undefined ? response : named(response, cluster);
   };
 }
 

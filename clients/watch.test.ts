@@ -5,7 +5,7 @@ import { AbortedError, ClientClosedError, CompactedError } from "./errors.ts";
 import type { Fetch, StreamReader } from "./http-try.ts";
 import { KvClient } from "./kv-client.ts";
 import { FakeClock } from "./testing/fake-clock.ts";
-import { failure } from "./testing/fake-cluster.ts";
+import { FakeCluster, failure } from "./testing/fake-cluster.ts";
 import { harness, rejection } from "./testing/harness.ts";
 import type { WatchEvent, WatchOptions } from "./watch.ts";
 
@@ -60,7 +60,9 @@ function clientOf(...scripts: readonly Script[]) {
   const asked: string[] = [];
   const connections: Connection[] = [];
   const clock = new FakeClock();
-  const fetch: Fetch = async (url) => {
+  const cluster = new FakeCluster("n1:8001");
+  const fetch: Fetch = async (url, init) => {
+    if (!url.includes("/v1/watch")) return cluster.fetch(url, init);
     const script = scripts[asked.length];
     asked.push(url.replace(/^http:\/\/(n\d):8001/u, "$1"));
     if (script === undefined) throw new TypeError("refused");
@@ -68,7 +70,7 @@ function clientOf(...scripts: readonly Script[]) {
     connections.push(connection);
     return {
       status: 200,
-      headers: { get: (name) => (name === CLUSTER_HEADER ? "c" : null) },
+      headers: { get: (name) => (name === CLUSTER_HEADER ? "the-cluster" : null) },
       text: async () => "",
       arrayBuffer: async () => new ArrayBuffer(0),
       body: { getReader: () => connection },

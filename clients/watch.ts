@@ -9,15 +9,13 @@ import { onAbort } from "./aborts.ts";
 import { WATCH } from "./arguments.ts";
 import type { ClusterCaller } from "./caller.ts";
 import { API_PREFIX } from "./contract.ts";
-import { decode } from "./decode.ts";
 import type { Entry } from "./entry.ts";
-import { ClientClosedError, CompactedError, RefusedError } from "./errors.ts";
-import { readEvents, type ServerEvent } from "./event-reader.ts";
+import { ClientClosedError, RefusedError } from "./errors.ts";
 import { type Key, type QueryParameters, withQuery } from "./key.ts";
 import type { Range } from "./options.ts";
 import { decimal } from "./request-options.ts";
-import { object, optional, whole } from "./schema.ts";
-import { decodeMessage, type WatchedChange } from "./watch-message.ts";
+import type { WatchedChange } from "./watch-message.ts";
+import type { Progress } from "./watch-progress.ts";
 
 export interface WatchOptions extends Range {
   /** Single keys, in addition to or instead of a range. */
@@ -55,132 +53,39 @@ export async function* watch(
   options: WatchOptions,
 ): AsyncGenerator<WatchEvent, void, undefined> {
   WATCH.check(options);
-  const progress = new Progress(options);
+  // Loaded once there is an answer, so that the first request does not wait for it.
+  const load = () => import("./watch-progress.ts");
+  let progress: Progress | undefined;
+  const from = () => (progress === undefined ? options.from : progress.revision);
   const ending = new AbortController();
   const ignore = [options.signal, caller.closing].map((signal) =>
     onAbort(signal, () => ending.abort(signal?.reason)),
   );
   try {
-    for await (const reader of caller.streams(() => progress.path, ending.signal)) {
-      for await (const event of readEvents(reader, caller.clock, ending.signal)) {
-        const told = progress.take(event);
-        if (told === "leave") break;
-        if (told !== undefined) yield told;
-      }
-      yield* progress.cutOff();
+    for await (const reader of caller.streams(() => pathOf(options, from()), ending.signal)) {
+      progress ??= new (await load()).Progress(options);
+      yield* progress.read(reader, caller.clock, ending.signal);
     }
   } catch (error) {
     if (caller.closing.aborted) throw new ClientClosedError();
-    // Programs list the keys again after a CompactedError, which is the remedy here, too.
     const isUnknown = error instanceof RefusedError && error.code === "UNKNOWN_REVISION";
-    throw isUnknown ? lostError(notYet(progress.revision), undefined) : error;
+    throw isUnknown ? (await load()).unknownRevisionError(from()) : error;
   } finally {
     for (const each of ignore) each();
   }
 }
 
-const revisionSchema = object({ revision: whole });
-const compactedSchema = object({
-  oldestRevision: optional(whole),
-});
-
-/** Tracks which changes the caller has received. */
-class Progress {
-  readonly #options: WatchOptions;
-  /** Undefined until there is a revision from which to continue. */
-  #revision: number | undefined;
-  #isSynced = false;
-  #hasRecords = false;
-  /** The changes of a revision that comes in parts. */
-  #parts: WatchedChange[] = [];
-
-  constructor(options: WatchOptions) {
-    this.#options = options;
-    this.#revision = options.from;
-  }
-
-  get revision(): number | undefined {
-    return this.#revision;
-  }
-
-  get path(): string {
-    const { keys = [], prefix, start, end, snapshot, previous, types } = this.#options;
-    const parameters: QueryParameters = [
-      ...keys.map((key) => ["key", key] as const),
-      ["prefix", prefix],
-      ["start", start],
-      ["end", end],
-      ["from", decimal(this.#revision)],
-      ["snapshot", snapshot ? "true" : undefined],
-      ["prev", previous ? "true" : undefined],
-      ["types", types],
-    ];
-    return withQuery(`${API_PREFIX}/watch`, parameters);
-  }
-
-  /** `leave`: another node may have more. */
-  take({ name, data }: ServerEvent): WatchEvent | "leave" | undefined {
-    switch (name) {
-      case "change":
-        return this.#takeChange(data);
-      case "synced": {
-        const { revision } = decode(revisionSchema, data);
-        this.#revision = revision;
-        if (this.#isSynced) return undefined;
-        this.#isSynced = true;
-        return { kind: "synced", revision };
-      }
-      case "progress":
-        this.#revision = decode(revisionSchema, data).revision;
-        return Object(data).leader === false ? "leave" : undefined;
-      case "reset":
-        return this.#reset();
-      case "compacted":
-        if (this.#options.snapshot) return undefined;
-        throw compactedError(decode(compactedSchema, data).oldestRevision, this.#revision);
-      default:
-        return undefined;
-    }
-  }
-
-  /** The connection ended. An incomplete snapshot must be discarded. */
-  *cutOff(): IterableIterator<WatchEvent> {
-    this.#parts = [];
-    if (this.#hasRecords && this.#revision === undefined) yield this.#reset();
-  }
-
-  #takeChange(data: unknown): WatchEvent | undefined {
-    const { revision, time, part, isLast, isSnapshot, changes } = decodeMessage(data);
-    if (isSnapshot) {
-      this.#hasRecords = true;
-      const entries = changes.flatMap((change) => (change.type === "put" ? [change.entry] : []));
-      return { kind: "snapshot", revision, entries };
-    }
-    this.#parts = part === 1 ? [...changes] : [...this.#parts, ...changes];
-    if (!isLast) return undefined;
-    this.#revision = revision;
-    return { kind: "change", revision, time: time || undefined, changes: this.#parts };
-  }
-
-  #reset(): WatchEvent {
-    this.#revision = undefined;
-    this.#isSynced = false;
-    this.#hasRecords = false;
-    return { kind: "reset" };
-  }
-}
-
-function compactedError(oldest: number | undefined, from: number | undefined): CompactedError {
-  const isBeyond = oldest !== undefined && from !== undefined && from >= oldest;
-  const why = isBeyond ? notYet(from) : "changes are missing because they are no longer kept.";
-  return lostError(why, oldest);
-}
-
-function notYet(revision: number | undefined): string {
-  return `revision ${revision} does not exist in this cluster yet. Does it belong to another cluster?`;
-}
-
-function lostError(why: string, oldestRevision: number | undefined): CompactedError {
-  const message = `${why} List the keys again`;
-  return new CompactedError(message, { outcome: "not_applied" }, { oldestRevision });
+function pathOf(options: WatchOptions, from: number | undefined): string {
+  const { keys = [], prefix, start, end, snapshot, previous, types } = options;
+  const parameters: QueryParameters = [
+    ...keys.map((key) => ["key", key] as const),
+    ["prefix", prefix],
+    ["start", start],
+    ["end", end],
+    ["from", decimal(from)],
+    ["snapshot", snapshot ? "true" : undefined],
+    ["prev", previous ? "true" : undefined],
+    ["types", types],
+  ];
+  return withQuery(`${API_PREFIX}/watch`, parameters);
 }

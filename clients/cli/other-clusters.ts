@@ -1,7 +1,6 @@
 /**
- * Addresses that belong to different clusters. A client stays with the cluster that answers it
- * first, and writes there what the others never see: so a node that was removed, and was started
- * again with an empty disk, must not stay among the addresses of the cluster that it left.
+ * Addresses that belong to different clusters, such as that of a node that was removed, and was
+ * started again with an empty disk. A client that can reach only this one uses the wrong cluster.
  */
 import type { Finding } from "../findings.ts";
 
@@ -30,7 +29,7 @@ export function findOtherClusters(places: readonly Place[]): readonly Finding[] 
     .filter(({ clusterId }) => clusterId !== main)
     .map(({ endpoint, clusterId }) => ({
       ...({ level: "error", code: "other-cluster", nodeId: null } as const),
-      text: `${endpoint} belongs to another cluster, ${clusterId}, than ${others}, ${main}. Clients stay with the one that answers first.`,
+      text: `${endpoint} belongs to another cluster, ${clusterId}, than ${others}, ${main}. New clients with all these addresses fail.`,
       advice:
         "Take the address from your clients. If it is a removed node that was started again, stop it, and delete its data.",
     }));

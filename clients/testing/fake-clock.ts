@@ -65,3 +65,6 @@ export class FakeClock implements ClientClock {
     return true;
   }
 }
+
+// Loading a module takes real time, for which `settle` does not wait.
+await import("../watch-progress.ts");

@@ -3,6 +3,7 @@
  * sessions like the servers. `fault` decides for each request whether and how it fails.
  */
 import assert from "node:assert/strict";
+import { SURVEY_HEADERS } from "../cluster-survey.ts";
 import { CLUSTER_HEADER, ERRORS, type ErrorCode } from "../contract.ts";
 import type { Fetch, FetchInit, FetchResponse, StreamReader } from "../http-try.ts";
 
@@ -61,6 +62,10 @@ export class FakeCluster {
   readonly applied: string[] = [];
   /** The host and port of the leader; undefined if there is none. */
   leader: string | undefined;
+  /** The addresses in the status of a node. */
+  members: readonly string[] = ["n1:8001", "n2:8002", "n3:8003"];
+  /** Unless this is set, the survey of a new client succeeds at once, past `seen` and `fault`. */
+  showsSurvey = false;
   fault: (request: SeenRequest) => Fault | undefined = () => undefined;
   #revision = 0;
   #sessionsOpened = 0;
@@ -78,6 +83,8 @@ export class FakeCluster {
       headers: new Map(Object.entries(init.headers)),
       body: init.body,
     };
+    const isSurvey = init.headers["accept"] === SURVEY_HEADERS.accept;
+    if (isSurvey && !this.showsSurvey) return toResponse(this.serve(request));
     this.seen.push(request);
     await Promise.resolve();
     const fault = this.fault(request);
@@ -97,6 +104,10 @@ export class FakeCluster {
       return this.leader === undefined
         ? failure("NO_LEADER")
         : { status: 200, body: { ready: true } };
+    }
+    if (url.pathname === "/v1/status") {
+      const members = this.members.map((clientAddress) => ({ clientAddress }));
+      return { status: 200, body: { leaderId: this.leader === undefined ? null : 1, members } };
     }
     const host = new URL(request.endpoint).host;
     const isAnywhere = url.searchParams.get("consistency") === "stale";

@@ -21,6 +21,13 @@ export function harness(options: Partial<KvClientOptions> = {}): Harness {
   return { clock, cluster, client };
 }
 
+/** The same with a cluster whose faults also hit the survey of the endpoints. */
+export function surveyedHarness(options: Partial<KvClientOptions> = {}): Harness {
+  const created = harness(options);
+  created.cluster.showsSurvey = true;
+  return created;
+}
+
 /** Returns the error with which a promise is rejected. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   try {
