@@ -187,7 +187,7 @@ export interface Call {
 
 export interface CallTransaction {
   readonly kind: "call-transaction";
-  readonly texts: ScriptTexts;
+  readonly texts: ScriptTexts | undefined;
   readonly commands: readonly (readonly ByteString[])[];
   readonly watched: ReadonlyMap<ByteString, number>;
 }

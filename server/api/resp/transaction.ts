@@ -11,19 +11,17 @@ import {
   weightOf,
 } from "./action.ts";
 import { RESP_LIMITS } from "./limits.ts";
-import { ScriptTexts } from "./scripts/script-texts.ts";
+import type { ScriptTexts } from "./scripts/script-texts.ts";
 import { nowOf } from "./streams/reading.ts";
 
 const QUEUED = now((reply) => reply.simple("QUEUED"));
 const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
 
-const NO_SCRIPTS = new ScriptTexts();
-
 export class TransactionState {
   #queued: Queueable[] | undefined;
   /** The words of the queued commands. */
   #commands: (readonly ByteString[])[] = [];
-  /** Set if the leader has to execute the whole transaction, such as one with scripts. */
+  /** Set if it has scripts. */
   #scripts: ScriptTexts | undefined;
   /** One of its commands was refused when it arrived. */
   #isBroken = false;
@@ -77,8 +75,7 @@ export class TransactionState {
     if (queueable === "never") {
       return this.refuse(fail("ERR this command cannot be part of a transaction"));
     }
-    if (queueable === "at-leader") this.#scripts ??= NO_SCRIPTS;
-    else this.#queued?.push(queueable);
+    if (queueable !== "at-leader") this.#queued?.push(queueable);
     this.#commands.push(words);
     return QUEUED;
   }
@@ -96,7 +93,8 @@ export class TransactionState {
     const texts = this.#scripts;
     this.reset();
     if (isBroken) return ABORTED;
-    return texts === undefined
+    // The leader has to execute the whole transaction if a command has no action here.
+    return actions.length === commands.length
       ? { kind: "exec", actions, watched }
       : { kind: "call-transaction", texts, commands, watched };
   }

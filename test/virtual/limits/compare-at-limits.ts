@@ -220,15 +220,15 @@ function firstDifference(
 ): Difference | undefined {
   return commands
     .map((words, at) => ({ words, redis: theirs[at] ?? "", ours: ours[at] ?? "" }))
-    .find(
-      (one) => !isSameReply(one.words, withoutConsumers(one.redis), withoutConsumers(one.ours)),
-    );
+    .find((one) => !isSameReply(one.words, comparable(one.redis), comparable(one.ours)));
 }
 
-/** Redis 7.0 does not count a consumer that has never got an entry. */
-function withoutConsumers(reply: Parsed): Parsed {
+/** Versions of Redis differ in these counts of XINFO, which follow from the data (docs/redis.md). */
+const DERIVED: ReadonlySet<unknown> = new Set(["$consumers", "$lag"]);
+
+function comparable(reply: Parsed): Parsed {
   if (typeof reply === "string") return reply;
-  return reply.map((one, at) => (reply[at - 1] === "$consumers" ? "" : withoutConsumers(one)));
+  return reply.map((one, at) => (DERIVED.has(reply[at - 1]) ? "" : comparable(one)));
 }
 
 const TABLE = new CommandTable(() => Number.POSITIVE_INFINITY);

@@ -23,15 +23,15 @@ export function callLeader(
   done: Done,
 ): void {
   const calls = run.filter(isCalling);
-  const [first] = calls;
-  if (first === undefined) throw new Error("a run of calls has one");
   const units = calls.map(unitOf);
-  const scripts = textsFor(units, first.texts);
+  // A transaction without scripts has no texts.
+  const texts = calls.find((call) => call.texts !== undefined)?.texts;
+  const scripts = textsFor(units, texts);
   const ask = (isLastTry: boolean): void => {
     const text = encodeCallText({
       protocol: reply.protocol,
       isLastTry,
-      scripts: isLastTry ? scripts : loadedBy(units, first.texts),
+      scripts: isLastTry ? scripts : loadedBy(units, texts),
       units,
     });
     store.submit(encodeCall(text), true, (outcome) => {
@@ -50,18 +50,18 @@ function unitOf(action: Call | CallTransaction): Unit {
 }
 
 /** The scripts that the units name, as far as this node knows them. */
-function textsFor(units: readonly Unit[], texts: ScriptTexts): readonly ByteString[] {
+function textsFor(units: readonly Unit[], texts: ScriptTexts | undefined): readonly ByteString[] {
   const shas = units.flatMap(({ commands }) =>
     commands.flatMap(([name = "", sha = ""]) => (name.startsWith("evalsha") ? [sha] : [])),
   );
-  return [...new Set(shas)].flatMap((sha) => texts.find(sha) ?? []);
+  return [...new Set(shas)].flatMap((sha) => texts?.find(sha) ?? []);
 }
 
 /** The scripts of SCRIPT LOAD. */
-function loadedBy(units: readonly Unit[], texts: ScriptTexts): readonly ByteString[] {
+function loadedBy(units: readonly Unit[], texts: ScriptTexts | undefined): readonly ByteString[] {
   return units.flatMap(({ commands }) =>
     commands.flatMap(([name, what, sha = ""]) =>
-      name === "script" && what === "load" ? (texts.find(sha) ?? []) : [],
+      name === "script" && what === "load" ? (texts?.find(sha) ?? []) : [],
     ),
   );
 }

@@ -21,6 +21,13 @@ test("a script reads and writes as one step", async () => {
   assert.equal(await client.command("GET", "lock"), "$-1\r\n");
 });
 
+test("a new script is known behind a transaction that the leader executes", async () => {
+  const client = talker();
+  client.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  const pipeline = "MULTI\r\nSMOVE a b x\r\nEXEC\r\nEVAL 'return 7' 0\r\n";
+  assert.equal(await client.say(pipeline), "+OK\r\n+QUEUED\r\n*1\r\n:0\r\n:7\r\n");
+});
+
 test("what a script wrote before it failed stays", async () => {
   const client = talker();
   const script = "redis.call('set', 'a', '1') redis.call('incr', 'a') error('no')";
