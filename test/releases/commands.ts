@@ -63,7 +63,7 @@ export function typedLine(line: string): Typed {
   return { env: Object.fromEntries(settings), words: all.slice(start + 1), stdin };
 }
 
-function wordsOf(text: string): readonly string[] {
+export function wordsOf(text: string): readonly string[] {
   const words = text.match(/(?:'[^']*'|"[^"]*"|[^\s'"])+/gu) ?? [];
   return words.map((word) => word.replace(/'([^']*)'|"([^"]*)"/gu, "$1$2"));
 }

@@ -4,12 +4,21 @@
  * one.
  */
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { ROOT, withCluster } from "../real/support/cluster-process.ts";
+import { createCluster } from "../../loadtest/cluster.ts";
+import {
+  type ClusterNode,
+  everybodyReady,
+  ROOT,
+  serverScript,
+  withCluster,
+} from "../real/support/cluster-process.ts";
 import { commandProblems } from "./commands.ts";
 import { Programs } from "./programs.ts";
+import { etcdProblems, redisProblems } from "./protocols.ts";
 import { requestProblems } from "./requests.ts";
 import { settingProblems } from "./settings.ts";
 
@@ -17,6 +26,8 @@ const HERE = join(ROOT, "test", "releases");
 const RELEASES = readdirSync(HERE, { withFileTypes: true })
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name);
+/** The token and the peer address name a stored cluster. Its node listens at free ports. */
+const STORED_NAME = { flags: ["--token", "stored"], standBefore: async () => "127.0.0.1:11711" };
 
 test("what worked with a release goes on working", async (context) => {
   const programs = new Programs();
@@ -44,6 +55,59 @@ test("what worked with a release goes on working", async (context) => {
     }
   });
 });
+
+// These clients repeat nothing, so they get a single node, which has no elections under load.
+test("the calls of Redis clients and of etcd's clients have the same replies", async (context) => {
+  await withCluster({ nodes: 1, etcd: true }, async (cluster) => {
+    for (const release of RELEASES) {
+      const { redis, etcd } = cluster.node(1);
+      await holds(context, release, "redis.txt", (text) => redisProblems(text, redis));
+      await holds(context, release, "etcd.txt", async (text) => [
+        ...(await etcdProblems(text, etcd, "grpc")),
+        ...(await etcdProblems(text, etcd, "json")),
+      ]);
+    }
+  });
+});
+
+for (const stored of RELEASES.map((release) => `${release}/stored`)) {
+  if (!existsSync(join(HERE, stored))) continue;
+  for (const source of ["data directory", "upgraded data directory", "backup"] as const) {
+    test(`the ${source} in ${stored} opens with all its data`, async (context) => {
+      const cluster = await createCluster({
+        script: serverScript(),
+        nodes: 1,
+        etcd: true,
+        ...STORED_NAME,
+      });
+      context.after(async () => {
+        await cluster.endAll("SIGKILL");
+        cluster.dispose();
+      });
+      const node = cluster.node(1);
+      if (source === "backup") {
+        cluster.start(1, ["--restore", join(HERE, stored, "store.backup")]);
+      } else {
+        const archive = join(HERE, stored, "node1.tar.gz");
+        execFileSync("tar", ["-xzf", archive, "--no-same-owner", "-C", dirname(node.directory)]);
+        cluster.start(1);
+      }
+      await everybodyReady(cluster);
+      if (source === "upgraded data directory") {
+        const upgrade = "$ raft-kv upgrade finish -o json\n<any>\n";
+        assert.deepEqual(await commandProblems(upgrade, { RAFT_KV_ENDPOINTS: node.client }), []);
+      }
+      await holdsStored(context, stored, node);
+    });
+  }
+}
+
+async function holdsStored(context: TestContext, stored: string, node: ClusterNode): Promise<void> {
+  const env = { RAFT_KV_ENDPOINTS: node.client };
+  await holds(context, stored, "commands.txt", (text) => commandProblems(text, env));
+  await holds(context, stored, "redis.txt", (text) => redisProblems(text, node.redis));
+  await holds(context, stored, "etcd.txt", (text) => etcdProblems(text, node.etcd, "grpc"));
+}
 
 async function holds(
   context: TestContext,
