@@ -14,7 +14,7 @@ import type {
   RestoredState,
   SnapshotMetadata,
 } from "../raft/index.ts";
-import type { Weight } from "./entry-weight.ts";
+import type { Weight } from "./log/entry-weight.ts";
 
 export interface PersistBatch {
   readonly hardState: HardState | undefined;

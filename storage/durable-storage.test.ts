@@ -12,9 +12,9 @@ import { SeededRandom } from "../raft/index.ts";
 import type { ReceivedSnapshot } from "./contract.ts";
 import { type DurableStorage, openStorage } from "./durable-storage.ts";
 import { FileSystemError } from "./errors.ts";
-import type { File, FileSystem, OpenOptions } from "./file-system.ts";
-import { NodeFileSystem } from "./node-file-system.ts";
-import { PAGE_BYTES } from "./sector.ts";
+import type { File, FileSystem, OpenOptions } from "./file-system/file-system.ts";
+import { NodeFileSystem } from "./file-system/node-file-system.ts";
+import { PAGE_BYTES } from "./log/sector.ts";
 import { donateSnapshot } from "./testing/donor.ts";
 import { ManualClock } from "./testing/manual-clock.ts";
 import {

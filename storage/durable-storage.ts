@@ -18,24 +18,24 @@ import type {
   Storage,
   StorageStatistics,
 } from "./contract.ts";
-import type { EntryChain } from "./entry-chain.ts";
-import { encodeEntry, isSameEntry, previousOf } from "./entry-codec.ts";
-import { readEntries } from "./entry-reader.ts";
-import type { Weight } from "./entry-weight.ts";
+import { dropEvidence } from "./directory/evidence.ts";
+import type { HardStateFile } from "./directory/hard-state-file.ts";
+import type { IdentityExpectation } from "./directory/identity-file.ts";
+import { encodeEntry, isSameEntry, previousOf } from "./encoding/entry-codec.ts";
 import { CorruptionError, isAllocationFailure, StorageFailedError } from "./errors.ts";
-import { dropEvidence } from "./evidence.ts";
-import type { FileSystem } from "./file-system.ts";
-import type { HardStateFile } from "./hard-state-file.ts";
-import type { IdentityExpectation } from "./identity-file.ts";
+import type { FileSystem } from "./file-system/file-system.ts";
 import { Jobs } from "./jobs.ts";
+import type { EntryChain } from "./log/entry-chain.ts";
+import { readEntries } from "./log/entry-reader.ts";
+import type { Weight } from "./log/entry-weight.ts";
+import { segmentName } from "./log/segment-header.ts";
+import { SegmentPool } from "./log/segment-pool.ts";
+import { StartReserve } from "./log/start-reserve.ts";
+import { Wal } from "./log/wal.ts";
+import type { PendingBarrier } from "./log/wal-queue.ts";
 import { recoverStorage } from "./recovery.ts";
 import type { StorageReport } from "./report.ts";
-import { segmentName } from "./segment-header.ts";
-import { SegmentPool } from "./segment-pool.ts";
-import { SnapshotStore } from "./snapshot-store.ts";
-import { StartReserve } from "./start-reserve.ts";
-import { Wal } from "./wal.ts";
-import type { PendingBarrier } from "./wal-queue.ts";
+import { SnapshotStore } from "./snapshots/snapshot-store.ts";
 
 export interface StorageOptions extends IdentityExpectation {
   /**

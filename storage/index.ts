@@ -1,14 +1,21 @@
 /** The only entry point of storage/. */
-export { ByteReader, type ByteRules } from "./byte-reader.ts";
-export { ByteWriter } from "./byte-writer.ts";
-export { checksum, checksumStep, checksumWord } from "./checksum.ts";
+
 export type * from "./contract.ts";
 export {
   type DirectoryLock,
   type DirectoryLockOptions,
   lockDirectory,
-} from "./directory-lock.ts";
+} from "./directory/directory-lock.ts";
+export { fillDirectory, foundingIndexOf } from "./directory/fill-directory.ts";
+export { findIdentity, isOfCluster } from "./directory/identity-file.ts";
+export { type Founder, findRecall, type Recall, recallDirectory } from "./directory/recall.ts";
+export { hasRestoreMark } from "./directory/restore-mark.ts";
+export { setAside } from "./directory/set-aside.ts";
+export { isUnused, vacateUnused } from "./directory/vacate.ts";
 export { DurableStorage, openStorage, type StorageOptions } from "./durable-storage.ts";
+export { ByteReader, type ByteRules } from "./encoding/byte-reader.ts";
+export { ByteWriter } from "./encoding/byte-writer.ts";
+export { checksum, checksumStep, checksumWord } from "./encoding/checksum.ts";
 export {
   decodeEntry,
   decodeEntryHeader,
@@ -22,14 +29,7 @@ export {
   nameOf,
   type PreviousEntry,
   previousOf,
-} from "./entry-codec.ts";
-export { EntryWeight, type Weight } from "./entry-weight.ts";
-export * from "./errors.ts";
-export type { Done, File, FileSystem, OpenOptions } from "./file-system.ts";
-export { fillDirectory, foundingIndexOf } from "./fill-directory.ts";
-export { FrameParser } from "./frame-parser.ts";
-export { FrameWriter } from "./frame-writer.ts";
-export { findIdentity, isOfCluster } from "./identity-file.ts";
+} from "./encoding/entry-codec.ts";
 export {
   type Int64,
   int64At,
@@ -38,19 +38,20 @@ export {
   setInt64,
   sortedAt,
   writeSorted,
-} from "./int64.ts";
-export { NodeFileSystem } from "./node-file-system.ts";
-export { type Founder, findRecall, type Recall, recallDirectory } from "./recall.ts";
+} from "./encoding/int64.ts";
+export * from "./errors.ts";
+export type { Done, File, FileSystem, OpenOptions } from "./file-system/file-system.ts";
+export { NodeFileSystem } from "./file-system/node-file-system.ts";
+export { EntryWeight, type Weight } from "./log/entry-weight.ts";
 export { readSurveyedSnapshot, surveyDamage } from "./repair/damage-survey.ts";
 export { rebuildLog, receiveRepairSnapshot } from "./repair/rebuild.ts";
 export type * from "./repair/repair-contract.ts";
 export type { StorageReport } from "./report.ts";
-export { hasRestoreMark } from "./restore-mark.ts";
-export { setAside } from "./set-aside.ts";
+export { FrameParser } from "./snapshots/frame-parser.ts";
+export { FrameWriter } from "./snapshots/frame-writer.ts";
 export {
   readStateFileSync,
   removeStateFileSync,
   type StateFile,
   saveStateFile,
-} from "./state-file.ts";
-export { isUnused, vacateUnused } from "./vacate.ts";
+} from "./snapshots/state-file.ts";

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry, SnapshotMetadata } from "../raft/index.ts";
 import { SeededRandom } from "../raft/index.ts";
+import { HARD_STATE_FILE } from "./directory/hard-state-file.ts";
 import { type DurableStorage, openStorage } from "./durable-storage.ts";
-import { entryChecksum } from "./entry-codec.ts";
+import { entryChecksum } from "./encoding/entry-codec.ts";
 import { CorruptionError } from "./errors.ts";
-import { HARD_STATE_FILE } from "./hard-state-file.ts";
-import { PAGE_BYTES, SECTOR_BYTES } from "./sector.ts";
-import { segmentSequence } from "./segment-header.ts";
+import { PAGE_BYTES, SECTOR_BYTES } from "./log/sector.ts";
+import { segmentSequence } from "./log/segment-header.ts";
 import { DIRECTORY, describe, ScriptedRun } from "./testing/scripted-run.ts";
 import { SimulatedFileSystem } from "./testing/simulated-file-system.ts";
 

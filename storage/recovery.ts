@@ -13,35 +13,35 @@ import {
   VoterTrail,
 } from "../raft/index.ts";
 import type { Identity } from "./contract.ts";
-import { EntryChain } from "./entry-chain.ts";
-import type { EntryPlaces } from "./entry-places.ts";
-import type { Weight } from "./entry-weight.ts";
-import { CorruptionError, type FileSystemError, HardStateLostError } from "./errors.ts";
-import type { FileSystem } from "./file-system.ts";
 import {
   HARD_STATE_FILE,
   HardStateFile,
   INITIAL_HARD_STATE,
   readHardStateFile,
   type StoredSlot,
-} from "./hard-state-file.ts";
-import { type IdentityExpectation, openIdentity } from "./identity-file.ts";
-import { type RecoveredLog, recoverLog } from "./log-recovery.ts";
-import { newerHardState } from "./log-replay.ts";
-import type { LogStart } from "./record-codec.ts";
+} from "./directory/hard-state-file.ts";
+import { type IdentityExpectation, openIdentity } from "./directory/identity-file.ts";
+import { refuseUnfinished } from "./directory/restore-mark.ts";
+import { finishSetAside } from "./directory/set-aside.ts";
+import { CorruptionError, type FileSystemError, HardStateLostError } from "./errors.ts";
+import type { FileSystem } from "./file-system/file-system.ts";
+import { EntryChain } from "./log/entry-chain.ts";
+import type { EntryPlaces } from "./log/entry-places.ts";
+import type { Weight } from "./log/entry-weight.ts";
+import { type RecoveredLog, recoverLog } from "./log/log-recovery.ts";
+import { newerHardState } from "./log/log-replay.ts";
+import type { LogStart } from "./log/record-codec.ts";
+import { segmentName, segmentSequence } from "./log/segment-header.ts";
+import type { LiveSegment, WalPosition } from "./log/wal.ts";
+import { beginWal } from "./log/wal-begin.ts";
 import type { StorageReport } from "./report.ts";
-import { refuseUnfinished } from "./restore-mark.ts";
-import { segmentName, segmentSequence } from "./segment-header.ts";
-import { finishSetAside } from "./set-aside.ts";
-import { parseSnapshotName, type SnapshotFile } from "./snapshot-codec.ts";
+import { parseSnapshotName, type SnapshotFile } from "./snapshots/snapshot-codec.ts";
 import {
   describeSnapshotSync,
   listSnapshots,
   type StoredSnapshot,
   verifySnapshotSync,
-} from "./snapshot-store.ts";
-import type { LiveSegment, WalPosition } from "./wal.ts";
-import { beginWal } from "./wal-begin.ts";
+} from "./snapshots/snapshot-store.ts";
 
 export interface RecoveredStorage {
   readonly identity: Identity;

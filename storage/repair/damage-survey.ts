@@ -1,15 +1,19 @@
 /** Examines a data directory that cannot be opened. It reads everything and changes nothing. */
 import type { IndexedConfiguration } from "../../raft/index.ts";
 import type { Identity, SnapshotDescription } from "../contract.ts";
+import { HARD_STATE_FILE, readHardStateFile } from "../directory/hard-state-file.ts";
+import { readIdentity } from "../directory/identity-file.ts";
 import type { StorageOptions } from "../durable-storage.ts";
 import { CorruptionError, HardStateLostError } from "../errors.ts";
-import { HARD_STATE_FILE, readHardStateFile } from "../hard-state-file.ts";
-import { readIdentity } from "../identity-file.ts";
-import { newerHardState } from "../log-replay.ts";
-import { readPagesSync } from "../page-read.ts";
-import { segmentName, segmentSequence } from "../segment-header.ts";
-import { snapshotName } from "../snapshot-codec.ts";
-import { listSnapshots, readSnapshotFileSync, verifySnapshotSync } from "../snapshot-store.ts";
+import { readPagesSync } from "../file-system/page-read.ts";
+import { newerHardState } from "../log/log-replay.ts";
+import { segmentName, segmentSequence } from "../log/segment-header.ts";
+import { snapshotName } from "../snapshots/snapshot-codec.ts";
+import {
+  listSnapshots,
+  readSnapshotFileSync,
+  verifySnapshotSync,
+} from "../snapshots/snapshot-store.ts";
 import type { ClosedLog } from "./holed-log.ts";
 import { type LogEnds, surveyLog } from "./log-survey.ts";
 import type { DamagePlace, DamageSurvey, LogBase, LostEntry } from "./repair-contract.ts";

@@ -6,7 +6,7 @@
  * (`server/node/repair/broken-log.ts`).
  */
 import type { Entry, EntryId, LogIndex } from "../../raft/index.ts";
-import { isSameEntry, nameOf, type PreviousEntry, previousOf } from "../entry-codec.ts";
+import { isSameEntry, nameOf, type PreviousEntry, previousOf } from "../encoding/entry-codec.ts";
 import type { LogBase, LostEntry } from "./repair-contract.ts";
 import type { LogPiece } from "./salvage.ts";
 

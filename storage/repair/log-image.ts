@@ -4,17 +4,17 @@
  */
 import type { Entry, HardState } from "../../raft/index.ts";
 import { assert } from "../../raft/index.ts";
-import { batchFileBytes, encodeBatch } from "../batch-codec.ts";
 import type { Identity } from "../contract.ts";
-import type { File } from "../file-system.ts";
+import type { File } from "../file-system/file-system.ts";
+import { batchFileBytes, encodeBatch } from "../log/batch-codec.ts";
 import {
   encodeHardStateRecord,
   encodeRestartRecord,
   entryRecordHeader,
   type LogStart,
-} from "../record-codec.ts";
-import { PAGE_BYTES } from "../sector.ts";
-import { encodeSegmentHeader } from "../segment-header.ts";
+} from "../log/record-codec.ts";
+import { PAGE_BYTES } from "../log/sector.ts";
+import { encodeSegmentHeader } from "../log/segment-header.ts";
 
 export interface LogImage {
   readonly identity: Identity;

@@ -4,11 +4,11 @@
  * if its whole segment is gone.
  */
 import type { HardState } from "../../raft/index.ts";
-import { decodeBatch } from "../batch-codec.ts";
 import { MalformedError } from "../errors.ts";
-import { newerHardState } from "../log-replay.ts";
-import { UNREADABLE_BYTE } from "../page-read.ts";
-import { decodeRecords, type LogRecord } from "../record-codec.ts";
+import { UNREADABLE_BYTE } from "../file-system/page-read.ts";
+import { decodeBatch } from "../log/batch-codec.ts";
+import { newerHardState } from "../log/log-replay.ts";
+import { decodeRecords, type LogRecord } from "../log/record-codec.ts";
 import {
   classifySector,
   gatherPayload,
@@ -18,7 +18,7 @@ import {
   SECTOR_PAYLOAD_BYTES,
   SECTORS_PER_PAGE,
   type Sector,
-} from "../sector.ts";
+} from "../log/sector.ts";
 import { HoledLog } from "./holed-log.ts";
 import { salvageBatch } from "./salvage.ts";
 import {

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
+import { evidenceNames } from "../directory/evidence.ts";
+import { HARD_STATE_FILE } from "../directory/hard-state-file.ts";
+import { setAside } from "../directory/set-aside.ts";
 import { CorruptionError, FileSystemError } from "../errors.ts";
-import { evidenceNames } from "../evidence.ts";
-import { HARD_STATE_FILE } from "../hard-state-file.ts";
-import { segmentSequence } from "../segment-header.ts";
-import { setAside } from "../set-aside.ts";
+import { segmentSequence } from "../log/segment-header.ts";
 import { cut, type Donor, donorOf, repair } from "../testing/repair-run.ts";
 import { DIRECTORY, ScriptedRun } from "../testing/scripted-run.ts";
 import type { CrashKeeps } from "../testing/simulated-disk.ts";

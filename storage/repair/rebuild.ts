@@ -14,18 +14,22 @@
 import type { Entry, HardState } from "../../raft/index.ts";
 import { assert } from "../../raft/index.ts";
 import type { Identity, ReceivedSnapshot, SnapshotSink } from "../contract.ts";
+import { keepAsEvidence, removeEvidence } from "../directory/evidence.ts";
+import { HARD_STATE_FILE, HardStateFile, readHardStateFile } from "../directory/hard-state-file.ts";
+import { readIdentity } from "../directory/identity-file.ts";
 import { DEFAULT_BATCH_BYTES, type StorageOptions } from "../durable-storage.ts";
-import { isSameEntry, nameOf, previousOf } from "../entry-codec.ts";
+import { isSameEntry, nameOf, previousOf } from "../encoding/entry-codec.ts";
 import { CorruptionError, HardStateLostError } from "../errors.ts";
-import { keepAsEvidence, removeEvidence } from "../evidence.ts";
-import type { FileSystem } from "../file-system.ts";
-import { HARD_STATE_FILE, HardStateFile, readHardStateFile } from "../hard-state-file.ts";
-import { readIdentity } from "../identity-file.ts";
-import type { LogStart } from "../record-codec.ts";
-import { segmentName, segmentSequence } from "../segment-header.ts";
-import { snapshotName } from "../snapshot-codec.ts";
-import { SnapshotFileSink } from "../snapshot-receiver.ts";
-import { listSnapshots, type StoredSnapshot, verifySnapshotSync } from "../snapshot-store.ts";
+import type { FileSystem } from "../file-system/file-system.ts";
+import type { LogStart } from "../log/record-codec.ts";
+import { segmentName, segmentSequence } from "../log/segment-header.ts";
+import { snapshotName } from "../snapshots/snapshot-codec.ts";
+import { SnapshotFileSink } from "../snapshots/snapshot-receiver.ts";
+import {
+  listSnapshots,
+  type StoredSnapshot,
+  verifySnapshotSync,
+} from "../snapshots/snapshot-store.ts";
 import { type LogImage, writeLogImage } from "./log-image.ts";
 import type { Rebuild } from "./repair-contract.ts";
 

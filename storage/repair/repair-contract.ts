@@ -16,7 +16,7 @@ import type {
   NodeId,
 } from "../../raft/index.ts";
 import type { Identity, ReceivedSnapshot, SnapshotDescription } from "../contract.ts";
-import type { PreviousEntry } from "../entry-codec.ts";
+import type { PreviousEntry } from "../encoding/entry-codec.ts";
 
 export interface DamagePlace {
   readonly file: string;

@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Entry, SeededRandom } from "../../raft/index.ts";
+import { HARD_STATE_FILE } from "../directory/hard-state-file.ts";
 import { CorruptionError, HardStateLostError } from "../errors.ts";
-import { HARD_STATE_FILE } from "../hard-state-file.ts";
-import { PAGE_BYTES, SECTOR_BYTES } from "../sector.ts";
-import { segmentName, segmentSequence } from "../segment-header.ts";
+import { PAGE_BYTES, SECTOR_BYTES } from "../log/sector.ts";
+import { segmentName, segmentSequence } from "../log/segment-header.ts";
 import { donateSnapshot } from "../testing/donor.ts";
 import { type Donor, donorOf, type Repaired, repair } from "../testing/repair-run.ts";
 import { DIRECTORY, ScriptedRun } from "../testing/scripted-run.ts";

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry } from "../../raft/index.ts";
-import { BATCH_HEADER_BYTES, type BatchPlace, encodeBatch } from "../batch-codec.ts";
-import { ENTRY_HEADER_BYTES, encodeEntry, entryChecksum } from "../entry-codec.ts";
+import { ENTRY_HEADER_BYTES, encodeEntry, entryChecksum } from "../encoding/entry-codec.ts";
+import { BATCH_HEADER_BYTES, type BatchPlace, encodeBatch } from "../log/batch-codec.ts";
 import {
   encodeHardStateRecord,
   encodeRestartRecord,
   entryRecordHeader,
   RECORD_HEADER_BYTES,
-} from "../record-codec.ts";
-import { gatherPayload, PAGE_BYTES, SECTOR_PAYLOAD_BYTES } from "../sector.ts";
+} from "../log/record-codec.ts";
+import { gatherPayload, PAGE_BYTES, SECTOR_PAYLOAD_BYTES } from "../log/sector.ts";
 import { salvageBatch } from "./salvage.ts";
 
 const DATA_BYTES = 30;

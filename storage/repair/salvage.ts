@@ -4,12 +4,12 @@
  * the last case, the next record is searched for byte by byte.
  */
 import type { Entry } from "../../raft/index.ts";
-import { BATCH_HEADER_BYTES, decodeBatchHeader } from "../batch-codec.ts";
-import { getUint8, getUint32 } from "../bytes.ts";
-import { decodeEntry, decodeEntryHeader, ENTRY_HEADER_BYTES } from "../entry-codec.ts";
+import { getUint8, getUint32 } from "../encoding/bytes.ts";
+import { decodeEntry, decodeEntryHeader, ENTRY_HEADER_BYTES } from "../encoding/entry-codec.ts";
 import { MalformedError } from "../errors.ts";
-import { type LogStart, plainRecordBytes, RECORD_HEADER_BYTES } from "../record-codec.ts";
-import { SECTOR_PAYLOAD_BYTES } from "../sector.ts";
+import { BATCH_HEADER_BYTES, decodeBatchHeader } from "../log/batch-codec.ts";
+import { type LogStart, plainRecordBytes, RECORD_HEADER_BYTES } from "../log/record-codec.ts";
+import { SECTOR_PAYLOAD_BYTES } from "../log/sector.ts";
 import type { LostEntry } from "./repair-contract.ts";
 
 /** The effect of a batch on the log, as far as it can be determined. */

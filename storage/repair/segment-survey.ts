@@ -6,7 +6,7 @@
  * page may be their remains.
  */
 import { CorruptionError } from "../errors.ts";
-import { UNREADABLE_BYTE } from "../page-read.ts";
+import { UNREADABLE_BYTE } from "../file-system/page-read.ts";
 import {
   classifySector,
   PAGE_BYTES,
@@ -14,9 +14,9 @@ import {
   SECTOR_BYTES,
   type Sector,
   skipZeros,
-} from "../sector.ts";
-import type { SegmentHeader } from "../segment-header.ts";
-import { scanSegmentHeader } from "../segment-scan.ts";
+} from "../log/sector.ts";
+import type { SegmentHeader } from "../log/segment-header.ts";
+import { scanSegmentHeader } from "../log/segment-scan.ts";
 import type { DamagePlace } from "./repair-contract.ts";
 
 export interface SectorRun {

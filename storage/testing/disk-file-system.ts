@@ -4,8 +4,8 @@
  */
 import { basename, dirname } from "node:path";
 import { FileSystemError } from "../errors.ts";
-import type { Done, File, FileSystem, OpenOptions } from "../file-system.ts";
-import { FileUse } from "../file-use.ts";
+import type { Done, File, FileSystem, OpenOptions } from "../file-system/file-system.ts";
+import { FileUse } from "../file-system/file-use.ts";
 import { type DiskDirectory, DiskFile } from "./simulated-disk.ts";
 
 export interface Write {

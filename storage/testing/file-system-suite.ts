@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FileSystemError } from "../errors.ts";
-import type { Done, File, FileSystem } from "../file-system.ts";
+import type { Done, File, FileSystem } from "../file-system/file-system.ts";
 
 export interface Subject {
   readonly fileSystem: FileSystem;

@@ -5,11 +5,11 @@
 import assert from "node:assert/strict";
 import type { Entry } from "../../raft/index.ts";
 import type { ReceivedSnapshot } from "../contract.ts";
-import { entryChecksum, type PreviousEntry, previousOf } from "../entry-codec.ts";
+import { entryChecksum, type PreviousEntry, previousOf } from "../encoding/entry-codec.ts";
 import { surveyDamage } from "../repair/damage-survey.ts";
 import { rebuildLog, receiveRepairSnapshot } from "../repair/rebuild.ts";
 import type { DamageSurvey } from "../repair/repair-contract.ts";
-import { listSnapshots } from "../snapshot-store.ts";
+import { listSnapshots } from "../snapshots/snapshot-store.ts";
 import { DIRECTORY, ScriptedRun } from "./scripted-run.ts";
 import { SimulatedCrash, type SimulatedFileSystem } from "./simulated-file-system.ts";
 

@@ -7,7 +7,7 @@ import type { Entry, HardState, SnapshotMetadata } from "../../raft/index.ts";
 import { SeededRandom } from "../../raft/index.ts";
 import type { ReceivedSnapshot, SnapshotDescription } from "../contract.ts";
 import { type DurableStorage, openStorage, type StorageOptions } from "../durable-storage.ts";
-import { entryChecksum } from "../entry-codec.ts";
+import { entryChecksum } from "../encoding/entry-codec.ts";
 import { FileSystemError } from "../errors.ts";
 import type { StorageReport } from "../report.ts";
 import { LogModel } from "./log-model.ts";

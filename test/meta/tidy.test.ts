@@ -261,7 +261,7 @@ describe("the rules of style", () => {
   test("time is told in a few places only", () => {
     const code = "const at = performance.now();";
     assert.match(style("server/replica.ts", code), /time comes from the Clock port/u);
-    assert.match(style("storage/wal.ts", "const at = new Date();"), /Clock port/u);
+    assert.match(style("storage/log/wal.ts", "const at = new Date();"), /Clock port/u);
     assert.equal(style("clients/a.ts", "const text = new Date(time).toISOString();"), "");
     assert.match(style("server/a.ts", "import { setTimeout as s } from x;"), /Clock port/u);
     for (const path of [

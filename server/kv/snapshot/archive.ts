@@ -1,7 +1,7 @@
 /**
- * A backup file: the frames of storage/snapshot-codec.ts, whose description is one line of JSON,
- * and whose chunks are the whole state of one moment. Checksums cover every bit, so the first bad
- * frame reveals any damage.
+ * A backup file: the frames of storage/snapshots/snapshot-codec.ts, whose description is one line
+ * of JSON, and whose chunks are the whole state of one moment. Checksums cover every bit, so the
+ * first bad frame reveals any damage.
  *
  * `grep -am1 backup FILE` shows the description without this program.
  */

@@ -1,8 +1,8 @@
 /**
  * The journal: what happened between two backups, as files beside them. Each holds entries of the
- * log as the nodes stored them, in the frames of storage/snapshot-codec.ts. An entry names the one
- * before it by its term and checksum, so a piece that is missing, doubled or from another cluster
- * is noticed wherever it would stand.
+ * log as the nodes stored them, in the frames of storage/snapshots/snapshot-codec.ts. An entry
+ * names the one before it by its term and checksum, so a piece that is missing, doubled or from
+ * another cluster is noticed wherever it would stand.
  */
 import * as z from "zod";
 import type { Entry } from "../../../raft/index.ts";

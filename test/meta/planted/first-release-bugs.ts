@@ -193,24 +193,24 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "a lock that another machine left behind keeps its node out forever",
     edits: [
       {
-        file: "storage/directory-lock.ts",
+        file: "storage/directory/directory-lock.ts",
         find: "if (position !== first) return true;",
         replace: "return true;",
       },
     ],
-    finders: [testFile("storage/directory-lock.test.ts")],
+    finders: [testFile("storage/directory/directory-lock.test.ts")],
   },
   {
     number: 74,
     title: "no start on a full disk",
     edits: [
       {
-        file: "storage/wal-begin.ts",
+        file: "storage/log/wal-begin.ts",
         find: "isOutOfSpace(error) && usedBytes <= RESERVE_BYTES",
         replace: "false",
       },
     ],
-    finders: [testFile("storage/start-reserve.test.ts")],
+    finders: [testFile("storage/log/start-reserve.test.ts")],
   },
   {
     number: 75,

@@ -157,12 +157,12 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     title: "a founder that lost its disk founds a second cluster under the name of the first",
     edits: [
       {
-        file: "storage/identity-file.ts",
+        file: "storage/directory/identity-file.ts",
         find: "mintFounding === undefined ? described",
         replace: "mintFounding !== described ? described",
       },
     ],
-    finders: [simulation("wiped-founder"), testFile("storage/identity.test.ts")],
+    finders: [simulation("wiped-founder"), testFile("storage/directory/identity.test.ts")],
   },
   {
     number: 131,

@@ -27,24 +27,24 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
       "an entry that changes who votes is acknowledged before that is known apart from the log",
     edits: [
       {
-        file: "storage/wal.ts",
+        file: "storage/log/wal.ts",
         find: "if (isBegun && hardStateFile.voters === batch.voters) {",
         replace: "if (isBegun) {",
       },
     ],
-    finders: [testFile("storage/lost-end.test.ts")],
+    finders: [testFile("storage/log/lost-end.test.ts")],
   },
   {
     number: 122,
     title: "zeros in the place of the last writes are taken for never written",
     edits: [
       {
-        file: "storage/log-recovery.ts",
+        file: "storage/log/log-recovery.ts",
         find: "this.#checkLast(sequence, scanned.batches.at(-1));",
         replace: "",
       },
     ],
-    finders: [testFile("storage/lost-end.test.ts")],
+    finders: [testFile("storage/log/lost-end.test.ts")],
   },
   {
     number: 123,

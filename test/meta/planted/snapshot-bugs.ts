@@ -31,12 +31,12 @@ export const SNAPSHOT_BUGS: readonly PlantedBug[] = [
     title: "a transfer goes on where the one before it stopped (logcabin 174)",
     edits: [
       {
-        file: "storage/snapshot-store.ts",
+        file: "storage/snapshots/snapshot-store.ts",
         find: "  #temporaries = 0;",
         replace: "  #temporaries = 0;\n  #receiver: SnapshotFileSink | undefined;",
       },
       {
-        file: "storage/snapshot-store.ts",
+        file: "storage/snapshots/snapshot-store.ts",
         find: "const receiver = new SnapshotFileSink(",
         replace: "const receiver = this.#receiver ??= new SnapshotFileSink(",
       },

@@ -7,7 +7,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "replaying the log brings back truncated entries (etcd 22442)",
     edits: [
       {
-        file: "storage/log-replay.ts",
+        file: "storage/log/log-replay.ts",
         find: "this.entries.length = Math.min(this.entries.length, Math.max(0, position));",
         replace:
           "if (position >= 0 && position < this.entries.length) {\n" +
@@ -40,12 +40,12 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "the log is written and not flushed: one power loss splits the brain (nats-server 7567)",
     edits: [
       {
-        file: "storage/segment-pool.ts",
+        file: "storage/log/segment-pool.ts",
         find: '{ access: "write", durable: true }',
         replace: '{ access: "write" }',
       },
       {
-        file: "storage/wal-begin.ts",
+        file: "storage/log/wal-begin.ts",
         find: '{ access: "write", durable: true }',
         replace: '{ access: "write" }',
       },
@@ -57,7 +57,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "a flipped bit is taken for a torn end and cut (nats-server 7549, 7556, 4410)",
     edits: [
       {
-        file: "storage/sector.ts",
+        file: "storage/log/sector.ts",
         find: 'return damaged("a sector fails its checksum");',
         replace: "return ZERO;",
       },
@@ -69,7 +69,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "a snapshot is renamed and its name not flushed (etcd 22340)",
     edits: [
       {
-        file: "storage/snapshot-store.ts",
+        file: "storage/snapshots/snapshot-store.ts",
         find:
           "this.#onFailure(renameError);\n        return;\n      }\n" +
           "      this.#fileSystem.syncDirectory(this.#directory, (syncError) => {",
@@ -85,7 +85,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "a torn or reordered last write stops recovery (etcd 5230, 6378, 16596)",
     edits: [
       {
-        file: "storage/segment-scan.ts",
+        file: "storage/log/segment-scan.ts",
         find: 'if (sector.state !== "ours") missing = true;',
         replace:
           'if (sector.state !== "ours") throw this.#corrupt(sectorAt, "a batch is not whole");',
@@ -101,7 +101,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "zeros at the end of the log are no end (etcd 11488, 11220, 6191)",
     edits: [
       {
-        file: "storage/segment-scan.ts",
+        file: "storage/log/segment-scan.ts",
         find: 'if (first.state !== "ours" || first.batch !== expected || first.index !== 0) return undefined;',
         replace:
           'if (first.state === "zero") throw this.#corrupt(at, "zeros stand where a batch must");\n' +
@@ -115,7 +115,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "killed right after the first log file was made: a dead member (etcd 12578)",
     edits: [
       {
-        file: "storage/start-reserve.ts",
+        file: "storage/log/start-reserve.ts",
         find: ".tmp`;\n  const file",
         replace: "`;\n  const file",
       },
@@ -139,7 +139,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     title: "a segment with entries that are still needed is dropped (dqlite 190, qdrant 1329)",
     edits: [
       {
-        file: "storage/wal.ts",
+        file: "storage/log/wal.ts",
         find: "if (sequence >= this.#begunSegment || lastIndex > through) break;",
         replace: "if (sequence >= this.#begunSegment || lastIndex > through + 1) break;",
       },

@@ -7,8 +7,8 @@ import type { KvResult } from "../../../server/kv/index.ts";
 import { PendingProposals } from "../../../server/replica/pending-proposals.ts";
 import { PendingReads } from "../../../server/replica/pending-reads.ts";
 import { Snapshotter } from "../../../server/replica/snapshotter.ts";
-import { SegmentPool } from "../../../storage/segment-pool.ts";
-import { Wal } from "../../../storage/wal.ts";
+import { SegmentPool } from "../../../storage/log/segment-pool.ts";
+import { Wal } from "../../../storage/log/wal.ts";
 import { SimulatedClock } from "./simulated-clock.ts";
 import { simulate } from "./simulation.ts";
 

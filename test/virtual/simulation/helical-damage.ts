@@ -3,15 +3,15 @@
  * into groups, and each disk only loses batches of its own groups.
  */
 import type { SeededRandom } from "../../../raft/index.ts";
-import { decodeBatch } from "../../../storage/batch-codec.ts";
-import { decodeRecords } from "../../../storage/record-codec.ts";
+import { decodeBatch } from "../../../storage/log/batch-codec.ts";
+import { decodeRecords } from "../../../storage/log/record-codec.ts";
+import { SECTOR_BYTES } from "../../../storage/log/sector.ts";
+import { segmentSequence } from "../../../storage/log/segment-header.ts";
 import {
   type SurveyedBatch,
   type SurveyedSegment,
   surveySegment,
 } from "../../../storage/repair/segment-survey.ts";
-import { SECTOR_BYTES } from "../../../storage/sector.ts";
-import { segmentSequence } from "../../../storage/segment-header.ts";
 import { chance } from "./chance.ts";
 import { filesOf } from "./disk-damage.ts";
 import type { Drive } from "./drive.ts";

@@ -1,0 +1,138 @@
+/**
+ * The file beside a directory's lock that names the process with the lock, and the check whether
+ * this process still runs. The check only claims what it can prove from here: a process on another
+ * machine, or in its own pid namespace, may or may not be running.
+ */
+import {
+  closeSync,
+  constants,
+  existsSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeSync,
+} from "node:fs";
+import { isOutOfSpace } from "../errors.ts";
+
+export interface Owner {
+  readonly host: string;
+  readonly boot: string;
+  readonly pidNamespace: string;
+  readonly pid: number;
+  /**
+   * Distinguishes the process from a later one with the same pid. In a container, the pid is always
+   * 1.
+   */
+  readonly startTime: string;
+  /** The address of its guard socket, including the network namespace; "" if it has none. */
+  readonly guard: string;
+}
+
+export function thisProcess(host: string, guard: string): Owner {
+  const { pid } = process;
+  const startTime = startTimeOf(pid) ?? "";
+  return { host, boot: bootId(), pidNamespace: namespaceOf("pid"), pid, startTime, guard };
+}
+
+/** The identity of this process's pid or network namespace; "" if there are none. */
+export function namespaceOf(kind: "pid" | "net"): string {
+  try {
+    return readlinkSync(`/proc/self/ns/${kind}`);
+  } catch {
+    return "";
+  }
+}
+
+/**
+ * Overwrites the previous owner, so that a restart needs no space on a full disk. An incomplete
+ * owner, or a missing one for lack of space, cannot be checked; then only the lock counts.
+ */
+export function writeOwner(path: string, owner: Owner): void {
+  const bytes = Buffer.from(JSON.stringify(owner));
+  const file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+  try {
+    writeSync(file, bytes, 0, bytes.length, 0);
+    ftruncateSync(file, bytes.length);
+  } catch (error) {
+    rmSync(path);
+    if (!isOutOfSpace(error)) throw error;
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Clears the owner in place, so that the next one finds its space on a full disk. */
+export function forgetOwner(path: string): void {
+  if (!existsSync(path)) return;
+  const file = openSync(path, constants.O_RDWR);
+  try {
+    writeSync(file, "-", 0);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Returns undefined if there is no readable owner. */
+export function readOwner(path: string): Owner | undefined {
+  try {
+    const value: unknown = JSON.parse(readFileSync(path, "utf8"));
+    if (typeof value !== "object" || value === null) return undefined;
+    const fields = new Map<string, unknown>(Object.entries(value));
+    const text = (name: string): string => {
+      const field = fields.get(name);
+      return typeof field === "string" ? field : "";
+    };
+    const pid = fields.get("pid");
+    if (typeof pid !== "number") return undefined;
+    const place = { host: text("host"), boot: text("boot"), pidNamespace: text("pidNamespace") };
+    return { ...place, pid, startTime: text("startTime"), guard: text("guard") };
+  } catch {
+    return undefined;
+  }
+}
+
+export function judge(owner: Owner | undefined, self: Owner): "alive" | "dead" | "unknown" {
+  if (owner === undefined) return "unknown";
+  if (owner.host !== self.host || owner.boot !== self.boot) return "unknown";
+  // Only one process at a time listens on a guard, and now it is this one.
+  if (owner.guard !== "" && owner.guard === self.guard) return "dead";
+  if (owner.pidNamespace !== self.pidNamespace) return "unknown";
+  if (self.boot !== "") return startTimeOf(owner.pid) === owner.startTime ? "alive" : "dead";
+  // Without /proc, only the existence of a process with this pid can be checked.
+  return processExists(owner.pid) ? "unknown" : "dead";
+}
+
+function bootId(): string {
+  try {
+    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+  } catch {
+    return "";
+  }
+}
+
+/**
+ * Returns field 22 of /proc/PID/stat, in clock ticks since boot; undefined if there is no such
+ * process.
+ */
+function startTimeOf(pid: number): string | undefined {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    // The name in field 2 may contain spaces and parentheses, so parsing begins after its last one.
+    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    // A zombie does not hold a lock.
+    return fields[0] === "Z" ? undefined : fields[19];
+  } catch {
+    return undefined;
+  }
+}
+
+function processExists(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return error instanceof Error && "code" in error && error.code === "EPERM";
+  }
+}

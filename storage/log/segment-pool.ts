@@ -1,0 +1,302 @@
+/**
+ * Keeps one segment file prepared for the log: allocated at full size, durable, under its final
+ * name, without valid contents. So the log can change to the next segment without waiting, since
+ * header and first batch are one write.
+ *
+ * A prepared file is a retired segment of the right size with a new name (its old sectors name
+ * another segment), or a new one filled with zeros: overwriting allocated blocks is much cheaper to
+ * sync than extending a file.
+ *
+ * A lack of space here affects no promise: the incomplete file is removed and the work is repeated
+ * later. It does not begin at all if the disk has less space than it needs, since that would make
+ * the writes of other programs fail.
+ *
+ * One job runs at a time, and each rename and removal is durable before the next, so that after a
+ * crash the log is still a sequence of segments without gaps.
+ */
+import type { Clock, Timer } from "../../raft/index.ts";
+import { FileSystemError, isAllocationFailure } from "../errors.ts";
+import type { File, FileSystem } from "../file-system/file-system.ts";
+import type { StorageReport } from "../report.ts";
+import { segmentName } from "./segment-header.ts";
+import { ZEROS } from "./zeros.ts";
+
+/** Zeros are synced in steps, so that no single flush delays the log's own writes for long. */
+const SYNC_STEP_CHUNKS = 16;
+const RETRY_MS = 1000;
+
+export interface PreparedSegment {
+  readonly sequence: number;
+  readonly segmentBytes: number;
+  readonly file: File;
+}
+
+export interface RetiredSegment {
+  readonly sequence: number;
+  readonly segmentBytes: number;
+}
+
+export interface SegmentPoolOptions {
+  readonly fileSystem: FileSystem;
+  readonly directory: string;
+  readonly clock: Clock;
+  /** Called when a segment is ready, or there is no space for one. */
+  readonly onChange: () => void;
+  readonly onFailure: (error: Error) => void;
+  readonly onReport: (report: StorageReport) => void;
+}
+
+export class SegmentPool {
+  readonly #options: SegmentPoolOptions;
+  #nextSequence: number;
+  /** The size of the segment to prepare; 0 if none is needed. */
+  #wantedBytes = 0;
+  #prepared: PreparedSegment | undefined;
+  /** The newest removed segment, kept for reuse. */
+  #retired: RetiredSegment | undefined;
+  #toUnlink: number[] = [];
+  #busy = false;
+  #starved = false;
+  #retry: Timer | undefined;
+  #closed: (() => void) | undefined;
+
+  constructor(options: SegmentPoolOptions, nextSequence: number) {
+    this.#options = options;
+    this.#nextSequence = nextSequence;
+  }
+
+  /** Whether the last attempt failed for lack of space. */
+  get isStarved(): boolean {
+    return this.#starved;
+  }
+
+  get preparedBytes(): number {
+    return this.#prepared?.segmentBytes ?? 0;
+  }
+
+  /** Prepares a segment of this size. `onChange` is called once it is ready. */
+  prepare(segmentBytes: number): void {
+    const present = this.#prepared;
+    if (present !== undefined && present.segmentBytes >= segmentBytes) return;
+    this.#wantedBytes = Math.max(this.#wantedBytes, segmentBytes);
+    this.#work();
+  }
+
+  take(): PreparedSegment | undefined {
+    const prepared = this.#prepared;
+    this.#prepared = undefined;
+    return prepared;
+  }
+
+  /**
+   * Takes segments that were removed from the log, oldest first. The newest is kept for the next
+   * segment.
+   */
+  retire(segments: readonly RetiredSegment[]): void {
+    for (const segment of segments) {
+      if (this.#retired !== undefined) this.#toUnlink.push(this.#retired.sequence);
+      this.#retired = segment;
+    }
+    this.#work();
+  }
+
+  /** Finishes the current job and the removals. The prepared file stays for the next start. */
+  close(done: () => void): void {
+    this.#retry?.cancel();
+    this.#closed = done;
+    this.#work();
+  }
+
+  #finishClose(done: () => void): void {
+    const prepared = this.take();
+    if (prepared === undefined) done();
+    else prepared.file.close(() => done());
+  }
+
+  #work(): void {
+    if (this.#busy) return;
+    const unlink = this.#toUnlink.shift();
+    if (unlink !== undefined) {
+      this.#busy = true;
+      this.#unlink(this.#path(segmentName(unlink)), () => this.#finished());
+      return;
+    }
+    if (this.#closed !== undefined) {
+      // The pool stays busy, so that no job follows.
+      this.#busy = true;
+      this.#finishClose(this.#closed);
+      return;
+    }
+    if (this.#wantedBytes === 0 || this.#retry !== undefined) return;
+    this.#busy = true;
+    if (this.#prepared !== undefined) this.#dropPrepared(this.#prepared);
+    else if (this.#retired?.segmentBytes === this.#wantedBytes) this.#reuse(this.#retired);
+    else this.#create(this.#wantedBytes);
+  }
+
+  #finished(): void {
+    this.#busy = false;
+    this.#work();
+  }
+
+  /** Removes a prepared file that is too small for the next segment. */
+  #dropPrepared(prepared: PreparedSegment): void {
+    this.#prepared = undefined;
+    prepared.file.close(() => {
+      this.#unlink(this.#path(segmentName(prepared.sequence)), () => this.#finished());
+    });
+  }
+
+  #reuse(retired: RetiredSegment): void {
+    const { fileSystem } = this.#options;
+    this.#retired = undefined;
+    const sequence = this.#nextSequence;
+    const path = this.#path(segmentName(sequence));
+    fileSystem.rename(this.#path(segmentName(retired.sequence)), path, (error) => {
+      if (error !== undefined) this.#fail(error);
+      else this.#publish(path, sequence, retired.segmentBytes);
+    });
+  }
+
+  #create(segmentBytes: number): void {
+    const { fileSystem, directory } = this.#options;
+    const path = this.#path(segmentName(this.#nextSequence));
+    fileSystem.freeBytes(directory, (freeBytes) => {
+      if (freeBytes >= segmentBytes) this.#allocate(path, segmentBytes);
+      else this.#starve(new FileSystemError("allocate", path, "ENOSPC"), undefined, undefined);
+    });
+  }
+
+  #allocate(path: string, segmentBytes: number): void {
+    const sequence = this.#nextSequence;
+    const temporary = `${path}.tmp`;
+    this.#options.fileSystem.open(temporary, { access: "create" }, (error, file) => {
+      if (file === undefined) this.#starve(error, undefined, temporary);
+      else
+        this.#fill(file, segmentBytes, 0, (fillError) => {
+          if (fillError !== undefined) this.#starve(fillError, file, temporary);
+          else this.#rename(file, path, sequence, segmentBytes);
+        });
+    });
+  }
+
+  #fill(
+    file: File,
+    segmentBytes: number,
+    at: number,
+    done: (error: FileSystemError | undefined) => void,
+  ): void {
+    if (at >= segmentBytes) {
+      file.sync(done);
+      return;
+    }
+    const length = Math.min(ZEROS.length, segmentBytes - at);
+    file.write(ZEROS.subarray(0, length), at, (error) => {
+      const next = at + length;
+      const chunks = next / ZEROS.length;
+      if (error !== undefined) done(error);
+      else if (next < segmentBytes && chunks % SYNC_STEP_CHUNKS === 0) {
+        file.sync((syncError) => {
+          if (syncError !== undefined) done(syncError);
+          else this.#fill(file, segmentBytes, next, done);
+        });
+      } else this.#fill(file, segmentBytes, next, done);
+    });
+  }
+
+  #rename(file: File, path: string, sequence: number, segmentBytes: number): void {
+    const temporary = `${path}.tmp`;
+    file.close((closeError) => {
+      if (closeError !== undefined) {
+        this.#starve(closeError, undefined, temporary);
+        return;
+      }
+      this.#options.fileSystem.rename(temporary, path, (error) => {
+        if (error !== undefined) this.#fail(error);
+        else this.#publish(path, sequence, segmentBytes);
+      });
+    });
+  }
+
+  #publish(path: string, sequence: number, segmentBytes: number): void {
+    const { fileSystem, directory } = this.#options;
+    this.#nextSequence = sequence + 1;
+    fileSystem.syncDirectory(directory, (syncError) => {
+      if (syncError !== undefined) {
+        this.#fail(syncError);
+        return;
+      }
+      fileSystem.open(path, { access: "write", durable: true }, (error, file) => {
+        if (file === undefined) this.#fail(error);
+        else this.#ready({ sequence, segmentBytes, file });
+      });
+    });
+  }
+
+  #ready(prepared: PreparedSegment): void {
+    this.#prepared = prepared;
+    if (this.#wantedBytes <= prepared.segmentBytes) this.#wantedBytes = 0;
+    if (this.#starved) {
+      this.#starved = false;
+      this.#options.onReport({ kind: "allocation-recovered" });
+    }
+    this.#finished();
+    this.#options.onChange();
+  }
+
+  #unlink(path: string, done: () => void): void {
+    const { fileSystem, directory } = this.#options;
+    fileSystem.unlink(path, (error) => {
+      if (error !== undefined && error.errno !== "ENOENT") {
+        this.#fail(error);
+        return;
+      }
+      fileSystem.syncDirectory(directory, (syncError) => {
+        if (syncError !== undefined) this.#fail(syncError);
+        else done();
+      });
+    });
+  }
+
+  /**
+   * There is not enough space (or descriptors), but nothing was promised yet: clean up and try
+   * again later.
+   */
+  #starve(
+    error: FileSystemError | undefined,
+    file: File | undefined,
+    temporary: string | undefined,
+  ): void {
+    if (error === undefined || !isAllocationFailure(error)) {
+      this.#fail(error);
+      return;
+    }
+    if (!this.#starved) this.#options.onReport({ kind: "allocation-failed", error });
+    this.#starved = true;
+    const cleanUp = (): void => {
+      if (temporary === undefined) this.#retryLater();
+      else this.#options.fileSystem.unlink(temporary, () => this.#retryLater());
+    };
+    if (file === undefined) cleanUp();
+    else file.close(cleanUp);
+  }
+
+  #retryLater(): void {
+    if (this.#closed === undefined) {
+      this.#retry = this.#options.clock.after(RETRY_MS, () => {
+        this.#retry = undefined;
+        this.#work();
+      });
+    }
+    this.#finished();
+    this.#options.onChange();
+  }
+
+  #fail(error: FileSystemError | undefined): void {
+    this.#options.onFailure(error ?? new Error("a file could not be opened"));
+  }
+
+  #path(name: string): string {
+    return `${this.#options.directory}/${name}`;
+  }
+}

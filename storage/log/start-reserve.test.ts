@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "../../raft/index.ts";
+import { DIRECTORY, ScriptedRun } from "../testing/scripted-run.ts";
+import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
+import { RESERVE_BYTES, StartReserve } from "./start-reserve.ts";
+
+function fillReserve(fileSystem: SimulatedFileSystem): void {
+  const reserve = new StartReserve(fileSystem, DIRECTORY);
+  reserve.fill();
+  fileSystem.run();
+  fileSystem.syncDirectorySync(DIRECTORY);
+  let isLeftAlone = false;
+  reserve.close(() => {
+    isLeftAlone = true;
+  });
+  assert.ok(isLeftAlone);
+}
+
+test("a node starts on a full disk again and again, and keeps what it stored", () => {
+  const first = new SimulatedFileSystem();
+  const run = new ScriptedRun(first, 1);
+  first.makeDirectorySync(DIRECTORY);
+  fillReserve(first);
+  run.step(() => run.open());
+  run.step(() => run.vote(1, 1));
+  run.step(() => run.append(1, 1, 3));
+  let fileSystem = first;
+  const startWhileFull = (seed: number): void => {
+    fileSystem = fileSystem.restart("nothing", new SeededRandom(seed));
+    fileSystem.limitRoom(0);
+    fillReserve(fileSystem);
+    const next = new ScriptedRun(fileSystem, seed, run.model);
+    next.recover(`start ${seed} on a full disk`);
+    next.step(() => next.vote(seed + 1, 1));
+    assert.deepEqual(next.failures, []);
+  };
+  let starts = 0;
+  assert.throws(
+    () => {
+      for (; starts < 100; starts += 1) startWhileFull(starts);
+    },
+    { errno: "ENOSPC" },
+  );
+  // One start for each reserved file, and one for the prepared segment.
+  assert.equal(starts, 5);
+  fileSystem.limitRoom(8 * RESERVE_BYTES);
+  fillReserve(fileSystem);
+  new ScriptedRun(fileSystem, 99, run.model).recover("once there is room");
+  const kept = fileSystem.listSync(DIRECTORY).filter((name) => name.startsWith("reserve-"));
+  assert.equal(kept.length, 4);
+});

@@ -1,0 +1,53 @@
+/** Tests for how many passes of the event loop a snapshot waits, since a busy loop has few. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ManualClock } from "../testing/manual-clock.ts";
+import { DIRECTORY, describe } from "../testing/scripted-run.ts";
+import { SimulatedFileSystem } from "../testing/simulated-file-system.ts";
+import { writeSnapshot } from "./snapshot-writer.ts";
+
+const CHUNKS = 100;
+const CHUNK_BYTES = 64 * 1024;
+
+function* state(clock: ManualClock, chunkMs: number): IterableIterator<Uint8Array> {
+  for (let n = 0; n < CHUNKS; n += 1) {
+    clock.nowMs += chunkMs;
+    yield Buffer.alloc(CHUNK_BYTES, n);
+  }
+}
+
+/** Returns the number of completions for which the writer waited. */
+function passesFor(chunkMs: number): number {
+  const fileSystem = new SimulatedFileSystem();
+  fileSystem.makeDirectorySync(DIRECTORY);
+  const clock = new ManualClock();
+  const path = `${DIRECTORY}/written`;
+  const writer = { clusterId: "cluster", nodeId: 1, incarnation: 1 };
+  let written = 0;
+  const chunks = state(clock, chunkMs);
+  writeSnapshot(
+    { fileSystem, path, writer, clock },
+    describe(10, 1, 0),
+    chunks,
+    () => false,
+    (error, byteLength) => {
+      assert.ifError(error);
+      written = byteLength;
+    },
+  );
+  let passes = 0;
+  for (; fileSystem.completionsDue > 0; passes += 1) fileSystem.deliver();
+  assert.equal(written, fileSystem.bytesOf(path).length);
+  assert.ok(written > CHUNKS * CHUNK_BYTES);
+  return passes;
+}
+
+test("several chunks that take little time wait for one pass of the event loop", () => {
+  const passes = passesFor(0.5);
+  assert.ok(passes < CHUNKS / 2, `${passes} passes for ${CHUNKS} chunks, with reading them back`);
+});
+
+test("a chunk that takes long is the only one of its step", () => {
+  const passes = passesFor(5);
+  assert.ok(passes > CHUNKS, `${passes} passes for ${CHUNKS} chunks`);
+});

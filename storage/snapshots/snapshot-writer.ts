@@ -1,0 +1,217 @@
+/**
+ * Writes one snapshot into a temporary file and reads it back before it is used. Only one write is
+ * in progress at a time, so that the few threads of the pool stay available for the log.
+ */
+import type { Clock } from "../../raft/index.ts";
+import type { Identity, SnapshotDescription } from "../contract.ts";
+import { StateGivenUpError } from "../errors.ts";
+import type { File, FileSystem } from "../file-system/file-system.ts";
+import { FrameWriter } from "./frame-writer.ts";
+import { type DescribedSnapshot, encodeDescription } from "./snapshot-codec.ts";
+import { SnapshotParser } from "./snapshot-parser.ts";
+
+/** Written pages are flushed in steps, so that the last sync does not delay the log's. */
+const SYNC_STEP_BYTES = 8 * 1024 * 1024;
+/** The size of a chunk. Restoring several in one step would block everything else. */
+const READ_BYTES = 64 * 1024;
+/** What is read back in one step. Its checksums take less time than writing one chunk. */
+const READ_BACK_BYTES = 512 * 1024;
+/**
+ * Each step waits for a pass of the event loop, and a busy loop has few of them. The state keeps
+ * all versions until its snapshot is written, and the next start replays what was logged meanwhile.
+ * So a step writes several chunks, but begins none after this time.
+ */
+const STEP_MS = 2;
+const STEP_CHUNKS_MAX = 4;
+
+type Written = (error: Error | undefined, byteLength: number) => void;
+
+export interface NewSnapshot {
+  readonly fileSystem: FileSystem;
+  readonly path: string;
+  readonly writer: Identity;
+  /** False for a file that nothing relies on. */
+  readonly isReadBack?: boolean;
+  /** Without a clock, each step writes one chunk. */
+  readonly clock?: Pick<Clock, "now">;
+}
+
+/** `isCancelled` is called before each step, and before each piece that is read back. */
+export function writeSnapshot(
+  { fileSystem, path, writer, isReadBack = true, clock }: NewSnapshot,
+  description: SnapshotDescription,
+  chunks: IterableIterator<Uint8Array>,
+  isCancelled: () => boolean,
+  done: Written,
+): void {
+  fileSystem.open(path, { access: "create" }, (error, file) => {
+    if (file === undefined) done(error, 0);
+    else {
+      const first = encodeDescription(description, writer);
+      const source = { chunks, isCancelled, clock };
+      new SnapshotWriter(file, source, isReadBack, done).start(first);
+    }
+  });
+}
+
+interface Source {
+  readonly chunks: IterableIterator<Uint8Array>;
+  readonly isCancelled: () => boolean;
+  readonly clock: Pick<Clock, "now"> | undefined;
+}
+
+class SnapshotWriter {
+  readonly #file: File;
+  readonly #source: Source;
+  readonly #isReadBack: boolean;
+  readonly #done: Written;
+  readonly #frames = new FrameWriter();
+  #at = 0;
+  #syncedTo = 0;
+
+  constructor(file: File, source: Source, isReadBack: boolean, done: Written) {
+    this.#file = file;
+    this.#source = source;
+    this.#isReadBack = isReadBack;
+    this.#done = done;
+  }
+
+  start(description: Uint8Array): void {
+    this.#write([this.#frames.description(description)], () => this.#next());
+  }
+
+  #next(): void {
+    const { clock, isCancelled } = this.#source;
+    if (isCancelled()) {
+      this.#finish(cancelled());
+      return;
+    }
+    const endMs = (clock?.now() ?? 0) + STEP_MS;
+    const frames: Buffer[] = [];
+    do {
+      const chunk = this.#nextChunk();
+      if (chunk instanceof Error) {
+        this.#finish(chunk);
+        return;
+      }
+      if (chunk === undefined) {
+        this.#end(frames);
+        return;
+      }
+      frames.push(this.#frames.chunk(chunk));
+    } while (frames.length < STEP_CHUNKS_MAX && clock !== undefined && clock.now() < endMs);
+    this.#write(frames, () => this.#next());
+  }
+
+  /** Returns undefined after the last one. */
+  #nextChunk(): Uint8Array | StateGivenUpError | undefined {
+    try {
+      const { value, done } = this.#source.chunks.next();
+      return done === true ? undefined : value;
+    } catch (error) {
+      if (error instanceof StateGivenUpError) return error;
+      throw error;
+    }
+  }
+
+  #end(frames: readonly Buffer[]): void {
+    this.#write([...frames, this.#frames.footer()], () => {
+      this.#file.sync((error) => {
+        if (error !== undefined || !this.#isReadBack) this.#finish(error);
+        else this.#readBack();
+      });
+    });
+  }
+
+  #write(frames: readonly Buffer[], next: () => void): void {
+    const [first] = frames;
+    const bytes = frames.length === 1 && first !== undefined ? first : Buffer.concat(frames);
+    this.#file.write(bytes, this.#at, (error) => {
+      this.#at += bytes.length;
+      if (error !== undefined) this.#finish(error);
+      else if (this.#at - this.#syncedTo < SYNC_STEP_BYTES) next();
+      else {
+        this.#syncedTo = this.#at;
+        this.#file.sync((syncError) => {
+          if (syncError !== undefined) this.#finish(syncError);
+          else next();
+        });
+      }
+    });
+  }
+
+  #readBack(): void {
+    const parser = new SnapshotParser(this.#file.path, () => {});
+    const { isCancelled } = this.#source;
+    const done = (error: Error | undefined): void => this.#finish(error);
+    readSnapshotBytes(this.#file, parser, isCancelled, done, READ_BACK_BYTES);
+  }
+
+  #finish(error: Error | undefined): void {
+    this.#source.chunks.return?.();
+    this.#file.close((closeError) => this.#done(error ?? closeError, this.#at));
+  }
+}
+
+/** Passes a whole file to a parser. Any damage is reported as the error. */
+export function readSnapshotBytes(
+  file: File,
+  parser: SnapshotParser,
+  isCancelled: () => boolean,
+  done: (error: Error | undefined) => void,
+  stepBytes = READ_BYTES,
+): void {
+  const buffer = Buffer.allocUnsafeSlow(stepBytes);
+  const more = (at: number): void => {
+    if (isCancelled()) {
+      done(cancelled());
+      return;
+    }
+    file.read(buffer, at, (error, bytesRead) => {
+      const failed =
+        error ??
+        parseFailure(() => {
+          parser.feed(buffer.subarray(0, bytesRead));
+          if (bytesRead < stepBytes) parser.end();
+        });
+      if (failed !== undefined || bytesRead < stepBytes) done(failed);
+      else more(at + bytesRead);
+    });
+  };
+  more(0);
+}
+
+/** The synchronous version for starts. Throws errors. */
+export function readSnapshotBytesSync(file: File, parser: SnapshotParser): DescribedSnapshot {
+  feedSync(file, parser, () => false);
+  return parser.end();
+}
+
+/** Reads only the description. Throws errors. */
+export function readDescriptionSync(file: File, parser: SnapshotParser): DescribedSnapshot {
+  feedSync(file, parser, () => parser.description !== undefined);
+  return parser.description ?? parser.end();
+}
+
+function feedSync(file: File, parser: SnapshotParser, isEnough: () => boolean): void {
+  const buffer = Buffer.allocUnsafeSlow(READ_BYTES);
+  for (let at = 0; !isEnough(); at += READ_BYTES) {
+    const bytesRead = file.readSync(buffer, at);
+    parser.feed(buffer.subarray(0, bytesRead));
+    if (bytesRead < READ_BYTES) break;
+  }
+}
+
+function cancelled(): Error {
+  return new Error("the storage is being closed");
+}
+
+function parseFailure(run: () => void): Error | undefined {
+  try {
+    run();
+    return undefined;
+  } catch (error) {
+    if (error instanceof Error && "code" in error) return error;
+    throw error;
+  }
+}
