@@ -130,7 +130,7 @@ export const TOO_MUCH_TO_ANSWER = new Status(
   CODES.resourceExhausted,
   "raft-kv: an answer has at most 128 MiB; set a limit, and read the rest from the next key on",
 );
-const TOO_MANY_KEYS = invalid("raft-kv: one call can change or compare at most 2,000 keys");
+const TOO_MANY_KEYS = invalid("raft-kv: a delete or a transaction can cover at most 5,000 keys");
 export const TOO_MANY_NESTED = invalid(
   "raft-kv: a transaction with its inner ones can have at most 20,000 operations and comparisons",
 );

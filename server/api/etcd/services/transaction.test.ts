@@ -220,3 +220,17 @@ test("many ranges of a past revision cannot pass over the newer keys again and a
     assert.match(JSON.stringify(await reading(101)), /cover too many keys together/u);
   });
 });
+
+test("the refusal of a large delete names the limit that holds", async () => {
+  await withPort(async (port) => {
+    await transact(
+      port,
+      nested(10, 50, (key) => [{ request_put: { key } }]),
+    );
+    await port.client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "l" });
+    const remove = (range_end: string) =>
+      transact(port, { success: [{ request_delete_range: { key: "k", range_end } }] });
+    assert.match(JSON.stringify(await remove("m")), /at most 5,000 keys/u);
+    assert.match(JSON.stringify(await remove("l")), /"deleted":5000\b/u);
+  });
+});
