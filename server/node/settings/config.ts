@@ -232,14 +232,20 @@ export const serverSchema = z.strictObject({
   }),
   maxConnections: integer(1, 65_536)
     .default(CONNECTIONS_MAX)
-    .meta({ title: "COUNT", description: "The maximum number of client connections." }),
+    .meta({
+      title: "COUNT",
+      description: "The maximum number of connections at each client port.",
+    }),
   maxConnectionsPerAddress: integer(1, 65_536)
     .default(CONNECTIONS_PER_ADDRESS_MAX)
-    .meta({ title: "COUNT", description: "The maximum number of these from one other machine." }),
+    .meta({
+      title: "COUNT",
+      description: "The maximum number of HTTP connections from one other machine.",
+    }),
   maxWatches: integer(1, 65_536).default(WATCHES_MAX).meta({
     title: "COUNT",
     description:
-      "The maximum number of open watches, which do not count as connections; a quarter of it from one address.",
+      "The maximum number of open watches at the HTTP port, which do not count as connections; a quarter of it from one address.",
   }),
   trustedProxies: networks().default(new BlockList()).meta({
     title: "NETWORKS",
