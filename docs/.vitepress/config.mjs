@@ -5,47 +5,19 @@
  * A link that leads out of docs/ is one into the source. The site shows it as text, unless
  * SOURCE_URL says where people can read the source.
  */
+import { readdirSync, readFileSync } from "node:fs";
 import { withMermaid } from "vitepress-plugin-mermaid";
 
+const docs = new URL("../", import.meta.url);
 const sourceUrl = process.env.SOURCE_URL;
 
-const guide = [
-  { text: "Quick start", link: "/" },
-  { text: "What you can rely on", link: "/guarantees" },
-  { text: "Recipes", link: "/recipes" },
-  { text: "Embedding", link: "/embedding" },
-  { text: "Coming from etcd, Consul or Redis", link: "/coming-from" },
-  { text: "Moving data here", link: "/moving" },
+/** The order of the sidebar. Every page that is not named here is under "Look up". */
+const USE = ["index", "guarantees", "recipes", "embedding", "coming-from", "moving"];
+const RUN = [
+  ...["three-machines", "operations", "backup", "settings", "access"],
+  ...["upgrading", "dashboard", "monitoring", "engines"],
 ];
-const reference = [
-  { text: "HTTP", link: "/http" },
-  { text: "Command line", link: "/cli" },
-  { text: "TypeScript client", link: "/client" },
-  { text: "Redis clients", link: "/redis" },
-  { text: "Engines", link: "/engines" },
-  { text: "Three machines", link: "/three-machines" },
-  { text: "Operations", link: "/operations" },
-  { text: "Settings of a node", link: "/settings" },
-  { text: "Access: TLS, tokens, quotas", link: "/access" },
-  { text: "Upgrading", link: "/upgrading" },
-  { text: "Dashboard", link: "/dashboard" },
-  { text: "Monitoring", link: "/monitoring" },
-];
-const design = [
-  { text: "Replica", link: "/design/replica" },
-  { text: "Members", link: "/design/members" },
-  { text: "Disk", link: "/design/disk" },
-  { text: "Key-value state", link: "/design/kv" },
-  { text: "Client API", link: "/design/api" },
-  { text: "Client library", link: "/design/clients" },
-  { text: "Build and tests", link: "/design/build" },
-];
-const inside = [
-  { text: "How it works", link: "/internals" },
-  { text: "Playground", link: "/playground" },
-  { text: "Reliability", link: "/reliability" },
-  { text: "Performance", link: "/performance" },
-];
+const UNDERSTAND = ["internals", "playground", "reliability", "performance"];
 
 // biome-ignore lint/style/noDefaultExport: this is where VitePress looks for it.
 export default withMermaid({
@@ -55,17 +27,39 @@ export default withMermaid({
   themeConfig: {
     search: { provider: "local" },
     nav: [{ text: "Playground", link: "/play/", target: "_self" }, versionMenu()],
-    sidebar: [
-      { text: "Use", items: guide },
-      { text: "Look up", items: reference },
-      { text: "Understand", items: inside },
-      { text: "Design decisions", items: design },
-    ],
+    sidebar: sidebar(),
   },
   // Without it `npm run dev` serves the parts of mermaid one by one, and some are no modules.
   vite: { optimizeDeps: { include: ["mermaid"] } },
   markdown: { config: (markdown) => markdown.core.ruler.push("source-links", linkSource) },
 });
+
+/** Lists every page under its title, except for those that only point to a new place. */
+function sidebar() {
+  const named = [...USE, ...RUN, ...UNDERSTAND];
+  const groups = {
+    Use: USE,
+    "Look up": pagesIn("").filter((page) => !named.includes(page)),
+    "Run a cluster": RUN,
+    Understand: UNDERSTAND,
+    "Design decisions": pagesIn("design/"),
+  };
+  return Object.entries(groups).map(([text, pages]) => {
+    return { text, items: pages.map(itemOf).filter((item) => item.text !== "Moved") };
+  });
+}
+
+function pagesIn(folder) {
+  return readdirSync(new URL(folder || ".", docs))
+    .filter((name) => name.endsWith(".md"))
+    .map((name) => folder + name.slice(0, -".md".length))
+    .sort();
+}
+
+function itemOf(page) {
+  const [, text] = /^# (.+)$/mu.exec(readFileSync(new URL(`${page}.md`, docs), "utf8"));
+  return { text, link: page === "index" ? "/" : `/${page}` };
+}
 
 /** Which version the pages speak of, and the way to the others: site.mjs says which there are. */
 function versionMenu() {
