@@ -223,7 +223,7 @@ function firstDifference(
     .find((one) => !isSameReply(one.words, comparable(one.redis), comparable(one.ours)));
 }
 
-/** Versions of Redis differ in these counts of XINFO, which follow from the data (docs/redis.md). */
+/** Redis versions differ in these counts of XINFO, which follow from the data (docs/redis.md). */
 const DERIVED: ReadonlySet<unknown> = new Set(["$consumers", "$lag"]);
 
 function comparable(reply: Parsed): Parsed {
