@@ -35,8 +35,9 @@ function hasSite(tag) {
 function build(commit, version, folder) {
   const copy = mkdtempSync(join(tmpdir(), "raft-kv-docs-"));
   try {
-    // The playground is made of the core and its tests' cluster.
-    const sources = ["docs", "raft", "ui", "build-playground.mjs"];
+    // The playground is made of the core and its tests' cluster. Older releases have its build
+    // script at the top level.
+    const sources = ["docs", "raft", "ui", "*build-playground.mjs"];
     const archive = execFileSync("git", ["archive", commit, ...sources], {
       cwd: root,
       maxBuffer: 2 ** 30,

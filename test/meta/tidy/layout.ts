@@ -106,7 +106,7 @@ export const LIBRARY: readonly string[] = [
 
 export const ENTRIES: readonly string[] = [
   "server/node/main.ts",
-  // build.mjs generates a file from this one.
+  // scripts/build.mjs generates a file from this one.
   "server/api/http/openapi/document.ts",
   "ui/api/page.ts",
   "ui/dashboard/page.ts",

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import {
-  copyFileSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -19,9 +19,7 @@ const checkout = mkdtempSync(join(tmpdir(), "raft-kv-build-"));
 after(() => rmSync(checkout, { recursive: true }));
 
 test("a build that does not come to its end leaves the previous one in place", () => {
-  for (const name of ["build.mjs", "build-command.mjs", "build-playground.mjs"]) {
-    copyFileSync(join(ROOT, name), join(checkout, name));
-  }
+  cpSync(join(ROOT, "scripts"), join(checkout, "scripts"), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(checkout, "node_modules"));
   const previous = ["dist/bin/raft-kv.cjs", "dist/clients/index.js", "dist/server/kv.js"];
   for (const path of previous) {
@@ -31,7 +29,7 @@ test("a build that does not come to its end leaves the previous one in place", (
   const options = { files: ["wrong.ts"], compilerOptions: { rootDir: "." } };
   writeFileSync(join(checkout, "tsconfig.build.json"), JSON.stringify(options));
   writeFileSync(join(checkout, "wrong.ts"), 'export const count: number = "one";\n');
-  const { status } = spawnSync(process.execPath, ["build.mjs"], { cwd: checkout });
+  const { status } = spawnSync(process.execPath, ["scripts/build.mjs"], { cwd: checkout });
   assert.notEqual(status, 0);
   for (const path of previous) assert.equal(readFileSync(join(checkout, path), "utf8"), "previous");
 });

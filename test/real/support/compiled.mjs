@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const SERVER = join(ROOT, "dist", "bin", "raft-kv.cjs");
+const BUILD = join(ROOT, "scripts", "build.mjs");
 const COMPILED = ["raft", "storage", "server", "clients"];
 
 let isFresh = false;
@@ -17,7 +18,7 @@ let isFresh = false;
 export function serverScript() {
   // The result is stored, because the check takes 20 ms and some tests start a hundred processes.
   isFresh ||= wasBuiltLast();
-  if (!isFresh) execFileSync(process.execPath, [join(ROOT, "build.mjs")], { stdio: "inherit" });
+  if (!isFresh) execFileSync(process.execPath, [BUILD], { stdio: "inherit" });
   isFresh = true;
   return SERVER;
 }

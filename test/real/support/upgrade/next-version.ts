@@ -9,7 +9,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Plugin } from "esbuild";
-import { buildCommand } from "../../../../build-command.mjs";
+import { buildCommand } from "../../../../scripts/build-command.mjs";
 import { FEATURE_LEVEL_MAX } from "../../../../server/kv/index.ts";
 import type { Edit } from "../../../meta/planted/planted-bug.ts";
 import { edited, ROOT } from "../../../meta/planted/source-tree.ts";

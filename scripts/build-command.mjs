@@ -1,13 +1,13 @@
 /**
- * The command `raft-kv`, one file for each of its parts: a part of build.mjs, and of the tests that
- * build another version of it.
+ * The command `raft-kv`, one file for each of its parts: a part of scripts/build.mjs, and of the
+ * tests that build another version of it.
  */
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
-const root = fileURLToPath(new URL(".", import.meta.url));
+const root = fileURLToPath(new URL("..", import.meta.url));
 
 const CLIENT = join(root, "clients");
 

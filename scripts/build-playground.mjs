@@ -1,6 +1,6 @@
 /**
- * How the playground is bundled: for nodes by build.mjs, and for the site of the documents by
- * docs/playground.mjs. It runs the core as it is, with the scripts that the core is tested with.
+ * How the playground is bundled: for nodes by scripts/build.mjs, and for the site of the documents
+ * by docs/playground.mjs. It runs the core as it is, with the scripts that the core is tested with.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, extname, join } from "node:path";

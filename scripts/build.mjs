@@ -25,7 +25,7 @@ import { build } from "esbuild";
 import { buildCommand, LUA } from "./build-command.mjs";
 import { playgroundOptions } from "./build-playground.mjs";
 
-const root = fileURLToPath(new URL(".", import.meta.url));
+const root = fileURLToPath(new URL("..", import.meta.url));
 /**
  * A build takes minutes on a slow machine. Meanwhile a cluster may be running, whose people need the
  * command, so the folders get their places only when all of them are complete.
