@@ -61,13 +61,13 @@ test("a program says its options when asked, and ends with 2 when they are wrong
   const complained = mock.method(console, "error", () => {});
   t.after(() => mock.restoreAll());
   const run = mock.fn(async () => 0);
-  const title = { command: "npm run kill --", about: "kills" };
+  const title = { command: "npm run long -- kill", about: "kills" };
   const kill = program({ details: "Ends with 1.", options, run });
   assert.equal(await kill.start(title, ["--nodes", "5", "--help"]), 0);
   const help = String(printed.mock.calls[0]?.arguments);
   assert.match(
     help,
-    /^npm run kill -- \[options\]\n\nkills\n\nEnds with 1\.\n\n {2}--nodes N +nodes \(3\)\n/u,
+    /^npm run long -- kill \[options\]\n\nkills\n\nEnds with 1\.\n\n {2}--nodes N +nodes \(3\)\n/u,
   );
   assert.equal(await kill.start(title, ["--nods", "5"]), 2);
   assert.match(String(complained.mock.calls[0]?.arguments), /did you mean --nodes/u);

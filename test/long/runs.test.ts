@@ -7,14 +7,19 @@ const { scripts } = JSON.parse(
   readFileSync(new URL("../../package.json", import.meta.url), "utf8"),
 );
 
-test("each long run has a script of its own, and says its options without a run", async (t) => {
+test("the most common long runs have a script of their own", () => {
+  const named = NAMES.filter((name) => name in scripts);
+  assert.deepEqual(named, ["chaos", "soak", "lab", "planted"]);
+  for (const name of named) assert.equal(scripts[name], `${scripts.long} ${name}`);
+});
+
+test("each long run says its options without a run", async (t) => {
   const printed = mock.method(console, "log", () => {});
   t.after(() => mock.restoreAll());
   for (const name of NAMES) {
-    assert.equal(scripts[name], `node --import tsx test/long/main.ts ${name}`);
     assert.equal(await startRun([name, "--help"]), 0);
     const help = String(printed.mock.calls.at(-1)?.arguments);
-    assert.ok(help.startsWith(`npm run ${name} -- [options]\n`), help);
+    assert.ok(help.startsWith(`npm run long -- ${name} [options]\n`), help);
     assert.match(help, /\n {2}--\w/u);
   }
 });

@@ -1,4 +1,4 @@
-/** The long runs by name. package.json also has a script for each of them. */
+/** The long runs by name. package.json also has a script for the most common ones. */
 import { columns, type Startable, unknown } from "../../loadtest/options.ts";
 
 type Load = () => Promise<{ readonly RUN: Startable }>;
@@ -65,7 +65,8 @@ const LIST = `npm run long -- NAME [options]
 
 ${columns(Object.entries(ABOUT))}
 
-npm run long -- NAME --help lists the options of one. "npm run NAME --" starts it, too.`;
+npm run long -- NAME --help lists the options of one.
+chaos, lab, planted and soak also start with "npm run NAME --".`;
 
 /** Resolves with the exit code. */
 export async function startRun([name, ...args]: readonly string[]): Promise<number> {
@@ -78,7 +79,7 @@ export async function startRun([name, ...args]: readonly string[]): Promise<numb
     return 2;
   }
   const { RUN } = await RUNS[name]();
-  return await RUN.start({ command: `npm run ${name} --`, about: ABOUT[name] }, args);
+  return await RUN.start({ command: `npm run long -- ${name}`, about: ABOUT[name] }, args);
 }
 
 function isRun(name: string): name is keyof typeof RUNS {

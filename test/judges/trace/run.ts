@@ -27,7 +27,7 @@ const SOURCES: readonly Source[] = [
       const traces = judgeSwarm(seed);
       return { ...traces, violation: traces.broken ?? traces.violation };
     },
-    replay: (seed) => `npm run traces -- --seeds 1 --from ${seed}`,
+    replay: (seed) => `npm run long -- traces --seeds 1 --from ${seed}`,
   },
   {
     name: "simulator",
@@ -36,7 +36,7 @@ const SOURCES: readonly Source[] = [
       const { traces, violation } = await simulate({ seed });
       return { ...traces, violation: violation?.message };
     },
-    replay: (seed) => `npm run simulate -- --seed ${seed}`,
+    replay: (seed) => `npm run long -- simulate --seed ${seed}`,
   },
 ];
 

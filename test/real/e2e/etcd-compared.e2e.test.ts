@@ -1,6 +1,6 @@
 /**
  * Compares the answers to random calls, and the events of watches, with those of a real etcd.
- * `npm run etcd` makes many more.
+ * `npm run long -- etcd` makes many more.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * Tests changes of the membership on real processes while clients write. `npm run grow` tests more
- * of them.
+ * Tests changes of the membership on real processes while clients write. `npm run long -- grow`
+ * tests more of them.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

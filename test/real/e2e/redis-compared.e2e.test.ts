@@ -1,6 +1,6 @@
 /**
- * Compares the answers to random commands with those of a redis-server. `npm run redis` runs many
- * more.
+ * Compares the answers to random commands with those of a redis-server. `npm run long -- redis`
+ * runs many more.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";

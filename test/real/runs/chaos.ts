@@ -15,7 +15,7 @@ const FAULTS = CATALOG.map(({ name }) => name);
 
 export const RUN = program({
   details:
-    "Then operators do all that they can (npm run grow), unless only some faults are " +
+    "Then operators do all that they can (npm run long -- grow), unless only some faults are " +
     "wanted. Ends with code 1 when a promise was broken, and says where history, logs " +
     `and data are kept.\n\nfaults: ${FAULTS.join(", ")}`,
   options: {

@@ -175,7 +175,7 @@ export function replayCommand(run: SimulationRun): string {
   if (plainClients) flags.push("--plain-clients");
   flags.push(`--faults ${faults.length === 0 ? "none" : faults.join(",")}`);
   if (durationMs !== DEFAULT_DURATION_MS) flags.push(`--duration ${durationMs}`);
-  return `npm run simulate -- ${flags.join(" ")} --trace`;
+  return `npm run long -- simulate ${flags.join(" ")} --trace`;
 }
 
 /**
