@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { writeTiming } from "../../server/api/http/server-timing.ts";
+import { writeTiming } from "../../server/api/http/response/server-timing.ts";
 import { encodePut } from "../../server/kv/index.ts";
 import type { Milestones } from "../../server/replica/outcome.ts";
 import { GuardedCluster } from "./divergence/guarded-cluster.ts";

@@ -30,20 +30,29 @@ import { PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { RequestMeters } from "../insight/index.ts";
-import { type Answering, toResponse } from "./answer.ts";
+import { ArrivingBodies } from "./admission/arriving-bodies.ts";
+import { Connections, spareConnections } from "./admission/connections.ts";
+import { Origins } from "./admission/origins.ts";
+import { isPreflight, RequestGate } from "./admission/request-gate.ts";
+import { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
+import { Streams } from "./admission/streams.ts";
 import type { App } from "./app.ts";
-import { ArrivingBodies } from "./arriving-bodies.ts";
-import { clientResponse } from "./client-response.ts";
-import { Connections, spareConnections } from "./connections.ts";
 import { AnswerHeads } from "./direct/answer-head.ts";
 import { DirectConnections } from "./direct/direct-connections.ts";
-import { errorResponse, internalErrorResponse } from "./error-response.ts";
 import type { HttpLogger } from "./logger.ts";
-import type { NodeHeaders } from "./node-headers.ts";
-import { NodeRequest, type Shared } from "./node-request.ts";
-import { ALREADY_SENT } from "./open-stream.ts";
-import { Origins } from "./origins.ts";
-import { answerBrokenSocket, answerInFlight, answerRefusal, endGently } from "./raw-answer.ts";
+import { NodeRequest, type Shared } from "./request/node-request.ts";
+import { isAboutNode } from "./request/target.ts";
+import { type Answering, toResponse } from "./response/answer.ts";
+import { clientResponse } from "./response/client-response.ts";
+import { errorResponse, internalErrorResponse } from "./response/error-response.ts";
+import type { NodeHeaders } from "./response/node-headers.ts";
+import { ALREADY_SENT } from "./response/open-stream.ts";
+import {
+  answerBrokenSocket,
+  answerInFlight,
+  answerRefusal,
+  endGently,
+} from "./response/raw-answer.ts";
 import {
   badRequest,
   headersTooLarge,
@@ -51,11 +60,7 @@ import {
   RequestRefusal,
   requestTimeout,
   urlTooLong,
-} from "./refusal.ts";
-import { isPreflight, RequestGate } from "./request-gate.ts";
-import { SiteCheck, type SiteOptions } from "./site-check.ts";
-import { Streams } from "./streams.ts";
-import { isAboutNode } from "./target.ts";
+} from "./response/refusal.ts";
 
 export interface HttpServerOptions extends SiteOptions {
   readonly app: App;

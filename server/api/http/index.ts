@@ -2,10 +2,10 @@
  * The entry point of server/api/http: the public API as an application, and the server for its
  * port.
  */
-export { toResponse } from "./answer.ts";
+
+export { spareConnections } from "./admission/connections.ts";
+export { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
 export { type App, type AppOptions, createApp } from "./app.ts";
-export { spareConnections } from "./connections.ts";
-export { answerFetch, type Received } from "./fetch-request.ts";
 export {
   createHttpServer,
   HTTP_TIMEOUTS,
@@ -13,8 +13,9 @@ export {
   type HttpServerOptions,
   type HttpTimeouts,
 } from "./http-server.ts";
-export { answerLocally, type LocalRequest } from "./local-request.ts";
 export type { HttpLogger } from "./logger.ts";
-export { NodeHeaders, type NodeName } from "./node-headers.ts";
-export type { RequestView } from "./request-view.ts";
-export { SiteCheck, type SiteOptions } from "./site-check.ts";
+export { answerFetch, type Received } from "./request/fetch-request.ts";
+export { answerLocally, type LocalRequest } from "./request/local-request.ts";
+export type { RequestView } from "./request/request-view.ts";
+export { toResponse } from "./response/answer.ts";
+export { NodeHeaders, type NodeName } from "./response/node-headers.ts";

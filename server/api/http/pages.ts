@@ -2,11 +2,12 @@
  * Static files of a node: the dashboard, the API document with its page, and the playground. The
  * build creates them, and they contain no data of the cluster.
  */
-import { type Answer, plainHeaders } from "./answer.ts";
-import { errorResponse, refuse } from "./error-response.ts";
-import { parseQuery } from "./query.ts";
-import { RequestRefusal } from "./refusal.ts";
-import type { RequestView } from "./request-view.ts";
+
+import { parseQuery } from "./request/query.ts";
+import type { RequestView } from "./request/request-view.ts";
+import { type Answer, plainHeaders } from "./response/answer.ts";
+import { errorResponse, refuse } from "./response/error-response.ts";
+import { RequestRefusal } from "./response/refusal.ts";
 
 /** Returns the bytes of a file; undefined if this build does not have it. */
 export type ReadPage = (name: string) => Uint8Array | undefined;

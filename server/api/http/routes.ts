@@ -23,18 +23,18 @@ import {
   patchSettings,
   revokeToken,
 } from "./access/token-routes.ts";
-import type { Answering } from "./answer.ts";
-import { backup } from "./backup-route.ts";
+import { backup } from "./admin/backup-route.ts";
+import { cluster, events, metrics } from "./admin/insight-routes.ts";
+import { journal } from "./admin/journal-route.ts";
+import { status } from "./admin/status-routes.ts";
 import { listLeases, listLocks } from "./coordination/held-routes.ts";
 import { getLease, grantLease, renewLease, revokeLease } from "./coordination/lease-routes.ts";
 import { acquireLock, getLock, releaseLock, renewLock } from "./coordination/lock-routes.ts";
 import type { LockWaits } from "./coordination/lock-waits.ts";
-import { deleteRange } from "./delete-range.ts";
-import { cluster, events, metrics } from "./insight-routes.ts";
-import { journal } from "./journal-route.ts";
-import { deleteKey, getKey, type KvDeps, putKey } from "./kv-routes.ts";
-import type { LargeAnswers } from "./large-answers.ts";
-import { isKeyed, list } from "./list-route.ts";
+import { deleteRange } from "./keys/delete-range.ts";
+import { deleteKey, getKey, type KvDeps, putKey } from "./keys/kv-routes.ts";
+import { isKeyed, list } from "./keys/list-route.ts";
+import { watch } from "./keys/watch-route.ts";
 import {
   addMember,
   finishUpgrade,
@@ -44,10 +44,7 @@ import {
   removeMember,
   transferLeadership,
 } from "./members/routes.ts";
-import { getRequest, settleRequest } from "./request-routes.ts";
-import type { RequestView } from "./request-view.ts";
-import { closeSession, openSession } from "./session-routes.ts";
-import { status } from "./status-routes.ts";
+import type { RequestView } from "./request/request-view.ts";
 import {
   BACKUP_PATH,
   BACKUPS_PATH,
@@ -77,9 +74,12 @@ import {
   TRANSFER_PATH,
   UPGRADE_PATH,
   WATCH_PATH,
-} from "./target.ts";
+} from "./request/target.ts";
+import type { Answering } from "./response/answer.ts";
+import type { LargeAnswers } from "./response/large-answers.ts";
+import { getRequest, settleRequest } from "./sessions/request-routes.ts";
+import { closeSession, openSession } from "./sessions/session-routes.ts";
 import { transact } from "./transactions/route.ts";
-import { watch } from "./watch-route.ts";
 
 /** The objects for the requests of one caller. */
 export interface Deps {

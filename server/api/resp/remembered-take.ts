@@ -22,7 +22,10 @@ const CERTAIN_MS = 10_000;
 /** With room for a leader whose clock is faster. */
 const KEPT_MS = 12_000;
 const AGAIN_MS = 200;
-/** Above those of addresses and tokens (http/client-source.ts), so pops have their own share. */
+/**
+ * Above those of addresses and tokens (http/request/client-source.ts), so pops have their own
+ * share.
+ */
 const SOURCE = 2 ** 25 + 1;
 /** While that share is used up, pops have no names, since each would need a second attempt. */
 const FULL_MS = 1_000;

@@ -130,7 +130,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "undo restores the values of a revision that also moved a list",
     edits: [
       {
-        file: "server/api/http/list-route.ts",
+        file: "server/api/http/keys/list-route.ts",
         find: "const isPast = asked.listing.revision !== 0;",
         replace: "const isPast = false;",
       },

@@ -81,26 +81,26 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
         replace: "...readerOf(records)",
       },
     ],
-    finders: [testFile("server/api/http/large-answers.test.ts")],
+    finders: [testFile("server/api/http/response/large-answers.test.ts")],
   },
   {
     number: 56,
     title: "a large body of JSON is checked in one go, and stops the event loop",
     edits: [
       {
-        file: "server/api/http/json-body.ts",
+        file: "server/api/http/request/json-body.ts",
         find: "const JSON_PORTION_BYTES = 32 * 1024;",
         replace: "const JSON_PORTION_BYTES = Infinity;",
       },
     ],
-    finders: [testFile("server/api/http/fetch-request.test.ts")],
+    finders: [testFile("server/api/http/request/fetch-request.test.ts")],
   },
   {
     number: 87,
     title: "a DELETE is carried out before the end of its request, which may never come",
     edits: [
       {
-        file: "server/api/http/kv-routes.ts",
+        file: "server/api/http/keys/kv-routes.ts",
         find: "must be checked before it has any effect.\n    request.body(deps.valueBytesMax(), (body) => {",
         replace: "may have an effect first.\n    [Buffer.alloc(0)].forEach((body) => {",
       },
@@ -112,24 +112,24 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "connections at rest keep everybody else out",
     edits: [
       {
-        file: "server/api/http/connections.ts",
+        file: "server/api/http/admission/connections.ts",
         find: "this.#longestResting(isInTheWay) ?? this.#stalled(isInTheWay)",
         replace: "this.#stalled(isInTheWay)",
       },
     ],
-    finders: [testFile("server/api/http/connections.test.ts")],
+    finders: [testFile("server/api/http/admission/connections.test.ts")],
   },
   {
     number: 90,
     title: "each page of a list shows its own moment, and together half a transaction",
     edits: [
       {
-        file: "server/api/http/list-route.ts",
+        file: "server/api/http/keys/list-route.ts",
         find: "featureLevel >= HISTORY_LEVEL",
         replace: "featureLevel > HISTORY_LEVEL",
       },
     ],
-    finders: [testFile("server/api/http/past-reads.test.ts")],
+    finders: [testFile("server/api/http/keys/past-reads.test.ts")],
   },
   {
     number: 127,
@@ -160,24 +160,24 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "the end of a value, sent to go on with an upload, takes the place of all of it",
     edits: [
       {
-        file: "server/api/http/kv-routes.ts",
+        file: "server/api/http/keys/kv-routes.ts",
         find: 'request.header("content-range") !== undefined',
         replace: 'request.header("content-range") === ""',
       },
     ],
-    finders: [testFile("server/api/http/kv-routes.test.ts")],
+    finders: [testFile("server/api/http/keys/kv-routes.test.ts")],
   },
   {
     number: 139,
     title: "a write on the condition of a time is done without any",
     edits: [
       {
-        file: "server/api/http/conditions.ts",
+        file: "server/api/http/keys/conditions.ts",
         find: 'if (request.header("if-unmodified-since") !== undefined) {',
         replace: 'if (request.header("if-unmodified-since") === "") {',
       },
     ],
-    finders: [testFile("server/api/http/conditions.test.ts")],
+    finders: [testFile("server/api/http/keys/conditions.test.ts")],
   },
   {
     number: 162,

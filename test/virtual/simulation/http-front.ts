@@ -11,7 +11,7 @@ import {
   type RequestView,
   toResponse,
 } from "../../../server/api/http/index.ts";
-import type { OpenedStream, StreamEvents } from "../../../server/api/http/request-view.ts";
+import type { OpenedStream, StreamEvents } from "../../../server/api/http/request/request-view.ts";
 import { fork } from "./chance.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Process } from "./node-parts.ts";

@@ -4,7 +4,7 @@
  * the process.
  */
 import type { StreamReader } from "../../../clients/http-try.ts";
-import type { OpenedStream, StreamEvents } from "../../../server/api/http/request-view.ts";
+import type { OpenedStream, StreamEvents } from "../../../server/api/http/request/request-view.ts";
 import type { Process } from "./node-parts.ts";
 import type { Scheduler } from "./scheduler.ts";
 

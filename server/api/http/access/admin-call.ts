@@ -5,19 +5,19 @@ import { COMPACTION_LEVEL } from "../../../kv/index.ts";
 import { type Changed, changeSystem, type Decide } from "../../access/system-change.ts";
 import type { TokenRefusal } from "../../access/tokens.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answer, type Answering, jsonAnswer, readHeaders } from "../answer.ts";
 import { parseForward, withFields } from "../coordination/call.ts";
+import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
+import { parseQuery, type Query } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, type Answering, jsonAnswer, readHeaders } from "../response/answer.ts";
 import {
   errorResponse,
   forbidden,
   readRefusedResponse,
   refuse,
   writeFailedResponse,
-} from "../error-response.ts";
-import { parseQuery, type Query } from "../query.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../read.ts";
-import { RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+} from "../response/error-response.ts";
+import { RequestRefusal } from "../response/refusal.ts";
 
 const READ: ReadonlySet<string> = new Set(READ_PARAMETERS);
 

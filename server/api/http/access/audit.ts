@@ -6,9 +6,8 @@
 
 import type { Clock } from "../../../../raft/index.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
-import type { Answering } from "../answer.ts";
 import type { HttpLogger } from "../logger.ts";
-import type { RequestView } from "../request-view.ts";
+import type { RequestView } from "../request/request-view.ts";
 import {
   BACKUP_PATH,
   JOURNAL_PATH,
@@ -21,8 +20,9 @@ import {
   TOKEN_PATH,
   TOKENS_PATH,
   TRANSFER_PATH,
-} from "../target.ts";
-import { traceOf } from "../trace.ts";
+} from "../request/target.ts";
+import { traceOf } from "../request/trace.ts";
+import type { Answering } from "../response/answer.ts";
 
 const CHANGED: ReadonlySet<string> = new Set([
   ...[TOKENS_PATH, TOKEN_PATH, ROLES_PATH, SETTINGS_PATH, QUOTAS_PATH],

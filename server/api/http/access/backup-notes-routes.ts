@@ -1,12 +1,12 @@
 /** The results of backups, reported by the command that makes them, and shown to admins. */
 import { backupsIn, forgetBackups, tellBackup } from "../../access/backup-notes.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../answer.ts";
 import { nothing } from "../coordination/bodies.ts";
-import { refuse } from "../error-response.ts";
-import type { Query } from "../query.ts";
-import { badRequest } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+import type { Query } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
+import { refuse } from "../response/error-response.ts";
+import { badRequest } from "../response/refusal.ts";
 import { byAdmin, readByAdmin } from "./admin-call.ts";
 import { backupTold } from "./bodies.ts";
 

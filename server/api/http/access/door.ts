@@ -12,12 +12,12 @@ import type { Principal } from "../../access/principal.ts";
 import type { Tickets } from "../../access/tickets.ts";
 import { isToken } from "../../access/token.ts";
 import type { Gateway } from "../../gateway.ts";
-import type { Answering } from "../answer.ts";
-import { NEEDS_TOKEN, readRefusedResponse, refuse } from "../error-response.ts";
-import { DEFAULT_READ } from "../read.ts";
-import { RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
-import { routeOf, WATCH_PATH } from "../target.ts";
+import { DEFAULT_READ } from "../keys/read.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { routeOf, WATCH_PATH } from "../request/target.ts";
+import type { Answering } from "../response/answer.ts";
+import { NEEDS_TOKEN, readRefusedResponse, refuse } from "../response/error-response.ts";
+import { RequestRefusal } from "../response/refusal.ts";
 import { tooManyGuesses, tooMuch } from "./limited.ts";
 
 type Handler<Deps> = (deps: Deps, request: RequestView) => Answering;

@@ -6,10 +6,10 @@
 import type { Clock } from "../../../../raft/index.ts";
 import { type Allowance, LATE_MS } from "../../access/allowances.ts";
 import type { Strangers } from "../../access/strangers.ts";
-import type { Answer } from "../answer.ts";
-import { errorResponse } from "../error-response.ts";
-import { closesConnection, RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+import type { RequestView } from "../request/request-view.ts";
+import type { Answer } from "../response/answer.ts";
+import { errorResponse } from "../response/error-response.ts";
+import { closesConnection, RequestRefusal } from "../response/refusal.ts";
 
 const TOO_MUCH = "This token has reached its limit at this node (GET /v1/tokens shows the limits).";
 const TOO_MANY_GUESSES = "This address sent too many unknown tokens. Valid tokens still work.";

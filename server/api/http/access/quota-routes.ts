@@ -3,11 +3,11 @@ import type { QuotaInfo, QuotaLimits } from "../../../../clients/contract.ts";
 import { type ByteString, isWarned, QUOTAS, quotaToValue, type Used } from "../../../kv/index.ts";
 import type { Decide } from "../../access/system-change.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../answer.ts";
 import { nothing } from "../coordination/bodies.ts";
-import { refuse } from "../error-response.ts";
-import { badKey, badRequest } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
+import { refuse } from "../response/error-response.ts";
+import { badKey, badRequest } from "../response/refusal.ts";
 import { byAdmin, readByAdmin } from "./admin-call.ts";
 import { quotaWanted } from "./bodies.ts";
 

@@ -1,12 +1,12 @@
 /** Shared roles, for admins. */
 import { namedRolesIn, setRole } from "../../access/named-roles.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../answer.ts";
 import { nothing } from "../coordination/bodies.ts";
-import { refuse } from "../error-response.ts";
-import type { Query } from "../query.ts";
-import { badRequest, RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+import type { Query } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
+import { refuse } from "../response/error-response.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { byAdmin, mayCompact, readByAdmin, refuseOnOlder } from "./admin-call.ts";
 import { roleName, roleWanted } from "./bodies.ts";
 

@@ -6,11 +6,11 @@ import type { Caller } from "../../access/keyring.ts";
 import { EVERYBODY } from "../../access/keyring.ts";
 import type { Tickets } from "../../access/tickets.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answering, jsonAnswer, plainHeaders } from "../answer.ts";
 import { parseForward, withFields } from "../coordination/call.ts";
-import { errorResponse, forbidden, refuse } from "../error-response.ts";
-import { RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answering, jsonAnswer, plainHeaders } from "../response/answer.ts";
+import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
+import { RequestRefusal } from "../response/refusal.ts";
 import { changeFailed } from "./admin-call.ts";
 import { ticketWanted } from "./bodies.ts";
 

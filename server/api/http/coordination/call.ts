@@ -13,17 +13,17 @@ import {
   QUIET_LEASES_LEVEL,
 } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import type { Answer } from "../answer.ts";
+import { withoutMark } from "../request/json-body.ts";
+import { booleanParameter, parseQuery, type Query } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import type { Answer } from "../response/answer.ts";
 import {
   commandRefusedResponse,
   errorResponse,
   refuse,
   writeFailedResponse,
-} from "../error-response.ts";
-import { withoutMark } from "../json-body.ts";
-import { booleanParameter, parseQuery, type Query } from "../query.ts";
-import { badRequest, RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+} from "../response/error-response.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
 
 const BODY_BYTES_MAX = 8 * 1_024;
 

@@ -5,12 +5,12 @@ import type { ByteString, KvReader } from "../../../kv/index.ts";
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answering, jsonAnswer, readHeaders } from "../answer.ts";
-import { forbidden, refuse } from "../error-response.ts";
-import { integerParameter, parseQuery, type Query } from "../query.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../read.ts";
-import { badKey, RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
+import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
+import { integerParameter, parseQuery, type Query } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answering, jsonAnswer, readHeaders } from "../response/answer.ts";
+import { forbidden, refuse } from "../response/error-response.ts";
+import { badKey, RequestRefusal } from "../response/refusal.ts";
 
 const PARAMETERS: ReadonlySet<string> = new Set(["after", "limit", ...READ_PARAMETERS]);
 const LIMIT = { absent: 100, min: 1, max: 1_000 } as const;

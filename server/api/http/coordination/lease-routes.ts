@@ -2,13 +2,24 @@
 import { randomInt } from "node:crypto";
 import { keyToJsonFields, type LeaseView } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answering, jsonAnswer, plainHeaders, readHeaders, writeHeaders } from "../answer.ts";
-import { errorResponse, forbidden, internalErrorResponse, refuse } from "../error-response.ts";
-import { parseDigits, parseQuery } from "../query.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../read.ts";
-import { badRequest, RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
-import { KEEPALIVE, LEASE_PATH, restOfPath, subjectOf } from "../target.ts";
+import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
+import { parseDigits, parseQuery } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { KEEPALIVE, LEASE_PATH, restOfPath, subjectOf } from "../request/target.ts";
+import {
+  type Answering,
+  jsonAnswer,
+  plainHeaders,
+  readHeaders,
+  writeHeaders,
+} from "../response/answer.ts";
+import {
+  errorResponse,
+  forbidden,
+  internalErrorResponse,
+  refuse,
+} from "../response/error-response.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { leaseWanted, nothing } from "./bodies.ts";
 import { parseForward, requestLease, withFields } from "./call.ts";
 

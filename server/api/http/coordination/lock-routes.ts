@@ -12,13 +12,24 @@ import {
 } from "../../../kv/index.ts";
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answer, type Answering, jsonAnswer, readHeaders, writeHeaders } from "../answer.ts";
-import { errorResponse, forbidden, internalErrorResponse, refuse } from "../error-response.ts";
-import { integerParameter, parseQuery } from "../query.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../read.ts";
-import { badKey, badRequest, RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
-import { LOCK_PATH, RENEW, restOfPath, subjectOf } from "../target.ts";
+import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
+import { integerParameter, parseQuery } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { LOCK_PATH, RENEW, restOfPath, subjectOf } from "../request/target.ts";
+import {
+  type Answer,
+  type Answering,
+  jsonAnswer,
+  readHeaders,
+  writeHeaders,
+} from "../response/answer.ts";
+import {
+  errorResponse,
+  forbidden,
+  internalErrorResponse,
+  refuse,
+} from "../response/error-response.ts";
+import { badKey, badRequest, RequestRefusal } from "../response/refusal.ts";
 import { lockHeld, lockWanted, nothing } from "./bodies.ts";
 import { coordinate, parseForward, withFields } from "./call.ts";
 import type { LockWaits } from "./lock-waits.ts";

@@ -9,9 +9,9 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import { LIMITS } from "../../../../clients/contract.ts";
-import { type RequestRefusal, tooLarge } from "../refusal.ts";
-import type { GatedRequest } from "../request-gate.ts";
-import type { RequestView } from "../request-view.ts";
+import type { GatedRequest } from "../admission/request-gate.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type RequestRefusal, tooLarge } from "../response/refusal.ts";
 
 /** Longer heads and bodies are rare. */
 const HEAD_BYTES_MAX = 4 * 1024;

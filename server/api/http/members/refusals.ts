@@ -3,8 +3,8 @@
 import type { ErrorCode } from "../../../../clients/contract.ts";
 import { type Member, unreachable } from "../../../../raft/index.ts";
 import type { MemberRefusal, MemberWish } from "../../../replica/index.ts";
-import type { Answer } from "../answer.ts";
-import { errorResponse, readRefusedResponse } from "../error-response.ts";
+import type { Answer } from "../response/answer.ts";
+import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
 
 export function memberRefusal(
   reason: MemberRefusal,

@@ -6,14 +6,14 @@
 import type { MemberAnswer, MemberWish } from "../../../replica/index.ts";
 import { formatInvitation } from "../../../replica/members/invitation.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answer, type Answering, jsonAnswer } from "../answer.ts";
 import { nothing } from "../coordination/bodies.ts";
 import { parseForward, withFields } from "../coordination/call.ts";
-import { errorResponse, forbidden, refuse } from "../error-response.ts";
-import { booleanParameter, parseDigits } from "../query.ts";
-import { badRequest, RequestRefusal } from "../refusal.ts";
-import type { RequestView } from "../request-view.ts";
-import { MEMBER_PATH, PROMOTE, restOfPath, subjectOf } from "../target.ts";
+import { booleanParameter, parseDigits } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { MEMBER_PATH, PROMOTE, restOfPath, subjectOf } from "../request/target.ts";
+import { type Answer, type Answering, jsonAnswer } from "../response/answer.ts";
+import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { leaderWanted, memberMoved, memberWanted } from "./bodies.ts";
 import { memberRefusal } from "./refusals.ts";
 

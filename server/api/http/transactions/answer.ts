@@ -14,9 +14,9 @@ import {
   type Transaction,
   type TransactionDone,
 } from "../../../kv/index.ts";
-import { type Answer, jsonAnswer, jsonLine } from "../answer.ts";
-import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../large-answers.ts";
-import type { RequestView } from "../request-view.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, jsonAnswer, jsonLine } from "../response/answer.ts";
+import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 
 /** The keys of the operations that return a record, in both branches. */
 export interface ShownKeys {

@@ -16,8 +16,8 @@ import {
   type ValueType,
   wholeOf,
 } from "../../../kv/index.ts";
-import { parseDigits } from "../query.ts";
-import { badKey, badRequest, RequestRefusal, tooLarge } from "../refusal.ts";
+import { parseDigits } from "../request/query.ts";
+import { badKey, badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
 
 const NAMES = [
   ...(["op", "key", "value", "type", "keyEncoding", "target"] as const),

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { JsonCheck, type Operation, textOf } from "../../../kv/index.ts";
-import { RequestRefusal } from "../refusal.ts";
+import { RequestRefusal } from "../response/refusal.ts";
 import { parseTransaction } from "./parse.ts";
 
 const VALUE_BYTES_MAX = 100_000;

@@ -4,7 +4,7 @@
  */
 import { LIMITS } from "../../../../clients/contract.ts";
 import { type Compare, JsonReader, type Operation, type Transaction } from "../../../kv/index.ts";
-import { badRequest, RequestRefusal } from "../refusal.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Fields, shownName, type Words, wordAt } from "./fields.ts";
 import { compareFrom, operationFrom } from "./steps.ts";
 import { isWrittenTwice } from "./written-twice.ts";

@@ -7,17 +7,17 @@ import { encodeTransaction, type LockGuard, type Transaction } from "../../../kv
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import { missingForTransaction } from "../../access/needs.ts";
-import { type Answer, type Answering, readHeaders } from "../answer.ts";
-import { hasCondition, parseLock } from "../conditions.ts";
-import { commandRefusedResponse, forbidden, refuse } from "../error-response.ts";
-import { checkJson } from "../json-body.ts";
-import type { KvDeps } from "../kv-routes.ts";
-import { NO_QUERY, parseQuery } from "../query.ts";
-import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../read.ts";
-import { badRequest, Parts, RequestRefusal } from "../refusal.ts";
-import { NO_REPEATS, parseRepeats, type RepeatOptions, type Repeats } from "../repeats.ts";
-import type { RequestView } from "../request-view.ts";
-import { runWrite } from "../write.ts";
+import { hasCondition, parseLock } from "../keys/conditions.ts";
+import type { KvDeps } from "../keys/kv-routes.ts";
+import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
+import { runWrite } from "../keys/write.ts";
+import { checkJson } from "../request/json-body.ts";
+import { NO_QUERY, parseQuery } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, type Answering, readHeaders } from "../response/answer.ts";
+import { commandRefusedResponse, forbidden, refuse } from "../response/error-response.ts";
+import { badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
+import { NO_REPEATS, parseRepeats, type RepeatOptions, type Repeats } from "../sessions/repeats.ts";
 import { shownKeys, transactionAnswer } from "./answer.ts";
 import { parseTransaction } from "./parse.ts";
 

@@ -1,0 +1,135 @@
+/** Tests a client's backup of a node that continues to write. */
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { errorBodySchema } from "../../../../clients/contract.ts";
+import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
+import { encodePut, KvStateMachine } from "../../../kv/index.ts";
+import { type Archive, ArchiveParser } from "../../../kv/snapshot/archive.ts";
+import { type App, answerFetch, createApp } from "../index.ts";
+import { FakeGateway } from "../testing/fake-gateway.ts";
+import { nodeHeadersOf } from "../testing/http-fixture.ts";
+
+const HOUR_MS = 3_600_000;
+const KEYS = 3_000;
+const PASS_MS = 5;
+
+let gateway: FakeGateway;
+let clock: ManualClock;
+let app: App;
+beforeEach(async () => {
+  gateway = new FakeGateway();
+  gateway.raiseLevel(3);
+  clock = new ManualClock(0.25);
+  const logger = { error: (_fields: object, message: string) => assert.fail(message) };
+  app = createApp({ gateway, clock, logger, version: "1.2.3" });
+  for (let key = 0; key < KEYS; key += 1) await put(`k/${key}`, "old");
+});
+
+function put(key: string, value: string): Promise<unknown> {
+  const command = encodePut({ key, value: Buffer.from(value.repeat(30)), type: "text" });
+  return new Promise((resolve) => gateway.submit(command, true, resolve));
+}
+
+/** Resolves with the value of `promise`. Until then it runs the event loop and lets time pass. */
+async function play<Value>(promise: Promise<Value>): Promise<Value> {
+  let isSettled = false;
+  const settle = (): void => {
+    isSettled = true;
+  };
+  promise.then(settle, settle);
+  while (!isSettled) {
+    clock.runSoon();
+    clock.advance(PASS_MS);
+    await new Promise((next) => setImmediate(next));
+  }
+  return await promise;
+}
+
+async function ask(method = "GET", query = ""): Promise<Response> {
+  const request = new Request(`http://embedded/v1/backup${query}`, { method });
+  return await play(Promise.resolve(answerFetch(app, nodeHeadersOf(gateway), request)));
+}
+
+function restored(file: Uint8Array): { archive: Archive; machine: KvStateMachine } {
+  const machine = new KvStateMachine();
+  const restore = machine.beginRestore();
+  const parser = new ArchiveParser("answer", (bytes) => restore.chunk(bytes));
+  parser.feed(file);
+  const archive = parser.end();
+  restore.end();
+  return { archive, machine };
+}
+
+test("a backup is one moment's, whatever is written while it goes out", async () => {
+  const { hash } = gateway.machine;
+  const answer = await ask();
+  assert.equal(answer.headers.get("x-raft-kv-revision"), String(KEYS));
+  const reader = answer.body?.getReader();
+  assert.ok(reader !== undefined);
+  const pieces: Uint8Array[] = [];
+  for (let key = 0; ; key += 1) {
+    const { value } = await play(reader.read());
+    if (value === undefined) break;
+    pieces.push(value);
+    await put(`k/${key}`, "new");
+    await put(`l/${key}`, "new");
+    gateway.machine.tidy();
+  }
+  assert.ok(pieces.length > 5, `${pieces.length} pieces`);
+  const { archive, machine } = restored(Buffer.concat(pieces));
+  assert.deepEqual(machine.hash, hash);
+  assert.equal(machine.reader.get("k/7")?.value, "old".repeat(30));
+  const { node, revision, keys, software, consistency } = archive;
+  const { nodeId } = gateway.status();
+  assert.deepEqual(
+    { node, revision, keys, software, consistency },
+    { node: nodeId, revision: KEYS, keys: KEYS, software: "1.2.3", consistency: "read-index" },
+  );
+});
+
+test("writers come first: a backup pauses after each piece while others write", async () => {
+  const timeFor = async (isWriting: boolean): Promise<number> => {
+    const reader = (await ask()).body?.getReader();
+    assert.ok(reader !== undefined);
+    const startMs = clock.nowMs;
+    for (let piece = 0; piece < 4; piece += 1) {
+      await play(reader.read());
+      if (isWriting) await put("other", `${piece}`);
+    }
+    await reader.cancel();
+    return clock.nowMs - startMs;
+  };
+  const quietMs = await timeFor(false);
+  assert.ok((await timeFor(true)) > quietMs + 5, `${quietMs} ms where nobody writes`);
+});
+
+test("who does not read for an hour gets no more, and is told why", async () => {
+  const reader = (await ask()).body?.getReader();
+  assert.ok(reader !== undefined);
+  const parser = new ArchiveParser("answer");
+  parser.feed((await play(reader.read())).value ?? new Uint8Array());
+  clock.advance(HOUR_MS + 1);
+  const last = (await play(reader.read())).value ?? new Uint8Array();
+  assert.throws(() => parser.feed(last), /broke off: the backup took more than an hour/u);
+  await assert.rejects(play(reader.read()), "it does not look whole");
+  assert.equal((await ask("HEAD")).status, 200);
+});
+
+test("two at a time; who leaves makes room, and HEAD takes none", async () => {
+  for (let round = 0; round < 5; round += 1) assert.equal((await ask("HEAD")).status, 200);
+  const [one, two] = [await ask(), await ask()];
+  const refused = await ask();
+  assert.equal(refused.status, 503);
+  const { error } = errorBodySchema.parse(await refused.json());
+  assert.equal(error.code, "OVERLOADED");
+  await one.body?.cancel();
+  const next = await ask();
+  assert.equal(next.status, 200);
+  for (const answer of [two, next]) restored(new Uint8Array(await play(answer.arrayBuffer())));
+});
+
+test("a wrong parameter is refused by name", async () => {
+  const refused = await ask("GET", "?prefix=a");
+  assert.equal(refused.status, 400);
+  assert.match(await refused.text(), /Unknown parameter prefix/u);
+});

@@ -1,0 +1,118 @@
+/**
+ * The state of a node: for people (`/`), for programs (`/v1/status`), and for supervisors and load
+ * balancers (`/livez`, `/readyz`). None of these asks other nodes.
+ */
+import type { StatusResponse } from "../../../../clients/contract.ts";
+import { NO_NODE } from "../../../../raft/index.ts";
+import type { WaitingUpgrade } from "../../../replica/outcome.ts";
+import type { Gateway, NodeGateway, RepairStatus } from "../../gateway.ts";
+import { parseQuery } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, jsonAnswer } from "../response/answer.ts";
+import { errorResponse, readRefusedResponse, refuse } from "../response/error-response.ts";
+import { RequestRefusal } from "../response/refusal.ts";
+
+const NO_PARAMETERS: ReadonlySet<string> = new Set();
+
+export function status(gateway: Gateway, version: string, request: RequestView): Answer {
+  const query = parseQuery(request.target, NO_PARAMETERS);
+  if (query instanceof RequestRefusal) return refuse(request, query);
+  const now = gateway.status();
+  const body: StatusResponse = {
+    nodeId: now.nodeId,
+    clusterId: now.clusterId,
+    version,
+    state: now.state,
+    ...repairBody(now.repair),
+    role: now.role,
+    term: now.term,
+    leaderId: now.leaderId === NO_NODE ? null : now.leaderId,
+    leader: gateway.leader()?.clientAddress ?? null,
+    revision: now.revision,
+    commitIndex: now.commitIndex,
+    lastApplied: now.lastApplied,
+    lastLogIndex: now.lastLogIndex,
+    snapshotIndex: now.snapshotIndex,
+    hash: { index: now.lastApplied, ...now.hash },
+    clusterTime: now.clusterTime,
+    members: now.members.map(({ id, role, peerAddress, clientAddress }) => ({
+      id,
+      // Clients of 0.1.0 know only two roles.
+      role: role === "voter" ? "voter" : "learner",
+      peerAddress,
+      clientAddress,
+    })),
+    ...upgradeBody(now.upgrade),
+    progress: now.progress.map((progress) => ({ ...progress })),
+    storage: now.storage,
+    uptimeMs: Math.floor(now.uptimeMs),
+  };
+  return jsonAnswer(JSON.stringify(body));
+}
+
+/** Returns a copy for a public answer; undefined if there is no damage. */
+function repairBody(repair: RepairStatus | undefined): Pick<StatusResponse, "repair"> {
+  if (repair === undefined) return {};
+  const { damage, missingEntries, helpers } = repair;
+  return { repair: { damage: [...damage], missingEntries, helpers: [...helpers] } };
+}
+
+function upgradeBody(upgrade: WaitingUpgrade | undefined): Pick<StatusResponse, "upgrade"> {
+  return upgrade === undefined ? {} : { upgrade };
+}
+
+/** The process can answer, and nothing more. */
+export function livez(request: RequestView): Answer {
+  const query = parseQuery(request.target, NO_PARAMETERS);
+  return query instanceof RequestRefusal ? refuse(request, query) : jsonAnswer('{"live":true}');
+}
+
+/** Succeeds only if this node can commit writes. */
+export function readyz(gateway: NodeGateway, request: RequestView): Answer {
+  const query = parseQuery(request.target, NO_PARAMETERS);
+  if (query instanceof RequestRefusal) return refuse(request, query);
+  if (gateway.isReady()) return jsonAnswer('{"ready":true}');
+  const { state, stopping, caughtUp, startDoubt } = gateway.status();
+  const leader = gateway.leader();
+  if (state !== "running" && state !== "recovering") {
+    return readRefusedResponse({ kind: "refused", reason: state, leader });
+  }
+  if (stopping) return readRefusedResponse({ kind: "refused", reason: "stopping", leader });
+  if (startDoubt !== undefined) {
+    const { text, advice } = startDoubt;
+    return errorResponse("NO_LEADER", `${text[0]?.toUpperCase()}${text.slice(1)}. ${advice}`);
+  }
+  if (leader === undefined) {
+    return readRefusedResponse({ kind: "refused", reason: "no-leader", leader });
+  }
+  if (!caughtUp) return readRefusedResponse({ kind: "refused", reason: "starting", leader });
+  return errorResponse("OVERLOADED", "This node cannot commit a write now.");
+}
+
+const ROUTES = [
+  "PUT    /v1/kv/{key}           write the body; If-Match, If-None-Match: *, ?prev=true",
+  "GET    /v1/kv/{key}           read a record; ?raw, ?revision=N, ?history=true, ?consistency=stale",
+  "DELETE /v1/kv/{key}           delete a key; If-Match, ?prev=true",
+  "GET    /v1/kv?prefix=         list keys; or ?start=&end=, limit, cursor, keys, reverse, count",
+  "GET    /v1/watch?prefix=      stream changes; key, from, snapshot, prev",
+  "POST   /v1/sessions           open a session, so that retries apply once",
+  "DELETE /v1/sessions/{id}      close a session",
+  "GET    /v1/backup             download everything as a file to restore from",
+  "GET    /v1/members            the members, and how many may fail",
+  "GET    /v1/status             the state of this node",
+  "GET    /livez, /readyz        whether the node runs; whether it can commit writes",
+  "GET    /docs, /openapi.json   all calls, as a page and as OpenAPI 3.1",
+] as const;
+
+export function welcome(version: string): Answer {
+  const body = `raft-kv ${version}, a replicated key-value store\n\n${ROUTES.join("\n")}\n`;
+  return {
+    status: 200,
+    body,
+    headers: {
+      "Content-Type": "text/plain; charset=utf-8",
+      "Cache-Control": "no-store",
+      Vary: "Accept",
+    },
+  };
+}

@@ -1,0 +1,153 @@
+/**
+ * Listings. The size of a page is limited, and a cursor contains the rest of the listing and the
+ * revision of its first page, so that all pages show one moment. A short list is answered at once.
+ * For a longer one, the revision is pinned and read over several passes of the event loop.
+ */
+import { LIMITS } from "../../../../clients/contract.ts";
+import {
+  type Clocks,
+  HISTORY_LEVEL,
+  type KvReader,
+  type RevisionReader,
+} from "../../../kv/index.ts";
+import type { RequestView } from "../request/request-view.ts";
+import {
+  type Answering,
+  jsonAnswer,
+  jsonLine,
+  listHeaders,
+  notModifiedAnswer,
+  type Used,
+} from "../response/answer.ts";
+import { compactedResponse, forbidden, refuse } from "../response/error-response.ts";
+import { LARGE_BYTES } from "../response/large-answers.ts";
+import { RequestRefusal } from "../response/refusal.ts";
+import { newestKnown } from "./conditions.ts";
+import type { Listing } from "./cursor.ts";
+import type { KvDeps } from "./kv-routes.ts";
+import { countToJson, pageToJson, pageToJsonPieces, queryOf } from "./list-page.ts";
+import { type ListRequest, parseList } from "./list-request.ts";
+import { presentCursor, STREAM_BYTES, streamList } from "./list-stream.ts";
+import { collectPage, countRange } from "./long-list.ts";
+import { runReadAt } from "./read.ts";
+
+/** Whether this is a request for one key, not a listing. */
+export function isKeyed(target: string): boolean {
+  return /[?&]key(?:=|&|$)/.test(target);
+}
+
+type Headers = Record<string, string>;
+
+/** The limits of a short list, which is answered at once. */
+const FIRST_ITEMS = 250;
+const FIRST_COUNTED = 2_000;
+
+export function list(deps: KvDeps, request: RequestView): Answering {
+  const asked = parseList(request);
+  if (asked instanceof RequestRefusal) return refuse(request, asked);
+  const { read, shown, limit, isStream } = asked;
+  const { start, end } = asked.listing;
+  const missing = deps.gateway.guard?.missing({ right: "read", start, end });
+  if (missing !== undefined) return forbidden(missing);
+  const answer = (reader: RevisionReader, used: Used): Answering => {
+    const { reader: present } = deps.gateway;
+    const headers = listHeaders(reader.revision, used);
+    if (isKnown(asked, reader.revision, present)) return notModifiedAnswer(headers);
+    const listing = pinnedTo(reader.revision, asked.listing, present);
+    const isPast = asked.listing.revision !== 0;
+    const granted = { request, read, listing, shown, limit, reader, headers, isPast };
+    if (isStream) return answerStream(deps, granted);
+    return shown === "count" ? answerCount(deps, granted) : answerPage(deps, granted);
+  };
+  return runReadAt(deps.gateway, read, asked.listing.revision, answer, (oldestRevision) =>
+    compactedResponse(oldestRevision, presentCursor(asked.listing)),
+  );
+}
+
+/** A listing with the reader from which it is answered. */
+interface Granted extends Pick<ListRequest, "read" | "listing" | "shown" | "limit"> {
+  readonly request: RequestView;
+  readonly reader: RevisionReader;
+  readonly headers: Headers;
+  /** The request names its revision. */
+  readonly isPast: boolean;
+}
+
+/** Whether the client already has this list, because nothing in its range has changed since. */
+function isKnown(
+  { listing, noneMatch }: ListRequest,
+  revision: number,
+  present: KvReader,
+): boolean {
+  const known = newestKnown(noneMatch, revision);
+  if (known === undefined || known === revision) return known === revision;
+  return listing.revision === 0 && present.isUnchanged(listing.start, listing.end, known);
+}
+
+/** Without history, a cursor with a revision would soon be invalid. */
+function pinnedTo(revision: number, listing: Listing, { featureLevel }: KvReader): Listing {
+  const keepsHistory = featureLevel >= HISTORY_LEVEL;
+  return keepsHistory && listing.revision === 0 ? { ...listing, revision } : listing;
+}
+
+function answerStream({ gateway, answers }: KvDeps, granted: Granted): Answering {
+  const { request, headers } = granted;
+  const answer = answers.begin(request, "value", STREAM_BYTES);
+  if (answer instanceof RequestRefusal) return refuse(request, answer);
+  const type = { "Content-Type": "application/x-ndjson" };
+  return answer.send({ ...headers, ...type }, streamList(gateway, granted));
+}
+
+function answerPage({ gateway, work, answers }: KvDeps, granted: Granted): Answering {
+  const { request, reader, listing, headers } = granted;
+  const short = shortListJson(granted, gateway.clocks);
+  if (short !== undefined) return jsonAnswer(short, headers);
+  const answer = answers.begin(request, "list", LIMITS.listBytesMax);
+  if (answer instanceof RequestRefusal) return refuse(request, answer);
+  return new Promise((resolve) => {
+    collectPage(work, reader.pin(), granted, (page) => {
+      resolve(answer.send(headers, jsonLine(pageToJsonPieces(page, listing, gateway.clocks))));
+    });
+  });
+}
+
+/** Returns undefined if the list is not short. */
+function shortListJson(
+  { reader, listing, shown, limit }: Granted,
+  clocks: Clocks,
+): string | undefined {
+  const keysOnly = shown === "keys";
+  const query = queryOf(listing, Math.min(limit, FIRST_ITEMS), LARGE_BYTES, keysOnly);
+  const { items, groups, next } = reader.list(query);
+  const isPage = next === undefined || items.length + groups.length === limit;
+  const isLarge = !keysOnly && (items[0]?.record.value.length ?? 0) > LARGE_BYTES;
+  if (!isPage || isLarge) return undefined;
+  const shownItems = keysOnly ? items.map(({ key }) => ({ key, record: undefined })) : items;
+  const { revision } = reader;
+  return pageToJson({ items: shownItems, groups, next, revision }, listing, clocks);
+}
+
+function answerCount({ gateway, work, answers }: KvDeps, granted: Granted): Answering {
+  const { request, reader, listing, limit, headers } = granted;
+  const { start, end } = listing;
+  const { revision } = reader;
+  const range = { start, end, revision, limit: FIRST_COUNTED };
+  const { withCollections } = gateway.reader;
+  const others = {
+    collections: withCollections.countCollections(range),
+    changedCollections: granted.isPast ? withCollections.countChangedCollections(range) : 0,
+  };
+  const { count, next } = reader.count({ ...listing, limit: Math.min(limit, FIRST_COUNTED) });
+  if (next === undefined || count === limit) {
+    const counted = { count, ...others, next, revision };
+    return jsonAnswer(countToJson(counted, listing), headers);
+  }
+  const answer = answers.begin(request, "list", 0);
+  if (answer instanceof RequestRefusal) return refuse(request, answer);
+  return new Promise((resolve) => {
+    countRange(work, reader.pin(), granted, (counted) => {
+      answer.end();
+      resolve(jsonAnswer(countToJson({ ...counted, ...others }, listing), headers));
+    });
+  });
+}

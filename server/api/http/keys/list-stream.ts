@@ -1,0 +1,87 @@
+/**
+ * `Accept: application/x-ndjson`: a list of any length as one answer, with one record per line. The
+ * client sets the pace, and this node only keeps a part of the list in memory. The history keeps
+ * the list at one revision.
+ *
+ * If the stream takes longer than history is kept, its last line contains the error and a cursor to
+ * continue. Then the connection is closed, so that the client notices that the list is incomplete.
+ */
+
+import {
+  type Clocks,
+  hasLineEnds,
+  type KvReader,
+  keyToJsonFields,
+  type ListPage,
+  recordToJson,
+  recordToJsonPieces,
+  recordToLinePieces,
+} from "../../../kv/index.ts";
+import type { ReadRequest } from "../../../replica/outcome.ts";
+import type { Gateway } from "../../gateway.ts";
+import { compactedJson } from "../response/error-response.ts";
+import { type Cut, LARGE_BYTES } from "../response/large-answers.ts";
+import { encodeCursor, type Listing } from "./cursor.ts";
+import { queryOf, restFrom } from "./list-page.ts";
+import type { ListRequest } from "./list-request.ts";
+import { readOfPast } from "./read.ts";
+
+/** The memory of a stream: a part of the list and its lines. */
+export const STREAM_BYTES = 8 * LARGE_BYTES;
+const SLICE_ITEMS = 250;
+
+export function* streamList(
+  gateway: Gateway,
+  { read, listing, shown, limit }: Pick<ListRequest, "read" | "listing" | "shown" | "limit">,
+): Generator<Buffer, Cut | undefined> {
+  const keysOnly = shown === "keys";
+  let left = limit;
+  for (let rest = listing; ; ) {
+    const reader = readerNow(gateway, readOfPast(read, rest.revision));
+    if (reader === undefined) return "cut";
+    const view = rest.revision === 0 ? reader : reader.at(rest.revision);
+    if (typeof view === "string") {
+      yield Buffer.from(`${compactedJson(reader.compactedRevision, presentCursor(rest))}\n`);
+      return "cut";
+    }
+    const page = view.list(queryOf(rest, Math.min(SLICE_ITEMS, left), LARGE_BYTES, keysOnly));
+    yield* linesOf(page, keysOnly, gateway.clocks);
+    left -= page.items.length;
+    if (page.next === undefined || left === 0) return undefined;
+    rest = restFrom(page.next, rest);
+  }
+}
+
+/** Returns the current state, if this node may still show it. */
+function readerNow(gateway: Gateway, request: ReadRequest): KvReader | undefined {
+  let isGranted = false;
+  gateway.read(request, ({ kind }) => {
+    isGranted = kind === "granted";
+  });
+  return isGranted ? gateway.reader : undefined;
+}
+
+/** Continues a list whose revision is no longer kept. */
+export function presentCursor(listing: Listing): string {
+  return encodeCursor({ ...listing, revision: 0 });
+}
+
+function* linesOf(
+  { items }: ListPage,
+  keysOnly: boolean,
+  clocks: Clocks,
+): IterableIterator<Buffer> {
+  let text = "";
+  for (const { key, record } of items) {
+    const isSpread = !keysOnly && hasLineEnds(record);
+    if (isSpread || record.value.length > LARGE_BYTES) {
+      if (text !== "") yield Buffer.from(text);
+      const toPieces = isSpread ? recordToLinePieces : recordToJsonPieces;
+      yield* toPieces(key, record, clocks);
+      text = "\n";
+    } else {
+      text += keysOnly ? `{${keyToJsonFields(key)}}\n` : `${recordToJson(key, record, clocks)}\n`;
+    }
+  }
+  if (text !== "") yield Buffer.from(text);
+}

@@ -1,0 +1,200 @@
+/**
+ * Executes a write: passes the encoded command to the gateway once, and converts its result to an
+ * answer.
+ */
+
+import { ANSWER_KEPT_HEADER, ERRORS } from "../../../../clients/contract.ts";
+import { unreachable } from "../../../../raft/index.ts";
+import {
+  type AnsweredRecord,
+  type ByteString,
+  type KvRecord,
+  type KvResult,
+  keyToJsonFields,
+  recordToJson,
+  recordToJsonPieces,
+} from "../../../kv/index.ts";
+import type { Milestones, WriteOutcome } from "../../../replica/outcome.ts";
+import type { Gateway } from "../../gateway.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, jsonAnswer, plainHeaders, writeHeaders } from "../response/answer.ts";
+import {
+  commandRefusedResponse,
+  errorHeaders,
+  errorJson,
+  internalErrorResponse,
+  unexecutedResponse,
+  writeFailedResponse,
+} from "../response/error-response.ts";
+import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
+import { writeTiming } from "../response/server-timing.ts";
+import { type ShownKeys, transactionAnswer } from "../transactions/answer.ts";
+
+/** The client of the write. */
+export interface Writer {
+  readonly request: RequestView;
+  readonly answers: LargeAnswers;
+  /** Empty for a command without a single key. */
+  readonly key: ByteString;
+  /** For a transaction. */
+  readonly shownKeys?: ShownKeys | undefined;
+  /** Whether the client requested the duration of each step. */
+  readonly explain?: boolean | undefined;
+}
+
+const NO_KEYS: ShownKeys = { whenMet: [], otherwise: [] };
+
+export function runWrite(
+  gateway: Gateway,
+  command: Uint8Array,
+  forward: boolean,
+  writer: Writer,
+  resolve: (response: Answer) => void,
+): void {
+  const milestones: Milestones | undefined = writer.explain === true ? { takenMs: 0 } : undefined;
+  const done = (outcome: WriteOutcome): void => {
+    const response =
+      outcome.kind === "applied"
+        ? resultAnswer(outcome.result, writer)
+        : writeFailedResponse(outcome);
+    if (milestones !== undefined) {
+      response.headers["Server-Timing"] = writeTiming(milestones);
+    }
+    resolve(response);
+  };
+  gateway.submit(command, forward, done, milestones);
+}
+
+export function resultAnswer(result: KvResult, writer: Writer): Answer {
+  switch (result.kind) {
+    case "put": {
+      const { revision, createRevision, version } = result;
+      const numbers = `"createRevision":${createRevision},"version":${version}`;
+      const before = `{${keyToJsonFields(writer.key)},"revision":${revision},${numbers}`;
+      return previousAnswer(before, result, writer);
+    }
+    case "deleted": {
+      const { deleted, revision, isMore } = result;
+      const more = isMore === undefined ? "" : `,"more":${isMore}`;
+      return previousAnswer(`{"deleted":${deleted},"revision":${revision}${more}`, result, writer);
+    }
+    case "condition-failed": {
+      const message = "The condition does not hold; nothing changed.";
+      return recordAnswer(writer, {
+        status: ERRORS.CONDITION_FAILED.status,
+        headers: errorHeaders("CONDITION_FAILED", { revision: result.revision }),
+        before: errorJson("CONDITION_FAILED", message, {}).slice(0, -1),
+        name: "current",
+        record: result.current,
+        after: `,"revision":${result.revision}}`,
+      });
+    }
+    case "session-opened":
+      return jsonAnswer(
+        JSON.stringify({ id: result.id, ttlMs: result.ttlMs }),
+        plainHeaders(),
+        201,
+      );
+    case "session-closed":
+      return jsonAnswer('{"closed":true}');
+    case "session-expired":
+    case "session-conflict":
+    case "sessions-full":
+    case "request-conflict":
+    case "request-settled":
+    case "requests-full":
+      return unexecutedResponse(result.kind);
+    case "keyed": {
+      const response = resultAnswer(result.answer, writer);
+      response.headers[ANSWER_KEPT_HEADER] = String(result.leftMs);
+      return response;
+    }
+    case "refused":
+      return commandRefusedResponse(result);
+    case "transaction":
+      return transactionAnswer(
+        result,
+        writer.shownKeys ?? NO_KEYS,
+        writeHeaders(result.revision),
+        writer,
+      );
+    // Over HTTP, only results of transactions are like these, or contain them.
+    case "record":
+    case "range":
+    case "number":
+    case "elements":
+    case "changed":
+    case "described":
+    case "lease":
+    case "lock":
+    case "nested":
+    case "run":
+    case "malformed":
+      return internalErrorResponse();
+    default:
+      return unreachable(result);
+  }
+}
+
+function previousAnswer(
+  before: string,
+  result: Extract<KvResult, { kind: "put" | "deleted" }>,
+  writer: Writer,
+): Answer {
+  const headers = writeHeaders(result.revision);
+  if (!("previous" in result)) return jsonAnswer(`${before}}`, headers);
+  return recordAnswer(writer, {
+    status: 200,
+    headers,
+    before,
+    name: "previous",
+    record: result.previous,
+    after: "}",
+  });
+}
+
+/** An object with a record as one of its members. */
+interface ShownRecord {
+  readonly status: number;
+  readonly headers: Record<string, string>;
+  readonly before: string;
+  readonly name: "previous" | "current";
+  readonly record: AnsweredRecord;
+  readonly after: string;
+}
+
+/**
+ * A record may be missing from an answer, which then says so: a repetition came too late for it, or
+ * too many large values are being sent.
+ */
+function recordAnswer({ request, answers, key }: Writer, shown: ShownRecord): Answer {
+  const { status, headers, before, name, record, after } = shown;
+  const isLarge = typeof record === "object" && record.value.length > LARGE_BYTES;
+  const large = isLarge ? answers.begin(request, "value", record.value.length) : undefined;
+  if (isLarge && large instanceof LargeAnswer) {
+    const pieces = recordToJsonPieces(key, record);
+    return large.send(headers, between(`${before},"${name}":`, pieces, `${after}\n`), status);
+  }
+  const json = isLarge || record === "omitted" ? OMITTED[name] : recordJson(name, record, key);
+  return jsonAnswer(`${before},${json}${after}`, headers, status);
+}
+
+/** Clients of the first release need the field `current` in a refusal. */
+const OMITTED = {
+  previous: '"omitted":"previous"',
+  current: '"omitted":"current","current":null',
+} as const;
+
+function recordJson(name: string, record: KvRecord | undefined, key: ByteString): string {
+  return `"${name}":${record === undefined ? "null" : recordToJson(key, record)}`;
+}
+
+function* between(
+  before: string,
+  pieces: Iterable<Buffer>,
+  after: string,
+): IterableIterator<Buffer> {
+  yield Buffer.from(before);
+  yield* pieces;
+  yield Buffer.from(after);
+}

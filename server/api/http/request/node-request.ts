@@ -1,0 +1,156 @@
+/**
+ * A request of node:http for the handlers. Nothing is copied, so it costs only one small object.
+ */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { ArrivingBodies } from "../admission/arriving-bodies.ts";
+import type { Streams } from "../admission/streams.ts";
+import { openStream } from "../response/open-stream.ts";
+import { badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
+import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts";
+
+/** Data that all requests of a server share. */
+export interface Shared {
+  readonly bodies: ArrivingBodies;
+  readonly streams: Streams;
+  /** Functions to call when the server is about to stop. */
+  readonly waiting: Set<() => void>;
+}
+
+const EMPTY = Buffer.alloc(0);
+/** The interval at which the system checks whether a silent client still exists. */
+const ALIVE_MS = 10_000;
+
+export class NodeRequest implements RequestView {
+  readonly #incoming: IncomingMessage;
+  readonly #outgoing: ServerResponse;
+  readonly #shared: Shared;
+
+  constructor(incoming: IncomingMessage, outgoing: ServerResponse, shared: Shared) {
+    this.#shared = shared;
+    this.#incoming = incoming;
+    this.#outgoing = outgoing;
+  }
+
+  get method(): string {
+    return this.#incoming.method ?? "GET";
+  }
+
+  /** Unchanged, because keys are never normalised. */
+  get target(): string {
+    return this.#incoming.url ?? "/";
+  }
+
+  get awaitsContinue(): boolean {
+    return awaitsContinue(this.#incoming);
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.#incoming.socket.remoteAddress;
+  }
+
+  header(name: string): string | undefined {
+    const value = this.#incoming.headers[name];
+    return typeof value === "object" ? value.join(", ") : value;
+  }
+
+  whenGone(run: (who: "client" | "server") => void): void {
+    const { socket } = this.#incoming;
+    const { waiting } = this.#shared;
+    const outgoing = this.#outgoing;
+    const stop = (): void => {
+      if (waiting.delete(stop)) run("server");
+    };
+    const end = (): void => {
+      socket.off("end", end);
+      if (waiting.delete(stop) && !outgoing.writableFinished) run("client");
+    };
+    waiting.add(stop);
+    // No data is transferred while the client waits, so the timeout must not apply.
+    socket.setTimeout(0);
+    socket.setKeepAlive(true, ALIVE_MS);
+    socket.once("end", end);
+    outgoing.once("close", end);
+    if (socket.readableEnded || socket.destroyed) end();
+  }
+
+  whenCounted(run: (bytes: number) => void): void {
+    const { socket, headers } = this.#incoming;
+    const [read, written] = [socket.bytesRead, socket.bytesWritten];
+    this.#outgoing.once("close", () => {
+      // Everything that arrived with the headers was read before, so further data may be the next
+      // request.
+      const body = Number(headers["content-length"]) || socket.bytesRead - read;
+      run(body + socket.bytesWritten - written);
+    });
+  }
+
+  hangUp(): void {
+    this.#incoming.socket.destroy();
+  }
+
+  openStream(headers: Record<string, string>, events: StreamEvents): OpenedStream | RequestRefusal {
+    const refusal = this.#shared.streams.admit(this.#outgoing);
+    return refusal === undefined
+      ? openStream(this.#outgoing, headers, events)
+      : new RequestRefusal("TOO_MANY_CONNECTIONS", refusal);
+  }
+
+  /**
+   * Bodies are counted from their arrival, because a chunked one does not say its length, until
+   * they are answered, because the operation may wait. The rest of a body that is too large is
+   * dropped.
+   */
+  body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
+    const incoming = this.#incoming;
+    const { bodies } = this.#shared;
+    let chunks: Buffer[] | undefined;
+    let first: Buffer = EMPTY;
+    let bytes = 0;
+    /** All chunks but the first. Most bodies have only one. */
+    let taken = 0;
+    let isDone = false;
+
+    const finish = (body: Buffer | RequestRefusal): void => {
+      if (isDone) return;
+      isDone = true;
+      if (taken > 0) {
+        if (body instanceof RequestRefusal) bodies.release(taken);
+        else this.#outgoing.once("close", () => bodies.release(taken));
+      }
+      done(body);
+    };
+    incoming.on("data", (chunk: Buffer) => {
+      if (isDone) return;
+      bytes += chunk.length;
+      if (bytes > bytesMax) {
+        chunks = undefined;
+        first = EMPTY;
+        finish(tooLarge(bytesMax));
+      } else if (first.length === 0) {
+        first = chunk;
+      } else if (bodies.take(chunk.length)) {
+        taken += chunk.length;
+        chunks ??= [first];
+        chunks.push(chunk);
+      } else {
+        chunks = undefined;
+        first = EMPTY;
+        finish(
+          new RequestRefusal("OVERLOADED", "This node is receiving many large bodies. Try again."),
+        );
+      }
+    });
+    incoming.on("end", () => finish(chunks === undefined ? first : Buffer.concat(chunks)));
+    // "close" always occurs. It occurs before "end" only if the request was cut off.
+    incoming.on("close", () => finish(badRequest("The body is incomplete.")));
+
+    // A client with `Expect` only sends its body after this confirmation.
+    if (incoming.headers.expect !== undefined && incoming.httpVersionMinor > 0) {
+      this.#outgoing.writeContinue();
+    }
+  }
+}
+
+export function awaitsContinue(incoming: IncomingMessage): boolean {
+  return incoming.headers.expect !== undefined && !incoming.complete;
+}

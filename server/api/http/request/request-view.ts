@@ -1,0 +1,64 @@
+/**
+ * A request as the handlers see it, from node:http (node-request.ts), a Fetch Request
+ * (fetch-request.ts) or a simulated client.
+ */
+import type { Answer } from "../response/answer.ts";
+import type { RequestRefusal } from "../response/refusal.ts";
+
+export interface RequestView {
+  readonly method: string;
+  /** Path and query, beginning with a slash. */
+  readonly target: string;
+  /** True while the client waits for permission to send its body (`Expect: 100-continue`). */
+  readonly awaitsContinue: boolean;
+  /** The address of the connection, possibly of a proxy; undefined without a connection. */
+  readonly remoteAddress: string | undefined;
+
+  /** `name` in lower case. */
+  header(name: string): string | undefined;
+
+  /**
+   * For an answer that may take long: calls `run` if the client has disconnected or may have, or if
+   * this server is about to stop. Undefined without a connection.
+   */
+  whenGone?(run: (who: "client" | "server") => void): void;
+
+  /**
+   * Calls `run` with the size of the request and its answer, once both are complete. Undefined
+   * without a connection.
+   */
+  whenCounted?(run: (bytes: number) => void): void;
+
+  /** Closes the connection; undefined if there is none, so that only the answer can fail. */
+  hangUp?(): void;
+
+  /**
+   * Begins an endless answer, or returns why that is impossible. Undefined if all answers must be
+   * complete.
+   */
+  openStream?(headers: Record<string, string>, events: StreamEvents): OpenedStream | RequestRefusal;
+
+  /**
+   * Reads the body. `done` is called once, and never before this returns. If the body was cut off,
+   * its answer is not read, but nothing may be executed.
+   */
+  body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void;
+}
+
+export interface StreamEvents {
+  /** The client has read the data, after a write that returned false. */
+  drained(): void;
+  /** Called once when the stream ends, for any reason. */
+  closed(): void;
+}
+
+export interface OpenedStream {
+  /** The handler must return this answer. */
+  readonly answer: Answer;
+  readonly sink: {
+    /** Returns false if the client is slower, and the writer must wait. */
+    write(bytes: Uint8Array): boolean;
+    end(): void;
+    readonly unsentBytes: number;
+  };
+}

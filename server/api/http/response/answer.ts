@@ -1,0 +1,132 @@
+/**
+ * What a handler returns for every request, and successful answers. An answer is a plain object,
+ * because a Response of the platform with its Headers costs several microseconds.
+ *
+ * `revision` is that of the store for this answer (REVISION_HEADER).
+ */
+import { REVISION_HEADER } from "../../../../clients/contract.ts";
+import type { KvRecord, ValueType } from "../../../kv/index.ts";
+
+export interface Answer {
+  readonly status: number;
+  /** A new object for each answer: more headers are added before it is sent. */
+  readonly headers: Record<string, string>;
+  /** A stream is read when its client has received the previous piece. */
+  readonly body: string | Uint8Array | ReadableStream<Uint8Array> | null;
+}
+
+/** A promise costs time, so handlers only return one if they must wait. */
+export type Answering = Answer | Promise<Answer>;
+
+/** For callers and adapters that need the type of the platform. */
+export function toResponse({ status, headers, body }: Answer): Response {
+  return new Response(body, { status, headers });
+}
+
+/**
+ * How a read was confirmed: by a quorum, by a lease, because the past does not change, or not at
+ * all. A value from the disk of a survivor may never have been committed.
+ */
+export type Used = "read-index" | "lease" | "past" | "stale" | "survivor";
+
+/** A JSON answer with a line end, for people who read it in a terminal. */
+export function jsonAnswer(
+  json: string,
+  headers: Record<string, string> = plainHeaders(),
+  status = 200,
+): Answer {
+  return { status, headers, body: `${json}\n` };
+}
+
+const LINE_END = Buffer.from("\n");
+
+/** The same for JSON in pieces. */
+export function* jsonLine(pieces: Iterable<Buffer>): IterableIterator<Buffer> {
+  yield* pieces;
+  yield LINE_END;
+}
+
+/** The headers of an answer without a revision, such as the status of this node or a session. */
+export function plainHeaders(): Record<string, string> {
+  return { "Content-Type": "application/json", "Cache-Control": "no-store", Vary: "Accept" };
+}
+
+export function writeHeaders(revision: number): Record<string, string> {
+  return {
+    "Content-Type": "application/json",
+    "Cache-Control": "no-store",
+    Vary: "Accept",
+    [REVISION_HEADER]: String(revision),
+  };
+}
+
+export function readHeaders(revision: number, used: Used): Record<string, string> {
+  return {
+    "Content-Type": "application/json",
+    "Cache-Control": "no-store",
+    Vary: "Accept",
+    "X-Raft-Kv-Consistency": used,
+    [REVISION_HEADER]: String(revision),
+  };
+}
+
+/**
+ * The headers of a list. Its tag is weak, because the same items can also be shown at a later
+ * revision.
+ */
+export function listHeaders(revision: number, used: Used): Record<string, string> {
+  return {
+    "Content-Type": "application/json",
+    "Cache-Control": "no-store",
+    Vary: "Accept",
+    ETag: `W/"${revision}"`,
+    "X-Raft-Kv-Consistency": used,
+    [REVISION_HEADER]: String(revision),
+  };
+}
+
+export function recordHeaders(tag: string, revision: number, used: Used): Record<string, string> {
+  return {
+    "Content-Type": "application/json",
+    "Cache-Control": "no-store",
+    Vary: "Accept",
+    ETag: tag,
+    "X-Raft-Kv-Consistency": used,
+    [REVISION_HEADER]: String(revision),
+  };
+}
+
+const RAW_TYPES: Readonly<Record<ValueType, string>> = {
+  json: "application/json",
+  text: "text/plain; charset=utf-8",
+  binary: "application/octet-stream",
+};
+
+/**
+ * The headers of a raw value. Browsers must not guess its type: a stored page must not run as a
+ * script of this origin.
+ */
+export function rawHeaders(
+  record: KvRecord,
+  tag: string,
+  asOctets: boolean,
+  revision: number,
+  used: Used,
+): Record<string, string> {
+  return {
+    "Content-Type": asOctets ? RAW_TYPES.binary : RAW_TYPES[record.type],
+    "Content-Length": String(record.value.length),
+    "Cache-Control": "no-store",
+    Vary: "Accept",
+    "X-Content-Type-Options": "nosniff",
+    ETag: tag,
+    "X-Raft-Kv-Consistency": used,
+    [REVISION_HEADER]: String(revision),
+  };
+}
+
+/** `headers` are those of the omitted answer. */
+export function notModifiedAnswer(headers: Record<string, string>): Answer {
+  const { "Content-Type": _type, ...rest } = headers;
+  return { status: 304, headers: rest, body: null };
+}

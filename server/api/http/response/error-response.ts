@@ -1,0 +1,280 @@
+/**
+ * Converts every failure to an answer with code, status, outcome and advice. All errors pass
+ * through this file, so that an unknown outcome is never called a failure and no stack trace leaves
+ * the process.
+ */
+import { ERRORS, type ErrorCode, REVISION_HEADER } from "../../../../clients/contract.ts";
+import { unreachable } from "../../../../raft/index.ts";
+import type { Refused } from "../../../kv/index.ts";
+import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answer, jsonAnswer, plainHeaders, type Used } from "./answer.ts";
+import { closesConnection, type RequestRefusal } from "./refusal.ts";
+
+type ReadRefused = Extract<ReadOutcome, { kind: "refused" }>;
+type WriteFailed = Exclude<WriteOutcome, { kind: "applied" }>;
+
+export interface ErrorExtras {
+  /** The leader's address for clients, if this node knows it. */
+  readonly leader?: string | undefined;
+  readonly allow?: string | undefined;
+  /** How the read was confirmed. */
+  readonly used?: Used | undefined;
+  /** The revision of the store for this answer. */
+  readonly revision?: number | undefined;
+  /** In whole seconds. */
+  readonly retryAfter?: number | undefined;
+  /** The connection cannot be used again, because the position of the next request is unknown. */
+  readonly close?: boolean | undefined;
+}
+
+/** A default, since the time of an election or of a free place is unknown. */
+const RETRY_AFTER_SECONDS = 1;
+
+/** Returns a new object, because the adapter may change it. */
+export function errorHeaders(code: ErrorCode, extras: ErrorExtras): Record<string, string> {
+  const headers = plainHeaders();
+  const { status } = ERRORS[code];
+  if (status === 429 || status === 503) headers["Retry-After"] = String(RETRY_AFTER_SECONDS);
+  if (extras.allow !== undefined) headers["Allow"] = extras.allow;
+  if (extras.used !== undefined) headers["X-Raft-Kv-Consistency"] = extras.used;
+  if (extras.revision !== undefined) headers[REVISION_HEADER] = String(extras.revision);
+  if (extras.retryAfter !== undefined) headers["Retry-After"] = String(extras.retryAfter);
+  if (extras.close === true) headers["Connection"] = "close";
+  return headers;
+}
+
+export function errorJson(code: ErrorCode, message: string, extras: ErrorExtras): string {
+  const { outcome, retryable } = ERRORS[code];
+  const leader = extras.leader === undefined ? {} : { leader: extras.leader };
+  const error = JSON.stringify({ code, message, outcome, retryable, ...leader });
+  return `{"error":${error}}`;
+}
+
+const NO_EXTRAS: ErrorExtras = {};
+
+export function errorResponse(code: ErrorCode, message: string, extras = NO_EXTRAS): Answer {
+  const json = errorJson(code, message, extras);
+  const headers = errorHeaders(code, extras);
+  // RFC 9110 (11.6.1) requires this header.
+  if (code === "UNAUTHENTICATED") headers["WWW-Authenticate"] = "Bearer";
+  return jsonAnswer(json, headers, ERRORS[code].status);
+}
+
+export function refuse(request: RequestView, refusal: RequestRefusal): Answer {
+  const close = closesConnection(refusal, request.awaitsContinue);
+  return errorResponse(refusal.code, refusal.message, { close });
+}
+
+type RefusalReason = ReadRefused["reason"];
+
+export const NEEDS_TOKEN =
+  "This cluster needs a valid token: the header Authorization: Bearer rkv_…, for raft-kv the variable " +
+  "RAFT_KV_TOKEN or --token-file, in the TypeScript client the option token. " +
+  "raft-kv token create makes one.";
+
+/** Explains why a node cannot serve a request now, and what the client can do. */
+function explain(reason: RefusalReason): readonly [ErrorCode, string] {
+  switch (reason) {
+    case "no-leader":
+      return [
+        "NO_LEADER",
+        "There is no leader; an election may be in progress. Try again shortly. " +
+          "If this lasts, run raft-kv doctor: a majority of the members may be down.",
+      ];
+    case "not-leader":
+      return ["NOT_LEADER", "This node is not the leader. Send the request to the leader."];
+    case "overloaded":
+      return ["OVERLOADED", "Too many requests are waiting. Try again more slowly."];
+    case "disk-full":
+      return ["DISK_FULL", "The disk is full; writes resume once there is space again."];
+    case "stopping":
+      return ["STOPPING", "This node is stopping. Send the request to another node."];
+    case "starting":
+      return ["STARTING", "This node is starting. Try another node."];
+    case "repairing":
+      return ["STARTING", "This node is repairing its log. Try another node."];
+    case "disputed":
+      return [
+        "STATE_DISPUTED",
+        "The states of the nodes differ and none has a majority, so writes are stopped. An operator must decide.",
+      ];
+    case "fenced":
+      return ["FENCED", "The state of this node differs from the majority's. Try another node."];
+    case "too-large":
+      return [
+        "BODY_TOO_LARGE",
+        "The members of this cluster cannot replicate a value of this size.",
+      ];
+    case "over-quota":
+      return [
+        "QUOTA_EXCEEDED",
+        "The store has reached the leader's --state-bytes-max. Deletes are still allowed.",
+      ];
+    case "upgrading":
+      return [
+        "UPGRADING",
+        "Not all members run a version that supports this call. Try again later; raft-kv doctor shows why.",
+      ];
+    case "survivor":
+      return [
+        "NO_LEADER",
+        "This node only shows the data on its own disk (--survivor). Read with ?consistency=stale.",
+      ];
+    case "no-token":
+      return ["UNAUTHENTICATED", NEEDS_TOKEN];
+    case "forbidden":
+      return ["FORBIDDEN", "The token does not allow this."];
+    case "timeout":
+      return ["READ_TIMEOUT", "No majority confirmed the read in time. Try again."];
+    case "beyond":
+      return [
+        "UNKNOWN_REVISION",
+        "That revision is higher than any committed revision. It may come from another cluster.",
+      ];
+    case "behind":
+      return [
+        "UNKNOWN_REVISION",
+        "That revision was not reached within the waiting time. Repeat the request to wait longer.",
+      ];
+    default:
+      return unreachable(reason);
+  }
+}
+
+/** Answers a read that was refused, and had no effect. */
+export function readRefusedResponse(outcome: ReadRefused): Answer {
+  return refusedResponse(outcome.reason, outcome.leader);
+}
+
+/**
+ * Answers a read of a revision that is no longer kept. `cursor` continues a listing at the current
+ * revision.
+ */
+export function compactedResponse(oldestRevision: number, cursor?: string): Answer {
+  const json = compactedJson(oldestRevision, cursor);
+  return jsonAnswer(json, errorHeaders("COMPACTED", NO_EXTRAS), ERRORS.COMPACTED.status);
+}
+
+export function compactedJson(oldestRevision: number, cursor?: string): string {
+  const message = `History begins at revision ${oldestRevision}.`;
+  const error = errorJson("COMPACTED", message, NO_EXTRAS).slice(0, -1);
+  const goOn = cursor === undefined ? "" : `,"cursor":"${cursor}"`;
+  return `${error},"oldestRevision":${oldestRevision}${goOn}}`;
+}
+
+/** `missing` is the text of a guard. */
+export function forbidden(missing: string): Answer {
+  return errorResponse("FORBIDDEN", missing);
+}
+
+/** Answers a write that was not applied, or whose outcome is unknown. */
+export function writeFailedResponse(outcome: WriteFailed): Answer {
+  switch (outcome.kind) {
+    case "not-applied":
+      return outcome.missing === undefined
+        ? refusedResponse(outcome.reason, outcome.leader)
+        : forbidden(outcome.missing);
+    case "unknown":
+      return errorResponse("OUTCOME_UNKNOWN", UNKNOWN_MESSAGES[outcome.reason]);
+    default:
+      return unreachable(outcome);
+  }
+}
+
+function refusedResponse(reason: RefusalReason, leader: ReadRefused["leader"]): Answer {
+  // Without a known leader, there is no address to send the client to.
+  const isLeaderless = reason === "not-leader" && leader === undefined;
+  const [code, message] = explain(isLeaderless ? "no-leader" : reason);
+  const retryAfter = reason === "behind" ? RETRY_AFTER_SECONDS : undefined;
+  return errorResponse(code, message, { leader: leaderAddress(leader), retryAfter });
+}
+
+const ASK_AGAIN =
+  "The write may have been applied, or may still be: read the key, or repeat the write in its session.";
+
+const UNKNOWN_MESSAGES = {
+  timeout: `The write was not confirmed in time. ${ASK_AGAIN}`,
+  "leadership-lost": `The leader changed before the write was confirmed. ${ASK_AGAIN}`,
+  "link-lost": `The connection to the leader was lost before the write was confirmed. ${ASK_AGAIN}`,
+} as const satisfies Record<Extract<WriteOutcome, { kind: "unknown" }>["reason"], string>;
+
+function leaderAddress(leader: { readonly clientAddress: string } | undefined): string | undefined {
+  return leader === undefined || leader.clientAddress === "" ? undefined : leader.clientAddress;
+}
+
+const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>> = {
+  "not-a-number": ["NOT_A_NUMBER", "The value is not a 64-bit integer in decimal digits."],
+  overflow: ["NUMBER_OVERFLOW", "The sum does not fit in 64 bits."],
+  "too-large": [
+    "WRITE_TOO_LARGE",
+    "A value would exceed its limit, or the transaction would write too much.",
+  ],
+  "too-many-keys": ["TOO_MANY_KEYS", "The ranges contain more keys than one call may read."],
+  "lock-lost": ["LOCK_LOST", "The lock in If-Lock is not held under this token."],
+  "no-such-lease": ["NO_SUCH_LEASE", "The lease is unknown, has expired or was revoked."],
+  "lease-exists": ["NO_ROOM", "Another lease has this id."],
+  "lease-full": ["LEASE_FULL", "The lease has the maximum number of keys."],
+  "no-room": ["NO_ROOM", "The maximum number of leases, locks or waiting clients is reached."],
+  "no-such-key": ["NOT_FOUND", "There is no such key."],
+  compacted: ["COMPACTED", "That revision is no longer kept."],
+  "future-revision": ["UNKNOWN_REVISION", "That revision does not exist yet."],
+  "over-quota": [
+    "QUOTA_EXCEEDED",
+    "A quota is reached (GET /v1/quotas). Delete something, which is always allowed, or raise the quota.",
+  ],
+  "no-token": ["UNAUTHENTICATED", "The token was revoked, or the cluster needs a token now."],
+  "wrong-type": [
+    "BAD_REQUEST",
+    "The key has a collection, such as a hash or a list, which only Redis clients can use.",
+  ],
+  "out-of-range": ["NOT_FOUND", "The list has no item with this rank."],
+  "no-such-group": ["NOT_FOUND", "The stream has no group with this name."],
+};
+
+/** Answers a command that could not be executed, and changed nothing. */
+export function commandRefusedResponse({ reason }: Refused): Answer {
+  const [code, message] = REFUSALS[reason];
+  return errorResponse(code, `${message} Nothing changed.`);
+}
+
+const UNEXECUTED = {
+  "session-expired": [
+    "SESSION_EXPIRED",
+    "The session is unknown or expired; the write was not executed. Open a new session.",
+  ],
+  "session-conflict": [
+    "SESSION_CONFLICT",
+    "This sequence number was used for another write, or its answer is no longer kept. Nothing changed.",
+  ],
+  "sessions-full": [
+    "SESSIONS_FULL",
+    "There is no room for another session from this address, or for another answer of this session. " +
+      "Close each client when it is done, or raise the limit: raft-kv settings sessions=N.",
+  ],
+  "request-conflict": [
+    "REQUEST_CONFLICT",
+    "This Idempotency-Key was used for another write. Nothing changed.",
+  ],
+  "request-settled": [
+    "REQUEST_SETTLED",
+    "The write with this Idempotency-Key was settled as not applied.",
+  ],
+  "requests-full": [
+    "REQUESTS_FULL",
+    "There is no room for another Idempotency-Key from this address. The write was not executed.",
+  ],
+} as const satisfies Record<string, readonly [ErrorCode, string]>;
+
+/** Answers a command that was not executed because of its session or key. */
+export function unexecutedResponse(kind: keyof typeof UNEXECUTED): Answer {
+  const [code, message] = UNEXECUTED[kind];
+  return errorResponse(code, message);
+}
+
+/**
+ * An internal error. The log has the details; the client only learns that the outcome is unknown.
+ */
+export function internalErrorResponse(): Answer {
+  return errorResponse("INTERNAL", "This node failed to answer. Its log has details.");
+}

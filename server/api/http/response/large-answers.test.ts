@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import {
+  conditionFailedBodySchema,
+  LIMITS,
+  listKeysResponseSchema,
+  listResponseSchema,
+} from "../../../../clients/contract.ts";
+import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
+import { encodeDelete, encodePut } from "../../../kv/index.ts";
+import { type App, answerFetch, createApp } from "../index.ts";
+import { FakeGateway } from "../testing/fake-gateway.ts";
+import { nodeHeadersOf } from "../testing/http-fixture.ts";
+
+const LIMITED = { lists: 2, bytes: 9_000_000, patienceMs: 1_000 };
+
+let gateway: FakeGateway;
+let clock: ManualClock;
+let app: App;
+beforeEach(() => {
+  gateway = new FakeGateway();
+  clock = new ManualClock(0.25);
+  const logger = { error: (_fields: object, message: string) => assert.fail(message) };
+  app = createApp({ gateway, clock, logger, version: "0.0.0", largeAnswers: LIMITED });
+});
+
+const PLAIN = { condition: { kind: "none" }, session: undefined, wantPrevious: false } as const;
+
+function put(key: string, value: string): Promise<unknown> {
+  const command = encodePut({ key, value: Buffer.from(value), type: "text", ...PLAIN });
+  return new Promise((resolve) => gateway.submit(command, true, resolve));
+}
+
+/** Resolves with the value of `promise`, and the number of turns of the event loop until then. */
+async function play<Value>(promise: Promise<Value>): Promise<readonly [Value, number]> {
+  let isSettled = false;
+  const settle = (): void => {
+    isSettled = true;
+  };
+  promise.then(settle, settle);
+  let passes = 0;
+  while (!isSettled) {
+    clock.runSoon();
+    passes += 1;
+    await new Promise((next) => setImmediate(next));
+  }
+  return [await promise, passes];
+}
+
+async function get(target: string, method = "GET"): Promise<Response> {
+  const request = new Request(`http://embedded/v1/kv${target}`, { method });
+  const [response] = await play(Promise.resolve(answerFetch(app, nodeHeadersOf(gateway), request)));
+  return response;
+}
+
+test("a long list is one moment's, whatever is written while it is made and sent", async () => {
+  for (let key = 1_000; key < 4_000; key += 1) await put(`k/${key}`, `old ${key}`);
+  const request = new Request("http://embedded/v1/kv?prefix=k/&limit=2500");
+  const answered = Promise.resolve(answerFetch(app, nodeHeadersOf(gateway), request));
+  await new Promise((next) => setImmediate(next));
+  await put("k/3000", "new");
+  const command = encodeDelete({ key: "k/3001", ...PLAIN });
+  await new Promise((resolve) => gateway.submit(command, true, resolve));
+  const [response] = await play(answered);
+  await put("k/3002", "new");
+  const [body, passes] = await play(response.json());
+  assert(passes > 3, `made in ${passes} passes`);
+  const { items, revision, cursor } = listResponseSchema.parse(body);
+  assert.equal(revision, 3_000);
+  assert.deepEqual(
+    items.map(({ value }) => value),
+    Array.from({ length: 2_500 }, (_, at) => `old ${1_000 + at}`),
+  );
+  const rest = await get(`?prefix=k/&limit=10000&cursor=${cursor}`);
+  const [last] = await play(rest.json());
+  assert.equal(listResponseSchema.parse(last).items.length, 500);
+});
+
+test("a long count, and a long list in reverse with groups, are those of one moment", async () => {
+  for (let key = 0; key < 3_000; key += 1)
+    await put(`${key % 2}/${key % 3 === 0 ? "x/" : ""}${key}`, "x");
+  const countUnderWrites = async (query: string): Promise<[unknown, number]> => {
+    const request = new Request(`http://embedded/v1/kv?${query}`);
+    const answered = Promise.resolve(answerFetch(app, nodeHeadersOf(gateway), request));
+    await new Promise((next) => setImmediate(next));
+    await put("2", "written meanwhile");
+    const [response] = await play(answered);
+    const [body] = await play(response.json());
+    await new Promise((resolve) =>
+      gateway.submit(encodeDelete({ key: "2", ...PLAIN }), true, resolve),
+    );
+    return [body, gateway.reader.revision];
+  };
+  assert.deepEqual(await countUnderWrites("count=true"), [
+    { count: 3_000, revision: 3_000 },
+    3_002,
+  ]);
+  const [body] = await countUnderWrites("prefix=1/&delimiter=/&reverse=true&keys=true&limit=2000");
+  const { items, prefixes } = body as { items: { key: string }[]; prefixes: { key: string }[] };
+  assert.deepEqual([items.length, prefixes], [1_000, [{ key: "1/x/" }]]);
+  assert.deepEqual(
+    items,
+    [...items].sort((a, b) => (a.key < b.key ? 1 : -1)),
+  );
+});
+
+test("keys without values: what is not sent is not counted", async () => {
+  for (let key = 0; key < 8; key += 1) await put(`big/${key}`, "x".repeat(1_000_000));
+  const [body] = await play((await get("?prefix=big/&keys=true")).json());
+  const { items, cursor } = listKeysResponseSchema.parse(body);
+  assert.deepEqual([items.length, cursor], [8, undefined]);
+});
+
+test("a page is bounded in the bytes that are sent", async () => {
+  // The JSON has six bytes for each stored one.
+  for (let key = 0; key < 100; key += 1) await put(`c/${key + 100}`, "\u0001".repeat(20_000));
+  const seen: string[] = [];
+  let cursor = "";
+  let pages = 0;
+  do {
+    const response = await get(`?prefix=c/${cursor}`);
+    const [text] = await play(response.text());
+    assert(Buffer.byteLength(text) < LIMITS.listBytesMax + 1_000, `${text.length} bytes`);
+    const page = listResponseSchema.parse(JSON.parse(text));
+    for (const { key } of page.items) seen.push(key);
+    cursor = page.cursor === undefined ? "" : `&cursor=${page.cursor}`;
+    pages += 1;
+  } while (cursor !== "");
+  assert.deepEqual(
+    seen,
+    Array.from({ length: 100 }, (_, at) => `c/${at + 100}`),
+  );
+  assert.equal(pages, 3);
+});
+
+test("there are so many long lists at a time; who does not read gives way to others", async () => {
+  for (let key = 0; key < 1_000; key += 1) await put(`k/${key}`, "x".repeat(200));
+  const [slow, quick] = [await get("?limit=1000"), await get("?limit=1000")];
+  assert.deepEqual([slow.status, quick.status], [200, 200]);
+  const refused = await get("?limit=1000");
+  assert.equal(refused.status, 429);
+  const [{ error }] = await play(refused.json() as Promise<{ error: { code: string } }>);
+  assert.equal(error.code, "TOO_MANY_LISTS");
+  assert.equal((await get("?limit=10")).status, 200, "a short one takes no place");
+
+  const reader = slow.body?.getReader();
+  assert(reader !== undefined);
+  await play(reader.read());
+  await play(quick.text());
+  const next = await get("?limit=1000");
+  assert.equal(next.status, 200, "the place of one that was read is free");
+  clock.nowMs += 1_001;
+  assert.equal((await get("?limit=1000")).status, 200);
+  await assert.rejects(play(reader.read()), "what gave way does not look whole");
+});
+
+test("values on their way are bounded in bytes, and HEAD and aborts hold nothing", async () => {
+  for (const key of ["a", "b", "c"]) await put(key, "x".repeat(3_000_000));
+  const answers = [await get("/a"), await get("/b?raw"), await get("/c")];
+  const refused = await get("/a");
+  assert.equal(refused.status, 503);
+  await answers[0]?.body?.cancel();
+  for (let round = 0; round < 5; round += 1) {
+    const head = await get("/a?raw", "HEAD");
+    assert.deepEqual([head.status, head.headers.get("content-length")], [200, "3000000"]);
+  }
+  const [body] = await play((await get("/a?raw")).text());
+  assert.equal(body.length, 3_000_000);
+});
+
+test("the record that a write shows goes out in pieces, or is omitted for want of room", async () => {
+  await put("a", "x".repeat(8_000_000));
+  const write = async (headers: Record<string, string>): Promise<Response> => {
+    const target = "http://embedded/v1/kv/a?prev=true";
+    const request = new Request(target, { method: "PUT", headers, body: "new" });
+    const [response] = await play(
+      Promise.resolve(answerFetch(app, nodeHeadersOf(gateway), request)),
+    );
+    return response;
+  };
+  const refused = await write({ "If-None-Match": "*" });
+  assert.equal(refused.status, 412);
+  const done = await write({});
+  assert.deepEqual(await done.json(), {
+    ...{ key: "a", revision: 2, createRevision: 1, version: 2 },
+    omitted: "previous",
+  });
+  const [body] = await play(refused.json());
+  const shown = conditionFailedBodySchema.parse(body);
+  assert("current" in shown);
+  assert.equal(String(shown.current?.value).length, 8_000_000);
+});
