@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { encodePut } from "../../server/kv/index.ts";
 import type { PeerMessage, TransportEvents } from "../../server/replica/peer/index.ts";
 import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
-import { SimulatedClock } from "./simulation/simulated-clock.ts";
-import type { Port } from "./simulation/simulated-network.ts";
-import { SimulatedTransport } from "./simulation/simulated-transport.ts";
+import { SimulatedClock } from "./simulation/environment/simulated-clock.ts";
+import type { Port } from "./simulation/environment/simulated-network.ts";
+import { SimulatedTransport } from "./simulation/environment/simulated-transport.ts";
 
 const ID = 99;
 

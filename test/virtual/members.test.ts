@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { FEATURE_LEVEL_MAX } from "../../server/kv/index.ts";
 import type { MemberAnswer, MemberWish } from "../../server/replica/index.ts";
-import type { SimulatedNode } from "./simulation/node.ts";
+import type { SimulatedNode } from "./simulation/node/node.ts";
 import { Scene } from "./simulation/scene.ts";
 
 type Done = Extract<MemberAnswer, { readonly kind: "done" }>;

@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { encodeWords } from "../judges/redis/reply.ts";
 import { calmCluster, loseLeader, nextLeader } from "./failover/calm-cluster.ts";
 import type { Cluster } from "./simulation/cluster.ts";
-import type { SimulatedNode } from "./simulation/node.ts";
-import { connectTo } from "./simulation/redis-front.ts";
+import type { SimulatedNode } from "./simulation/node/node.ts";
+import { connectTo } from "./simulation/node/redis-front.ts";
 
 /** Returns a function that sends commands, and the replies until now. */
 function connect(cluster: Cluster, { process }: SimulatedNode) {

@@ -8,9 +8,9 @@ import { test } from "node:test";
 import { UnsupportedFeatureLevelError } from "../../server/kv/index.ts";
 import type { MemberAnswer } from "../../server/replica/index.ts";
 import { calmCluster, nextLeader, runUntil } from "./failover/calm-cluster.ts";
-import { BareClient } from "./simulation/bare-client.ts";
 import type { Cluster } from "./simulation/cluster.ts";
-import type { SimulatedNode } from "./simulation/node.ts";
+import type { SimulatedNode } from "./simulation/node/node.ts";
+import { BareClient } from "./simulation/workload/bare-client.ts";
 
 /** The highest feature levels that two successive builds support. */
 interface Builds {

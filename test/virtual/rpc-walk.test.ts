@@ -4,11 +4,11 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { Envelope } from "../../raft/index.ts";
 import type { PeerMessage } from "../../server/replica/peer/index.ts";
-import { fork } from "./simulation/chance.ts";
 import { Cluster } from "./simulation/cluster.ts";
+import { fork } from "./simulation/environment/chance.ts";
 import { drawShape } from "./simulation/shape.ts";
-import { encode } from "./simulation/translation.ts";
-import { NO_CONDITION } from "./simulation/wishes.ts";
+import { encode } from "./simulation/workload/translation.ts";
+import { NO_CONDITION } from "./simulation/workload/wishes.ts";
 
 const DOCUMENT = new URL("../../docs/internals.md", import.meta.url);
 

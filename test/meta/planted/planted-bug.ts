@@ -6,7 +6,7 @@
  * that occurs exactly once in its file. If the text no longer exists, a test fails, and the edit
  * must be rewritten, not removed.
  */
-import type { FaultKind } from "../../virtual/simulation/faults.ts";
+import type { FaultKind } from "../../virtual/simulation/faults/faults.ts";
 
 export interface Edit {
   readonly file: string;

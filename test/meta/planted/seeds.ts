@@ -6,7 +6,7 @@
  * Prints one line of JSON: the seed with the first line of its report, or that there was no
  * violation.
  */
-import type { FaultKind } from "../../virtual/simulation/faults.ts";
+import type { FaultKind } from "../../virtual/simulation/faults/faults.ts";
 
 export type SeedFinder =
   | { readonly kind: "simulation"; readonly faults?: readonly FaultKind[] }

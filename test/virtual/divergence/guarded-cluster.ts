@@ -23,13 +23,13 @@ import {
   type StorageOptions,
   setAside,
 } from "../../../storage/index.ts";
-import { Drive } from "../simulation/drive.ts";
-import { Scheduler } from "../simulation/scheduler.ts";
-import { SimulatedClock } from "../simulation/simulated-clock.ts";
-import { type Port, SimulatedNetwork } from "../simulation/simulated-network.ts";
-import { SimulatedTransport } from "../simulation/simulated-transport.ts";
+import { Drive } from "../simulation/environment/drive.ts";
+import { Scheduler } from "../simulation/environment/scheduler.ts";
+import { SimulatedClock } from "../simulation/environment/simulated-clock.ts";
+import { type Port, SimulatedNetwork } from "../simulation/environment/simulated-network.ts";
+import { SimulatedTransport } from "../simulation/environment/simulated-transport.ts";
+import { Wire } from "../simulation/environment/wire.ts";
 import { Tally } from "../simulation/tally.ts";
-import { Wire } from "../simulation/wire.ts";
 
 const DIRECTORY = "/data";
 const SEGMENT_BYTES = 64 * 1024;

@@ -1,7 +1,7 @@
 /** Production replicas in virtual time, which have no faults except the loss of leaders. */
 import assert from "node:assert/strict";
 import { Cluster } from "../simulation/cluster.ts";
-import type { SimulatedNode } from "../simulation/node.ts";
+import type { SimulatedNode } from "../simulation/node/node.ts";
 import { drawShape } from "../simulation/shape.ts";
 
 /** Every wait ends within this time, unless the cluster is stuck. */

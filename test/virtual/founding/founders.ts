@@ -3,14 +3,14 @@
  * production replicas on simulated disks, clocks and links.
  */
 import assert from "node:assert/strict";
-import { fork } from "../simulation/chance.ts";
-import { Ledger } from "../simulation/ledger.ts";
-import { MembershipLedger } from "../simulation/membership-ledger.ts";
-import { SimulatedNode } from "../simulation/node.ts";
-import type { NodeSettings, NodeSurroundings } from "../simulation/node-parts.ts";
-import { Scheduler } from "../simulation/scheduler.ts";
+import { Ledger } from "../simulation/checks/ledger.ts";
+import { MembershipLedger } from "../simulation/checks/membership-ledger.ts";
+import { fork } from "../simulation/environment/chance.ts";
+import { Scheduler } from "../simulation/environment/scheduler.ts";
+import { SimulatedNetwork } from "../simulation/environment/simulated-network.ts";
+import { SimulatedNode } from "../simulation/node/node.ts";
+import type { NodeSettings, NodeSurroundings } from "../simulation/node/node-parts.ts";
 import { drawShape } from "../simulation/shape.ts";
-import { SimulatedNetwork } from "../simulation/simulated-network.ts";
 import { Tally } from "../simulation/tally.ts";
 import { Trace } from "../simulation/trace.ts";
 

@@ -11,7 +11,7 @@ import { memberStatus } from "../../../server/node/member-status.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { firstReply, type Parsed } from "../../real/support/redis/reply.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
-import { connectWith, partsOf } from "../simulation/redis-front.ts";
+import { connectWith, partsOf } from "../simulation/node/redis-front.ts";
 
 /** Long enough for a former leader to catch up. */
 const SETTLE_MS = 300;

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KvReader, KvResult } from "../../../server/kv/index.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
-import { fork } from "../simulation/chance.ts";
 import type { Cluster } from "../simulation/cluster.ts";
-import type { SimulatedNode } from "../simulation/node.ts";
-import type { StoreWish } from "../simulation/store-wishes.ts";
-import { encode } from "../simulation/translation.ts";
+import { fork } from "../simulation/environment/chance.ts";
+import type { SimulatedNode } from "../simulation/node/node.ts";
+import type { StoreWish } from "../simulation/workload/store-wishes.ts";
+import { encode } from "../simulation/workload/translation.ts";
 
 const SEEDS = [1, 2, 3];
 const TTL_MS = 20_000;

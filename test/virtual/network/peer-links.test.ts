@@ -4,8 +4,8 @@ import { type Member, SeededRandom } from "../../../raft/index.ts";
 import { type PeerMessage, PeerTransport } from "../../../server/replica/peer/index.ts";
 import { envelope } from "../../../server/replica/peer/testing/loopback.ts";
 import { MemorySnapshotStore } from "../../../server/replica/peer/testing/memory-snapshots.ts";
-import { Scheduler } from "../simulation/scheduler.ts";
-import { SimulatedClock } from "../simulation/simulated-clock.ts";
+import { Scheduler } from "../simulation/environment/scheduler.ts";
+import { SimulatedClock } from "../simulation/environment/simulated-clock.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 
 const HEARTBEAT_MS = 50;

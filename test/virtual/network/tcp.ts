@@ -2,7 +2,7 @@
  * The properties of TCP that matter for waiting code. Bytes arrive in order or not at all, lost
  * data is sent again after waits that double, and a silent connection stays open.
  */
-import type { Scheduled, Scheduler } from "../simulation/scheduler.ts";
+import type { Scheduled, Scheduler } from "../simulation/environment/scheduler.ts";
 
 /** The values of Linux. */
 const RETRANSMIT_MS_MIN = 200;

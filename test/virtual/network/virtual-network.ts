@@ -11,8 +11,8 @@ import type {
   WireConnection,
   WireRequest,
 } from "../../../server/replica/peer/wire.ts";
-import type { Scheduled, Scheduler } from "../simulation/scheduler.ts";
-import type { SimulatedClock } from "../simulation/simulated-clock.ts";
+import type { Scheduled, Scheduler } from "../simulation/environment/scheduler.ts";
+import type { SimulatedClock } from "../simulation/environment/simulated-clock.ts";
 import { answerTo } from "./answer.ts";
 import { CONNECT_AGAIN_MS, type Route } from "./tcp.ts";
 import { socketPair, type VirtualSocket, VirtualStream } from "./virtual-socket.ts";

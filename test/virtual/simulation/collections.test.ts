@@ -13,13 +13,13 @@ import {
 } from "../../../server/kv/index.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
 import { QueueHistory } from "../../judges/queues/queue-history.ts";
-import { chance, fork, pickAny } from "./chance.ts";
-import { CollectionWishes } from "./collection-wishes.ts";
-import { requireWholeGroups, requireWholeQueues } from "./last-queues.ts";
-import { type Intent, jsonOf } from "./operation.ts";
+import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
+import { chance, fork, pickAny } from "./environment/chance.ts";
 import { isSameResult } from "./specification/same.ts";
-import { Specification } from "./specification.ts";
-import { encode } from "./translation.ts";
+import { Specification } from "./specification/specification.ts";
+import { CollectionWishes } from "./workload/collection-wishes.ts";
+import { type Intent, jsonOf } from "./workload/operation.ts";
+import { encode } from "./workload/translation.ts";
 
 const SEEDS = 5;
 const REQUESTS = 1_500;

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BareClient } from "./bare-client.ts";
-import { fork } from "./chance.ts";
+import { fork } from "./environment/chance.ts";
 import { Scene } from "./scene.ts";
 import { drawShape } from "./shape.ts";
-import { encode } from "./translation.ts";
-import { NO_CONDITION } from "./wishes.ts";
+import { BareClient } from "./workload/bare-client.ts";
+import { encode } from "./workload/translation.ts";
+import { NO_CONDITION } from "./workload/wishes.ts";
 
 const SEEDS = 10;
 const POLITE = { duplicate: 0, badSequence: 0 };

@@ -6,10 +6,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfChange } from "../../../raft/index.ts";
 import type { MembershipOutcome } from "../../../server/replica/membership-changes.ts";
-import { fork } from "./chance.ts";
-import { filesOf } from "./disk-damage.ts";
-import { additionOf, membershipStrikes } from "./membership-faults.ts";
-import { DIRECTORY, type SimulatedNode } from "./node.ts";
+import { fork } from "./environment/chance.ts";
+import { filesOf } from "./faults/disk-damage.ts";
+import { additionOf, membershipStrikes } from "./faults/membership-faults.ts";
+import { DIRECTORY, type SimulatedNode } from "./node/node.ts";
 import { Scene } from "./scene.ts";
 import { drawShape, ELECTION_TIMEOUT_MS } from "./shape.ts";
 

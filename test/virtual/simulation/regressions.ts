@@ -3,7 +3,7 @@
  * the run of a seed, so these no longer reproduce the same run. Tests beside the code cover the
  * faults themselves. The seeds remain as runs with few faults and a long duration.
  */
-import type { FaultKind } from "./faults.ts";
+import type { FaultKind } from "./faults/faults.ts";
 
 export interface Regression {
   readonly found: string;

@@ -6,7 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { count, list, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
 import { formatElle } from "../../judges/appends/append-history.ts";
-import { FAULT_KINDS } from "./faults.ts";
+import { FAULT_KINDS } from "./faults/faults.ts";
 import { replayCommand, type SimulationRun, shrink, simulate } from "./simulation.ts";
 import { Tally } from "./tally.ts";
 

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { Cluster } from "./cluster.ts";
-import type { SimulatedNode } from "./node.ts";
+import type { SimulatedNode } from "./node/node.ts";
 import { drawShape, type Shape } from "./shape.ts";
 
 const PATIENCE_MS = 5_000;

@@ -5,7 +5,7 @@
 
 import type { HistoryLimits, SessionLimits } from "../../../server/kv/index.ts";
 import type { FlowLimits, ReplicaTiming, SnapshotPolicy } from "../../../server/replica/options.ts";
-import { chance, fork, pick } from "./chance.ts";
+import { chance, fork, pick } from "./environment/chance.ts";
 
 export interface Shape {
   readonly nodes: number;

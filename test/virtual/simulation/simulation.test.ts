@@ -10,7 +10,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as letSignalsIn } from "node:timers/promises";
 import { Cluster } from "./cluster.ts";
-import { FAULT_EFFECTS, FAULT_KINDS } from "./faults.ts";
+import { FAULT_EFFECTS, FAULT_KINDS } from "./faults/faults.ts";
 import { holds } from "./holds.ts";
 import { REGRESSIONS } from "./regressions.ts";
 import { drawShape } from "./shape.ts";

@@ -8,16 +8,21 @@ import type { AppendOperation } from "../../judges/appends/append-history.ts";
 import { faultOf } from "../../judges/appends/check-appends.ts";
 import { NotLinearizableError, requireLinearizable } from "../../judges/linearizability/index.ts";
 import { type Overheard, overhear } from "../../judges/trace/overhear.ts";
-import { fork } from "./chance.ts";
-import { type Clientele, createClients, drawClientele, plainClientele } from "./clientele.ts";
+import { watchGrowth } from "./checks/growth.ts";
+import { requireWholeGroups, requireWholeQueues } from "./checks/last-queues.ts";
+import { healAndAgree } from "./checks/liveness.ts";
+import { promised, require, Violation, type ViolationKind } from "./checks/violation.ts";
 import { Cluster } from "./cluster.ts";
-import { drawFaults, drawManners, type FaultKind, Faults } from "./faults.ts";
-import { watchGrowth } from "./growth.ts";
-import { requireWholeGroups, requireWholeQueues } from "./last-queues.ts";
-import { healAndAgree } from "./liveness.ts";
+import { fork } from "./environment/chance.ts";
+import { drawFaults, drawManners, type FaultKind, Faults } from "./faults/faults.ts";
 import { drawShape } from "./shape.ts";
 import type { Tally } from "./tally.ts";
-import { promised, require, Violation, type ViolationKind } from "./violation.ts";
+import {
+  type Clientele,
+  createClients,
+  drawClientele,
+  plainClientele,
+} from "./workload/clientele.ts";
 
 export interface SimulationOptions {
   readonly seed: number;

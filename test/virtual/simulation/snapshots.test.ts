@@ -1,9 +1,9 @@
 /** Tests followers that need a snapshot. Each test has its own script. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BareClient } from "./bare-client.ts";
-import type { SimulatedNode } from "./node.ts";
+import type { SimulatedNode } from "./node/node.ts";
 import { Scene } from "./scene.ts";
+import { BareClient } from "./workload/bare-client.ts";
 
 const POLITE = { duplicate: 0, badSequence: 0 };
 const KIB = 1024;

@@ -4,8 +4,8 @@
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { PeerMessage } from "../../../../server/replica/peer/index.ts";
-import type { Conduct, Fate } from "../../simulation/simulated-network.ts";
-import { Wire } from "../../simulation/wire.ts";
+import type { Conduct, Fate } from "../../simulation/environment/simulated-network.ts";
+import { Wire } from "../../simulation/environment/wire.ts";
 import { LOSS, longDelayMs, REQUEST_WAIT_MS_MAX } from "../weather.ts";
 import type { Traffic, Weather } from "../world.ts";
 

@@ -9,9 +9,9 @@
 import type { KvResult, SessionStamp } from "../../../../server/kv/index.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import type { Condition, ObservedRecord } from "../../../judges/linearizability/index.ts";
-import type { SimulatedNode } from "../../simulation/node.ts";
-import type { Intent } from "../../simulation/operation.ts";
-import { observed } from "../../simulation/translation.ts";
+import type { SimulatedNode } from "../../simulation/node/node.ts";
+import type { Intent } from "../../simulation/workload/operation.ts";
+import { observed } from "../../simulation/workload/translation.ts";
 import { LOSS, REQUEST_WAIT_MS_MAX } from "../weather.ts";
 import type { LabClient, PutAnswer } from "../world.ts";
 import type { VirtualWorld } from "./virtual-world.ts";

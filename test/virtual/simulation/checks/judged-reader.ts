@@ -1,0 +1,168 @@
+/** The state of a node as HTTP handlers read it. Every result is checked against the ledger. */
+import type {
+  Counted,
+  Draft,
+  HeldChanges,
+  HeldState,
+  KvReader,
+  KvRecord,
+  LeaseView,
+  ListedLease,
+  ListedLock,
+  ListPage,
+  ListQuery,
+  LockView,
+  NestedTransaction,
+  PinnedReader,
+  RequestFate,
+  RevisionReader,
+  SystemReader,
+  Transaction,
+  VisitChange,
+  WalkQuery,
+} from "../../../../server/kv/index.ts";
+import type { Ledger } from "./ledger.ts";
+import type { WatchedMachine } from "./watched.ts";
+
+export class JudgedReader implements KvReader {
+  readonly #reader: KvReader;
+  readonly #ledger: Ledger;
+  readonly #machine: WatchedMachine;
+
+  constructor(machine: WatchedMachine, ledger: Ledger) {
+    this.#reader = machine.reader;
+    this.#ledger = ledger;
+    this.#machine = machine;
+  }
+
+  get revision(): number {
+    return this.#reader.revision;
+  }
+
+  get withCollections(): KvReader["withCollections"] {
+    return this.#reader.withCollections;
+  }
+
+  get expiring(): KvReader["expiring"] {
+    return this.#reader.expiring;
+  }
+
+  get system(): SystemReader {
+    return this.#reader.system;
+  }
+
+  get quotas(): KvReader["quotas"] {
+    return this.#reader.quotas;
+  }
+
+  get sessionCrowdedness(): number {
+    return this.#reader.sessionCrowdedness;
+  }
+
+  get wallTimeMs(): number {
+    return this.#reader.wallTimeMs;
+  }
+
+  draft(clusterTime: number, author: number, wallMs: number): Draft {
+    return this.#reader.draft(clusterTime, author, wallMs);
+  }
+
+  get keyCount(): number {
+    return this.#reader.keyCount;
+  }
+
+  get(key: string): KvRecord | undefined {
+    const record = this.#reader.get(key);
+    this.#ledger.read(key, record, this.#machine.appliedIndex, this.revision);
+    return record;
+  }
+
+  /** A list is checked where the client receives it, because it contains its revision. */
+  list(query: ListQuery): ListPage {
+    return this.#reader.list(query);
+  }
+
+  count(query: WalkQuery): Counted {
+    return this.#reader.count(query);
+  }
+
+  countKeys(start: string, end: string | undefined): number {
+    return this.#reader.countKeys(start, end);
+  }
+
+  evaluate(transaction: Transaction): ReturnType<KvReader["evaluate"]> {
+    return this.#reader.evaluate(transaction);
+  }
+
+  evaluateNested(transaction: NestedTransaction): ReturnType<KvReader["evaluateNested"]> {
+    return this.#reader.evaluateNested(transaction);
+  }
+
+  capture(): HeldState {
+    return this.#reader.capture();
+  }
+
+  pin(): PinnedReader {
+    return this.#reader.pin();
+  }
+
+  get featureLevel(): number {
+    return this.#reader.featureLevel;
+  }
+
+  get clusterTime(): number {
+    return this.#reader.clusterTime;
+  }
+
+  lease(id: number): LeaseView | undefined {
+    return this.#reader.lease(id);
+  }
+
+  lock(name: string): LockView | undefined {
+    return this.#reader.lock(name);
+  }
+
+  leasesAfter(id: number, limit: number): readonly ListedLease[] {
+    return this.#reader.leasesAfter(id, limit);
+  }
+
+  locksAfter(name: string, limit: number): readonly ListedLock[] {
+    return this.#reader.locksAfter(name, limit);
+  }
+
+  fateOf(requestKey: string): RequestFate | undefined {
+    return this.#reader.fateOf(requestKey);
+  }
+
+  get keptFrom(): number {
+    return this.#reader.keptFrom;
+  }
+
+  get historyFullness(): number {
+    return this.#reader.historyFullness;
+  }
+
+  get compactedRevision(): number {
+    return this.#reader.compactedRevision;
+  }
+
+  at(revision: number): RevisionReader | "compacted" | "ahead" {
+    return this.#reader.at(revision);
+  }
+
+  changesAfter(revision: number, visit: VisitChange): void {
+    this.#reader.changesAfter(revision, visit);
+  }
+
+  holdChanges(): HeldChanges {
+    return this.#reader.holdChanges();
+  }
+
+  versionsOf(key: string, revision: number, visit: VisitChange): void {
+    this.#reader.versionsOf(key, revision, visit);
+  }
+
+  isUnchanged(start: string, end: string | undefined, revision: number): boolean {
+    return this.#reader.isUnchanged(start, end, revision);
+  }
+}

@@ -1,0 +1,499 @@
+/**
+ * The history that the whole cluster agreed on, as seen from outside: the only entry and the only
+ * answer of every log index over all nodes and all time, the leader of each term, and the order in
+ * which operations took effect. Everything that a node does is checked against it immediately.
+ *
+ * Every operation has a point in a single order. A write's point is its position in the log, and a
+ * read's point is the index that its node had applied. The history is linearizable if each point is
+ * after all operations that were answered before the operation began, and if each answer is what
+ * the specification returns at that point. So it can be checked during the run, without a search.
+ */
+import {
+  type CommandEntry,
+  type Entry,
+  forEachCommand,
+  wallClockOf,
+} from "../../../../raft/index.ts";
+import { decodeCommand } from "../../../../server/kv/command/command-decoder.ts";
+import { requestIdOf, WIDE_VERSION } from "../../../../server/kv/command/wide-command.ts";
+import {
+  type KvRecord,
+  type KvResult,
+  KvStateMachine,
+  type SessionLimits,
+} from "../../../../server/kv/index.ts";
+import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
+import { entryChecksum } from "../../../../storage/index.ts";
+import { isSamePage, isSameResult, isWhollySame } from "../specification/same.ts";
+import { type Moment, Specification } from "../specification/specification.ts";
+import type { Page, PageRequest, ShownPage, ShownRecord } from "../specification/versions.ts";
+import { type Attempt, type Intent, jsonOf } from "../workload/operation.ts";
+import { BANK, requireBalance } from "../workload/store-wishes.ts";
+import { promised, require, Violation } from "./violation.ts";
+
+interface Line {
+  readonly entry: Entry;
+  readonly checksum: number;
+  /**
+   * The store's revision after the entry. `compacted` is the oldest revision that can still be
+   * read.
+   */
+  revision: number;
+  compacted: number;
+  /** The hash of the whole state after this entry, if a node computed it. */
+  hash: string | undefined;
+  /** The results of its commands, in order. */
+  readonly results: KvResult[];
+}
+
+/**
+ * The maximum by which cluster time may be ahead of a perfect clock, apart from the drift of a
+ * leader.
+ */
+const CLUSTER_TIME_SLACK_MS = 2;
+
+export class Ledger {
+  readonly specification: Specification;
+  readonly #limits: SessionLimits;
+  readonly #attempts = new Map<number, Attempt>();
+  readonly #lines: Line[] = [];
+  readonly #leaders = new Map<number, number>();
+  readonly #snapshots = new Map<number, string>();
+  /** The entries that raised the feature level. */
+  readonly #levels: { readonly index: number; readonly level: number }[] = [];
+  /** The last entry that the specification has executed. */
+  #told = 0;
+  #expired = 0;
+  #seen = 0;
+  #judged = 0;
+
+  constructor(limits: SessionLimits) {
+    this.#limits = limits;
+    this.specification = new Specification(limits);
+  }
+
+  /** The highest index that any node has applied. */
+  get lastIndex(): number {
+    return this.#lines.length;
+  }
+
+  /** The latest point that any client has seen. */
+  get seen(): number {
+    return this.#seen;
+  }
+
+  /** The store's revision at that point. */
+  get seenRevision(): number {
+    return this.#lines[this.#seen - 1]?.revision ?? 0;
+  }
+
+  /** The number of operations whose answers were checked against the order. */
+  get judged(): number {
+    return this.#judged;
+  }
+
+  /** The highest feature level in the log so far. */
+  get featureLevel(): number {
+    return this.#levels.at(-1)?.level ?? 0;
+  }
+
+  /** The number of records that expired. */
+  get expired(): number {
+    return this.#expired;
+  }
+
+  get terms(): number {
+    return this.#leaders.size;
+  }
+
+  leaderOf(term: number): number | undefined {
+    return this.#leaders.get(term);
+  }
+
+  begin(intent: Intent, floor: number, author = 0): Attempt {
+    const id = this.#attempts.size + 1;
+    const open = { outcome: "pending", index: 0, ordinal: 0 } as const;
+    const attempt: Attempt = { id, intent, author, floor, ...open };
+    this.#attempts.set(id, attempt);
+    return attempt;
+  }
+
+  /** Checks election safety (section 5.2): each term has at most one leader. */
+  led(nodeId: number, term: number): void {
+    const known = this.#leaders.get(term);
+    if (known === nodeId) return;
+    promised(
+      "two-leaders",
+      known === undefined,
+      () => `nodes ${known} and ${nodeId} both lead term ${term}`,
+    );
+    this.#leaders.set(term, nodeId);
+  }
+
+  /** Checks state-machine safety (section 5.4.3) before a node applies an entry. */
+  admit(nodeId: number, entry: Entry): void {
+    const { index } = entry;
+    const checksum = entryChecksum(entry);
+    const known = this.#lines[index - 1];
+    if (known !== undefined) {
+      // The checksum covers the previous entry, so equal checksums mean that the logs are equal up
+      // to here.
+      promised(
+        "lost-write",
+        known.entry.term === entry.term && known.checksum === checksum,
+        () =>
+          `node ${nodeId} applies another entry at ${index}: term ${entry.term}, ` +
+          `others term ${known.entry.term}`,
+      );
+      return;
+    }
+    require(index === this.#lines.length + 1, () =>
+      `node ${nodeId} applies ${index}, nobody applied what is before`);
+    const before = this.#lines.at(-1);
+    require(before === undefined || before.entry.time <= entry.time, () =>
+      `cluster time runs back at ${index}: ${before?.entry.time} to ${entry.time}`);
+    this.#lines.push({
+      entry,
+      checksum,
+      revision: 0,
+      compacted: 0,
+      hash: undefined,
+      results: [],
+    });
+    if (entry.type === "feature-level") this.#levels.push({ index, level: entry.level });
+  }
+
+  /** Checks the result of a command against the specification and against all other nodes. */
+  executed(nodeId: number, entry: CommandEntry, ordinal: number, result: KvResult): void {
+    this.#tellThrough(entry.index);
+    const line = this.#lineAt(entry.index);
+    const expected = line.results[ordinal];
+    if (expected !== undefined) {
+      promised(
+        "state-mismatch",
+        isSameResult(expected, result),
+        () =>
+          `node ${nodeId} answers ${entry.index} with ${show(result)}, others ${show(expected)}`,
+      );
+      return;
+    }
+    require(ordinal === line.results.length, () => `a command of ${entry.index} is left out`);
+    const command = commandAt(entry, ordinal);
+    const compaction = compactionIn(command);
+    const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
+    if (compaction !== undefined) this.specification.compact(compaction);
+    else if (closed === undefined) this.#judge(nodeId, entry, command, result);
+    else {
+      const intent = { kind: "close-session", session: closed } as const;
+      const expected = this.specification.execute(intent, this.#momentOf(entry), result);
+      promised(
+        "state-mismatch",
+        isSameResult(expected, result),
+        () =>
+          `a leader closes a session at ${entry.index}: ${show(result)}, right is ${show(expected)}`,
+      );
+    }
+    line.results.push(result);
+    this.#mark(line);
+  }
+
+  /**
+   * Checks a command when the first node executes it. It must have been sent, and be in the log
+   * only once.
+   */
+  #judge(nodeId: number, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
+    const attempt = this.#attempts.get(attemptIdOf(command));
+    require(attempt !== undefined, () => `the command at ${entry.index} was never sent`);
+    promised(
+      "duplicate-execution",
+      attempt.index === 0,
+      () => `attempt ${attempt.id} stands in the log twice: ${attempt.index} and ${entry.index}`,
+    );
+    promised(
+      "not-linearizable",
+      attempt.outcome !== "not-applied",
+      () =>
+        `attempt ${attempt.id} was answered as not applied and stands in the log at ${entry.index}`,
+    );
+    promised(
+      "not-linearizable",
+      entry.index > attempt.floor,
+      () =>
+        `attempt ${attempt.id} takes effect at ${entry.index}, it was begun after ${attempt.floor}`,
+    );
+    attempt.index = entry.index;
+    attempt.ordinal = this.#lineAt(entry.index).results.length;
+    const { intent, author } = attempt;
+    const moment = this.#momentOf(entry);
+    const expected = this.specification.executeFor(author, intent, moment, result);
+    promised(
+      "not-linearizable",
+      isSameResult(expected, result),
+      () =>
+        `node ${nodeId} answers ${show(attempt.intent)} at ${entry.index} with ${show(result)}, ` +
+        `right is ${show(expected)}`,
+    );
+  }
+
+  /** Follows the entries that a node has applied, including those without a command. */
+  applied(entries: readonly Entry[]): void {
+    this.#tellThrough(entries.at(-1)?.index ?? 0);
+  }
+
+  /** Each entry begins only once, because its stamp alone may change the state. */
+  #tellThrough(index: number): void {
+    while (this.#told < index) {
+      this.#told += 1;
+      const line = this.#lineAt(this.#told);
+      this.#expired += this.specification.begin(this.#momentOf(line.entry));
+      this.#mark(line);
+    }
+  }
+
+  #mark(line: Line): void {
+    line.revision = this.specification.revision;
+    line.compacted = this.specification.compactedRevision;
+  }
+
+  #momentOf(entry: Entry): Moment {
+    const level = this.#levels.findLast(({ index }) => index < entry.index)?.level ?? 0;
+    return { time: entry.time, wallMs: wallClockOf(entry), level };
+  }
+
+  /** Checks the state of a node that has applied all entries up to `index`. */
+  reached(nodeId: number, index: number, revision: number, hash: string): void {
+    const line = this.#lineAt(index);
+    promised(
+      "state-mismatch",
+      line.revision === revision,
+      () => `node ${nodeId} is at revision ${revision} after ${index}, right is ${line.revision}`,
+    );
+    const known = line.hash;
+    promised(
+      "state-mismatch",
+      known === undefined || known === hash,
+      () => `node ${nodeId} has state ${hash} after ${index}, others ${known}`,
+    );
+    line.hash = hash;
+  }
+
+  /** Checks the outcome that a node reported to a client. */
+  told(attempt: Attempt, outcome: WriteOutcome): void {
+    attempt.outcome = outcome.kind;
+    if (outcome.kind === "applied") this.answered(attempt, outcome.result);
+    if (outcome.kind !== "not-applied") return;
+    promised(
+      "not-linearizable",
+      attempt.index === 0,
+      () =>
+        `attempt ${attempt.id} stands in the log at ${attempt.index} and is answered not-applied`,
+    );
+  }
+
+  /** Checks an answer that a client received. */
+  answered(attempt: Attempt, result: KvResult): void {
+    promised(
+      "lost-write",
+      attempt.index !== 0,
+      () => `attempt ${attempt.id} was answered and never applied`,
+    );
+    const expected = this.#lineAt(attempt.index).results[attempt.ordinal];
+    promised(
+      "not-linearizable",
+      expected !== undefined && isSameResult(expected, result),
+      () => `attempt ${attempt.id} was answered ${show(result)}, applied as ${show(expected)}`,
+    );
+    this.#seen = Math.max(this.#seen, attempt.index);
+    this.#judged += 1;
+  }
+
+  /** Checks a record that a client read from a node. */
+  read(key: string, record: KvRecord | undefined, point: number, revision: number): void {
+    const line = this.#lines[point - 1];
+    promised(
+      "not-linearizable",
+      (line?.revision ?? 0) === revision,
+      () => `a read at ${point} shows revision ${revision}, right is ${line?.revision}`,
+    );
+    const expected = this.specification.recordAt(key, revision);
+    promised(
+      "not-linearizable",
+      isWhollySame(expected, record),
+      () =>
+        `a read of ${key} at revision ${revision} shows ${show(record)}, right is ${show(expected)}`,
+    );
+    this.#judged += 1;
+  }
+
+  /**
+   * Checks the answer to a request for a past revision. The node had applied all entries up to
+   * `point`.
+   */
+  askedFor(revision: number, point: number, answer: "known" | "compacted" | "ahead"): void {
+    const { compacted, revision: newest } = this.#lineAt(point);
+    const right = revision < compacted ? "compacted" : revision > newest ? "ahead" : "known";
+    promised(
+      "not-linearizable",
+      answer === right,
+      () =>
+        `revision ${revision} is ${answer} at ${point}, right is ${right}: history has ` +
+        `${compacted} to ${newest}`,
+    );
+    this.#judged += 1;
+  }
+
+  /**
+   * Checks a range of keys that a client received. All of it must be the state at the one revision
+   * that the page names. This checks the keys together, which a search by key cannot do. Returns
+   * the correct page.
+   */
+  listed(request: PageRequest, page: ShownPage, revision: number, revisionMin: number): Page {
+    const newest = this.specification.revision;
+    promised(
+      "not-linearizable",
+      revision >= revisionMin && revision <= newest,
+      () => `a list is of revision ${revision}, right is from ${revisionMin} to ${newest}`,
+    );
+    const expected = this.specification.pageAt(request, revision);
+    promised(
+      "not-linearizable",
+      isSamePage(expected, page),
+      () =>
+        `a list ${jsonOf(request)} at revision ${revision} shows ${jsonOf(page)}, ` +
+        `right is ${jsonOf(expected)}`,
+    );
+    const isWholeBank = request.start === BANK && request.prefix === BANK && page.isLast;
+    if (isWholeBank) requireBalance(page.items.map(({ record }) => record));
+    this.#judged += 1;
+    return expected;
+  }
+
+  /** Checks a record that a client received without the revision at which it was read. */
+  shown(key: string, record: ShownRecord | undefined, revisionMin: number): void {
+    promised(
+      "not-linearizable",
+      this.specification.everHeld(key, record, revisionMin),
+      () => `${key} was never ${show(record)} from revision ${revisionMin} on`,
+    );
+    this.#judged += 1;
+  }
+
+  /** Checks that a linearizable read sees everything that was answered before it began. */
+  readIsFresh(point: number, floor: number): void {
+    promised(
+      "not-linearizable",
+      point >= floor,
+      () => `a read was made at ${point}, it was begun after ${floor}`,
+    );
+    this.#seen = Math.max(this.#seen, point);
+  }
+
+  /**
+   * Checks that snapshots of the same index are equal on all nodes, and are restored as they were
+   * saved.
+   */
+  snapshot(nodeId: number, index: number, hash: string): void {
+    const known = this.#snapshots.get(index);
+    promised(
+      "state-mismatch",
+      known === undefined || known === hash,
+      () => `node ${nodeId} has another state at ${index} than others`,
+    );
+    this.#snapshots.set(index, hash);
+  }
+
+  /** The number of sessions after the latest entry. */
+  get sessionCount(): number {
+    return this.specification.sessionsAt(this.#lines.at(-1)?.entry.time ?? 0);
+  }
+
+  /** Returns the stored size of the log entries after `from`, up to and including `through`. */
+  bytesBetween(from: number, through: number): number {
+    let bytes = 0;
+    for (let at = Math.max(0, from); at < through; at += 1) {
+      bytes += this.#lines[at]?.entry.encoded?.length ?? 0;
+    }
+    return bytes;
+  }
+
+  /** Returns the term of an applied entry, or undefined if no node has applied it yet. */
+  termAt(index: number): number | undefined {
+    return this.#lines[index - 1]?.entry.term;
+  }
+
+  /** Returns the chain checksum of an applied entry, or undefined if no node has applied it yet. */
+  checksumAt(index: number): number | undefined {
+    return this.#lines[index - 1]?.checksum;
+  }
+
+  /**
+   * Checks that cluster time follows the leaders' clocks only, and no wall clock after the first
+   * entry.
+   */
+  checkClusterTime(elapsedMs: number, rateMax: number): void {
+    const first = this.#lines[0];
+    const last = this.#lines.at(-1);
+    if (first === undefined || last === undefined) return;
+    const passedMs = last.entry.time - first.entry.time;
+    const mostMs = elapsedMs * rateMax + CLUSTER_TIME_SLACK_MS * this.#leaders.size;
+    require(passedMs <= mostMs, () =>
+      `cluster time ran ${passedMs} ms in ${elapsedMs} ms, at most ${mostMs} are explained`);
+  }
+
+  /**
+   * Applies the whole log to a new machine, to check that restoring and replaying give the same
+   * state.
+   */
+  replay(): KvStateMachine {
+    const machine = new KvStateMachine(this.#limits);
+    machine.apply(
+      this.#lines.map(({ entry }) => entry),
+      () => {},
+    );
+    return machine;
+  }
+
+  #lineAt(index: number): Line {
+    const line = this.#lines[index - 1];
+    if (line === undefined) throw new Violation(`nobody applied ${index}`);
+    return line;
+  }
+}
+
+/** The position of the request id in a command's header (server/kv/command/command-layout.ts). */
+const REQUEST_ID_AT = 21;
+
+function commandAt({ index, data }: CommandEntry, wanted: number): Uint8Array {
+  let found: Uint8Array | undefined;
+  forEachCommand(data, (command, ordinal) => {
+    if (ordinal === wanted) found = command;
+  });
+  require(found !== undefined, () => `the entry at ${index} has no command ${wanted}`);
+  return found;
+}
+
+/**
+ * Returns the revision up to which the history is to be compacted. Only leaders propose such
+ * commands.
+ */
+function compactionIn(command: Uint8Array): number | undefined {
+  if (command[0] !== WIDE_VERSION || requestIdOf(command) !== undefined) return undefined;
+  const decoded = decodeCommand(command);
+  return decoded.kind === "compact" ? decoded.revision : undefined;
+}
+
+/** Returns the session that a command closes. Leaders propose that to make room for others. */
+function sessionClosedIn(command: Uint8Array): string | undefined {
+  const decoded = decodeCommand(command);
+  return decoded.kind === "close-session" ? decoded.id : undefined;
+}
+
+function attemptIdOf(command: Uint8Array): number {
+  if (command[0] === WIDE_VERSION) return requestIdOf(command) ?? 0;
+  const view = new DataView(command.buffer, command.byteOffset, command.byteLength);
+  return view.getUint32(REQUEST_ID_AT, true) + 2 ** 32 * view.getUint32(REQUEST_ID_AT + 4, true);
+}
+
+function show(value: KvResult | ShownRecord | Intent | undefined): string {
+  return value === undefined ? "nothing" : jsonOf(value);
+}

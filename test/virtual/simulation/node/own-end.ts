@@ -1,0 +1,59 @@
+/**
+ * The errors with which a simulated process may end by itself, because something happened to its
+ * disk. Every other error is a fault of the program.
+ */
+import { RottenFileError } from "../../../../server/kv/engines/lasting/block-file.ts";
+import {
+  CorruptionError,
+  FileSystemError,
+  isAllocationFailure,
+  StorageFailedError,
+} from "../../../../storage/index.ts";
+import type { CrashKeeps } from "../../../../storage/testing/simulated-disk.ts";
+import { require } from "../checks/violation.ts";
+import type { Drive } from "../environment/drive.ts";
+import { ProcessDied } from "../environment/mounted-drive.ts";
+import type { DiskFaults } from "../faults/disk-faults.ts";
+
+interface Ending {
+  readonly nodeId: number;
+  readonly drive: Drive;
+  readonly faults: DiskFaults;
+  /** Whether the process was still starting. */
+  readonly isStarting: boolean;
+  /** Whether the node has no peers. */
+  readonly isAlone: boolean;
+}
+
+interface OwnEnd {
+  /** What the run counts. */
+  readonly cause: string;
+  readonly keeps: CrashKeeps;
+  /** Whether the disk has to be restored before the next start. */
+  readonly needsRestoredDisk?: true;
+}
+
+/** Returns undefined if the process may not end with this error. */
+export function ownEndOf(error: Error, ending: Ending): OwnEnd | undefined {
+  const { nodeId, drive, faults, isStarting, isAlone } = ending;
+  const isDiskError = error instanceof FileSystemError || error instanceof StorageFailedError;
+  if (error instanceof ProcessDied || (drive.hasFailed && isDiskError)) {
+    require(drive.hasKilled || drive.hasFailed, () =>
+      `node ${nodeId} ended by itself: ${error.message}`);
+    const cause = drive.hasFailed ? "ended by a failed call" : "death in a call";
+    return { cause, keeps: drive.deathKeeps };
+  }
+  if (error instanceof RottenFileError && faults.takeRottenEngine()) {
+    return { cause: "ended by a rotten engine", keeps: "everything" };
+  }
+  if (!isStarting) return undefined;
+  if (drive.isFull && isAllocationFailure(error)) {
+    return { cause: "start refused by a full disk", keeps: "everything" };
+  }
+  // A node without peers cannot repair its disk. It refuses to start until the disk is restored.
+  if (isAlone && faults.wasHurt && error instanceof CorruptionError) {
+    const cause = "start refused by damage, alone";
+    return { cause, keeps: "everything", needsRestoredDisk: true };
+  }
+  return undefined;
+}

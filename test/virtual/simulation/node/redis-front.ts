@@ -1,0 +1,92 @@
+/**
+ * The server side of a Redis connection to a simulated process: the production parser, runs and
+ * replies, without a socket. The ledger learns of commands before they are submitted, and checks
+ * what they read.
+ */
+import type { Clock } from "../../../../raft/index.ts";
+import { Keyring } from "../../../../server/api/access/keyring.ts";
+import { LongCalls } from "../../../../server/api/access/long-calls.ts";
+import type { NodeGateway } from "../../../../server/api/gateway.ts";
+import { Accounts } from "../../../../server/api/resp/accounts.ts";
+import { Channels } from "../../../../server/api/resp/channels/channels.ts";
+import { CommandTable } from "../../../../server/api/resp/command-table.ts";
+import { Connection } from "../../../../server/api/resp/connection.ts";
+import { Notifications } from "../../../../server/api/resp/notifications.ts";
+import { Opening } from "../../../../server/api/resp/opening.ts";
+import type { Port } from "../../../../server/api/resp/output.ts";
+import { Waiting } from "../../../../server/api/resp/waiting.ts";
+import type { Cluster } from "../cluster.ts";
+import { fork } from "../environment/chance.ts";
+import type { Process } from "./node-parts.ts";
+import { ProcessGateway } from "./process-gateway.ts";
+
+const VALUE_BYTES_MAX = 4_096;
+
+type Parts = Omit<ConstructorParameters<typeof Connection>[0], "client" | "port">;
+
+/** What all connections of a process share. */
+const shared = new WeakMap<Process, Parts>();
+
+/** Must be called inside the process. */
+export function connectTo(process: Process, cluster: Cluster, port: Port): Connection {
+  const parts =
+    shared.get(process) ??
+    partsOf(new ProcessGateway(cluster, process, fork(cluster.seed, "redis")), process.clock);
+  shared.set(process, parts);
+  return connectWith(parts, port);
+}
+
+export function connectWith(parts: Parts, port: Port): Connection {
+  return new Connection({
+    ...parts,
+    port,
+    client: {
+      id: 1,
+      address: "",
+      localAddress: "",
+      sinceMs: 0,
+      name: "",
+      library: "",
+      libraryVersion: "",
+    },
+  });
+}
+
+export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
+  const work = (step: () => boolean): void => {
+    clock.soon(() => {
+      if (!step()) work(step);
+    });
+  };
+  const keyring = new Keyring(gateway);
+  const longCalls = new LongCalls(keyring, clock);
+  const channels = new Channels(clock);
+  return {
+    table: new CommandTable(() => gateway.reader.featureLevel),
+    accounts: new Accounts({
+      ...{ gateway, clock, keyring, longCalls },
+      workClock: { now: () => clock.now(), cpuMs: () => 0 },
+      waiting: new Waiting({ gateway, clock, others: channels.others }),
+    }),
+    node: {
+      clocks: gateway.clocks,
+      clients: [],
+      kill: () => false,
+      replicas: 0,
+      version: "simulated",
+      get featureLevel() {
+        return gateway.reader.featureLevel;
+      },
+      hasLeader: true,
+      runId: "",
+      info: () => "",
+    },
+    channels,
+    notifications: new Notifications(gateway, work),
+    opening: new Opening(gateway, clock),
+    allUnread: { bytes: 0 },
+    allOutput: { bytes: 0 },
+    work,
+    valueBytesMax: () => VALUE_BYTES_MAX,
+  };
+}

@@ -1,0 +1,413 @@
+/**
+ * The meaning of the log, implemented a second time and as simply as possible: with maps, no shared
+ * data and no memory limits. The production state machine must give exactly the same answer to
+ * every command. This file has the sessions. The effects of commands on records are in
+ * specification/.
+ */
+import { unreachable } from "../../../../raft/index.ts";
+import type {
+  KvRecord,
+  KvResult,
+  SessionLimits,
+  SessionStamp,
+} from "../../../../server/kv/index.ts";
+import { promised, require } from "../checks/violation.ts";
+import { bodyOf, type Intent } from "../workload/operation.ts";
+import { PlainCollections } from "./collections.ts";
+import { PlainCoordinator } from "./coordinator.ts";
+import { PlainExecutor, type Stamp } from "./executor.ts";
+import { PlainNested } from "./nested.ts";
+import { PlainRequests } from "./requests.ts";
+import { isSameRecord, isSameResult } from "./same.ts";
+import { PlainSystem } from "./system.ts";
+import {
+  type Change,
+  type Page,
+  type PageRequest,
+  type ShownRecord,
+  Versions,
+} from "./versions.ts";
+
+interface Remembered {
+  readonly body: string;
+  readonly result: KvResult;
+}
+
+interface Session {
+  lastUse: number;
+  lowestUnanswered: number;
+  readonly answers: Map<number, Remembered>;
+}
+
+/** The stamp and the feature level, on which the effect of an entry depends. */
+export interface Moment extends Stamp {
+  readonly level: number;
+}
+
+/**
+ * From this feature level on, the number of answers is limited, and unused sessions can be closed
+ * for others.
+ */
+const BOUNDED_FROM_LEVEL = 2;
+/** From this feature level on, overwritten versions can still be read. */
+const HISTORY_FROM_LEVEL = 3;
+/** From this feature level on, a lease that ends without keys uses no revision. */
+const QUIET_LEASES_FROM_LEVEL = 4;
+const UNUSED_MS_MAX = 10_000;
+
+type Write = Exclude<
+  Intent,
+  {
+    kind:
+      | "open-session"
+      | "close-session"
+      | "compact-before"
+      | "coordination"
+      | "lease"
+      | "nested"
+      | "run"
+      | "settle"
+      | "system";
+  }
+>;
+
+export class Specification {
+  readonly #limits: SessionLimits;
+  readonly #versions = new Versions();
+  readonly #coordinator = new PlainCoordinator(this.#versions);
+  readonly #system = new PlainSystem(this.#versions);
+  readonly #collections = new PlainCollections(this.#versions);
+  readonly #executor = new PlainExecutor(this.#versions, this.#coordinator, this.#collections);
+  readonly #nested = new PlainNested(this.#versions, this.#coordinator);
+  readonly #requests = new PlainRequests();
+  readonly #sessions = new Map<string, Session>();
+  /** All executions under a session so far. None may occur twice. */
+  readonly #executed = new Set<string>();
+
+  constructor(limits: SessionLimits) {
+    this.#limits = limits;
+  }
+
+  get revision(): number {
+    return this.#versions.revision;
+  }
+
+  /** The oldest revision that can still be read. */
+  get compactedRevision(): number {
+    return this.#versions.compactedRevision;
+  }
+
+  /** The upper bound for the size of all keys and values at any time. */
+  get heaviestBytes(): number {
+    return this.#versions.heaviestBytes;
+  }
+
+  /**
+   * The total size of all versions that ever existed. `versionCount` is their number. No history
+   * can be larger.
+   */
+  get writtenBytes(): number {
+    return this.#versions.writtenBytes;
+  }
+
+  /** The same for collections, with everything that a snapshot has of them. */
+  get collectionBytes(): number {
+    return this.#collections.writtenBytes;
+  }
+
+  get versionCount(): number {
+    return this.#versions.versionCount;
+  }
+
+  /** The number of keys that ever had a value. */
+  get keyCount(): number {
+    return this.#versions.keyCount;
+  }
+
+  /**
+   * Returns the number of sessions at a cluster time. Here, sessions are only removed by the next
+   * command.
+   */
+  sessionsAt(timeMs: number): number {
+    const sessions = [...this.#sessions.values()];
+    return sessions.filter(({ lastUse }) => lastUse + this.#limits.ttlMs > timeMs).length;
+  }
+
+  /** Returns a key's record at a revision of the store. */
+  recordAt(key: string, revision: number): KvRecord | undefined {
+    return this.#versions.recordAt(key, revision);
+  }
+
+  /** Returns the page of a list at a revision of the store. */
+  pageAt(request: PageRequest, revision: number): Page {
+    return this.#versions.pageAt(request, revision);
+  }
+
+  /** Returns all changes of keys at a revision. */
+  changesAt(revision: number): readonly Change[] {
+    return this.#versions.changesAt(revision);
+  }
+
+  /** Whether a key had this record at `revisionMin` or any later revision. */
+  everHeld(key: string, record: ShownRecord | undefined, revisionMin: number): boolean {
+    return this.#versions.everHeld(key, revisionMin, (held) => isSameRecord(held, record));
+  }
+
+  get handOvers(): number {
+    return this.#coordinator.handOvers;
+  }
+
+  /** Drops the history before this revision. */
+  compact(revision: number): void {
+    this.#versions.compact(revision);
+  }
+
+  /** Begins an entry with this stamp. Returns the number of records that expire with it. */
+  begin({ time, level }: Moment): number {
+    this.#expire(time);
+    const revision = this.revision + 1;
+    const records = this.#versions.expire(time, revision);
+    const expired = records + this.#collections.expire(time, revision);
+    this.#coordinator.expire(time, revision, level >= QUIET_LEASES_FROM_LEVEL);
+    this.#system.expire(time, revision);
+    this.#forget(level);
+    return expired;
+  }
+
+  /**
+   * Executes a command for the client with this token. The client must have one if the cluster
+   * requires tokens.
+   */
+  executeFor(author: number, intent: Intent, moment: Moment, answered: KvResult): KvResult {
+    if (!this.#system.mayWrite(author)) return { kind: "refused", reason: "no-token", at: 0 };
+    this.#versions.author = author;
+    return this.execute(intent, moment, answered);
+  }
+
+  /**
+   * Executes a command. `answered` is the production result, for values that only production can
+   * choose, such as a new id.
+   */
+  execute(intent: Intent, moment: Moment, answered: KvResult): KvResult {
+    const { time } = moment;
+    if (intent.kind === "settle") return this.#requests.settle(intent.requestKey, time);
+    const requestKey = "requestKey" in intent ? intent.requestKey : undefined;
+    if (requestKey === undefined) return this.#execute(intent, moment, answered);
+    const inner = answered.kind === "keyed" ? answered.answer : answered;
+    return this.#requests.once(requestKey, bodyOf(intent), time, {
+      execute: () => this.#execute(intent, moment, inner),
+      remember: withoutPrevious,
+    });
+  }
+
+  #execute(
+    intent: Exclude<Intent, { readonly kind: "settle" }>,
+    moment: Moment,
+    answered: KvResult,
+  ): KvResult {
+    switch (intent.kind) {
+      case "open-session":
+        return this.#open(moment, answered);
+      case "close-session":
+        return {
+          kind: this.#sessions.delete(intent.session) ? "session-closed" : "session-expired",
+        };
+      case "coordination":
+        return this.#coordinator.execute(intent.request, moment.time);
+      case "system":
+        return this.#system.write(intent.write, moment.time);
+      case "compact-before":
+        return this.#nested.compactBefore(intent.revision);
+      case "lease":
+        return this.#coordinator.executeQuietly(intent.request, moment.time);
+      case "nested":
+        return this.#nested.execute(intent.transaction, moment);
+      case "run": {
+        const result = this.#executor.run(intent.run, moment);
+        this.#forget(moment.level);
+        return result;
+      }
+      case "put":
+      case "delete":
+      case "operation":
+      case "transaction": {
+        const result =
+          intent.stamp === undefined
+            ? this.#write(intent, moment)
+            : this.#writeOnce(intent, intent.stamp, moment, answered);
+        this.#forget(moment.level);
+        return result;
+      }
+      default:
+        return unreachable(intent);
+    }
+  }
+
+  #forget(level: number): void {
+    if (level < HISTORY_FROM_LEVEL) this.#versions.compact(this.revision);
+  }
+
+  #expire(timeMs: number): void {
+    for (const [id, session] of this.#sessions) {
+      if (session.lastUse + this.#limits.ttlMs <= timeMs) this.#sessions.delete(id);
+    }
+  }
+
+  #open({ time, level }: Moment, answered: KvResult): KvResult {
+    if (level >= BOUNDED_FROM_LEVEL) this.#makeRoom(time);
+    if (this.#sessions.size >= this.#sessionsMax) return { kind: "sessions-full" };
+    require(answered.kind === "session-opened", () =>
+      `a session was refused with ${answered.kind}, there was room`);
+    const { id } = answered;
+    require(!this.#sessions.has(id), () => `session ${id} was opened twice`);
+    this.#sessions.set(id, { lastUse: time, lowestUnanswered: 1, answers: new Map() });
+    return { kind: "session-opened", id, ttlMs: this.#limits.ttlMs };
+  }
+
+  get #sessionsMax(): number {
+    return this.#system.sessionsMax ?? this.#limits.sessionsMax;
+  }
+
+  /**
+   * If the table is full, closes the sessions that never wrote and that were opened at the earliest
+   * time. If the limit was lowered below the number of sessions, it closes none.
+   */
+  #makeRoom(time: number): void {
+    if (this.#sessions.size !== this.#sessionsMax) return;
+    const unused = [...this.#sessions].filter(([, session]) => !hasWritten(session));
+    const oldest = Math.min(...unused.map(([, { lastUse }]) => lastUse));
+    if (oldest + UNUSED_MS_MAX > time) return;
+    for (const [id, { lastUse }] of unused) if (lastUse === oldest) this.#sessions.delete(id);
+  }
+
+  /**
+   * Whether a refusal for lack of room is correct. Production also counts expired sessions that it
+   * has not removed yet. So it may refuse before the other sessions have the maximum number of
+   * answers.
+   */
+  #isFull(answers: number, isLowest: boolean, answered: KvResult): boolean {
+    const { ownAnswersMax, answersMax } = this.#limits;
+    if (isLowest || answers < ownAnswersMax) return false;
+    let all = 0;
+    for (const session of this.#sessions.values()) all += session.answers.size;
+    return all >= answersMax || answered.kind === "sessions-full";
+  }
+
+  #writeOnce(intent: Write, stamp: SessionStamp, moment: Moment, answered: KvResult): KvResult {
+    const session = this.#sessions.get(stamp.id);
+    if (session === undefined) return { kind: "session-expired" };
+    const lowest = Math.max(session.lowestUnanswered, stamp.lowestUnanswered);
+    const isInWindow = stamp.sequence >= lowest && stamp.sequence - lowest < this.#limits.windowMax;
+    if (!isInWindow) return { kind: "session-conflict" };
+    const body = bodyOf(intent);
+    const known = session.answers.get(stamp.sequence);
+    if (known !== undefined && known.body !== body) return { kind: "session-conflict" };
+    const kept = [...session.answers.keys()].filter((sequence) => sequence >= lowest).length;
+    const isBounded = moment.level >= BOUNDED_FROM_LEVEL && known === undefined;
+    if (isBounded && this.#isFull(kept, stamp.sequence === lowest, answered)) {
+      return { kind: "sessions-full" };
+    }
+    session.lastUse = moment.time;
+    session.lowestUnanswered = lowest;
+    for (const sequence of session.answers.keys()) {
+      if (sequence < lowest) session.answers.delete(sequence);
+    }
+    if (known !== undefined) return this.#recall(known.result, intent, answered);
+    const name = `${stamp.id} ${stamp.sequence}`;
+    promised(
+      "duplicate-execution",
+      !this.#executed.has(name),
+      () => `session and sequence ${name} executed twice`,
+    );
+    this.#executed.add(name);
+    const result = this.#write(intent, moment);
+    session.answers.set(stamp.sequence, { body, result });
+    return result;
+  }
+
+  /**
+   * Returns the answer to a repeated command. Sessions do not remember records: the answer includes
+   * those that still exist, and omits the others. Parts that only the complete answer has are
+   * remembered as long as there is room.
+   */
+  #recall(result: KvResult, intent: Write, answered: KvResult): KvResult {
+    const asked = intent.kind === "operation" ? intent.operation : intent;
+    switch (result.kind) {
+      case "condition-failed": {
+        const key = keyOfCondition(asked);
+        const now = key === undefined ? undefined : this.#versions.find(key);
+        const isGone = result.current !== undefined && now?.revision !== result.currentRevision;
+        return isGone ? { ...result, current: "omitted" } : result;
+      }
+      case "put":
+      case "deleted": {
+        const { previous, ...rest } = result;
+        if (!("wantPrevious" in asked) || !asked.wantPrevious) return rest;
+        const isFirst = result.kind === "put" ? result.version === 1 : result.deleted === 0;
+        if (!isFirst) return { ...rest, previous: "omitted" };
+        return result.kind === "put" ? { ...rest, previous: undefined } : rest;
+      }
+      case "record":
+      case "range":
+      case "elements":
+      case "transaction": {
+        const whole = withoutPrevious(result);
+        return isSameResult(whole, answered) ? whole : inNumbers(result);
+      }
+      default:
+        return result;
+    }
+  }
+
+  #write(intent: Write, stamp: Stamp): KvResult {
+    if ("lock" in intent && intent.lock !== undefined && !this.#coordinator.isHeld(intent.lock)) {
+      return { kind: "refused", reason: "lock-lost", at: 0 };
+    }
+    switch (intent.kind) {
+      case "put": {
+        // Quotas only apply to keys that are written in this way.
+        if (!this.#system.hasRoomFor(intent.key, intent.value)) {
+          return { kind: "refused", reason: "over-quota", at: 0 };
+        }
+        const { stamp: _stamp, ...operation } = intent;
+        const expiry = { kind: "none" } as const;
+        return this.#executor.operation({ ...operation, type: "text", expiry }, stamp);
+      }
+      case "delete": {
+        const { stamp: _stamp, ...operation } = intent;
+        return this.#executor.operation(operation, stamp);
+      }
+      case "operation":
+        return this.#executor.operation(intent.operation, stamp);
+      case "transaction":
+        return this.#executor.transaction(intent.transaction, stamp);
+      default:
+        return unreachable(intent);
+    }
+  }
+}
+
+/** Returns the result without its previous records, which are not remembered. */
+function withoutPrevious<Result extends KvResult>(result: Result): Result {
+  if (result.kind === "transaction" && result.results !== "omitted") {
+    return { ...result, results: result.results.map(withoutPrevious) };
+  }
+  const isLeftOut = "previous" in result && result.previous !== undefined;
+  return isLeftOut ? { ...result, previous: "omitted" } : result;
+}
+
+function inNumbers(result: KvResult): KvResult {
+  if (result.kind === "transaction") return { ...result, results: "omitted" };
+  const isAbsent = result.kind === "record" && result.record === undefined;
+  return isAbsent ? result : { kind: "record", record: "omitted" };
+}
+
+function hasWritten({ answers, lowestUnanswered }: Session): boolean {
+  return answers.size > 0 || lowestUnanswered > 1;
+}
+
+/** For a copy, the condition applies to the record that it would replace. */
+function keyOfCondition(asked: object): string | undefined {
+  if ("to" in asked) return String(asked.to);
+  return "key" in asked ? String(asked.key) : undefined;
+}

@@ -1,0 +1,133 @@
+/**
+ * The clients of a simulation. Some use the client library as users do (library-client.ts). The
+ * others talk to the replica directly (bare-client.ts), because only they can misbehave. A separate
+ * generator decides which are which, and how often they list keys.
+ */
+
+import type { Cluster } from "../cluster.ts";
+import { chance, fork, pick } from "../environment/chance.ts";
+import { HttpFront } from "../node/http-front.ts";
+import { WatchHubs } from "../node/watch-hubs.ts";
+import { BareClient, type Habits, type Manners } from "./bare-client.ts";
+import { LibraryClient } from "./library-client.ts";
+import { Onlooker } from "./onlooker.ts";
+import { PipeClient } from "./pipe-client.ts";
+import { RedisClient } from "./redis-client.ts";
+import { RedisWorker } from "./redis-worker.ts";
+import { Rival } from "./rival.ts";
+import { TokenOffice } from "./token-office.ts";
+
+export interface Client {
+  readonly id: number;
+  /** The number of operations without an answer. */
+  readonly underWay: number;
+  /** Stops new requests. From then on, no message of this client is lost. */
+  stop(): void;
+  /** Sends many requests at once (K1). */
+  burst(operations: number): void;
+  /** Makes a final write. `done` learns whether it was applied. */
+  lastWord(done: (isApplied: boolean) => void): void;
+}
+
+/** The clients of a seed. */
+export interface Clientele {
+  /** Whether each client uses the library, in the order of the clients. */
+  readonly usesLibrary: readonly boolean[];
+  /** The number of clients that only watch keys. */
+  readonly onlookers: number;
+  /** The number of clients that use the Redis protocol. */
+  readonly redisClients: number;
+  /** The number of clients that work off a stream over the Redis protocol. */
+  readonly redisWorkers: number;
+  /** The number of clients that compete for the same lock. */
+  readonly rivals: number;
+  /** The requests of the bare clients. */
+  readonly habits: Habits;
+  /** Whether each client needs a token, which may be revoked. In that case all are bare clients. */
+  readonly usesTokens: boolean;
+}
+
+/** About every second seed has one such client. More of them would make runs noticeably slower. */
+const LIBRARY_CHANCE = 1 / 6;
+const TOKENS_CHANCE = 0.15;
+/** On average values are half as long, so that 2,000 of them make a snapshot of five chunks. */
+const PIPED_BYTES_MAX = 1024;
+
+export function drawClientele(seed: number, clients: number): Clientele {
+  const random = fork(seed, "clientele");
+  const store = fork(seed, "store clients");
+  const contention = fork(seed, "rivals");
+  const usesTokens = chance(fork(seed, "tokens"), TOKENS_CHANCE);
+  return {
+    usesTokens,
+    habits: {
+      lists: pick(random, [0, 0.1, 0.3]),
+      store: pick(store, [0.2, 0.4, 0.6, 0.8]),
+      collections: pick(fork(seed, "collections"), [0, 0.1, 0.3, 0.6]),
+    },
+    usesLibrary: Array.from(
+      { length: clients },
+      () => chance(random, LIBRARY_CHANCE) && !usesTokens,
+    ),
+    onlookers: pick(store, [1, 1, 3]),
+    redisClients: usesTokens ? 0 : pick(fork(seed, "redis clients"), [0, 0, 1, 3]),
+    redisWorkers: usesTokens ? 0 : pick(fork(seed, "redis workers"), [0, 0, 2, 4]),
+    rivals: pick(contention, [0, 0, 3]),
+  };
+}
+
+/** Returns bare clients only, which neither list keys nor use transactions. */
+export function plainClientele(clients: number): Clientele {
+  return {
+    usesTokens: false,
+    habits: { lists: 0, store: 0, collections: 0 },
+    usesLibrary: Array.from({ length: clients }, () => false),
+    onlookers: 0,
+    redisClients: 0,
+    redisWorkers: 0,
+    rivals: 0,
+  };
+}
+
+export function createClients(
+  cluster: Cluster,
+  manners: Manners,
+  clientele: Clientele,
+): readonly Client[] {
+  const { usesLibrary, habits, onlookers, redisClients, redisWorkers, rivals, usesTokens } =
+    clientele;
+  const front = usesLibrary.includes(true) ? new HttpFront(cluster) : undefined;
+  cluster.usesTokens = usesTokens;
+  const pipedKeys = usesTokens ? 0 : cluster.shape.pipedKeys;
+  const pipeId = usesLibrary.length + 1;
+  const pipes =
+    pipedKeys === 0 ? [] : [new PipeClient(pipeId, cluster, pipedKeys, PIPED_BYTES_MAX)];
+  const others = usesLibrary.map((isUser, at): Client => {
+    const id = at + 1;
+    return isUser && front !== undefined
+      ? new LibraryClient(id, cluster, front)
+      : new BareClient(id, cluster, manners, habits);
+  });
+  const hubs = new WatchHubs();
+  const watching = Array.from(
+    { length: onlookers },
+    (_, at) => new Onlooker(pipeId + 1 + at, cluster, hubs),
+  );
+  const firstId = pipeId + 1 + onlookers;
+  const redis = Array.from(
+    { length: redisClients },
+    (_, at) => new RedisClient(firstId + at, cluster),
+  );
+  const contenders = Array.from(
+    { length: rivals },
+    (_, at) => new Rival(firstId + redisClients + at, cluster),
+  );
+  const workers = Array.from(
+    { length: redisWorkers },
+    (_, at) => new RedisWorker(firstId + redisClients + rivals + 1 + at, cluster),
+  );
+  const writers = [...others, ...contenders].map(({ id }) => id);
+  const officeId = firstId + redisClients + rivals;
+  const offices = usesTokens ? [new TokenOffice(officeId, cluster, writers)] : [];
+  return [...others, ...pipes, ...watching, ...redis, ...contenders, ...offices, ...workers];
+}

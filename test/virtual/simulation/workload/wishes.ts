@@ -1,0 +1,29 @@
+/** Requests that all kinds of clients use. */
+import type { SeededRandom } from "../../../../raft/index.ts";
+import type { PlainCondition } from "../../../../server/kv/index.ts";
+import { pick } from "../environment/chance.ts";
+
+export const NO_CONDITION: PlainCondition = { kind: "none" };
+
+/** A condition on a revision has one that is or recently was the latest. */
+export function drawCondition(random: SeededRandom, seenRevision: number): PlainCondition {
+  const revision = Math.max(1, seenRevision - random.below(3));
+  return pick<PlainCondition>(random, [
+    NO_CONDITION,
+    NO_CONDITION,
+    NO_CONDITION,
+    { kind: "exists" },
+    { kind: "absent" },
+    { kind: "revision", revision },
+  ]);
+}
+
+/** Returns the `count`th value of a client. All values are different. */
+export function drawValue(
+  random: SeededRandom,
+  client: number,
+  count: number,
+  bytesMax: number,
+): string {
+  return `${client}/${count} `.padEnd(random.below(bytesMax + 1), ".");
+}

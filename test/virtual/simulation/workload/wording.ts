@@ -1,0 +1,154 @@
+/** Operations and compares as in the log, but with strings instead of bytes. */
+import { unreachable } from "../../../../raft/index.ts";
+import type { ElementPick } from "../../../../server/kv/command/collection-operation.ts";
+import type {
+  Keys,
+  NestedOperation,
+  NestedTransaction,
+} from "../../../../server/kv/command/nested-transaction.ts";
+import type {
+  Compare,
+  LockGuard,
+  Operation,
+  Range,
+  Run,
+  Step,
+  Transaction,
+} from "../../../../server/kv/command/operation.ts";
+import type { StreamChange } from "../../../../server/kv/command/stream-operation.ts";
+import { type ByteRange, textOf } from "../../../../server/kv/store/byte-range.ts";
+
+export function transactionOf(transaction: Transaction): Transaction<string> {
+  return {
+    compares: transaction.compares.map(compareOf),
+    whenMet: transaction.whenMet.map(operationOf),
+    otherwise: transaction.otherwise.map(operationOf),
+  };
+}
+
+export function nestedOf(transaction: NestedTransaction): NestedTransaction<string> {
+  return {
+    compares: transaction.compares.map((compare) =>
+      compare.target === "value"
+        ? { ...compare, keys: keysOf(compare.keys), operand: textOf(compare.operand) }
+        : { ...compare, keys: keysOf(compare.keys) },
+    ),
+    whenMet: transaction.whenMet.map(partOf),
+    otherwise: transaction.otherwise.map(partOf),
+  };
+}
+
+function partOf(operation: NestedOperation): NestedOperation<string> {
+  switch (operation.kind) {
+    case "put": {
+      const value = operation.value === undefined ? undefined : textOf(operation.value);
+      return { ...operation, key: textOf(operation.key), value };
+    }
+    case "delete":
+    case "read":
+      return { ...operation, keys: keysOf(operation.keys) };
+    case "transaction":
+      return { kind: operation.kind, transaction: nestedOf(operation.transaction) };
+    default:
+      return unreachable(operation);
+  }
+}
+
+function keysOf(keys: Keys): Keys<string> {
+  return "key" in keys ? { key: textOf(keys.key) } : spanOf(keys);
+}
+
+export function runOf(run: Run): Run<string> {
+  return run.map((part) =>
+    part.kind === "block"
+      ? { ...part, compares: part.compares.map(compareOf), steps: part.steps.map(stepOf) }
+      : stepOf(part),
+  );
+}
+
+function stepOf(step: Step): Step<string> {
+  return step.kind === "operation"
+    ? { kind: step.kind, operation: operationOf(step.operation) }
+    : { kind: step.kind, transaction: transactionOf(step.transaction) };
+}
+
+export function operationOf(operation: Operation): Operation<string> {
+  switch (operation.kind) {
+    case "put":
+    case "append":
+    case "set-range":
+      return { ...operation, key: textOf(operation.key), value: textOf(operation.value) };
+    case "delete":
+    case "get":
+    case "add":
+    case "set-bit":
+    case "set-expiry":
+    case "describe":
+      return { ...operation, key: textOf(operation.key) };
+    case "add-decimal":
+      return { ...operation, key: textOf(operation.key), by: textOf(operation.by) };
+    case "copy":
+    case "rename":
+      return { ...operation, key: textOf(operation.key), to: textOf(operation.to) };
+    case "delete-range":
+    case "range":
+      return { ...operation, ...spanOf(operation) };
+    case "change-stream":
+      return { ...operation, key: textOf(operation.key), change: changeOf(operation.change) };
+    case "push":
+      return { ...operation, key: textOf(operation.key), values: operation.values.map(textOf) };
+    case "take":
+      return { ...operation, key: textOf(operation.key), pick: ranksOf(operation.pick) };
+    case "elements":
+    case "rank":
+    case "set-elements":
+    case "add-to-element":
+    case "move-item":
+    case "set-item":
+    case "insert-item":
+    case "remove-items":
+    case "trim":
+    case "read-stream":
+      throw new Error(`the clients with a protocol do not ask to ${operation.kind}`);
+    default:
+      return unreachable(operation);
+  }
+}
+
+function ranksOf(pick: ElementPick<ByteRange>): ElementPick<string> {
+  if (pick.by !== "rank") throw new Error("the clients with a protocol take from the ends");
+  return pick;
+}
+
+function changeOf(change: StreamChange<ByteRange>): StreamChange<string> {
+  if (change.does === "add") return { ...change, value: textOf(change.value) };
+  if (!("group" in change)) return change;
+  const group = textOf(change.group);
+  return "consumer" in change
+    ? { ...change, group, consumer: textOf(change.consumer) }
+    : { ...change, group };
+}
+
+export function guardOf(lock: LockGuard | undefined): LockGuard<string> | undefined {
+  return lock === undefined ? undefined : { name: textOf(lock.name), token: lock.token };
+}
+
+function compareOf(compare: Compare): Compare<string> {
+  switch (compare.kind) {
+    case "revision":
+    case "create-revision":
+    case "version":
+    case "exists":
+      return { ...compare, key: textOf(compare.key) };
+    case "value":
+      return { ...compare, key: textOf(compare.key), operand: textOf(compare.operand) };
+    case "unchanged-since":
+      return { ...compare, ...spanOf(compare) };
+    default:
+      return unreachable(compare);
+  }
+}
+
+function spanOf({ start, end }: Range<ByteRange>): Range<string> {
+  return { start: textOf(start), end: end === undefined ? undefined : textOf(end) };
+}
