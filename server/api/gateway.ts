@@ -6,12 +6,8 @@
  * operation below this line.
  */
 import type { LogIndex, Member, Role } from "../../raft/index.ts";
-import type { HandOver } from "../kv/coordination/coordinator.ts";
-import type { StateHash } from "../kv/snapshot/state-hash.ts";
-import type { KvReader } from "../kv/store/reader.ts";
-import type { Clocks } from "../kv/text/value.ts";
-import type { AppliedEntries } from "../replica/applied-entries.ts";
-import type { MemberAnswer, MemberQuestion } from "../replica/members/talk.ts";
+import type { Clocks, HandOver, KvReader, StateHash } from "../kv/index.ts";
+import type { AppliedEntries, MemberAnswer, MemberQuestion, StartDoubt } from "../replica/index.ts";
 import type {
   Milestones,
   ReadOutcome,
@@ -19,7 +15,6 @@ import type {
   WaitingUpgrade,
   WriteOutcome,
 } from "../replica/outcome.ts";
-import type { StartDoubt } from "../replica/start-doubt.ts";
 import type { Need } from "./access/principal.ts";
 
 /**

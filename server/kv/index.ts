@@ -113,6 +113,7 @@ export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
 export { rightsOf } from "./operations/table.ts";
 export { StateQuota } from "./quota.ts";
+export { ARCHIVE_TYPE, archiveOf, describeArchive } from "./snapshot/archive.ts";
 export { decodeSummary, type StateSummary } from "./snapshot/snapshot-format.ts";
 export { HASH_VERSION, type StateHash } from "./snapshot/state-hash.ts";
 export {

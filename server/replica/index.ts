@@ -3,6 +3,7 @@ export { AcceptedCallers } from "./accepted-callers.ts";
 export type { AppliedEntries } from "./applied-entries.ts";
 export type { Call, CallRunner, CallsRun } from "./calls.ts";
 export { LEAVING_ELECTION_TIMEOUTS } from "./ending.ts";
+export { formatInvitation } from "./members/invitation.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
 export type { MembershipOutcome } from "./membership-changes.ts";

@@ -3,7 +3,7 @@
  * is a KvResult.
  */
 import type { Member } from "../../raft/index.ts";
-import type { KvResult } from "../kv/answers/result.ts";
+import type { KvResult } from "../kv/index.ts";
 
 /** Why a request was certainly not executed; it can safely be repeated. */
 export type Refusal =

@@ -3,8 +3,7 @@
  * other messages between replicas. Types only.
  */
 import type { Entry, Envelope, LogIndex } from "../../../raft/index.ts";
-import type { KvResult } from "../../kv/answers/result.ts";
-import type { StateHash } from "../../kv/snapshot/state-hash.ts";
+import type { KvResult, StateHash } from "../../kv/index.ts";
 import type { WriteOutcome } from "../outcome.ts";
 
 /**

@@ -4,7 +4,7 @@
  */
 import type { Envelope, Member } from "../../../raft/index.ts";
 import type { ReceivedSnapshot, SnapshotSource } from "../../../storage/index.ts";
-import type { KvResult } from "../../kv/answers/result.ts";
+import type { KvResult } from "../../kv/index.ts";
 import type { Forward, ForwardResults, PeerMessage, ReplicaMessage } from "./peer-message.ts";
 
 /** The facts about another member from its handshake. */

@@ -1,6 +1,6 @@
 /**
- * The rules for imports. Other folders may only import a folder's `index.ts`. Production code must
- * not import test support, and every production file must be reachable from an entry.
+ * The rules for imports, as ARCHITECTURE.md states them under "Folders". Production code must not
+ * import test support, and every production file must be reachable from an entry.
  */
 import { posix } from "node:path";
 import { codeOf, importsOf } from "./scan.ts";
@@ -38,6 +38,17 @@ const ROOMS: readonly (readonly [name: string, packages: readonly string[]])[] =
   ["server/replica", ["@hono/node-server", "hono", "zod"]],
   ["server/api", ["@hono/node-server", "hono", "prom-client", "zod"]],
   ["server/node", ["@aws-sdk/client-s3", "hono", "zod"]],
+];
+
+/** The files of server/kv and server/replica that the layers above them may import. */
+const ROOM_DOORS: readonly string[] = [
+  "server/kv/index.ts",
+  "server/kv/utf8.ts",
+  // The bundle of `raft-kv/peer` needs this codec, and would get the whole store with index.ts.
+  "server/kv/answers/result-codec.ts",
+  "server/replica/index.ts",
+  "server/replica/outcome.ts",
+  "server/replica/peer/index.ts",
 ];
 
 function serverRules(): readonly (readonly [string, FolderRule])[] {
@@ -194,8 +205,14 @@ function relativeProblem(path: string, specifier: string, rule: FolderRule): str
 
 function roomProblem(path: string, target: string): string | undefined {
   const heightOf = (file: string) => ROOMS.findIndex(([name]) => name === folderOf(file));
-  if (isTestSupport(path) || heightOf(target) <= heightOf(path)) return undefined;
-  return `${folderOf(path)}/ may not import ${target}, which stands above it`;
+  const [from, to] = [folderOf(path), folderOf(target)];
+  if (isTestSupport(path) || from === to) return undefined;
+  if (heightOf(target) > heightOf(path)) {
+    return `${from}/ may not import ${target}, which stands above it`;
+  }
+  // server/node assembles the parts, and its small commands must not load whole folders.
+  const isOpen = from === "server/node" || to === "server/platform" || ROOM_DOORS.includes(target);
+  return isOpen ? undefined : `${from}/ may not reach into ${target}`;
 }
 
 function nodeProblem(path: string, specifier: string, rule: FolderRule): string | undefined {

@@ -6,8 +6,14 @@
  * - It is abandoned after an hour, or if the history that it needs exceeds its limit.
  */
 import type { Clock } from "../../../../raft/index.ts";
-import { decodeSummary, type HeldState, type KvReader } from "../../../kv/index.ts";
-import { ARCHIVE_TYPE, archiveOf, describeArchive } from "../../../kv/snapshot/archive.ts";
+import {
+  ARCHIVE_TYPE,
+  archiveOf,
+  decodeSummary,
+  describeArchive,
+  type HeldState,
+  type KvReader,
+} from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
 import { parseQuery } from "../request/query.ts";

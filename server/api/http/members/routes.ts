@@ -4,7 +4,7 @@
  */
 
 import type { MemberAnswer, MemberWish } from "../../../replica/index.ts";
-import { formatInvitation } from "../../../replica/members/invitation.ts";
+import { formatInvitation } from "../../../replica/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { nothing } from "../coordination/bodies.ts";
 import { parseForward, withFields } from "../coordination/call.ts";
