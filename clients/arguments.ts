@@ -3,16 +3,17 @@
  * refuses them by name before anything is sent: a condition with a typing error would otherwise be
  * missing, and the write would succeed. Values with only one possible meaning are converted.
  */
-import type { BackupOptions } from "./backup.ts";
+import { isBytes, shown } from "./any-value.ts";
 import { A_DURATION, durationMs } from "./duration.ts";
 import { InvalidArgumentError } from "./errors.ts";
-import type { ExportOptions } from "./export-lines.ts";
-import type { ImportOptions } from "./import/import-lines.ts";
 import type {
   AnyCondition,
+  BackupOptions,
   CallOptions,
+  ExportOptions,
   GuardedOptions,
   HistoryOptions,
+  ImportOptions,
   KvClientOptions,
   LeaseOptions,
   ListOptions,
@@ -22,11 +23,11 @@ import type {
   ReadOptions,
   StatusOptions,
   UpdateOptions,
+  WatchOptions,
   WriteOptions,
 } from "./options.ts";
 import { calledHere, isMisspelled, isNoWish, OF_RANGES, withoutAnswer } from "./passed-over.ts";
 import type { RetryOptions } from "./retry.ts";
-import type { WatchOptions } from "./watch.ts";
 
 interface Rule {
   /** The expected value, to follow "must be". */
@@ -306,18 +307,4 @@ export function refuseValue(value: unknown): never {
   throw new InvalidArgumentError(
     `a value must be a string or a Uint8Array, not ${shown(value)}; ${advice}`,
   );
-}
-
-/** Recognises arrays of another realm, too, such as a frame of a page or a test runner. */
-export function isBytes(value: unknown): value is Uint8Array {
-  return Object.prototype.toString.call(value) === "[object Uint8Array]";
-}
-
-/** Returns a short text for an error message, safe for a terminal. */
-export function shown(value: unknown): string {
-  if (typeof value === "string") return JSON.stringify(value.slice(0, 40));
-  if (typeof value === "object" && value !== null) return value.constructor?.name ?? "an object";
-  // The text of a function is its source, or whatever it converts itself to.
-  if (typeof value === "function") return "a function";
-  return String(value);
 }

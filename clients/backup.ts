@@ -3,13 +3,8 @@ import type { ClusterCaller } from "./caller.ts";
 import { API_PREFIX } from "./contract.ts";
 import { ConnectionError, UnexpectedResponseError } from "./errors.ts";
 import { withQuery } from "./key.ts";
-import type { CallOptions } from "./options.ts";
+import type { BackupOptions, CallOptions } from "./options.ts";
 import { readWithin } from "./read-within.ts";
-
-export interface BackupOptions extends CallOptions {
-  /** `stale` returns what the node has; a survivor supports nothing else. */
-  readonly consistency?: "linearizable" | "stale" | undefined;
-}
 
 /** Rejects if the connection is lost, because another node cannot continue the backup. */
 export async function* downloadBackup(

@@ -10,20 +10,11 @@ import { decode, decodeKey } from "./decode.ts";
 import { CompactedError, InvalidArgumentError, UnexpectedResponseError } from "./errors.ts";
 import type { StreamReader } from "./http-try.ts";
 import { afterKey, type Key, KV_PATH, keyBytes, withQuery } from "./key.ts";
-import type { CallOptions, ListOptions, Range } from "./options.ts";
+import type { ExportOptions, ListOptions, Range } from "./options.ts";
 import { readWithin } from "./read-within.ts";
 import { decimal } from "./request-options.ts";
 import { object } from "./schema.ts";
 import { countCollections } from "./strings-only.ts";
-
-export interface ExportOptions extends CallOptions, Range {
-  /** The revision to export; the current one by default. */
-  readonly revision?: number | undefined;
-  /** Begins after this key, to continue an export that ended early. */
-  readonly after?: Key | undefined;
-  /** Leaves out hashes, lists and sets. Otherwise, a range that has some is refused. */
-  readonly stringsOnly?: boolean | undefined;
-}
 
 interface Lines {
   /** Complete lines with their line ends. */

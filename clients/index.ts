@@ -4,7 +4,6 @@
  */
 export type { BackupTold } from "./access-contract.ts";
 export type { Admin, TokenWanted } from "./admin.ts";
-export type { BackupOptions } from "./backup.ts";
 export { type ClientClock, systemClock } from "./clock.ts";
 export type { Collection, Item } from "./collection.ts";
 export type { ImportProgress } from "./compatible-types.ts";
@@ -37,10 +36,9 @@ export {
   TimeoutError,
   UnexpectedResponseError,
 } from "./errors.ts";
-export type { ExportedLines, ExportOptions } from "./export-lines.ts";
+export type { ExportedLines } from "./export-lines.ts";
 export type { Finding } from "./findings.ts";
 export type { Fetch, FetchInit, FetchResponse } from "./http-try.ts";
-export type { ImportOptions } from "./import/import-lines.ts";
 export type { Key } from "./key.ts";
 export { KvClient } from "./kv-client.ts";
 export type { Lease, Lock } from "./lock.ts";
@@ -52,9 +50,7 @@ export type {
 } from "./member-contract.ts";
 export type { MemberAddresses, MemberOptions, Members, NewMember } from "./members.ts";
 export type * from "./options.ts";
-export type { Value } from "./request-json.ts";
 export type { RetryOptions, RetryPolicy } from "./retry.ts";
 export type { StandardSchema } from "./standard-schema.ts";
 export type { Committed, Done, DoneElse, Transaction } from "./transaction.ts";
-export type { WatchEvent, WatchOptions } from "./watch.ts";
-export type { WatchedChange } from "./watch-message.ts";
+export type { WatchEvent, WatchedChange } from "./watch-message.ts";

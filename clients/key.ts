@@ -4,7 +4,7 @@
  * percent-encoded, except the slash. If a URL would drop or resolve a segment of the key, the key
  * is sent in the query instead.
  */
-import { isBytes, shown } from "./arguments.ts";
+import { isBytes, shown } from "./any-value.ts";
 import { API_PREFIX, LIMITS } from "./contract.ts";
 import { InvalidArgumentError } from "./errors.ts";
 

@@ -42,7 +42,7 @@ import {
   STATUS,
   UPDATE,
 } from "./arguments.ts";
-import { type BackupOptions, downloadBackup, downloadJournal } from "./backup.ts";
+import { downloadBackup, downloadJournal } from "./backup.ts";
 import { ClusterCaller } from "./caller.ts";
 import { systemClock } from "./clock.ts";
 import { Collection } from "./collection.ts";
@@ -59,23 +59,26 @@ import { Counter } from "./counter.ts";
 import { decode, decodeConditionFailed, decodeEntry, decodePrevious } from "./decode.ts";
 import type { Entry } from "./entry.ts";
 import { InvalidArgumentError } from "./errors.ts";
-import type { ExportedLines, ExportOptions } from "./export-lines.ts";
+import type { ExportedLines } from "./export-lines.ts";
 import { type Finding, findingsSchema } from "./findings.ts";
-import type { ImportOptions, ImportProgress } from "./import/import-lines.ts";
+import type { ImportProgress } from "./import/import-lines.ts";
 import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "./key.ts";
 import { countKeys, listEntries, listKeys, listVersions, rangeOf, scan } from "./listing.ts";
 import { acquireLock, type Holding, type Lease, type Lock, openLease } from "./lock.ts";
 import { Members } from "./members.ts";
 import type {
   AnyCondition,
+  BackupOptions,
   CallOptions,
   Change,
   Condition,
   ConditionFailed,
   Deleted,
+  ExportOptions,
   GuardedOptions,
   History,
   HistoryOptions,
+  ImportOptions,
   KvClientOptions,
   LeaseOptions,
   ListOptions,
@@ -89,10 +92,11 @@ import type {
   ScanOptions,
   StatusOptions,
   UpdateOptions,
+  Value,
+  WatchOptions,
   WriteOptions,
   Written,
 } from "./options.ts";
-import type { Value } from "./request-json.ts";
 import {
   conditionHeaders,
   listParameters,
@@ -103,17 +107,12 @@ import {
 import type { StandardSchema } from "./standard-schema.ts";
 import { countCollections, requireNoCollection } from "./strings-only.ts";
 import { Transaction } from "./transaction.ts";
-import { toBody, toJson } from "./value-body.ts";
-import { type WatchEvent, type WatchOptions, watch } from "./watch.ts";
+import { CONTENT_TYPES, toBody, toJson } from "./value-body.ts";
+import { watch } from "./watch.ts";
+import type { WatchEvent } from "./watch-message.ts";
 import { whereabouts } from "./whereabouts.ts";
 
 type JsonOptions = Omit<PutOptions, "type">;
-
-const CONTENT_TYPES = {
-  text: "text/plain; charset=utf-8",
-  json: "application/json",
-  binary: "application/octet-stream",
-} as const;
 
 export class KvClient {
   readonly #caller: ClusterCaller;

@@ -1,5 +1,6 @@
 /** Reads several records: pages of a range, scans over all pages, and the versions of a key. */
-import { HISTORY, isBytes, LIST } from "./arguments.ts";
+import { isBytes } from "./any-value.ts";
+import { HISTORY, LIST } from "./arguments.ts";
 import type { ClusterCaller } from "./caller.ts";
 import {
   countResponseSchema,

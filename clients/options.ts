@@ -4,8 +4,9 @@ import type { Duration } from "./duration.ts";
 import type { Entry, Version } from "./entry.ts";
 import type { Fetch } from "./http-try.ts";
 import type { Key } from "./key.ts";
-import type { Value } from "./request-json.ts";
 import type { RetryOptions } from "./retry.ts";
+
+export type Value = string | Uint8Array;
 
 export interface KvClientOptions {
   /** One or several addresses, `http://host:port` or `host:port`; commas can separate them. */
@@ -241,4 +242,50 @@ export interface History {
 export interface StatusOptions extends CallOptions {
   /** The node to ask; any node by default. */
   readonly endpoint?: string | undefined;
+}
+
+export interface WatchOptions extends Range {
+  /** Single keys, in addition to or instead of a range. */
+  readonly keys?: readonly Key[] | undefined;
+  /** Begins after this revision; by default after the call. */
+  readonly from?: number | undefined;
+  /** Sends the existing records first. */
+  readonly snapshot?: boolean | undefined;
+  /** Adds the record that each change replaced. */
+  readonly previous?: boolean | undefined;
+  readonly types?: "put" | "delete" | undefined;
+  /** Ends the watch with an AbortedError. Leaving the loop ends it, too. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface BackupOptions extends CallOptions {
+  /** `stale` returns what the node has; a survivor supports nothing else. */
+  readonly consistency?: "linearizable" | "stale" | undefined;
+}
+
+export interface ExportOptions extends CallOptions, Range {
+  /** The revision to export; the current one by default. */
+  readonly revision?: number | undefined;
+  /** Begins after this key, to continue an export that ended early. */
+  readonly after?: Key | undefined;
+  /** Leaves out hashes, lists and sets. Otherwise, a range that has some is refused. */
+  readonly stringsOnly?: boolean | undefined;
+}
+
+export interface ImportOptions extends GuardedOptions {
+  /**
+   * What to do if a key exists. "refuse" (the default): the batch is not written, and the import
+   * ends. "skip": the key is not changed.
+   */
+  readonly existing?: "refuse" | "skip" | "overwrite" | undefined;
+  /**
+   * Does not pause between batches, which takes half the time, for a cluster that nobody else uses.
+   */
+  readonly fast?: boolean | undefined;
+  /** Skips the lines before this one, or the records of an array. The first has number 1. */
+  readonly fromLine?: number | undefined;
+  /** Skips hashes, lists and other types in a snapshot of Redis, which are refused otherwise. */
+  readonly stringsOnly?: boolean | undefined;
+  /** Imports only this database of a snapshot of Redis. Several are refused otherwise. */
+  readonly database?: number | undefined;
 }

@@ -1,10 +1,9 @@
 /** Encodes keys, ranges and values as members of a JSON object, in the format of POST /v1/txn. */
-import { isBytes, refuseValue } from "./arguments.ts";
+import { isBytes } from "./any-value.ts";
+import { refuseValue } from "./arguments.ts";
 import { InvalidArgumentError } from "./errors.ts";
 import { type Key, keyBytes, wellFormed } from "./key.ts";
-import type { PutOptions, Range } from "./options.ts";
-
-export type Value = string | Uint8Array;
+import type { PutOptions, Range, Value } from "./options.ts";
 
 export function keyMember(key: Key): string {
   if (typeof key === "string") return `"key":${JSON.stringify(wellFormed(key))}`;

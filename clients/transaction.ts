@@ -25,8 +25,8 @@ import { decode, decodeEntry } from "./decode.ts";
 import type { Entry } from "./entry.ts";
 import { UnexpectedResponseError } from "./errors.ts";
 import type { Key } from "./key.ts";
-import type { GuardedOptions, PutOptions, Range } from "./options.ts";
-import { keyMember, rangeMembers, type Value, valueMembers } from "./request-json.ts";
+import type { GuardedOptions, PutOptions, Range, Value } from "./options.ts";
+import { keyMember, rangeMembers, valueMembers } from "./request-json.ts";
 import { inMs } from "./request-options.ts";
 import { listOf, nullable, object, oneOf, type Schema, whole } from "./schema.ts";
 

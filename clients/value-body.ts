@@ -1,9 +1,16 @@
 /** Converts the value of a write to the bytes or the text to send. */
-import { isBytes, refuseValue, shown } from "./arguments.ts";
+import { isBytes, shown } from "./any-value.ts";
+import { refuseValue } from "./arguments.ts";
 import { InvalidArgumentError } from "./errors.ts";
 import type { Body } from "./http-try.ts";
 import { wellFormed } from "./key.ts";
-import type { Value } from "./request-json.ts";
+import type { Value } from "./options.ts";
+
+export const CONTENT_TYPES = {
+  text: "text/plain; charset=utf-8",
+  json: "application/json",
+  binary: "application/octet-stream",
+} as const;
 
 /** Copies bytes, since the caller may reuse the buffer while the write is retried. */
 export function toBody(value: Value): Body {

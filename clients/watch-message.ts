@@ -47,3 +47,20 @@ function decodeChange(change: ChangeMessage["changes"][number], revision: number
   const record = { ...change, type: change.valueType, revision: change.revision ?? revision };
   return { type: "put", key, entry: decodeEntry(record), ...before };
 }
+
+export type WatchEvent =
+  | {
+      readonly kind: "change";
+      readonly revision: number;
+      /** The time on the leader's clock; undefined if unknown. */
+      readonly time: number | undefined;
+      readonly changes: readonly WatchedChange[];
+    }
+  /** Some of the existing records, as they were at `revision`. */
+  | { readonly kind: "snapshot"; readonly revision: number; readonly entries: readonly Entry[] }
+  /** All records that existed when the watch began have been sent. */
+  | { readonly kind: "synced"; readonly revision: number }
+  /**
+   * Changes are missing, or a snapshot was interrupted: discard everything, a new snapshot follows.
+   */
+  | { readonly kind: "reset" };

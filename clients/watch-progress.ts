@@ -4,8 +4,9 @@ import { decode } from "./decode.ts";
 import { CompactedError } from "./errors.ts";
 import { readEvents, type ServerEvent } from "./event-reader.ts";
 import type { StreamReader } from "./http-try.ts";
+import type { WatchOptions } from "./options.ts";
 import { object, optional, whole } from "./schema.ts";
-import type { WatchEvent, WatchOptions } from "./watch.ts";
+import type { WatchEvent } from "./watch-message.ts";
 import { decodeMessage, type WatchedChange } from "./watch-message.ts";
 
 const revisionSchema = object({ revision: whole });

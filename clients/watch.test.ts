@@ -4,10 +4,11 @@ import { CLUSTER_HEADER } from "./contract.ts";
 import { AbortedError, ClientClosedError, CompactedError } from "./errors.ts";
 import type { Fetch, StreamReader } from "./http-try.ts";
 import { KvClient } from "./kv-client.ts";
+import type { WatchOptions } from "./options.ts";
 import { FakeClock } from "./testing/fake-clock.ts";
 import { FakeCluster, failure } from "./testing/fake-cluster.ts";
 import { harness, rejection } from "./testing/harness.ts";
-import type { WatchEvent, WatchOptions } from "./watch.ts";
+import type { WatchEvent } from "./watch-message.ts";
 
 /** The events on a connection, which then ends or hangs. */
 interface Script {

@@ -9,44 +9,12 @@ import { onAbort } from "./aborts.ts";
 import { WATCH } from "./arguments.ts";
 import type { ClusterCaller } from "./caller.ts";
 import { API_PREFIX } from "./contract.ts";
-import type { Entry } from "./entry.ts";
 import { ClientClosedError, RefusedError } from "./errors.ts";
-import { type Key, type QueryParameters, withQuery } from "./key.ts";
-import type { Range } from "./options.ts";
+import { type QueryParameters, withQuery } from "./key.ts";
+import type { WatchOptions } from "./options.ts";
 import { decimal } from "./request-options.ts";
-import type { WatchedChange } from "./watch-message.ts";
+import type { WatchEvent } from "./watch-message.ts";
 import type { Progress } from "./watch-progress.ts";
-
-export interface WatchOptions extends Range {
-  /** Single keys, in addition to or instead of a range. */
-  readonly keys?: readonly Key[] | undefined;
-  /** Begins after this revision; by default after the call. */
-  readonly from?: number | undefined;
-  /** Sends the existing records first. */
-  readonly snapshot?: boolean | undefined;
-  /** Adds the record that each change replaced. */
-  readonly previous?: boolean | undefined;
-  readonly types?: "put" | "delete" | undefined;
-  /** Ends the watch with an AbortedError. Leaving the loop ends it, too. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-export type WatchEvent =
-  | {
-      readonly kind: "change";
-      readonly revision: number;
-      /** The time on the leader's clock; undefined if unknown. */
-      readonly time: number | undefined;
-      readonly changes: readonly WatchedChange[];
-    }
-  /** Some of the existing records, as they were at `revision`. */
-  | { readonly kind: "snapshot"; readonly revision: number; readonly entries: readonly Entry[] }
-  /** All records that existed when the watch began have been sent. */
-  | { readonly kind: "synced"; readonly revision: number }
-  /**
-   * Changes are missing, or a snapshot was interrupted: discard everything, a new snapshot follows.
-   */
-  | { readonly kind: "reset" };
 
 export async function* watch(
   caller: ClusterCaller,

@@ -6,8 +6,8 @@
  */
 import { UsageError } from "./arguments.ts";
 import { COMMANDS, isClientCommand } from "./commands.ts";
-import { type Context, EXIT } from "./context.ts";
-import { type Offer, offersFor } from "./offers.ts";
+import { type Context, EXIT, type Offer } from "./context.ts";
+import { offersFor } from "./offers.ts";
 import { write } from "./output.ts";
 
 const SCRIPTS = {

@@ -9,7 +9,6 @@ import { UsageError } from "./arguments.ts";
 import type { BackupFiles } from "./backup-port.ts";
 import type { DiagnosisPorts } from "./diagnosis.ts";
 import { jsonLine } from "./format.ts";
-import type { OtherCommand } from "./offers.ts";
 import { type OutputStream, write } from "./output.ts";
 import { asText, joined, shownInLines } from "./text.ts";
 
@@ -128,4 +127,15 @@ export async function readAll({ stdin }: ClientIo): Promise<string | Uint8Array>
     throw new UsageError("standard input is larger than the largest possible value");
   const bytes = joined(chunks);
   return asText(bytes) ?? bytes;
+}
+
+/** A word that can complete a command line. */
+export interface Offer {
+  readonly word: string;
+  readonly summary: string;
+}
+
+/** A command outside the client, such as `server`. */
+export interface OtherCommand extends Offer {
+  readonly options: readonly Offer[];
 }

@@ -4,8 +4,7 @@ import type { StatusResponse } from "../contract.ts";
 import type { DeletedVersion, Entry, Version } from "../entry.ts";
 import type { Key } from "../key.ts";
 import type { WaitingUpgrade } from "../member-contract.ts";
-import type { WatchEvent } from "../watch.ts";
-import type { WatchedChange } from "../watch-message.ts";
+import type { WatchEvent, WatchedChange } from "../watch-message.ts";
 import { shown, shownJson } from "./text.ts";
 
 export function entryLine(entry: Entry): string {

@@ -5,19 +5,10 @@
 import type { KvClient } from "../kv-client.ts";
 import type { OptionTexts } from "./commands.ts";
 import { COMMANDS, COMMON_OPTIONS, isClientCommand, namesOf, optionOf } from "./commands.ts";
+import type { Offer, OtherCommand } from "./context.ts";
 import { MEMBER_ACTIONS } from "./members.ts";
 import { shown, typedPrefix } from "./text.ts";
 import { FINISH } from "./upgrade.ts";
-
-export interface Offer {
-  readonly word: string;
-  readonly summary: string;
-}
-
-/** A command outside the client, such as `server`. */
-export interface OtherCommand extends Offer {
-  readonly options: readonly Offer[];
-}
 
 /** How to find keys, and the time limit. */
 export interface OfferContext {

@@ -13,34 +13,15 @@ import type {
   CallOptions,
   ConditionFailed,
   GuardedOptions,
+  ImportOptions,
   ListOptions,
   Page,
   PutOptions,
+  Value,
   Written,
 } from "../options.ts";
-import type { Value } from "../request-json.ts";
 import { readImport } from "./read-import.ts";
-import {
-  badPlace,
-  type ImportedRecord,
-  inOrder,
-  KeyExistsError,
-  type SnapshotSelection,
-} from "./record.ts";
-
-export interface ImportOptions extends GuardedOptions, SnapshotSelection {
-  /**
-   * What to do if a key exists. "refuse" (the default): the batch is not written, and the import
-   * ends. "skip": the key is not changed.
-   */
-  readonly existing?: "refuse" | "skip" | "overwrite" | undefined;
-  /**
-   * Does not pause between batches, which takes half the time, for a cluster that nobody else uses.
-   */
-  readonly fast?: boolean | undefined;
-  /** Skips the lines before this one, or the records of an array. The first has number 1. */
-  readonly fromLine?: number | undefined;
-}
+import { badPlace, type ImportedRecord, inOrder, KeyExistsError } from "./record.ts";
 
 /** Reported after each batch. */
 export interface ImportProgress {

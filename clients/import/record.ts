@@ -8,7 +8,8 @@ import { A_DURATION, durationMs } from "../duration.ts";
 import { fromBase64, toKey } from "../entry.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import { type Key, keyBytes } from "../key.ts";
-import { keyMember, type Value, valueMembers } from "../request-json.ts";
+import type { ImportOptions, Value } from "../options.ts";
+import { keyMember, valueMembers } from "../request-json.ts";
 
 /** The position of a record in its file. */
 export interface Place {
@@ -80,12 +81,7 @@ export const TAKE_SNAPSHOT = "take a snapshot of the server: redis-cli --rdb FIL
 export const ONE_DATABASE = "but raft-kv has only one";
 
 /** Which records of a Redis snapshot are imported. Undefined: all, or none if some cannot be. */
-export interface SnapshotSelection {
-  /** Skips hashes, lists and other types in a snapshot of Redis, which are refused otherwise. */
-  readonly stringsOnly?: boolean | undefined;
-  /** Imports only this database of a snapshot of Redis. Several are refused otherwise. */
-  readonly database?: number | undefined;
-}
+export type SnapshotSelection = Pick<ImportOptions, "stringsOnly" | "database">;
 
 export function invalid(why: string): never {
   throw new InvalidArgumentError(why);

@@ -5,8 +5,7 @@
 import { UsageError } from "../arguments.ts";
 import { COMMANDS, isClientCommand } from "../commands.ts";
 import { CLIENT_OFFERS } from "../completion.ts";
-import { type ClientIo, type Context, complain, EXIT } from "../context.ts";
-import type { Offer } from "../offers.ts";
+import { type ClientIo, type Context, complain, EXIT, type Offer } from "../context.ts";
 import { write } from "../output.ts";
 import { ROLES_LEGEND } from "./roles.ts";
 import { TRANSACTION_LINES, TypedTransaction } from "./transaction.ts";
