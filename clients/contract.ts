@@ -16,7 +16,7 @@ import {
   text,
   whole,
   wordLike,
-} from "./schema.ts";
+} from "./contract/schema.ts";
 
 export {
   type BackupInfo,
@@ -33,15 +33,15 @@ export {
   type TokenInfo,
   type TokenLimits,
   type TokenRole,
-} from "./access-contract.ts";
-export * from "./coordination-contract.ts";
-export { A_DURATION, durationMs, durationText } from "./duration.ts";
-export * from "./findings.ts";
-export * from "./insight-contract.ts";
-export * from "./member-contract.ts";
-export { isRefusedByFetch } from "./refused-ports.ts";
-export type { Schema } from "./schema.ts";
-export * from "./status-contract.ts";
+} from "./contract/access-contract.ts";
+export * from "./contract/coordination-contract.ts";
+export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";
+export * from "./contract/findings.ts";
+export * from "./contract/insight-contract.ts";
+export * from "./contract/member-contract.ts";
+export { isRefusedByFetch } from "./contract/refused-ports.ts";
+export type { Schema } from "./contract/schema.ts";
+export * from "./contract/status-contract.ts";
 
 export const API_PREFIX = "/v1";
 

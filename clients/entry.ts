@@ -1,6 +1,6 @@
 /** The records that the client returns, with typed values and decoded base64. */
 import type { KeyDeletion, KeyRecord } from "./contract.ts";
-import type { Key } from "./key.ts";
+import type { Key } from "./encoding/key.ts";
 
 interface EntryBase {
   /** A Uint8Array only if the key is not valid UTF-8. */

@@ -2,11 +2,27 @@
  * The main entry point of clients/, besides the contract. The command line is separate, because it
  * needs Node.js.
  */
-export type { BackupTold } from "./access-contract.ts";
-export type { Admin, TokenWanted } from "./admin.ts";
+
+export type { Admin, TokenWanted } from "./calls/admin.ts";
+export type { Collection, Item } from "./calls/collection.ts";
+export type { Counter } from "./calls/counter.ts";
+export type { ExportedLines } from "./calls/export-lines.ts";
+export type { Lease, Lock } from "./calls/lock.ts";
+export type { MemberAddresses, MemberOptions, Members, NewMember } from "./calls/members.ts";
+export type { StandardSchema } from "./calls/standard-schema.ts";
+export type { Committed, Done, DoneElse, Transaction } from "./calls/transaction.ts";
+export type { WatchEvent, WatchedChange } from "./calls/watch-message.ts";
 export { type ClientClock, systemClock } from "./clock.ts";
-export type { Collection, Item } from "./collection.ts";
 export type { ImportProgress } from "./compatible-types.ts";
+export type { BackupTold } from "./contract/access-contract.ts";
+export type { Duration } from "./contract/duration.ts";
+export type { Finding } from "./contract/findings.ts";
+export type {
+  ClusterMember,
+  MembersChangedResponse,
+  MembersResponse,
+  Quorum,
+} from "./contract/member-contract.ts";
 export type {
   BackupInfo,
   ClusterSettings,
@@ -19,8 +35,7 @@ export type {
   TokenInfo,
   TokenRole,
 } from "./contract.ts";
-export type { Counter } from "./counter.ts";
-export type { Duration } from "./duration.ts";
+export type { Key } from "./encoding/key.ts";
 export type { DeletedVersion, Entry, Version } from "./entry.ts";
 export {
   AbortedError,
@@ -36,21 +51,7 @@ export {
   TimeoutError,
   UnexpectedResponseError,
 } from "./errors.ts";
-export type { ExportedLines } from "./export-lines.ts";
-export type { Finding } from "./findings.ts";
-export type { Fetch, FetchInit, FetchResponse } from "./http-try.ts";
-export type { Key } from "./key.ts";
 export { KvClient } from "./kv-client.ts";
-export type { Lease, Lock } from "./lock.ts";
-export type {
-  ClusterMember,
-  MembersChangedResponse,
-  MembersResponse,
-  Quorum,
-} from "./member-contract.ts";
-export type { MemberAddresses, MemberOptions, Members, NewMember } from "./members.ts";
 export type * from "./options.ts";
-export type { RetryOptions, RetryPolicy } from "./retry.ts";
-export type { StandardSchema } from "./standard-schema.ts";
-export type { Committed, Done, DoneElse, Transaction } from "./transaction.ts";
-export type { WatchEvent, WatchedChange } from "./watch-message.ts";
+export type { Fetch, FetchInit, FetchResponse } from "./transport/http-try.ts";
+export type { RetryOptions, RetryPolicy } from "./transport/retry.ts";

@@ -24,7 +24,31 @@
  * tries, sessions or delays.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
-import { Admin } from "./admin.ts";
+import { Admin } from "./calls/admin.ts";
+import { downloadBackup, downloadJournal } from "./calls/backup.ts";
+import { Collection } from "./calls/collection.ts";
+import { Counter } from "./calls/counter.ts";
+import type { ExportedLines } from "./calls/export-lines.ts";
+import { countKeys, listEntries, listKeys, listVersions, rangeOf, scan } from "./calls/listing.ts";
+import { acquireLock, type Holding, type Lease, type Lock, openLease } from "./calls/lock.ts";
+import { Members } from "./calls/members.ts";
+import type { StandardSchema } from "./calls/standard-schema.ts";
+import { countCollections, requireNoCollection } from "./calls/strings-only.ts";
+import { Transaction } from "./calls/transaction.ts";
+import { watch } from "./calls/watch.ts";
+import type { WatchEvent } from "./calls/watch-message.ts";
+import { whereabouts } from "./calls/whereabouts.ts";
+import { systemClock } from "./clock.ts";
+import { type Finding, findingsSchema } from "./contract/findings.ts";
+import {
+  API_PREFIX,
+  deleteResponseSchema,
+  putResponseSchema,
+  recordSchema,
+  type StatusResponse,
+  statusResponseSchema,
+  transactionResponseSchema,
+} from "./contract.ts";
 import {
   BACKUP,
   CALL,
@@ -41,31 +65,20 @@ import {
   RETRY,
   STATUS,
   UPDATE,
-} from "./arguments.ts";
-import { downloadBackup, downloadJournal } from "./backup.ts";
-import { ClusterCaller } from "./caller.ts";
-import { systemClock } from "./clock.ts";
-import { Collection } from "./collection.ts";
+} from "./encoding/arguments.ts";
+import { decode, decodeConditionFailed, decodeEntry, decodePrevious } from "./encoding/decode.ts";
+import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "./encoding/key.ts";
 import {
-  API_PREFIX,
-  deleteResponseSchema,
-  putResponseSchema,
-  recordSchema,
-  type StatusResponse,
-  statusResponseSchema,
-  transactionResponseSchema,
-} from "./contract.ts";
-import { Counter } from "./counter.ts";
-import { decode, decodeConditionFailed, decodeEntry, decodePrevious } from "./decode.ts";
+  conditionHeaders,
+  listParameters,
+  putParameters,
+  readParameters,
+  writeParameters,
+} from "./encoding/request-options.ts";
+import { CONTENT_TYPES, toBody, toJson } from "./encoding/value-body.ts";
 import type { Entry } from "./entry.ts";
 import { InvalidArgumentError } from "./errors.ts";
-import type { ExportedLines } from "./export-lines.ts";
-import { type Finding, findingsSchema } from "./findings.ts";
 import type { ImportProgress } from "./import/import-lines.ts";
-import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "./key.ts";
-import { countKeys, listEntries, listKeys, listVersions, rangeOf, scan } from "./listing.ts";
-import { acquireLock, type Holding, type Lease, type Lock, openLease } from "./lock.ts";
-import { Members } from "./members.ts";
 import type {
   AnyCondition,
   BackupOptions,
@@ -97,20 +110,7 @@ import type {
   WriteOptions,
   Written,
 } from "./options.ts";
-import {
-  conditionHeaders,
-  listParameters,
-  putParameters,
-  readParameters,
-  writeParameters,
-} from "./request-options.ts";
-import type { StandardSchema } from "./standard-schema.ts";
-import { countCollections, requireNoCollection } from "./strings-only.ts";
-import { Transaction } from "./transaction.ts";
-import { CONTENT_TYPES, toBody, toJson } from "./value-body.ts";
-import { watch } from "./watch.ts";
-import type { WatchEvent } from "./watch-message.ts";
-import { whereabouts } from "./whereabouts.ts";
+import { ClusterCaller } from "./transport/caller.ts";
 
 type JsonOptions = Omit<PutOptions, "type">;
 
@@ -360,7 +360,7 @@ export class KvClient {
     const now = { limit: 1, timeoutMs, timeout, signal };
     const { revision = (await this.listKeys(now)).revision } = options;
     // Like an import: loaded when it is used.
-    const { exportLines } = await import("./export-lines.ts");
+    const { exportLines } = await import("./calls/export-lines.ts");
     yield* exportLines(this.#caller, revision, options);
   }
 

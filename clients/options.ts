@@ -1,10 +1,10 @@
 /** The arguments and results of the client's methods. Types only. */
 import type { ClientClock } from "./clock.ts";
-import type { Duration } from "./duration.ts";
+import type { Duration } from "./contract/duration.ts";
+import type { Key } from "./encoding/key.ts";
 import type { Entry, Version } from "./entry.ts";
-import type { Fetch } from "./http-try.ts";
-import type { Key } from "./key.ts";
-import type { RetryOptions } from "./retry.ts";
+import type { Fetch } from "./transport/http-try.ts";
+import type { RetryOptions } from "./transport/retry.ts";
 
 export type Value = string | Uint8Array;
 

@@ -3,7 +3,7 @@
  * tests that build another version of it.
  */
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
-import { basename, dirname, extname, join } from "node:path";
+import { basename, extname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -30,7 +30,7 @@ const partsApart = {
   setup({ onResolve }) {
     onResolve({ filter: /\.ts$/ }, ({ kind, path, importer }) => {
       // What the client loads late is for pages; here it is part of the file that has the client.
-      if (kind !== "dynamic-import" || dirname(importer) === CLIENT) return undefined;
+      if (kind !== "dynamic-import" || importer.startsWith(CLIENT)) return undefined;
       const part = basename(path, extname(path));
       if (!(part in PARTS)) throw new Error(`${path} is loaded when wanted, but is no part`);
       return { path: `./${part}.cjs`, external: true };

@@ -3,7 +3,7 @@
  * failed one leaves no files, and a schedule continues with the next one. The results are recorded
  * in the cluster.
  */
-import type { BackupTold } from "../access-contract.ts";
+import type { BackupTold } from "../contract/access-contract.ts";
 import { ConnectionError, KvClientError } from "../errors.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import type { BackupFiles, BackupPlace, BackupSummary, BackupWriter } from "./backup-port.ts";

@@ -2,6 +2,8 @@
  * The commands that move many records: export and import. They report their progress on standard
  * error, and how to continue if they end early.
  */
+
+import type { Key } from "../encoding/key.ts";
 import { CompactedError, InvalidArgumentError, KvClientError } from "../errors.ts";
 import { type ImportProgress, noProgress } from "../import/import-lines.ts";
 import { readImport } from "../import/read-import.ts";
@@ -12,7 +14,6 @@ import {
   type SnapshotSelection,
   STRINGS_ALONE,
 } from "../import/record.ts";
-import type { Key } from "../key.ts";
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type ClientIo, type Context, complain, EXIT } from "./context.ts";
 import { OutputError, write } from "./output.ts";

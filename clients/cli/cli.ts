@@ -3,10 +3,10 @@
  * their errors.
  */
 import { systemClock } from "../clock.ts";
-import { parseEndpoints } from "../endpoint.ts";
+import { keepingJsonText } from "../encoding/json-text.ts";
 import { InvalidArgumentError, KvClientError } from "../errors.ts";
-import { keepingJsonText } from "../json-text.ts";
 import { KvClient } from "../kv-client.ts";
+import { parseEndpoints } from "../transport/endpoint.ts";
 import { checkUsage, parse, UsageError, type Values } from "./arguments.ts";
 import { backup, rewind, verify } from "./backup.ts";
 import { exportKeys, importKeys } from "./bulk.ts";

@@ -2,8 +2,9 @@
  * Says what Redis clients have stored that the other commands cannot show: hashes, lists, sets and
  * streams. Nobody should take such a key for a free one.
  */
+
+import { afterKey, type Key } from "../encoding/key.ts";
 import { KvClientError } from "../errors.ts";
-import { afterKey, type Key } from "../key.ts";
 import type { Range } from "../options.ts";
 import { type Context, say } from "./context.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Fetch } from "../http-try.ts";
 import { FakeClock } from "../testing/fake-clock.ts";
+import type { Fetch } from "../transport/http-try.ts";
 import { diagnose, withoutAttempt } from "./diagnosis.ts";
 
 type Answer = { readonly status: number; readonly headers?: object; readonly text?: string };

@@ -4,7 +4,7 @@
  */
 import type { ClientClock } from "../clock.ts";
 import { CLUSTER_HEADER } from "../contract.ts";
-import type { Fetch, FetchResponse } from "../http-try.ts";
+import type { Fetch, FetchResponse } from "../transport/http-try.ts";
 
 const TIMEOUT_MS = 1_000;
 /** The peer port sends this header with every refusal. */

@@ -3,8 +3,9 @@
  * others. All endpoints are asked, because a node may be reachable for the others but not from
  * here.
  */
+
+import type { Finding } from "../contract/findings.ts";
 import { KvClientError } from "../errors.ts";
-import type { Finding } from "../findings.ts";
 import { type Context, EXIT } from "./context.ts";
 import { diagnose, withoutAttempt } from "./diagnosis.ts";
 import { jsonLine } from "./format.ts";

@@ -2,7 +2,7 @@
  * Times on a command line. Some options take a number without a unit as milliseconds, as they did
  * in earlier releases. Somebody who means seconds must hear of it at once, not when a key is gone.
  */
-import { A_DURATION, durationMs } from "../duration.ts";
+import { A_DURATION, durationMs } from "../contract/duration.ts";
 import { UsageError } from "./arguments.ts";
 import { type Context, say } from "./context.ts";
 

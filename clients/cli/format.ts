@@ -1,10 +1,10 @@
 /** Formats records and status for the command line. */
 
+import type { WatchEvent, WatchedChange } from "../calls/watch-message.ts";
+import type { WaitingUpgrade } from "../contract/member-contract.ts";
 import type { StatusResponse } from "../contract.ts";
+import type { Key } from "../encoding/key.ts";
 import type { DeletedVersion, Entry, Version } from "../entry.ts";
-import type { Key } from "../key.ts";
-import type { WaitingUpgrade } from "../member-contract.ts";
-import type { WatchEvent, WatchedChange } from "../watch-message.ts";
 import { shown, shownJson } from "./text.ts";
 
 export function entryLine(entry: Entry): string {

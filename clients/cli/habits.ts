@@ -2,7 +2,7 @@
  * Commands and options of etcd, Consul and Redis, with the equivalent ones of raft-kv. Error
  * messages suggest them; they are never executed.
  */
-import { isMisspelled } from "../passed-over.ts";
+import { isMisspelled } from "../encoding/passed-over.ts";
 import {
   COMMANDS,
   COMMON_OPTIONS,

@@ -1,7 +1,7 @@
 /** Tests the commands for members with simulated nodes that only store a list of them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { ClusterMember } from "../member-contract.ts";
+import type { ClusterMember } from "../contract/member-contract.ts";
 import { commandLine } from "../testing/command-line.ts";
 import type { SeenRequest } from "../testing/fake-cluster.ts";
 import { EXIT } from "./context.ts";

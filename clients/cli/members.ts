@@ -2,14 +2,15 @@
  * The commands that change the members and the leader of the cluster. Each can be repeated after an
  * interruption, and continues from the current state.
  */
+
+import type { NewMember } from "../calls/members.ts";
 import type { ClientClock } from "../clock.ts";
 import type {
   ClusterMember,
   MembersChangedResponse,
   MembersResponse,
   Quorum,
-} from "../member-contract.ts";
-import type { NewMember } from "../members.ts";
+} from "../contract/member-contract.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { timeMs } from "./durations.ts";

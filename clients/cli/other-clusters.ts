@@ -2,7 +2,7 @@
  * Addresses that belong to different clusters, such as that of a node that was removed, and was
  * started again with an empty disk. A client that can reach only this one uses the wrong cluster.
  */
-import type { Finding } from "../findings.ts";
+import type { Finding } from "../contract/findings.ts";
 
 export interface Place {
   readonly endpoint: string;

@@ -1,7 +1,7 @@
 /** The commands for the history: the changes since a revision, and reverting one. */
 import { LIMITS } from "../contract.ts";
+import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import type { Entry } from "../entry.ts";
-import { afterKey, type Key, keyBytes } from "../key.ts";
 import { wholeNumber } from "./arguments.ts";
 import { A_COLLECTION, tellOfCollections } from "./collections.ts";
 import { type Context, complain, EXIT } from "./context.ts";

@@ -1,7 +1,7 @@
 /** The commands that read: get, list, watch and status. */
 import { errorBodySchema } from "../contract.ts";
+import type { Key } from "../encoding/key.ts";
 import { KvClientError } from "../errors.ts";
-import type { Key } from "../key.ts";
 import type { ReadOptions } from "../options.ts";
 import { readOptions, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { A_COLLECTION, hasCollection, tellOfCollections } from "./collections.ts";

@@ -2,7 +2,7 @@
  * Says at once that nobody listens at any address, while the client goes on trying: the cluster may
  * be on its way, or the address be wrong, and only the person who typed it knows.
  */
-import type { Fetch } from "../http-try.ts";
+import type { Fetch } from "../transport/http-try.ts";
 import { failureCode } from "./diagnosis.ts";
 
 /** Calls `tell` once for each time that all of `endpoints` have refused a connection. */

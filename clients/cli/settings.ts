@@ -1,6 +1,7 @@
 /** The commands for settings and quotas. */
+
+import { durationText } from "../contract/duration.ts";
 import type { ClusterSettings, QuotaInfo, SettingsChange } from "../contract.ts";
-import { durationText } from "../duration.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, EXIT } from "./context.ts";
 import { intervalMs } from "./durations.ts";

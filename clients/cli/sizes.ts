@@ -1,6 +1,6 @@
 /** Parses sizes such as 65536, 64KiB and 2MiB. */
 
-import { inLargestUnit } from "../units.ts";
+import { inLargestUnit } from "../contract/units.ts";
 import { UsageError } from "./arguments.ts";
 
 const UNITS: Readonly<Record<string, number>> = { "": 1, KiB: 1_024, MiB: 1_024 * 1_024 };

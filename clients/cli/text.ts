@@ -5,7 +5,7 @@
  * name of a file, and never the key `C:A`.
  */
 
-import type { Key } from "../key.ts";
+import type { Key } from "../encoding/key.ts";
 import { UsageError } from "./arguments.ts";
 
 const OBEYED = String.raw`[\p{Cc}\u2028\u2029\u202A-\u202E\u2066-\u2069]`;

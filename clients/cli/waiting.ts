@@ -1,5 +1,5 @@
 /** Pauses of commands that run until they are interrupted. */
-import { onAbort } from "../aborts.ts";
+import { onAbort } from "../transport/aborts.ts";
 import type { Context } from "./context.ts";
 
 /** Resolves after the pause, or at once if the command must end. */

@@ -1,10 +1,10 @@
 /** The commands that write: put, del, txn and lock. */
 import { existsSync } from "node:fs";
-import { durationText } from "../duration.ts";
+import { whereabouts } from "../calls/whereabouts.ts";
+import { durationText } from "../contract/duration.ts";
+import type { Key } from "../encoding/key.ts";
 import { KvClientError } from "../errors.ts";
-import type { Key } from "../key.ts";
 import type { ConditionFailed } from "../options.ts";
-import { whereabouts } from "../whereabouts.ts";
 import {
   conditionOf,
   LOCK_VARIABLE,

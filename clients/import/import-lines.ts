@@ -6,8 +6,9 @@
  * To avoid delaying other clients, batches are small, and after each one the import pauses for as
  * long as the batch took.
  */
+
+import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import { RefusedError } from "../errors.ts";
-import { afterKey, type Key, keyBytes } from "../key.ts";
 import type {
   AnyCondition,
   CallOptions,

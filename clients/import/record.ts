@@ -3,13 +3,13 @@
  * values stay text, so that large numbers keep all their digits.
  */
 import { wallTimeMs } from "../clock.ts";
+import { A_DURATION, durationMs } from "../contract/duration.ts";
 import { LIMITS } from "../contract.ts";
-import { A_DURATION, durationMs } from "../duration.ts";
+import { type Key, keyBytes } from "../encoding/key.ts";
+import { keyMember, valueMembers } from "../encoding/request-json.ts";
 import { fromBase64, toKey } from "../entry.ts";
 import { InvalidArgumentError } from "../errors.ts";
-import { type Key, keyBytes } from "../key.ts";
 import type { ImportOptions, Value } from "../options.ts";
-import { keyMember, valueMembers } from "../request-json.ts";
 
 /** The position of a record in its file. */
 export interface Place {

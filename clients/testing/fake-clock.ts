@@ -67,4 +67,4 @@ export class FakeClock implements ClientClock {
 }
 
 // Loading a module takes real time, for which `settle` does not wait.
-await import("../watch-progress.ts");
+await import("../calls/watch-progress.ts");

@@ -3,9 +3,9 @@
  * sessions like the servers. `fault` decides for each request whether and how it fails.
  */
 import assert from "node:assert/strict";
-import { SURVEY_HEADERS } from "../cluster-survey.ts";
 import { CLUSTER_HEADER, ERRORS, type ErrorCode } from "../contract.ts";
-import type { Fetch, FetchInit, FetchResponse, StreamReader } from "../http-try.ts";
+import { SURVEY_HEADERS } from "../transport/cluster-survey.ts";
+import type { Fetch, FetchInit, FetchResponse, StreamReader } from "../transport/http-try.ts";
 
 export interface SeenRequest {
   readonly endpoint: string;

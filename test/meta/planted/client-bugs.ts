@@ -7,47 +7,47 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     title: "the page of a captive portal is a value",
     edits: [
       {
-        file: "clients/cluster-identity.ts",
+        file: "clients/transport/cluster-identity.ts",
         find: "cluster !== undefined && cluster === this.#id;",
         replace: "cluster === undefined || cluster === this.#id;",
       },
     ],
-    finders: [testFile("clients/strangers.test.ts")],
+    finders: [testFile("clients/transport/strangers.test.ts")],
   },
   {
     number: 84,
     title: "a leader's old address leads writes into another cluster",
     edits: [
       {
-        file: "clients/cluster-identity.ts",
+        file: "clients/transport/cluster-identity.ts",
         find: "return this.#id === undefined || this.#members.has(endpoint);",
         replace: 'return endpoint !== "";',
       },
     ],
-    finders: [testFile("clients/strangers.test.ts")],
+    finders: [testFile("clients/transport/strangers.test.ts")],
   },
   {
     number: 85,
     title: "each try ends after two seconds, however slow its line is",
     edits: [
       {
-        file: "clients/node-watch.ts",
+        file: "clients/transport/node-watch.ts",
         find: 'isWell = kind === "answer";',
         replace: 'isWell = kind === "refusal";',
       },
     ],
-    finders: [testFile("clients/patience.test.ts")],
+    finders: [testFile("clients/transport/patience.test.ts")],
   },
   {
     number: 86,
     title: "a burst of reads takes all connections of a node",
     edits: [
       {
-        file: "clients/call-slots.ts",
+        file: "clients/transport/call-slots.ts",
         find: "const CALLS_MAX = 48;",
         replace: "const CALLS_MAX = 48_000;",
       },
     ],
-    finders: [testFile("clients/call-slots.test.ts")],
+    finders: [testFile("clients/transport/call-slots.test.ts")],
   },
 ];

@@ -33,7 +33,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     title: "a client believes in its lock from when it heard of it, not from when it asked",
     edits: [
       {
-        file: "clients/held.ts",
+        file: "clients/calls/held.ts",
         find: "let renewedMs = sentMs;",
         replace: "let renewedMs = clock.now();",
       },
@@ -45,7 +45,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     title: "a timer that fires a moment early is the last to look whether a lock is lost",
     edits: [
       {
-        file: "clients/held.ts",
+        file: "clients/calls/held.ts",
         find: "clock.now(), () => this.#awaitLoss());",
         replace: "clock.now(), () => this.#look());",
       },

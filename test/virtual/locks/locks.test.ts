@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Lock } from "../../../clients/calls/lock.ts";
 import { KvClientError } from "../../../clients/index.ts";
-import type { Lock } from "../../../clients/lock.ts";
 import { SeededRandom } from "../../../raft/index.ts";
 import { StallingWorld } from "./stalling-clients.ts";
 

@@ -3,7 +3,7 @@
  * arrives some time after it was written. Either side may end the response, and so does the end of
  * the process.
  */
-import type { StreamReader } from "../../../../clients/http-try.ts";
+import type { StreamReader } from "../../../../clients/transport/http-try.ts";
 import type {
   OpenedStream,
   StreamEvents,

@@ -2,7 +2,7 @@
  * The production HTTP application in front of each simulated process. It handles requests as the
  * client library sends them, without sockets. Only the work of node:http is left out.
  */
-import type { Body } from "../../../../clients/http-try.ts";
+import type { Body } from "../../../../clients/transport/http-try.ts";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import {
   type App,

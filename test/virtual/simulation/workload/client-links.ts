@@ -5,8 +5,9 @@
  *
  * Every event here that lets the library continue wakes the scheduler.
  */
-import type { FetchResponse } from "../../../../clients/http-try.ts";
+
 import type { ClientClock, Fetch, FetchInit } from "../../../../clients/index.ts";
+import type { FetchResponse } from "../../../../clients/transport/http-try.ts";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { require } from "../checks/violation.ts";
 import { type Cluster, clientAddressOf } from "../cluster.ts";

@@ -1,7 +1,7 @@
 /** The clients of a simulation detect faults between them and the replicas. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { Session } from "../../../../clients/session.ts";
+import { Session } from "../../../../clients/transport/session.ts";
 import type { ListQuery } from "../../../../server/kv/index.ts";
 import { PresentState } from "../../../../server/kv/present-state.ts";
 import type { Violation } from "../checks/violation.ts";

@@ -1,0 +1,165 @@
+/** Tokens, settings and backups of the cluster, for admins. All calls can be repeated safely. */
+
+import type { Listed } from "../compatible-types.ts";
+import {
+  type BackupInfo,
+  type BackupTold,
+  backupListSchema,
+  type ClusterSettings,
+  clusterSettingsSchema,
+  type NewToken,
+  newTokenSchema,
+  type QuotaInfo,
+  type QuotaLimits,
+  quotaListSchema,
+  type RoleInfo,
+  roleListSchema,
+  type SettingsChange,
+  type TokenGrant,
+  type TokenInfo,
+  type TokenLimits,
+  type TokenRole,
+  tokenListSchema,
+} from "../contract/access-contract.ts";
+import type { Duration } from "../contract/duration.ts";
+import { API_PREFIX } from "../contract.ts";
+import { CALL } from "../encoding/arguments.ts";
+import { decode } from "../encoding/decode.ts";
+import { withQuery } from "../encoding/key.ts";
+import { inMs } from "../encoding/request-options.ts";
+import type { CallOptions } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import { type CollectionCountOptions, countCollections } from "./strings-only.ts";
+
+const TOKENS = `${API_PREFIX}/tokens`;
+const ROLES = `${API_PREFIX}/roles`;
+const QUOTAS = `${API_PREFIX}/quotas`;
+const BACKUPS = `${API_PREFIX}/backups`;
+const SETTINGS = `${API_PREFIX}/cluster/settings`;
+
+export interface TokenWanted extends TokenGrant {
+  /** How long the token is valid; forever by default. */
+  readonly ttlMs?: number | undefined;
+  readonly ttl?: Duration | undefined;
+}
+
+export class Admin {
+  readonly #caller: ClusterCaller;
+
+  /** Use `kv.admin` instead of this constructor. */
+  constructor(caller: ClusterCaller) {
+    this.#caller = caller;
+  }
+
+  /** Creates a token. Only this answer contains `token`: the cluster stores its hash. */
+  async createToken(
+    { ttlMs, ttl, ...grant }: TokenWanted,
+    options: CallOptions = {},
+  ): Promise<Listed<NewToken>> {
+    CALL.check(options);
+    const body = JSON.stringify({ ...grant, ttlMs: inMs(ttlMs, ttl) });
+    const answer = await this.#caller.call({ method: "POST", path: TOKENS, body }, options);
+    return decode(newTokenSchema, answer, "unknown") as Listed<NewToken>;
+  }
+
+  async tokens(options: CallOptions = {}): Promise<readonly Listed<TokenInfo>[]> {
+    CALL.check(options);
+    const answer = await this.#caller.read({ path: TOKENS }, options);
+    return decode(tokenListSchema, answer?.body).tokens as readonly Listed<TokenInfo>[];
+  }
+
+  /** Replaces the limits of a token; `{}` removes them. */
+  async limitToken(id: number, limits: TokenLimits, options: CallOptions = {}): Promise<void> {
+    CALL.check(options);
+    const body = JSON.stringify({ limits });
+    await this.#caller.call({ method: "PATCH", path: `${TOKENS}/${id}`, body }, options);
+  }
+
+  /**
+   * Revokes a token. It cannot write from then on, and its open connections end within a second.
+   */
+  async revokeToken(id: number, options: CallOptions = {}): Promise<void> {
+    CALL.check(options);
+    await this.#caller.call({ method: "DELETE", path: `${TOKENS}/${id}` }, options);
+  }
+
+  async roles(options: CallOptions = {}): Promise<readonly Listed<RoleInfo>[]> {
+    CALL.check(options);
+    const answer = await this.#caller.read({ path: ROLES }, options);
+    return decode(roleListSchema, answer?.body).roles as readonly Listed<RoleInfo>[];
+  }
+
+  /** Sets the rights of all tokens with this role. Without `roles`, the role is removed. */
+  async setRole(
+    name: string,
+    roles: readonly TokenRole[] | undefined,
+    options: CallOptions = {},
+  ): Promise<void> {
+    CALL.check(options);
+    const path = withQuery(ROLES, [["name", name]]);
+    const method = roles === undefined ? "DELETE" : "PUT";
+    await this.#caller.call({ method, path, body: JSON.stringify({ roles }) }, options);
+  }
+
+  async quotas(options: CallOptions = {}): Promise<readonly QuotaInfo[]> {
+    CALL.check(options);
+    const answer = await this.#caller.read({ path: QUOTAS }, options);
+    return decode(quotaListSchema, answer?.body).quotas;
+  }
+
+  /** Limits the size of all keys with this prefix. Without `limits`, the quota is removed. */
+  async setQuota(
+    prefix: string,
+    limits: QuotaLimits | undefined,
+    options: CallOptions = {},
+  ): Promise<void> {
+    CALL.check(options);
+    const path = withQuery(QUOTAS, [["prefix", prefix]]);
+    const method = limits === undefined ? "DELETE" : "PUT";
+    await this.#caller.call({ method, path, body: JSON.stringify(limits ?? {}) }, options);
+  }
+
+  /**
+   * Counts the keys of a range that lists lack, because Redis clients have stored a hash, a list, a
+   * set or a stream there. Stops at 2,000.
+   */
+  countCollections(range: CollectionCountOptions = {}): Promise<number> {
+    return countCollections(this.#caller, range);
+  }
+
+  /** Returns the places of scheduled backups, and the result of the last one at each. */
+  async backups(options: CallOptions = {}): Promise<readonly BackupInfo[]> {
+    CALL.check(options);
+    const answer = await this.#caller.read({ path: BACKUPS }, options);
+    return decode(backupListSchema, answer?.body).backups;
+  }
+
+  /** Records the result of a backup. Without `told`, the schedule of the place is removed. */
+  async noteBackup(
+    place: string,
+    told: BackupTold | undefined,
+    options: CallOptions = {},
+  ): Promise<void> {
+    CALL.check(options);
+    const path = withQuery(BACKUPS, [["place", place]]);
+    const method = told === undefined ? "DELETE" : "PUT";
+    await this.#caller.call({ method, path, body: JSON.stringify(told ?? {}) }, options);
+  }
+
+  async settings(options: CallOptions = {}): Promise<ClusterSettings> {
+    CALL.check(options);
+    const answer = await this.#caller.read({ path: SETTINGS }, options);
+    return decode(clusterSettingsSchema, answer?.body);
+  }
+
+  /** Changes the given settings and returns all of them. */
+  async changeSettings(
+    changes: SettingsChange,
+    options: CallOptions = {},
+  ): Promise<ClusterSettings> {
+    CALL.check(options);
+    const body = JSON.stringify(changes);
+    const answer = await this.#caller.call({ method: "PATCH", path: SETTINGS, body }, options);
+    return decode(clusterSettingsSchema, answer, "unknown");
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * A number that many clients can increase at once. No addition is lost, and none is applied twice.
+ */
+
+import type { Key } from "../encoding/key.ts";
+import { UnexpectedResponseError } from "../errors.ts";
+import type { KvClient } from "../kv-client.ts";
+import type { GuardedOptions, ReadOptions } from "../options.ts";
+
+export class Counter {
+  readonly #kv: Pick<KvClient, "get" | "txn">;
+  readonly #key: Key;
+
+  constructor(kv: Pick<KvClient, "get" | "txn">, key: Key) {
+    this.#kv = kv;
+    this.#key = key;
+  }
+
+  /** Adds to the counter and returns the new value. An absent counter is 0. */
+  async add(by = 1, options?: GuardedOptions): Promise<number> {
+    const { results } = await this.#kv.txn().add(this.#key, by).commit(options);
+    return toNumber(results[0].value, "applied");
+  }
+
+  async get(options?: ReadOptions): Promise<number> {
+    const entry = await this.#kv.get(this.#key, options);
+    return entry === undefined ? 0 : toNumber(entry.value, "not_applied");
+  }
+}
+
+/** A counter has 64 bits, and a JavaScript number 53. `kv.txn().add()` returns all digits. */
+function toNumber(digits: unknown, outcome: "applied" | "not_applied"): number {
+  const value = typeof digits === "string" && digits !== "" ? Number(digits) : Number.NaN;
+  if (Number.isSafeInteger(value)) return value;
+  throw new UnexpectedResponseError("it is not an integer below 2^53", { outcome });
+}

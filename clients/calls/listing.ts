@@ -1,0 +1,114 @@
+/** Reads several records: pages of a range, scans over all pages, and the versions of a key. */
+
+import {
+  countResponseSchema,
+  historyResponseSchema,
+  listKeysResponseSchema,
+  listResponseSchema,
+} from "../contract.ts";
+import { isBytes } from "../encoding/any-value.ts";
+import { HISTORY, LIST } from "../encoding/arguments.ts";
+import { decode, decodeEntry, decodeKey, decodeVersion } from "../encoding/decode.ts";
+import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "../encoding/key.ts";
+import { decimal, listParameters, readParameters } from "../encoding/request-options.ts";
+import type { Entry } from "../entry.ts";
+import { CompactedError } from "../errors.ts";
+import type { History, HistoryOptions, ListOptions, Page, ScanOptions } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+
+export async function listEntries(
+  caller: ClusterCaller,
+  options: ListOptions,
+): Promise<Page<Entry>> {
+  const page = decode(listResponseSchema, await readRange(caller, options));
+  return { ...placeOf(page), items: page.items.map(decodeEntry) };
+}
+
+export async function listKeys(caller: ClusterCaller, options: ListOptions): Promise<Page<Key>> {
+  const body = await readRange(caller, options, [["keys", "true"]]);
+  const page = decode(listKeysResponseSchema, body);
+  return { ...placeOf(page), items: page.items.map(decodeKey) };
+}
+
+export async function countKeys(caller: ClusterCaller, range: ListOptions): Promise<number> {
+  const body = await readRange(caller, range, [["count", "true"]]);
+  return decode(countResponseSchema, body).count;
+}
+
+export async function listVersions(
+  caller: ClusterCaller,
+  key: Key,
+  options: HistoryOptions,
+): Promise<History> {
+  HISTORY.check(options);
+  const parameters: QueryParameters = [
+    ["history", "true"],
+    ["limit", decimal(options.limit)],
+    ...readParameters(options),
+  ];
+  const answer = await caller.read({ path: withQuery(keyPath(key), parameters) }, options);
+  if (answer === undefined) return { versions: [], hasMore: false };
+  const { versions, more = false } = decode(historyResponseSchema, answer.body);
+  return { versions: versions.map(decodeVersion), hasMore: more };
+}
+
+export async function* scan<Item>(
+  fetchPage: (options: ListOptions) => Promise<Page<Item>>,
+  range: ScanOptions,
+): AsyncGenerator<Item, void, undefined> {
+  const { pageLimit: limit, whenCompacted, ...options } = range;
+  const asked: ListOptions = { ...options, limit, whenCompacted: orderOf(whenCompacted, options) };
+  let page = await fetchPage(asked);
+  for (;;) {
+    yield* page.items;
+    if (page.cursor === undefined) return;
+    // The cursor contains the revision, which may be later than that of the first page.
+    page = await fetchPage({ ...asked, revision: undefined, cursor: page.cursor });
+  }
+}
+
+/** Returns the default of `whenCompacted`: a caller that gave a revision needs exactly that one. */
+function orderOf(
+  told: ListOptions["whenCompacted"],
+  { revision }: Pick<ListOptions, "revision">,
+): ListOptions["whenCompacted"] {
+  return told ?? (revision ? "fail" : "continue");
+}
+
+/** Returns the answer to a request for a range. */
+export async function readRange(
+  caller: ClusterCaller,
+  options: ListOptions,
+  shown: QueryParameters = [],
+): Promise<unknown> {
+  const { whenCompacted, ...wanted } = LIST.take(options);
+  const ask = async (asked: ListOptions) => {
+    const path = withQuery(KV_PATH, [...shown, ...listParameters(asked)]);
+    return (await caller.read({ path, isList: true }, asked))?.body;
+  };
+  try {
+    return await ask(wanted);
+  } catch (error) {
+    const isCut = error instanceof CompactedError && error.cursor !== undefined;
+    if (!isCut || orderOf(whenCompacted, wanted) === "fail") throw error;
+    return ask({ ...wanted, revision: undefined, cursor: error.cursor });
+  }
+}
+
+function placeOf({
+  prefixes = [],
+  revision,
+  cursor,
+}: ReturnType<typeof listKeysResponseSchema.parse>) {
+  return { prefixes: prefixes.map(decodeKey), revision, cursor };
+}
+
+/** A prefix, and options beside it or none; or all of it in one object. */
+export function rangeOf<Options extends object>(
+  range: Key | Options,
+  options?: Options,
+): Options | (Options & { readonly prefix: Key }) | { readonly prefix: Key } {
+  const isPrefix = typeof range === "string" || isBytes(range);
+  if (options === undefined) return isPrefix ? { prefix: range } : range;
+  return isPrefix ? { ...options, prefix: range } : { ...options, ...range };
+}

@@ -1,0 +1,178 @@
+/**
+ * Locks, elections and leases of the client:
+ *
+ *     await kv.lock("backup", async (lock) => {
+ *       await kv.put("backup/last", "monday", { lock }); // refused once the lock is lost
+ *     });
+ *
+ * This file acquires and releases them; held.ts renews them in between.
+ */
+
+import type { ClientClock } from "../clock.ts";
+import { object, whole } from "../contract/schema.ts";
+import { API_PREFIX, LIMITS } from "../contract.ts";
+import { decode } from "../encoding/decode.ts";
+import { inMs } from "../encoding/request-options.ts";
+import { KvClientError, OutcomeUnknownError, RefusedError } from "../errors.ts";
+import type { CallOptions, LeaseOptions, LockOptions } from "../options.ts";
+import type { Call, ClusterCaller } from "../transport/caller.ts";
+import { Held } from "./held.ts";
+
+const LOCKS_PATH = `${API_PREFIX}/locks/`;
+const LEASES_PATH = `${API_PREFIX}/leases`;
+/** All that is read of the answers. */
+const takenSchema = object({ token: whole });
+const grantedSchema = object({ id: whole });
+
+const TTL_MS = 10_000;
+/** A single call does not wait longer, because its connection may be dead. */
+const WAIT_MS = 20_000;
+
+/** A lock that is held until it is released or lost. */
+export interface Lock {
+  readonly name: string;
+  /** Higher than the tokens of all previous holders. */
+  readonly token: number;
+  /** Fires when the lock is lost. Stop the work that needs it. */
+  readonly signal: AbortSignal;
+  /** Releases the lock. Also resolves if it is lost already. */
+  release(): Promise<void>;
+}
+
+export interface Lease {
+  readonly id: number;
+  /** Fires when the lease and its keys have ended. */
+  readonly signal: AbortSignal;
+  /** Ends the lease and deletes its keys. */
+  revoke(): Promise<void>;
+}
+
+export interface Holding {
+  readonly caller: ClusterCaller;
+  readonly clock: ClientClock;
+  readonly random: () => number;
+  /** What the name of an owner begins with that nobody has chosen. */
+  readonly place: string;
+}
+
+/**
+ * Waits for the lock. Rejects with LOCK_HELD if it is not free within `waitMs`. A cluster that
+ * does not answer is waited for like one whose lock is taken: whoever stands by has to outlive it.
+ */
+export async function acquireLock(
+  parts: Holding,
+  name: string,
+  options: LockOptions,
+): Promise<Lock> {
+  const { caller, clock, random, place } = parts;
+  const { signal } = options;
+  const ttlMs = inMs(options.ttlMs, options.ttl) ?? TTL_MS;
+  const waitMs = inMs(options.waitMs, options.wait) ?? Number.POSITIVE_INFINITY;
+  // Calls with the same owner get the same lock.
+  const owner = options.owner ?? `${place}${digits(random)}${digits(random)}`;
+  const path = LOCKS_PATH + encodeURIComponent(name);
+  const untilMs = clock.now() + waitMs;
+  const again = (error: unknown) => passedBy(error, clock.now() < untilMs);
+  for (;;) {
+    const sentMs = clock.now();
+    const leftMs = Math.max(0, Math.min(untilMs - sentMs, WAIT_MS, LIMITS.lockWaitMsMax));
+    const body = JSON.stringify({ owner, ttlMs, waitMs: Math.floor(leftMs) });
+    const token = await ask(caller, { method: "POST", path, body, waitMs: leftMs }, { signal })
+      .then((answer) => decode(takenSchema, answer, "unknown").token)
+      .catch(again);
+    if (token === undefined) continue;
+    const renewal = { ...renewalOf(ttlMs), path: `${path}/renew`, body: `{"token":${token}}` };
+    const renew = (call: CallOptions) => ask(caller, renewal, call);
+    const held = new Held({ loss: "LOCK_LOST", clock, ttlMs, renew });
+    const isHeld = await held.begin(sentMs, { signal }).catch(again);
+    if (isHeld === true) return lockOf(caller, name, token, held, path);
+  }
+}
+
+/**
+ * A refusal also settles what became of earlier tries without an answer: if one of them had been
+ * applied, the same owner would have the lock, and the same lease would exist.
+ */
+async function ask(caller: ClusterCaller, call: Call, options: CallOptions): Promise<unknown> {
+  try {
+    return await caller.call(call, options);
+  } catch (error) {
+    const refused = error instanceof OutcomeUnknownError ? error.cause : undefined;
+    if (!(refused instanceof RefusedError)) throw error;
+    const { code, message, status, leader } = refused;
+    throw new RefusedError(code, message, { outcome: "not_applied", status, leader });
+  }
+}
+
+/**
+ * Errors after which another attempt may succeed: the lock was not free yet, it was offered before
+ * the answer arrived, or the cluster did not answer.
+ */
+const PASSING: ReadonlySet<string> = new Set(["LOCK_HELD", "LOCK_LOST", "TIMEOUT"]);
+function passedBy(error: unknown, isTimeLeft: boolean): undefined {
+  if (isTimeLeft && error instanceof KvClientError && PASSING.has(error.code)) return;
+  throw error;
+}
+
+function lockOf(
+  caller: ClusterCaller,
+  name: string,
+  token: number,
+  held: Held,
+  path: string,
+): Lock {
+  return {
+    name,
+    token,
+    get signal() {
+      return held.signal;
+    },
+    release: async () => {
+      held.end();
+      await giveBack(caller, `${path}?token=${token}`);
+    },
+  };
+}
+
+export async function openLease(parts: Holding, options: LeaseOptions): Promise<Lease> {
+  const { caller, clock } = parts;
+  const { ttlMs: givenMs, ttl, ...call } = options;
+  const ttlMs = inMs(givenMs, ttl) ?? TTL_MS;
+  for (;;) {
+    const sentMs = clock.now();
+    const body = JSON.stringify({ ttlMs });
+    const answer = await caller.call({ method: "POST", path: LEASES_PATH, body }, call);
+    const { id } = decode(grantedSchema, answer, "unknown");
+    const path = `${LEASES_PATH}/${id}`;
+    const renewal = { ...renewalOf(ttlMs), path: `${path}/keepalive` };
+    const renew = (rest: CallOptions) => ask(caller, renewal, rest);
+    const held = new Held({ loss: "NO_SUCH_LEASE", clock, ttlMs, renew });
+    if (!(await held.begin(sentMs, call))) continue;
+    return {
+      id,
+      get signal() {
+        return held.signal;
+      },
+      revoke: async () => {
+        held.end();
+        await giveBack(caller, path);
+      },
+    };
+  }
+}
+
+/** A lost lock need not be released, and an unreachable one ends by itself. */
+async function giveBack(caller: ClusterCaller, path: string): Promise<void> {
+  await caller.call({ method: "DELETE", path }, {}).catch((error: unknown) => {
+    if (!(error instanceof KvClientError)) throw error;
+  });
+}
+
+/** Leaves enough time to ask the next node if the leader hangs. */
+function renewalOf(ttlMs: number) {
+  return { method: "POST", patienceMs: ttlMs / 6 } as const;
+}
+
+function digits(random: () => number): string {
+  return Math.floor(random() * 2 ** 52).toString(36);
+}

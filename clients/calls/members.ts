@@ -1,0 +1,103 @@
+/**
+ * The members of the cluster, for administration programs:
+ *
+ *     const { quorum } = await kv.members.list();
+ *     if (quorum.mayFail === 0) console.warn("the next failure stops writes");
+ *     const { join } = await kv.members.add({ id: 4, peerAddress, clientAddress });
+ *
+ * All calls can be repeated safely.
+ */
+
+import {
+  type ClusterMember,
+  type MembersChangedResponse,
+  type MembersResponse,
+  membersChangedSchema,
+  membersResponseSchema,
+} from "../contract/member-contract.ts";
+import { API_PREFIX } from "../contract.ts";
+import { CALL } from "../encoding/arguments.ts";
+import { decode } from "../encoding/decode.ts";
+import type { CallOptions } from "../options.ts";
+import type { Call, ClusterCaller } from "../transport/caller.ts";
+
+const MEMBERS_PATH = `${API_PREFIX}/members`;
+
+export interface MemberOptions extends CallOptions {
+  /** Only returns the result of the change, without making it. */
+  readonly dryRun?: boolean | undefined;
+}
+
+export type NewMember = Pick<ClusterMember, "id" | "peerAddress" | "clientAddress"> & {
+  /**
+   * A learner (the default) becomes a voter once it has all data; an observer once it is promoted.
+   */
+  readonly role?: "learner" | "observer" | undefined;
+};
+
+export type MemberAddresses = Partial<Pick<ClusterMember, "peerAddress" | "clientAddress">>;
+
+export class Members {
+  readonly #caller: ClusterCaller;
+
+  constructor(caller: ClusterCaller) {
+    this.#caller = caller;
+  }
+
+  /** Returns the members as the leader sees them. */
+  async list(options: CallOptions = {}): Promise<MembersResponse> {
+    CALL.check(options);
+    const answer = await this.#caller.read({ path: MEMBERS_PATH }, options);
+    return decode(membersResponseSchema, answer?.body);
+  }
+
+  add(member: NewMember, options: MemberOptions = {}): Promise<MembersChangedResponse> {
+    return this.#change("POST", MEMBERS_PATH, member, options);
+  }
+
+  promote(id: number, options: MemberOptions = {}): Promise<MembersChangedResponse> {
+    return this.#change("POST", `${MEMBERS_PATH}/${id}/promote`, {}, options);
+  }
+
+  /** Removes a member, whether it runs or not. */
+  remove(id: number, options: MemberOptions = {}): Promise<MembersChangedResponse> {
+    return this.#change("DELETE", `${MEMBERS_PATH}/${id}`, undefined, options);
+  }
+
+  /** Changes the addresses of a member, which must then be started there. */
+  move(
+    id: number,
+    to: MemberAddresses,
+    options: MemberOptions = {},
+  ): Promise<MembersChangedResponse> {
+    return this.#change("PATCH", `${MEMBERS_PATH}/${id}`, to, options);
+  }
+
+  /** Transfers leadership to a member, or to the most up-to-date one. */
+  transfer(to?: number, options: MemberOptions = {}): Promise<MembersChangedResponse> {
+    return this.#change("POST", `${API_PREFIX}/cluster/transfer`, { to }, options);
+  }
+
+  /**
+   * Turns on the features of a new version, once all members run it. Nodes cannot return to the
+   * older one then.
+   */
+  finishUpgrade(options: MemberOptions = {}): Promise<MembersChangedResponse> {
+    return this.#change("POST", `${API_PREFIX}/cluster/upgrade`, {}, options);
+  }
+
+  async #change(
+    method: Call["method"],
+    path: string,
+    fields: object | undefined,
+    { dryRun, ...options }: MemberOptions,
+  ): Promise<MembersChangedResponse> {
+    CALL.check(options);
+    const call = {
+      method,
+      path: dryRun ? `${path}?dryRun=true` : path,
+      ...(fields === undefined ? {} : { body: JSON.stringify(fields) }),
+    };
+    return decode(membersChangedSchema, await this.#caller.call(call, options), "unknown");
+  }
+}

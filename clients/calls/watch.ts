@@ -1,0 +1,60 @@
+/**
+ * Watches keys over any number of connections and nodes: each change once, in order, and all
+ * changes of a revision together.
+ *
+ * Invariant: a change that the caller has received is never requested again, and all later ones
+ * are.
+ */
+
+import { API_PREFIX } from "../contract.ts";
+import { WATCH } from "../encoding/arguments.ts";
+import { type QueryParameters, withQuery } from "../encoding/key.ts";
+import { decimal } from "../encoding/request-options.ts";
+import { ClientClosedError, RefusedError } from "../errors.ts";
+import type { WatchOptions } from "../options.ts";
+import { onAbort } from "../transport/aborts.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import type { WatchEvent } from "./watch-message.ts";
+import type { Progress } from "./watch-progress.ts";
+
+export async function* watch(
+  caller: ClusterCaller,
+  options: WatchOptions,
+): AsyncGenerator<WatchEvent, void, undefined> {
+  WATCH.check(options);
+  // Loaded once there is an answer, so that the first request does not wait for it.
+  const load = () => import("./watch-progress.ts");
+  let progress: Progress | undefined;
+  const from = () => (progress === undefined ? options.from : progress.revision);
+  const ending = new AbortController();
+  const ignore = [options.signal, caller.closing].map((signal) =>
+    onAbort(signal, () => ending.abort(signal?.reason)),
+  );
+  try {
+    for await (const reader of caller.streams(() => pathOf(options, from()), ending.signal)) {
+      progress ??= new (await load()).Progress(options);
+      yield* progress.read(reader, caller.clock, ending.signal);
+    }
+  } catch (error) {
+    if (caller.closing.aborted) throw new ClientClosedError();
+    const isUnknown = error instanceof RefusedError && error.code === "UNKNOWN_REVISION";
+    throw isUnknown ? (await load()).unknownRevisionError(from()) : error;
+  } finally {
+    for (const each of ignore) each();
+  }
+}
+
+function pathOf(options: WatchOptions, from: number | undefined): string {
+  const { keys = [], prefix, start, end, snapshot, previous, types } = options;
+  const parameters: QueryParameters = [
+    ...keys.map((key) => ["key", key] as const),
+    ["prefix", prefix],
+    ["start", start],
+    ["end", end],
+    ["from", decimal(from)],
+    ["snapshot", snapshot ? "true" : undefined],
+    ["prev", previous ? "true" : undefined],
+    ["types", types],
+  ];
+  return withQuery(`${API_PREFIX}/watch`, parameters);
+}

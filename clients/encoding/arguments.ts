@@ -1,0 +1,311 @@
+/**
+ * Checks the arguments of callers, which may have wrong types or names in plain JavaScript. It
+ * refuses them by name before anything is sent: a condition with a typing error would otherwise be
+ * missing, and the write would succeed. Values with only one possible meaning are converted.
+ */
+
+import { A_DURATION, durationMs } from "../contract/duration.ts";
+import { InvalidArgumentError } from "../errors.ts";
+import type {
+  AnyCondition,
+  BackupOptions,
+  CallOptions,
+  ExportOptions,
+  GuardedOptions,
+  HistoryOptions,
+  ImportOptions,
+  KvClientOptions,
+  LeaseOptions,
+  ListOptions,
+  LockOptions,
+  PutOptions,
+  RangeToDelete,
+  ReadOptions,
+  StatusOptions,
+  UpdateOptions,
+  WatchOptions,
+  WriteOptions,
+} from "../options.ts";
+import type { RetryOptions } from "../transport/retry.ts";
+import { isBytes, shown } from "./any-value.ts";
+import { calledHere, isMisspelled, isNoWish, OF_RANGES, withoutAnswer } from "./passed-over.ts";
+
+interface Rule {
+  /** The expected value, to follow "must be". */
+  readonly what: string;
+  readonly accepts: (value: unknown) => boolean;
+  /** Converts a value of another type with the same meaning. */
+  readonly convert?: (value: unknown) => unknown;
+  /** Undefined is refused, because a write must not succeed after its condition was lost. */
+  readonly isGuard?: true;
+}
+
+/** One entry for each option. The compiler names missing ones. */
+type Table<Options> = { readonly [Name in keyof Options]-?: Rule };
+
+const delay: Rule = {
+  what: "a number of milliseconds from 0, or Infinity",
+  accepts: (value) => typeof value === "number" && value >= 0,
+  convert: (value) => (typeof value === "string" && /^\d+$/u.test(value) ? Number(value) : value),
+};
+const duration: Rule = {
+  what: A_DURATION,
+  accepts: (value) => typeof value === "string" && durationMs(value) !== undefined,
+};
+const whole: Rule = {
+  what: "a whole number from 0",
+  accepts: (value) => Number.isSafeInteger(value) && Number(value) >= 0,
+};
+const flag: Rule = {
+  what: "true or false",
+  accepts: (value) => typeof value === "boolean",
+  convert: (value) => (value === 0 || value === 1 ? value === 1 : value),
+};
+const text: Rule = {
+  what: "a string",
+  accepts: (value) => typeof value === "string",
+};
+const bytes: Rule = {
+  what: "a string or a Uint8Array",
+  accepts: (value) => typeof value === "string" || isBytes(value),
+};
+const callable: Rule = {
+  what: "a function",
+  accepts: (value) => typeof value === "function",
+};
+const object: Rule = {
+  what: "an object",
+  accepts: (value) => typeof value === "object" && value !== null,
+};
+const signal: Rule = {
+  what: "an AbortSignal",
+  accepts: (value) => typeof value === "object" && value !== null && "aborted" in value,
+};
+const addresses: Rule = {
+  what: "a string or a list of strings",
+  accepts: (value) =>
+    typeof value === "string" ||
+    (Array.isArray(value) && value.every((each) => typeof each === "string")),
+};
+
+function oneOf(...values: readonly string[]): Rule {
+  return {
+    what: values.map((value) => `"${value}"`).join(" or "),
+    accepts: (value) => values.some((each) => each === value),
+  };
+}
+
+const call: Table<CallOptions> = { signal, timeoutMs: delay, timeout: duration };
+const guarded: Table<GuardedOptions> = { ...call, lock: { ...object, isGuard: true } };
+const read: Table<ReadOptions> = {
+  ...call,
+  consistency: oneOf("linearizable", "stale"),
+  minRevision: whole,
+  revision: whole,
+};
+const write: Table<WriteOptions & AnyCondition> = {
+  ...guarded,
+  previous: flag,
+  ifRevision: { ...whole, isGuard: true },
+  ifAbsent: flag,
+  ifExists: flag,
+};
+
+/** Options of other calls, in an object that is shared by all calls. */
+const SHARED: ReadonlySet<string> = new Set(["consistency", "minRevision", "previous"]);
+
+class OptionCheck<Options extends object> {
+  protected readonly rules: ReadonlyMap<string, Rule>;
+
+  constructor(table: Table<Options>) {
+    this.rules = new Map(Object.entries<Rule>(table));
+  }
+
+  /** Throws an InvalidArgumentError for the first wrong option. Undefined counts as absent. */
+  check(options: Options): void {
+    checkObject(options);
+    for (const [name, value] of Object.entries(options)) {
+      if (value === undefined) continue;
+      const rule = this.rules.get(name);
+      if (rule !== undefined) checkValue(name, rule, value);
+      else if (!SHARED.has(name) || !this.rules.has("timeoutMs")) refuseName(name);
+    }
+  }
+}
+
+/** For calls that accept unused options: see passed-over.ts. */
+class OpenCheck<Options extends object> extends OptionCheck<Options> {
+  readonly #passesOver: (name: string) => boolean;
+
+  constructor(table: Table<Options>, passesOver: (name: string) => boolean) {
+    super(table);
+    this.#passesOver = passesOver;
+  }
+
+  /** Returns the options that the call uses. */
+  take(options: Options): Options {
+    checkObject(options);
+    const taken: [string, unknown][] = [];
+    for (const [name, value] of Object.entries(withoutAnswer(options))) {
+      const rule = this.rules.get(name);
+      if (value === undefined || (value === null && !rule?.isGuard)) continue;
+      if (rule === undefined) {
+        if (!this.#passesOver(name)) refuseName(name);
+        continue;
+      }
+      const meant = rule.convert?.(value) ?? value;
+      checkValue(name, rule, meant);
+      taken.push([name, meant]);
+    }
+    return Object.fromEntries(taken) as Options;
+  }
+}
+
+function checkObject(options: object): void {
+  if (object.accepts(options)) return;
+  throw new InvalidArgumentError(`options must be an object, not ${shown(options)}`);
+}
+
+function checkValue(name: string, { accepts, what }: Rule, value: unknown): void {
+  if (accepts(value)) return;
+  throw new InvalidArgumentError(`${name} must be ${what}, not ${shown(value)}`);
+}
+
+function refuseName(name: string): never {
+  const meant = calledHere(name);
+  const advice = meant === undefined ? "" : `; use ${meant}`;
+  throw new InvalidArgumentError(`there is no option ${name} here${advice}`);
+}
+
+/**
+ * `others` are names that sound like a condition but belong to other calls. `wanting` are names
+ * that would have a meaning here, but are not supported.
+ */
+function open<Options extends object>(
+  table: Table<Options>,
+  others: readonly string[],
+  wanting: readonly string[] = [],
+): OpenCheck<Options> {
+  const known = [...Object.keys(table), ...wanting];
+  return new OpenCheck(table, (name) => others.includes(name) || isNoWish(name, known));
+}
+
+/** Reads have no conditions. */
+const OF_WRITES = ["ifRevision", "ifAbsent", "ifExists", "lock", "ttlMs", "ttl"];
+const OF_OTHERS = ["minRevision", "ttlMs", "ttl"];
+
+export const READ = open<ReadOptions>(read, OF_WRITES);
+export const LIST = open<ListOptions>(
+  {
+    ...read,
+    prefix: bytes,
+    start: bytes,
+    end: bytes,
+    reverse: flag,
+    delimiter: bytes,
+    limit: whole,
+    cursor: text,
+    whenCompacted: oneOf("fail", "continue"),
+  },
+  OF_WRITES,
+  // The scan has removed this option before.
+  ["pageLimit"],
+);
+export const EXPORT = new OptionCheck<ExportOptions>({
+  ...call,
+  prefix: bytes,
+  start: bytes,
+  end: bytes,
+  revision: whole,
+  after: bytes,
+  stringsOnly: flag,
+});
+export const IMPORT = new OptionCheck<ImportOptions>({
+  ...guarded,
+  existing: oneOf("refuse", "skip", "overwrite"),
+  fast: flag,
+  fromLine: whole,
+  stringsOnly: flag,
+  database: whole,
+});
+export const BACKUP = new OptionCheck<BackupOptions>({
+  ...call,
+  consistency: oneOf("linearizable", "stale"),
+});
+export const HISTORY = new OptionCheck<HistoryOptions>({ ...read, limit: whole });
+export const STATUS = open<StatusOptions>({ ...call, endpoint: text }, [
+  ...OF_WRITES,
+  ...OF_OTHERS,
+]);
+export const PUT = open<PutOptions & AnyCondition>(
+  { ...write, type: oneOf("text", "json", "binary"), ttlMs: whole, ttl: duration, lease: object },
+  OF_OTHERS,
+);
+export const UPDATE = new OptionCheck<UpdateOptions>({
+  ...guarded,
+  type: oneOf("text", "json", "binary"),
+  ttlMs: whole,
+  ttl: duration,
+});
+export const CALL = new OptionCheck<GuardedOptions>(guarded);
+export const WATCH = new OptionCheck<WatchOptions>({
+  signal,
+  keys: { what: "a list of keys", accepts: (value) => Array.isArray(value) },
+  prefix: bytes,
+  start: bytes,
+  end: bytes,
+  from: whole,
+  snapshot: flag,
+  previous: flag,
+  types: oneOf("put", "delete"),
+});
+export const DELETE_RANGE = new OptionCheck<RangeToDelete>({
+  prefix: bytes,
+  start: bytes,
+  end: bytes,
+  all: flag,
+});
+export const DELETE = open<WriteOptions & AnyCondition>(write, OF_OTHERS, OF_RANGES);
+export const LOCK = new OptionCheck<LockOptions>({
+  signal,
+  ttlMs: whole,
+  ttl: duration,
+  waitMs: delay,
+  wait: duration,
+  owner: text,
+});
+export const LEASE = new OptionCheck<LeaseOptions>({ ...call, ttlMs: whole, ttl: duration });
+const client: Table<KvClientOptions> = {
+  endpoints: addresses,
+  token: {
+    what: "a string or a function",
+    accepts: (value) => typeof value === "string" || typeof value === "function",
+  },
+  timeoutMs: delay,
+  timeout: duration,
+  retry: object,
+  session: flag,
+  json: oneOf("value", "text"),
+  fetch: callable,
+  clock: object,
+  random: callable,
+};
+const retry: Table<RetryOptions> = { tryTimeoutMs: delay, delayMsMin: delay, delayMsMax: delay };
+export const CLIENT = new OpenCheck(client, (name) => !isMisspelled(name, Object.keys(client)));
+export const RETRY = new OpenCheck(retry, (name) => !isMisspelled(name, Object.keys(retry)));
+
+/** Checks the argument of `batch`, which in plain JavaScript is often an object. */
+export function pairsOf<Pair>(entries: Iterable<Pair>): readonly Pair[] {
+  const pairs = Symbol.iterator in Object(entries) ? [...entries] : undefined;
+  if (pairs?.every((pair) => Array.isArray(pair))) return pairs;
+  throw new InvalidArgumentError(
+    'batch takes pairs of a key and a value: [["a", "1"], ["b", null]], or Object.entries({ a: "1" })',
+  );
+}
+
+export function refuseValue(value: unknown): never {
+  const advice = 'for JSON, use putJson, or JSON.stringify and { type: "json" }';
+  throw new InvalidArgumentError(
+    `a value must be a string or a Uint8Array, not ${shown(value)}; ${advice}`,
+  );
+}

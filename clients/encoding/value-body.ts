@@ -1,0 +1,49 @@
+/** Converts the value of a write to the bytes or the text to send. */
+
+import { InvalidArgumentError } from "../errors.ts";
+import type { Value } from "../options.ts";
+import type { Body } from "../transport/http-try.ts";
+import { isBytes, shown } from "./any-value.ts";
+import { refuseValue } from "./arguments.ts";
+import { wellFormed } from "./key.ts";
+
+export const CONTENT_TYPES = {
+  text: "text/plain; charset=utf-8",
+  json: "application/json",
+  binary: "application/octet-stream",
+} as const;
+
+/** Copies bytes, since the caller may reuse the buffer while the write is retried. */
+export function toBody(value: Value): Body {
+  if (typeof value === "string") return wellFormed(value);
+  if (isBytes(value) || isBuffer(value) || isListOfBytes(value)) return new Uint8Array(value);
+  return refuseValue(value);
+}
+
+export function toJson(value: unknown): string {
+  let json: string | undefined;
+  try {
+    json = JSON.stringify(value);
+  } catch (cause) {
+    throw new InvalidArgumentError("the value cannot be represented as JSON", cause);
+  }
+  if (json === undefined) throw new InvalidArgumentError("the value cannot be represented as JSON");
+  if (json === "{}" && HOLDS_MORE.test(Object.prototype.toString.call(value))) {
+    throw new InvalidArgumentError(`JSON cannot hold what is in a ${shown(value)}`);
+  }
+  return json;
+}
+
+/** JSON.stringify writes these as an empty object, such as a promise that was not awaited. */
+const HOLDS_MORE = /^\[object (?:Map|Set|Promise)\]$/u;
+
+/** Recognises buffers of any realm. */
+function isBuffer(value: unknown): value is ArrayBuffer {
+  return Object.prototype.toString.call(value) === "[object ArrayBuffer]";
+}
+
+function isListOfBytes(value: unknown): value is readonly number[] {
+  const isByte = (each: unknown) =>
+    Number.isInteger(each) && Number(each) >= 0 && Number(each) < 256;
+  return Array.isArray(value) && value.every(isByte);
+}

@@ -1,0 +1,366 @@
+/**
+ * The common part of all calls: the known nodes, the session, and the rules for reads and writes.
+ * It knows nothing of keys and values.
+ *
+ * Exactly once (thesis 6.3): a write keeps its session and sequence number over all attempts. If
+ * the servers have forgotten the session, the write moves to a new one only if no earlier attempt
+ * can have been applied, because the new session would not recognise the repetition.
+ */
+
+import { Contention } from "../calls/contention.ts";
+import { type ClientClock, systemClock } from "../clock.ts";
+import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.ts";
+import { decode } from "../encoding/decode.ts";
+import { inMs } from "../encoding/request-options.ts";
+import { ClientClosedError, InvalidArgumentError, TimeoutError } from "../errors.ts";
+import type { CallOptions, GuardedOptions, KvClientOptions, ReadOptions } from "../options.ts";
+import { CallSlots, LISTS_MAX } from "./call-slots.ts";
+import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
+import {
+  type Answer,
+  type Body,
+  type Fetch,
+  isReader,
+  type Refusal,
+  type StreamReader,
+} from "./http-try.ts";
+import { LeaderFinder } from "./leader-finder.ts";
+import { refusalError } from "./next-step.ts";
+import { Operation } from "./operation.ts";
+import { type Request, Requester } from "./requester.ts";
+import { retryPolicy } from "./retry.ts";
+import { SessionKeeper } from "./session-keeper.ts";
+import { withClusterNames } from "./unnamed-nodes.ts";
+
+const TIMEOUT_MS = 10_000;
+const CLOSE_TIMEOUT_MS = 1_000;
+const SESSIONS_PATH = `${API_PREFIX}/sessions`;
+
+export interface Read {
+  readonly path: string;
+  readonly expects?: "json" | "bytes";
+  /** A list needs more time than other calls, on the node and in the client. */
+  readonly isList?: boolean;
+}
+
+export interface Write {
+  readonly method: "PUT" | "POST" | "DELETE";
+  readonly path: string;
+  readonly body?: Body;
+  readonly headers: Record<string, string>;
+  readonly expects?: "json" | "bytes";
+}
+
+export type Call = Pick<Request, "path" | "body" | "waitMs" | "patienceMs"> & {
+  readonly method: "PUT" | "POST" | "PATCH" | "DELETE";
+};
+
+function guard(write: Write, { lock }: GuardedOptions): Write {
+  if (lock === undefined) return write;
+  const guardedBy = `${encodeURIComponent(lock.name)};${lock.token}`;
+  return { ...write, headers: { ...write.headers, "if-lock": guardedBy } };
+}
+
+/**
+ * Adds the token to every request. A function is called each time, so that it can return a newer
+ * token.
+ */
+function signed(fetch: Fetch, token: KvClientOptions["token"]): Fetch {
+  if (token === undefined) return fetch;
+  return async (url, init) => {
+    const bearer = typeof token === "string" ? token : await token();
+    return fetch(url, { ...init, headers: { ...init.headers, authorization: `Bearer ${bearer}` } });
+  };
+}
+
+/** Loaded when it is used: few pages need it. */
+function withJsonText(fetch: Fetch): Fetch {
+  const loaded = import("../encoding/json-text.ts").then(({ keepingJsonText }) =>
+    keepingJsonText(fetch),
+  );
+  return async (url, init) => (await loaded)(url, init);
+}
+
+export class ClusterCaller {
+  /** The configured endpoints in normalised form. */
+  readonly endpoints: readonly string[];
+  readonly #options: KvClientOptions;
+  readonly #requester: Requester;
+  readonly #leader: EndpointChooser;
+  readonly #anyNode: EndpointChooser;
+  readonly #sessions: SessionKeeper;
+  readonly #slots = new CallSlots();
+  /**
+   * Calls that any node can answer have separate slots, so they continue while there is no leader.
+   */
+  readonly #anyNodeSlots = new CallSlots();
+  readonly #waitingSlots = new CallSlots();
+  readonly #listSlots = new CallSlots(LISTS_MAX);
+  readonly #contention: Contention;
+  /** Cancels what no caller waits for any more when the client closes. */
+  readonly #closing = new AbortController();
+  #writesUnderWay = 0;
+  #onDrained: (() => void) | undefined = undefined;
+  #closed: Promise<void> | undefined = undefined;
+
+  constructor(options: KvClientOptions) {
+    const { random = Math.random, clock = systemClock } = options;
+    this.#options = options;
+    this.endpoints = parseEndpoints(options.endpoints);
+    const own = signed(options.fetch ?? ((url, init) => fetch(url, init)), options.token);
+    const ask = options.json === "text" ? withJsonText(own) : own;
+    this.#requester = new Requester({
+      fetch: withClusterNames(ask, clock),
+      clock,
+      random,
+      retry: retryPolicy(options.retry),
+      closing: this.#closing.signal,
+      endpoints: this.endpoints,
+    });
+    this.#contention = new Contention(clock, random);
+    this.#leader = new LeaderFinder(this.endpoints);
+    this.#anyNode = this.#nodesInTurn();
+    this.#sessions = new SessionKeeper({
+      begin: () => this.#begin({ signal: this.#closing.signal }),
+      open: (operation) => this.#openSession(operation),
+    });
+  }
+
+  /** Returns undefined if the key does not exist. */
+  async read(read: Read, options: ReadOptions): Promise<Answer | undefined> {
+    const chooser = options.consistency === "stale" ? this.#anyNode : this.#leader;
+    return this.#readFrom(chooser, read, options);
+  }
+
+  /** Fires when the client closes. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  get clock(): ClientClock {
+    return this.#options.clock ?? systemClock;
+  }
+
+  /** Returns endless answers, one after the other, each from another node than the one before. */
+  async *streams(
+    path: () => string,
+    signal: AbortSignal,
+  ): AsyncGenerator<StreamReader, void, undefined> {
+    const operation = this.#begin({ signal, timeoutMs: Number.POSITIVE_INFINITY });
+    const nodes = this.#nodesInTurn();
+    for (;;) {
+      this.#checkOpen();
+      const request = { method: "GET", path: path(), isWrite: false, isRepeatable: true } as const;
+      const result = await this.#requester.send(
+        { ...request, expects: "stream" },
+        nodes,
+        operation,
+      );
+      if (result.kind === "refusal") throw refusalError(result, operation);
+      if (!isReader(result.body))
+        throw new InvalidArgumentError("this fetch does not support streams");
+      operation.retries = 0;
+      yield result.body;
+      operation.check();
+      nodes.unreachable(nodes.next().endpoint);
+      await this.#requester.pause(operation);
+    }
+  }
+
+  /** Opens an answer of any length from any node, for a caller that reads at its own pace. */
+  async open(
+    path: string,
+    headers: Record<string, string>,
+    options: CallOptions,
+  ): Promise<StreamReader> {
+    this.#checkOpen();
+    const operation = this.#begin(options);
+    const common = { method: "GET", isWrite: false, isRepeatable: true } as const;
+    const request: Request = { ...common, path, headers: () => headers, expects: "stream" };
+    const result = await this.#requester.send(request, this.#anyNode, operation);
+    if (result.kind === "refusal") throw refusalError(result, operation);
+    if (!isReader(result.body))
+      throw new InvalidArgumentError("this fetch does not support streams");
+    return result.body;
+  }
+
+  /** Reads from a given node or from any node. */
+  async readNode(
+    read: Read,
+    options: CallOptions & { readonly endpoint?: string | undefined },
+  ): Promise<Answer | undefined> {
+    const { endpoint } = options;
+    if (endpoint === undefined) return this.#readFrom(this.#anyNode, read, options);
+    return this.#readFrom(new RoundRobin([parseEndpoint(endpoint)]), read, options);
+  }
+
+  /**
+   * Returns the answer, or the result of a condition that did not hold. Rejects with any other
+   * error.
+   */
+  async write(unguarded: Write, options: GuardedOptions): Promise<Answer | Refusal> {
+    this.#checkOpen();
+    const write = guard(unguarded, options);
+    const operation = this.#begin(options);
+    this.#writesUnderWay += 1;
+    try {
+      const result = await this.#slots.run(operation, () =>
+        this.#options.session === false
+          ? this.#writeOnce(write, operation)
+          : this.#writeInSession(write, operation),
+      );
+      if (result.kind === "answer" || result.code === "CONDITION_FAILED") return result;
+      throw refusalError(result, operation);
+    } finally {
+      this.#writesUnderWay -= 1;
+      if (this.#writesUnderWay === 0) this.#onDrained?.();
+    }
+  }
+
+  /** Calls for locks and leases, which can be repeated safely and need no session. */
+  async call(call: Call, options: CallOptions): Promise<unknown> {
+    this.#checkOpen();
+    const { waitMs = 0 } = call;
+    const timeoutMs = this.#timeoutMs(options) + waitMs;
+    const operation = this.#begin({ ...options, timeoutMs });
+    const headers = () => ({ "content-type": "application/json" });
+    const request = { ...call, headers, isWrite: true, isRepeatable: true } as const;
+    // Waiting calls must not block the calls of the client that they wait for.
+    const slots = waitMs > 0 ? this.#waitingSlots : this.#slots;
+    const result = await slots.run(operation, () =>
+      this.#requester.send(request, this.#leader, operation),
+    );
+    if (result.kind === "answer") return result.body;
+    throw refusalError(result, operation);
+  }
+
+  /** Repeats the update of a key until it returns a result, within the time limit of one call. */
+  repeat<Result>(
+    key: string,
+    options: CallOptions,
+    attempt: (rest: CallOptions) => Promise<Result | undefined>,
+  ): Promise<Result> {
+    return this.#contention.repeat(key, this.#begin(options), attempt);
+  }
+
+  /** Rejects if the signal fires meanwhile. */
+  pause(delayMs: number, { signal }: CallOptions): Promise<void> {
+    return this.#begin({ signal, timeoutMs: Number.POSITIVE_INFINITY }).pause(delayMs);
+  }
+
+  /** Waits for the writes in progress, then closes the session. Never rejects. */
+  close(): Promise<void> {
+    this.#closed ??= this.#end();
+    return this.#closed;
+  }
+
+  async #end(): Promise<void> {
+    if (this.#writesUnderWay > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onDrained = resolve;
+      });
+    }
+    this.#closing.abort();
+    const session = this.#sessions.current;
+    if (session === undefined) return;
+    session.expire();
+    const path = `${SESSIONS_PATH}/${encodeURIComponent(session.id)}`;
+    const request = { method: "DELETE", path, isWrite: false, isRepeatable: true } as const;
+    const operation = this.#begin({ timeoutMs: CLOSE_TIMEOUT_MS });
+    // A failure does not matter, because the servers remove idle sessions by themselves.
+    await this.#requester.send(request, this.#leader, operation).catch(() => undefined);
+  }
+
+  async #readFrom(
+    chooser: EndpointChooser,
+    read: Read,
+    options: CallOptions,
+  ): Promise<Answer | undefined> {
+    this.#checkOpen();
+    const operation = this.#begin(options);
+    const { isList, ...asked } = read;
+    const request: Request = { ...asked, method: "GET", isWrite: false, isRepeatable: true };
+    const ownSlots = chooser === this.#leader ? this.#slots : this.#anyNodeSlots;
+    const slots = isList ? this.#listSlots : ownSlots;
+    const send = () => this.#requester.send(request, chooser, operation);
+    let result = await slots.run(operation, send);
+    while (result.kind === "refusal" && isYetToCome(result)) {
+      const early = refusalError(result, operation);
+      try {
+        await this.#requester.pause(operation);
+        result = await slots.run(operation, send);
+      } catch (error) {
+        // The earlier error is more useful than the timeout.
+        throw error instanceof TimeoutError ? early : error;
+      }
+    }
+    if (result.kind === "answer") return result;
+    if (result.code === "NOT_FOUND") return undefined;
+    throw refusalError(result, operation);
+  }
+
+  #writeOnce(write: Write, operation: Operation): Promise<Answer | Refusal> {
+    const { headers, ...rest } = write;
+    const request = { ...rest, headers: () => headers, isWrite: true, isRepeatable: false };
+    return this.#requester.send(request, this.#leader, operation);
+  }
+
+  async #writeInSession(write: Write, operation: Operation): Promise<Answer | Refusal> {
+    for (;;) {
+      const { session, sequence } = await this.#sessions.enter(operation);
+      const request: Request = {
+        ...write,
+        headers: () => ({ ...write.headers, [SESSION_HEADER]: session.header(sequence) }),
+        isWrite: true,
+        isRepeatable: true,
+      };
+      let result: Answer | Refusal;
+      try {
+        result = await this.#requester.send(request, this.#leader, operation);
+      } finally {
+        session.finish(sequence);
+      }
+      if (result.kind === "answer" || result.code !== "SESSION_EXPIRED") return result;
+      session.expire();
+      if (operation.isInDoubt) return result;
+      await this.#requester.pause(operation);
+    }
+  }
+
+  async #openSession(operation: Operation): Promise<string> {
+    // This does not write to the store. Opening a session twice only leaves an additional idle one.
+    const request: Request = {
+      method: "POST",
+      path: SESSIONS_PATH,
+      isWrite: false,
+      isRepeatable: true,
+    };
+    const result = await this.#requester.send(request, this.#leader, operation);
+    if (result.kind === "refusal") throw refusalError(result, operation);
+    return decode(sessionResponseSchema, result.body).id;
+  }
+
+  /** Each client begins at another node, to spread the load. */
+  #nodesInTurn(): EndpointChooser {
+    const { random = Math.random } = this.#options;
+    return new RoundRobin(this.endpoints, Math.floor(random() * this.endpoints.length));
+  }
+
+  #begin(options: CallOptions): Operation {
+    return new Operation(this.clock, this.#timeoutMs(options), options.signal);
+  }
+
+  #timeoutMs({ timeoutMs, timeout }: CallOptions): number {
+    const { timeoutMs: defaultMs, timeout: byDefault } = this.#options;
+    return inMs(timeoutMs, timeout) ?? inMs(defaultMs, byDefault) ?? TIMEOUT_MS;
+  }
+
+  #checkOpen(): void {
+    if (this.#closed !== undefined) throw new ClientClosedError();
+  }
+}
+
+/** Whether the cluster may still reach a revision. If it never will, there is no Retry-After. */
+function isYetToCome({ code, retryAfterMs }: Refusal): boolean {
+  return code === "UNKNOWN_REVISION" && retryAfterMs > 0;
+}

@@ -1,0 +1,251 @@
+/**
+ * Sends one request to one node, with a time limit, and returns what happened as a value. It never
+ * throws and never retries; the caller decides about the next attempt.
+ *
+ * Invariant: "not-sent" is only returned if the connection itself failed. In all other cases the
+ * node may have received the request.
+ */
+
+import type { ClientClock } from "../clock.ts";
+import { object, whole } from "../contract/schema.ts";
+import {
+  CLUSTER_HEADER,
+  ERRORS,
+  type ErrorCode,
+  errorBodySchema,
+  type Outcome,
+  sessionResponseSchema,
+} from "../contract.ts";
+import { onAbort } from "./aborts.ts";
+import { retryAfterMs } from "./retry.ts";
+
+/** The part of the global `fetch` that is used. */
+export type Fetch = (url: string, init: FetchInit) => Promise<FetchResponse>;
+
+export interface FetchInit {
+  readonly method: string;
+  readonly headers: Record<string, string>;
+  readonly body: Body | null;
+  readonly signal: AbortSignal;
+  readonly redirect: "manual";
+}
+
+export interface FetchResponse {
+  /** Empty or missing in a response that a program has built itself. */
+  readonly url?: string | undefined;
+  readonly status: number;
+  readonly headers: { get(name: string): string | null };
+  text(): Promise<string>;
+  arrayBuffer(): Promise<ArrayBuffer>;
+  /** Needed for watches. */
+  readonly body?: { getReader(): StreamReader } | null;
+}
+
+export interface StreamReader {
+  /** There is no value at the end. */
+  read(): Promise<{ readonly value?: Uint8Array | undefined }>;
+  cancel(): Promise<void>;
+}
+
+/** The expected body of a successful answer: JSON, bytes, or a reader for an endless body. */
+export type Expected = "json" | "bytes" | "stream";
+
+export type Body = string | Uint8Array<ArrayBuffer>;
+
+export interface HttpRequest {
+  readonly url: string;
+  readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+  readonly headers: Record<string, string>;
+  readonly body: Body | null;
+  readonly expects: Expected;
+}
+
+export type TryResult = Answer | Refusal | Lost;
+
+interface Response {
+  readonly status: number;
+  /** The cluster of the node that answered; undefined if the answer does not come from a node. */
+  readonly cluster: string | undefined;
+}
+
+export interface Answer extends Response {
+  readonly kind: "answer";
+  /** Parsed JSON, a Uint8Array or a StreamReader, depending on the request. */
+  readonly body: unknown;
+}
+
+export interface Refusal extends Response {
+  readonly kind: "refusal";
+  /** "unrecognized" if it is not an error of this API. */
+  readonly code: ErrorCode | "unrecognized";
+  readonly message: string;
+  readonly outcome: Outcome;
+  readonly leader: string | undefined;
+  readonly retryAfterMs: number;
+  readonly body: unknown;
+}
+
+export interface Lost {
+  readonly kind: "lost";
+  readonly how: "not-sent" | "no-answer" | "timed-out" | "aborted";
+  readonly message: string;
+  readonly cause: unknown;
+}
+
+export interface TryLimits {
+  /** The limit for the whole request. */
+  readonly timeoutMs: number;
+  /** The limit until the answer begins. A body may take longer, within the whole limit. */
+  readonly answerMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Calls `giveUp` if waiting for the node is useless. Returns a function that stops the check. */
+  readonly watch?: ((giveUp: () => void) => () => void) | undefined;
+}
+
+export async function sendOnce(
+  fetch: Fetch,
+  clock: ClientClock,
+  request: HttpRequest,
+  limits: TryLimits,
+): Promise<TryResult> {
+  const { url, method, headers, body, expects } = request;
+  const controller = new AbortController();
+  let ended: "timed-out" | "aborted" | undefined;
+  const end = (how: "timed-out" | "aborted") => {
+    ended ??= how;
+    controller.abort();
+  };
+  const giveUp = () => end("timed-out");
+  const startMs = clock.now();
+  let cancel = clock.after(Math.min(limits.timeoutMs, limits.answerMs), giveUp);
+  const unwatch = limits.watch?.(giveUp);
+  // AbortSignal.any leaks on Node.js 20 if one signal serves many requests.
+  const ignore = onAbort(limits.signal, () => end("aborted"));
+  try {
+    const { signal } = controller;
+    const response = await fetch(url, { method, headers, body, signal, redirect: "manual" });
+    if (limits.answerMs < limits.timeoutMs) {
+      cancel();
+      cancel = clock.after(limits.timeoutMs - (clock.now() - startMs), giveUp);
+    }
+    return await readResponse(response, expects);
+  } catch (cause) {
+    if (ended === "aborted") return { kind: "lost", how: ended, message: "aborted", cause };
+    if (ended === "timed-out") {
+      const message = `no answer in ${Math.ceil(clock.now() - startMs)} ms`;
+      return { kind: "lost", how: ended, message, cause };
+    }
+    const how = isNotSent(cause) ? "not-sent" : "no-answer";
+    return { kind: "lost", how, message: innermostMessage(cause), cause };
+  } finally {
+    cancel();
+    unwatch?.();
+    ignore();
+  }
+}
+
+async function readResponse(response: FetchResponse, expects: Expected): Promise<TryResult> {
+  const { status, headers } = response;
+  const cluster = headers.get(CLUSTER_HEADER) ?? undefined;
+  const isGood = status >= 200 && status < 300;
+  if (isGood && expects === "stream") {
+    return { kind: "answer", status, cluster, body: response.body?.getReader() };
+  }
+  if (isGood && expects === "bytes") {
+    const body = new Uint8Array(await response.arrayBuffer());
+    // Any bytes could be a value, so only the lack of all signs of a server shows a mock.
+    const isWritten = !response.url && SERVER_HEADERS.every((name) => headers.get(name) === null);
+    return {
+      kind: "answer",
+      status,
+      cluster: cluster ?? (isWritten ? NO_CLUSTER : undefined),
+      body,
+    };
+  }
+  const body = parseJson(await response.text());
+  const origin = cluster ?? (isOurs(body) ? NO_CLUSTER : undefined);
+  return isGood
+    ? { kind: "answer", status, cluster: origin, body }
+    : readRefusal(response, origin, body);
+}
+
+const SERVER_HEADERS = ["content-type", "date"] as const;
+
+/** The answer may come from a mock in a test, without a node. */
+export const NO_CLUSTER = "(none)";
+
+/** Whether the body looks like an answer to a call of the first release. */
+function isOurs(body: unknown): boolean {
+  return numbered.accepts(body) || sessionResponseSchema.accepts(body) || isError(body);
+}
+
+const numbered = object({ revision: whole });
+
+function isError(body: unknown): boolean {
+  return errorBodySchema.accepts(body) && body.error.code !== "UNAUTHENTICATED";
+}
+
+function readRefusal(response: FetchResponse, cluster: string | undefined, body: unknown): Refusal {
+  const { status } = response;
+  const common = {
+    kind: "refusal",
+    status,
+    cluster,
+    retryAfterMs: retryAfterMs(response.headers.get("retry-after")),
+    body,
+  } as const;
+  if (!errorBodySchema.accepts(body)) {
+    const message = `HTTP status ${status} without an error code that this client knows`;
+    // A node may have received the request before, whoever wrote this answer.
+    return { ...common, code: "unrecognized", message, outcome: "unknown", leader: undefined };
+  }
+  const { code, message, outcome, leader } = body.error;
+  if (isErrorCode(code)) return { ...common, code, message, outcome, leader };
+  return { ...common, code: "unrecognized", message: `${code}: ${message}`, outcome, leader };
+}
+
+function isErrorCode(code: string): code is ErrorCode {
+  return Object.hasOwn(ERRORS, code);
+}
+
+/** Returns undefined if the text is not JSON, since JSON has no undefined. */
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+const NOT_SENT_CODES: ReadonlySet<unknown> = new Set([
+  "ECONNREFUSED",
+  "ENOTFOUND",
+  "EAI_AGAIN",
+  "UND_ERR_CONNECT_TIMEOUT",
+]);
+
+/**
+ * Whether there never was a connection. Node.js reports this in the `cause` of fetch's TypeError. A
+ * browser does not, and then the request may have been sent.
+ */
+function isNotSent(error: unknown, depth = 0): boolean {
+  if (!(error instanceof Error) || depth > 4) return false;
+  // There is one error for each address of a name. All of them must have failed to connect.
+  if (error instanceof AggregateError && error.errors.length > 0) {
+    return error.errors.every((each) => isNotSent(each, depth + 1));
+  }
+  if ("code" in error && NOT_SENT_CODES.has(error.code)) return true;
+  if ("syscall" in error && error.syscall === "connect") return true;
+  return isNotSent(error.cause, depth + 1);
+}
+
+function innermostMessage(error: unknown, depth = 0): string {
+  if (!(error instanceof Error)) return String(error);
+  const inner: unknown = error instanceof AggregateError ? error.errors[0] : error.cause;
+  if (inner instanceof Error && depth < 4) return innermostMessage(inner, depth + 1);
+  return error.message;
+}
+
+export function isReader(body: unknown): body is StreamReader {
+  return typeof body === "object" && body !== null && "read" in body;
+}

@@ -1,0 +1,133 @@
+/**
+ * One call of the user over all its attempts: its time limit, its AbortSignal, and whether an
+ * attempt may have been applied. It knows nothing of HTTP.
+ *
+ * Invariant: once the outcome is in doubt, it stays in doubt. Only a definite answer, which ends
+ * the operation, determines what an earlier attempt did.
+ */
+
+import type { ClientClock } from "../clock.ts";
+import type { Outcome } from "../contract.ts";
+import { AbortedError, type KvClientError, TimeoutError } from "../errors.ts";
+import { onAbort } from "./aborts.ts";
+
+const NOBODY: readonly string[] = [];
+
+export class Operation {
+  readonly signal: AbortSignal | undefined;
+  /** The number of delays so far, which determines the next one. */
+  retries = 0;
+  /** The error of the last attempt, for the message of a timeout. */
+  lastFailure: KvClientError | undefined = undefined;
+  /** Addresses where another server answered since the last answer of a node of the cluster. */
+  strangers: readonly string[] = NOBODY;
+  readonly #clock: ClientClock;
+  readonly #timeoutMs: number;
+  #deadline: number;
+  #isInDoubt = false;
+  #awaited: Operation | undefined = undefined;
+
+  constructor(clock: ClientClock, timeoutMs: number, signal?: AbortSignal | undefined) {
+    this.signal = signal;
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+    this.#deadline = clock.now() + timeoutMs;
+  }
+
+  get outcome(): Outcome {
+    return this.#isInDoubt ? "unknown" : "not_applied";
+  }
+
+  get isInDoubt(): boolean {
+    return this.#isInDoubt;
+  }
+
+  /** Marks that an attempt may have been applied. */
+  doubt(): void {
+    this.#isInDoubt = true;
+  }
+
+  /** Restarts the time limit. */
+  restart(): void {
+    this.#deadline = this.#clock.now() + this.#timeoutMs;
+  }
+
+  remainingMs(): number {
+    return this.#deadline - this.#clock.now();
+  }
+
+  /** Throws if the caller has aborted or the time limit has passed. */
+  check(): void {
+    if (this.signal?.aborted) throw this.abortedError();
+    if (this.remainingMs() <= 0) throw this.timeoutError();
+  }
+
+  timeoutError(): TimeoutError {
+    const last = this.lastFailure ?? this.#awaited?.lastFailure;
+    const why = last === undefined ? "" : `: ${last.message}`;
+    return new TimeoutError(`no answer within ${Math.round(this.#timeoutMs)} ms${why}`, {
+      outcome: this.outcome,
+      status: last?.status,
+      leader: last?.leader,
+      cause: last,
+    });
+  }
+
+  abortedError(): AbortedError {
+    const cause: unknown = this.signal?.reason;
+    return new AbortedError("aborted by the caller", { outcome: this.outcome, cause });
+  }
+
+  /** Waits before the next attempt. Does not wait if the delay would exceed the time limit. */
+  async pause(delayMs: number): Promise<void> {
+    this.check();
+    if (delayMs >= this.remainingMs()) throw this.timeoutError();
+    this.retries += 1;
+    await new Promise<void>((resolve, reject) => {
+      const stop = this.onEnd((error) => {
+        cancel();
+        reject(error);
+      });
+      const cancel = this.#clock.after(delayMs, () => {
+        stop();
+        resolve();
+      });
+    });
+  }
+
+  /** Waits for the result of another operation, within the time limit of this one. */
+  wait<Value>(shared: Promise<Value>, awaited?: Operation): Promise<Value> {
+    this.#awaited = awaited;
+    return new Promise((resolve, reject) => {
+      const stop = this.onEnd(reject);
+      shared.then(
+        (value) => {
+          stop();
+          resolve(value);
+        },
+        (error: unknown) => {
+          stop();
+          reject(error);
+        },
+      );
+    });
+  }
+
+  /**
+   * Calls `run` once when the time limit passes or the caller aborts. Returns a function that
+   * cancels this.
+   */
+  onEnd(run: (error: KvClientError) => void): () => void {
+    const end = (error: KvClientError) => {
+      stop();
+      run(error);
+    };
+    const cancel = this.#clock.after(this.remainingMs(), () => end(this.timeoutError()));
+    const ignore = onAbort(this.signal, () => end(this.abortedError()));
+    const stop = () => {
+      cancel();
+      ignore();
+    };
+    return stop;
+  }
+}

@@ -1,0 +1,210 @@
+/**
+ * Sends a request to one node after another, until there is an answer, a final refusal, or no time
+ * left.
+ *
+ * The creator of a request decides whether a retry is safe. Reads, and writes with a session and a
+ * sequence number, can be repeated after an attempt with an unknown outcome. Other writes cannot,
+ * and end with "outcome unknown".
+ */
+
+import { UnexpectedResponseError } from "../errors.ts";
+import { ClusterIdentity } from "./cluster-identity.ts";
+import { type Candidates, type SurveyParts, survey } from "./cluster-survey.ts";
+import type { EndpointChooser, Target } from "./endpoint.ts";
+import type { Answer, Body, Expected, Refusal, TryLimits, TryResult } from "./http-try.ts";
+import { isReader, NO_CLUSTER, sendOnce } from "./http-try.ts";
+import { afterTry, type Repeatability, type Stranger } from "./next-step.ts";
+import { NodeWatch } from "./node-watch.ts";
+import type { Operation } from "./operation.ts";
+import { backoffMs, type RetryPolicy } from "./retry.ts";
+
+export interface Request extends Repeatability {
+  readonly method: "GET" | "PUT" | "POST" | "PATCH" | "DELETE";
+  /** Path and query. Each attempt may add parameters. */
+  readonly path: string;
+  readonly body?: Body;
+  /** How long the node may wait before it answers. */
+  readonly waitMs?: number;
+  /** Replaces `tryTimeoutMs` of the policy if an answer is needed sooner. */
+  readonly patienceMs?: number;
+  readonly expects?: Expected;
+  /** Called for each attempt, because the session header changes while a write is retried. */
+  readonly headers?: () => Record<string, string>;
+}
+
+export interface RequesterParts extends SurveyParts {
+  /** Returns a fraction from 0 up to, not including, 1. */
+  readonly random: () => number;
+  readonly retry: RetryPolicy;
+  /** Fires when the client closes. */
+  readonly closing: AbortSignal;
+}
+
+/** A node answers a write within five seconds, even if the outcome is unknown. */
+const ANSWER_MS = 6_000;
+/** The node cannot serve requests now. */
+const UNAVAILABLE = 503;
+/** The slowest connection to wait for: 250 kbit/s. */
+const BODY_BYTES_PER_MS = 32;
+
+export class Requester {
+  readonly #parts: RequesterParts;
+  readonly #cluster = new ClusterIdentity();
+  readonly #nodes: NodeWatch;
+  /** Concurrent calls share it. It stays after a conflict, so that no outage settles that. */
+  #survey: Promise<Candidates> | undefined = undefined;
+
+  constructor(parts: RequesterParts) {
+    this.#parts = parts;
+    this.#nodes = new NodeWatch(parts.fetch, parts.clock, parts.closing);
+  }
+
+  /** Resolves with an answer or a final refusal. Rejects if the operation ends before. */
+  async send(
+    request: Request,
+    chooser: EndpointChooser,
+    operation: Operation,
+  ): Promise<Answer | Refusal> {
+    // The first redirect to a named leader has no delay. Two in a row may be nodes that name each
+    // other.
+    let mayHop = true;
+    /** Addresses that refused the connection since the last delay. */
+    let absent: readonly string[] = [];
+    for (;;) {
+      operation.check();
+      const target = chooser.next();
+      const result =
+        (await this.#strangerAt(target, request, operation)) ??
+        (await this.#try(request, target, chooser, operation));
+      if (result.kind === "answer") return result;
+      const next = afterTry(request, target, result, chooser, operation);
+      if (next.kind === "settle") return next.refusal;
+      if (next.kind === "give-up") throw next.error;
+      if (next.kind === "ask-the-named-leader" && mayHop) {
+        mayHop = false;
+        continue;
+      }
+      if (next.kind === "ask-the-next") {
+        absent = [...absent, target.endpoint];
+        if (!absent.includes(chooser.next().endpoint)) continue;
+      }
+      mayHop = true;
+      absent = [];
+      await this.pause(operation, next.kind === "wait" ? next.delayMsMin : 0);
+    }
+  }
+
+  /** Waits before another attempt, at least as long as a server requested. */
+  pause(operation: Operation, delayMsMin = 0): Promise<void> {
+    const { retry, random } = this.#parts;
+    return operation.pause(Math.max(delayMsMin, backoffMs(retry, operation.retries, random)));
+  }
+
+  /**
+   * Checks whether a write would go to another cluster. Only its own cluster knows a session;
+   * without one, another cluster could apply the write.
+   */
+  async #strangerAt({ endpoint }: Target, request: Request, operation: Operation) {
+    if (!request.isWrite) return undefined;
+    if (this.#isUndecided) await this.#decide(endpoint, operation);
+    if (request.isRepeatable || this.#cluster.trusts(endpoint)) return undefined;
+    const seen = this.#judged(
+      endpoint,
+      await operation.wait(this.#nodes.look(`${endpoint}/livez`)),
+    );
+    if (seen.kind === "lost") return { ...seen, how: "not-sent" } as const;
+    return seen.kind === "stranger" ? ({ ...seen, outcome: "not_applied" } as const) : undefined;
+  }
+
+  async #try(request: Request, target: Target, chooser: EndpointChooser, operation: Operation) {
+    // An abort since the last check of the signal would otherwise be missed.
+    operation.check();
+    const { fetch, clock } = this.#parts;
+    const { endpoint, forward } = target;
+    const joint = request.path.includes("?") ? "&" : "?";
+    const suffix = forward ? "" : `${joint}forward=false`;
+    const http = {
+      url: `${endpoint}${request.path}${suffix}`,
+      method: request.method,
+      headers: request.headers?.() ?? {},
+      body: request.body ?? null,
+      expects: request.expects ?? "json",
+    };
+    const limits = this.#limits(request, endpoint, chooser, operation);
+    const result = await sendOnce(fetch, clock, http, limits);
+    let judged: TryResult | Stranger | undefined;
+    try {
+      if (this.#isUndecided && isFromServingNode(result)) {
+        if (request.isWrite && result.kind === "answer") operation.doubt();
+        await this.#decide(endpoint, operation);
+      }
+      judged = this.#judged(endpoint, result);
+      return judged;
+    } finally {
+      // The stream of a watch that is not passed on would stay open for ever.
+      const isDropped = judged !== result && result.kind === "answer";
+      if (isDropped && isReader(result.body)) void result.body.cancel().catch(() => undefined);
+    }
+  }
+
+  get #isUndecided(): boolean {
+    return this.#cluster.id === undefined && this.#parts.endpoints.length > 1;
+  }
+
+  /** Rejects if the endpoints leave open which cluster the caller means. */
+  async #decide(endpoint: string, operation: Operation): Promise<void> {
+    this.#survey ??= survey(this.#parts, endpoint);
+    const candidates = [...(await operation.wait(this.#survey))];
+    if (candidates.length > 1) {
+      const places = candidates.map(([id, place]) => `${place} to ${id}`).join(", ");
+      const message = `the endpoints belong to different clusters, ${places}: raft-kv doctor compares the addresses`;
+      throw new UnexpectedResponseError(message, { outcome: operation.outcome });
+    }
+    this.#survey = undefined;
+    for (const [id, place] of candidates) this.#cluster.admits(place, id, true);
+  }
+
+  /** An attempt may use the remaining time of the call, unless another one should follow. */
+  #limits(
+    { isRepeatable, body, waitMs = 0, patienceMs = Number.POSITIVE_INFINITY }: Request,
+    endpoint: string,
+    { hasOthers, healthPath }: EndpointChooser,
+    operation: Operation,
+  ): TryLimits {
+    const { tryTimeoutMs } = this.#parts.retry;
+    const common = { timeoutMs: operation.remainingMs(), signal: operation.signal };
+    if (!isRepeatable) return { ...common, answerMs: Number.POSITIVE_INFINITY };
+    // The connection may be dead although the node is healthy.
+    const bodyMs = (body?.length ?? 0) / BODY_BYTES_PER_MS;
+    const answerMs = Math.max(ANSWER_MS, tryTimeoutMs) + bodyMs + waitMs;
+    if (!hasOthers) return { ...common, answerMs };
+    const health = `${endpoint}${healthPath}`;
+    const silenceMs = Math.min(tryTimeoutMs, patienceMs);
+    const watch = (giveUp: () => void) => this.#nodes.watch(health, silenceMs, giveUp);
+    return { ...common, answerMs, watch };
+  }
+
+  #judged(endpoint: string, result: TryResult): TryResult | Stranger {
+    if (result.kind === "lost") {
+      this.#cluster.lost(endpoint);
+      return result;
+    }
+    const { status, cluster } = result;
+    if (this.#cluster.admits(endpoint, cluster, status !== UNAVAILABLE)) return result;
+    const who =
+      cluster === undefined
+        ? "a server that is not raft-kv"
+        : `a node of another cluster, ${cluster}, than ${this.#cluster.id}, which answered first: raft-kv doctor compares the addresses`;
+    const message = `the answer with HTTP status ${status} comes from ${who}`;
+    // A proxy may have lost the answer of a node.
+    const { outcome, retryAfterMs } =
+      result.kind === "refusal" ? result : ({ outcome: "unknown", retryAfterMs: 0 } as const);
+    return { kind: "stranger", status, message, outcome, retryAfterMs };
+  }
+}
+
+/** A mock in a test is no node, and expects no further requests. */
+function isFromServingNode(result: TryResult): boolean {
+  if (result.kind === "lost" || result.status === UNAVAILABLE) return false;
+  return result.cluster !== undefined && result.cluster !== NO_CLUSTER;
+}
