@@ -39,6 +39,8 @@ export type Action =
       readonly isCurrent?: boolean;
       /** There is no such command: a transaction ends by it. */
       readonly isUnknown?: boolean;
+      /** Redis has no such limit, so a transaction or a script that meets it does nothing. */
+      readonly isBeyondLimit?: boolean;
     }
   /** Reads these keys together. The read goes through the log if there are writes before it. */
   | {
@@ -236,6 +238,10 @@ export function now(answer: (reply: Reply) => void): Action {
 
 export function fail(text: string): Action {
   return { kind: "now", answer: (reply) => reply.error(text) };
+}
+
+export function beyondLimit(text: string): Action {
+  return { kind: "now", isBeyondLimit: true, answer: (reply) => reply.error(text) };
 }
 
 /** The error for an unknown subcommand of a command such as `CLIENT`. */

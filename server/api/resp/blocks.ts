@@ -93,8 +93,7 @@ export function answerBlock(
         answerNow(action, reply);
         break;
       case "look":
-        reply.error("ERR this command cannot be combined with writes in a transaction");
-        break;
+        throw new Error("the leader executes a transaction that reads all keys and writes");
       case "write":
         answerWrite(action, next(), reply);
         break;

@@ -1,7 +1,7 @@
 /** All commands by name in lower case, and the checks that apply to each. */
 
 import { type ByteString, COLLECTIONS_LEVEL, FEATURE_LEVEL_MAX } from "../../kv/index.ts";
-import { type Action, fail } from "./action.ts";
+import { type Action, beyondLimit, fail } from "./action.ts";
 import { BITFIELD_COMMANDS } from "./commands/bitfields.ts";
 import { BIT_COMMANDS } from "./commands/bits.ts";
 import { COLLECTION_COMMANDS } from "./commands/collections.ts";
@@ -144,7 +144,7 @@ export function badKeyOf(words: readonly ByteString[], command: Command): Action
   if (first === 0) return undefined;
   const end = lastKeyOf(words, command);
   if ((end - first) / step >= RESP_LIMITS.keysPerCommandMax) {
-    return fail(`ERR a command can have at most ${RESP_LIMITS.keysPerCommandMax} keys`);
+    return beyondLimit(`ERR a command can have at most ${RESP_LIMITS.keysPerCommandMax} keys`);
   }
   for (let at = first; at <= end; at += step) {
     const refusal = refusalOfKey(words[at] ?? "");

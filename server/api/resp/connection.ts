@@ -411,7 +411,9 @@ export class Connection {
     const action = command.compile(words.slice(1), session);
     const denial = this.#account.refusalOfAction(action, words, command);
     if (denial !== undefined) return transaction.refuse(denial);
-    if (action.kind === "now" && action.isUnknown === true) return transaction.refuse(action);
+    if (action.kind === "now" && (action.isUnknown === true || action.isBeyondLimit === true)) {
+      return transaction.refuse(action);
+    }
     return transaction.isOpen && !NOT_QUEUED.has(name)
       ? transaction.queue(action, bytes, words)
       : action;

@@ -3,7 +3,7 @@
  * durations with this node's wall clock, since the log has its own time.
  */
 import type { ByteString, Clocks, Expiry } from "../../kv/index.ts";
-import { type Action, fail, NOT_AN_INTEGER } from "./action.ts";
+import { type Action, beyondLimit, fail, NOT_AN_INTEGER } from "./action.ts";
 import { safeInteger } from "./numbers.ts";
 
 interface Unit {
@@ -36,11 +36,15 @@ export function durationOf(
   const amount = safeInteger(text);
   if (amount === undefined) return NOT_AN_INTEGER;
   const ms = amount * unit.ms - (unit.isMoment ? clocks.wallTimeMs : 0);
-  return Math.abs(ms) > TTL_MS_MAX ? invalidExpiry(command) : ms;
+  return Math.abs(ms) > TTL_MS_MAX ? beyondLimit(invalidText(command)) : ms;
 }
 
 export function invalidExpiry(command: string): Action {
-  return fail(`ERR invalid expire time in '${command}' command`);
+  return fail(invalidText(command));
+}
+
+function invalidText(command: string): string {
+  return `ERR invalid expire time in '${command}' command`;
 }
 
 /** Returns the expiry of a write. A record that has already expired lives for a moment. */

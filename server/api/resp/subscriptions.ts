@@ -4,7 +4,7 @@
  */
 import { LIMITS } from "../../../clients/contract.ts";
 import type { ByteString } from "../../kv/index.ts";
-import { type Action, fail } from "./action.ts";
+import { type Action, beyondLimit } from "./action.ts";
 import type { Channels } from "./channels/channels.ts";
 import { NAME_KINDS, type NameKind } from "./channels/names.ts";
 import type { Push, Subscriber } from "./channels/push.ts";
@@ -12,7 +12,7 @@ import { RESP_LIMITS } from "./limits.ts";
 import { mayHaveEvents, type Notifications } from "./notifications.ts";
 import type { Reply } from "./reply.ts";
 
-export const LONG_CHANNEL = fail(
+export const LONG_CHANNEL = beyondLimit(
   `ERR the name of a channel has at most ${LIMITS.keyBytesMax} bytes`,
 );
 const TOO_MANY = "ERR this node has the maximum number of subscriptions";

@@ -93,8 +93,10 @@ export class TransactionState {
     const texts = this.#scripts;
     this.reset();
     if (isBroken) return ABORTED;
-    // The leader has to execute the whole transaction if a command has no action here.
-    return actions.length === commands.length
+    // The leader has to execute the whole transaction if a command has no action here, or would
+    // need a step of the log that reads all keys.
+    const has = (kind: Queueable["kind"]): boolean => actions.some((one) => one.kind === kind);
+    return actions.length === commands.length && !(has("look") && has("write"))
       ? { kind: "exec", actions, watched }
       : { kind: "call-transaction", texts, commands, watched };
   }

@@ -40,9 +40,7 @@ function isCut(operation: Operation<Bytes> | Operation, result: OperationResult)
   }
 }
 
-/** HSCAN and XREAD read behind a name, and their clients ask for the rest. */
+/** The cursor of HSCAN tells its client to ask for the rest. */
 function isPage(operation: Operation<Bytes> | Operation): boolean {
-  if (operation.kind !== "elements") return false;
-  const { of, pick } = operation;
-  return pick.by === "after" || (of === "stream" && pick.by === "lex" && pick.isMinOpen);
+  return operation.kind === "elements" && operation.pick.by === "after";
 }

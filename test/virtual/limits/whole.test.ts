@@ -73,6 +73,42 @@ test("a refused transaction does not affect the other commands of its pipeline",
   assert.deepEqual(replies.slice(10), [":1", ":8"]);
 });
 
+const BEYOND_A_LIMIT: readonly Words[] = [
+  ["XREAD", "STREAMS", "stream", "0"],
+  ["XREAD", "STREAMS", "k".repeat(1_025), "0"],
+  ["SET", "target", "v", "EX", "99999999999999"],
+  ["BITFIELD", "target", "SET", "u8", "40000000", "1"],
+  ["SRANDMEMBER", "set", "-1001"],
+  ["PUBLISH", "c".repeat(1_025), "v"],
+];
+
+test("a command that only Redis would execute ends its transaction or script", (context) => {
+  const cluster = clusterWith(context, { answerBytesMax: 300 });
+  const { follower } = cluster;
+  cluster.askAll(follower, [
+    ["SET", "source", "v"],
+    ...times(10, () => ["XADD", "stream", "*", "f", "v"]),
+  ]);
+  const script = "redis.call('del', 'source') return redis.call(unpack(ARGV))";
+  for (const words of BEYOND_A_LIMIT) {
+    for (const commands of [
+      [["MULTI"], words, ["DEL", "source"], ["EXEC"]],
+      [["EVAL", script, "0", ...words]],
+    ]) {
+      const title = commands.flat().join(" ").slice(0, 120);
+      assert.match(String(cluster.ask(follower, ...commands)), /^-(?:ERR|EXECABORT) /u, title);
+      assert.equal(cluster.ask(follower, ["EXISTS", "source"]), ":1", title);
+    }
+  }
+});
+
+test("a transaction with writes can read all keys between them", (context) => {
+  const cluster = clusterWith(context);
+  const commands = [["SET", "k", "v"], ["DBSIZE"], ["RANDOMKEY"], ["SCAN", "0"], ["DEL", "k"]];
+  const reply = cluster.ask(cluster.follower, ["MULTI"], ...commands, ["EXEC"]);
+  assert.deepEqual(reply, ["*", "+OK", ":1", "$k", ["*", "$0", ["*", "$k"]], ":1"]);
+});
+
 test("ZREMRANGEBYRANK in parts removes the ranks that it names", (context) => {
   const cluster = clusterWith(context, { elementsMax: 4 });
   const { follower } = cluster;

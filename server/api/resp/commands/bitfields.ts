@@ -4,7 +4,14 @@
  */
 import type { ByteString, OperationResult } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
-import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
+import {
+  type Action,
+  beyondLimit,
+  fail,
+  NOT_AN_INTEGER,
+  SYNTAX_ERROR,
+  TOO_MUCH_TO_READ,
+} from "../action.ts";
 import { integer, safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Commands } from "./command.ts";
@@ -129,10 +136,7 @@ function answerAll(numbers: readonly (bigint | undefined)[], reply: Reply): void
   }
 }
 
-/** Returns undefined if no value can have so many bytes. */
-function bytesOf(value: ByteString, parts: readonly Part[]): Buffer | undefined {
-  const end = Math.max(0, ...parts.map(({ offset, bits }) => Math.ceil((offset + bits) / 8)));
-  if (end > VALUE_BYTES_CEILING) return undefined;
+function bytesOf(value: ByteString, end: number): Buffer {
   const bytes = Buffer.alloc(Math.max(end, value.length));
   bytes.write(value, "latin1");
   return bytes;
@@ -156,17 +160,17 @@ function bitfield(isReadOnly: boolean) {
         answer: ([record], reply) => answerAll(read(record?.value ?? ""), reply),
       };
     }
+    const end = Math.max(...writes.map((part) => Math.ceil((part.offset + part.bits) / 8)));
+    if (end > VALUE_BYTES_CEILING) return beyondLimit(TOO_LONG);
     return {
       kind: "derived",
       reads: [{ kind: "get", key }],
       then: (results, revision) => {
         const value = valueIn(results);
         if (value === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
-        const bytes = bytesOf(value, writes);
-        if (bytes === undefined) return (reply) => reply.error(TOO_LONG);
+        const bytes = bytesOf(value, end);
         const numbers = execute(parts, bytes);
         const offset = Math.floor(Math.min(...writes.map((part) => part.offset)) / 8);
-        const end = Math.max(...writes.map((part) => Math.ceil((part.offset + part.bits) / 8)));
         const changed = bytes.toString("latin1", offset, end);
         const whenMet = [{ kind: "set-range", key, offset, value: changed }] as const;
         const transaction = { compares: unchanged([key], revision), whenMet, otherwise: [] };

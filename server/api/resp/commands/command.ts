@@ -1,7 +1,7 @@
 /** The description of a command, which `COMMAND` returns to clients. */
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { ByteString } from "../../../kv/index.ts";
-import { type Action, fail } from "../action.ts";
+import { type Action, beyondLimit } from "../action.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Session } from "../session.ts";
 
@@ -53,9 +53,9 @@ export function lastKeyOf(words: readonly ByteString[], { keys, keyCountAt }: Co
 }
 
 export function refusalOfKey({ length }: ByteString): Action | undefined {
-  if (length === 0) return fail("ERR a key has at least 1 byte");
+  if (length === 0) return beyondLimit("ERR a key has at least 1 byte");
   if (length <= LIMITS.keyBytesMax) return undefined;
-  return fail(`ERR a key has at most ${LIMITS.keyBytesMax} bytes`);
+  return beyondLimit(`ERR a key has at most ${LIMITS.keyBytesMax} bytes`);
 }
 
 export type Commands = Readonly<Record<string, Command>>;

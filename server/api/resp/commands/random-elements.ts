@@ -1,13 +1,13 @@
 /** HRANDFIELD, SRANDMEMBER and ZRANDMEMBER: elements that are chosen at random. */
 import type { ByteString, CollectionKind } from "../../../kv/index.ts";
-import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
+import { type Action, beyondLimit, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import { ask, type Element, presentIn } from "./elements.ts";
 
 /** With repetitions, the reply can be longer than the collection. */
 const REPEATED_MAX = 1_000;
-const TOO_MANY = fail(`ERR value is out of range, must be at least -${REPEATED_MAX}`);
+const TOO_MANY = beyondLimit(`ERR value is out of range, must be at least -${REPEATED_MAX}`);
 const SEEDS = 2 ** 32;
 
 export function randomSeed(): number {

@@ -98,9 +98,7 @@ export class Dispatcher {
     const refusal = this.#table.earlyText(name) ?? refusalOf(words, command, options);
     if (refusal !== undefined || command === undefined) reply.error(refusal ?? "");
     else {
-      const badKey = badKeyOf(words, command);
-      if (badKey !== undefined) this.limitsMet += 1;
-      const action = badKey ?? this.#compile(words, command);
+      const action = badKeyOf(words, command) ?? this.#compile(words, command);
       const isUnknown = action.kind === "now" && action.isUnknown === true && options.isScript;
       if (isUnknown) reply.error(UNKNOWN_COMMAND);
       else this.#act(action, reply);
@@ -120,6 +118,7 @@ export class Dispatcher {
   #act(action: Action, reply: Reply): void {
     switch (action.kind) {
       case "now":
+        if (action.isBeyondLimit === true) this.limitsMet += 1;
         action.answer(reply);
         return;
       case "read":
@@ -175,11 +174,14 @@ export class Dispatcher {
     return result;
   }
 
+  /** A script would take a part of the results for all of them. */
   #ask(operations: Ask["operations"]): TransactionDone | Refused {
+    const { limitsMet } = this;
     const transaction = { compares: [], whenMet: operations, otherwise: [] };
     const result = this.#do({ kind: "transaction", transaction });
-    if (result.kind === "transaction" || result.kind === "refused") return result;
-    throw new Error("a transaction has its own result");
+    if (result.kind === "refused") return result;
+    if (result.kind !== "transaction") throw new Error("a transaction has its own result");
+    return this.limitsMet > limitsMet ? { ...result, results: "omitted" } : result;
   }
 
   /** Nothing can change between the reads and the write, so this needs no conditions. */
