@@ -5,7 +5,7 @@ import { SeededRandom } from "../../../raft/index.ts";
 import { HashSum } from "../snapshot/hash-sum.ts";
 import { rangeOf, textOf } from "../store/byte-range.ts";
 import { MemoryStore } from "../store/memory/memory-store.ts";
-import type { KeyRange, RecordStore, Visit } from "../store/record-store.ts";
+import type { KeyRange, RecordStore, StoredRecord, Visit } from "../store/record-store.ts";
 import { DraftElements } from "./draft-elements.ts";
 
 const WRITTEN = {
@@ -21,9 +21,21 @@ const EVERYTHING: KeyRange = { start: rangeOf(""), end: undefined };
 /** Counts the records that scans pass. */
 class CountingStore extends MemoryStore {
   visited = 0;
+  /** Counts and searches by rank, each of which costs an engine about a hundred visits. */
+  ranked = 0;
 
   constructor() {
     super(new HashSum(), { isOfPresent: true });
+  }
+
+  override count(range: KeyRange): number {
+    this.ranked += 1;
+    return super.count(range);
+  }
+
+  override nth(range: KeyRange, place: number): StoredRecord | undefined {
+    this.ranked += 1;
+    return super.nth(range, place);
   }
 
   override scan(range: KeyRange, visit: Visit): void {
@@ -126,4 +138,16 @@ test("a rank in a changed collection costs its changes, and not its size", () =>
     [keyOf(18_000), keyOf(2_000)],
   );
   assert.ok(base.visited < 20, `${base.visited} records were passed`);
+});
+
+test("random pops ask the store for few ranks each, seed 1", () => {
+  const [base, random] = [new CountingStore(), new SeededRandom(1)];
+  for (let number = 0; number < 20_000; number += 1) write(base, keyOf(number), "old");
+  const draft = new DraftElements(base);
+  for (let popped = 0; popped < 1_000; popped += 1) {
+    const found = draft.nth(EVERYTHING, random.below(draft.size));
+    assert.ok(found !== undefined);
+    write(draft, textOf(found.key), undefined);
+  }
+  assert.ok(base.ranked < 4_000, `${base.ranked} ranks were asked for`);
 });

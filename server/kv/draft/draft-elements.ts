@@ -9,6 +9,9 @@ import type { KeyRange, RecordStore, StoredRecord, Visit } from "../store/record
 import { growthBy } from "./draft-changes.ts";
 import { DraftStore } from "./draft-store.ts";
 
+/** A search by rank takes ten counts among a thousand changes, which are slow in an engine. */
+const GUESSES_MAX = 4;
+
 export class DraftElements extends DraftStore {
   readonly #base: RecordStore;
   /** For each bound at which scans began: up to this key, the draft has changed every record. */
@@ -40,9 +43,23 @@ export class DraftElements extends DraftStore {
     super.scan(rangeFrom(range, key), visit);
   }
 
-  /** Looks for the last change before the wanted record, behind which the store can count alone. */
+  /** Corrects the rank in the store by the changes before its record, until these stay the same. */
   override nth(range: KeyRange, place: number): StoredRecord | undefined {
     if (place === 0) return super.nth(range, place);
+    for (let [left, growth] = [GUESSES_MAX, 0]; left > 0 && growth <= place; left -= 1) {
+      const stored = this.#base.nth(range, place - growth);
+      if (stored === undefined) break;
+      const change = this.changeOf(stored.key);
+      const record = change === undefined ? stored : change.record;
+      const before = growthBy(this.changedIn(rangeBefore(range, stored.key)));
+      if (before === growth && record !== undefined) return record;
+      growth = record === undefined ? before - 1 : before;
+    }
+    return this.#nthBySearch(range, place);
+  }
+
+  /** Looks for the last change before the wanted record, behind which the store can count alone. */
+  #nthBySearch(range: KeyRange, place: number): StoredRecord | undefined {
     const changes = this.changedIn(range);
     let [low, high, growth] = [0, changes.length, 0];
     while (low < high) {
