@@ -15,12 +15,19 @@ const NO_STEP = {
   transaction: { compares: [], whenMet: [], otherwise: [] },
 } as const;
 
+/**
+ * The leader refuses a whole command for one of its blocks, and does not say which. Each of them
+ * is then sent alone.
+ */
+const suspects = new WeakSet<Short>();
+
 export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, done: Done): void {
   const firstAt = waiting.findIndex(({ kind }) => kind !== "now");
   const first = waiting[firstAt];
   // The leader looks for blocks only in a command that begins with one (kv/draft/trial.ts).
   const blockAt = first?.kind === "exec" ? -1 : waiting.findIndex(({ kind }) => kind === "exec");
-  const run = blockAt === -1 ? waiting : waiting.slice(0, blockAt);
+  const end = first?.kind === "exec" && suspects.has(first) ? firstAt + 1 : blockAt;
+  const run = end === -1 ? waiting : waiting.slice(0, end);
   const steps = run.flatMap((action) => stepOf(action, store.reader.featureLevel));
   const whenTooLong = first?.kind === "write" ? first.whenTooLong : undefined;
   const command = encodeSteps(whenTooLong === undefined ? steps : [NO_STEP, ...steps]);
@@ -33,9 +40,9 @@ export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, 
       return;
     }
     const refusal = first?.kind === "exec" ? refusalByTrial(outcome) : undefined;
-    // The leader refuses the whole command for one of its blocks, which need not be the first.
     if (refusal !== undefined && steps.length > 1) {
-      writeRun(store, run.slice(0, firstAt + 1), reply, done);
+      for (const action of run) suspects.add(action);
+      writeRun(store, run, reply, done);
       return;
     }
     for (const action of run) {

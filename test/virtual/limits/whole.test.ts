@@ -73,6 +73,17 @@ test("a refused transaction does not affect the other commands of its pipeline",
   assert.deepEqual(replies.slice(10), [":1", ":8"]);
 });
 
+test("a pipeline of refused transactions is tried twice, and not once for each", (context) => {
+  const cluster = clusterWith(context);
+  const { leader } = cluster;
+  cluster.setQuota("out/", { keysMax: 1 });
+  const submit = context.mock.method(leader.replica, "submit");
+  const replies = cluster.askAll(leader, Array(50).fill(MOVE_BOTH["transaction"]).flat());
+  assert.equal(replies.filter((reply) => String(reply).startsWith("-OOM ")).length, 50);
+  const lengths = submit.mock.calls.map((call) => call.arguments[0].length);
+  assert.ok(lengths.reduce((sum, one) => sum + one) < 3 * Math.max(...lengths), `${lengths}`);
+});
+
 const BEYOND_A_LIMIT: readonly Words[] = [
   ["XREAD", "STREAMS", "stream", "0"],
   ["XREAD", "STREAMS", "k".repeat(1_025), "0"],
