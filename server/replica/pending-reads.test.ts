@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ReadOutcome } from "./outcome.ts";
-import { PendingReads, REVISIONS_AHEAD_MAX, UNWRITTEN_MAX } from "./pending-reads.ts";
+import { PendingReads, REVISIONS_AHEAD_MAX, TURN_MS_MAX, UNWRITTEN_MAX } from "./pending-reads.ts";
 
-function setUp() {
+/** Each answer takes `answerMs`. */
+function setUp(answerMs = 0) {
   const log: string[] = [];
-  const reads = new PendingReads();
+  const turns = { asked: 0 };
+  const reads = new PendingReads({ now: () => log.length * answerMs }, () => (turns.asked += 1));
   const read = (name: string, minRevision = 0, deadlineMs = 100, patientUntilMs = 40) => ({
     done: (outcome: ReadOutcome) => log.push(`${name}: ${describe(outcome)}`),
     minRevision,
@@ -21,7 +23,7 @@ function setUp() {
     reads.gather({ ...read(name, minRevision), writesUntilMs: 5_000 });
     reads.confirmed(reads.startBatch(), 7, { index: 7, revision: 3 }, "read-index");
   };
-  return { reads, read, readAhead, log };
+  return { reads, read, readAhead, log, turns };
 }
 
 function describe(outcome: ReadOutcome): string {
@@ -37,6 +39,24 @@ test("reads of one turn share a context and are granted together", () => {
   reads.confirmed(context, 7, { index: 7, revision: 3 }, "read-index");
   assert.deepEqual(log, ["a: read-index", "b: read-index"]);
   assert.equal(reads.hasGathered, true);
+});
+
+test("slow reads of many clients are divided among turns, in their order", () => {
+  const { reads, read, log, turns } = setUp(TURN_MS_MAX);
+  const applied = { index: 7, revision: 3 };
+  for (const names of ["abc", "de"]) {
+    for (const name of names) reads.gather(read(name));
+    reads.confirmed(reads.startBatch(), 7, applied, "lease");
+  }
+  for (const granted of ["ab", "abcd"]) {
+    reads.applied(applied);
+    reads.expire(1_000);
+    assert.equal(log.map((line) => line[0]).join(""), granted);
+    assert.ok(turns.asked > 0);
+    turns.asked = 0;
+    reads.startTurn(applied);
+  }
+  assert.deepEqual([log.at(-1), reads.size, turns.asked], ["e: lease", 0, 0]);
 });
 
 test("a confirmed read waits until its index is applied", () => {

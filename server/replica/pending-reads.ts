@@ -7,7 +7,7 @@
  * Invariant: a read joins a context before that context is passed to `readIndex`, never later,
  * because the confirmation must be newer than the read (thesis 6.4).
  */
-import type { LogIndex } from "../../raft/index.ts";
+import type { Clock, LogIndex } from "../../raft/index.ts";
 import type { ReadOutcome } from "./outcome.ts";
 import { SlidingWindow } from "./sliding-window.ts";
 
@@ -59,16 +59,27 @@ const BEHIND = { kind: "refused", reason: "behind", leader: undefined } as const
 export const UNWRITTEN_MAX = 512;
 /** A revision further ahead belongs to another cluster, so no read waits for it. */
 export const REVISIONS_AHEAD_MAX = 10_000;
+/** How long the reads of a turn may keep the node from heartbeats. The rest wait for the next. */
+export const TURN_MS_MAX = 25;
 
 export class PendingReads {
+  readonly #clock: Pick<Clock, "now">;
+  readonly #askTurn: () => void;
+  /** The time that the reads of this turn have taken. */
+  #usedMs = 0;
   #gathering: GatheredRead[] = [];
   /** Reads that wait for a quorum, by read context. The oldest has the earliest deadline. */
   readonly #unconfirmed = new SlidingWindow<Batch>();
-  /** Reads that are confirmed at an index that is not applied yet. */
+  /** Reads that are confirmed at an index that is not applied yet, or left from a full turn. */
   #unapplied: Unapplied[] = [];
   /** Reads that are confirmed and applied, but whose revision is not written yet. */
   #unwritten: Unwritten[] = [];
   #nextContext = 1;
+
+  constructor(clock: Pick<Clock, "now">, askTurn: () => void) {
+    this.#clock = clock;
+    this.#askTurn = askTurn;
+  }
 
   /** The number of reads without an answer. */
   get size(): number {
@@ -87,6 +98,11 @@ export class PendingReads {
 
   get hasGathered(): boolean {
     return this.#gathering.length > 0;
+  }
+
+  startTurn(now: Applied): void {
+    this.#usedMs = 0;
+    this.#grantApplied(now);
   }
 
   gather(read: GatheredRead): void {
@@ -205,9 +221,18 @@ export class PendingReads {
 
   /** Every revision that was visible before a read began is within its read index. */
   #grant(batch: Batch, revision: number, used: Confirmation): void {
-    for (const read of batch.reads) {
+    const sinceMs = this.#clock.now() - this.#usedMs;
+    for (const [at, read] of batch.reads.entries()) {
+      if (this.#usedMs > TURN_MS_MAX) {
+        // Nothing but their turn is missing, so they do not time out.
+        const rest = { reads: batch.reads.slice(at), deadlineMs: Number.POSITIVE_INFINITY };
+        this.#unapplied.push({ index: 0, batch: rest, used });
+        this.#askTurn();
+        return;
+      }
       if (read.minRevision <= revision) read.done({ kind: "granted", used });
       else this.#awaitWrites(read, revision, used);
+      this.#usedMs = this.#clock.now() - sinceMs;
     }
   }
 

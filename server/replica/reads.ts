@@ -30,13 +30,14 @@ interface Deps {
 
 export class Reads {
   readonly #deps: Deps;
-  readonly #pending = new PendingReads();
+  readonly #pending: PendingReads;
   #appliedIndex: LogIndex;
   #isCaughtUp = false;
   #isCatchingUp = false;
 
   constructor(deps: Deps) {
     this.#deps = deps;
+    this.#pending = new PendingReads(deps.clock, deps.askTurn);
     this.#appliedIndex = deps.appliedIndex;
   }
 
@@ -118,6 +119,7 @@ export class Reads {
   }
 
   startTurn(): void {
+    this.#pending.startTurn(this.#applied);
     this.#startBatch();
     if (this.#mustCatchUp) {
       // Has its own round, because its time limit is shorter than that of a client's read.
