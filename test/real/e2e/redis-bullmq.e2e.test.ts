@@ -67,9 +67,9 @@ test("a queue of BullMQ completes each job when a node is killed", { skip }, asy
   });
 });
 
-test("the queue of docs/redis.md goes on whichever node is killed", { skip }, async () => {
+test("the queue of docs/redis-queues.md goes on whichever node is killed", { skip }, async () => {
   const shown =
-    snippetsOf("docs/redis.md").find(({ text }) => text.includes('"bullmq"'))?.text ?? "";
+    snippetsOf("docs/redis-queues.md").find(({ text }) => text.includes('"bullmq"'))?.text ?? "";
   await withCluster({ nodes: 3 }, async (cluster) => {
     const ports = cluster.nodes.map(({ redis }) => redis.split(":")[1] ?? "");
     // Only the ports differ from those of `npm start`.

@@ -1,4 +1,4 @@
-/** Tests the settings in docs/redis.md with which a Redis client survives the loss of its node. */
+/** Tests the settings in docs/redis-libraries.md that let a client survive the loss of its node. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
@@ -21,7 +21,8 @@ process.stdin.once("data", async () => {
 
 test("a Redis client that has all addresses goes on when its node is killed", async () => {
   const snippet =
-    snippetsOf("docs/redis.md").find(({ text }) => text.includes('"ioredis"'))?.text ?? "";
+    snippetsOf("docs/redis-libraries.md").find(({ text }) => text.includes('"ioredis"'))?.text ??
+    "";
   await withCluster({ nodes: 3 }, async (cluster) => {
     await cluster.settled(PATIENCE_MS);
     const ports = [1, 2, 3].map((id) => cluster.node(id).redis.split(":")[1] ?? "");
