@@ -193,7 +193,7 @@ test("the strings of a snapshot of Redis are read, and nothing else is passed ov
   await assert.rejects(read(file.subarray(0, 200)), { message: "the snapshot is incomplete" });
   const color = Buffer.from(file).indexOf("\u0005color", 0, "latin1");
   const list = file.with(color - 1, 18);
-  const message = "color is a list, but raft-kv stores only strings";
+  const message = "color is a list, but only strings can be imported";
   await assert.rejects(read(list), { message });
 });
 
@@ -294,7 +294,7 @@ test("the strings are read from among other types when only they are wanted", as
     ["after", "2"],
   ]);
   await assert.rejects(read(file), {
-    message: /^\w+ is a [a-z ]+, but raft-kv stores only strings$/u,
+    message: /^\w+ is a [a-z ]+, but only strings can be imported$/u,
   });
 });
 

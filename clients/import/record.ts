@@ -76,7 +76,7 @@ export function badPlace({ name }: Place, why: string): InvalidArgumentError {
 /** The key of a record exists, and the import may not replace it. */
 export class KeyExistsError extends InvalidArgumentError {}
 
-export const STRINGS_ALONE = "but raft-kv stores only strings";
+export const STRINGS_ALONE = "but only strings can be imported";
 export const TAKE_SNAPSHOT = "take a snapshot of the server: redis-cli --rdb FILE";
 export const ONE_DATABASE = "but raft-kv has only one";
 
