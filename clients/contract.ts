@@ -26,8 +26,6 @@ export {
   type QuotaInfo,
   type QuotaLimits,
   RIGHTS,
-  type RoleInfo,
-  roleListSchema,
   type SettingsChange,
   type TokenGrant,
   type TokenInfo,

@@ -168,7 +168,7 @@ async function sample(
 }
 
 /** Measures one load on one system, with the CPU time and the flushes that it takes. */
-export async function measure(
+async function measure(
   clients: Clients,
   system: System,
   shot: Omit<Shot, "address">,

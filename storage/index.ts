@@ -1,11 +1,7 @@
 /** The only entry point of storage/. */
 
 export type * from "./contract.ts";
-export {
-  type DirectoryLock,
-  type DirectoryLockOptions,
-  lockDirectory,
-} from "./directory/directory-lock.ts";
+export { type DirectoryLock, lockDirectory } from "./directory/directory-lock.ts";
 export { fillDirectory, foundingIndexOf } from "./directory/fill-directory.ts";
 export { findIdentity, isOfCluster } from "./directory/identity-file.ts";
 export { type Founder, findRecall, type Recall, recallDirectory } from "./directory/recall.ts";
@@ -18,9 +14,7 @@ export { ByteWriter } from "./encoding/byte-writer.ts";
 export { checksum, checksumStep, checksumWord } from "./encoding/checksum.ts";
 export {
   decodeEntry,
-  decodeEntryHeader,
   ENTRY_HEADER_BYTES,
-  type EntryHeader,
   encodedEntryBytes,
   encodeEntry,
   entryChecksum,
@@ -40,9 +34,9 @@ export {
   writeSorted,
 } from "./encoding/int64.ts";
 export * from "./errors.ts";
-export type { Done, File, FileSystem, OpenOptions } from "./file-system/file-system.ts";
+export type { FileSystem } from "./file-system/file-system.ts";
 export { NodeFileSystem } from "./file-system/node-file-system.ts";
-export { EntryWeight, type Weight } from "./log/entry-weight.ts";
+export { EntryWeight } from "./log/entry-weight.ts";
 export { readSurveyedSnapshot, surveyDamage } from "./repair/damage-survey.ts";
 export { rebuildLog, receiveRepairSnapshot } from "./repair/rebuild.ts";
 export type * from "./repair/repair-contract.ts";

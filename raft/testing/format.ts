@@ -22,7 +22,7 @@ export function formatConfiguration(configuration: Configuration): string {
     .join(" ");
 }
 
-export function formatData(data: Uint8Array): string {
+function formatData(data: Uint8Array): string {
   return data.length <= 24 ? JSON.stringify(decoder.decode(data)) : `${data.length} bytes`;
 }
 
@@ -56,7 +56,7 @@ export function formatSnapshot(metadata: SnapshotMetadata): string {
   return `snapshot ${formatId(metadata)} members ${formatConfiguration(metadata.configuration)}`;
 }
 
-export function formatMessage(message: Message): string {
+function formatMessage(message: Message): string {
   switch (message.kind) {
     case "request-vote": {
       const asked = message.phase === "vote" ? "request-vote" : "request-pre-vote";

@@ -7,7 +7,7 @@ import { GoldenCluster } from "./golden-cluster.ts";
 import { parseScript, runBlock } from "./golden-script.ts";
 
 /** Runs a script and returns it with its current output. */
-export function runScript(text: string): string {
+function runScript(text: string): string {
   const cluster = new GoldenCluster();
   const blocks = parseScript(text).map(({ input }) => {
     const trimmed = input.join("\n").trim();

@@ -13,7 +13,7 @@ import type { ByteString } from "./store/record.ts";
 
 const TWO_32 = 4294967296;
 /** Up to this length, a loop is faster than a call of native code. */
-export const SHORT_BYTES = 24;
+const SHORT_BYTES = 24;
 
 /** Returns the same memory as a Buffer, without a copy. */
 export function asBuffer(bytes: Uint8Array): Buffer {

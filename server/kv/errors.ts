@@ -2,7 +2,7 @@
  * Errors that stop a node, because replicas of different builds, or with damaged state, would
  * otherwise diverge. They are never an answer to a client.
  */
-export abstract class KvError extends Error {
+abstract class KvError extends Error {
   abstract readonly code: string;
 }
 

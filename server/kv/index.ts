@@ -4,9 +4,6 @@ export { type Int64, int64Of } from "../../storage/index.ts";
 export type { NestedDone, NestedResult } from "./answers/nested-result.ts";
 export type {
   AnsweredRecord,
-  BlockDone,
-  ChangedResult,
-  ElementsResult,
   KvResult,
   LockResult,
   OperationResult,
@@ -18,7 +15,6 @@ export type {
 } from "./answers/result.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
 export { shownKey } from "./answers/shown-keys.ts";
-export type { Element } from "./collections/element.ts";
 export { lagOf } from "./collections/stream-progress.ts";
 export {
   CURSOR,
@@ -40,27 +36,21 @@ export {
   textsOfAnswer,
 } from "./command/call.ts";
 export {
-  type Amount,
   COLLECTIONS_LEVEL,
   type CollectionOperation,
   type ElementOf,
   type ElementPick,
 } from "./command/collection-operation.ts";
 export {
-  type CloseSessionRequest,
-  type CommandContext,
-  type DeleteRequest,
   encodeCloseSession,
   encodeDelete,
   encodeOpenSession,
   encodePut,
-  type OpenSessionRequest,
   type PlainCondition,
-  type PutRequest,
   type SessionStamp,
 } from "./command/command.ts";
 export { decodeCommand, isSupportedCommand } from "./command/command-decoder.ts";
-export { type Origin, SESSION_RANDOM_BYTES } from "./command/command-layout.ts";
+export { SESSION_RANDOM_BYTES } from "./command/command-layout.ts";
 export type { Coordination } from "./command/coordination.ts";
 export { type LeaseRequest, QUIET_LEASES_LEVEL } from "./command/lease-request.ts";
 export type { ListOperation } from "./command/list-operation.ts";
@@ -103,19 +93,14 @@ export { writesTwice } from "./command/written-twice.ts";
 export type { HandOver } from "./coordination/coordinator.ts";
 export { Draft } from "./draft/draft.ts";
 export { BlockTrials } from "./draft/trial.ts";
-export {
-  KvError,
-  SnapshotFormatError,
-  UnsupportedCommandError,
-  UnsupportedFeatureLevelError,
-} from "./errors.ts";
+export { UnsupportedFeatureLevelError } from "./errors.ts";
 export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
 export { rightsOf } from "./operations/table.ts";
 export { StateQuota } from "./quota.ts";
 export { ARCHIVE_TYPE, archiveOf, describeArchive } from "./snapshot/archive.ts";
-export { decodeSummary, type StateSummary } from "./snapshot/snapshot-format.ts";
-export { HASH_VERSION, type StateHash } from "./snapshot/state-hash.ts";
+export { decodeSummary } from "./snapshot/snapshot-format.ts";
+export type { StateHash } from "./snapshot/state-hash.ts";
 export {
   type ByteRange,
   rangeOf,
@@ -132,7 +117,6 @@ export type {
   Grouping,
   HeldChanges,
   HeldState,
-  KeyReader,
   KvReader,
   LeaseView,
   ListedLease,
@@ -162,9 +146,9 @@ export {
   TOKENS_NEEDED,
 } from "./system/system-space.ts";
 export { isWarned, QUOTAS, quotaToValue, type Used } from "./system/usage.ts";
-export { type BadJson, JsonCheck, type JsonVerdict } from "./text/json-check.ts";
+export { JsonCheck } from "./text/json-check.ts";
 export { JsonReader, kindOf } from "./text/json-reader.ts";
-export { type BadKey, keyFromJson, keyFromUrl, keyToJsonFields, prefixEnd } from "./text/key.ts";
+export { keyFromUrl, keyToJsonFields, prefixEnd } from "./text/key.ts";
 export {
   type Clocks,
   classifyValue,

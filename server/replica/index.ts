@@ -6,14 +6,11 @@ export { LEAVING_ELECTION_TIMEOUTS } from "./ending.ts";
 export { formatInvitation } from "./members/invitation.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
-export type { MembershipOutcome } from "./membership-changes.ts";
 export type {
   MembershipView,
   Quota,
   ReplicaLog,
-  ReplicaTiming,
   ReplicatedMachine,
-  SnapshotPolicy,
   StateKeeper,
 } from "./options.ts";
 export type { CalledBack } from "./recall.ts";

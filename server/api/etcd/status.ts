@@ -91,7 +91,6 @@ export const AUTH_NOT_ENABLED = new Status(
   CODES.failedPrecondition,
   "etcdserver: authentication is not enabled",
 );
-export const NOT_LEADER = new Status(CODES.failedPrecondition, "etcdserver: not leader");
 export const BAD_TRANSFEREE = new Status(
   CODES.failedPrecondition,
   "etcdserver: bad leader transferee",

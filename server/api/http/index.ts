@@ -11,9 +11,7 @@ export {
   HTTP_TIMEOUTS,
   type HttpServer,
   type HttpServerOptions,
-  type HttpTimeouts,
 } from "./http-server.ts";
-export type { HttpLogger } from "./logger.ts";
 export { answerFetch, type Received } from "./request/fetch-request.ts";
 export { answerLocally, type LocalRequest } from "./request/local-request.ts";
 export type { RequestView } from "./request/request-view.ts";

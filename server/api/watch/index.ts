@@ -1,9 +1,9 @@
 /** The entry point of server/api/watch. Subscribers join the hub to receive changes. */
 export { Bookmark } from "./bookmark.ts";
-export { EVENT_FORMAT, type EventSink, EventStream, NOT_RESUMABLE } from "./event-stream.ts";
+export { EVENT_FORMAT, EventStream, NOT_RESUMABLE } from "./event-stream.ts";
 export { type Place, readOn } from "./history.ts";
-export { type HubLimits, type HubParts, WatchHub } from "./hub.ts";
-export { type Interest, InterestIndex, isOfInterest, type Span } from "./interest.ts";
+export { type HubLimits, WatchHub } from "./hub.ts";
+export { type Interest, InterestIndex, isOfInterest } from "./interest.ts";
 export { LongPoll, POLL_FORMAT, type Polled } from "./long-poll.ts";
 export type { Subscriber } from "./subscriber.ts";
 export type { Wanted } from "./wanted.ts";

@@ -9,7 +9,7 @@ export function commandEntry(index: number, time: number, data: Uint8Array): Com
   return { type: "command", group: 0, term: 1, index, time, data };
 }
 
-export function timeEntry(index: number, time: number): Entry {
+function timeEntry(index: number, time: number): Entry {
   return { type: "time", group: 0, term: 1, index, time };
 }
 

@@ -3,7 +3,7 @@ import { COMMAND_LIMITS } from "../transaction/limits.ts";
 
 export type CommandLimits = Readonly<Record<keyof typeof COMMAND_LIMITS, number>>;
 
-export const PRODUCTION_LIMITS: CommandLimits = { ...COMMAND_LIMITS };
+const PRODUCTION_LIMITS: CommandLimits = { ...COMMAND_LIMITS };
 
 /**
  * The limits hold for every state machine of this process until the next call. Without an argument,

@@ -26,7 +26,7 @@ export interface NodeEvents {
 const NODE_FLAGS = ["--max-semi-space-size=64"];
 
 /** How long a node may take to stop before it is killed. */
-export const STOP_PATIENCE_MS = 8000;
+const STOP_PATIENCE_MS = 8000;
 
 export class NodeProcess {
   readonly name: string;

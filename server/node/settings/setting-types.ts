@@ -80,7 +80,7 @@ export function choice<const Names extends readonly [string, ...string[]]>(names
 }
 
 /** `a,b` or `["a","b"]`. */
-export function list() {
+function list() {
   const message = "must be names separated by commas";
   return z.union(
     [

@@ -1,7 +1,6 @@
 /** The public interface of server/replica/peer/. */
 export type { AsideListener, AsideState, AsideTalk } from "./asides.ts";
-export { PeerProtocolError } from "./errors.ts";
-export type { LocalPeer, Membership } from "./handshake.ts";
+export type { Membership } from "./handshake.ts";
 export { HttpNetwork } from "./http-network.ts";
 export { OTHER_DISK, OTHER_SECRET } from "./member-calls.ts";
 export type { Reported } from "./member-reports.ts";
@@ -18,12 +17,7 @@ export type {
   StateReport,
   StateVerdict,
 } from "./peer-message.ts";
-export {
-  PeerTransport,
-  type PeerTransportOptions,
-  type TransportNotice,
-  type TransportStatistics,
-} from "./peer-transport.ts";
+export { PeerTransport, type TransportNotice } from "./peer-transport.ts";
 export type { SnapshotDestination } from "./snapshot-receiver.ts";
 export { STRANGERS_MAX } from "./strangers.ts";
 export type { Caller, Claim, PeerInfo, Transport, TransportEvents } from "./transport.ts";

@@ -17,7 +17,7 @@ import { OperationSet } from "./operation-set.ts";
 import { END, Timeline } from "./timeline.ts";
 
 /** This takes about ten seconds, and at most a gigabyte of memory for the memo. */
-export const STEPS_MAX = 5_000_000;
+const STEPS_MAX = 5_000_000;
 
 /** The maximum number of states before a violation to report. */
 const STATES_SHOWN_MAX = 5;

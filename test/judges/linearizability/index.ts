@@ -7,10 +7,10 @@ import { type CheckOptions, checkHistory, type HistoryVerdict } from "./check-hi
 import type { HistoryOperation } from "./history.ts";
 import { describeVerdict } from "./report.ts";
 
-export { type CheckOptions, checkHistory, type HistoryVerdict } from "./check-history.ts";
+export { checkHistory } from "./check-history.ts";
 export { observedOf, optionsOf, outputOf } from "./client-words.ts";
 export type { Condition, HistoryOperation, Input, ObservedRecord, Output } from "./history.ts";
-export { formatHistory, HistoryFormatError, parseHistory } from "./history.ts";
+export { formatHistory } from "./history.ts";
 export { HistoryRecorder, type RecordedCall } from "./history-recorder.ts";
 export { describeVerdict } from "./report.ts";
 

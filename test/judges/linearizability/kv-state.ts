@@ -30,7 +30,7 @@ export interface KvState {
  * Returns the key with the additional information from this record, or undefined if they contradict
  * each other.
  */
-export function seenAs(key: KeyState, record: ObservedRecord): KeyState | undefined {
+function seenAs(key: KeyState, record: ObservedRecord): KeyState | undefined {
   if (record.value !== key.value) return undefined;
   if (record.version !== undefined && record.version !== key.version) return undefined;
   const { createRevision = record.createRevision } = key;

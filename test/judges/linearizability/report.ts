@@ -107,7 +107,7 @@ function describeKeyState(key: KeyState | undefined): string {
   return `= ${quoted(value)} (version ${version}, revision ${revision}${isExact ? "" : " or more"})`;
 }
 
-export function describeOperation(operation: HistoryOperation): string {
+function describeOperation(operation: HistoryOperation): string {
   const { client, input, callOrder, returnOrder, outcome } = operation;
   const span = `[${callOrder} .. ${outcome === "ok" ? returnOrder : ""}]`;
   const answer = outcome === "ok" ? describeOutput(operation.output) : outcome;

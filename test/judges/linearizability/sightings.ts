@@ -22,7 +22,7 @@ import type {
 import type { Operation } from "./model.ts";
 import { recordsSeen } from "./records-seen.ts";
 
-export const UNSEEN_VALUE = "(a value nobody saw)";
+const UNSEEN_VALUE = "(a value nobody saw)";
 
 /** An operation in the checker's format, with its origin in the history. */
 export interface KvOperation extends Operation<Input, Output> {

@@ -44,7 +44,7 @@ export async function ask(
   return askSeeds(finder, { finder, from, count }, root);
 }
 
-export function nameOf(finder: Finder): string {
+function nameOf(finder: Finder): string {
   switch (finder.kind) {
     case "test":
       return finder.file;

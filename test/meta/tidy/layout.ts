@@ -102,7 +102,7 @@ function doorsBesides(path: string): readonly string[] {
   return path.startsWith("server/node/embed/") ? ["clients/index.ts"] : [];
 }
 
-export function isClientCommandLine(path: string): boolean {
+function isClientCommandLine(path: string): boolean {
   return path.startsWith("clients/cli/");
 }
 

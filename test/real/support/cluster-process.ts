@@ -99,7 +99,7 @@ async function isReady(client: string): Promise<boolean> {
 }
 
 /** Reads from a node's own state. Repeats the request while the node is behind `minRevision`. */
-export async function readOwnState(
+async function readOwnState(
   cluster: Cluster,
   id: number,
   path: string,

@@ -38,7 +38,7 @@ const WALL_CLOCK_MS = 1_700_000_000_000;
 /**
  * A state machine that executes another command than the one in the log when a test asks for it.
  */
-export class FallibleMachine extends KvStateMachine {
+class FallibleMachine extends KvStateMachine {
   /** The command to execute instead of the next one. */
   mistake: Uint8Array | undefined;
 

@@ -20,9 +20,9 @@ export interface VirtualResult extends LabResult {
 }
 
 /** The lab's own time limit for every test. */
-export const REAL_MS_MAX = 120_000;
+const REAL_MS_MAX = 120_000;
 
-export class TooLongError extends Error {
+class TooLongError extends Error {
   override readonly name = "TooLongError";
 }
 

@@ -53,7 +53,7 @@ export class StallingWorld {
   }
 }
 
-export class StallingClient implements ClientClock {
+class StallingClient implements ClientClock {
   readonly kv: KvClient;
   /** The dependencies of `kv`, which the command line needs, too. */
   readonly ports: Required<Pick<KvClientOptions, "clock" | "fetch" | "random">>;

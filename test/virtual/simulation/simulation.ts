@@ -61,7 +61,7 @@ export interface SimulationRun {
   readonly traces: Overheard;
 }
 
-export const DEFAULT_DURATION_MS = 12_000;
+const DEFAULT_DURATION_MS = 12_000;
 /** The maximum rate of a clock (faults.ts). */
 const CLOCK_RATE_MAX = 1.5;
 

@@ -20,7 +20,7 @@ export function responseOf(
   return { header: { revision }, succeeded, responses };
 }
 
-export function answerOf(
+function answerOf(
   { request_range, request_put, request_txn }: RequestOperation,
   result: NestedResult | undefined,
 ): Given<ResponseOperation> {

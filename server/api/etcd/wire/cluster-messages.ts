@@ -2,7 +2,7 @@
 import { HEADER } from "./kv-messages.ts";
 import { bool, choice, int, list, message, part, small, text } from "./message.ts";
 
-export const MEMBER = message({
+const MEMBER = message({
   ID: int(1),
   name: text(2),
   peerURLs: list(text(3)),

@@ -23,7 +23,7 @@ import { scanElements } from "./scan-elements.ts";
 const of = "set";
 const ALWAYS = { when: "always", than: "any" } as const;
 
-export function memberOf(name: ByteString, score = 0) {
+function memberOf(name: ByteString, score = 0) {
   return { name, value: "", score };
 }
 

@@ -158,7 +158,7 @@ function add([key = "", ...words]: readonly ByteString[]): Action {
     : trimmingAfter(write, changeStream(key, { does: "trim", trim }, answerCount));
 }
 
-export function entriesIn({ first, last }: IdRange, limit: number, reverse = false): Picked {
+function entriesIn({ first, last }: IdRange, limit: number, reverse = false): Picked {
   const ends = { min: first, max: last, isMinOpen: false, isMaxOpen: false };
   return { by: "lex", ...ends, reverse, offset: 0, limit };
 }

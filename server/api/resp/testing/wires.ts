@@ -5,7 +5,7 @@ import { Channels } from "../channels/channels.ts";
 import { Talker } from "./talker.ts";
 
 /** Connects nodes in both directions. What is sent arrives when the test delivers it. */
-export class Wires {
+class Wires {
   readonly #listeners = new Map<number, AsideListener>();
   readonly #sent: { readonly from: number; readonly to: number; readonly body: Uint8Array }[] = [];
   /** The bytes that may wait, as in a connection that is not read. */

@@ -19,7 +19,7 @@ export const CALL: Handshake = {
   nonce: "a-nonce-of-a-test",
 };
 
-export function challengeOf(port: number): Promise<string> {
+function challengeOf(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const asking = request({ port, host: "127.0.0.1", path: CHALLENGE_PATH }, (answer) => {
       answer.resume();

@@ -9,7 +9,7 @@ import { METADATA } from "./memory-snapshots.ts";
 
 const MAX = 2 ** 52 - 1;
 
-export const MESSAGES: readonly Message[] = [
+const MESSAGES: readonly Message[] = [
   { kind: "request-vote", phase: "vote", lastLogIndex: MAX, lastLogTerm: 3, transfer: true },
   { kind: "request-vote", phase: "pre-vote", lastLogIndex: 0, lastLogTerm: 0, transfer: false },
   { kind: "request-vote-response", phase: "vote", granted: true },

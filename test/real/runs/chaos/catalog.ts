@@ -45,12 +45,6 @@ export const CATALOG: readonly Kind[] = [
   { name: "flap", draw: flap, lane: "link" },
 ];
 
-/** Returns undefined if a name is unknown. */
-export function kindsNamed(names: readonly string[]): readonly Kind[] | undefined {
-  const kinds = CATALOG.filter(({ name }) => names.includes(name));
-  return kinds.length === new Set(names).size ? kinds : undefined;
-}
-
 /**
  * Chooses the next faults: a single one, or one for the nodes together with one for the network.
  */

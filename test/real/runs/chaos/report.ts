@@ -26,7 +26,7 @@ interface KindFigures {
  * For each kind of fault: how often it happened, how often it had an effect, and how long it
  * interrupted writes.
  */
-export function describeKinds(episodes: readonly Episode[]): readonly string[] {
+function describeKinds(episodes: readonly Episode[]): readonly string[] {
   const byKind = new Map<string, KindFigures>();
   for (const { kinds, fired, silenceMs, writeAfterMs, readyAfterMs } of episodes) {
     for (const [index, kind] of kinds.entries()) {
@@ -99,7 +99,7 @@ function quietest(episodes: readonly Episode[]): Episode | undefined {
 
 const KILLING: ReadonlySet<string> = new Set(["kill", "kill-leader", "kill-all", "restart-storm"]);
 
-export function killsIn(episodes: readonly Episode[]): number {
+function killsIn(episodes: readonly Episode[]): number {
   let kills = 0;
   for (const { kinds, fired } of episodes) {
     kinds.forEach((kind, index) => {

@@ -22,7 +22,7 @@ import {
 } from "../../support/cluster-process.ts";
 import { damageSnapshots, destroyEnd, endOf, flipBit, segmentsOf } from "./damage.ts";
 
-export const REPAIR_LIMIT_MS = 10_000;
+const REPAIR_LIMIT_MS = 10_000;
 
 const FLAGS = [
   ...["--segment-bytes", "64KiB"],

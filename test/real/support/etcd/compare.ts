@@ -30,10 +30,7 @@ export async function compare(
   return found === undefined ? undefined : await reduced(sides, found);
 }
 
-export async function differenceIn(
-  sides: Sides,
-  calls: readonly Call[],
-): Promise<Difference | undefined> {
+async function differenceIn(sides: Sides, calls: readonly Call[]): Promise<Difference | undefined> {
   await both(sides, (side) => side.begin());
   let unsettled = 0;
   for (const [at, call] of calls.entries()) {

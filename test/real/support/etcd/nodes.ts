@@ -29,7 +29,7 @@ export interface Nodes {
 }
 
 /** The program that the variable ETCD names, or the one in the PATH. */
-export function findEtcd(): string | undefined {
+function findEtcd(): string | undefined {
   const named = process.env["ETCD"];
   return named === undefined ? findProgram("etcd") : findProgram(basename(named), dirname(named));
 }

@@ -44,7 +44,7 @@ export async function complains(
   }
 }
 
-export async function scrape(endpoint: string): Promise<Scrape> {
+async function scrape(endpoint: string): Promise<Scrape> {
   const answer = await fetch(`http://${endpoint}/metrics`).catch(() => undefined);
   return await answer?.text();
 }

@@ -23,7 +23,7 @@ const TYPE_NAMES = [
 ];
 
 /** Places beside the stack. */
-export const REGISTRY = -10_000;
+const REGISTRY = -10_000;
 const GLOBALS = -10_002;
 const FIRST_UPVALUE = -10_003;
 
