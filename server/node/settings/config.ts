@@ -230,18 +230,14 @@ export const serverSchema = z.strictObject({
     description:
       "The limit for all keys and values, plus 256 bytes per key. Beyond it, only deletes succeed. Default: 30 % of the memory available to the node.",
   }),
-  maxConnections: integer(1, 65_536)
-    .default(CONNECTIONS_MAX)
-    .meta({
-      title: "COUNT",
-      description: "The maximum number of connections at each client port.",
-    }),
-  maxConnectionsPerAddress: integer(1, 65_536)
-    .default(CONNECTIONS_PER_ADDRESS_MAX)
-    .meta({
-      title: "COUNT",
-      description: "The maximum number of HTTP connections from one other machine.",
-    }),
+  maxConnections: integer(1, 65_536).default(CONNECTIONS_MAX).meta({
+    title: "COUNT",
+    description: "The maximum number of connections at each client port.",
+  }),
+  maxConnectionsPerAddress: integer(1, 65_536).default(CONNECTIONS_PER_ADDRESS_MAX).meta({
+    title: "COUNT",
+    description: "The maximum number of HTTP connections from one other machine.",
+  }),
   maxWatches: integer(1, 65_536).default(WATCHES_MAX).meta({
     title: "COUNT",
     description:
