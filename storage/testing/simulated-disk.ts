@@ -30,7 +30,7 @@ export class DiskFile {
   readonly unflushed = new Set<number>();
   /** Sectors that have other contents on the disk than a read returns; those are in `#old`. */
   readonly #behind = new Set<number>();
-  /** As long as the file, or empty if no sector differs. */
+  /** At least as long as the file, or empty if no sector differs. */
   #old: Buffer = EMPTY;
   #durableLength = 0;
   #hasForgotten = false;
@@ -38,6 +38,8 @@ export class DiskFile {
   readonly #unreadable = new Set<number>();
   /** Another file may share the same bytes, which are copied before they change. */
   #isShared = false;
+  /** `current` and zeros behind it, so that not every append copies the file. May be empty. */
+  #room: Buffer = EMPTY;
 
   write(bytes: Uint8Array, position: number): void {
     const end = position + bytes.length;
@@ -56,7 +58,7 @@ export class DiskFile {
    */
   #keepOld(from: number, end: number, lengthBefore: number): void {
     if (this.#old.length < this.current.length) {
-      const old = Buffer.alloc(this.current.length);
+      const old = Buffer.alloc(Math.max(this.current.length, this.#room.length));
       this.#old.copy(old);
       this.#old = old;
     }
@@ -134,6 +136,7 @@ export class DiskFile {
     this.unflushed.clear();
     this.#behind.clear();
     this.#old = EMPTY;
+    this.#room = EMPTY;
     this.#durableLength = bytes.length;
     this.#isShared = false;
   }
@@ -190,9 +193,12 @@ export class DiskFile {
   /** Copies shared bytes before a change, with room for `length` of them. */
   #makeOwn(length: number): void {
     if (!this.#isShared && length === this.current.length) return;
-    const own = Buffer.alloc(length);
-    this.current.copy(own);
-    this.current = own;
+    if (this.#isShared || length > this.#room.length) {
+      const grows = length > this.current.length;
+      this.#room = Buffer.alloc(grows ? Math.max(length, 2 * this.current.length) : length);
+      this.current.copy(this.#room);
+    }
+    this.current = this.#room.subarray(0, length);
     this.#isShared = false;
   }
 }
