@@ -4,13 +4,21 @@
  * that. The parser can be small because one tool formats all files.
  */
 
+/** The results by text, because each rule asks for the same files. */
+const codes = new Map<string, string>();
+
 /**
  * Returns only the code: comments and the contents of strings, templates and regular expressions
  * are replaced by spaces. Lines and columns do not change.
  */
 export function codeOf(text: string): string {
-  return new Blanker(text).run();
+  const code = codes.get(text) ?? new Blanker(text).run();
+  codes.set(text, code);
+  return code;
 }
+
+/** Characters that neither begin text nor change the depth of braces. */
+const PLAIN = /[^{}/"'`]*/uy;
 
 const REGEX_MAY_FOLLOW =
   /(?:^|[(,=:[!&|?{};+\-*%<>~^]|\b(?:return|typeof|case|in|of|void|await))$/u;
@@ -43,8 +51,14 @@ class Blanker {
       else if (here === "`") this.#takeTemplate();
       else if (here === "/" && REGEX_MAY_FOLLOW.test(this.#code.trimEnd().slice(-10))) {
         this.#takeRegex();
-      } else this.#keep(1);
+      } else this.#keepPlain();
     }
+  }
+
+  #keepPlain(): void {
+    this.#keep(1);
+    PLAIN.lastIndex = this.#at;
+    this.#keep(PLAIN.exec(this.#text)?.[0].length ?? 0);
   }
 
   #takeString(quote: string): void {
