@@ -4,6 +4,7 @@
  *   npm test                          what covers each part once, within minutes
  *   npm run test:all                  everything
  *   node test/run.mjs server/replica  all tests whose path has this in it; several parts may be given
+ *   node test/run.mjs --slow          all that `npm test` leaves out
  *   node test/run.mjs --unit          all that start no processes; --e2e: all that do
  *
  * End-to-end tests start real processes and mostly wait for them. So two of them run at the same
@@ -48,6 +49,8 @@ async function main() {
   const groups = [...chosen.endToEnd, ...chosen.others];
   // The tests run in separate processes, which get the arguments of this one.
   process.execArgv.push("--enable-source-maps", SEMI_SPACE);
+  // Tests call no other machine, and reading a system's certificates doubles the start of Node.js.
+  delete process.env.NODE_EXTRA_CA_CERTS;
   // The directory must be inside the project, so that the tests can find packages.
   mkdirSync(join(ROOT, "node_modules", ".cache"), { recursive: true });
   const directory = mkdtempSync(join(ROOT, "node_modules", ".cache", "tests-"));

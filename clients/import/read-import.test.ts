@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
-import { beforeEach, mock, test } from "node:test";
+import { afterEach, beforeEach, mock, test } from "node:test";
 import { InvalidArgumentError } from "../errors.ts";
 import { readImport } from "./read-import.ts";
 import type { SnapshotSelection } from "./record.ts";
@@ -10,10 +10,11 @@ const ENCODER = new TextEncoder();
 const SAVED_MS = 0x6b2cc863 * 1_000;
 
 let nowMs = SAVED_MS;
-mock.method(Date, "now", () => nowMs);
 beforeEach(() => {
   nowMs = SAVED_MS;
+  mock.method(Date, "now", () => nowMs);
 });
+afterEach(() => mock.restoreAll());
 
 /**
  * Returns the records to write and the detected format. `step` is the number of bytes in each piece

@@ -3,7 +3,7 @@
  * tests.
  */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { nameOf, ROOT } from "./choice.mjs";
@@ -11,18 +11,26 @@ import { nameOf, ROOT } from "./choice.mjs";
 /** The module that each process of tests loads first. */
 const SURROUNDINGS = join(ROOT, "test", "runner", "surroundings.ts");
 
-/** Preserves the source URL of each module, because tests look for files beside themselves. */
-const ownUrls = {
-  name: "own-urls",
-  setup({ onLoad }) {
-    onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => {
-      const text = readFileSync(path, "utf8");
-      const url = JSON.stringify(pathToFileURL(path).href);
-      const isAsked = text.includes("import.meta.url");
-      return { contents: isAsked ? `const moduleUrl = ${url}; ${text}` : text, loader: "ts" };
-    });
-  },
-};
+/** The comments and imports at the beginning of a file. */
+const HEAD = /^(?:\s+|\/\*[\s\S]*?\*\/|\/\/.*|import [^;]*;)*/u;
+const SUITE_IMPORT = 'import { describe as fileSuite } from "node:test";';
+
+/** Preserves the source URL of a module, because tests look for files beside themselves. */
+function withOwnUrl(text, path) {
+  const url = JSON.stringify(pathToFileURL(path).href);
+  return text.includes("import.meta.url") ? `const moduleUrl = ${url}; ${text}` : text;
+}
+
+/**
+ * Makes a suite of a test file, so that its hooks do not apply to the other files of its process.
+ * All lines keep their numbers.
+ */
+function asSuite(text, path) {
+  const [head] = HEAD.exec(text);
+  const name = JSON.stringify(relative(ROOT, path));
+  const opening = `${SUITE_IMPORT} fileSuite(${name}, async () => {`;
+  return `${head}${opening} ${text.slice(head.length)}\n});`;
+}
 
 /** Creates a bundle in `directory` for each group of test files, and returns the paths. */
 export async function bundle(groups, directory) {
@@ -38,9 +46,20 @@ export async function bundle(groups, directory) {
       });
     },
   };
+  const sharing = new Set(groups.filter((tests) => tests.length > 1).flat());
+  const sources = {
+    name: "sources",
+    setup({ onLoad }) {
+      onLoad({ filter: /\.(ts|mjs)$/ }, ({ path }) => {
+        const text = readFileSync(path, "utf8");
+        const code = sharing.has(relative(ROOT, path)) ? asSuite(text, path) : text;
+        return { contents: withOwnUrl(code, path), loader: "ts" };
+      });
+    },
+  };
   const names = groups.map((tests) => {
     return nameOf(tests)
-      .replaceAll(/[\\/]/gu, "-")
+      .replaceAll(/[\\/ ]/gu, "-")
       .replace(/(\.test)?\.ts$/u, "");
   });
   await build({
@@ -50,7 +69,7 @@ export async function bundle(groups, directory) {
     // Shared modules are bundled only once, which leaves a tenth of the work.
     ...{ splitting: true, sourcemap: "linked", sourcesContent: false },
     define: { "import.meta.url": "moduleUrl" },
-    plugins: [entries, ownUrls],
+    plugins: [entries, sources],
   });
   return names.map((name) => join(directory, `${name}.test.mjs`));
 }

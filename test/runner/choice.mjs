@@ -8,15 +8,35 @@ import { fileURLToPath } from "node:url";
 
 export const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const SKIPPED = new Set(["node_modules", "dist", "data", "coverage"]);
-const TOP_LEVEL_HOOK = /^(before|after)(Each)?\(/mu;
+/**
+ * A test that counts the open sockets or timers of its process would see those of other files. A
+ * file with exports cannot become a suite (bundle.mjs).
+ */
+const NEEDS_OWN_PROCESS = /process\.getActiveResourcesInfo|^export /mu;
+
+/**
+ * The tests of each of these folders share one process, and those of all other folders share
+ * another one. Loading and warming up the same code again costs more than most test files. The
+ * folders that take longest come first.
+ */
+const AREAS = [
+  "test/virtual",
+  "server/api/http",
+  "server/kv",
+  "server/api",
+  "server/replica",
+  "clients",
+  "storage",
+  "server",
+];
+const OTHER_AREAS = "other folders";
 
 /** The end-to-end tests of `npm test`. All others take more than a few seconds each. */
 const SHORT_END_TO_END = ["test/real/e2e/essentials.e2e.test.ts"];
 
 /**
- * Files and folders whose tests take more than two seconds of CPU time, and only run with `npm run
- * test:all`. Each has its own process. The longest ones come first, because one of them at the end
- * would use only one core.
+ * Files whose tests take long, and only run with `npm run test:all`. Each has its own process. The
+ * longest ones come first, because one of them at the end would use only one core.
  */
 const LONG = [
   "test/virtual/simulation/simulation.test.ts",
@@ -38,23 +58,59 @@ const LONG = [
   "test/virtual/order.test.ts",
   "test/virtual/limits/real-sizes.test.ts",
   "test/virtual/limits/random.test.ts",
+];
+
+/**
+ * More files that only run with `npm run test:all`. Most of them try many random inputs. They take
+ * one to ten seconds of CPU time, which is too little for a process of their own.
+ */
+const SLOW = [
+  "clients/import/read-import.test.ts",
+  "clients/transport/call-slots.test.ts",
+  "clients/transport/exactly-once.test.ts",
+  "loadtest/bench.test.ts",
+  "server/api/etcd/connections.test.ts",
+  "server/api/etcd/damaged-requests.test.ts",
+  "server/api/etcd/extreme-requests.test.ts",
+  "server/api/http/direct/both-ways.test.ts",
+  "server/api/http/fuzz.test.ts",
   "server/api/watch/model.test.ts",
-  "server/kv/store/engine/engine-store.test.ts",
+  "server/kv/answers/exactly-once.test.ts",
+  "server/kv/answers/keyed-answers.test.ts",
+  "server/kv/collections/collections.test.ts",
+  "server/kv/collections/limits-meaning.test.ts",
+  "server/kv/collections/replicas.test.ts",
+  "server/kv/collections/too-much.test.ts",
   "server/kv/compaction.test.ts",
-  "server/kv/store/memory/memory-store.test.ts",
-  "server/kv/snapshot/archive.test.ts",
-  "storage/fault.test.ts",
-  "storage/bit-flip.test.ts",
-  "server/kv/model.test.ts",
+  "server/kv/engines/lasting/block-file.test.ts",
   "server/kv/engines/lasting/lasting-engine.test.ts",
   "server/kv/engines/lasting/lasting-engines.test.ts",
-  "server/kv/answers/exactly-once.test.ts",
+  "server/kv/model.test.ts",
+  "server/kv/snapshot/archive.test.ts",
+  "server/kv/store/engine/engine-store.test.ts",
+  "server/kv/store/hash-map.test.ts",
+  "server/kv/store/memory/memory-store.test.ts",
+  "server/kv/store/memory/tree.test.ts",
+  "server/node/backup/object-store.test.ts",
+  "storage/array-model.test.ts",
+  "storage/bit-flip.test.ts",
+  "storage/fault.test.ts",
+  "storage/log/covered-log.test.ts",
   "test/judges/linearizability/verify.test.ts",
+  "test/meta/monitoring.test.ts",
+  "test/virtual/bulk-commands.test.ts",
+  "test/virtual/bulk.test.ts",
   "test/virtual/failover.test.ts",
-  "test/virtual/simulation/full-disks.test.ts",
-  "test/virtual/turns.test.ts",
-  "test/virtual/network/peer-links.test.ts",
   "test/virtual/locks/locks.test.ts",
+  "test/virtual/locks/outages.test.ts",
+  "test/virtual/network/peer-links.test.ts",
+  "test/virtual/outlived.test.ts",
+  "test/virtual/simulation/collections.test.ts",
+  "test/virtual/simulation/faults/disputes.test.ts",
+  "test/virtual/simulation/full-disks.test.ts",
+  "test/virtual/simulation/membership.test.ts",
+  "test/virtual/simulation/snapshots.test.ts",
+  "test/virtual/turns.test.ts",
 ];
 
 /** The longest end-to-end tests, beginning with the longest. */
@@ -72,7 +128,7 @@ const LONGEST_END_TO_END = [
   "test/real/e2e/lagging.e2e.test.ts",
 ];
 
-const FLAGS = ["--all", "--unit", "--e2e"];
+const FLAGS = ["--all", "--slow", "--unit", "--e2e"];
 
 export function isEndToEnd(path) {
   return path.endsWith(".e2e.test.ts");
@@ -90,7 +146,7 @@ function testFiles(folder = "") {
 
 /** If a list had files that no longer exist, their renamed versions would count as short tests. */
 function checkLists(files) {
-  const gone = [...SHORT_END_TO_END, ...LONG, ...LONGEST_END_TO_END].find(
+  const gone = [...SHORT_END_TO_END, ...LONG, ...SLOW, ...LONGEST_END_TO_END].find(
     (path) => !files.includes(path),
   );
   if (gone !== undefined) throw new Error(`test/runner/choice.mjs names ${gone}, which is gone`);
@@ -107,8 +163,10 @@ export function chosenTests(args) {
   const isShort = parts.length === 0 && flags.length === 0;
   const files = all
     .filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
-    .filter((path) => !isShort || isForEverybody(path));
-  const wants = (kind) => flags.includes(kind) || !flags.some((flag) => flag !== "--all");
+    .filter((path) => !isShort || isForEverybody(path))
+    .filter((path) => !flags.includes("--slow") || !isForEverybody(path));
+  const kinds = flags.filter((flag) => flag === "--unit" || flag === "--e2e");
+  const wants = (kind) => kinds.length === 0 || kinds.includes(kind);
   const endToEnd = wants("--e2e") ? files.filter(isEndToEnd) : [];
   const unit = wants("--unit") ? files.filter((path) => !isEndToEnd(path)) : [];
   return {
@@ -122,7 +180,8 @@ export function chosenTests(args) {
 }
 
 function isForEverybody(path) {
-  return isEndToEnd(path) ? SHORT_END_TO_END.includes(path) : !LONG.includes(path);
+  if (isEndToEnd(path)) return SHORT_END_TO_END.includes(path);
+  return !LONG.includes(path) && !SLOW.includes(path);
 }
 
 function longestFirst(endToEnd) {
@@ -130,22 +189,21 @@ function longestFirst(endToEnd) {
   return [...longest, ...endToEnd.filter((path) => !longest.includes(path))];
 }
 
-/**
- * Groups the files by folder. Files with hooks at the top level are separate, because such hooks
- * apply to the whole process.
- */
 function processes(paths) {
-  const folders = new Map();
-  const alone = [];
-  for (const path of paths) {
-    const folder = dirname(path);
-    if (TOP_LEVEL_HOOK.test(readFileSync(join(ROOT, path), "utf8"))) alone.push([path]);
-    else folders.set(folder, [...(folders.get(folder) ?? []), path]);
-  }
-  return [...folders.values(), ...alone];
+  const needsOwn = (path) => NEEDS_OWN_PROCESS.test(readFileSync(join(ROOT, path), "utf8"));
+  const alone = paths.filter(needsOwn);
+  const sharing = paths.filter((path) => !alone.includes(path));
+  const groups = [...AREAS, OTHER_AREAS].map((area) => {
+    return sharing.filter((path) => areaOf(path) === area);
+  });
+  return [...groups.filter((group) => group.length > 0), ...alone.map((path) => [path])];
+}
+
+function areaOf(path) {
+  return AREAS.find((area) => path.startsWith(`${area}/`)) ?? OTHER_AREAS;
 }
 
 /** Returns the folder whose tests share a process, or the file that has its own. */
 export function nameOf(tests) {
-  return tests.length > 1 ? dirname(tests[0]) : tests[0];
+  return tests.length > 1 ? areaOf(tests[0]) : tests[0];
 }

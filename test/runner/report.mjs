@@ -17,6 +17,8 @@ export class Report {
   #events = new PassThrough({ objectMode: true });
   #totals = new Map(TOTALS.map((name) => [name, 0]));
   #durations = [];
+  /** The totals of Node.js leave out suites that fail in a hook, or while they are defined. */
+  #failedSuites = 0;
   #startedAtMs = performance.now();
   #processes;
   #isDetailed;
@@ -57,7 +59,7 @@ export class Report {
   }
 
   get #failed() {
-    return this.#totals.get("fail") + this.#totals.get("cancelled");
+    return this.#totals.get("fail") + this.#totals.get("cancelled") + this.#failedSuites;
   }
 
   #say(message) {
@@ -75,6 +77,8 @@ export class Report {
         continue;
       }
       ofOneTest.push(event);
+      const isSuite = event.data?.details?.type === "suite";
+      if (isSuite && event.type === "test:fail") this.#failedSuites += 1;
       const isOver = /^test:(pass|fail)$/.test(event.type) && event.data.nesting === 0;
       if (!isOver) continue;
       if (this.#isDetailed || event.type === "test:fail") yield* ofOneTest;
