@@ -22,7 +22,7 @@ jobs:
           node-version: 20
       - name: The tag, package.json and the changelog name the same version
         run: .ci/version "$GITHUB_REF_NAME"
-      - run: .ci/run
+      - run: .ci/run all
 
   package:
     needs: test
