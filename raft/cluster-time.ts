@@ -39,7 +39,7 @@ export function hearTime(state: NodeState, time: ClusterTime): void {
  * Begins to keep the cluster time, as the leader does. It continues from the last message of the
  * previous leader, however long ago that was. A node that merely missed those messages cannot turn
  * the time back far: it needs every committed entry to be elected, and a leader logs the time while
- * something can expire (server/replica/leader-duties.ts).
+ * something can expire (server/replica/health/leader-duties.ts).
  */
 export function leadTime(state: NodeState): void {
   const { nowMs, term, log } = state;

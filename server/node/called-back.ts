@@ -1,7 +1,7 @@
 /**
- * A node that was called back by members of its cluster (`replica/recall.ts`): what the process
- * does from then on, and at each later start, whatever its settings say. It joins as a new member
- * does, with an empty disk, and waits until an operator has made it one.
+ * A node that was called back by members of its cluster (`replica/members/recall.ts`): what the
+ * process does from then on, and at each later start, whatever its settings say. It joins as a new
+ * member does, with an empty disk, and waits until an operator has made it one.
  */
 import {
   findIdentity,

@@ -4,7 +4,7 @@ import { SeededRandom } from "../../raft/index.ts";
 import { NodeFileSystem, type StorageOptions, type StorageReport } from "../../storage/index.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
-import { mintFounding } from "../replica/cluster-id.ts";
+import { mintFounding } from "../replica/members/cluster-id.ts";
 import { randomIdentifier, serve } from "./member-mode.ts";
 import type { NodeContext, Serve } from "./mode.ts";
 import type { ServerConfig } from "./settings/config.ts";

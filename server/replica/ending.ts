@@ -3,11 +3,11 @@
  * requests, or at once if its state differs from the majority's.
  */
 
+import type { Divergence } from "./health/state-guard.ts";
 import type { Loop } from "./loop.ts";
+import type { CalledBack } from "./members/recall.ts";
 import type { ReplicaOptions } from "./options.ts";
 import type { Parts } from "./parts.ts";
-import type { CalledBack } from "./recall.ts";
-import type { Divergence } from "./state-guard.ts";
 
 /** How long a departing leader looks for a successor while it still serves clients. */
 export const LEAVING_ELECTION_TIMEOUTS = 2;

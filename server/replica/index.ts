@@ -1,10 +1,12 @@
 /** The public interface of server/replica/. Read loop.ts first, then inbox.ts and requests.ts. */
-export { AcceptedCallers } from "./accepted-callers.ts";
-export type { AppliedEntries } from "./applied-entries.ts";
-export type { Call, CallRunner, CallsRun } from "./calls.ts";
+
 export { LEAVING_ELECTION_TIMEOUTS } from "./ending.ts";
+export type { Divergence, Trust } from "./health/state-guard.ts";
+export { AcceptedCallers } from "./members/accepted-callers.ts";
 export { formatInvitation } from "./members/invitation.ts";
 export { OwnRemoval } from "./members/own-removal.ts";
+export type { CalledBack } from "./members/recall.ts";
+export type { StartDoubt } from "./members/start-doubt.ts";
 export type { MemberAnswer, MemberQuestion, MemberRefusal, MemberWish } from "./members/talk.ts";
 export type {
   MembershipView,
@@ -13,7 +15,6 @@ export type {
   ReplicatedMachine,
   StateKeeper,
 } from "./options.ts";
-export type { CalledBack } from "./recall.ts";
 export { Replica } from "./replica.ts";
-export type { StartDoubt } from "./start-doubt.ts";
-export type { Divergence, Trust } from "./state-guard.ts";
+export type { AppliedEntries } from "./requests/applied-entries.ts";
+export type { Call, CallRunner, CallsRun } from "./requests/calls.ts";

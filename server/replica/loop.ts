@@ -22,16 +22,16 @@ import type {
   Timer,
 } from "../../raft/index.ts";
 import { entryChecksum, type ReceivedSnapshot } from "../../storage/index.ts";
-import { EntryChain } from "./entry-chain.ts";
-import type { ExplainedWrites } from "./explained-writes.ts";
+import { cutAtPoints } from "./health/state-guard.ts";
 import { Inbox } from "./inbox.ts";
-import { MemberLog } from "./member-log.ts";
+import { MemberLog } from "./members/member-log.ts";
 import type { MembershipView, ReplicaOptions } from "./options.ts";
 import type { Parts } from "./parts.ts";
 import type { Transport } from "./peer/index.ts";
 import { PersistQueue } from "./persist-queue.ts";
+import { EntryChain } from "./requests/entry-chain.ts";
+import type { ExplainedWrites } from "./requests/explained-writes.ts";
 import { logRole } from "./role-log.ts";
-import { cutAtPoints } from "./state-guard.ts";
 import { Ticker } from "./ticker.ts";
 import { TurnTiming } from "./turn-timing.ts";
 

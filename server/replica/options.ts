@@ -10,11 +10,11 @@ import type {
 } from "../../raft/index.ts";
 import type { Recall, Storage } from "../../storage/index.ts";
 import type { StateHash } from "../kv/index.ts";
-import type { CallRunner } from "./calls.ts";
+import type { Divergence } from "./health/state-guard.ts";
+import type { CalledBack } from "./members/recall.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
-import type { CalledBack } from "./recall.ts";
-import type { Divergence } from "./state-guard.ts";
-import type { TrialRunner } from "./trials.ts";
+import type { CallRunner } from "./requests/calls.ts";
+import type { TrialRunner } from "./requests/trials.ts";
 
 /** A state machine that counts its changes and can be compared with those of other members. */
 export interface ReplicatedMachine<Result> extends StateMachine<Result> {

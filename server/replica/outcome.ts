@@ -92,7 +92,7 @@ export interface Milestones {
   endedMs?: number;
 }
 
-/** An unfinished upgrade (server/replica/feature-levels.ts). */
+/** An unfinished upgrade (server/replica/members/feature-levels.ts). */
 export interface WaitingUpgrade {
   /** The feature level of the log. */
   readonly level: number;

@@ -1,23 +1,23 @@
 /** Creates the parts of a replica and connects them with each other and with the loop. */
 import { type MonotonicMs, type NodeId, RaftNode, type RestoredState } from "../../raft/index.ts";
 import { foundingIndexOf } from "../../storage/index.ts";
-import { AcceptedCallers } from "./accepted-callers.ts";
-import { Bootstrap, type BootstrapParts } from "./bootstrap.ts";
-import { Checkpoints } from "./checkpoints.ts";
-import { CommitWatch } from "./commit-watch.ts";
-import { FeatureLevels } from "./feature-levels.ts";
-import { LeaderDuties } from "./leader-duties.ts";
+import { CommitWatch } from "./health/commit-watch.ts";
+import { LeaderDuties } from "./health/leader-duties.ts";
+import { type Divergence, StateGuard } from "./health/state-guard.ts";
+import { AcceptedCallers } from "./members/accepted-callers.ts";
+import { Bootstrap, type BootstrapParts } from "./members/bootstrap.ts";
+import { FeatureLevels } from "./members/feature-levels.ts";
 import { Members } from "./members/members.ts";
-import { MembershipChanges } from "./membership-changes.ts";
+import { MembershipChanges } from "./members/membership-changes.ts";
+import { type CalledBack, RecallWatch } from "./members/recall.ts";
 import type { ReplicaOptions } from "./options.ts";
 import type { ReplicaMessage } from "./peer/index.ts";
 import { raftConfig } from "./raft-config.ts";
-import { type CalledBack, RecallWatch } from "./recall.ts";
 import { Lender } from "./repair/lender.ts";
-import { Requests } from "./requests.ts";
-import type { Service } from "./service.ts";
-import { restoreMachine, Snapshotter } from "./snapshotter.ts";
-import { type Divergence, StateGuard } from "./state-guard.ts";
+import { Requests } from "./requests/requests.ts";
+import type { Service } from "./requests/service.ts";
+import { Checkpoints } from "./snapshots/checkpoints.ts";
+import { restoreMachine, Snapshotter } from "./snapshots/snapshotter.ts";
 
 /** How long an outvoted leader looks for a successor. */
 const HAND_OVER_ELECTION_TIMEOUTS = 2;

@@ -15,7 +15,7 @@ export function raftConfig<Result>(options: ReplicaOptions<Result>, canVote: boo
     electionTimeoutMs: timing.electionTimeoutMs,
     leaseDriftBound: timing.leaseDriftBound,
     tailBytesMax: snapshots.memoryBytesMax,
-    // A new node first asks the other members (replica/bootstrap.ts).
+    // A new node first asks the other members (replica/members/bootstrap.ts).
     canVote,
     isRecovering: storage.isRecovering,
   };

@@ -3,11 +3,12 @@
  * and ends. loop.ts describes what happens inside.
  */
 import type { ConfChange, LogIndex, Member, RaftStatus } from "../../raft/index.ts";
-import { type AppliedEntries, appliedEntries } from "./applied-entries.ts";
 import { Ending } from "./ending.ts";
+import type { Trust } from "./health/state-guard.ts";
 import { Loop } from "./loop.ts";
+import type { MembershipOutcome } from "./members/membership-changes.ts";
+import type { StartDoubt } from "./members/start-doubt.ts";
 import type { MemberAnswer, MemberQuestion } from "./members/talk.ts";
-import type { MembershipOutcome } from "./membership-changes.ts";
 import type { MembershipView, ReplicaOptions } from "./options.ts";
 import type {
   Milestones,
@@ -18,9 +19,8 @@ import type {
 } from "./outcome.ts";
 import { buildParts, type Parts } from "./parts.ts";
 import type { Caller, Membership } from "./peer/index.ts";
-import type { Backlog } from "./requests.ts";
-import type { StartDoubt } from "./start-doubt.ts";
-import type { Trust } from "./state-guard.ts";
+import { type AppliedEntries, appliedEntries } from "./requests/applied-entries.ts";
+import type { Backlog } from "./requests/requests.ts";
 
 export class Replica<Result> implements MembershipView {
   readonly #options: ReplicaOptions<Result>;

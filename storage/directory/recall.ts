@@ -1,7 +1,7 @@
 /**
  * A node that lost its disk may found its cluster again through its old command, until members of
- * the first cluster recall it (`server/replica/recall.ts`). Its disk then contains data of a second
- * cluster, while the node belongs to the first.
+ * the first cluster recall it (`server/replica/members/recall.ts`). Its disk then contains data of
+ * a second cluster, while the node belongs to the first.
  *
  * - A mark is durable before anything else changes, and it stays: the settings of the node still
  *   say that it founds a cluster, and without the mark its next start would do that again.

@@ -5,8 +5,8 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { POINT_EVERY_ENTRIES } from "../../server/replica/health/state-guard.ts";
 import type { WriteOutcome } from "../../server/replica/outcome.ts";
-import { POINT_EVERY_ENTRIES } from "../../server/replica/state-guard.ts";
 import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
 
 const SEEDS = [1, 2, 3];

@@ -1,6 +1,6 @@
 /**
  * Carries a call to the leader: something that it executes itself, so that the log only gets the
- * effects (server/replica/calls.ts).
+ * effects (server/replica/requests/calls.ts).
  *
  * A call looks like a command whose condition never holds. A leader of a release without calls
  * appends it, nothing changes, and the answer shows that. So calls need no feature level.

@@ -26,7 +26,7 @@ import {
   WATCHES_MAX,
 } from "../../platform/limits.ts";
 import type { CertificateFiles } from "../../platform/tls/certificate.ts";
-import { clusterIdOf } from "../../replica/cluster-id.ts";
+import { clusterIdOf } from "../../replica/members/cluster-id.ts";
 import type { PeerEncryption } from "../../replica/peer/encryption.ts";
 import { devSchema } from "../dev/dev-options.ts";
 import { ENGINE_BYTES_MAX, STATE_BYTES_MAX } from "../memory-share.ts";

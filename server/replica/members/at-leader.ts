@@ -14,10 +14,10 @@ import {
   type Term,
   unreachable,
 } from "../../../raft/index.ts";
-import type { FeatureLevels } from "../feature-levels.ts";
-import type { LeaderDuties } from "../leader-duties.ts";
-import type { ChangeRefusal, MembershipChanges, MembershipOutcome } from "../membership-changes.ts";
+import type { LeaderDuties } from "../health/leader-duties.ts";
 import type { ReplicatedMachine } from "../options.ts";
+import type { FeatureLevels } from "./feature-levels.ts";
+import type { ChangeRefusal, MembershipChanges, MembershipOutcome } from "./membership-changes.ts";
 import { type ChangeWish, endsLeadership, type Plan, planOf, quorumOf, viewOf } from "./plan.ts";
 import type { MemberQuestion, MemberRefusal, MemberVerdict, MemberWish } from "./talk.ts";
 

@@ -1,12 +1,12 @@
 /** Creates the parts of a replica with which operators change the membership. */
 import type { MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import { foundingIndexOf } from "../../../storage/index.ts";
-import type { FeatureLevels } from "../feature-levels.ts";
-import type { LeaderDuties } from "../leader-duties.ts";
-import type { MembershipChanges } from "../membership-changes.ts";
+import type { LeaderDuties } from "../health/leader-duties.ts";
 import type { ReplicaOptions } from "../options.ts";
 import type { ReplicaMessage } from "../peer/index.ts";
 import { MembersAtLeader } from "./at-leader.ts";
+import type { FeatureLevels } from "./feature-levels.ts";
+import type { MembershipChanges } from "./membership-changes.ts";
 import { OwnRemoval } from "./own-removal.ts";
 import { Promotions } from "./promotions.ts";
 import { MemberQuestions } from "./questions.ts";

@@ -4,8 +4,8 @@
  * its attempt.
  */
 import type { MonotonicMs, RaftNode } from "../../../raft/index.ts";
-import type { MembershipChanges } from "../membership-changes.ts";
 import type { ReplicaLog } from "../options.ts";
+import type { MembershipChanges } from "./membership-changes.ts";
 
 interface Deps {
   readonly node: Pick<RaftNode, "role" | "configuration">;

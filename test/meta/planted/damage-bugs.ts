@@ -36,7 +36,7 @@ export const DAMAGE_BUGS: readonly PlantedBug[] = [
     title: "a voter that was passed over gives up the only copy of what it acknowledged",
     edits: [
       {
-        file: "server/replica/state-guard.ts",
+        file: "server/replica/health/state-guard.ts",
         find: 'const isKept = role !== "learner" && role !== "observer";',
         replace: "const isKept = false;",
       },

@@ -19,7 +19,7 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
     title: "whoever claims to know a newer configuration forwards writes",
     edits: [
       {
-        file: "server/replica/writes.ts",
+        file: "server/replica/requests/writes.ts",
         find: "!isGuest && node.role",
         replace: "node.role",
       },
@@ -31,17 +31,17 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
     title: "guests are called back forever, and sixteen of them keep all others out",
     edits: [
       {
-        file: "server/replica/accepted-callers.ts",
+        file: "server/replica/members/accepted-callers.ts",
         find: "if (isLate || !this.#knowsMore(caller)) this.#forget(caller.id);",
         replace: "if (isLate && this.#guests.size === 0) this.#forget(caller.id);",
       },
       {
-        file: "server/replica/accepted-callers.ts",
+        file: "server/replica/members/accepted-callers.ts",
         find: "this.#guests.delete(caller.id);\n    this.#guests.set",
         replace: "if (this.#guests.size >= GUESTS_MAX) return;\n    this.#guests.set",
       },
     ],
-    finders: [testFile("server/replica/accepted-callers.test.ts")],
+    finders: [testFile("server/replica/members/accepted-callers.test.ts")],
   },
   {
     number: 82,

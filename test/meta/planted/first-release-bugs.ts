@@ -13,7 +13,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "a wiped disk votes after it has been alone for a while: acknowledged writes lost",
     edits: [
       {
-        file: "server/replica/bootstrap.ts",
+        file: "server/replica/members/bootstrap.ts",
         find: 'if (missing.length > 0) return { kind: "missing", members: missing };',
         replace: "",
       },
@@ -145,12 +145,12 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "a late copy of a refusal has a write carried out twice",
     edits: [
       {
-        file: "server/replica/forwarder.ts",
+        file: "server/replica/requests/forwarder.ts",
         find: "for (const write of requests) write.id = this.#nextId++;",
         replace: "for (const write of requests) write.id = write.place;",
       },
     ],
-    finders: [testFile("server/replica/forwarder.test.ts")],
+    finders: [testFile("server/replica/requests/forwarder.test.ts")],
   },
   {
     number: 70,
@@ -217,7 +217,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "the log is compacted away under a snapshot in transfer: the next one is due at once",
     edits: [
       {
-        file: "server/replica/log-retention.ts",
+        file: "server/replica/snapshots/log-retention.ts",
         find: "if (neededFrom >= tailFrom) return {",
         replace: "if (neededFrom > 0) return {",
       },
@@ -253,7 +253,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "writes that come together on full disks take the space that elections need",
     edits: [
       {
-        file: "server/replica/writes.ts",
+        file: "server/replica/requests/writes.ts",
         find: "storage.hasRoom(this.#bytesOfTurn + command.length)",
         replace: "storage.hasRoom(command.length)",
       },

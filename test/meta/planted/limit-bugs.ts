@@ -58,7 +58,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a transaction or a script does not see a quota that is proposed before it",
     edits: [
       {
-        file: "server/replica/writes.ts",
+        file: "server/replica/requests/writes.ts",
         find: "this.#trials.accepted(command);",
         replace: "",
       },
@@ -82,7 +82,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a script is applied although its reply cannot reach the follower",
     edits: [
       {
-        file: "server/replica/calls.ts",
+        file: "server/replica/requests/calls.ts",
         find: 'isForwarded: waiter.kind === "forwarded"',
         replace: "isForwarded: waiter === undefined",
       },

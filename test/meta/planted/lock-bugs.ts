@@ -81,7 +81,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     title: "a node that missed the leader turns back every expiry",
     edits: [
       {
-        file: "server/replica/leader-duties.ts",
+        file: "server/replica/health/leader-duties.ts",
         find: "time < deadline && time - node.lastTime < unloggedMsMax",
         replace: "time < deadline",
       },

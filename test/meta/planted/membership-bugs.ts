@@ -128,17 +128,17 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     title: "a wiped disk under its old id votes again (etcd 3504, 10254)",
     edits: [
       {
-        file: "server/replica/bootstrap.ts",
+        file: "server/replica/members/bootstrap.ts",
         find: "if (old.length > 0 || !isFounder)",
         replace: "if (!isFounder)",
       },
       {
-        file: "server/replica/bootstrap.ts",
+        file: "server/replica/members/bootstrap.ts",
         find: "if (member.incarnation !== 0 && member.incarnation !== incarnation)",
         replace: "if (member.incarnation < 0)",
       },
     ],
-    finders: [testFile("server/replica/bootstrap.test.ts")],
+    finders: [testFile("server/replica/members/bootstrap.test.ts")],
   },
   {
     number: 29,
@@ -169,11 +169,11 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     title: "a second cluster goes on when members of the first one call",
     edits: [
       {
-        file: "server/replica/recall.ts",
+        file: "server/replica/members/recall.ts",
         find: "if (this.#isOver || !this.#isFormerLife(claim)) return;",
         replace: "if (!this.#isOver || !this.#isFormerLife(claim)) return;",
       },
     ],
-    finders: [simulation("wiped-founder"), testFile("server/replica/recall.test.ts")],
+    finders: [simulation("wiped-founder"), testFile("server/replica/members/recall.test.ts")],
   },
 ];

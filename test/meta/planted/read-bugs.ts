@@ -61,7 +61,7 @@ export const READ_BUGS: readonly PlantedBug[] = [
     title: "old answers while the log is being replayed (redisraft 18, etcd 3879)",
     edits: [
       {
-        file: "server/replica/pending-reads.ts",
+        file: "server/replica/requests/pending-reads.ts",
         find: "if (index <= now.index) this.#grant(",
         replace: "if (index >= 0) this.#grant(",
       },

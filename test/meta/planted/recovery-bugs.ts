@@ -51,13 +51,13 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
     title: "a member that was away answers others where they were before they moved",
     edits: [
       {
-        file: "server/replica/accepted-callers.ts",
+        file: "server/replica/members/accepted-callers.ts",
         find: "this.#locate(caller);",
         replace: "",
       },
     ],
     finders: [
-      testFile("server/replica/accepted-callers.test.ts"),
+      testFile("server/replica/members/accepted-callers.test.ts"),
       testFile("test/virtual/simulation/membership.test.ts"),
     ],
   },

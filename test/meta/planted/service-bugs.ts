@@ -7,19 +7,19 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "a definite error for a write that commits (redisraft 23)",
     edits: [
       {
-        file: "server/replica/forwarder.ts",
+        file: "server/replica/requests/forwarder.ts",
         find: "if (write.to === to) write.isCutOff = true;",
         replace: "if (write.to === to) this.#settle(write.id, NO_LEADER);",
       },
     ],
-    finders: [simulation(), testFile("server/replica/forwarder.test.ts")],
+    finders: [simulation(), testFile("server/replica/requests/forwarder.test.ts")],
   },
   {
     number: 12,
     title: "a follower's proxy sends one command again and again (redisraft 13)",
     edits: [
       {
-        file: "server/replica/forwarder.ts",
+        file: "server/replica/requests/forwarder.ts",
         find: "if (write.to === to) write.isCutOff = true;",
         replace:
           "if (write.to !== to) return;\n" +
@@ -27,19 +27,19 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
           "      this.#waiting.push(write);",
       },
     ],
-    finders: [simulation(), testFile("server/replica/forwarder.test.ts")],
+    finders: [simulation(), testFile("server/replica/requests/forwarder.test.ts")],
   },
   {
     number: 54,
     title: "writes that no leader took are sent again behind later ones",
     edits: [
       {
-        file: "server/replica/forwarder.ts",
+        file: "server/replica/requests/forwarder.ts",
         find: "if (first === undefined || first.place > this.#newestSent) return waiting;",
         replace: "if (first !== undefined || this.#newestSent < 0) return waiting;",
       },
       {
-        file: "server/replica/forwarder.ts",
+        file: "server/replica/requests/forwarder.ts",
         find: "this.#waiting = [...again, ...this.#waiting].sort((one, other) => one.place - other.place);",
         replace: "this.#waiting.push(...again);",
       },
@@ -148,12 +148,12 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "what a leader that hangs had carried out is done once more by the next one",
     edits: [
       {
-        file: "server/replica/forwarder.ts",
+        file: "server/replica/requests/forwarder.ts",
         find: "if (mayBeDone.has(write)) this.#settle(write.id, LEADER_LOST);",
         replace: "if (mayBeDone.size < 0) this.#settle(write.id, LEADER_LOST);",
       },
     ],
-    finders: [testFile("server/replica/forwarder.test.ts")],
+    finders: [testFile("server/replica/requests/forwarder.test.ts")],
   },
   {
     number: 138,
@@ -184,11 +184,11 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "a script that a lost leader has run is run again by the next one",
     edits: [
       {
-        file: "server/replica/passed-entries.ts",
+        file: "server/replica/requests/passed-entries.ts",
         find: "isCall && sentAfter < (lastIndexOfTerm",
         replace: "isCall && sentAfter > (lastIndexOfTerm",
       },
     ],
-    finders: [testFile("server/replica/forwarder.test.ts")],
+    finders: [testFile("server/replica/requests/forwarder.test.ts")],
   },
 ];

@@ -99,12 +99,12 @@ export const SNAPSHOT_BUGS: readonly PlantedBug[] = [
     title: "requests hidden by a snapshot wait forever (ClickHouse 110179, tikv 4071)",
     edits: [
       {
-        file: "server/replica/writes.ts",
+        file: "server/replica/requests/writes.ts",
         find: "this.#proposals.skipped(index);",
         replace: "",
       },
       {
-        file: "server/replica/pending-proposals.ts",
+        file: "server/replica/requests/pending-proposals.ts",
         find: "this.#endAll((_, { deadlineMs }) => deadlineMs <= nowMs, TIMEOUT);",
         replace: "this.#endAll(() => nowMs < 0, TIMEOUT);",
       },

@@ -14,9 +14,9 @@ import {
   type KvResult,
   KvStateMachine,
 } from "../../../server/kv/index.ts";
+import type { Divergence } from "../../../server/replica/health/state-guard.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import { Replica } from "../../../server/replica/replica.ts";
-import type { Divergence } from "../../../server/replica/state-guard.ts";
 import {
   openStorage,
   type Storage,

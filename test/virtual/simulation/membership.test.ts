@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfChange } from "../../../raft/index.ts";
-import type { MembershipOutcome } from "../../../server/replica/membership-changes.ts";
+import type { MembershipOutcome } from "../../../server/replica/members/membership-changes.ts";
 import { fork } from "./environment/chance.ts";
 import { filesOf } from "./faults/disk-damage.ts";
 import { additionOf, membershipStrikes } from "./faults/membership-faults.ts";

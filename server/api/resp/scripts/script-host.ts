@@ -1,6 +1,6 @@
 /**
- * Executes scripts on the leader (server/replica/calls.ts): those that arrived together run one
- * after the other on a draft of the newest state, and the log gets what all of them did.
+ * Executes scripts on the leader (server/replica/requests/calls.ts): those that arrived together
+ * run one after the other on a draft of the newest state, and the log gets what all of them did.
  */
 import {
   answerToCall,

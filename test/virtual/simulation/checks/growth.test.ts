@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { KvResult } from "../../../../server/kv/index.ts";
-import { PendingProposals } from "../../../../server/replica/pending-proposals.ts";
-import { PendingReads } from "../../../../server/replica/pending-reads.ts";
-import { Snapshotter } from "../../../../server/replica/snapshotter.ts";
+import { PendingProposals } from "../../../../server/replica/requests/pending-proposals.ts";
+import { PendingReads } from "../../../../server/replica/requests/pending-reads.ts";
+import { Snapshotter } from "../../../../server/replica/snapshots/snapshotter.ts";
 import { SegmentPool } from "../../../../storage/log/segment-pool.ts";
 import { Wal } from "../../../../storage/log/wal.ts";
 import { SimulatedClock } from "../environment/simulated-clock.ts";

@@ -6,7 +6,7 @@
  * The limits for files and entries follow from the snapshot policy, not from the writes of a run,
  * so they are the same for a run that is ten times as long.
  */
-import { PROCESSES_MAX } from "../../../../server/replica/forwarder.ts";
+import { PROCESSES_MAX } from "../../../../server/replica/requests/forwarder.ts";
 import type { DiskFile } from "../../../../storage/testing/simulated-disk.ts";
 import type { Cluster } from "../cluster.ts";
 import { DIRECTORY, type SimulatedNode } from "../node/node.ts";
@@ -134,7 +134,8 @@ function unfinishedWork({ ledger }: Cluster, { replica, machine }: Process): str
 }
 
 /**
- * Implements the policy of server/replica/snapshotter.ts for the entries since the last snapshot.
+ * Implements the policy of server/replica/snapshots/snapshotter.ts for the entries since the last
+ * snapshot.
  */
 function snapshotOverdue({ shape, ledger }: Cluster, { storage, machine }: Process) {
   const { appliedIndex } = machine;

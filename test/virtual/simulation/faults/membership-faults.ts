@@ -7,7 +7,7 @@
  * machines first start again with their old disks.
  */
 import type { ConfChange, Member, RaftStatus, SeededRandom } from "../../../../raft/index.ts";
-import type { MembershipOutcome } from "../../../../server/replica/membership-changes.ts";
+import type { MembershipOutcome } from "../../../../server/replica/members/membership-changes.ts";
 import { require } from "../checks/violation.ts";
 import { type Cluster, clientAddressOf } from "../cluster.ts";
 import { between, chance, pick, pickAny } from "../environment/chance.ts";

@@ -4,7 +4,7 @@
  * know the old one. If one of them cannot find the others any more, it is missing at the end.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { MembershipOutcome } from "../../../../server/replica/membership-changes.ts";
+import type { MembershipOutcome } from "../../../../server/replica/members/membership-changes.ts";
 import { type Cluster, clientAddressOf } from "../cluster.ts";
 import { between } from "../environment/chance.ts";
 import type { SimulatedNode } from "../node/node.ts";

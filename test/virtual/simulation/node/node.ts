@@ -18,11 +18,11 @@ import {
 } from "../../../../server/kv/index.ts";
 import { openOrSurvey } from "../../../../server/node/repair/repair-mode.ts";
 import { rebuildOf } from "../../../../server/node/repair/repairing-replica.ts";
+import type { Divergence } from "../../../../server/replica/health/state-guard.ts";
+import type { CalledBack } from "../../../../server/replica/members/recall.ts";
 import type { MembershipView } from "../../../../server/replica/options.ts";
 import type { Claim, TransportEvents } from "../../../../server/replica/peer/index.ts";
-import type { CalledBack } from "../../../../server/replica/recall.ts";
 import { Replica } from "../../../../server/replica/replica.ts";
-import type { Divergence } from "../../../../server/replica/state-guard.ts";
 import {
   type DamageSurvey,
   findRecall,

@@ -1,0 +1,130 @@
+/**
+ * The tasks of a leader on each tick, besides those of Raft: transfer leadership if its disk is
+ * full, stop the cluster time while it refuses writes, log that time while something can expire,
+ * and propose the commands that the state machine requests.
+ */
+import {
+  encodeCommands,
+  type LogIndex,
+  type MonotonicMs,
+  type NodeId,
+  type RaftNode,
+  type RaftStatus,
+  type Term,
+} from "../../../raft/index.ts";
+import type { Storage } from "../../../storage/index.ts";
+import type { ReplicatedMachine } from "../options.ts";
+import { LIST_LEVEL } from "../requests/command-batch.ts";
+
+/**
+ * The cluster time may be this far ahead of the log, or a part of the time until the next deadline
+ * if that is more. A leader that knows only the log continues from there, so expiry is that late.
+ */
+const UNLOGGED_MS = 5_000;
+const UNLOGGED_PART = 0.01;
+
+type Leader = Pick<RaftNode, "role" | "term" | "lastIndex" | "propose" | "transferLeadership"> &
+  Pick<RaftNode, "clusterTime" | "lastTime" | "proposeTime" | "stopTime"> & {
+    status(): Pick<RaftStatus, "id" | "progress">;
+  };
+
+interface Deps<Result> {
+  readonly node: Leader;
+  readonly storage: Pick<Storage, "hasRoom">;
+  readonly machine: Pick<ReplicatedMachine<Result>, "nextDeadline" | "featureLevel" | "wanted">;
+  readonly wallClock: () => number;
+  /** False while the node catches up after its start, or the states of the members differ. */
+  readonly isServing: () => boolean;
+  /** Proposes a command. `done` is called once its outcome is known. */
+  readonly submit: (command: Uint8Array, done: () => void) => void;
+  /** Whether there is a connection to the member now. */
+  readonly isLinked: (id: NodeId) => boolean;
+}
+
+export class LeaderDuties<Result> {
+  readonly #deps: Deps<Result>;
+  #timeIndex: LogIndex = 0;
+  /** The term in which it transferred leadership because of a full disk; 0 while there is space. */
+  #gaveWayIn: Term = 0;
+  /** The number of running commands that the state machine requested. */
+  #submitting = 0;
+
+  constructor(deps: Deps<Result>) {
+    this.#deps = deps;
+  }
+
+  tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
+    const { node, storage, isServing } = this.#deps;
+    const hasRoom = storage.hasRoom(0);
+    if (hasRoom) this.#gaveWayIn = 0;
+    if (node.role !== "leader") return;
+    if (!hasRoom || !isServing()) node.stopTime();
+    if (hasRoom) {
+      this.#carryTime(nowMs, appliedIndex);
+      this.#submitWanted(nowMs);
+    } else this.#giveWay(nowMs);
+  }
+
+  #submitWanted(nowMs: MonotonicMs): void {
+    const { node, machine, submit } = this.#deps;
+    if (this.#submitting > 0) return;
+    const commands = machine.wanted?.(node.clusterTime(nowMs)) ?? [];
+    this.#submitting = commands.length;
+    for (const command of commands) {
+      submit(command, () => {
+        this.#submitting -= 1;
+      });
+    }
+  }
+
+  /**
+   * Transfers leadership only once per term and full disk. Every election uses space in all logs,
+   * so if all disks are full, repeated transfers would use up the space for elections. The term is
+   * checked, because leadership may return within a tick.
+   */
+  #giveWay(nowMs: MonotonicMs): void {
+    const { term } = this.#deps.node;
+    if (this.#gaveWayIn === 0) this.#gaveWayIn = term;
+    if (this.#gaveWayIn === term) this.handOver(nowMs);
+  }
+
+  /** Asks the most up-to-date reachable voter among these to take over (3.10). */
+  handOver(nowMs: MonotonicMs, candidates?: ReadonlySet<NodeId>): void {
+    const successor = this.successor(candidates);
+    if (successor !== undefined) this.#deps.node.transferLeadership(successor, nowMs);
+  }
+
+  /** Returns undefined if there is none, or if this node does not lead. */
+  successor(candidates?: ReadonlySet<NodeId>): NodeId | undefined {
+    const { node, isLinked } = this.#deps;
+    if (node.role !== "leader") return undefined;
+    const { progress, id: self } = node.status();
+    let best: { readonly id: number; readonly matchIndex: number } | undefined;
+    for (const peer of progress) {
+      if (peer.id === self || peer.role !== "voter" || !isLinked(peer.id)) continue;
+      if (candidates?.has(peer.id) === false) continue;
+      if (best === undefined || peer.matchIndex > best.matchIndex) best = peer;
+    }
+    return best?.id;
+  }
+
+  /**
+   * Proposes one entry at a time, if a deadline is due or the log is far behind the time. An empty
+   * list of commands also contains the wall-clock time; a time entry, which older members support,
+   * does not.
+   */
+  #carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
+    const { node, machine, wallClock } = this.#deps;
+    const deadline = machine.nextDeadline();
+    if (deadline === undefined) return;
+    const time = node.clusterTime(nowMs);
+    const unloggedMsMax = Math.max(UNLOGGED_MS, UNLOGGED_PART * (deadline - time));
+    if (time < deadline && time - node.lastTime < unloggedMsMax) return;
+    if (this.#timeIndex > appliedIndex && this.#timeIndex <= node.lastIndex) return;
+    const proposed =
+      machine.featureLevel < LIST_LEVEL
+        ? node.proposeTime(nowMs)
+        : node.propose(encodeCommands([], wallClock()), nowMs);
+    if (proposed.kind === "appended") this.#timeIndex = proposed.id.index;
+  }
+}

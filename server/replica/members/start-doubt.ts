@@ -1,0 +1,63 @@
+/** Explains why a node with an empty disk does not vote yet, and what to do about it. */
+import type { NodeId } from "../../../raft/index.ts";
+
+export interface Doubt {
+  readonly kind: keyof typeof WORDS;
+  readonly members: readonly NodeId[];
+}
+
+/** A text for people. */
+export interface StartDoubt {
+  readonly text: string;
+  readonly advice: string;
+}
+
+const WORDS = {
+  missing: {
+    text: "first start: waiting to reach these members",
+    advice: "If one of them will never start, name it with --absent-founders on the others.",
+  },
+  past: {
+    text: "this disk is empty and other members have data: no votes until a leader has been followed",
+    advice: "Start the members that are down.",
+  },
+  /** The node knows no member. If it was added, the leader will call it. */
+  uncalled: {
+    text: "this new member waits for the leader to connect",
+    advice:
+      "Check that it was added with this address (raft-kv member list) and has the same peer secret.",
+  },
+  wiped: {
+    text:
+      "this disk is empty, but these members know this node with another disk: the disk was wiped, and the node " +
+      "cannot take part under its old id",
+    advice: "To make it a new member, run at one of them: raft-kv member replace",
+  },
+  /** Members that know this node would call it now. */
+  listening: { text: "first start: listening for members that know this node", advice: "" },
+  /** They cannot prove it (recall.ts). */
+  claimed: {
+    text:
+      "this disk is empty, and these members of another cluster, which has another peer secret, " +
+      "expect this node as one of theirs: it does not found a cluster",
+    advice:
+      "If the node lost its disk, copy their secret to its --peer-secret-file, start it again, and " +
+      "run at one of them: raft-kv member replace",
+  },
+  recalled: {
+    text:
+      "this disk was empty, but members of this node's cluster know it with another disk: it " +
+      "does not serve requests until it is a member again",
+    advice: "Run at one of them: raft-kv member replace",
+  },
+} as const;
+
+/** `own` is the argument of `member replace`: the id, and the same id with its addresses. */
+export function explainDoubt({ kind, members }: Doubt, own: string): StartDoubt {
+  const { text, advice } = WORDS[kind];
+  const who = members.length === 0 ? "" : ` (${members.join(", ")})`;
+  return {
+    text: `${text}${who}`,
+    advice: advice.endsWith("replace") ? `${advice} ${own}` : advice,
+  };
+}

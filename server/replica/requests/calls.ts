@@ -1,0 +1,169 @@
+/**
+ * Calls: commands that the leader carries out itself, such as scripts. It runs them on its newest
+ * state, and the log gets only what they did, with the condition that what they saw is unchanged.
+ *
+ * - The calls that wait run together, and see what the others did. The next ones run when the
+ *   effects of these are applied, so nothing is guessed.
+ * - If something changed in between, nothing was done, and they run again. The second time, other
+ *   writes wait until everything in the log is applied, so that nothing can change any more.
+ * - Commands that need a trial (trials.ts) wait in the same queue, so that neither kind starves.
+ */
+import { assert, type MonotonicMs } from "../../../raft/index.ts";
+import type { WriteOutcome } from "../outcome.ts";
+import type { Waiter } from "./pending-proposals.ts";
+
+/** What some calls did on a state that has not changed yet. */
+export interface CallsRun<Result> {
+  /** The positions of the calls that ran. The others have to run another time. */
+  readonly ran: readonly number[];
+  /** The effects. Undefined if the calls neither changed nor saw anything. */
+  readonly command: Uint8Array | undefined;
+  /**
+   * Returns the answers of the calls that ran, for the result of `command`; undefined if nothing
+   * was done because something had changed.
+   */
+  answers(result: Result | undefined): readonly Result[] | undefined;
+}
+
+export interface Call {
+  readonly command: Uint8Array;
+  /** Its answer has to fit into a message between members. */
+  readonly isForwarded: boolean;
+}
+
+export interface CallRunner<Result> {
+  isCall(command: Uint8Array): boolean;
+  /**
+   * Runs the first call, and others that can share a command with it. `isAlone`: everything before
+   * the effects is applied. If it is needed and missing, the result is "alone".
+   */
+  run(calls: readonly Call[], isAlone: boolean): CallsRun<Result> | "alone";
+}
+
+export interface Waiting<Result> {
+  readonly command: Uint8Array;
+  readonly waiter: Waiter<Result>;
+  readonly patientUntilMs: MonotonicMs;
+  readonly needsTrial?: boolean;
+}
+
+/** The effects of some calls, to be appended, and what then happens. */
+export interface Effects<Result> {
+  readonly command: Uint8Array;
+  readonly settle: (outcome: WriteOutcome<Result>) => void;
+}
+
+type Answer<Result> = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
+
+/** More than this would not fit into one command. */
+const TOGETHER_MAX = 1_024;
+
+export class Calls<Result> {
+  readonly #runner: CallRunner<Result> | undefined;
+  readonly #answer: Answer<Result>;
+  readonly #askTurn: () => void;
+  #waiting: Waiting<Result>[] = [];
+  /** The effects of the last calls are not applied yet. */
+  #isRunning = false;
+  /** The next calls need the state after everything in the log. */
+  #needsAlone = false;
+
+  constructor(runner: CallRunner<Result> | undefined, answer: Answer<Result>, askTurn: () => void) {
+    this.#runner = runner;
+    this.#answer = answer;
+    this.#askTurn = askTurn;
+  }
+
+  get size(): number {
+    return this.#waiting.length;
+  }
+
+  /** Other writes have to wait until the next calls have run. */
+  get needsAlone(): boolean {
+    return this.#needsAlone && !this.#isRunning && this.#waiting.length > 0;
+  }
+
+  isCall(command: Uint8Array): boolean {
+    return this.#runner?.isCall(command) === true;
+  }
+
+  add(call: Waiting<Result>): void {
+    this.#waiting.push(call);
+    this.#askTurn();
+  }
+
+  /**
+   * Runs the waiting calls, unless they have to wait, or a command that needs a trial is first.
+   * Those that do not fit run in a later turn, also if these had no effects, so that heartbeats are
+   * sent in between. `isAlone`: all writes that the leader has accepted are applied.
+   */
+  run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "trial" | undefined {
+    const [next] = this.#waiting;
+    if (this.#isRunning || next === undefined) return undefined;
+    this.#needsAlone ||= next.needsTrial === true || !areQuotasKnown;
+    if (this.#needsAlone && !isAlone) return undefined;
+    if (next.needsTrial === true) return "trial";
+    assert(this.#runner !== undefined, "only a runner takes a command for a call");
+    const first = this.#waiting.filter((one) => one.needsTrial !== true).slice(0, TOGETHER_MAX);
+    const run = this.#runner.run(
+      first.map(({ command, waiter }) => ({ command, isForwarded: waiter.kind === "forwarded" })),
+      isAlone,
+    );
+    this.#needsAlone = run === "alone";
+    if (run === "alone") return undefined;
+    const calls = run.ran.flatMap((at) => first[at] ?? []);
+    const ran = new Set(calls);
+    this.#waiting = this.#waiting.filter((call) => !ran.has(call));
+    if (run.command !== undefined) return this.#effects(run.command, run, calls);
+    if (this.#waiting.length > 0) this.#askTurn();
+    this.#settle(calls, run.answers(undefined) ?? []);
+    return undefined;
+  }
+
+  /** Offers each command that needs a trial, in their order. Those that `tries` declines stay. */
+  takeTrials(tries: (write: Waiting<Result>) => boolean): void {
+    this.#needsAlone = false;
+    this.#waiting = this.#waiting.filter((write) => write.needsTrial !== true || !tries(write));
+    if (this.#waiting.length > 0) this.#askTurn();
+  }
+
+  #effects(
+    command: Uint8Array,
+    run: CallsRun<Result>,
+    calls: readonly Waiting<Result>[],
+  ): Effects<Result> {
+    this.#isRunning = true;
+    const settle = (outcome: WriteOutcome<Result>): void => {
+      this.#isRunning = false;
+      if (this.#waiting.length > 0) this.#askTurn();
+      if (outcome.kind !== "applied") {
+        for (const { waiter } of calls) this.#answer(waiter, outcome);
+        return;
+      }
+      const results = run.answers(outcome.result);
+      this.#needsAlone = results === undefined;
+      if (results !== undefined) this.#settle(calls, results);
+      else {
+        this.#waiting = [...calls, ...this.#waiting];
+        this.#askTurn();
+      }
+    };
+    return { command, settle };
+  }
+
+  #settle(calls: readonly Waiting<Result>[], results: readonly Result[]): void {
+    for (const [at, { waiter }] of calls.entries()) {
+      const result = results[at];
+      if (result !== undefined) this.#answer(waiter, { kind: "applied", result });
+    }
+  }
+
+  /** Returns the calls that did nothing yet, because another node leads or they waited too long. */
+  take(nowMs = Number.POSITIVE_INFINITY): readonly Waiting<Result>[] {
+    const late = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs <= nowMs);
+    if (late.length > 0) {
+      this.#waiting = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs > nowMs);
+    }
+    return late;
+  }
+}

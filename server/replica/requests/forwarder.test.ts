@@ -1,0 +1,430 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Entry, encodeCommands } from "../../../raft/index.ts";
+import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import type { WriteOutcome } from "../outcome.ts";
+import type { Forward } from "../peer/index.ts";
+import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
+
+const SELF = { id: 2, incarnation: 77 };
+const NOT_TAKEN = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
+
+function setUp(isCall = (_command: Uint8Array): boolean => false) {
+  const log: string[] = [];
+  const sent: Forward[] = [];
+  const origin = new ForwardOrigin<string>(SELF, 0, isCall);
+  let queued = 0;
+  const queue = (name: string, deadlineMs = 100, patientUntilMs = 40) => {
+    queued += 1;
+    origin.queue(new Uint8Array([queued]), patientUntilMs, deadlineMs, (outcome) =>
+      log.push(`${name}: ${describe(outcome)}`),
+    );
+  };
+  const send = (message: Forward) => {
+    sent.push(message);
+    return true;
+  };
+  const answer = (outcome: WriteOutcome<string>, ids: readonly number[], nowMs = 0) => {
+    const results = ids.map((id) => ({ id, outcome }));
+    const message = { kind: "forward-results", from: 1, to: 2, results } as const;
+    origin.results({ ...message, originIncarnation: 77 }, nowMs);
+  };
+  /** Returns each write by its position in the queue, which is the first byte of its command. */
+  const writesSent = () => sent.map(({ requests }) => requests.map(({ command }) => command[0]));
+  return { origin, queue, send, sent, answer, writesSent, log };
+}
+
+function describe(outcome: WriteOutcome<string>): string {
+  return outcome.kind === "applied" ? outcome.result : `${outcome.kind} ${outcome.reason}`;
+}
+
+test("what gathers in a turn leaves as one message with a rising sequence", () => {
+  const { origin, queue, send, sent, answer, log } = setUp();
+  queue("a");
+  queue("b");
+  origin.flush(1, 4, send);
+  origin.flush(1, 4, send);
+  queue("c");
+  origin.flush(1, 4, send);
+  assert.deepEqual(
+    sent.map(({ sequence, leaderTerm, requests }) => [sequence, leaderTerm, requests.length]),
+    [
+      [1, 4, 2],
+      [2, 4, 1],
+    ],
+  );
+  answer({ kind: "applied", result: "done" }, [1, 2, 3]);
+  assert.deepEqual(log, ["a: done", "b: done", "c: done"]);
+});
+
+test("large writes of one turn leave in frames of their own", () => {
+  const { origin, send, writesSent } = setUp();
+  const sizes = [1, COMMAND_BYTES_MAX, 100_000, 100_000, 100_000];
+  for (const [at, size] of sizes.entries()) {
+    origin.queue(new Uint8Array(size).fill(at + 1), 40, 100, () => {});
+  }
+  origin.flush(1, 4, send);
+  assert.deepEqual(writesSent(), [[1], [2], [3, 4], [5]]);
+});
+
+test("when one frame cannot be sent, those behind it wait with it", () => {
+  const { origin, send, writesSent } = setUp();
+  for (let n = 1; n <= 3; n += 1) {
+    origin.queue(new Uint8Array(COMMAND_BYTES_MAX).fill(n), 40, 100, () => {});
+  }
+  let frames = 0;
+  origin.flush(1, 4, (message) => {
+    frames += 1;
+    return frames === 1 && send(message);
+  });
+  assert.equal(frames, 2);
+  origin.tick(10);
+  origin.flush(1, 4, send);
+  assert.deepEqual(writesSent(), [[1], [2], [3]]);
+});
+
+test("a write waits for a leader as long as its client is patient", () => {
+  const { origin, queue, send, writesSent, log } = setUp();
+  queue("a", 100, 40);
+  queue("b", 110, 50);
+  origin.flush(0, 4, send);
+  origin.tick(40);
+  assert.deepEqual(log, ["a: not-applied no-leader"]);
+  origin.flush(1, 5, send);
+  assert.deepEqual(writesSent(), [[2]]);
+});
+
+test("a write that cannot be sent to a leader that is known does not wait forever", () => {
+  const { origin, queue, log } = setUp();
+  queue("a", 100, 40);
+  for (let nowMs = 10; nowMs <= 40; nowMs += 10) {
+    origin.flush(1, 4, () => false);
+    origin.tick(nowMs);
+  }
+  assert.deepEqual(log, ["a: not-applied no-leader"]);
+  assert.equal(origin.size, 0);
+});
+
+test("what could not be sent waits at its place for the next tick", () => {
+  const { origin, queue, send, writesSent, log } = setUp();
+  queue("a");
+  origin.flush(1, 4, () => false);
+  queue("b");
+  origin.flush(1, 4, send);
+  assert.deepEqual(writesSent(), []);
+  origin.tick(10);
+  origin.flush(1, 4, send);
+  assert.deepEqual(writesSent(), [[1, 2]]);
+  assert.deepEqual(log, []);
+});
+
+test("what a leader did not take goes to the next one before what came later", () => {
+  const { origin, queue, send, answer, writesSent, log } = setUp();
+  for (const name of ["a", "b", "c"]) queue(name);
+  origin.flush(1, 4, send);
+  queue("d");
+  answer(NOT_TAKEN, [1, 2, 3]);
+  origin.flush(1, 4, send);
+  assert.equal(writesSent().length, 1, "the same leader is not asked again at once");
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent()[1], [1, 2, 3, 4]);
+  assert.deepEqual(log, []);
+});
+
+test("a late copy of a refusal does not send a write once more", () => {
+  const { origin, queue, send, answer, writesSent, log } = setUp();
+  queue("a");
+  origin.flush(1, 4, send);
+  answer(NOT_TAKEN, [1]);
+  origin.flush(3, 5, send);
+  answer(NOT_TAKEN, [1]);
+  origin.tick(10);
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent(), [[1], [1]]);
+  answer({ kind: "applied", result: "done" }, [2]);
+  assert.deepEqual(log, ["a: done"]);
+});
+
+test("a write that came back is refused when a later one may have been carried out", () => {
+  const { origin, queue, send, answer, writesSent, log } = setUp();
+  queue("late");
+  origin.flush(1, 4, send);
+  queue("done");
+  queue("on its way");
+  origin.flush(1, 4, send);
+  answer({ kind: "applied", result: "done" }, [2]);
+  answer(NOT_TAKEN, [1]);
+  origin.tick(10);
+  origin.flush(1, 4, send);
+  assert.deepEqual(writesSent(), [[1], [2, 3]]);
+  assert.deepEqual(log, ["done: done", "late: not-applied no-leader"]);
+});
+
+test("a write that came back is refused when this node led meanwhile and took a later one", () => {
+  const { origin, queue, send, answer, writesSent, log } = setUp();
+  queue("late");
+  origin.flush(1, 4, send);
+  origin.overtake();
+  answer(NOT_TAKEN, [1]);
+  origin.flush(3, 6, send);
+  assert.deepEqual(writesSent(), [[1]]);
+  assert.deepEqual(log, ["late: not-applied no-leader"]);
+});
+
+test("a write whose client has lost patience is not sent again", () => {
+  const { origin, queue, send, answer, log } = setUp();
+  queue("a", 100, 40);
+  origin.flush(1, 4, send);
+  answer(NOT_TAKEN, [1], 40);
+  assert.deepEqual(log, ["a: not-applied no-leader"]);
+  assert.equal(origin.size, 0);
+});
+
+test("a lost link and a passed deadline leave the outcome unknown", () => {
+  const { origin, queue, send, log } = setUp();
+  queue("a", 50);
+  origin.flush(1, 4, send);
+  origin.tick(50);
+  queue("b", 100);
+  origin.flush(3, 5, send);
+  origin.linkLost(1, 50);
+  origin.linkLost(3, 50);
+  assert.deepEqual(log, ["a: unknown timeout", "b: unknown link-lost"]);
+});
+
+test("a node that stops sends nothing any more, and still hears what became of the rest", () => {
+  const { origin, queue, send, answer, log } = setUp();
+  queue("a");
+  queue("b");
+  origin.flush(1, 4, send);
+  queue("c");
+  origin.stop({ kind: "not-applied", reason: "stopping", leader: undefined });
+  answer({ kind: "applied", result: "done" }, [1]);
+  answer(NOT_TAKEN, [2]);
+  assert.deepEqual(log, ["c: not-applied stopping", "a: done", "b: not-applied no-leader"]);
+});
+
+test("answers meant for an earlier process of this node are dropped", () => {
+  const { origin, queue, send, log } = setUp();
+  queue("a");
+  origin.flush(1, 4, send);
+  const results = [{ id: 1, outcome: { kind: "applied", result: "stale" } as const }];
+  origin.results({ kind: "forward-results", from: 1, to: 2, originIncarnation: 76, results }, 0);
+  assert.deepEqual(log, []);
+});
+
+test("the leader takes each batch once, whichever process of its origin sent it", () => {
+  const intake = new ForwardIntake<string>(1);
+  const batch = (originIncarnation: number, sequence: number): Forward => ({
+    kind: "forward",
+    from: 2,
+    to: 1,
+    leaderTerm: 4,
+    originIncarnation,
+    sequence,
+    requests: [],
+  });
+  assert.equal(intake.admit(batch(77, 1)), true);
+  assert.equal(intake.admit(batch(77, 1)), false);
+  assert.equal(intake.admit(batch(77, 5)), true);
+  assert.equal(intake.admit(batch(77, 3)), false);
+  assert.equal(intake.admit(batch(78, 1)), true);
+  assert.equal(intake.admit(batch(76, 9)), true, "a straggler of a life nobody heard of");
+  assert.equal(intake.admit(batch(78, 2)), true, "does not silence the present one");
+  assert.equal(intake.admit(batch(76, 9)), false);
+  assert.equal(intake.admit(batch(77, 5)), false);
+  assert.equal(intake.admit(batch(78, 2)), false);
+});
+
+test("answers gather by origin and leave once", () => {
+  const intake = new ForwardIntake<string>(1);
+  const sent: string[] = [];
+  const send = (message: { to: number; results: readonly { id: number }[] }) => {
+    sent.push(`${message.to}: ${message.results.map(({ id }) => id).join(",")}`);
+  };
+  intake.answer(2, 77, 1, { kind: "applied", result: "x" });
+  intake.answer(3, 99, 1, { kind: "applied", result: "y" });
+  intake.answer(2, 77, 2, { kind: "applied", result: "z" });
+  intake.flush(send);
+  intake.flush(send);
+  assert.deepEqual(sent, ["2: 1,2", "3: 1"]);
+});
+
+test("what waits for a leader or its answer is bounded in bytes, however it ends", () => {
+  const { origin, send, answer, log } = setUp();
+  const command = new Uint8Array(COMMAND_BYTES_MAX);
+  const fill = (): number => {
+    let count = 0;
+    for (; origin.hasRoomFor(command); count += 1) {
+      origin.queue(command, 40, 100, ({ kind }) => log.push(kind));
+    }
+    return count;
+  };
+  const count = fill();
+  assert.ok(count >= 10 && count <= 64, `${count} of the largest commands`);
+  origin.flush(1, 4, send);
+  assert.ok(!origin.hasRoomFor(command), "they are sent, and not answered");
+  answer({ kind: "applied", result: "done" }, [1, 2]);
+  assert.equal(fill(), 2);
+  origin.tick(40);
+  assert.equal(fill(), 2, "two had not been sent when their patience ended");
+  origin.takeWaiting();
+  assert.equal(fill(), 2, "two are the leader's by now, which this node is");
+  origin.linkLost(1, 40);
+  origin.stop(NOT_TAKEN);
+  assert.equal(fill(), count);
+});
+
+function entry(index: number, term: number, ...commands: readonly number[]): Entry {
+  const data = encodeCommands(
+    commands.map((command) => Uint8Array.of(command)),
+    0,
+  );
+  return { type: "command", group: 0, term, index, time: 1, data };
+}
+
+test("what a leader that died was handed goes to the next one, but for what it carried out", () => {
+  const { origin, queue, send, answer, writesSent, log } = setUp();
+  queue("a");
+  queue("b");
+  origin.flush(1, 4, send);
+  origin.linkLost(1, 5);
+  origin.tick(10);
+  assert.deepEqual(log, [], "the next leader's log will show what was done");
+  origin.applied([entry(1, 4, 1), entry(2, 5)], 20);
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent(), [[1, 2], [2]]);
+  origin.linkBack(1);
+  origin.tick(50);
+  answer({ kind: "applied", result: "done" }, [3]);
+  assert.deepEqual(log, ["a: unknown leadership-lost", "b: done"]);
+});
+
+for (const [end, happen] of Object.entries<(origin: ForwardOrigin<string>) => void>({
+  "no leader comes in time": (origin) => origin.tick(40),
+  "the link comes back": (origin) => origin.linkBack(1),
+  "the node stops": (origin) => origin.stop(NOT_TAKEN),
+})) {
+  test(`a write on a lost link has an unknown outcome when ${end}`, () => {
+    const { origin, queue, send, log } = setUp();
+    queue("a");
+    origin.flush(1, 4, send);
+    origin.linkBack(1);
+    origin.linkLost(1, 5);
+    origin.linkBack(3);
+    origin.tick(39);
+    assert.deepEqual(log, []);
+    happen(origin);
+    assert.deepEqual(log, ["a: unknown link-lost"]);
+    assert.equal(origin.size, 0);
+  });
+}
+
+test("what a leader that hangs was handed goes to the next one, but for what it carried out", () => {
+  const { origin, queue, send, writesSent, log } = setUp();
+  queue("a");
+  queue("b");
+  queue("c");
+  origin.flush(1, 4, send);
+  origin.applied([entry(1, 4, 1)], 10);
+  assert.deepEqual(log, [], "the leader may still answer");
+  queue("d");
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent(), [[1, 2, 3]], "d overtakes nobody");
+  origin.applied([entry(2, 5)], 20);
+  assert.deepEqual(log, ["a: unknown leadership-lost"]);
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent().slice(1), [[2, 3, 4]]);
+});
+
+test("so does what comes while nobody knows that it hangs, as long as its client is patient", () => {
+  const { origin, queue, send, writesSent, log } = setUp();
+  queue("a", 100, 15);
+  queue("b", 100, 40);
+  origin.flush(1, 4, send);
+  origin.applied([entry(1, 5)], 20);
+  assert.deepEqual(log, ["a: not-applied no-leader"]);
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent(), [[1, 2], [2]]);
+});
+
+test("a call goes to the next leader only if the one that died has done nothing since", () => {
+  for (const [others, told] of [
+    [[], []],
+    // The effects of a call look like any other command.
+    [[9], ["a: unknown leadership-lost"]],
+  ] as const) {
+    const { origin, queue, send, writesSent, log } = setUp(([number]) => number === 1);
+    origin.applied([entry(1, 4, 7)], 5);
+    queue("a");
+    queue("b");
+    origin.flush(1, 4, send);
+    origin.linkLost(1, 8);
+    origin.applied([entry(2, 4, ...others)].slice(0, others.length), 10);
+    origin.applied([entry(3, 5, 8)], 20);
+    assert.deepEqual(log, told);
+    origin.flush(3, 5, send);
+    assert.deepEqual(writesSent()[1], told.length === 0 ? [1, 2] : [2]);
+  }
+});
+
+/** A call and a write were sent to a leader that is replaced without a word. */
+function replacedSilently() {
+  const parts = setUp(([number]) => number === 1);
+  parts.queue("call", 5_000, 1_000);
+  parts.queue("write", 5_000, 1_000);
+  parts.origin.flush(1, 4, parts.send);
+  parts.origin.applied([entry(1, 5)], 300);
+  parts.origin.tick(350);
+  return parts;
+}
+
+test("a call that may have hung its leader is not sent to the next one", () => {
+  const { origin, send, writesSent, log } = replacedSilently();
+  origin.tick(400);
+  origin.flush(3, 5, send);
+  assert.deepEqual(log, ["call: unknown timeout"]);
+  assert.deepEqual(writesSent(), [[1, 2], [2]]);
+});
+
+test("a call that the replaced leader refuses in time is sent to the next one", () => {
+  const { origin, send, answer, writesSent, log } = replacedSilently();
+  answer(NOT_TAKEN, [1], 360);
+  origin.tick(400);
+  origin.flush(3, 5, send);
+  assert.deepEqual(log, []);
+  assert.deepEqual(writesSent()[1], [1, 2]);
+});
+
+test("the outcomes of many writes are found without a pause that would cost the next leader", () => {
+  const { origin, send, sent } = setUp();
+  const commands = Array.from({ length: 10_000 }, (_, at) => Buffer.from(String(10_000 + at)));
+  let unknown = 0;
+  for (const command of commands) origin.queue(command, 40, 100, () => unknown++);
+  origin.flush(1, 4, send);
+  const entries = Array.from({ length: 6 }, (_, at) => {
+    const data = encodeCommands(commands.slice(at * 1_000, (at + 1) * 1_000), 0);
+    return { ...entry(at + 1, 4), data };
+  });
+  const before = process.cpuUsage();
+  origin.applied([...entries, entry(7, 5)], 20);
+  const cpuMs = process.cpuUsage(before).user / 1_000;
+  sent.length = 0;
+  origin.flush(3, 5, send);
+  assert.deepEqual([unknown, sent.flatMap(({ requests }) => requests).length], [6_000, 4_000]);
+  // Comparing each write with each command takes several seconds.
+  assert.ok(cpuMs < 1_000, `${cpuMs} ms`);
+});
+
+test("where a snapshot took the place of entries, nobody knows what they held", () => {
+  const { origin, queue, send, writesSent, log } = setUp();
+  queue("a");
+  origin.flush(1, 4, send);
+  origin.snapshotInstalled(100);
+  queue("b");
+  origin.flush(1, 4, send);
+  origin.applied([entry(101, 5)], 20);
+  assert.deepEqual(log, ["a: unknown leadership-lost"]);
+  origin.flush(3, 5, send);
+  assert.deepEqual(writesSent(), [[1], [2], [2]]);
+});

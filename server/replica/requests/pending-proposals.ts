@@ -1,0 +1,124 @@
+/**
+ * Tracks which callers wait for which log entry, and for which of its commands. A proposal is
+ * settled when an entry is applied at its index: with the results if the term is the same, and as
+ * not applied if another leader's entry has replaced it (by Log Matching, ours can never commit
+ * then). The loss of leadership settles nothing, because the entry may still commit. In most cases
+ * the answer will be definite, at the latest when an entry of a newer term is applied. Only a
+ * timeout, or a snapshot beyond the index, makes the outcome unknown.
+ */
+import { assert, type LogIndex, type Term } from "../../../raft/index.ts";
+import type { Milestones, WriteOutcome } from "../outcome.ts";
+import { SlidingWindow } from "./sliding-window.ts";
+
+/** The recipient of the answer: a client of this node, or the node that forwarded the command. */
+export type Waiter<Result> =
+  | {
+      readonly kind: "local";
+      /** Whether another node may execute the command if this one does not propose it. */
+      readonly forward: boolean;
+      readonly done: (outcome: WriteOutcome<Result>) => void;
+      readonly milestones?: Milestones | undefined;
+    }
+  | {
+      readonly kind: "forwarded";
+      readonly from: number;
+      readonly incarnation: number;
+      readonly id: number;
+    };
+
+interface Pending<Result> {
+  readonly term: Term;
+  readonly deadlineMs: number;
+  /** The callers by the position of the command in the entry. */
+  readonly waiters: readonly Waiter<Result>[];
+}
+
+export class PendingProposals<Result> {
+  readonly #byIndex = new SlidingWindow<Pending<Result>>();
+  /** No waiting proposal has a lower term. */
+  #lowestTerm: Term = 0;
+  readonly #settle: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
+
+  constructor(settle: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void) {
+    this.#settle = settle;
+  }
+
+  /** The number of entries with waiting callers. */
+  get size(): number {
+    return this.#byIndex.size;
+  }
+
+  add(index: LogIndex, term: Term, waiters: readonly Waiter<Result>[], deadlineMs: number): void {
+    // An earlier entry of this node at this index was removed, but another replica may still have
+    // it.
+    this.#end(index, LEADERSHIP_LOST);
+    if (this.#byIndex.size === 0) this.#lowestTerm = term;
+    this.#byIndex.add(index, { term, waiters, deadlineMs });
+  }
+
+  /** Called when the command at this position of the entry was applied. */
+  applied(index: LogIndex, term: Term, ordinal: number, result: Result): void {
+    const pending = this.#byIndex.get(index);
+    if (pending === undefined) return;
+    if (pending.term !== term) {
+      this.#end(index, OVERWRITTEN);
+      return;
+    }
+    const waiter = pending.waiters[ordinal];
+    assert(waiter !== undefined, "an entry carries the commands that were proposed with it");
+    if (ordinal === pending.waiters.length - 1) this.#byIndex.take(index);
+    this.#settle(waiter, { kind: "applied", result });
+  }
+
+  /**
+   * Called when an entry without a command was applied, which replaced any proposal at its index.
+   */
+  replaced(index: LogIndex): void {
+    this.#end(index, OVERWRITTEN);
+  }
+
+  /**
+   * Called when an entry of `term` and all entries before it were applied. Terms never decrease
+   * along a log, so a proposal of an older term after that entry can never commit.
+   */
+  overtaken(term: Term): void {
+    if (term <= this.#lowestTerm) return;
+    this.#lowestTerm = term;
+    this.#endAll((_, pending) => pending.term < term, OVERWRITTEN);
+  }
+
+  /**
+   * Called when a snapshot was installed: the entries up to its index are not known individually.
+   */
+  skipped(through: LogIndex): void {
+    this.#endAll((index) => index <= through, LEADERSHIP_LOST);
+  }
+
+  expire(nowMs: number): void {
+    this.#endAll((_, { deadlineMs }) => deadlineMs <= nowMs, TIMEOUT);
+  }
+
+  /** Called when the process ends, so that the remaining outcomes stay unknown. */
+  abandon(): void {
+    this.#endAll(() => true, LEADERSHIP_LOST);
+  }
+
+  #endAll(
+    isOver: (index: LogIndex, pending: Pending<Result>) => boolean,
+    outcome: WriteOutcome<Result>,
+  ): void {
+    this.#byIndex.forEach((index, pending) => {
+      if (isOver(index, pending)) this.#end(index, outcome);
+    });
+  }
+
+  #end(index: LogIndex, outcome: WriteOutcome<Result>): void {
+    const pending = this.#byIndex.take(index);
+    if (pending === undefined) return;
+    for (const waiter of pending.waiters) this.#settle(waiter, outcome);
+  }
+}
+
+const OVERWRITTEN = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
+const LEADERSHIP_LOST = { kind: "unknown", reason: "leadership-lost" } as const;
+const TIMEOUT = { kind: "unknown", reason: "timeout" } as const;

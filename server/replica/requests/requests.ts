@@ -1,0 +1,108 @@
+/**
+ * Manages the requests of clients: writes and reads. Belongs to the loop, which reports the start
+ * and the end of each turn and what was applied.
+ */
+import type { Clock, Entry, LogIndex, Member, MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import type { Storage } from "../../../storage/index.ts";
+import type { Trust } from "../health/state-guard.ts";
+import type { Quota, ReplicatedMachine } from "../options.ts";
+import type { Transport } from "../peer/index.ts";
+import type { CallRunner } from "./calls.ts";
+import { Reads } from "./reads.ts";
+import { Service } from "./service.ts";
+import type { TrialRunner } from "./trials.ts";
+import { Writes } from "./writes.ts";
+
+interface Deps<Result> {
+  readonly node: RaftNode;
+  readonly storage: Storage;
+  readonly machine: Pick<ReplicatedMachine<unknown>, "revision" | "featureLevel">;
+  readonly clock: Clock;
+  readonly wallClock: () => number;
+  readonly self: { readonly id: number; readonly incarnation: number };
+  /** The members according to this node's settings. */
+  readonly settings: readonly Member[];
+  readonly requestTimeoutMs: number;
+  readonly hasLease: boolean;
+  readonly appliedIndex: LogIndex;
+  readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
+  readonly quota: Quota | undefined;
+  readonly calls: CallRunner<Result> | undefined;
+  readonly trials: TrialRunner | undefined;
+  /** Asks the loop for a turn. */
+  readonly askTurn: () => void;
+}
+
+/**
+ * The sizes of a node's queues. Without load they are empty, except for the remembered processes,
+ * which are limited.
+ */
+export interface Backlog {
+  readonly writes: number;
+  readonly reads: number;
+  /** The number of processes whose forwarded writes are counted. */
+  readonly remembered: number;
+}
+
+export class Requests<Result> {
+  readonly service: Service;
+  readonly writes: Writes<Result>;
+  readonly reads: Reads;
+
+  constructor(deps: Deps<Result>) {
+    this.service = new Service(deps.node, deps.settings, deps.requestTimeoutMs);
+    const shared = { ...deps, service: this.service };
+    this.writes = new Writes(shared);
+    this.reads = new Reads(shared);
+  }
+
+  get backlog(): Backlog {
+    return {
+      writes: this.writes.size,
+      reads: this.reads.size,
+      remembered: this.writes.remembered,
+    };
+  }
+
+  tick(nowMs: MonotonicMs): void {
+    this.writes.tick(nowMs);
+    this.reads.tick(nowMs);
+  }
+
+  startTurn(transport: Transport<Result>): void {
+    this.reads.startTurn();
+    this.writes.startTurn(transport);
+  }
+
+  endTurn(transport: Transport<Result>): void {
+    this.writes.endTurn(transport);
+  }
+
+  entriesApplied(entries: readonly Entry[], index: LogIndex): void {
+    this.writes.entriesApplied(entries);
+    this.reads.applied(index);
+  }
+
+  snapshotInstalled(index: LogIndex): void {
+    this.writes.snapshotInstalled(index);
+    this.reads.applied(index);
+  }
+
+  /** Refuses new writes, and finishes the current ones. */
+  stop(): void {
+    this.service.stop();
+    this.writes.stop();
+  }
+
+  /** Withdraws answers that were computed from a state that the majority does not have. */
+  trustChanged(trust: Trust): void {
+    this.service.trustChanged(trust);
+    if (this.service.distrust === "fenced") this.abandon("fenced");
+  }
+
+  /** Answers all waiting requests, because the replica ends. */
+  abandon(reason: "stopping" | "fenced"): void {
+    this.writes.abandon();
+    this.reads.abandon(reason);
+  }
+}

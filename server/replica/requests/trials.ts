@@ -1,0 +1,51 @@
+/**
+ * Trials: the log would execute some commands only in part if they met a limit. The leader tries
+ * such a command on the state that the log will have before it, and appends it unchanged or refuses
+ * it. So the command waits, like a call (calls.ts), until all earlier writes are applied.
+ */
+import type { Term } from "../../../raft/index.ts";
+import type { Refusal } from "../outcome.ts";
+
+export interface TrialRunner {
+  mayChangeQuotas(command: Uint8Array): boolean;
+  isNeeded(command: Uint8Array, areQuotasKnown: boolean): boolean;
+  begin(): Trial;
+}
+
+/** Tries commands in the order in which they are appended. */
+export interface Trial {
+  /** Later commands wait for the next trial, so that the node can do other work in between. */
+  readonly isFull: boolean;
+  refusalOf(command: Uint8Array): Refusal | undefined;
+}
+
+/** Knows whether the quotas of the applied state still hold at the end of the log. */
+export class Trials {
+  readonly #runner: TrialRunner | undefined;
+  /** In this term, everything was applied once, and no quota was proposed since; 0 for none. */
+  #quotasKnownIn: Term = 0;
+
+  constructor(runner: TrialRunner | undefined) {
+    this.#runner = runner;
+  }
+
+  areQuotasKnown(term: Term): boolean {
+    return this.#runner === undefined || this.#quotasKnownIn === term;
+  }
+
+  isNeeded(command: Uint8Array, term: Term): boolean {
+    return this.#runner?.isNeeded(command, this.areQuotasKnown(term)) === true;
+  }
+
+  accepted(command: Uint8Array): void {
+    if (this.#runner?.mayChangeQuotas(command) === true) this.#quotasKnownIn = 0;
+  }
+
+  allApplied(term: Term): void {
+    this.#quotasKnownIn = term;
+  }
+
+  begin(): Trial | undefined {
+    return this.#runner?.begin();
+  }
+}

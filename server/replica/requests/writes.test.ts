@@ -1,0 +1,213 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { encodeCommands, forEachCommand, type RaftNode } from "../../../raft/index.ts";
+import type { Forward } from "../peer/index.ts";
+import { Service } from "./service.ts";
+import { Writes } from "./writes.ts";
+
+type Node = Pick<
+  RaftNode,
+  "role" | "term" | "leaderId" | "lastIndex" | "isLeaderChanging" | "uncommittedBytes" | "propose"
+>;
+
+/**
+ * Node 2, a follower of node 1 in term 4 until the test says something else. `proposed` has the
+ * commands of each entry.
+ */
+function setUp(featureLevel = 3) {
+  const proposed: number[][] = [];
+  const sent: Forward[] = [];
+  const log: string[] = [];
+  const node = {
+    role: "follower",
+    term: 4,
+    leaderId: 1,
+    lastIndex: 0,
+    isLeaderChanging: false,
+    uncommittedBytes: 0,
+    propose: (data) => {
+      const names: number[] = [];
+      forEachCommand(data, ([name = 0]) => names.push(name));
+      proposed.push(names);
+      return { kind: "appended", id: { term: node.term, index: proposed.length } };
+    },
+  } as { -readonly [Name in keyof Node]: Node[Name] };
+  const writes = new Writes<string>({
+    node,
+    storage: { hasRoom: () => true },
+    machine: { featureLevel },
+    clock: { now: () => 0 },
+    wallClock: () => 0,
+    self: { id: 2, incarnation: 77 },
+    requestTimeoutMs: 5_000,
+    appliedIndex: 0,
+    accepts: ([name = 0], level) => level >= 3 || name < 100,
+    quota: undefined,
+    service: new Service({ leaderId: 0, configuration: { members: [] } }, [], 5_000),
+    askTurn: () => {},
+  });
+  const submit = (name: number) =>
+    writes.submit(Uint8Array.of(name), true, ({ kind }) => log.push(`${name}: ${kind}`));
+  const turn = () => writes.startTurn({ forward: (message) => sent.push(message) > 0 });
+  return { node, writes, proposed, sent, log, submit, turn };
+}
+
+test("a write that comes back is done before those that waited until this node led", () => {
+  const { node, writes, proposed, sent, log, submit, turn } = setUp();
+  submit(1);
+  turn();
+  assert.equal(sent.length, 1);
+  node.leaderId = 0;
+  submit(2);
+  turn();
+  Object.assign(node, { role: "leader", term: 5, leaderId: 2 });
+  turn();
+  submit(3);
+  writes.submit(Uint8Array.of(4), false, ({ kind }) => log.push(`4: ${kind}`));
+  turn();
+  assert.deepEqual(proposed, []);
+  const outcome = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
+  const results = [{ id: 1, outcome }];
+  writes.results({ kind: "forward-results", from: 1, to: 2, originIncarnation: 77, results });
+  turn();
+  assert.deepEqual(proposed, [[1, 2, 3, 4]]);
+  assert.deepEqual(log, []);
+});
+
+test("a new leader learns from its first entry what became of what it had forwarded", () => {
+  const { node, writes, proposed, log, submit, turn } = setUp();
+  submit(1);
+  submit(2);
+  turn();
+  Object.assign(node, { role: "leader", term: 5, leaderId: 2 });
+  submit(3);
+  turn();
+  const data = encodeCommands([Uint8Array.of(2)], 0);
+  const place = { group: 0, time: 1 } as const;
+  writes.entriesApplied([{ type: "command", term: 4, index: 1, data, ...place }]);
+  turn();
+  assert.deepEqual(proposed, []);
+  writes.entriesApplied([{ type: "noop", term: 5, index: 2, ...place }]);
+  turn();
+  assert.deepEqual(log, ["2: unknown", "1: not-applied"], "2 may have been done, and 1 came first");
+  assert.deepEqual(proposed, [[3]]);
+});
+
+test("what comes in one turn is one entry, and one entry each for members of an older build", () => {
+  for (const [level, entries] of [
+    [2, [[1], [4], [3]]],
+    [3, [[1, 4, 3]]],
+  ] as const) {
+    const { node, proposed, submit, turn } = setUp(level);
+    Object.assign(node, { role: "leader", leaderId: 2 });
+    for (const name of [1, 4, 3]) submit(name);
+    turn();
+    turn();
+    assert.deepEqual(proposed, entries);
+  }
+});
+
+test("what not every member understands yet is refused by the node that is asked", () => {
+  for (const role of ["leader", "follower"] as const) {
+    const { node, writes, proposed, sent, turn } = setUp(2);
+    Object.assign(node, { role, leaderId: role === "leader" ? 2 : 1 });
+    const outcomes: unknown[] = [];
+    writes.submit(Uint8Array.of(100), true, (outcome) => outcomes.push(outcome));
+    turn();
+    assert.deepEqual(outcomes, [{ kind: "not-applied", reason: "upgrading", leader: undefined }]);
+    assert.deepEqual([proposed, sent], [[], []]);
+  }
+});
+
+test("a large command is an entry alone, and order stays", () => {
+  const { node, writes, proposed, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  submit(1);
+  writes.submit(new Uint8Array(70_000).fill(4), true, () => {});
+  submit(3);
+  turn();
+  assert.deepEqual(proposed, [[1], [4], [3]]);
+});
+
+test("what a leader took and did not propose goes first to the next one", () => {
+  const { node, proposed, sent, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  submit(1);
+  submit(4);
+  Object.assign(node, { role: "follower", term: 5, leaderId: 3 });
+  submit(3);
+  turn();
+  assert.deepEqual(proposed, []);
+  const commands = sent.flatMap(({ requests }) => requests.map(({ command }) => command[0]));
+  assert.deepEqual(commands, [1, 4, 3]);
+});
+
+test("what is not to be forwarded is refused when this node stops leading before it proposes", () => {
+  const { node, writes, sent, log, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  writes.submit(Uint8Array.of(1), false, ({ kind }) => log.push(`1: ${kind}`));
+  submit(4);
+  Object.assign(node, { role: "follower", term: 5, leaderId: 3 });
+  turn();
+  assert.deepEqual(log, ["1: not-applied"]);
+  const commands = sent.flatMap(({ requests }) => requests.map(({ command }) => command[0]));
+  assert.deepEqual(commands, [4]);
+});
+
+test("what comes while leadership is handed over waits until it is known who leads", () => {
+  const { node, writes, proposed, sent, log, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2, isLeaderChanging: true });
+  const stay = (name: number) =>
+    writes.submit(Uint8Array.of(name), false, (outcome) => {
+      log.push(`${name}: ${outcome.kind === "not-applied" ? outcome.reason : outcome.kind}`);
+    });
+  submit(1);
+  stay(4);
+  turn();
+  assert.deepEqual([proposed, sent, log, writes.size], [[], [], [], 2]);
+  // A vote that this node gave is still being counted.
+  Object.assign(node, { role: "follower", term: 5, leaderId: 0 });
+  stay(3);
+  turn();
+  assert.deepEqual([sent, log, writes.size], [[], [], 3]);
+  Object.assign(node, { leaderId: 3, isLeaderChanging: false });
+  turn();
+  const commands = sent.flatMap(({ requests }) => requests.map(({ command }) => command[0]));
+  assert.deepEqual([commands, log], [[1], ["4: not-leader", "3: not-leader"]]);
+});
+
+test("what waited for a hand-over that came to nothing is done here, in its order", () => {
+  const { node, writes, proposed, submit, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  submit(1);
+  node.isLeaderChanging = true;
+  submit(4);
+  turn();
+  assert.deepEqual(proposed, []);
+  node.isLeaderChanging = false;
+  submit(3);
+  turn();
+  assert.deepEqual([proposed, writes.size], [[[1, 4, 3]], 1]);
+});
+
+test("nobody waits for a hand-over forever", () => {
+  const { node, writes, log } = setUp();
+  Object.assign(node, { leaderId: 0, isLeaderChanging: true });
+  writes.submit(Uint8Array.of(1), false, ({ kind }) => log.push(kind));
+  writes.tick(999);
+  assert.deepEqual(log, []);
+  writes.tick(1_000);
+  assert.deepEqual([log, writes.size], [["not-applied"], 0]);
+});
+
+test("a follower's write is proposed in the term it was meant for, or not", () => {
+  const { node, writes, proposed, turn } = setUp();
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  const requests = [{ id: 1, command: Uint8Array.of(9) }];
+  const meant = { from: 3, to: 2, leaderTerm: 4, originIncarnation: 5, sequence: 1, requests };
+  writes.takeForward({ kind: "forward", ...meant }, false);
+  node.term = 6;
+  turn();
+  assert.deepEqual(proposed, []);
+  assert.equal(writes.size, 0);
+});

@@ -1,0 +1,447 @@
+/**
+ * Manages writes until they are answered: proposals of this node, for its clients or a follower,
+ * and writes that were forwarded to the leader.
+ *
+ * Invariant: every callback is called exactly once, with a true outcome.
+ */
+import {
+  type Clock,
+  type CommandEntry,
+  type Entry,
+  encodeCommands,
+  type LogIndex,
+  type MonotonicMs,
+  type RaftNode,
+} from "../../../raft/index.ts";
+import type { Storage } from "../../../storage/index.ts";
+import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import type { Quota, ReplicatedMachine } from "../options.ts";
+import type { Milestones, Refusal, WriteOutcome } from "../outcome.ts";
+import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
+import { type CallRunner, Calls, type Waiting } from "./calls.ts";
+import { CommandBatch, LIST_LEVEL } from "./command-batch.ts";
+import { ExplainedWrites } from "./explained-writes.ts";
+import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
+import { HeldWrites } from "./held-writes.ts";
+import { PendingProposals, type Waiter } from "./pending-proposals.ts";
+import type { Service } from "./service.ts";
+import { type TrialRunner, Trials } from "./trials.ts";
+
+interface Deps<Result> {
+  readonly node: Pick<
+    RaftNode,
+    "role" | "term" | "leaderId" | "lastIndex" | "isLeaderChanging" | "uncommittedBytes" | "propose"
+  >;
+  readonly storage: Pick<Storage, "hasRoom">;
+  readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel">;
+  readonly clock: Pick<Clock, "now">;
+  readonly self: { readonly id: number; readonly incarnation: number };
+  readonly wallClock: () => number;
+  readonly requestTimeoutMs: number;
+  readonly appliedIndex: LogIndex;
+  readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
+  readonly quota: Quota | undefined;
+  readonly calls?: CallRunner<Result> | undefined;
+  readonly trials?: TrialRunner | undefined;
+  readonly service: Service;
+  /** Asks the loop for a turn. */
+  readonly askTurn: () => void;
+}
+
+type Done<Result> = (outcome: WriteOutcome<Result>) => void;
+
+/** The additional size of a command in the log. */
+const RECORD_BYTES = 64;
+
+export class Writes<Result> {
+  readonly #deps: Deps<Result>;
+  /** The commands of this turn that are not proposed yet. */
+  readonly #batch = new CommandBatch<Result>();
+  /** The size of this turn's commands in the log, which the storage does not know yet. */
+  #bytesOfTurn = 0;
+  /** Whether a client asked for the milestones of a write in the batch. */
+  #isExplained = false;
+  readonly explained = new ExplainedWrites();
+  readonly #held = new HeldWrites<Result>();
+  readonly #proposals: PendingProposals<Result>;
+  readonly #origin: ForwardOrigin<Result>;
+  readonly #intake: ForwardIntake<Result>;
+  readonly #calls: Calls<Result>;
+  readonly #trials: Trials;
+  /** Writes that wait until the calls before them have run alone. */
+  #behindCalls: Waiting<Result>[] = [];
+  #appliedIndex: LogIndex;
+  /** The last entry with writes that this node has proposed. */
+  #lastProposed = { term: 0, index: 0 };
+
+  constructor(deps: Deps<Result>) {
+    this.#deps = deps;
+    this.#appliedIndex = deps.appliedIndex;
+    const answer = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void =>
+      this.#answer(waiter, outcome);
+    this.#calls = new Calls(deps.calls, answer, deps.askTurn);
+    this.#trials = new Trials(deps.trials);
+    const isCall = (command: Uint8Array): boolean => this.#calls.isCall(command);
+    this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, isCall);
+    this.#intake = new ForwardIntake(deps.self.id);
+    this.#proposals = new PendingProposals((waiter, outcome) => this.#answer(waiter, outcome));
+  }
+
+  /** The number of waiting entries and commands, here or at the leader. */
+  get size(): number {
+    const calls = this.#calls.size + this.#behindCalls.length;
+    return calls + this.#batch.size + this.#held.size + this.#proposals.size + this.#origin.size;
+  }
+
+  /** The number of processes whose forwarded writes are counted. */
+  get remembered(): number {
+    return this.#intake.remembered;
+  }
+
+  // ---- From clients and peers ------------------------------------------------------------------
+
+  submit(command: Uint8Array, forward: boolean, done: Done<Result>, milestones?: Milestones): void {
+    if (milestones === undefined) {
+      this.#submit(command, forward, done, undefined);
+      return;
+    }
+    const { clock } = this.#deps;
+    milestones.takenMs = clock.now();
+    const noted = (outcome: WriteOutcome<Result>): void => {
+      milestones.endedMs = clock.now();
+      done(outcome);
+    };
+    this.#submit(command, forward, noted, milestones);
+  }
+
+  #submit(
+    command: Uint8Array,
+    forward: boolean,
+    done: Done<Result>,
+    milestones: Milestones | undefined,
+  ): void {
+    const { service, accepts, machine } = this.#deps;
+    this.#giveBackStale();
+    if (!accepts(command, machine.featureLevel)) done(service.writeRefusal("upgrading"));
+    else if (service.isStopping) done(this.#stoppingRefusal(forward));
+    else if (service.distrust !== undefined) done(service.writeRefusal(service.distrust));
+    else if (this.#mayPropose && !this.#isSettling) {
+      this.#takeWaiting();
+      this.#origin.overtake();
+      this.#take(command, { kind: "local", forward, done, milestones });
+    } else if (!forward) this.#holdOrRefuse(command, done, milestones);
+    else if (!this.#origin.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
+    else this.#queue(command, done);
+  }
+
+  /**
+   * A leader that is transferring leadership appends nothing more; new writes are for the next one.
+   */
+  get #mayPropose(): boolean {
+    const { node } = this.#deps;
+    return node.role === "leader" && !node.isLeaderChanging;
+  }
+
+  /**
+   * Whether this node has just become the leader, and does not know the outcome of the writes that
+   * it had forwarded to the previous one. They came first, so its own writes wait until its first
+   * entry is applied.
+   */
+  get #isSettling(): boolean {
+    const { node } = this.#deps;
+    return node.role === "leader" && this.#origin.awaitsFate(node.term);
+  }
+
+  /** Clients that may use another node get the leader's address, if it is known. */
+  #stoppingRefusal(forward: boolean): WriteOutcome<Result> {
+    const { node, self, service } = this.#deps;
+    const isElsewhere = node.leaderId !== 0 && node.leaderId !== self.id;
+    return service.writeRefusal(!forward && isElsewhere ? "not-leader" : "stopping");
+  }
+
+  /** Holds a write that must not be forwarded while this node cannot propose it. */
+  #holdOrRefuse(command: Uint8Array, done: Done<Result>, milestones?: Milestones): void {
+    const { node, clock, service, askTurn } = this.#deps;
+    if (!node.isLeaderChanging && !this.#isSettling) done(service.writeRefusal("not-leader"));
+    else if (!this.#held.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
+    else {
+      const patientUntilMs = clock.now() + service.patienceMs;
+      this.#held.hold({ command, done, milestones, patientUntilMs });
+      askTurn();
+    }
+  }
+
+  /**
+   * Accepts the writes of a follower, only in the term for which they were sent
+   * (docs/design/members.md), and only from members.
+   */
+  takeForward(message: Forward, isGuest: boolean): void {
+    if (!this.#intake.admit(message)) return;
+    const { node, machine, accepts, service } = this.#deps;
+    const { from, originIncarnation: incarnation } = message;
+    const isMeant = !isGuest && node.role === "leader" && node.term === message.leaderTerm;
+    for (const { id, command } of message.requests) {
+      if (isMeant && service.distrust === "disputed") {
+        this.#intake.answer(from, incarnation, id, service.writeRefusal("disputed"));
+      } else if (isMeant && service.isOpen && accepts(command, machine.featureLevel)) {
+        this.#take(command, { kind: "forwarded", from, incarnation, id });
+      } else {
+        this.#intake.answer(from, incarnation, id, service.writeRefusal("no-leader"));
+      }
+    }
+  }
+
+  results(message: ForwardResults<Result>): void {
+    this.#origin.results(message, this.#deps.clock.now());
+  }
+
+  linkLost(peer: number): void {
+    this.#origin.linkLost(peer, this.#deps.clock.now());
+  }
+
+  linkBack(peer: number): void {
+    this.#origin.linkBack(peer);
+  }
+
+  // ---- From the loop ---------------------------------------------------------------------------
+
+  tick(nowMs: MonotonicMs): void {
+    this.#proposals.expire(nowMs);
+    this.explained.forgetBefore(nowMs - this.#deps.requestTimeoutMs);
+    this.#origin.tick(nowMs);
+    const { node, service, askTurn } = this.#deps;
+    for (const { done } of this.#held.expire(nowMs)) done(service.writeRefusal("no-leader"));
+    for (const { waiter } of this.#calls.take(nowMs)) {
+      this.#answer(waiter, service.writeRefusal("overloaded"));
+    }
+    if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
+    if (node.isLeaderChanging) return;
+    if (this.#held.size > 0 || (this.#origin.hasWaiting && node.leaderId !== 0)) askTurn();
+  }
+
+  startTurn(transport: Pick<Transport<Result>, "forward">): void {
+    const { node } = this.#deps;
+    this.#giveBackStale();
+    this.#releaseHeld();
+    if (this.#mayPropose) {
+      if (!this.#isSettling) {
+        this.#takeWaiting();
+        this.#runCalls();
+      }
+      this.#propose();
+    } else if (node.role !== "leader")
+      this.#origin.flush(node.leaderId, node.term, (message) => transport.forward(message));
+    // The storage gets all of them before other input arrives.
+    this.#bytesOfTurn = 0;
+  }
+
+  endTurn(transport: Transport<Result>): void {
+    this.#intake.flush((message) => transport.forwardResults(message));
+  }
+
+  commandApplied(entry: CommandEntry, ordinal: number, result: Result): void {
+    this.#proposals.applied(entry.index, entry.term, ordinal, result);
+  }
+
+  entriesApplied(entries: readonly Entry[]): void {
+    this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
+    this.#origin.applied(entries, this.#deps.clock.now());
+    const isCallDue = this.#calls.needsAlone && this.#isAllApplied;
+    if (this.#origin.hasWaiting || this.#held.size > 0 || isCallDue) this.#deps.askTurn();
+    if (this.#proposals.size === 0) return;
+    for (const entry of entries) {
+      if (entry.type !== "command") this.#proposals.replaced(entry.index);
+    }
+    this.#proposals.overtaken(entries.at(-1)?.term ?? 0);
+  }
+
+  /** A snapshot has set the state to `index`; the entries before it are not known individually. */
+  snapshotInstalled(index: LogIndex): void {
+    this.#appliedIndex = index;
+    this.#proposals.skipped(index);
+    this.#origin.snapshotInstalled(index);
+  }
+
+  /** Refuses new writes, and finishes the current ones. */
+  stop(): void {
+    this.#origin.stop(this.#deps.service.writeRefusal("stopping"));
+  }
+
+  abandon(): void {
+    this.#giveBack();
+    const refusal = this.#deps.service.writeRefusal("stopping");
+    for (const { done } of this.#held.take()) done(refusal);
+    this.#proposals.abandon();
+    this.#origin.abandon();
+  }
+
+  // ---- Helpers ---------------------------------------------------------------------------------
+
+  #queue(command: Uint8Array, done: Done<Result>): void {
+    const { clock, service, requestTimeoutMs, askTurn } = this.#deps;
+    const nowMs = clock.now();
+    this.#origin.queue(command, nowMs + service.patienceMs, nowMs + requestTimeoutMs, done);
+    askTurn();
+  }
+
+  /** Writes that waited for a leader before this node became it go before new ones. */
+  #takeWaiting(): void {
+    if (!this.#origin.hasWaiting) return;
+    const waiting = this.#origin.takeWaiting();
+    if (waiting.length > 0) this.#origin.overtake();
+    for (const { command, done } of waiting) {
+      this.#take(command, { kind: "local", forward: true, done });
+    }
+  }
+
+  /**
+   * Handles the held writes as if they came now, because the leader is known, or will not be soon.
+   */
+  #releaseHeld(): void {
+    if (this.#held.size === 0 || this.#deps.node.isLeaderChanging || this.#isSettling) return;
+    for (const { command, done, milestones } of this.#held.take()) {
+      this.#submit(command, false, done, milestones);
+    }
+  }
+
+  /** Returns commands that were accepted in another term to the front of the queue for a leader. */
+  #giveBackStale(): void {
+    const hasCalls = this.#calls.size > 0 || this.#behindCalls.length > 0;
+    if (this.#batch.size === 0 && !(hasCalls && !this.#mayPropose)) return;
+    if (!this.#mayPropose || this.#deps.node.term !== this.#batch.term) this.#giveBack();
+  }
+
+  #giveBack(): void {
+    const { commands, waiters } = this.#batch.take();
+    const behind = this.#behindCalls.splice(0);
+    const left = commands.map((command, at) => ({ command, waiter: waiters[at] }));
+    for (const { command, waiter } of [...this.#calls.take(), ...left, ...behind]) {
+      if (waiter === undefined) continue;
+      if (waiter.kind === "forwarded") {
+        this.#answer(waiter, this.#deps.service.writeRefusal("no-leader"));
+      } else if (waiter.forward) this.#queue(command, waiter.done);
+      else this.#holdOrRefuse(command, waiter.done, waiter.milestones);
+    }
+  }
+
+  /** Accepts a command on the leader, to be proposed with the others of this turn. */
+  #take(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { node, clock, requestTimeoutMs, service } = this.#deps;
+    const isCall = this.#calls.isCall(command);
+    if (isCall || this.#trials.isNeeded(command, node.term)) {
+      const patientUntilMs = clock.now() + requestTimeoutMs;
+      this.#calls.add({ command, waiter, patientUntilMs, needsTrial: !isCall });
+    } else if (this.#calls.needsAlone) {
+      const patientUntilMs = clock.now() + service.patienceMs;
+      this.#behindCalls.push({ command, waiter, patientUntilMs });
+    } else this.#add(command, waiter);
+  }
+
+  /** Runs calls. If they need it, other writes wait until everything in the log is applied. */
+  #runCalls(): void {
+    if (this.#calls.size === 0) return;
+    const { term } = this.#deps.node;
+    const isAlone = this.#batch.size === 0 && this.#isAllApplied;
+    if (isAlone) this.#trials.allApplied(term);
+    const next = this.#calls.run(isAlone, this.#trials.areQuotasKnown(term));
+    if (next === "trial") this.#runTrials();
+    else if (next !== undefined) {
+      this.#add(next.command, { kind: "local", forward: false, done: next.settle });
+    }
+    if (!this.#calls.needsAlone) this.#goOn();
+  }
+
+  /** Entries that only carry the time may follow: a draft takes what is due for deleted. */
+  get #isAllApplied(): boolean {
+    const { term, lastIndex } = this.#deps.node;
+    return (
+      this.#appliedIndex >=
+      (this.#lastProposed.term === term ? this.#lastProposed.index : lastIndex)
+    );
+  }
+
+  /** The commands that pass share one entry, so that nothing can come between them. */
+  #runTrials(): void {
+    const trial = this.#trials.begin();
+    const refused: (readonly [Waiter<Result>, Refusal])[] = [];
+    this.#calls.takeTrials(({ command, waiter }) => {
+      if (trial?.isFull === true || !this.#batch.hasRoomFor(command)) return false;
+      const refusal = this.#refusalOf(command) ?? trial?.refusalOf(command);
+      if (refusal === undefined) this.#addToBatch(command, waiter);
+      else refused.push([waiter, refusal]);
+      return true;
+    });
+    const { service } = this.#deps;
+    for (const [waiter, refusal] of refused) this.#answer(waiter, service.writeRefusal(refusal));
+  }
+
+  /** A quota among the waiting writes makes a trial necessary for some behind it. */
+  #goOn(): void {
+    const { node } = this.#deps;
+    for (const { command, waiter } of this.#behindCalls.splice(0)) {
+      if (this.#trials.isNeeded(command, node.term)) this.#take(command, waiter);
+      else this.#add(command, waiter);
+    }
+  }
+
+  #add(command: Uint8Array, waiter: Waiter<Result>): void {
+    const refusal = this.#refusalOf(command);
+    if (refusal === undefined) this.#addToBatch(command, waiter);
+    else this.#answer(waiter, this.#deps.service.writeRefusal(refusal));
+  }
+
+  #addToBatch(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { node, machine, askTurn } = this.#deps;
+    this.#trials.accepted(command);
+    if (!this.#batch.hasRoomFor(command)) this.#propose();
+    if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
+    this.#batch.add(command, waiter, node.term);
+    this.#bytesOfTurn += command.length + RECORD_BYTES;
+    if (machine.featureLevel < LIST_LEVEL) this.#propose();
+    askTurn();
+  }
+
+  /** Proposes the accepted commands as one entry. */
+  #propose(): void {
+    if (this.#batch.size === 0) return;
+    const { node, machine, clock, wallClock, requestTimeoutMs, service } = this.#deps;
+    const { commands, waiters } = this.#batch.take();
+    const [only] = commands;
+    const isOld = machine.featureLevel < LIST_LEVEL && only !== undefined;
+    const nowMs = clock.now();
+    const data = isOld ? only : encodeCommands(commands, wallClock());
+    const proposed = node.propose(data, nowMs);
+    if (proposed.kind === "appended") {
+      const { index, term } = proposed.id;
+      this.#lastProposed = proposed.id;
+      this.#proposals.add(index, term, waiters, nowMs + requestTimeoutMs);
+      if (this.#isExplained) this.#explain(index, waiters, nowMs);
+      return;
+    }
+    const reason = proposed.kind === "overloaded" ? "overloaded" : "no-leader";
+    for (const waiter of waiters) this.#answer(waiter, service.writeRefusal(reason));
+  }
+
+  #explain(index: LogIndex, waiters: readonly Waiter<Result>[], nowMs: MonotonicMs): void {
+    this.#isExplained = false;
+    for (const waiter of waiters) {
+      if (waiter.kind !== "local" || waiter.milestones === undefined) continue;
+      this.explained.proposed(index, waiter.milestones, nowMs);
+    }
+  }
+
+  /** Why a leader refuses a command before it appends it, since the log cannot refuse anything. */
+  #refusalOf(command: Uint8Array): Refusal | undefined {
+    const { node, storage, quota } = this.#deps;
+    if (command.length > COMMAND_BYTES_MAX) return "too-large";
+    if (!storage.hasRoom(this.#bytesOfTurn + command.length)) return "disk-full";
+    return quota?.admits(command, node.uncommittedBytes + this.#batch.bytes) === false
+      ? "over-quota"
+      : undefined;
+  }
+
+  #answer(waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void {
+    if (waiter.kind === "local") waiter.done(outcome);
+    else this.#intake.answer(waiter.from, waiter.incarnation, waiter.id, outcome);
+  }
+}

@@ -1,0 +1,106 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { SnapshotMetadata } from "../../../raft/index.ts";
+import { FileSystemError } from "../../../storage/index.ts";
+import type { StateKeeper } from "../options.ts";
+import { Checkpoints } from "./checkpoints.ts";
+
+const LOG = { info: () => {}, warn: () => {}, error: () => {} };
+
+/** Records the calls. */
+class Keeper implements StateKeeper {
+  readonly told: string[] = [];
+  readonly found = undefined;
+  unkeptBytes = 0;
+  end: (error: Error | undefined) => void = () => {};
+
+  resume(): void {}
+
+  discard(): void {}
+
+  keep({ index }: SnapshotMetadata, done: (error: Error | undefined) => void): void {
+    this.told.push(`keep ${index}`);
+    this.end = done;
+  }
+
+  hurry(): void {
+    this.told.push("hurry");
+  }
+
+  close(done: () => void): void {
+    done();
+  }
+}
+
+function metadata(index: number, term: number, checksum: number): SnapshotMetadata {
+  const configuration = { members: [] };
+  const place = { group: 0, term, index, time: 0, configuration, configurationIndex: 0 };
+  return { ...place, entryChecksum: checksum };
+}
+
+test("a state is kept after enough commands, or a while, one at a time", () => {
+  const keeper = new Keeper();
+  let nowMs = 0;
+  const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
+  const checkpoints = new Checkpoints({
+    ...{ keeper, node, log: LOG, everyCommands: 100 },
+    now: () => nowMs,
+  });
+  checkpoints.takeIfDue(1, 0);
+  checkpoints.applied(99);
+  checkpoints.takeIfDue(2, 0);
+  assert.deepEqual(keeper.told, []);
+  checkpoints.applied(1);
+  checkpoints.takeIfDue(3, 0);
+  checkpoints.applied(500);
+  checkpoints.takeIfDue(4, 0);
+  assert.deepEqual(keeper.told, ["keep 3"]);
+  nowMs = 1_000;
+  keeper.end(undefined);
+  // The checkpoint took a second, so there is a pause in which others can use the disk.
+  checkpoints.takeIfDue(5, 0);
+  nowMs = 4_000;
+  checkpoints.takeIfDue(6, 0);
+  assert.deepEqual(keeper.told, ["keep 3", "keep 6"]);
+  keeper.end(new Error("the disk is full"));
+  checkpoints.applied(1);
+  nowMs = 40_000;
+  checkpoints.takeIfDue(7, 0);
+  assert.deepEqual(keeper.told.splice(0), ["keep 3", "keep 6", "keep 7"]);
+  keeper.end(undefined);
+  checkpoints.snapshotBegun();
+  checkpoints.takeIfDue(7, 0);
+  checkpoints.snapshotBegun();
+  checkpoints.takeIfDue(8, 0);
+  assert.deepEqual(keeper.told.splice(0), ["keep 7"]);
+  keeper.end(undefined);
+  checkpoints.takeIfDue(9, 0);
+  assert.deepEqual(keeper.told.splice(0), ["keep 9"]);
+  keeper.unkeptBytes = 100 * 1024 * 1024;
+  checkpoints.takeIfDue(8, 0);
+  assert.deepEqual(keeper.told, ["hurry"]);
+});
+
+test("what could not be kept is tried again a second later, and less often on a full disk", () => {
+  for (const [error, expected] of [
+    [new Error("the disk hung"), [0, 1_000, 2_000, 3_000, 4_000, 5_000, 6_000, 7_000]],
+    [new FileSystemError("write", "state", "ENOSPC"), [0, 1_000, 3_000, 7_000]],
+  ] as const) {
+    const keeper = new Keeper();
+    keeper.unkeptBytes = 10 * 1024 * 1024;
+    let nowMs = 0;
+    const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
+    const parts = { keeper, node, log: LOG, everyCommands: 100 };
+    const checkpoints = new Checkpoints({ ...parts, now: () => nowMs });
+    for (; nowMs < 8_000; nowMs += 10) {
+      checkpoints.applied(1);
+      checkpoints.takeIfDue(nowMs, 0);
+      keeper.end(error);
+      keeper.end = () => {};
+    }
+    assert.deepEqual(
+      keeper.told,
+      expected.map((ms) => `keep ${ms}`),
+    );
+  }
+});

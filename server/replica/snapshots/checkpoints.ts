@@ -1,0 +1,85 @@
+/**
+ * Decides when an engine takes a checkpoint of the state that it has on the disk, with which the
+ * next start continues.
+ *
+ * - A checkpoint is never required: the snapshot and the log contain the same data, and a start
+ *   uses those if in doubt (storage/recovery.ts). So the log is only removed after snapshots.
+ */
+import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import type { ReplicaLog, StateKeeper } from "../options.ts";
+import { RetryPause } from "./retry-pause.ts";
+
+/** Data after the last checkpoint is in memory. */
+const BYTES_MAX = 8 * 1024 * 1024;
+/** Above this size, the disk is too slow for the incoming data. */
+const HURRY_BYTES = 32 * 1024 * 1024;
+const PAUSE_MS_MAX = 30_000;
+/** A full disk stays full for a while; see retry-pause.ts. */
+const PAUSE_AFTER_FAILURE_MS = 1_000;
+/** How much longer than a checkpoint the pause after it is. */
+const PAUSE_PER_KEEPING = 4;
+
+interface Deps {
+  readonly keeper: StateKeeper;
+  readonly node: Pick<RaftNode, "snapshotMetadata">;
+  readonly log: ReplicaLog;
+  readonly now: () => MonotonicMs;
+  /** The number of commands that a start must apply again. */
+  readonly everyCommands: number;
+}
+
+export class Checkpoints {
+  readonly #deps: Deps;
+  #commands = 0;
+  #isKeeping = false;
+  #isWanted = false;
+  #lastBeganMs: MonotonicMs;
+  #lastTookMs = 0;
+  #notBeforeMs = 0;
+  readonly #pause = new RetryPause(PAUSE_AFTER_FAILURE_MS);
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#lastBeganMs = deps.now();
+  }
+
+  applied(commandCount: number): void {
+    this.#commands += commandCount;
+  }
+
+  /**
+   * Called when a snapshot is begun. Once it is saved, a start cannot use an older checkpoint,
+   * because the entries after it are gone. So a new checkpoint is taken meanwhile.
+   */
+  snapshotBegun(): void {
+    this.#isWanted = true;
+  }
+
+  /** Called after each turn, unless another state is being installed. */
+  takeIfDue(index: LogIndex, checksum: number): void {
+    const { keeper, node, log, now } = this.#deps;
+    if (keeper.unkeptBytes > HURRY_BYTES) keeper.hurry();
+    if (!this.#isDue()) return;
+    this.#isKeeping = true;
+    this.#isWanted = false;
+    this.#commands = 0;
+    this.#lastBeganMs = now();
+    keeper.keep({ ...node.snapshotMetadata(index), entryChecksum: checksum }, (error) => {
+      this.#isKeeping = false;
+      this.#lastTookMs = now() - this.#lastBeganMs;
+      this.#notBeforeMs = now() + this.#pause.after(error);
+      if (error === undefined) return;
+      log.warn({ index, error: error.message }, "could not save the state");
+    });
+  }
+
+  #isDue(): boolean {
+    if (this.#isKeeping || this.#deps.now() < this.#notBeforeMs) return false;
+    if (this.#isWanted || this.#commands === 0) return this.#isWanted;
+    const { keeper, now, everyCommands } = this.#deps;
+    if (keeper.unkeptBytes >= BYTES_MAX) return true;
+    const elapsedMs = now() - this.#lastBeganMs;
+    if (elapsedMs < PAUSE_PER_KEEPING * this.#lastTookMs) return false;
+    return this.#commands >= everyCommands || elapsedMs >= PAUSE_MS_MAX;
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Decides when a snapshot is due. Each rule has a trigger, and a weight: how large the writes since
+ * the last snapshot must be, as a multiple of that snapshot. So a small state is saved often, which
+ * keeps starts short, and a large one is not saved for a few changes.
+ *
+ * For any size of the state, a start should not replay entries for longer than about a second. This
+ * rule weighs time: at most a tenth of it may be used for snapshots.
+ */
+import type { SnapshotPolicy } from "../options.ts";
+
+/** The writes since the last snapshot, and its size. */
+export interface Growth {
+  /**
+   * Applying the commands takes most of the time of a start. An entry without commands counts as
+   * one.
+   */
+  readonly commands: number;
+  readonly entryBytes: number;
+  /** The size of the written pages: a single entry of a hundred bytes uses 4 KiB. */
+  readonly logBytes: number;
+  readonly snapshotBytes: number;
+  /** The time since the last snapshot was begun, and the time that it took; 0 without one. */
+  readonly elapsedMs: number;
+  readonly savingMs: number;
+  /**
+   * Whether a start does not need the snapshot, because the state is saved separately
+   * (checkpoints.ts).
+   */
+  readonly isKept: boolean;
+}
+
+interface Rule {
+  readonly reason: string;
+  readonly isTriggered: (growth: Growth, policy: SnapshotPolicy) => boolean;
+  readonly isWorthIt: (growth: Growth) => boolean;
+}
+
+/** A start reads a page as fast as it applies an entry, so a log with many pages takes long. */
+const LONG_LOG_BYTES = 2 * 1024 * 1024;
+const LONG_LOG_BYTES_PER_ENTRY = 400;
+
+/** The time that a slow core needs to apply a command among a million keys, and to read a byte. */
+const REPLAY_MS_PER_COMMAND = 0.004;
+const REPLAY_MS_PER_BYTE = 3e-6;
+const REPLAY_MS_MAX = 1_000;
+const ELAPSED_PER_SAVING = 10;
+
+function replayMs({ commands, entryBytes }: Growth): number {
+  return commands * REPLAY_MS_PER_COMMAND + entryBytes * REPLAY_MS_PER_BYTE;
+}
+
+function isSeldom({ elapsedMs, savingMs }: Growth): boolean {
+  return elapsedMs >= ELAPSED_PER_SAVING * savingMs;
+}
+
+const RULES: readonly Rule[] = [
+  {
+    reason: "many entries",
+    isTriggered: ({ commands }, { everyEntries }) => commands >= everyEntries,
+    isWorthIt: ({ entryBytes, snapshotBytes }) => entryBytes >= 2 * snapshotBytes,
+  },
+  {
+    reason: "many bytes",
+    isTriggered: ({ entryBytes }, { everyBytes }) => entryBytes >= everyBytes,
+    isWorthIt: ({ entryBytes, snapshotBytes }) => entryBytes >= 0.5 * snapshotBytes,
+  },
+  {
+    reason: "a long log",
+    isTriggered: ({ commands, logBytes }, { everyEntries }) =>
+      commands >= everyEntries ||
+      logBytes >= Math.max(LONG_LOG_BYTES, everyEntries * LONG_LOG_BYTES_PER_ENTRY),
+    isWorthIt: ({ logBytes, snapshotBytes }) => logBytes >= 4 * snapshotBytes,
+  },
+  {
+    reason: "a long replay",
+    isTriggered: (growth, { everyEntries }) =>
+      growth.commands >= everyEntries && replayMs(growth) >= REPLAY_MS_MAX,
+    isWorthIt: isSeldom,
+  },
+];
+
+/**
+ * Returns why a snapshot is due, or undefined. A separately saved state may be larger than memory
+ * and takes long to read. So for a large one, the log must first reach the same size.
+ */
+export function snapshotReason(growth: Growth, policy: SnapshotPolicy): string | undefined {
+  const { isKept, entryBytes, logBytes, snapshotBytes } = growth;
+  const isLarge = isKept && snapshotBytes >= policy.everyBytes;
+  if (isLarge && entryBytes < snapshotBytes && logBytes < 4 * snapshotBytes) return undefined;
+  return RULES.find(
+    ({ isTriggered, isWorthIt }) => isTriggered(growth, policy) && isWorthIt(growth),
+  )?.reason;
+}

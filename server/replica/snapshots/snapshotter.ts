@@ -1,0 +1,261 @@
+/**
+ * Takes snapshots of this node's state, and installs those of a leader.
+ *
+ * Invariants: only one snapshot is taken at a time. The log is removed only after a durable
+ * snapshot. A received file is either installed or discarded.
+ */
+import {
+  assert,
+  type Entry,
+  type LogIndex,
+  type MonotonicMs,
+  type RaftNode,
+  type SnapshotMetadata,
+} from "../../../raft/index.ts";
+import {
+  EntryWeight,
+  type ReceivedSnapshot,
+  type Storage,
+  type StorageStatistics,
+} from "../../../storage/index.ts";
+import type { ReplicaLog, ReplicatedMachine, SnapshotPolicy } from "../options.ts";
+import { retention } from "./log-retention.ts";
+import { RetryPause } from "./retry-pause.ts";
+import { snapshotReason } from "./snapshot-due.ts";
+
+interface Deps<Result> {
+  readonly node: RaftNode;
+  readonly storage: Storage;
+  readonly machine: ReplicatedMachine<Result>;
+  readonly policy: SnapshotPolicy;
+  readonly log: ReplicaLog;
+  readonly now: () => MonotonicMs;
+  /** See snapshot-due.ts. */
+  readonly isKept: boolean;
+  /** Asks for a turn, because the next snapshot may have become due while this one was saved. */
+  readonly askTurn: () => void;
+}
+
+const SMALL_SEGMENT_BYTES = 1024 * 1024;
+/** The pause after a failure, in which a full or hanging disk may recover. */
+const RETRIES_AFTER_MS = 2_000;
+
+/** What was applied since the last snapshot. */
+interface Since {
+  readonly applied: EntryWeight;
+  /** The size of the log at that time. */
+  readonly logBytesBefore: number;
+}
+
+export class Snapshotter<Result> {
+  readonly #deps: Deps<Result>;
+  #since: Since;
+  #lastBeganMs: MonotonicMs;
+  #notBeforeMs: MonotonicMs = 0;
+  readonly #pause = new RetryPause(RETRIES_AFTER_MS);
+  #lastTookMs = 0;
+  /** Only a start adds a small segment, so this is checked once. It holds until a snapshot. */
+  #beganScattered: boolean;
+  /** The newest snapshot, while more than the tail of the log is kept after it. */
+  #held: { readonly metadata: SnapshotMetadata; readonly entriesBefore: number } | undefined;
+  #limitHits = 0;
+  #isTaking = false;
+  #isInstalling = false;
+  #received: ReceivedSnapshot | undefined;
+
+  constructor(deps: Deps<Result>) {
+    this.#deps = deps;
+    this.#lastBeganMs = deps.now();
+    const { statistics } = deps.storage;
+    this.#beganScattered = isScattered(statistics, deps.policy);
+    // The log that a start finds counts as new, because it was replayed.
+    this.#since = sinceNow(statistics.bytesWritten - statistics.logBytes);
+    const { aheadOfSnapshot } = deps.storage;
+    if (aheadOfSnapshot !== undefined) this.#since.applied.addAll(aheadOfSnapshot);
+  }
+
+  /** Whether another state is being installed. */
+  get isInstalling(): boolean {
+    return this.#isInstalling;
+  }
+
+  /** How often the log was truncated although a connected follower still needed it. */
+  get limitHits(): number {
+    return this.#limitHits;
+  }
+
+  /** Removes the kept log once no follower needs it any more. */
+  tick(): void {
+    const held = this.#held;
+    if (held === undefined || this.#isInstalling) return;
+    const { node } = this.#deps;
+    if (node.neededFrom > held.metadata.index) this.#compact(held.metadata, held.entriesBefore);
+  }
+
+  /**
+   * `revisions` says how many revisions the entries created. That may be many more than they have
+   * commands: what a Redis client sends at once is a single one. Each of these writes counts like a
+   * command for the next snapshot. Returns the number of commands.
+   */
+  applied(entries: readonly Entry[], revisions = 0): number {
+    const { applied } = this.#since;
+    const before = applied.commands;
+    for (const entry of entries) applied.add(entry);
+    const commands = applied.commands - before;
+    applied.addWrites(Math.max(0, revisions - commands));
+    return commands;
+  }
+
+  /** Returns why a snapshot is due now, or undefined. */
+  reasonNow(isCaughtUp: boolean): string | undefined {
+    const { policy, storage, now, isKept } = this.#deps;
+    const { applied, logBytesBefore } = this.#since;
+    const { entries, commands, bytes } = applied;
+    // Once a leader's snapshot is accepted, the log no longer describes the applied state.
+    if (this.#isTaking || this.#isInstalling || entries === 0) return undefined;
+    if (now() < this.#notBeforeMs) return undefined;
+    if (storage.needsSnapshot) return "the last one is of no use";
+    if (this.#beganScattered) return "a log in many small segments";
+    const { snapshotBytes, bytesWritten } = storage.statistics;
+    // Clients wait for a node that has not caught up since its start, so its snapshot can wait. The
+    // log that it replays is long already, and only what it receives makes the next start longer.
+    if (!isCaughtUp && bytesWritten < policy.everyBytes) return undefined;
+    const growth = {
+      commands,
+      entryBytes: bytes,
+      logBytes: bytesWritten - logBytesBefore,
+      snapshotBytes,
+      elapsedMs: now() - this.#lastBeganMs,
+      savingMs: this.#lastTookMs,
+      isKept,
+    };
+    return snapshotReason(growth, policy);
+  }
+
+  /** Fixes the current state in this turn, and writes it in the background. */
+  take(index: LogIndex, entryChecksum: number, reason: string): void {
+    const { node, storage, machine, log, now, askTurn } = this.#deps;
+    const metadata: SnapshotMetadata = { ...node.snapshotMetadata(index), entryChecksum };
+    const capture = machine.capture();
+    const before = this.#since;
+    this.#isTaking = true;
+    this.#beginAnew();
+    this.#lastBeganMs = now();
+    storage.saveSnapshot({ metadata, summary: capture.summary }, capture.chunks(), (error) => {
+      this.#isTaking = false;
+      this.#lastTookMs = now() - this.#lastBeganMs;
+      capture.release();
+      this.#notBeforeMs = now() + this.#pause.after(error);
+      askTurn();
+      if (error !== undefined) {
+        this.#failed(before, index);
+        log.warn({ index, error: error.message }, "could not save a snapshot; keeping the log");
+        return;
+      }
+      this.#beganScattered = false;
+      this.#compact(metadata, before.applied.entries);
+      log.info({ index, term: metadata.term, reason }, "saved a snapshot");
+    });
+  }
+
+  /** Keeps a received file until the core decides about it. */
+  received(snapshot: ReceivedSnapshot): void {
+    this.discardReceived();
+    this.#received = snapshot;
+  }
+
+  /** Called when the core does not need the file. */
+  discardReceived(): void {
+    if (this.#received === undefined) return;
+    this.#deps.storage.discardSnapshot(this.#received);
+    this.#received = undefined;
+  }
+
+  /** Returns the received file, because the core has accepted it. */
+  claim(index: LogIndex): ReceivedSnapshot {
+    const received = this.#received;
+    const isIt = received?.description.metadata.index === index;
+    assert(isIt && received !== undefined, `a received snapshot stands for index ${index}`);
+    this.#received = undefined;
+    this.#held = undefined;
+    this.#isInstalling = true;
+    return received;
+  }
+
+  /** Installs the file. `done` is called when both the state and the disk have it. */
+  install(received: ReceivedSnapshot, done: () => void): void {
+    const { storage, machine, log } = this.#deps;
+    const { metadata } = received.description;
+    const restore = machine.beginRestore();
+    storage.installSnapshot(
+      received,
+      (bytes) => restore.chunk(bytes),
+      (error) => {
+        // A partly replaced state cannot be served, so the process ends.
+        if (error !== undefined) throw error;
+        restore.end();
+        this.#isInstalling = false;
+        this.#beginAnew();
+        log.info({ index: metadata.index, term: metadata.term }, "installed a snapshot");
+        done();
+      },
+    );
+  }
+
+  #beginAnew(): void {
+    this.#since = sinceNow(this.#deps.storage.statistics.bytesWritten);
+  }
+
+  /** The log is as long as before, so the next attempt is due at once, after the pause. */
+  #failed(before: Since, index: LogIndex): void {
+    const { storage } = this.#deps;
+    const isReplaced = (storage.snapshot?.metadata.index ?? 0) >= index;
+    if (isReplaced) return;
+    before.applied.addAll(this.#since.applied);
+    this.#since = before;
+  }
+
+  /**
+   * The log for slow followers is no longer than what led to the snapshot, because a start reads
+   * it.
+   */
+  #compact(metadata: SnapshotMetadata, entriesBefore: number): void {
+    const { node, storage, policy, log } = this.#deps;
+    const { from, isHeld, isCutShort } = retention({
+      snapshotIndex: metadata.index,
+      tailEntries: isScattered(storage.statistics, policy)
+        ? 0
+        : Math.min(policy.retainedEntries, entriesBefore),
+      neededFrom: node.neededFrom,
+      firstWithin: (bytes) => storage.firstWithin(bytes),
+      heldBytesMax: policy.heldBytesMax,
+    });
+    this.#held = isHeld ? { metadata, entriesBefore } : undefined;
+    if (isCutShort) {
+      this.#limitHits += 1;
+      log.warn({ from }, "a follower is too far behind; the log no longer waits for it");
+    }
+    node.compact(metadata, from);
+    storage.compact(from - 1);
+  }
+}
+
+/** Restores the state from the newest snapshot on the disk, if there is one. */
+export function restoreMachine<Result>(machine: ReplicatedMachine<Result>, storage: Storage): void {
+  if (storage.snapshot === undefined) return;
+  const restore = machine.beginRestore();
+  storage.readSnapshot((bytes) => restore.chunk(bytes));
+  restore.end();
+}
+
+/** A node that restarts again and again would fill its disk with nearly empty segments. */
+function isScattered(
+  { segments, logBytes }: StorageStatistics,
+  { smallSegmentsMax }: SnapshotPolicy,
+): boolean {
+  return segments > smallSegmentsMax && logBytes <= segments * SMALL_SEGMENT_BYTES;
+}
+
+function sinceNow(logBytesBefore: number): Since {
+  return { applied: new EntryWeight(), logBytesBefore };
+}
