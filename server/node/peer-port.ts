@@ -15,7 +15,7 @@ import {
   type TransportEvents,
   type TransportNotice,
 } from "../replica/peer/index.ts";
-import { loadPeerSecrets, PeerSecretError } from "../replica/peer-secret.ts";
+import { loadPeerSecrets, PeerSecretError } from "../replica/peer/security/peer-secret.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 const ELSEWHERE =

@@ -4,7 +4,7 @@ import { LIMITS } from "../../clients/contract.ts";
 import type { Entry } from "../../raft/index.ts";
 import { ByteWriter, encodeEntry } from "../../storage/index.ts";
 import { encodePut } from "../kv/index.ts";
-import { encodeEnvelope, encodeForward } from "../replica/peer/peer-codec.ts";
+import { encodeEnvelope, encodeForward } from "../replica/peer/encoding/peer-codec.ts";
 import { encodeForwardResults } from "../replica/peer/testing/all-results.ts";
 import { COMMAND_BYTES_MAX, GATHERED_BYTES_MAX, VALUE_BYTES_CEILING } from "./limits.ts";
 

@@ -4,7 +4,7 @@
  */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
-import { loadPeerSecrets } from "../../replica/peer-secret.ts";
+import { loadPeerSecrets } from "../../replica/peer/security/peer-secret.ts";
 import { devHelp } from "../settings/cli-help.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "../settings/options.ts";
 import { onStopSignal } from "../stop-signal.ts";

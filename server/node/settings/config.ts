@@ -27,7 +27,7 @@ import {
 } from "../../platform/limits.ts";
 import type { CertificateFiles } from "../../platform/tls/certificate.ts";
 import { clusterIdOf } from "../../replica/members/cluster-id.ts";
-import type { PeerEncryption } from "../../replica/peer/encryption.ts";
+import type { PeerEncryption } from "../../replica/peer/security/encryption.ts";
 import { devSchema } from "../dev/dev-options.ts";
 import { ENGINE_BYTES_MAX, STATE_BYTES_MAX } from "../memory-share.ts";
 import { exposureProblems } from "./exposure.ts";

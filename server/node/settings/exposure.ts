@@ -1,7 +1,7 @@
 /** Addresses beyond this machine at which somebody could read or change what is not his. */
 
 import { formatHostPort, type HostPort, isLoopback } from "../../platform/address.ts";
-import type { PeerEncryption } from "../../replica/peer/encryption.ts";
+import type { PeerEncryption } from "../../replica/peer/security/encryption.ts";
 
 interface Exposure {
   readonly listen: HostPort;

@@ -5,7 +5,7 @@
  */
 import { join } from "node:path";
 import { isLoopback, type MemberAddresses, parseHostPort } from "../../platform/address.ts";
-import { MAKE_SECRET } from "../../replica/peer-secret.ts";
+import { MAKE_SECRET } from "../../replica/peer/security/peer-secret.ts";
 
 export const SECRET_MISSING = `--peer-secret-file FILE is missing: members authenticate each other with a shared secret. Create it once, copy it to every member, and name it here: ${MAKE_SECRET}`;
 

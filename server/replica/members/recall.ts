@@ -25,7 +25,7 @@
  * nothing to this node. So an unproven claim counts while there is no data to lose: before a
  * founder begins, and then until the first write. It only keeps the node from serving, and no data
  * is set aside for it. Members that use encryption do not get past the TLS handshake in this case,
- * and send the claim in it (peer/bare-claim.ts).
+ * and send the claim in it (peer/security/bare-claim.ts).
  */
 import type { Configuration, NodeId, RaftNode } from "../../../raft/index.ts";
 import type { Identity, Recall } from "../../../storage/index.ts";

@@ -4,7 +4,7 @@
  * opened once somebody listens. Whoever listens decides what the bytes mean.
  */
 import type { Member } from "../../../raft/index.ts";
-import { type AsideContext, AsideLink } from "./aside-link.ts";
+import { type AsideContext, AsideLink } from "./outbound/aside-link.ts";
 
 /** The number of bytes that may wait for one member. */
 export const ASIDE_BYTES_MAX = 16 * 1024 * 1024;

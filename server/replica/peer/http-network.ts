@@ -2,12 +2,12 @@
 import type { ConnectionOptions } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
 import { type HostPort, parseHostPort } from "../../platform/address.ts";
-import type { BareClaim } from "./bare-claim.ts";
-import { callerOptions, type PeerEncryption } from "./encryption.ts";
-import { HttpConnection } from "./http-connection.ts";
-import type { PeerDoor, PeerNetwork } from "./peer-door.ts";
-import { PeerServer } from "./peer-server.ts";
-import { HostResolver } from "./resolve-host.ts";
+import type { PeerDoor, PeerNetwork } from "./inbound/peer-door.ts";
+import { PeerServer } from "./inbound/peer-server.ts";
+import { HttpConnection } from "./outbound/http-connection.ts";
+import { HostResolver } from "./outbound/resolve-host.ts";
+import type { BareClaim } from "./security/bare-claim.ts";
+import { callerOptions, type PeerEncryption } from "./security/encryption.ts";
 import type { WireConnection } from "./wire.ts";
 
 export interface HttpNetworkOptions {

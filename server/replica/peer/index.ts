@@ -1,9 +1,9 @@
 /** The public interface of server/replica/peer/. */
 export type { AsideListener, AsideState, AsideTalk } from "./asides.ts";
-export type { Membership } from "./handshake.ts";
 export { HttpNetwork } from "./http-network.ts";
-export { OTHER_DISK, OTHER_SECRET } from "./member-calls.ts";
+export { STRANGERS_MAX } from "./inbound/strangers.ts";
 export type { Reported } from "./member-reports.ts";
+export { OTHER_DISK, OTHER_SECRET } from "./outbound/member-calls.ts";
 export type {
   Forward,
   ForwardResults,
@@ -18,6 +18,6 @@ export type {
   StateVerdict,
 } from "./peer-message.ts";
 export { PeerTransport, type TransportNotice } from "./peer-transport.ts";
-export type { SnapshotDestination } from "./snapshot-receiver.ts";
-export { STRANGERS_MAX } from "./strangers.ts";
+export type { Membership } from "./security/handshake.ts";
+export type { SnapshotDestination } from "./snapshots/snapshot-receiver.ts";
 export type { Caller, Claim, PeerInfo, Transport, TransportEvents } from "./transport.ts";

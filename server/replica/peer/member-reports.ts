@@ -7,7 +7,7 @@
  * exist, which also shows that they are up.
  */
 import type { Clock, Member, Timer } from "../../../raft/index.ts";
-import type { Conversation, PeerCaller } from "./member-calls.ts";
+import type { Conversation, PeerCaller } from "./outbound/member-calls.ts";
 
 export const REPORT_PATH = "/raft/report";
 export const REPORT_HEADER = "x-raft-report";

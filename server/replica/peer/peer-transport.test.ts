@@ -3,7 +3,7 @@ import { createServer as createHttpServer } from "node:http";
 import { afterEach, test } from "node:test";
 import type { Envelope } from "../../../raft/index.ts";
 import { answerToCall } from "../../kv/index.ts";
-import { OTHER_DISK } from "./member-calls.ts";
+import { OTHER_DISK } from "./outbound/member-calls.ts";
 import type { Forward, ForwardResults } from "./peer-message.ts";
 import { Hop } from "./testing/hop.ts";
 import {

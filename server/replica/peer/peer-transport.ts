@@ -20,17 +20,17 @@ import {
 } from "../../../raft/index.ts";
 import type { SnapshotSource } from "../../../storage/index.ts";
 import { ASIDE_BYTES_MAX, Asides } from "./asides.ts";
-import { HandshakeGate } from "./gate.ts";
-import type { ChannelName, LocalPeer, Membership } from "./handshake.ts";
-import { InboundStream } from "./inbound-stream.ts";
-import { PeerCaller } from "./member-calls.ts";
+import { OUTBOX_BYTES_MAX } from "./encoding/messages-body.ts";
+import { InboundStream } from "./inbound/inbound-stream.ts";
+import type { AcceptedStream, PeerDoor, PeerNetwork } from "./inbound/peer-door.ts";
 import { MemberReports } from "./member-reports.ts";
-import { OUTBOX_BYTES_MAX } from "./messages-body.ts";
-import type { ChannelContext, PeerChannel } from "./peer-channel.ts";
-import type { AcceptedStream, PeerDoor, PeerNetwork } from "./peer-door.ts";
-import { type LinkEvents, PeerLink } from "./peer-link.ts";
+import { PeerCaller } from "./outbound/member-calls.ts";
+import type { ChannelContext, PeerChannel } from "./outbound/peer-channel.ts";
+import { type LinkEvents, PeerLink } from "./outbound/peer-link.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "./peer-message.ts";
-import { type SnapshotDestination, SnapshotReceiver } from "./snapshot-receiver.ts";
+import { HandshakeGate } from "./security/gate.ts";
+import type { ChannelName, LocalPeer, Membership } from "./security/handshake.ts";
+import { type SnapshotDestination, SnapshotReceiver } from "./snapshots/snapshot-receiver.ts";
 import type { Caller, Transport, TransportEvents } from "./transport.ts";
 import type { ByteStream } from "./wire.ts";
 

@@ -48,12 +48,12 @@ export const DAMAGE_BUGS: readonly PlantedBug[] = [
     title: "a snapshot that a later term goes on with arrives in the first one, and is refused",
     edits: [
       {
-        file: "server/replica/peer/snapshot-receiver.ts",
+        file: "server/replica/peer/snapshots/snapshot-receiver.ts",
         find: "    present.heard(piece);\n",
         replace: "",
       },
     ],
-    finders: [testFile("server/replica/peer/snapshot-transfer.test.ts")],
+    finders: [testFile("server/replica/peer/snapshots/snapshot-transfer.test.ts")],
   },
   {
     number: 136,

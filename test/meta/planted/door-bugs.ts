@@ -7,12 +7,12 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
     title: "a page whose host name resolves to the node speaks to the peer port",
     edits: [
       {
-        file: "server/replica/peer/pages.ts",
+        file: "server/replica/peer/inbound/pages.ts",
         find: "headers[MEMBER_HEADER] === undefined;",
         replace: "headers.host === undefined;",
       },
     ],
-    finders: [testFile("server/replica/peer/peer-routes.test.ts")],
+    finders: [testFile("server/replica/peer/inbound/peer-routes.test.ts")],
   },
   {
     number: 80,
@@ -48,11 +48,11 @@ export const DOOR_BUGS: readonly PlantedBug[] = [
     title: "connections that prove nothing keep members out",
     edits: [
       {
-        file: "server/replica/peer/strangers.ts",
+        file: "server/replica/peer/inbound/strangers.ts",
         find: "if (this.#strangers.size > STRANGERS_MAX) this.#makeRoom();",
         replace: "if (this.#strangers.size > STRANGERS_MAX) this.#end(socket);",
       },
     ],
-    finders: [testFile("server/replica/peer/strangers.test.ts")],
+    finders: [testFile("server/replica/peer/inbound/strangers.test.ts")],
   },
 ];

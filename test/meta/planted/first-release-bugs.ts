@@ -66,7 +66,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [testFile("server/replica/peer/snapshot-transfer.test.ts")],
+    finders: [testFile("server/replica/peer/snapshots/snapshot-transfer.test.ts")],
   },
   {
     number: 63,
@@ -85,7 +85,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "a peer that comes back is heard and not spoken to: its old connection backs off",
     edits: [
       {
-        file: "server/replica/peer/peer-channel.ts",
+        file: "server/replica/peer/outbound/peer-channel.ts",
         find: "return this.#carrier?.isAwaiting ?? this.#dial !== undefined;",
         replace: "return this.#carrier === undefined && this.#dial === undefined;",
       },
@@ -109,12 +109,12 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "whoever reaches the peer port is a peer",
     edits: [
       {
-        file: "server/replica/peer/gate.ts",
+        file: "server/replica/peer/security/gate.ts",
         find: ".find((candidate) => candidate.isProven(headers));",
         replace: ".find((candidate) => candidate !== undefined);",
       },
     ],
-    finders: [testFile("server/replica/peer/gate.test.ts")],
+    finders: [testFile("server/replica/peer/security/gate.test.ts")],
   },
   {
     number: 67,

@@ -94,7 +94,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "answers for a follower are dropped when its outbox is full",
     edits: [
       {
-        file: "server/replica/peer/peer-channel.ts",
+        file: "server/replica/peer/outbound/peer-channel.ts",
         find: "if (this.#carrier === undefined) return false;\n    this.#results.push",
         replace: "if (!this.#hasRoom()) return false;\n    this.#results.push",
       },

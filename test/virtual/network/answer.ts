@@ -2,12 +2,13 @@
  * The answers of the peer port, which uses the same checks as over HTTP. Snapshots are not
  * supported here.
  */
-import { channelOf } from "../../../server/replica/peer/dial.ts";
-import { CHALLENGE_PATH } from "../../../server/replica/peer/member-calls.ts";
-import { MessagesReader } from "../../../server/replica/peer/messages-body.ts";
-import type { PeerDoor } from "../../../server/replica/peer/peer-door.ts";
-import { MESSAGES_PATH } from "../../../server/replica/peer/post-carrier.ts";
-import { REFUSAL_HEADER } from "../../../server/replica/peer/refusal-header.ts";
+
+import { MessagesReader } from "../../../server/replica/peer/encoding/messages-body.ts";
+import type { PeerDoor } from "../../../server/replica/peer/inbound/peer-door.ts";
+import { channelOf } from "../../../server/replica/peer/outbound/dial.ts";
+import { CHALLENGE_PATH } from "../../../server/replica/peer/outbound/member-calls.ts";
+import { MESSAGES_PATH } from "../../../server/replica/peer/outbound/post-carrier.ts";
+import { REFUSAL_HEADER } from "../../../server/replica/peer/security/refusal-header.ts";
 import type { Headers } from "../../../server/replica/peer/wire.ts";
 import { type Segment, type VirtualSocket, VirtualStream } from "./virtual-socket.ts";
 

@@ -4,7 +4,7 @@
  * direction, upgrades can be refused as some proxies do, and a process can stall while its kernel
  * continues.
  */
-import type { PeerDoor, PeerNetwork } from "../../../server/replica/peer/peer-door.ts";
+import type { PeerDoor, PeerNetwork } from "../../../server/replica/peer/inbound/peer-door.ts";
 import type {
   OutgoingBody,
   RequestEvents,

@@ -1,6 +1,6 @@
 /** Encodes all answers of a message at once, as a channel with an empty outbox does. */
 import type { ByteWriter } from "../../../../storage/index.ts";
-import { encodeResultsFrame } from "../peer-codec.ts";
+import { encodeResultsFrame } from "../encoding/peer-codec.ts";
 import type { ForwardResults } from "../peer-message.ts";
 
 /** Returns false if an answer is too large for a frame. */

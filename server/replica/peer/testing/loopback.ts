@@ -6,11 +6,11 @@ import type { Clock, Entry, Envelope, Member, Message, Timer } from "../../../..
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encodeEntry, type ReceivedSnapshot } from "../../../../storage/index.ts";
 import { SystemClock } from "../../../platform/clock.ts";
-import type { PeerEncryption } from "../encryption.ts";
-import type { Membership } from "../handshake.ts";
 import { HttpNetwork } from "../http-network.ts";
 import type { PeerMessage } from "../peer-message.ts";
 import { PeerTransport, type TransportNotice } from "../peer-transport.ts";
+import type { PeerEncryption } from "../security/encryption.ts";
+import type { Membership } from "../security/handshake.ts";
 import type { Caller, Claim, PeerInfo } from "../transport.ts";
 import { MemorySnapshotStore } from "./memory-snapshots.ts";
 

@@ -4,7 +4,7 @@
 import { crc32 } from "node:zlib";
 import type { SnapshotMetadata } from "../../../../raft/index.ts";
 import type { ReceivedSnapshot, SnapshotSink, SnapshotSource } from "../../../../storage/index.ts";
-import type { SnapshotDestination } from "../snapshot-receiver.ts";
+import type { SnapshotDestination } from "../snapshots/snapshot-receiver.ts";
 
 export const METADATA: SnapshotMetadata = {
   term: 6,

@@ -1,8 +1,13 @@
 /** Makes calls to a node as another member would, with values that a test can change. */
 import { request } from "node:http";
-import { CallProof, CHALLENGE_HEADER, type Handshake, handshakeHeaders } from "../handshake.ts";
-import { CHALLENGE_PATH } from "../member-calls.ts";
-import type { SessionKeys } from "../seal.ts";
+import { CHALLENGE_PATH } from "../outbound/member-calls.ts";
+import {
+  CallProof,
+  CHALLENGE_HEADER,
+  type Handshake,
+  handshakeHeaders,
+} from "../security/handshake.ts";
+import type { SessionKeys } from "../security/seal.ts";
 import type { CallLine, Headers } from "../wire.ts";
 import { SECRET } from "./loopback.ts";
 

@@ -3,8 +3,11 @@
  * secret, and from a caller that has the secret but then sends nonsense.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { type Handshake, handshakeHeaders } from "../../../../server/replica/peer/handshake.ts";
-import { NOT_FROM_A_PAGE } from "../../../../server/replica/peer/pages.ts";
+import { NOT_FROM_A_PAGE } from "../../../../server/replica/peer/inbound/pages.ts";
+import {
+  type Handshake,
+  handshakeHeaders,
+} from "../../../../server/replica/peer/security/handshake.ts";
 import { CALL, provenCall } from "../../../../server/replica/peer/testing/proven-call.ts";
 import type { CallLine, Headers } from "../../../../server/replica/peer/wire.ts";
 import { damage, pick, randomBytes } from "./damage.ts";

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { residentBytesOf } from "../../../../loadtest/cpu-time.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
-import { callerOptions } from "../../../../server/replica/peer/encryption.ts";
+import { callerOptions } from "../../../../server/replica/peer/security/encryption.ts";
 import { findIdentity, NodeFileSystem } from "../../../../storage/index.ts";
 import {
   type Cluster,

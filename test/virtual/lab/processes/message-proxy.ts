@@ -11,11 +11,11 @@
 import { readFileSync } from "node:fs";
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { FRAME_KINDS, FRAMES } from "../../../../server/replica/peer/frame.ts";
-import { FrameReader } from "../../../../server/replica/peer/frame-reader.ts";
-import { CallProof } from "../../../../server/replica/peer/handshake.ts";
-import { CHALLENGE_PATH } from "../../../../server/replica/peer/member-calls.ts";
-import { RecordOpener, RecordSealer } from "../../../../server/replica/peer/seal.ts";
+import { FRAME_KINDS, FRAMES } from "../../../../server/replica/peer/encoding/frame.ts";
+import { FrameReader } from "../../../../server/replica/peer/encoding/frame-reader.ts";
+import { CHALLENGE_PATH } from "../../../../server/replica/peer/outbound/member-calls.ts";
+import { CallProof } from "../../../../server/replica/peer/security/handshake.ts";
+import { RecordOpener, RecordSealer } from "../../../../server/replica/peer/security/seal.ts";
 import { LOSS, longDelayMs, REQUEST_WAIT_MS_MAX } from "../weather.ts";
 import type { Traffic, Weather } from "../world.ts";
 

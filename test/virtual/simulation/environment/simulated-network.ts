@@ -354,7 +354,10 @@ export class SimulatedNetwork {
     if (talk !== undefined) this.#talks.set(link, { ...talk });
   }
 
-  /** Reports a refused caller, as the gate does in production (server/replica/peer/gate.ts). */
+  /**
+   * Reports a refused caller, as the gate does in production
+   * (server/replica/peer/security/gate.ts).
+   */
   #claim(caller: Port, by: Port): void {
     const { clusterId = "", secret } = caller;
     const isProven = secret === by.secret;
@@ -398,7 +401,9 @@ function isHeard(standing: Membership): boolean {
   return standing === "member" || standing === "guest";
 }
 
-/** Checks the caller like the gate of a real transport (server/replica/peer/handshake.ts). */
+/**
+ * Checks the caller like the gate of a real transport (server/replica/peer/security/handshake.ts).
+ */
 function standingOf(caller: Port, by: Port): Membership {
   return by.member.checkMember(callerOf(caller));
 }

@@ -2,15 +2,15 @@
  * Encodes and decodes messages with the production codec, as if they were sent between processes.
  */
 
-import { FRAMES } from "../../../../server/replica/peer/frame.ts";
-import { FrameReader } from "../../../../server/replica/peer/frame-reader.ts";
-import type { PeerMessage } from "../../../../server/replica/peer/index.ts";
+import { FRAMES } from "../../../../server/replica/peer/encoding/frame.ts";
+import { FrameReader } from "../../../../server/replica/peer/encoding/frame-reader.ts";
 import {
   decodeFrame,
   encodeEnvelope,
   encodeForward,
-} from "../../../../server/replica/peer/peer-codec.ts";
-import { encodeReplicaMessage } from "../../../../server/replica/peer/replica-message-codec.ts";
+} from "../../../../server/replica/peer/encoding/peer-codec.ts";
+import { encodeReplicaMessage } from "../../../../server/replica/peer/encoding/replica-message-codec.ts";
+import type { PeerMessage } from "../../../../server/replica/peer/index.ts";
 import { encodeForwardResults } from "../../../../server/replica/peer/testing/all-results.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
 import { Violation } from "../checks/violation.ts";

@@ -1,0 +1,116 @@
+/**
+ * Splits a byte stream into frames, however it was split into chunks. It does not interpret the
+ * frames: the same class finds sealed records in a stream, and messages in the records.
+ *
+ * Invariants: `push` is called only after `next` returned undefined. A frame that is complete
+ * within one chunk is not copied. The memory in use is at most twice the received part of a frame,
+ * whatever its length field says.
+ */
+import { assert } from "../../../../raft/index.ts";
+import { PeerProtocolError } from "../errors.ts";
+
+/** Describes the frames of a stream. Each begins with its length, little-endian in four bytes. */
+export interface Framing {
+  readonly prefixBytes: number;
+  /** The limits for the size of what follows the prefix. */
+  readonly bodyBytesMin: number;
+  readonly bodyBytesMax: number;
+  /** Returns the body of a whole frame. Throws a `PeerProtocolError` if the frame is damaged. */
+  open(frame: Buffer): Buffer;
+}
+
+const EMPTY = Buffer.alloc(0);
+
+export class FrameReader {
+  readonly #framing: Framing;
+  #chunk: Buffer = EMPTY;
+  #offset = 0;
+  /** The first part of a frame that has not arrived completely. */
+  #partial: Buffer = EMPTY;
+  #partialBytes = 0;
+
+  constructor(framing: Framing) {
+    this.#framing = framing;
+  }
+
+  /** Whether the stream is between two frames, where it may end. */
+  get isAtBoundary(): boolean {
+    return this.#partialBytes === 0 && this.#offset === this.#chunk.length;
+  }
+
+  push(chunk: Buffer): void {
+    assert(this.#offset === this.#chunk.length, "the chunk before is used up");
+    this.#chunk = chunk;
+    this.#offset = 0;
+  }
+
+  /** Returns the body of the next frame, or undefined if it has not arrived completely. */
+  next(): Buffer | undefined {
+    if (this.#partialBytes > 0) return this.#resume();
+    const available = this.#chunk.length - this.#offset;
+    if (available === 0) return this.#exhausted();
+    if (available < this.#framing.prefixBytes) return this.#keep(this.#framing.prefixBytes);
+    const frameBytes = this.#frameBytesAt(this.#chunk, this.#offset);
+    if (available < frameBytes) return this.#keep(frameBytes);
+    const frame = this.#chunk.subarray(this.#offset, this.#offset + frameBytes);
+    this.#offset += frameBytes;
+    return this.#framing.open(frame);
+  }
+
+  /** Returns the bytes after the last frame, for a stream that continues without frames. */
+  rest(): Buffer {
+    assert(this.#partialBytes === 0, "no frame is unfinished");
+    const rest = this.#chunk.subarray(this.#offset);
+    this.#exhausted();
+    return rest;
+  }
+
+  #resume(): Buffer | undefined {
+    if (this.#partialBytes < this.#framing.prefixBytes) {
+      this.#take(this.#framing.prefixBytes);
+      if (this.#partialBytes < this.#framing.prefixBytes) return this.#exhausted();
+    }
+    const frameBytes = this.#frameBytesAt(this.#partial, 0);
+    this.#take(frameBytes);
+    if (this.#partialBytes < frameBytes) return this.#exhausted();
+    const frame = this.#partial.subarray(0, frameBytes);
+    this.#partial = EMPTY;
+    this.#partialBytes = 0;
+    return this.#framing.open(frame);
+  }
+
+  #keep(frameBytes: number): undefined {
+    this.#take(frameBytes);
+    return this.#exhausted();
+  }
+
+  /** Moves bytes of the chunk to the partial frame until that holds `frameBytes`. */
+  #take(frameBytes: number): void {
+    const available = this.#chunk.length - this.#offset;
+    const taken = Math.min(available, frameBytes - this.#partialBytes);
+    const needed = this.#partialBytes + taken;
+    if (needed > this.#partial.length) {
+      const capacity = Math.min(frameBytes, Math.max(needed, this.#partial.length * 2));
+      const grown = Buffer.allocUnsafeSlow(capacity);
+      this.#partial.copy(grown, 0, 0, this.#partialBytes);
+      this.#partial = grown;
+    }
+    this.#chunk.copy(this.#partial, this.#partialBytes, this.#offset, this.#offset + taken);
+    this.#partialBytes = needed;
+    this.#offset += taken;
+  }
+
+  #exhausted(): undefined {
+    this.#chunk = EMPTY;
+    this.#offset = 0;
+    return undefined;
+  }
+
+  #frameBytesAt(bytes: Buffer, offset: number): number {
+    const { prefixBytes, bodyBytesMin, bodyBytesMax } = this.#framing;
+    const bodyBytes = bytes.readUInt32LE(offset);
+    if (bodyBytes < bodyBytesMin) throw new PeerProtocolError("a frame is too short");
+    if (bodyBytes > bodyBytesMax) throw new PeerProtocolError("a frame is too long");
+    return prefixBytes + bodyBytes;
+  }
+}

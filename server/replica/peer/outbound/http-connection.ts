@@ -1,0 +1,122 @@
+/** Sends calls to another member over HTTP, on one socket that stays open between them. */
+import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
+import { request as encryptedRequest, Agent as SecureAgent } from "node:https";
+import type { LookupFunction, Socket } from "node:net";
+import { type ConnectionOptions, connect } from "node:tls";
+import type { HostPort } from "../../../platform/address.ts";
+import type { BareClaim } from "../security/bare-claim.ts";
+import { claimOptions, ENCRYPTED_ONLY, isKeyUnknown } from "../security/encryption.ts";
+import { REFUSAL_HEADER } from "../security/refusal-header.ts";
+import { SocketStream } from "../socket-stream.ts";
+import type {
+  OutgoingBody,
+  RequestEvents,
+  WireAnswer,
+  WireConnection,
+  WireRequest,
+} from "../wire.ts";
+import { OTHER_SECRET } from "./member-calls.ts";
+
+export interface HttpConnectionParts {
+  readonly address: HostPort;
+  readonly lookup: LookupFunction;
+  /** Undefined without encryption. */
+  readonly encryption: ConnectionOptions | undefined;
+  /** The claim that is sent to a member that does not know this node's key. */
+  readonly claim: BareClaim;
+  /** Called if the other end only accepts calls with encryption, or only without. */
+  readonly misunderstood: () => void;
+  /** Called if the other end may not know this node's key. */
+  readonly unknown: () => void;
+}
+
+export class HttpConnection implements WireConnection {
+  readonly #parts: HttpConnectionParts;
+  readonly #agent: Agent;
+  #request: ClientRequest | Socket | undefined;
+  #isClosed = false;
+
+  constructor(parts: HttpConnectionParts) {
+    this.#parts = parts;
+    const keepOne = { keepAlive: true, maxSockets: 1, noDelay: true };
+    this.#agent = parts.encryption === undefined ? new Agent(keepOne) : new SecureAgent(keepOne);
+  }
+
+  request({ method, path, headers }: WireRequest, events: RequestEvents): OutgoingBody {
+    const { address, lookup, encryption, misunderstood, unknown } = this.#parts;
+    const options = { ...address, method, path, headers, agent: this.#agent, lookup };
+    const call =
+      encryption === undefined ? request(options) : encryptedRequest({ ...options, ...encryption });
+    this.#request = call;
+    let isOver = false;
+    const finish = (report: () => void): void => {
+      if (isOver || this.#isClosed) return;
+      isOver = true;
+      report();
+    };
+    const fail = (error: NodeJS.ErrnoException): void => {
+      const isProtocol = error.code === "EPROTO";
+      if (isProtocol) misunderstood();
+      const isReset = error.code === "ECONNRESET";
+      const isUnknown = isKeyUnknown(error);
+      const report = (): void => {
+        const told = isProtocol ? "it does not encrypt (--peer-encryption)" : error.message;
+        const reason = isUnknown ? OTHER_SECRET : told;
+        finish(() => events.failed(reason, isUnknown || isProtocol || isReset));
+      };
+      // An end that does not know the key closes the connection at once, and the reset may arrive
+      // before the reason.
+      if (isUnknown || (isReset && encryption !== undefined)) {
+        unknown();
+        this.#tellClaim(report);
+      } else report();
+    };
+    call.on("error", fail);
+    call.on("upgrade", (response, socket, head) => {
+      // The socket belongs to the stream now, so closing this connection must not affect it.
+      this.#request = undefined;
+      const stream = new SocketStream(socket, head);
+      if (this.#isClosed) stream.close();
+      else finish(() => events.upgraded(answerOf(response), stream));
+    });
+    call.on("response", (response) => {
+      response.on("error", fail);
+      if (response.headers[REFUSAL_HEADER] === ENCRYPTED_ONLY) misunderstood();
+      response.on("end", () => finish(() => events.answered(answerOf(response))));
+      response.resume();
+    });
+    return {
+      write: (bytes, sent) => {
+        call.write(bytes, (error) => {
+          if (error === null || error === undefined) sent?.();
+        });
+      },
+      end: () => call.end(),
+    };
+  }
+
+  /**
+   * Sends the claim on a connection that fails in its handshake (bare-claim.ts). The caller of this
+   * connection is responsible for the timeout.
+   */
+  #tellClaim(done: () => void): void {
+    if (this.#isClosed) return;
+    const { address, lookup, claim } = this.#parts;
+    const socket = connect({ ...address, lookup, ...claimOptions(claim) });
+    this.#request = socket;
+    // However the handshake ends, nothing more is sent.
+    socket.on("error", () => socket.destroy());
+    socket.on("secureConnect", () => socket.destroy());
+    socket.on("close", done);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#request?.destroy();
+    this.#agent.destroy();
+  }
+}
+
+function answerOf(response: IncomingMessage): WireAnswer {
+  return { status: response.statusCode ?? 0, headers: response.headers };
+}

@@ -1,0 +1,265 @@
+/**
+ * Calls to other members. The caller asks for a challenge first, then sends the call with a proof.
+ * It accepts an answer only with a proof, and only from the member that it called.
+ */
+import { randomUUID } from "node:crypto";
+import type { Clock, Member } from "../../../../raft/index.ts";
+import { NOT_FROM_A_PAGE } from "../inbound/pages.ts";
+import type { BareClaim } from "../security/bare-claim.ts";
+import { CHALLENGE_LIFETIME_MS } from "../security/challenges.ts";
+import {
+  CallProof,
+  CHALLENGE_HEADER,
+  FROM_HEADER,
+  formatVersions,
+  handshakeHeaders,
+  type LocalPeer,
+  PROTOCOL_VERSIONS,
+  type ProvenRefusal,
+  readAnswer,
+  VERSIONS_HEADER,
+} from "../security/handshake.ts";
+import { REFUSAL_HEADER } from "../security/refusal-header.ts";
+import { SealedBody, type SessionKeys } from "../security/seal.ts";
+import type { PeerInfo } from "../transport.ts";
+import type {
+  ByteStream,
+  CallLine,
+  Headers,
+  OutgoingBody,
+  ReceivedHeaders,
+  WireAnswer,
+  WireConnection,
+} from "../wire.ts";
+
+export const CHALLENGE_PATH = "/raft/challenge";
+/** Why a member refuses calls that prove another secret than its own. */
+export const OTHER_SECRET = "it has another peer secret (--peer-secret-file)";
+
+/**
+ * The same for a node that lost its disk. `raft-kv doctor` recognizes both texts and gives advice.
+ */
+export const OTHER_DISK = "the cluster knows it with another disk";
+
+export interface MemberCall extends CallLine {
+  readonly headers: Headers;
+}
+
+/** The member answered, and refused the call. */
+export interface CallRefusal {
+  readonly kind: "refused";
+  /** For the log. It is not proven, so nothing may depend on it. */
+  readonly reason: string;
+  /** The reason, when the member has proven it. */
+  readonly code: ProvenRefusal | undefined;
+}
+
+export type CallOutcome =
+  | {
+      readonly kind: "upgraded";
+      readonly info: PeerInfo;
+      readonly stream: ByteStream;
+      readonly keys: SessionKeys;
+    }
+  | {
+      readonly kind: "answered";
+      readonly info: PeerInfo;
+      /** All headers of the answer. Only those in `info` are proven. */
+      readonly headers: ReceivedHeaders;
+    }
+  | CallRefusal
+  /** The member did not answer. */
+  | { readonly kind: "failed"; readonly reason: string };
+
+/** The part of the handshake that changes while the process runs. */
+export interface CallerState {
+  isFresh(): boolean;
+  configurationIndex(): number;
+}
+
+export interface CallerOptions extends CallerState {
+  readonly self: LocalPeer;
+  readonly clock: Pick<Clock, "now">;
+  /** Undefined when the text is not an address. `claim` is for an end that knows no key of ours. */
+  connect(address: string, claim: BareClaim): WireConnection | undefined;
+}
+
+export class PeerCaller {
+  readonly #options: CallerOptions;
+  /** By member, the position of the secret to use next. */
+  readonly #secrets = new Map<number, number>();
+
+  constructor(options: CallerOptions) {
+    this.#options = options;
+  }
+
+  get id(): number {
+    return this.#options.self.id;
+  }
+
+  /** Undefined when the member's address is invalid. The first call connects. */
+  open(member: Member): Conversation | undefined {
+    const { clusterId, id: from } = this.#options.self;
+    const claim = { clusterId, from, to: member.id };
+    const connection = this.#options.connect(member.peerAddress, claim);
+    if (connection === undefined) return undefined;
+    return new Conversation(this, member, connection, this.#options.clock);
+  }
+
+  proofFor(member: Member, call: MemberCall, challenge: string): [CallProof, Headers] {
+    const { self } = this.#options;
+    const headers = handshakeHeaders({
+      clusterId: self.clusterId,
+      from: self.id,
+      fromIncarnation: self.incarnation,
+      fromAddress: self.peerAddress,
+      configurationIndex: this.#options.configurationIndex(),
+      fresh: this.#options.isFresh(),
+      to: member.id,
+      toIncarnation: member.incarnation,
+      challenge,
+      nonce: randomUUID(),
+    });
+    const turn = this.#secrets.get(member.id) ?? 0;
+    const secret = self.secrets[turn % self.secrets.length] ?? "";
+    const proof = new CallProof(secret, call, headers);
+    return [proof, { ...NOT_FROM_A_PAGE, ...call.headers, ...proof.proven(headers) }];
+  }
+
+  /** While the secret is being replaced, the member may know only the other one. */
+  useNextSecret(member: Member): void {
+    this.#secrets.set(member.id, (this.#secrets.get(member.id) ?? 0) + 1);
+  }
+}
+
+/** Calls to one member over one connection, one at a time. */
+export class Conversation {
+  readonly #caller: PeerCaller;
+  readonly #member: Member;
+  readonly #connection: WireConnection;
+  readonly #clock: Pick<Clock, "now">;
+  /** The challenge that came with the previous answer. */
+  #challenge: { readonly text: string; readonly untilMs: number } | undefined;
+
+  constructor(
+    caller: PeerCaller,
+    member: Member,
+    connection: WireConnection,
+    clock: Pick<Clock, "now">,
+  ) {
+    this.#caller = caller;
+    this.#member = member;
+    this.#connection = connection;
+    this.#clock = clock;
+  }
+
+  /** Calls `opened` when the challenge is there: the caller writes the body of a POST then. */
+  call(
+    call: MemberCall,
+    opened: (body: OutgoingBody) => void,
+    done: (outcome: CallOutcome) => void,
+  ): void {
+    const known = this.#challenge;
+    this.#challenge = undefined;
+    if (known !== undefined && known.untilMs > this.#clock.now()) {
+      this.#prove(call, known.text, opened, done);
+      return;
+    }
+    const headers = {
+      ...NOT_FROM_A_PAGE,
+      [VERSIONS_HEADER]: formatVersions(PROTOCOL_VERSIONS),
+      [FROM_HEADER]: String(this.#caller.id),
+    };
+    const question = { method: "GET", path: CHALLENGE_PATH, headers } as const;
+    const asked = this.#connection.request(question, {
+      answered: (answer) => {
+        const challenge = answer.headers[CHALLENGE_HEADER];
+        if (typeof challenge === "string") this.#prove(call, challenge, opened, done);
+        else done(refused(reasonOf(answer)));
+      },
+      upgraded: (_answer, stream) => {
+        stream.close();
+        done(refused("an upgrade nobody asked for"));
+      },
+      failed: (reason, isThere) => done(isThere ? refused(reason) : { kind: "failed", reason }),
+    });
+    asked.end();
+  }
+
+  /** Ends the present call without calling `done`. */
+  close(): void {
+    this.#connection.close();
+  }
+
+  #prove(
+    call: MemberCall,
+    challenge: string,
+    opened: (body: OutgoingBody) => void,
+    done: (outcome: CallOutcome) => void,
+  ): void {
+    const [proof, headers] = this.#caller.proofFor(this.#member, call, challenge);
+    const { method, path } = call;
+    const body = this.#connection.request(
+      { method, path, headers },
+      {
+        answered: (answer) => done(this.#judge(answer, proof)),
+        upgraded: (answer, stream) => {
+          const outcome = this.#judge(answer, proof);
+          if (outcome.kind !== "answered") stream.close();
+          done(
+            outcome.kind === "answered"
+              ? { kind: "upgraded", info: outcome.info, stream, keys: proof.keys }
+              : outcome,
+          );
+        },
+        failed: (reason, isThere) => done(isThere ? refused(reason) : { kind: "failed", reason }),
+      },
+    );
+    if (method === "GET") body.end();
+    opened(method === "GET" ? body : new SealedBody(body, proof.keys.fromCaller));
+  }
+
+  #judge(answer: WireAnswer, proof: CallProof): CallOutcome {
+    const told = proof.isAnswerProven(answer.headers) ? readAnswer(answer.headers) : undefined;
+    if (told === undefined) {
+      if (answer.headers[REFUSAL_HEADER] === "WRONG_SECRET")
+        this.#caller.useNextSecret(this.#member);
+      return refused(reasonOf(answer));
+    }
+    const { info, refusal } = told;
+    const { id, incarnation } = this.#member;
+    if (refusal !== undefined) {
+      const isWiped = refusal === "WRONG_TARGET" && info.id === id;
+      return refused(isWiped ? OTHER_DISK : reasonOf(answer), refusal);
+    }
+    if (info.id !== id) return refused("the answer is not from that member");
+    if (incarnation !== 0 && info.incarnation !== incarnation) {
+      return refused("the member has another incarnation");
+    }
+    if (answer.status !== 101 && answer.status !== 204) return refused(reasonOf(answer));
+    const next = answer.headers[CHALLENGE_HEADER];
+    if (typeof next === "string") {
+      this.#challenge = { text: next, untilMs: this.#clock.now() + CHALLENGE_LIFETIME_MS / 2 };
+    }
+    return { kind: "answered", info, headers: answer.headers };
+  }
+}
+
+function refused(reason: string, code?: ProvenRefusal): CallOutcome {
+  return { kind: "refused", reason, code };
+}
+
+/** Why a member refused a call, in words for an operator. */
+function reasonOf({ status, headers }: WireAnswer): string {
+  if (headers["x-raft-version"] === "1") {
+    return "it runs raft-kv 0.1.0, which proves nothing: stop all nodes, then start this version on each";
+  }
+  const code = headers[REFUSAL_HEADER];
+  if (code === "NO_COMMON_VERSION") {
+    const own = formatVersions(PROTOCOL_VERSIONS);
+    return `it supports versions ${headers[VERSIONS_HEADER]} of the peer protocol, this node ${own}`;
+  }
+  if (code === "WRONG_SECRET") return OTHER_SECRET;
+  if (typeof code === "string") return `${status} ${code}`;
+  return `status ${status} without a proof: a proxy, or not a member`;
+}

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RECORD_PREFIX_BYTES, RecordSealer } from "../security/seal.ts";
+import type { ByteStream, StreamEvents } from "../wire.ts";
+import { keepAliveRecord, StreamCarrier } from "./stream-carrier.ts";
+
+const KEYS = { fromCaller: Buffer.alloc(32, 1), fromCallee: Buffer.alloc(32, 2) };
+/** The other end closes a connection on which nothing arrives for this many ticks. */
+const TICKS_OF_THE_OTHER_END = 10;
+
+/** The carrier on a connection whose other end answers as long as `isAlive`. */
+function connection() {
+  const answers = new RecordSealer(KEYS.fromCallee);
+  const seen = { keepAlives: 0, isAlive: true, lost: "" };
+  let events: StreamEvents | undefined;
+  const stream: ByteStream = {
+    queuedBytes: 0,
+    isClosed: false,
+    listen: (given) => {
+      events = given;
+    },
+    write: (record) => {
+      if (record.length !== keepAliveRecord().length) return;
+      seen.keepAlives += 1;
+      if (!seen.isAlive) return;
+      const answer = keepAliveRecord();
+      answers.seal(answer);
+      events?.data(answer);
+    },
+    close: () => {},
+  };
+  const carrier = new StreamCarrier(stream, KEYS, {
+    alive: () => {},
+    lost: (reason) => {
+      seen.lost = reason;
+    },
+  });
+  return { carrier, seen };
+}
+
+test("a connection that is used is asked at every tick", () => {
+  const { carrier, seen } = connection();
+  for (let tick = 0; tick < 20; tick += 1) {
+    carrier.send(Buffer.alloc(RECORD_PREFIX_BYTES + 100));
+    carrier.tick();
+  }
+  assert.equal(seen.keepAlives, 20);
+});
+
+test("an unused one is asked seldom, but before the other end gives it up", () => {
+  const { carrier, seen } = connection();
+  let longest = 0;
+  for (let tick = 0, silent = 0; tick < 40; tick += 1) {
+    const before = seen.keepAlives;
+    carrier.tick();
+    silent = seen.keepAlives === before ? silent + 1 : 0;
+    longest = Math.max(longest, silent);
+  }
+  assert.equal(seen.keepAlives, 10);
+  assert.ok(longest < TICKS_OF_THE_OTHER_END / 2, `${longest} ticks without a keep-alive`);
+});
+
+test("a peer that does not answer is given up as soon after a message as ever", () => {
+  const { carrier, seen } = connection();
+  for (let tick = 0; tick < 6; tick += 1) carrier.tick();
+  seen.isAlive = false;
+  carrier.send(Buffer.alloc(RECORD_PREFIX_BYTES + 100));
+  for (let tick = 0; tick < 4; tick += 1) carrier.tick();
+  assert.equal(seen.lost, "");
+  carrier.tick();
+  assert.equal(seen.lost, "keep-alives stay unanswered");
+});

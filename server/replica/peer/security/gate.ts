@@ -1,0 +1,136 @@
+/**
+ * The gate checks each call at the peer port before anything else happens. A refused call has no
+ * effect; in particular, no term is adopted from it. A caller that has not proven the cluster's
+ * secret learns only which versions of the protocol this node speaks.
+ */
+import type { Clock } from "../../../../raft/index.ts";
+import type { Caller, Claim } from "../transport.ts";
+import type { CallLine, Headers, ReceivedHeaders } from "../wire.ts";
+import type { BareClaim } from "./bare-claim.ts";
+import { Challenges } from "./challenges.ts";
+import {
+  answerHeaders,
+  type Calling,
+  CallProof,
+  CHALLENGE_HEADER,
+  callerOf,
+  commonVersion,
+  formatVersions,
+  type Handshake,
+  type LocalPeer,
+  type Membership,
+  PROTOCOL_VERSIONS,
+  type ProvenRefusal,
+  readHandshake,
+  type UnprovenRefusal,
+  VERSIONS_HEADER,
+} from "./handshake.ts";
+import type { SessionKeys } from "./seal.ts";
+
+export type GateCheck =
+  | {
+      readonly kind: "accepted";
+      readonly handshake: Handshake;
+      readonly keys: SessionKeys;
+      /** Headers for the answer, also when the call is refused later. */
+      readonly headers: Headers;
+    }
+  | {
+      readonly kind: "refused";
+      readonly status: 400 | 401 | 403 | 426;
+      readonly code: UnprovenRefusal | ProvenRefusal;
+      readonly headers: Headers;
+    };
+
+export interface GateOptions {
+  readonly self: LocalPeer;
+  readonly clock: Pick<Clock, "now">;
+  membership(caller: Caller): Membership;
+  isFresh(): boolean;
+  /** Called for refused calls under this node's id that expect another cluster or another disk. */
+  claimed(claim: Claim): void;
+}
+
+export class HandshakeGate {
+  readonly #options: GateOptions;
+  readonly #challenges: Challenges;
+
+  constructor(options: GateOptions) {
+    this.#options = options;
+    this.#challenges = new Challenges(options.clock);
+  }
+
+  /** Issues a challenge, to anybody. */
+  challenge(): Headers {
+    return { [CHALLENGE_HEADER]: this.#challenges.issue() };
+  }
+
+  check(line: CallLine, headers: ReceivedHeaders): GateCheck {
+    if (commonVersion(headers) === undefined) return refusedUnproven(426, "NO_COMMON_VERSION");
+    const handshake = readHandshake(headers);
+    if (handshake === undefined) return refusedUnproven(400, "BAD_HANDSHAKE");
+    if (!this.#challenges.isOpen(handshake.challenge)) {
+      return refusedUnproven(401, "STALE_CHALLENGE");
+    }
+    const proof = this.#options.self.secrets
+      .map((secret) => new CallProof(secret, line, headers))
+      .find((candidate) => candidate.isProven(headers));
+    if (proof === undefined) {
+      this.#hear(handshake, false);
+      return refusedUnproven(403, "WRONG_SECRET");
+    }
+    this.#challenges.use(handshake.challenge);
+    const refusal = this.#refusalOf(handshake);
+    const answer = { ...this.#answer(proof, refusal), ...this.challenge() };
+    if (refusal !== undefined) {
+      this.#hear(handshake, true);
+      return { kind: "refused", status: 403, code: refusal, headers: answer };
+    }
+    return { kind: "accepted", handshake, keys: proof.keys, headers: answer };
+  }
+
+  /** Handles the claim of a caller at this address that failed in the TLS handshake. */
+  hear(claim: BareClaim, fromAddress: string): void {
+    const unsaid = { fromIncarnation: 0, toIncarnation: 0, configurationIndex: 0 };
+    this.#hear({ ...claim, ...unsaid, fromAddress }, false);
+  }
+
+  #hear(call: Calling, isProven: boolean): void {
+    const { self, claimed } = this.#options;
+    const { clusterId, from, to, toIncarnation: incarnation } = call;
+    if (to !== self.id || from === to) return;
+    const isMeant = clusterId === self.clusterId && [0, self.incarnation].includes(incarnation);
+    if (!isMeant) claimed({ clusterId, caller: callerOf(call), incarnation, isProven });
+  }
+
+  #refusalOf(handshake: Handshake): ProvenRefusal | undefined {
+    const { self, membership } = this.#options;
+    const { from, to, toIncarnation } = handshake;
+    if (handshake.clusterId !== self.clusterId) return "WRONG_CLUSTER";
+    const isTarget = to === self.id && (toIncarnation === 0 || toIncarnation === self.incarnation);
+    if (!isTarget || from === to) return "WRONG_TARGET";
+    switch (membership(callerOf(handshake))) {
+      case "member":
+      case "guest":
+        return undefined;
+      case "unknown":
+        return "UNKNOWN_MEMBER";
+      case "wrong-incarnation":
+        return "WRONG_INCARNATION";
+      case "of-another-cluster":
+        return "WRONG_CLUSTER";
+    }
+  }
+
+  #answer(proof: CallProof, refusal: ProvenRefusal | undefined): Headers {
+    const { self, isFresh } = this.#options;
+    const { id, incarnation, featureLevel } = self;
+    const info = { id, incarnation, featureLevel, fresh: isFresh() };
+    return proof.provenAnswer(answerHeaders({ info, refusal }));
+  }
+}
+
+function refusedUnproven(status: 400 | 401 | 403 | 426, code: UnprovenRefusal): GateCheck {
+  const headers = { [VERSIONS_HEADER]: formatVersions(PROTOCOL_VERSIONS) };
+  return { kind: "refused", status, code, headers };
+}

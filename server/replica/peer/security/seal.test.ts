@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "../../../../raft/index.ts";
+import { FrameReader } from "../encoding/frame-reader.ts";
+import { PeerProtocolError } from "../errors.ts";
+import {
+  BODY_TAG_BYTES,
+  openedBody,
+  RECORD_PREFIX_BYTES,
+  RecordOpener,
+  RecordSealer,
+  SealedBody,
+} from "./seal.ts";
+
+const KEY = Buffer.alloc(32, 7);
+
+function sealedRecords(contents: readonly string[], key = KEY): Buffer[] {
+  const sealer = new RecordSealer(key);
+  return contents.map((text) => {
+    const record = Buffer.concat([Buffer.alloc(RECORD_PREFIX_BYTES), Buffer.from(text)]);
+    sealer.seal(record);
+    return record;
+  });
+}
+
+/** Returns the accepted records before the stream is refused or ends. */
+function taken(stream: Buffer, cut = stream.length): string[] {
+  const reader = new FrameReader(new RecordOpener(KEY));
+  const contents: string[] = [];
+  try {
+    for (const chunk of [stream.subarray(0, cut), stream.subarray(cut)]) {
+      reader.push(Buffer.from(chunk));
+      for (let next = reader.next(); next !== undefined; next = reader.next()) {
+        contents.push(next.toString());
+      }
+    }
+  } catch (error) {
+    assert.ok(error instanceof PeerProtocolError, String(error));
+  }
+  return contents;
+}
+
+test("sealed records come out as they went in, however the stream is cut", () => {
+  const texts = ["one", "", "three".repeat(100)];
+  const stream = Buffer.concat(sealedRecords(texts));
+  for (let cut = 0; cut <= stream.length; cut += 1) assert.deepEqual(taken(stream, cut), texts);
+});
+
+test("a record that is repeated, left out, moved or sealed with another key is refused", () => {
+  const [one, two, three] = sealedRecords(["one", "two", "three"]);
+  const [forged] = sealedRecords(["one"], Buffer.alloc(32, 8));
+  assert.ok(one !== undefined && two !== undefined && three !== undefined && forged !== undefined);
+  assert.deepEqual(taken(Buffer.concat([one, one])), ["one"]);
+  assert.deepEqual(taken(Buffer.concat([one, three])), ["one"]);
+  assert.deepEqual(taken(Buffer.concat([two, one])), []);
+  assert.deepEqual(taken(forged), []);
+});
+
+test("no changed byte is ever accepted: 20,000 damaged streams", () => {
+  const seed = 991;
+  const random = new SeededRandom(seed);
+  const sound = Buffer.concat(sealedRecords(["x".repeat(40), "yyy"]));
+  for (let run = 0; run < 20_000; run += 1) {
+    const stream = Buffer.from(sound);
+    const at = random.below(stream.length);
+    stream[at] = (stream[at] ?? 0) ^ (1 + random.below(255));
+    const isFirstDamaged = at < RECORD_PREFIX_BYTES + 40;
+    const accepted = taken(stream, random.below(stream.length)).length;
+    assert.ok(accepted <= (isFirstDamaged ? 0 : 1), `seed ${seed}, run ${run}, byte ${at}`);
+  }
+});
+
+test("a body is whole only with the tag behind it", async () => {
+  const pieces: Buffer[] = [];
+  const body = new SealedBody(
+    { write: (bytes) => void pieces.push(Buffer.from(bytes)), end: () => undefined },
+    KEY,
+  );
+  body.write(Buffer.from("first, "));
+  body.write(Buffer.from("second"));
+  body.end();
+  const sealed = Buffer.concat(pieces);
+  assert.equal(sealed.length, "first, second".length + BODY_TAG_BYTES);
+  for (const chunkBytes of [1, 5, 32, 33, 100]) {
+    assert.equal(await opened(sealed, chunkBytes), "first, second", `chunks of ${chunkBytes}`);
+  }
+  for (const at of [0, 12, 13, sealed.length - 1]) {
+    const damaged = Buffer.from(sealed);
+    damaged[at] = (damaged[at] ?? 0) ^ 1;
+    await assert.rejects(opened(damaged, 10), PeerProtocolError, `byte ${at}`);
+  }
+  await assert.rejects(opened(sealed.subarray(0, -1), 10), PeerProtocolError);
+  await assert.rejects(opened(Buffer.alloc(0), 10), PeerProtocolError);
+});
+
+async function opened(body: Buffer, chunkBytes: number): Promise<string> {
+  async function* chunks(): AsyncGenerator<Buffer> {
+    for (let at = 0; at < body.length; at += chunkBytes) yield body.subarray(at, at + chunkBytes);
+  }
+  let text = "";
+  for await (const chunk of openedBody(chunks(), KEY)) text += chunk.toString();
+  return text;
+}

@@ -1,0 +1,178 @@
+/**
+ * Seals the data between two members with a key that only they know. Nobody on the network can
+ * change, remove, repeat or add anything unnoticed. Without encryption (encryption.ts), others can
+ * read it.
+ *
+ * A stream is a sequence of records, one for each write:
+ *
+ *     0        4          20
+ *     +--------+----------+-----------+
+ *     | length | tag      | contents  |
+ *     +--------+----------+-----------+
+ *
+ * The tag is a GMAC (AES-256-GCM that encrypts nothing) over the contents, which includes their
+ * length. Its nonce is the number of the record. A frame may continue in the next record.
+ *
+ * The body of a POST has a single tag at its end.
+ *
+ * - A GMAC is safe as long as no nonce is used twice with a key. So each call has its own keys
+ *   (handshake.ts), and seals either one body or numbered records.
+ */
+import { type CipherGCM, createCipheriv, timingSafeEqual } from "node:crypto";
+import type { Framing } from "../encoding/frame-reader.ts";
+import { PeerProtocolError } from "../errors.ts";
+import type { OutgoingBody } from "../wire.ts";
+
+const LENGTH_BYTES = 4;
+const TAG_BYTES = 16;
+export const RECORD_PREFIX_BYTES = LENGTH_BYTES + TAG_BYTES;
+/**
+ * The maximum size of a record's contents. Larger contents are split, so that neither end works on
+ * one record for long.
+ */
+export const RECORD_BYTES_MAX = 256 * 1024;
+export const BODY_TAG_BYTES = TAG_BYTES;
+/** The nonce: the number of a record, then zeros. It can be reused, because a cipher copies it. */
+const NONCE = Buffer.alloc(12);
+
+/** One key for each direction, so that nobody can send a record back to its author. */
+export interface SessionKeys {
+  readonly fromCaller: Buffer;
+  readonly fromCallee: Buffer;
+}
+
+/** Seals one direction of a stream. */
+export class RecordSealer {
+  readonly #key: Buffer;
+  #sealed = 0;
+
+  constructor(key: Buffer) {
+    this.#key = key;
+  }
+
+  /** Writes the prefix into the space at the start of `record`. */
+  seal(record: Buffer): void {
+    record.writeUInt32LE(record.length - RECORD_PREFIX_BYTES, 0);
+    tagOf(record, this.#key, this.#sealed).copy(record, LENGTH_BYTES);
+    this.#sealed += 1;
+  }
+
+  /** Copies contents of any size into as many records as necessary. */
+  *sealedCopies(contents: Buffer): Generator<Buffer, void, undefined> {
+    for (let start = 0; start < contents.length; start += RECORD_BYTES_MAX) {
+      const piece = contents.subarray(start, start + RECORD_BYTES_MAX);
+      const record = Buffer.allocUnsafe(RECORD_PREFIX_BYTES + piece.length);
+      piece.copy(record, RECORD_PREFIX_BYTES);
+      this.seal(record);
+      yield record;
+    }
+  }
+}
+
+/** Checks the records that the other end has sealed, in order, and returns their contents. */
+export class RecordOpener implements Framing {
+  readonly prefixBytes = RECORD_PREFIX_BYTES;
+  readonly bodyBytesMin = 0;
+  readonly bodyBytesMax = RECORD_BYTES_MAX;
+  readonly #key: Buffer;
+  #opened = 0;
+
+  constructor(key: Buffer) {
+    this.#key = key;
+  }
+
+  open(record: Buffer): Buffer {
+    const received = record.subarray(LENGTH_BYTES, RECORD_PREFIX_BYTES);
+    if (!timingSafeEqual(tagOf(record, this.#key, this.#opened), received)) {
+      throw new PeerProtocolError("a record does not match its seal");
+    }
+    this.#opened += 1;
+    return record.subarray(RECORD_PREFIX_BYTES);
+  }
+}
+
+function tagOf(record: Buffer, key: Buffer, number: number): Buffer {
+  return new Mac(key, number).add(record.subarray(RECORD_PREFIX_BYTES)).finish();
+}
+
+/** Computes the authentication code of data that may arrive in pieces. */
+class Mac {
+  readonly #cipher: CipherGCM;
+
+  constructor(key: Buffer, number: number) {
+    NONCE.writeUIntLE(number, 0, 6);
+    this.#cipher = createCipheriv("aes-256-gcm", key, NONCE);
+  }
+
+  add(bytes: Uint8Array): this {
+    this.#cipher.setAAD(bytes);
+    return this;
+  }
+
+  finish(): Buffer {
+    this.#cipher.final();
+    return this.#cipher.getAuthTag();
+  }
+}
+
+/** Passes on a body, followed by its tag. */
+export class SealedBody implements OutgoingBody {
+  readonly #body: OutgoingBody;
+  readonly #mac: Mac;
+
+  constructor(body: OutgoingBody, key: Buffer) {
+    this.#body = body;
+    this.#mac = new Mac(key, 0);
+  }
+
+  write(bytes: Uint8Array, sent?: () => void): void {
+    this.#mac.add(bytes);
+    this.#body.write(bytes, sent);
+  }
+
+  end(): void {
+    this.#body.write(this.#mac.finish());
+    this.#body.end();
+  }
+}
+
+/** Separates a sealed body from its tag, however it was split into chunks. */
+export class BodyOpener {
+  readonly #mac: Mac;
+  /** The last bytes so far, which may be the tag. */
+  #held: Buffer = Buffer.alloc(0);
+
+  constructor(key: Buffer) {
+    this.#mac = new Mac(key, 0);
+  }
+
+  /** Returns the bytes that cannot be the tag. They may be used only after `end` has returned. */
+  push(chunk: Buffer): Buffer {
+    const known = this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk]);
+    const contents = known.subarray(0, Math.max(0, known.length - BODY_TAG_BYTES));
+    this.#held = known.subarray(contents.length);
+    this.#mac.add(contents);
+    return contents;
+  }
+
+  /** Throws unless the tag is right. */
+  end(): void {
+    const { length } = this.#held;
+    if (length !== BODY_TAG_BYTES || !timingSafeEqual(this.#held, this.#mac.finish())) {
+      throw new PeerProtocolError("a body does not match its seal");
+    }
+  }
+}
+
+/** Yields the contents of a sealed body as they arrive. Throws at the end if the tag is wrong. */
+export async function* openedBody(
+  chunks: AsyncIterable<Buffer>,
+  key: Buffer,
+): AsyncGenerator<Buffer, void, undefined> {
+  const opener = new BodyOpener(key);
+  for await (const chunk of chunks) {
+    const contents = opener.push(chunk);
+    if (contents.length > 0) yield contents;
+  }
+  opener.end();
+}
