@@ -106,9 +106,9 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "LREM on a very long list is refused after it has removed items",
     edits: [
       {
-        file: "server/api/resp/write-run.ts",
-        find: "if (results.length === 1) whenTooLong?.();",
-        replace: "if (results.length === 1 && first?.kind === 'write') first.isOver?.(results[0]);",
+        file: "server/api/resp/commands/remove-equal.ts",
+        find: 'COMMAND_LIMITS.comparedMax) return "refused";',
+        replace: 'COMMAND_LIMITS.comparedMax) return "removing";',
       },
     ],
     finders: [EXAMPLES],

@@ -262,5 +262,6 @@ function readsOf(key: string, type: string): readonly Words[] {
       ...["g", "h"].map((group) => ["XPENDING", key, group, "-", "+", "1000"]),
     ],
   };
-  return byType[type] ?? [["TYPE", key]];
+  // The value "-1" is parsed like a missing one, so the type is always compared.
+  return [["TYPE", key], ...(byType[type] ?? [])];
 }
