@@ -147,7 +147,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
         replace: "const isLast = end >= all.length;",
       },
     ],
-    finders: [EXAMPLES],
+    finders: [testFile("server/api/resp/commands/scan-elements.test.ts")],
   },
   {
     number: 182,

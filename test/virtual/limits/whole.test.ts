@@ -190,47 +190,6 @@ for (const [fill, command] of IN_PARTS) {
   });
 }
 
-for (const [scan, add] of [
-  ["HSCAN", (name: string) => ["HSET", "k", name, "v"]],
-  ["SSCAN", (name: string) => ["SADD", "k", name]],
-  ["ZSCAN", (name: string) => ["ZADD", "k", "1", name]],
-] as const) {
-  test(`${scan} returns every element if each call goes to another node`, (context) => {
-    const cluster = clusterWith(context, { answerBytesMax: 300 });
-    const names = Array.from({ length: 40 }, (_, at) => `name ${10 + at}`);
-    cluster.askAll(cluster.leader, names.map(add));
-    const seen: string[] = [];
-    let [cursor, calls] = ["0", 0];
-    do {
-      const [, next, page = []] = cluster.ask(cluster.node(1 + (calls % 3)), [scan, "k", cursor]);
-      cursor = String(next).slice(1);
-      seen.push(...[...page].map(String).filter((word) => word.startsWith("$name")));
-      calls += 1;
-      assert.ok(calls < 200, "the scan ends");
-    } while (cursor !== "0");
-    assert.deepEqual(
-      seen,
-      names.map((name) => `$${name}`),
-    );
-  });
-}
-
-test("a scan whose cursor stands for a deleted element begins again at another node", (context) => {
-  const cluster = clusterWith(context, { answerBytesMax: 300 });
-  const [one, other] = [cluster.leader, cluster.follower];
-  cluster.ask(one, ["SADD", "k", ..."abcdefghijklmnop"]);
-  const [, first, page = []] = cluster.ask(one, ["SSCAN", "k", "0"]);
-  const deleted = String(page.at(-1));
-  cluster.ask(one, ["SREM", "k", deleted.slice(1)]);
-  const seen = new Set([...page]);
-  for (let cursor = String(first); cursor !== "$0"; ) {
-    const [, next, more = []] = cluster.ask(other, ["SSCAN", "k", cursor.slice(1)]);
-    cursor = String(next);
-    for (const name of more) seen.add(name);
-  }
-  assert.deepEqual(seen, new Set(["*", ...[..."abcdefghijklmnop"].map((name) => `$${name}`)]));
-});
-
 for (const read of ["'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'get', 'k'"]) {
   test(`a leader that is cut off does not answer a script with ${read}`, (context) => {
     const cluster = clusterWith(context);

@@ -1,0 +1,65 @@
+/** HSCAN, SSCAN and ZSCAN that go on at other nodes, in collections of many replies' size. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { COLLECTIONS_LEVEL, type CollectionKind } from "../../../kv/index.ts";
+import { setCommandLimits } from "../../../kv/testing/limits.ts";
+import { answerAsked, evaluate } from "../found.ts";
+import { Reply } from "../reply.ts";
+import { Talker } from "../testing/talker.ts";
+import { scanElements } from "./scan-elements.ts";
+
+const NAMES = Array.from({ length: 40 }, (_, at) => `name${10 + at}`);
+const ADDING = {
+  hash: ["HSET", "k", ...NAMES.flatMap((name) => [name, "v"])],
+  set: ["SADD", "k", ...NAMES],
+  "sorted-set": ["ZADD", "k", ...NAMES.flatMap((name) => ["1", name])],
+} as const;
+
+/** Returns three nodes with the same data, each of which remembers only its own cursors. */
+async function nodesWith(context: TestContext, of: CollectionKind & keyof typeof ADDING) {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  await talker.command(...ADDING[of]);
+  setCommandLimits({ answerBytesMax: 300 });
+  context.after(() => setCommandLimits());
+  const commands = [1, 2, 3].map(() => scanElements(of, ({ name }) => [name]));
+  const scan = (node: number, cursor: string) => {
+    const action = commands[node]?.(["k", cursor]);
+    assert(action?.kind === "ask");
+    const reply = new Reply();
+    answerAsked(action, evaluate(talker.gateway.reader, action.operations), reply);
+    const [, , next = "", ...lines] = reply.take().split("\r\n");
+    return { next, names: lines.filter((line) => line.startsWith("name")) };
+  };
+  const scanFrom = (first: string, nodeOf: (call: number) => number): readonly string[] => {
+    const seen: string[] = [];
+    for (let [cursor, call] = [first, 0]; call === 0 || cursor !== "0"; call += 1) {
+      assert.ok(call < 200, "the scan ends");
+      const { next, names } = scan(nodeOf(call), cursor);
+      seen.push(...names);
+      cursor = next;
+    }
+    return seen;
+  };
+  return { talker, scan, scanFrom };
+}
+
+for (const of of ["hash", "set", "sorted-set"] as const) {
+  test(`a scan of a ${of} returns each element once, at whichever nodes`, async (context) => {
+    for (const nodeOf of [(call: number) => call % 3, (call: number) => (call < 4 ? 0 : 1)]) {
+      const { scanFrom } = await nodesWith(context, of);
+      assert.deepEqual(scanFrom("0", nodeOf), NAMES);
+    }
+  });
+}
+
+test("a scan begins again at another node if the element of its cursor is gone", async (context) => {
+  const { talker, scan, scanFrom } = await nodesWith(context, "set");
+  const { next, names } = scan(0, "0");
+  const gone = names.at(-1) ?? "";
+  await talker.command("SREM", "k", gone);
+  assert.deepEqual(
+    scanFrom(next, () => 1),
+    NAMES.filter((name) => name !== gone),
+  );
+});
