@@ -15,30 +15,27 @@ import type { WatchOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import type { WatchEvent } from "./watch-message.ts";
-import type { Progress } from "./watch-progress.ts";
+import { Progress, unknownRevisionError } from "./watch-progress.ts";
 
 export async function* watch(
   caller: ClusterCaller,
   options: WatchOptions,
 ): AsyncGenerator<WatchEvent, void, undefined> {
   WATCH.check(options);
-  // Loaded once there is an answer, so that the first request does not wait for it.
-  const load = () => import("./watch-progress.ts");
-  let progress: Progress | undefined;
-  const from = () => (progress === undefined ? options.from : progress.revision);
+  const progress = new Progress(options);
+  const path = (): string => pathOf(options, progress.revision);
   const ending = new AbortController();
   const ignore = [options.signal, caller.closing].map((signal) =>
     onAbort(signal, () => ending.abort(signal?.reason)),
   );
   try {
-    for await (const reader of caller.streams(() => pathOf(options, from()), ending.signal)) {
-      progress ??= new (await load()).Progress(options);
+    for await (const reader of caller.streams(path, ending.signal)) {
       yield* progress.read(reader, caller.clock, ending.signal);
     }
   } catch (error) {
     if (caller.closing.aborted) throw new ClientClosedError();
     const isUnknown = error instanceof RefusedError && error.code === "UNKNOWN_REVISION";
-    throw isUnknown ? (await load()).unknownRevisionError(from()) : error;
+    throw isUnknown ? unknownRevisionError(progress.revision) : error;
   } finally {
     for (const each of ignore) each();
   }

@@ -65,6 +65,3 @@ export class FakeClock implements ClientClock {
     return true;
   }
 }
-
-// Loading a module takes real time, for which `settle` does not wait.
-await import("../calls/watch-progress.ts");
