@@ -62,7 +62,7 @@ import {
 } from "./transaction/growth.ts";
 
 /** The newest feature level that this build supports (docs/design/kv.md). */
-export const FEATURE_LEVEL_MAX = 5;
+export const FEATURE_LEVEL_MAX = 6;
 
 const MALFORMED: KvResult = { kind: "malformed" };
 const NO_TOKEN: KvResult = { kind: "refused", reason: "no-token", at: 0 };

@@ -23,7 +23,7 @@ const KINDS = new CaseTable(
  * The flag that a command has in its header if it contains an operation of this feature level. So a
  * leader sees without decoding it whether all members can read it.
  */
-export const LEVEL_FLAGS = { 3: 0, 5: 32 } as const;
+export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64 } as const;
 
 export function levelFlagOf(operation: Operation<Bytes>): number {
   // A release without collections would ignore this field.

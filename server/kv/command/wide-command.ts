@@ -10,6 +10,7 @@
  *        8   lock: name length 2, name, token 8
  *        16  request key: length 1, key, source 4, milliseconds to remember the answer 4
  *        32  nothing: some operation is of feature level 5 (`LEVEL_FLAGS`)
+ *        64  nothing: the same for level 6
  *        then the body of its kind (`BODIES`)
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while

@@ -4,12 +4,7 @@
  */
 import type { Entry, Member } from "../../../../raft/index.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import {
-  type Clocks,
-  COLLECTIONS_LEVEL,
-  type KvResult,
-  KvStateMachine,
-} from "../../../kv/index.ts";
+import { type Clocks, type KvResult, KvStateMachine } from "../../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../gateway.ts";
@@ -37,7 +32,7 @@ function clocksOf(gateway: { readonly clocks: Clocks }): Clocks {
 }
 
 export class FakeGateway implements NodeGateway {
-  readonly machine = new KvStateMachine(undefined, COLLECTIONS_LEVEL);
+  readonly machine = new KvStateMachine();
   readonly reader = this.machine.reader;
   /** The times at which all commands are applied. */
   clocks = { clusterTime: 1_000, wallTimeMs: 1_700_000_000_000 };

@@ -1,7 +1,6 @@
 /** A client with one connection, without a socket, and with a gateway that has no cluster. */
 
 import type { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
 import { Keyring } from "../../access/keyring.ts";
 import { LongCalls } from "../../access/long-calls.ts";
 import { settingOr } from "../../access/settings.ts";
@@ -72,7 +71,7 @@ export class Talker {
           this.isPaused = false;
         },
       },
-      table: new CommandTable(() => gateway.reader.featureLevel, COLLECTIONS_LEVEL),
+      table: new CommandTable(() => gateway.reader.featureLevel),
       accounts: this.accounts,
       client: {
         id: 7,
