@@ -47,6 +47,15 @@ function change(decide: Decide<TokenRefusal>): Promise<void> {
   });
 }
 
+test("redis.acl_check_cmd tells a script the rights of its caller", async () => {
+  const client = new Talker(gateway);
+  await client.command("AUTH", shop);
+  const script = "return redis.acl_check_cmd('set', ARGV[1], 'a')";
+  assert.equal(await client.command("EVAL", script, "0", "shop:1"), ":1\r\n");
+  assert.equal(await client.command("EVAL", script, "0", "bank:1"), "$-1\r\n");
+  assert.equal(await client.command("EXISTS", "shop:1"), ":0\r\n");
+});
+
 test("without a token nothing is answered but greetings", async () => {
   const talker = new Talker(gateway);
   assert.equal(await talker.command("PING"), NO_AUTH);

@@ -25,10 +25,10 @@ import type { Waiting } from "./waiting.ts";
 const NO_AUTH = fail("NOAUTH Authentication required.");
 export const NO_KEYS_TEXT =
   "NOPERM this user has no permissions to access one of the keys used as arguments";
-const NO_KEYS = fail(NO_KEYS_TEXT);
-export const NO_CHANNEL_TEXT =
-  "NOPERM this user has no permissions to access one of the channels used as arguments";
-const NO_CHANNEL = fail(NO_CHANNEL_TEXT);
+export const NO_KEYS = fail(NO_KEYS_TEXT);
+export const NO_CHANNEL = fail(
+  "NOPERM this user has no permissions to access one of the channels used as arguments",
+);
 const NO_CLIENTS = fail("NOPERM this user has no permissions to run the 'client' command");
 const EVERYTHING: Need = { right: "read", start: "", end: undefined };
 /** Commands that identify the caller, or reset the connection. */

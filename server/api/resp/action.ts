@@ -183,6 +183,10 @@ export interface Call {
   readonly kind: "call";
   /** The scripts that clients of this node have sent. */
   readonly texts: ScriptTexts;
+  /** The script that came with this command, which SCRIPT FLUSH must not take from it. */
+  readonly sent: readonly ByteString[];
+  /** Later commands are examined only after this reply. */
+  readonly isLast?: boolean;
   /** The words of the command, with the script's hash instead of its text. */
   readonly words: readonly ByteString[];
 }
@@ -190,6 +194,7 @@ export interface Call {
 export interface CallTransaction {
   readonly kind: "call-transaction";
   readonly texts: ScriptTexts | undefined;
+  readonly sent: Call["sent"];
   readonly commands: readonly (readonly ByteString[])[];
   readonly watched: ReadonlyMap<ByteString, number>;
 }

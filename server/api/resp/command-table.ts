@@ -19,6 +19,7 @@ import { STRING_COMMANDS } from "./commands/strings.ts";
 import { SUBSCRIPTION_COMMANDS } from "./commands/subscriptions.ts";
 import { transactionCommands } from "./commands/transactions.ts";
 import { RESP_LIMITS } from "./limits.ts";
+import { ScriptTexts } from "./scripts/script-texts.ts";
 
 const SHOWN_WORDS_BYTES_MAX = 128;
 const STARTING =
@@ -41,6 +42,8 @@ export class CommandTable {
   readonly #known = new Map<string, Known>();
   readonly #featureLevel: () => number;
   readonly #levelMax: number;
+  /** The scripts that clients have sent. */
+  readonly scripts = new ScriptTexts();
   /** How often each command was called. */
   readonly counts = new Map<string, { count: number }>();
 
@@ -62,7 +65,7 @@ export class CommandTable {
       ...SUBSCRIPTION_COMMANDS,
       ...SENTINEL_COMMANDS,
       ...COLLECTION_COMMANDS,
-      ...scriptCommands(),
+      ...scriptCommands(this.scripts),
       ...serverCommands(() => this.#present),
     };
     for (const [name, command] of Object.entries(this.#commands)) {
@@ -146,6 +149,8 @@ export function badKeyOf(words: readonly ByteString[], command: Command): Action
   if ((end - first) / step >= RESP_LIMITS.keysPerCommandMax) {
     return beyondLimit(`ERR a command can have at most ${RESP_LIMITS.keysPerCommandMax} keys`);
   }
+  // A script need not use its KEYS as keys. Those that it uses are checked then.
+  if (command.group === "scripting") return undefined;
   for (let at = first; at <= end; at += step) {
     const refusal = refusalOfKey(words[at] ?? "");
     if (refusal !== undefined) return refusal;

@@ -347,7 +347,7 @@ export class Connection {
         way = wayOf(action);
       }
       run.push(action);
-      const isLast = action.kind === "now" && action.isLast === true;
+      const isLast = "isLast" in action && action.isLast === true;
       if (isAlone || isLast || this.#replies === "skip") return run;
     }
     return run;

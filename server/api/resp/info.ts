@@ -16,11 +16,21 @@ export interface ServerFacts {
 
 type Section = Readonly<Record<string, string | number>>;
 
+const SOFTWARE = { redis_version: REDIS_VERSION, server_name: "raft-kv", redis_mode: "standalone" };
 const ALL = new Set(["", "all", "default", "everything"]);
 
 /** `wanted` are names of sections in lower case; all sections if it is empty. */
 export function infoText(gateway: Gateway, facts: ServerFacts, wanted: readonly string[]): string {
-  const sections = Object.entries(sectionsOf(gateway, facts)).filter(
+  return textOf(sectionsOf(gateway, facts), wanted);
+}
+
+/** A script runs on the leader, whichever node was asked, so it learns what holds for all nodes. */
+export function scriptInfoText(wanted: readonly string[]): string {
+  return textOf({ server: SOFTWARE, replication: { role: "master" } }, wanted);
+}
+
+function textOf(all: Readonly<Record<string, Section>>, wanted: readonly string[]): string {
+  const sections = Object.entries(all).filter(
     ([name]) => wanted.length === 0 || wanted.some((one) => ALL.has(one) || one === name),
   );
   const texts = sections.map(([name, fields]) => {
@@ -50,10 +60,8 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
   const isLeader = status.role === "leader";
   return {
     server: {
-      redis_version: REDIS_VERSION,
-      server_name: "raft-kv",
+      ...SOFTWARE,
       raft_kv_version: facts.version,
-      redis_mode: "standalone",
       process_id: process.pid,
       run_id: runIdOf(status),
       uptime_in_seconds: Math.floor(status.uptimeMs / 1_000),

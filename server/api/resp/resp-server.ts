@@ -68,6 +68,7 @@ export class RespServer {
     this.#options = options;
     const { gateway, clock } = options;
     this.#table = new CommandTable(() => gateway.reader.featureLevel);
+    options.channels.others.onScriptFlush(() => this.#table.scripts.clear());
     const keyring = options.keyring ?? new Keyring(gateway);
     const longCalls = new LongCalls(keyring, clock);
     this.#waiting = new Waiting({ gateway, clock, others: options.channels.others });

@@ -23,6 +23,7 @@ export class TransactionState {
   #commands: (readonly ByteString[])[] = [];
   /** Set if it has scripts. */
   #scripts: ScriptTexts | undefined;
+  #sent: ByteString[] = [];
   /** One of its commands was refused when it arrived. */
   #isBroken = false;
   #bytes = 0;
@@ -37,6 +38,7 @@ export class TransactionState {
     this.#queued = undefined;
     this.#commands = [];
     this.#scripts = undefined;
+    this.#sent = [];
     this.#isBroken = false;
     this.#bytes = 0;
     this.#keys = 0;
@@ -68,6 +70,7 @@ export class TransactionState {
     }
     if (action.kind === "call") {
       this.#scripts = action.texts;
+      this.#sent.push(...action.sent);
       this.#commands.push(action.words);
       return QUEUED;
     }
@@ -90,7 +93,7 @@ export class TransactionState {
     const actions = this.#queued;
     if (actions === undefined) return fail("ERR EXEC without MULTI");
     const [isBroken, watched, commands] = [this.#isBroken, this.#watched, this.#commands];
-    const texts = this.#scripts;
+    const [texts, sent] = [this.#scripts, this.#sent];
     this.reset();
     if (isBroken) return ABORTED;
     // The leader has to execute the whole transaction if a command has no action here, or would
@@ -98,7 +101,7 @@ export class TransactionState {
     const has = (kind: Queueable["kind"]): boolean => actions.some((one) => one.kind === kind);
     return actions.length === commands.length && !(has("look") && has("write"))
       ? { kind: "exec", actions, watched }
-      : { kind: "call-transaction", texts, commands, watched };
+      : { kind: "call-transaction", texts, sent, commands, watched };
   }
 
   watch(keys: readonly ByteString[]): Action {

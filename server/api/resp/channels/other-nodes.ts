@@ -8,7 +8,7 @@
  * - A message that does not fit into the buffer for a node is lost. If that happens to a count, the
  *   node gets a new connection and all counts.
  *
- * The nodes also tell each other who waits for elements (waits.ts).
+ * The nodes also tell each other who waits for elements (waits.ts), and of SCRIPT FLUSH.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
@@ -55,6 +55,7 @@ export class OtherNodes implements AsideListener {
   readonly waits = new Waits();
   /** Returns those of this node. */
   ownWaits: () => readonly Wait[] = () => [];
+  readonly #flushListeners: (() => void)[] = [];
   #talk: AsideTalk | undefined;
   /** The number of the last question. */
   #asked = 0;
@@ -101,6 +102,17 @@ export class OtherNodes implements AsideListener {
     for (const [id, { state }] of this.#nodes) {
       if (state === "open") this.#tellWaits(id, begun, ended);
     }
+  }
+
+  /** `listener` is called when the leader, which may be this node, executes SCRIPT FLUSH. */
+  onScriptFlush(listener: () => void): void {
+    this.#flushListeners.push(listener);
+  }
+
+  /** A node that cannot be reached keeps its scripts. */
+  flushScripts(): void {
+    for (const listener of this.#flushListeners) listener();
+    for (const id of this.#nodes.keys()) this.#send(id, encodeTalk({ kind: "script-flush" }));
   }
 
   /** Calls `done` when the other nodes know everything that they were told. */
@@ -168,6 +180,9 @@ export class OtherNodes implements AsideListener {
       case "waits":
         this.waits.begin(id, talk.begun);
         this.waits.end(id, talk.ended);
+        return;
+      case "script-flush":
+        for (const listener of this.#flushListeners) listener();
         return;
       case undefined:
     }

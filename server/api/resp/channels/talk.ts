@@ -21,7 +21,8 @@ export type Talk =
   | { readonly kind: "question"; readonly number: number }
   /** Answers this question and all earlier ones. */
   | { readonly kind: "answer"; readonly number: number }
-  | { readonly kind: "waits"; readonly begun: readonly Wait[]; readonly ended: readonly number[] };
+  | { readonly kind: "waits"; readonly begun: readonly Wait[]; readonly ended: readonly number[] }
+  | { readonly kind: "script-flush" };
 
 export interface Count {
   readonly kind: NameKind;
@@ -31,7 +32,7 @@ export interface Count {
 
 /** The positions are part of the format. */
 const TALK_KINDS: readonly Talk["kind"][] = [
-  ...(["message", "counts", "question", "answer", "waits"] as const),
+  ...(["message", "counts", "question", "answer", "waits", "script-flush"] as const),
 ];
 /** Kind, number and length of a name. */
 const COUNT_BYTES_MIN = 9;
@@ -56,6 +57,8 @@ export function encodeTalk(talk: Talk): Uint8Array {
       writer.u8(NAME_KINDS.indexOf(talk.to));
       writer.latin1(talk.channel);
       writer.latin1(talk.text);
+      break;
+    case "script-flush":
       break;
     case "counts":
       writer.u32(talk.counts.length);
@@ -119,6 +122,8 @@ function readTalk(reader: ByteReader): Talk {
       for (let left = reader.count(ID_BYTES); left > 0; left -= 1) ended.push(reader.uint());
       return { kind, begun, ended };
     }
+    case "script-flush":
+      return { kind };
     default:
       return { kind, number: reader.uint() };
   }

@@ -1,8 +1,8 @@
 /** EVAL and similar commands. The leader executes them (scripts/script-host.ts). */
 import type { ByteString } from "../../../kv/index.ts";
-import { type Action, fail, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
+import { type Action, type Call, fail, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
 import { safeInteger } from "../numbers.ts";
-import { ScriptTexts } from "../scripts/script-texts.ts";
+import type { ScriptTexts } from "../scripts/script-texts.ts";
 import type { Commands } from "./command.ts";
 
 /** The same for a script by its text and by its hash. */
@@ -16,19 +16,20 @@ function evaluate(texts: ScriptTexts, name: "evalsha" | "evalsha_ro", isText: bo
       return fail("ERR Number of keys can't be greater than number of args");
     }
     const sha = isText ? texts.add(script) : script.toLowerCase();
-    return { kind: "call", texts, words: [name, sha, String(keyCount), ...rest] };
+    const sent = isText ? [script] : [];
+    return { kind: "call", texts, sent, words: [name, sha, String(keyCount), ...rest] };
   };
 }
 
 function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[]): Action {
   const name = what.toLowerCase();
   const wrong = fail(`ERR wrong number of arguments for 'script|${name}' command`);
-  const call = (...words: ByteString[]): Action => ({ kind: "call", texts, words });
+  const call = (...words: ByteString[]): Call => ({ kind: "call", texts, sent: [], words });
   switch (name) {
     case "load": {
       const [text] = rest;
       if (text === undefined || rest.length !== 1) return wrong;
-      return call("script", name, texts.add(text));
+      return { ...call("script", name, texts.add(text)), sent: [text] };
     }
     case "exists":
       return rest.length === 0 ? wrong : call("script", name, ...rest);
@@ -36,8 +37,7 @@ function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[])
       if (rest.length > 1 || !/^(?:a?sync)?$/iu.test(rest[0] ?? "")) {
         return fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
       }
-      texts.clear();
-      return call("script", name);
+      return { ...call("script", name), isLast: true };
     case "kill":
       return fail("NOTBUSY No scripts in execution right now.");
     case "debug":
@@ -51,8 +51,7 @@ const scripting = { group: "scripting", flags: ["noscript", "stale", "movablekey
 const evaluating = { ...scripting, keys: [3, -1, 1], keyCountAt: 2, arity: -3 } as const;
 const reading = { ...evaluating, flags: ["readonly", ...evaluating.flags] } as const;
 
-export function scriptCommands(): Commands {
-  const texts = new ScriptTexts();
+export function scriptCommands(texts: ScriptTexts): Commands {
   return {
     eval: {
       ...evaluating,

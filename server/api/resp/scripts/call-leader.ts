@@ -26,12 +26,13 @@ export function callLeader(
   const units = calls.map(unitOf);
   // A transaction without scripts has no texts.
   const texts = calls.find((call) => call.texts !== undefined)?.texts;
-  const scripts = textsFor(units, texts);
   const ask = (isLastTry: boolean): void => {
     const text = encodeCallText({
       protocol: reply.protocol,
       isLastTry,
-      scripts: isLastTry ? scripts : loadedBy(units, texts),
+      scripts: isLastTry
+        ? textsFor(calls, units, texts)
+        : calls.filter(isLoading).flatMap(({ sent }) => sent),
       units,
     });
     store.submit(encodeCall(text), true, (outcome) => {
@@ -50,20 +51,21 @@ function unitOf(action: Call | CallTransaction): Unit {
 }
 
 /** The scripts that the units name, as far as this node knows them. */
-function textsFor(units: readonly Unit[], texts: ScriptTexts | undefined): readonly ByteString[] {
+function textsFor(
+  calls: readonly (Call | CallTransaction)[],
+  units: readonly Unit[],
+  texts: ScriptTexts | undefined,
+): readonly ByteString[] {
   const shas = units.flatMap(({ commands }) =>
     commands.flatMap(([name = "", sha = ""]) => (name.startsWith("evalsha") ? [sha] : [])),
   );
-  return [...new Set(shas)].flatMap((sha) => texts?.find(sha) ?? []);
+  const known = [...new Set(shas)].flatMap((sha) => texts?.find(sha) ?? []);
+  return [...new Set([...calls.flatMap(({ sent }) => sent), ...known])];
 }
 
-/** The scripts of SCRIPT LOAD. */
-function loadedBy(units: readonly Unit[], texts: ScriptTexts | undefined): readonly ByteString[] {
-  return units.flatMap(({ commands }) =>
-    commands.flatMap(([name, what, sha = ""]) =>
-      name === "script" && what === "load" ? (texts?.find(sha) ?? []) : [],
-    ),
-  );
+/** Whether it has a SCRIPT LOAD, whose text the leader always needs. */
+function isLoading(call: Call | CallTransaction): boolean {
+  return unitOf(call).commands.some(([name, what]) => name === "script" && what === "load");
 }
 
 /** One text for each unit that was executed, or one error for all of them. */

@@ -16,12 +16,11 @@ import {
 } from "../../../kv/index.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
-import { mayDo, mayWrite, NO_CHANNEL_TEXT, NO_KEYS_TEXT } from "../accounts.ts";
+import { mayDo, mayWrite, NO_CHANNEL, NO_KEYS, NO_KEYS_TEXT } from "../accounts.ts";
 import {
   type Action,
   type Ask,
   type Derived,
-  fail,
   type LongSurroundings,
   type Take,
   TOO_MUCH_TO_READ,
@@ -44,7 +43,7 @@ const OUTSIDE: ReadonlySet<Command["group"]> = new Set([
   ...(["connection", "server", "transactions", "scripting"] as const),
 ]);
 const INSIDE: ReadonlySet<string> = new Set([
-  ...["ping", "echo", "select", "time", "memory", "dbsize", "flushall", "flushdb"],
+  ...["ping", "echo", "select", "time", "info", "memory", "dbsize", "flushall", "flushdb"],
 ]);
 /** They change something, although no key. */
 const PUBLISHING: ReadonlySet<string> = new Set(["publish", "spublish"]);
@@ -106,13 +105,23 @@ export class Dispatcher {
     return reply.take();
   }
 
+  /** Whether the caller has the rights for a command. Undefined if there is no such command. */
+  allows(words: readonly ByteString[]): boolean | undefined {
+    const command = this.#table.named(nameOf(words));
+    if (command === undefined) return undefined;
+    const options = { protocol: 2, isReadOnly: false, isScript: true } as const;
+    if (refusalOf(words, command, options) !== undefined) return false;
+    const action = this.#compile(words, command);
+    return action !== NO_KEYS && action !== NO_CHANNEL;
+  }
+
   #compile(words: readonly ByteString[], command: Command): Action {
     const action = command.compile(words.slice(1), this.#session);
     const caller = this.#caller;
     if (caller === EVERYBODY || caller.isAdmin) return action;
     const channels = command.group === "pubsub" ? channelNeeds(nameOf(words), words) : [];
-    if (!channels.every((need) => may(caller, need))) return fail(NO_CHANNEL_TEXT);
-    return mayDo(caller, action, words, command) ? action : fail(NO_KEYS_TEXT);
+    if (!channels.every((need) => may(caller, need))) return NO_CHANNEL;
+    return mayDo(caller, action, words, command) ? action : NO_KEYS;
   }
 
   #act(action: Action, reply: Reply): void {

@@ -15,7 +15,8 @@ function run(text: string, values: readonly string[] = []): string {
     return "+OK\r\n";
   };
   const isLate = (): boolean => ++looks > LOOKS_MAX;
-  const invocation = { keys: [], values, protocol: 2, log: () => {}, call, isLate } as const;
+  const surroundings = { log: () => {}, allows: () => true, call };
+  const invocation = { ...surroundings, keys: [], values, protocol: 2, isLate } as const;
   return interpreter.run({ sha: text, text }, invocation, STEPS_MAX).text;
 }
 

@@ -6,8 +6,9 @@ import type { ByteString } from "../../../kv/index.ts";
 import type { Protocol } from "../reply.ts";
 import { BIT_LIBRARY } from "./lua/bits.ts";
 import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
-import { CJSON_LIBRARY } from "./lua/cjson.ts";
+import { pushCjson } from "./lua/cjson.ts";
 import { FORMAT_FUNCTIONS } from "./lua/format.ts";
+import { DEFAULT_SETTINGS, type JsonSettings } from "./lua/json-settings.ts";
 import { type HostFunction, Lua, TYPE } from "./lua/lua.ts";
 import { Randomness } from "./lua/mathematics.ts";
 import { MESSAGE_PACK_LIBRARY } from "./lua/message-pack.ts";
@@ -38,7 +39,6 @@ export type Ended =
 
 const LIBRARIES = {
   bit: BIT_LIBRARY,
-  cjson: CJSON_LIBRARY,
   cmsgpack: MESSAGE_PACK_LIBRARY,
   struct: STRUCT_LIBRARY,
 } as const;
@@ -51,6 +51,7 @@ const BROKEN = "ERR the script ended with an error of the interpreter; nothing w
 interface Loaded {
   readonly lua: Lua;
   readonly redis: RedisLibrary;
+  readonly json: JsonSettings;
   readonly compiled: Map<string, number>;
   /** The table of the globals. */
   readonly globals: number;
@@ -147,12 +148,11 @@ function load(): Loaded {
   lua.pushTable();
   redis.push(lua);
   lua.setField(-2, "redis");
+  const json = { ...DEFAULT_SETTINGS };
+  pushCjson(lua, json);
+  lua.setField(-2, "cjson");
   for (const [name, library] of Object.entries(LIBRARIES)) {
     pushFunctions(lua, library);
-    if (name === "cjson") {
-      lua.pushNull();
-      lua.setField(-2, "null");
-    }
     lua.setField(-2, name);
   }
   lua.setField(-2, "libraries");
@@ -162,7 +162,7 @@ function load(): Loaded {
   const explain = lua.keep();
   const globals = lua.keep();
   lua.useGlobals();
-  return { lua, redis, compiled: new Map(), globals, explain };
+  return { lua, redis, json, compiled: new Map(), globals, explain };
 }
 
 function pushFunctions(lua: Lua, functions: Readonly<Record<string, HostFunction>>): void {
@@ -198,12 +198,13 @@ function compile({ lua, compiled }: Loaded, { sha, text }: Program): number | By
 }
 
 function call(
-  { lua, redis, globals, explain }: Loaded,
+  { lua, redis, json, globals, explain }: Loaded,
   sha: string,
   compiled: number,
   invocation: Invocation,
 ): Ended {
   redis.use(invocation);
+  Object.assign(json, DEFAULT_SETTINGS);
   lua.pushKept(globals);
   pushTexts(lua, invocation.keys);
   lua.setField(-2, "KEYS");

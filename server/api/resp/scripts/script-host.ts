@@ -72,6 +72,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     this.#limit = new WorkLimit(parts.workClock, UNIT_MS_MAX);
     this.#limitTogether = new WorkLimit(parts.workClock, TOGETHER_MS_MAX);
     this.#table = new CommandTable(() => parts.reader.featureLevel);
+    parts.channels.others.onScriptFlush(() => this.#scripts.clear());
   }
 
   isCall(command: Uint8Array): boolean {
@@ -176,6 +177,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       table: this.#table,
       interpreter: this.#interpreter,
       scripts: this.#scripts,
+      flushScripts: () => this.#parts.channels.others.flushScripts(),
       timeUs: this.#lastTimeUs,
       clusterTime: clocks.clusterTime,
     });

@@ -2,6 +2,7 @@
 import type { Clocks } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import { ChosenDatabase } from "../chosen-database.ts";
+import { scriptInfoText } from "../info.ts";
 import { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import type { Subscriptions } from "../subscriptions.ts";
@@ -30,7 +31,7 @@ export function scriptSession(
       replicas: 0,
       hasLeader: true,
       runId: "",
-      info: absent,
+      info: scriptInfoText,
       kill: absent,
     },
     get client() {

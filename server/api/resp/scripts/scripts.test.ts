@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
 import { Talker } from "../testing/talker.ts";
+import { cluster } from "../testing/wires.ts";
 
 function talker(): Talker {
   const made = new Talker();
@@ -26,6 +27,31 @@ test("a new script is known behind a transaction that the leader executes", asyn
   client.gateway.raiseLevel(COLLECTIONS_LEVEL);
   const pipeline = "MULTI\r\nSMOVE a b x\r\nEXEC\r\nEVAL 'return 7' 0\r\n";
   assert.equal(await client.say(pipeline), "+OK\r\n+QUEUED\r\n*1\r\n:0\r\n:7\r\n");
+});
+
+test("SCRIPT FLUSH makes every node forget its scripts", async () => {
+  const { one: leader, two, wires } = cluster();
+  leader.gateway.raiseLevel(3);
+  const follower = new Talker(leader.gateway, undefined, two.channels);
+  const sha = (await follower.command("SCRIPT", "LOAD", "return 7")).split("\r\n")[1] ?? "";
+  assert.equal(await leader.command("SCRIPT", "FLUSH"), "+OK\r\n");
+  wires.deliver();
+  assert.match(await follower.command("EVALSHA", sha, "0"), /^-NOSCRIPT/u);
+});
+
+test("SCRIPT FLUSH takes no script from an EVAL that is queued or pipelined", async () => {
+  const client = talker();
+  const pipeline = "EVAL 'return 1' 0\r\nSCRIPT FLUSH\r\nEVAL 'return 2' 0\r\n";
+  assert.equal(await client.say(pipeline), ":1\r\n+OK\r\n:2\r\n");
+  await client.say("MULTI\r\nEVAL 'return 3' 0\r\n");
+  await new Talker(client.gateway).command("SCRIPT", "FLUSH");
+  assert.equal(await client.command("EXEC"), "*1\r\n:3\r\n");
+});
+
+test("the settings of cjson end with their script", async () => {
+  const client = talker();
+  assert.equal(await client.command("EVAL", "return cjson.encode_max_depth(1)", "0"), ":1\r\n");
+  assert.equal(await client.command("EVAL", "return cjson.encode_max_depth()", "0"), ":1000\r\n");
 });
 
 test("what a script wrote before it failed stays", async () => {

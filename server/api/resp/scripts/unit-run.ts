@@ -22,6 +22,8 @@ interface UnitRunParts {
   readonly table: CommandTable;
   readonly interpreter: Interpreter;
   readonly scripts: ScriptTexts;
+  /** Makes all nodes forget their scripts. */
+  readonly flushScripts: () => void;
   readonly outbox: Outbox;
   readonly limit: WorkLimit;
   readonly log: (text: ByteString) => void;
@@ -128,6 +130,7 @@ export class UnitRun {
         protocol,
         log,
         isLate: () => limit.isFarOver,
+        allows: (words) => this.#dispatcher.allows(words),
         call: (words, version) =>
           words[0]?.toLowerCase() === "time" && words.length === 1
             ? timeReply(timeUs)
@@ -144,7 +147,7 @@ export class UnitRun {
     const { scripts, interpreter, limit } = this.#parts;
     const reply = new Reply();
     if (what === "flush") {
-      scripts.clear();
+      this.#parts.flushScripts();
       reply.ok();
     } else if (what === "exists") {
       reply.list(shas.length);

@@ -2,7 +2,7 @@
 /**
  * Records the replies of a redis-server to the commands of the transcripts:
  *
- *     server/api/resp/testing/record.ts
+ *     server/api/resp/testing/record.ts [NAME...]
  *
  * A new command in the transcript is a line without a reply. This needs `redis-server`, and prints
  * its version.
@@ -15,7 +15,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { encode } from "./talker.ts";
 
-const TRANSCRIPTS = ["redis", "collections", "streams"].map((name) =>
+const ALL = ["redis", "collections", "streams", "scripts"];
+const TRANSCRIPTS = (process.argv.length > 2 ? process.argv.slice(2) : ALL).map((name) =>
   fileURLToPath(new URL(`../testdata/${name}-7.0.15.txt`, import.meta.url)),
 );
 /** Redis answers much faster, so a reply is complete after this time without data. */

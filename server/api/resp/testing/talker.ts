@@ -51,6 +51,8 @@ export class Talker {
         ...{ gateway, clock, keyring, longCalls, workClock: gateway.workClock },
         waiting: new Waiting({ gateway, clock, others: this.channels.others }),
       });
+    const table = new CommandTable(() => gateway.reader.featureLevel);
+    this.channels.others.onScriptFlush(() => table.scripts.clear());
     this.connection = new Connection({
       port: {
         write: (text) => {
@@ -71,7 +73,7 @@ export class Talker {
           this.isPaused = false;
         },
       },
-      table: new CommandTable(() => gateway.reader.featureLevel),
+      table,
       accounts: this.accounts,
       client: {
         id: 7,

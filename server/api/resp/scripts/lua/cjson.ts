@@ -1,15 +1,19 @@
 /** The library `cjson`: https://github.com/mpx/lua-cjson, as Redis configures it. */
 import type { ByteString } from "../../../../kv/index.ts";
-import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
+import { argumentAt, textArgument } from "./arguments.ts";
 import { JsonParser } from "./json-parser.ts";
+import {
+  DEFAULT_SETTINGS,
+  DEPTH_MAX,
+  INT_MAX,
+  type JsonSettings,
+  settingFunctions,
+} from "./json-settings.ts";
 import { type HostFunction, type Lua, LuaError, TYPE } from "./lua.ts";
 import { numberText } from "./number-text.ts";
 
-const DEPTH_MAX = 1_000;
-/** A list with gaps is an error if more than this part of it is missing, and it is this long. */
-const [SPARSE_RATIO, SPARSE_SAFE] = [2, 10];
-const PLACE_MAX = 2 ** 31 - 1;
-const DIGITS = 14;
+/** What it costs to make the functions of `cjson.new`. */
+const STEPS_PER_LIBRARY = 2_000;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
@@ -39,38 +43,39 @@ function quoted(lua: Lua, text: ByteString): ByteString {
 }
 
 /** Returns the value on top as JSON, and leaves it there. */
-function encoded(lua: Lua, depth: number): ByteString {
+function encoded(lua: Lua, settings: JsonSettings, depth: number): ByteString {
   lua.reserve();
   lua.spendValue();
   switch (lua.typeAt(-1)) {
     case TYPE.string:
       return quoted(lua, lua.textAt(-1));
-    case TYPE.number: {
-      const value = lua.numberAt(-1);
-      if (!Number.isFinite(value)) {
-        throw new LuaError("Cannot serialise number: must not be NaN or Inf");
-      }
-      return numberText(value, DIGITS);
-    }
+    case TYPE.number:
+      return number(lua.numberAt(-1), settings);
     case TYPE.boolean:
       return lua.booleanAt(-1) ? "true" : "false";
     case TYPE.nil:
     case TYPE.light:
       return "null";
     case TYPE.table: {
-      if (depth >= DEPTH_MAX) {
-        throw new LuaError(`Cannot serialise, excessive depth (${depth + 1})`);
+      if (depth >= Math.min(settings.encodeDepthMax, DEPTH_MAX)) {
+        throw new LuaError(`Cannot serialise, excessive nesting (${depth + 1})`);
       }
-      const length = listLength(lua);
-      return length > 0 ? list(lua, length, depth + 1) : object(lua, depth + 1);
+      const length = listLength(lua, settings);
+      return length > 0 ? list(lua, settings, length, depth + 1) : object(lua, settings, depth + 1);
     }
     default:
       throw new LuaError(`Cannot serialise ${lua.typeNameAt(-1)}: type not supported`);
   }
 }
 
+function number(value: number, { encodesInvalid, digits }: JsonSettings): ByteString {
+  if (Number.isFinite(value) || encodesInvalid === "on") return numberText(value, digits);
+  if (encodesInvalid === "null") return "null";
+  throw new LuaError("Cannot serialise number: must not be NaN or Inf");
+}
+
 /** Returns the length of the list on top; 0 for anything that is an object. */
-function listLength(lua: Lua): number {
+function listLength(lua: Lua, { sparseRatio, sparseSafe, convertsSparse }: JsonSettings): number {
   let [longest, count] = [0, 0];
   lua.pushNil();
   while (lua.next(-2)) {
@@ -80,79 +85,73 @@ function listLength(lua: Lua): number {
       lua.cut(-2);
       return 0;
     }
-    if (key <= PLACE_MAX) longest = Math.max(longest, key);
+    if (key <= INT_MAX) longest = Math.max(longest, key);
     count += 1;
   }
-  if (longest > count * SPARSE_RATIO && longest > SPARSE_SAFE) {
-    throw new LuaError("Cannot serialise table: excessively sparse array");
-  }
-  return longest;
+  if (sparseRatio === 0 || longest <= count * sparseRatio || longest <= sparseSafe) return longest;
+  if (convertsSparse === "on") return 0;
+  throw new LuaError("Cannot serialise table: excessively sparse array");
 }
 
-function list(lua: Lua, length: number, depth: number): ByteString {
+function list(lua: Lua, settings: JsonSettings, length: number, depth: number): ByteString {
   let text = "[";
   for (let place = 1; place <= length; place += 1) {
     if (place > 1) text += ",";
     lua.pushItem(-1, place);
-    text += encoded(lua, depth);
+    text += encoded(lua, settings, depth);
     lua.cut(-2);
   }
   lua.budget.spendBytes(text.length);
   return `${text}]`;
 }
 
-function object(lua: Lua, depth: number): ByteString {
+function object(lua: Lua, settings: JsonSettings, depth: number): ByteString {
   let text = "{";
   lua.pushNil();
   while (lua.next(-2)) {
     if (text.length > 1) text += ",";
     const type = lua.typeAt(-2);
-    if (type === TYPE.number) text += `"${numberText(lua.numberAt(-2), DIGITS)}":`;
+    if (type === TYPE.number) text += `"${number(lua.numberAt(-2), settings)}":`;
     else if (type === TYPE.string) text += `${quoted(lua, lua.textAt(-2))}:`;
     else throw new LuaError("Cannot serialise table: table key must be a number or string");
-    text += encoded(lua, depth);
+    text += encoded(lua, settings, depth);
     lua.cut(-2);
   }
   lua.budget.spendBytes(text.length);
   return `${text}}`;
 }
 
-/** Settings change nothing: they would outlive the script. They return what is in use. */
-function setting(...values: readonly (number | boolean)[]): HostFunction {
-  return (lua) => {
-    for (const value of values) {
-      if (typeof value === "number") lua.pushNumber(value);
-      else lua.pushBoolean(value);
-    }
-    return values.length;
+/** Pushes a table of the library, whose functions share the settings. */
+export function pushCjson(
+  lua: Lua,
+  settings: JsonSettings,
+  pushFunction = (work: HostFunction): void => lua.pushFunction(work),
+): void {
+  const functions: Readonly<Record<string, HostFunction>> = {
+    ...settingFunctions(settings),
+    encode: () => {
+      if (lua.top !== 1) argumentAt(1, "encode", "expected 1 argument");
+      lua.pushText(encoded(lua, settings, 0));
+      return 1;
+    },
+    decode: () => {
+      if (lua.top !== 1) argumentAt(1, "decode", "expected 1 argument");
+      const text = textArgument(lua, 1, "decode");
+      lua.spendBytes(text.length * 16);
+      new JsonParser(lua, text, settings).push();
+      return 1;
+    },
+    new: () => {
+      lua.spend(STEPS_PER_LIBRARY);
+      pushCjson(lua, { ...DEFAULT_SETTINGS }, (work) => lua.pushOneTimeFunction(work));
+      return 1;
+    },
   };
+  lua.pushTable();
+  for (const [name, work] of Object.entries(functions)) {
+    pushFunction(work);
+    lua.setField(-2, name);
+  }
+  lua.pushNull();
+  lua.setField(-2, "null");
 }
-
-export const CJSON_LIBRARY: Readonly<Record<string, HostFunction>> = {
-  encode: (lua) => {
-    if (lua.top !== 1) argumentAt(1, "encode", "expected 1 argument");
-    lua.pushText(encoded(lua, 0));
-    return 1;
-  },
-  decode: (lua) => {
-    if (lua.top !== 1) argumentAt(1, "decode", "expected 1 argument");
-    const text = textArgument(lua, 1, "decode");
-    lua.spendBytes(text.length * 16);
-    new JsonParser(lua, text).push();
-    return 1;
-  },
-  encode_sparse_array: setting(false, SPARSE_RATIO, SPARSE_SAFE),
-  encode_max_depth: setting(DEPTH_MAX),
-  decode_max_depth: setting(DEPTH_MAX),
-  encode_number_precision: (lua) => {
-    const digits = lua.top === 0 ? DIGITS : numberArgument(lua, 1, "encode_number_precision");
-    if (digits < 1 || digits > DIGITS) {
-      argumentAt(1, "encode_number_precision", `expected integer between 1 and ${DIGITS}`);
-    }
-    lua.pushNumber(DIGITS);
-    return 1;
-  },
-  encode_keep_buffer: setting(true),
-  encode_invalid_numbers: setting(false),
-  decode_invalid_numbers: setting(true),
-};

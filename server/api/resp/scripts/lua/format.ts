@@ -5,7 +5,7 @@
 import type { ByteString } from "../../../../kv/index.ts";
 import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
 import { type Lua, LuaError, TYPE } from "./lua.ts";
-import { numberText } from "./number-text.ts";
+import { exponentText, fixedText, numberText, scientific } from "./number-text.ts";
 import { replaced } from "./replacing.ts";
 
 const DIRECTIVE = /%([-+ #0]*)(\d*)(?:\.(\d*))?([\s\S]?)/gu;
@@ -133,18 +133,10 @@ function fraction(value: number, directive: Directive): string {
 
 function fractionDigits(size: number, kind: string, precision: number, flags: string): string {
   const point = precision === 0 && flags.includes("#") ? "." : "";
-  if (kind === "f") return fixed(size, precision) + point;
+  if (kind === "f") return fixedText(size, precision) + point;
   if (kind === "g" || kind === "G") return numberText(size, Math.max(1, precision));
-  const [mantissa = "", power = "0"] = size.toExponential(precision).split("e");
-  const exponent = Number(power);
-  const digits = String(Math.abs(exponent)).padStart(2, "0");
-  return `${mantissa}${point}e${exponent < 0 ? "-" : "+"}${digits}`;
-}
-
-/** `toFixed` gives up on large numbers, which have no fraction. */
-function fixed(size: number, precision: number): string {
-  if (size < 1e21) return size.toFixed(precision);
-  return `${BigInt(size)}${precision > 0 ? `.${"0".repeat(precision)}` : ""}`;
+  const [mantissa, exponent] = scientific(size, precision);
+  return mantissa + point + exponentText(exponent);
 }
 
 function quoted(lua: Lua, text: ByteString): ByteString {

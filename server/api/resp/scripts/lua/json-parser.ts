@@ -1,8 +1,10 @@
 /** Reads JSON into values of Lua, with the errors of cjson, which some scripts show. */
 import type { ByteString } from "../../../../kv/index.ts";
+import { DEPTH_MAX, type JsonSettings } from "./json-settings.ts";
 import { type Lua, LuaError } from "./lua.ts";
 
-const DEPTH_MAX = 1_000;
+/** The beginning of what C takes for a number, and JSON does not. */
+const INVALID_NUMBER = /^(?:\+|-?(?:0[x\d]|inf|nan))/iu;
 const NUMBER = /[-+]?(?:0x[0-9a-f]+|inf(?:inity)?|nan|(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?)/iuy;
 const PLAIN = /[^"\\]*/uy;
 const SIMPLE: Readonly<Record<string, string>> = {
@@ -43,10 +45,12 @@ const TOKEN_NAMES: Readonly<Record<Kind, string>> = {
 export class JsonParser {
   readonly #lua: Lua;
   readonly #text: ByteString;
+  readonly #settings: JsonSettings;
   #at = 0;
 
-  constructor(lua: Lua, text: ByteString) {
+  constructor(lua: Lua, text: ByteString, settings: JsonSettings) {
     this.#lua = lua;
+    this.#settings = settings;
     this.#text = text;
   }
 
@@ -80,7 +84,7 @@ export class JsonParser {
         return;
       case "{":
       case "[":
-        if (depth >= DEPTH_MAX) {
+        if (depth >= Math.min(this.#settings.decodeDepthMax, DEPTH_MAX)) {
           throw new LuaError(
             `Found too many nested data structures (${depth + 1}) at character ${token.at + 1}`,
           );
@@ -150,6 +154,9 @@ export class JsonParser {
     NUMBER.lastIndex = at;
     const [found] = NUMBER.exec(text) ?? [];
     if (found === undefined) return token("invalid");
+    if (this.#settings.decodesInvalid === "off" && INVALID_NUMBER.test(found)) {
+      return token("invalid", /^[-\d]/u.test(found) ? "invalid number" : "");
+    }
     this.#at += found.length;
     return token("number", found, numberOf(found));
   }

@@ -8,7 +8,7 @@
 
 /** Lua's own functions that scripts may use as they are. */
 const PLAIN =
-  "assert collectgarbage error gcinfo ipairs next pairs pcall rawequal rawget select " +
+  "assert collectgarbage error gcinfo ipairs next pairs rawequal rawget select " +
   "tostring type unpack xpcall _VERSION";
 
 export const PRELUDE = `
@@ -67,6 +67,16 @@ function table.maxn(list)
 end
 for name, work in pairs(host.string) do string[name] = work end
 string.gfind = string.gmatch
+-- Positions have 64 bits in Redis, and 32 bits in WebAssembly.
+local type, far = type, 2 ^ 30
+for _, name in ipairs({ "sub", "byte" }) do
+  local work = string[name]
+  string[name] = function(text, from, to)
+    if type(from) == "number" and from > far and from < 2 ^ 63 then from = far end
+    if type(to) == "number" and to > far and to < 2 ^ 63 then to = far end
+    return work(text, from, to)
+  end
+end
 for name, work in pairs(host.math) do math[name] = work end
 
 -- A new thread counts its steps from 0.
@@ -91,6 +101,15 @@ for _, name in ipairs({ "coroutine", "math", "string", "table" }) do
 end
 for name, library in pairs(host.libraries) do globals[name] = lock(library) end
 
+-- The error of a command is a table, of which pcall returns the text.
+local pcall = pcall
+local function withText(isDone, ...)
+  if isDone or type((...)) ~= "table" or type((...).err) ~= "string" then return isDone, ... end
+  return false, (...).err
+end
+function globals.pcall(...)
+  return withText(pcall(...))
+end
 function globals.tonumber(value, base)
   if base == nil or base == 10 then return tonumber(value) end
   return host.numberWithBase(value, base)

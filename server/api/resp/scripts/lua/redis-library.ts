@@ -12,6 +12,8 @@ import { failure, pushFailure, ReplyReader } from "./reply-values.ts";
 export interface Surroundings {
   /** Returns the reply to a command. */
   readonly call: (words: readonly ByteString[], protocol: Protocol) => ByteString;
+  /** Whether the caller has the rights for a command. Undefined if there is no such command. */
+  readonly allows: (words: readonly ByteString[]) => boolean | undefined;
   readonly log: (text: ByteString) => void;
 }
 
@@ -56,6 +58,17 @@ export class RedisLibrary {
     return {
       call: (lua) => this.#call(lua, true),
       pcall: (lua) => this.#call(lua, false),
+      acl_check_cmd: (lua) => {
+        const words = wordsOf(lua);
+        if (typeof words === "string") throw failure(words);
+        lua.spend(STEPS_PER_CALL);
+        const isAllowed = this.#surroundings?.allows(words);
+        if (isAllowed === undefined) {
+          throw failure("ERR Invalid command passed to redis.acl_check_cmd()");
+        }
+        lua.pushBoolean(isAllowed);
+        return 1;
+      },
       error_reply: (lua) => {
         const text = onlyText(lua)?.replaceAll(OUTER_LINE_ENDS, "");
         if (text === undefined) pushFailure(lua, "ERR wrong number or type of arguments");
@@ -118,18 +131,9 @@ export class RedisLibrary {
   #call(lua: Lua, isRaising: boolean): number {
     const surroundings = this.#surroundings;
     if (surroundings === undefined) throw new Error("no script runs");
-    const count = lua.top;
-    if (count === 0) {
-      throw failure("ERR Please specify at least one argument for this redis lib call");
-    }
-    const words: ByteString[] = [];
-    for (let at = 1; at <= count; at += 1) {
-      const type = lua.typeAt(at);
-      if (type === TYPE.string) words.push(lua.textAt(at));
-      else if (type === TYPE.number) words.push(numberText(lua.numberAt(at), 17));
-      else throw failure("ERR Lua redis lib command arguments must be strings or integers");
-    }
-    const reply = surroundings.call(words, this.protocol);
+    const words = wordsOf(lua);
+    const reply =
+      typeof words === "string" ? `-${words}\r\n` : surroundings.call(words, this.protocol);
     if (!lua.budget.spend(STEPS_PER_CALL) || !lua.budget.spendBytes(reply.length)) {
       throw failure(lua.budget.excess ?? "");
     }
@@ -137,6 +141,20 @@ export class RedisLibrary {
     new ReplyReader(lua, reply).push();
     return 1;
   }
+}
+
+/** Returns the arguments as the words of a command, or the error. */
+function wordsOf(lua: Lua): readonly ByteString[] | string {
+  const count = lua.top;
+  if (count === 0) return "ERR Please specify at least one argument for this redis lib call";
+  const words: ByteString[] = [];
+  for (let at = 1; at <= count; at += 1) {
+    const type = lua.typeAt(at);
+    if (type === TYPE.string) words.push(lua.textAt(at));
+    else if (type === TYPE.number) words.push(numberText(lua.numberAt(at), 17));
+    else return "ERR Lua redis lib command arguments must be strings or integers";
+  }
+  return words;
 }
 
 function onlyText(lua: Lua): ByteString | undefined {
