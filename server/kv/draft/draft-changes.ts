@@ -1,94 +1,91 @@
-/** The keys that a draft has changed, in their order, with what is needed to undo that. */
-import { assert } from "../../../raft/index.ts";
-import { type ByteRange, compareRanges, isEqual } from "../store/byte-range.ts";
-import type { KeyRange, StoredRecord } from "../store/record-store.ts";
+/**
+ * The keys that a draft has changed, with what is needed to undo that. They are found by their
+ * hash, and only sorted when somebody reads a range, which most commands never do.
+ */
+import type { ByteString } from "../store/record.ts";
+import type { StoredRecord } from "../store/record-store.ts";
+import { ChangeNode, withNode } from "./change-tree.ts";
 
-export interface DraftChange {
-  readonly key: ByteRange;
-  /** Undefined if the key is deleted. */
-  readonly record: StoredRecord | undefined;
-  /** Whether the store behind the draft has a record. */
-  readonly wasThere: boolean;
+export class DraftChange extends ChangeNode {
+  /** Whether the key is as in the store behind the draft. */
+  isUndone = true;
+  /** Whether the tree counts the change as it is now. */
+  isSorted = true;
+  /** The number of the last period between two calls of `keep` or `undo` that changed it. */
+  period = -1;
 }
 
-interface Former {
-  readonly key: ByteRange;
-  readonly change: DraftChange | undefined;
+interface Former extends Pick<DraftChange, "record" | "isHiding" | "isUndone"> {
+  readonly change: DraftChange;
 }
 
 export class DraftChanges {
-  /** Scripts read ranges between their writes, so the order is kept all the time. */
-  #sorted: DraftChange[] = [];
+  readonly #byKey = new Map<ByteString, DraftChange>();
+  #tree: ChangeNode | undefined;
+  #unsorted: DraftChange[] = [];
+  /** The state at the beginning of this period of each key that was changed in it. */
   #former: Former[] = [];
+  #period = 0;
 
-  find(key: ByteRange): DraftChange | undefined {
-    return this.#at(this.#countBefore(key), key);
+  get isEmpty(): boolean {
+    return this.#byKey.size === 0;
   }
 
-  /** The change keeps its key, which must not be a part of another buffer that is reused. */
-  set(change: DraftChange): void {
-    const { key } = change;
-    const index = this.#countBefore(key);
-    const former = this.#at(index, key);
-    this.#former.push({ key, change: former });
-    if (former === undefined) this.#sorted.splice(index, 0, change);
-    else this.#sorted[index] = change;
+  /** Undefined without changes. */
+  get tree(): ChangeNode | undefined {
+    if (this.#unsorted.length === 0) return this.#tree;
+    for (const change of this.#unsorted) {
+      change.isSorted = true;
+      this.#tree = withNode(this.#tree, change);
+    }
+    this.#unsorted = [];
+    return this.#tree;
   }
 
-  /** Returns those of a range, in its order. */
-  within({ start, end, reverse }: KeyRange): readonly DraftChange[] {
-    const last = end === undefined ? undefined : this.#countBefore(end);
-    const found = this.#sorted.slice(this.#countBefore(start), last);
-    return reverse === true ? found.reverse() : found;
+  find(key: ByteString): DraftChange | undefined {
+    const change = this.#byKey.get(key);
+    return change?.isUndone === false ? change : undefined;
+  }
+
+  /** Returns the change of a key, for `set`. It is undone if the key has not been changed. */
+  open(key: ByteString): DraftChange {
+    let change = this.#byKey.get(key);
+    if (change === undefined) {
+      change = new DraftChange(key);
+      this.#byKey.set(key, change);
+    }
+    return change;
+  }
+
+  set(change: DraftChange, record: StoredRecord | undefined, isHiding: boolean): void {
+    if (change.period !== this.#period) {
+      change.period = this.#period;
+      const { isUndone } = change;
+      this.#former.push({ change, record: change.record, isHiding: change.isHiding, isUndone });
+    }
+    change.isUndone = false;
+    this.#assign(change, record, isHiding);
   }
 
   /** Makes all changes until now final. */
   keep(): void {
     this.#former = [];
+    this.#period += 1;
   }
 
   /** Undoes the changes since `keep`. */
   undo(): void {
-    // They are removed in one pass, since a script that wrote too much has very many.
-    const added = new Set<number>();
-    for (const { key, change } of this.#former.reverse()) {
-      const index = this.#countBefore(key);
-      if (change === undefined) added.add(index);
-      else this.#sorted[index] = change;
+    for (const { change, record, isHiding, isUndone } of this.#former) {
+      change.isUndone = isUndone;
+      this.#assign(change, record, isHiding);
     }
-    if (added.size > 0) this.#sorted = this.#sorted.filter((_, index) => !added.has(index));
-    this.#former = [];
+    this.keep();
   }
 
-  #at(index: number, key: ByteRange): DraftChange | undefined {
-    const change = this.#sorted[index];
-    return change !== undefined && isEqual(change.key, key) ? change : undefined;
+  #assign(change: DraftChange, record: StoredRecord | undefined, isHiding: boolean): void {
+    change.record = record;
+    change.isHiding = isHiding;
+    if (change.isSorted) this.#unsorted.push(change);
+    change.isSorted = false;
   }
-
-  #countBefore(key: ByteRange): number {
-    let low = 0;
-    let high = this.#sorted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const change = this.#sorted[middle];
-      assert(change !== undefined, "an index within the changes");
-      if (compareRanges(change.key, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-}
-
-/** Returns how many more records there are with these changes. */
-export function growthBy(changes: readonly DraftChange[]): number {
-  let growth = 0;
-  for (const { record, wasThere } of changes) {
-    growth += (record === undefined ? 0 : 1) - (wasThere ? 1 : 0);
-  }
-  return growth;
-}
-
-/** Compares in the order in which a range is visited: negative if `a` comes first. */
-export function compareIn({ reverse }: KeyRange, a: ByteRange, b: ByteRange): number {
-  return reverse === true ? compareRanges(b, a) : compareRanges(a, b);
 }

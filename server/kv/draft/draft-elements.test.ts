@@ -6,6 +6,7 @@ import { HashSum } from "../snapshot/hash-sum.ts";
 import { rangeOf, textOf } from "../store/byte-range.ts";
 import { MemoryStore } from "../store/memory/memory-store.ts";
 import type { KeyRange, RecordStore, StoredRecord, Visit } from "../store/record-store.ts";
+import { DraftChanges } from "./draft-changes.ts";
 import { DraftElements } from "./draft-elements.ts";
 
 const WRITTEN = {
@@ -77,10 +78,14 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
       const kept: (readonly [string, string | undefined])[] = [];
       let undone: typeof kept = [];
       for (let step = 0; step < 60; step += 1) {
-        const [key, value] = [keyOf(below(keys)), below(2) === 0 ? undefined : `v${step}`];
-        undone.unshift([key, model.find(rangeOf(key))?.value]);
-        kept.push([key, base.find(rangeOf(key))?.value]);
-        for (const store of [draft, model]) write(store, key, value);
+        const [first, value] = [below(keys), below(2) === 0 ? undefined : `v${step}`];
+        // Scans jump over long runs of changes.
+        for (let left = below(8) === 0 ? below(30) : 0; left >= 0; left -= 1) {
+          const key = keyOf(first + left);
+          undone.unshift([key, model.find(rangeOf(key))?.value]);
+          kept.push([key, base.find(rangeOf(key))?.value]);
+          for (const store of [draft, model]) write(store, key, value);
+        }
         if (below(5) === 0) {
           if (below(2) === 0) draft.keep();
           else {
@@ -125,6 +130,38 @@ test("pops from either end do not pass the elements that earlier pops removed", 
   assert.ok(base.visited < 12_000, `${base.visited} records were passed`);
 });
 
+test("scans from changing bounds do not pass the elements that were removed", () => {
+  const base = new CountingStore();
+  for (let number = 0; number < 5_000; number += 1) write(base, keyOf(number), "old");
+  const draft = new DraftElements(base);
+  for (let number = 1_000; number < 4_000; number += 1) write(draft, keyOf(number), undefined);
+  for (let number = 3_999; number >= 1_000; number -= 1) {
+    const bound = rangeOf(keyOf(number));
+    assert.deepEqual(scanned(draft, { start: bound, end: undefined }, 1), ["04000=old"]);
+    assert.deepEqual(scanned(draft, { ...EVERYTHING, end: bound, reverse: true }, 1), [
+      "00999=old",
+    ]);
+  }
+  assert.ok(base.visited < 20_000, `${base.visited} records were passed`);
+});
+
+test("the changes stay balanced in any order of their keys, seed 1", () => {
+  const random = new SeededRandom(1);
+  const orders = [
+    (at: number) => at,
+    (at: number) => 9_999 - at,
+    (at: number) => (at % 2 === 0 ? at : 9_999 - at),
+    () => random.below(10_000),
+  ];
+  for (const order of orders) {
+    const changes = new DraftChanges();
+    for (let at = 0; at < 4_096; at += 1) {
+      changes.set(changes.open(keyOf(order(at))), undefined, true);
+    }
+    assert.ok((changes.tree?.height ?? 0) >= 12 && (changes.tree?.height ?? 0) <= 17);
+  }
+});
+
 test("a rank in a changed collection costs its changes, and not its size", () => {
   const base = new CountingStore();
   for (let number = 0; number < 20_000; number += 2) write(base, keyOf(number), "old");
@@ -149,5 +186,5 @@ test("random pops ask the store for few ranks each, seed 1", () => {
     assert.ok(found !== undefined);
     write(draft, textOf(found.key), undefined);
   }
-  assert.ok(base.ranked < 4_000, `${base.ranked} ranks were asked for`);
+  assert.ok(base.ranked <= 2_000, `${base.ranked} ranks were asked for`);
 });

@@ -6,7 +6,7 @@
  * still the same. A record that is due counts as deleted: the log deletes it before anything else.
  */
 import type { ClusterTime } from "../../../raft/index.ts";
-import { type ByteRange, copyOf, rangeOf, textOf } from "../store/byte-range.ts";
+import { type ByteRange, rangeOf, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import {
   countByScan,
@@ -21,10 +21,11 @@ import {
   type Written,
 } from "../store/record-store.ts";
 import { numbersOfWrite, recordBytes } from "../store/version.ts";
-import { compareIn, type DraftChange, DraftChanges } from "./draft-changes.ts";
+import { type ChangeNode, sumsIn } from "./change-tree.ts";
+import { type DraftChange, DraftChanges } from "./draft-changes.ts";
 import { DraftRecord } from "./draft-record.ts";
+import { MergedScan, textRangeOf } from "./merged-scan.ts";
 
-type Before = Omit<DraftChange, "key">;
 /** Gets each record that comes or goes. */
 type Count = (record: StoredRecord, sign: 1 | -1) => void;
 
@@ -45,6 +46,7 @@ export class DraftStore implements LoadedStore {
   readonly #now: ClusterTime;
   readonly #count: Count | undefined;
   readonly #changed = new DraftChanges();
+  #merged: MergedScan | undefined;
   #keptSize: number;
   #keptBytes: number;
 
@@ -70,20 +72,23 @@ export class DraftStore implements LoadedStore {
   /** Undoes the changes since `keep`. */
   undo(): void {
     this.#changed.undo();
+    // Records that were hidden are back.
+    this.#merged = undefined;
     this.size = this.#keptSize;
     this.recordBytes = this.#keptBytes;
   }
 
   find(key: ByteRange): StoredRecord | undefined {
-    const change = this.#changed.find(key);
+    const text = textOf(key);
+    const change = this.#changed.find(text);
     if (change !== undefined) return change.record;
     const found = this.#alive(this.#base.find(key));
-    this.see(key, found);
+    this.see(text, found);
     return found;
   }
 
-  protected see(key: ByteRange, record: StoredRecord | undefined): void {
-    this.seen.set(textOf(key), record?.revision ?? 0);
+  protected see(key: ByteString, record: StoredRecord | undefined): void {
+    this.seen.set(key, record?.revision ?? 0);
   }
 
   /** The revision of a record before any change; 0 without one. */
@@ -92,41 +97,32 @@ export class DraftStore implements LoadedStore {
   }
 
   hasChanged(key: ByteString): boolean {
-    return this.#changed.find(rangeOf(key)) !== undefined;
+    return this.#changed.find(key) !== undefined;
   }
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
-    const before = this.#before(key);
-    const numbers = numbersOfWrite(before.record && numbersOfRecord(before.record), written);
+    const change = this.#changed.open(textOf(key));
+    const before = this.#before(key, change);
+    const numbers = numbersOfWrite(before && numbersOfRecord(before), written);
     const record = new DraftRecord(key, value, numbers);
-    this.#change(record.key, before, record);
+    this.#change(change, before, record);
     return record;
   }
 
   remove(key: ByteRange): void {
-    this.#change(copyOf(key), this.#before(key), undefined);
+    const change = this.#changed.open(textOf(key));
+    this.#change(change, this.#before(key, change), undefined);
   }
 
   scan(range: KeyRange, visit: Visit): void {
     this.hasReadRanges = true;
-    const own = this.changedIn(range);
-    let at = 0;
-    let isOver = false;
-    this.#base.scan(range, (stored) => {
-      for (let change = own[at]; change !== undefined; change = own[at]) {
-        const order = compareIn(range, change.key, stored.key);
-        if (order > 0) break;
-        at += 1;
-        isOver = change.record !== undefined && !visit(change.record);
-        if (isOver || order === 0) return !isOver;
-      }
-      isOver = this.#alive(stored) !== undefined && !visit(stored);
-      return !isOver;
-    });
-    for (; !isOver && at < own.length; at += 1) {
-      const record = own[at]?.record;
-      isOver = record !== undefined && !visit(record);
+    const visitStored: Visit = (stored) => this.#alive(stored) === undefined || visit(stored);
+    if (this.#changed.isEmpty) {
+      this.#base.scan(range, visitStored);
+      return;
     }
+    this.#merged ??= new MergedScan(this.#base, this.#changed);
+    this.#merged.scan(range, visitStored, visit);
   }
 
   count(range: KeyRange): number {
@@ -160,7 +156,8 @@ export class DraftStore implements LoadedStore {
   }
 
   isUnchanged(range: KeyRange, revision: number, left: { keys: number }): boolean | "unknown" {
-    return this.changedIn(range).length === 0 && this.#base.isUnchanged(range, revision, left);
+    const { added, hidden } = sumsIn(this.changeTree, textRangeOf(range));
+    return added + hidden === 0 && this.#base.isUnchanged(range, revision, left);
   }
 
   revisionBefore(): number {
@@ -194,29 +191,25 @@ export class DraftStore implements LoadedStore {
   }
 
   /** Does not count as a look: an unconditional write does not depend on the previous record. */
-  #before(key: ByteRange): Before {
-    const change = this.#changed.find(key);
-    if (change !== undefined) return change;
-    const record = this.#alive(this.#base.find(key));
-    return { record, wasThere: record !== undefined };
+  #before(key: ByteRange, change: DraftChange): StoredRecord | undefined {
+    return change.isUndone ? this.#alive(this.#base.find(key)) : change.record;
   }
 
-  #change(key: ByteRange, before: Before, record: StoredRecord | undefined): void {
-    this.size += (record === undefined ? 0 : 1) - (before.record === undefined ? 0 : 1);
-    this.recordBytes += bytesOf(record) - bytesOf(before.record);
-    if (before.record !== undefined) this.#count?.(before.record, -1);
+  #change(
+    change: DraftChange,
+    before: StoredRecord | undefined,
+    record: StoredRecord | undefined,
+  ): void {
+    this.size += (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
+    this.recordBytes += bytesOf(record) - bytesOf(before);
+    if (before !== undefined) this.#count?.(before, -1);
     if (record !== undefined) this.#count?.(record, 1);
-    this.#changed.set({ key, record, wasThere: before.wasThere });
+    this.#changed.set(change, record, change.isUndone ? before !== undefined : change.isHiding);
     this.changes += 1;
   }
 
-  protected changeOf(key: ByteRange): DraftChange | undefined {
-    return this.#changed.find(key);
-  }
-
-  /** The changed keys of a range, in its order. */
-  protected changedIn(range: KeyRange): readonly DraftChange[] {
-    return this.#changed.within(range);
+  protected get changeTree(): ChangeNode | undefined {
+    return this.#changed.tree;
   }
 }
 
