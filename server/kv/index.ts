@@ -99,7 +99,7 @@ export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
 export { rightsOf } from "./operations/table.ts";
 export { StateQuota } from "./quota.ts";
-export { ARCHIVE_TYPE, archiveOf, describeArchive } from "./snapshot/archive.ts";
+export { ARCHIVE_TYPE, archiveOf, describeArchive, withChecksum } from "./snapshot/archive.ts";
 export { decodeSummary } from "./snapshot/snapshot-format.ts";
 export type { StateHash } from "./snapshot/state-hash.ts";
 export {

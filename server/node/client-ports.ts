@@ -181,8 +181,9 @@ export class ClientPorts {
   }
 
   #createEtcd(bindAddress: string): EtcdServer {
-    const { config, modes, keyring, insight, log } = this.#parts;
+    const { config, modes, keyring, insight, log, version } = this.#parts;
     return new EtcdServer({
+      version,
       gateway: modes.gateway,
       keyring,
       clock: new SystemClock(),

@@ -55,6 +55,10 @@ export class FrameParser<Description> {
     let at = this.#finishBegun(fed);
     for (;;) {
       const rest = fed.subarray(at);
+      if (this.#closed) {
+        if (rest.length > 0) this.afterFooter(rest, this.#offset);
+        return;
+      }
       const frameBytes = this.#frameBytes(rest);
       if (frameBytes === undefined || frameBytes > rest.length) break;
       this.#frame(rest.subarray(0, frameBytes));
@@ -69,6 +73,11 @@ export class FrameParser<Description> {
       throw this.#corrupt(this.#offset, "the file ends too early");
     }
     return this.#description;
+  }
+
+  /** Takes bytes that follow the footer, which ends at `offset`. */
+  protected afterFooter(_bytes: Buffer, offset: number): void {
+    throw this.#corrupt(offset, "bytes follow the footer");
   }
 
   /** Returns how many bytes belonged to the frame that began in an earlier call. */
@@ -106,7 +115,6 @@ export class FrameParser<Description> {
    */
   #frameBytes(begun: Buffer): number | undefined {
     const offset = this.#offset;
-    if (this.#closed && begun.length > 0) throw this.#corrupt(offset, "bytes follow the footer");
     if (begun.length < FRAME_HEADER_BYTES) return undefined;
     if (checksumOfFirst(begun, 16) !== getUint32(begun, 16)) {
       throw this.#corrupt(offset, "a frame header fails its checksum");

@@ -35,6 +35,8 @@ export interface EtcdServerOptions extends SiteOptions {
   readonly keyring?: Keyring | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** The version of this software. */
+  readonly version: string;
   readonly connectionsMax: number;
   /** How long a client may be silent while it speaks, or does not read. */
   readonly silenceMs?: number;
@@ -88,8 +90,9 @@ export class EtcdServer {
     this.#entrance = new Entrance(gateway, clock);
     this.#memory = new HeldMemory(heldBytesMax);
     this.#visitors = new Visitors({ gateway, keyring, clock, opening: this.#opening });
+    const { logger, version } = options;
     const longReads = new Turns(ETCD_LIMITS.longAnswersMax);
-    const parts = { gateway, identity, work, longReads, members, hub };
+    const parts = { gateway, identity, work, longReads, members, hub, clock, logger, version };
     this.#methods = new Methods({ ...parts, visitors: this.#visitors });
     this.#leadership = new LeaderWatch(gateway, clock);
     this.#sites = new SiteCheck(options);

@@ -10,8 +10,12 @@ import type { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { Status } from "./status.ts";
 import { withPort } from "./testing/etcd-port.ts";
 import { Visitors } from "./visitors.ts";
-import { AUTHENTICATE_REQUEST, AUTHENTICATE_RESPONSE } from "./wire/cluster-messages.ts";
-import { PUT_REQUEST, PUT_RESPONSE } from "./wire/kv-messages.ts";
+import {
+  AUTHENTICATE_REQUEST,
+  AUTHENTICATE_RESPONSE,
+  SNAPSHOT_RESPONSE,
+} from "./wire/cluster-messages.ts";
+import { NOTHING, PUT_REQUEST, PUT_RESPONSE } from "./wire/kv-messages.ts";
 import { WATCH_REQUEST, WATCH_RESPONSE } from "./wire/watch-messages.ts";
 
 const PUT = [PUT_REQUEST, PUT_RESPONSE] as const;
@@ -142,5 +146,16 @@ test("the common name of a checked certificate selects a token", async () => {
     assert.equal(await admitted("shop"), "shop");
     assert.equal(await admitted("bank"), "etcdserver: user name is empty");
     assert.equal(await admitted(undefined), "etcdserver: user name is empty");
+  });
+});
+
+test("only an admin may save a snapshot", async () => {
+  await withPort(async ({ gateway, client }) => {
+    const admin = await give(gateway, { name: "keeper", admin: true });
+    const save = (token: string) =>
+      client.call("Maintenance/Snapshot", [NOTHING, SNAPSHOT_RESPONSE], {}, { token });
+    const denied = { code: 7, text: "etcdserver: permission denied" };
+    assert.deepEqual(await save(await closed(gateway)), denied);
+    assert("blob" in (await save(admin)));
   });
 });

@@ -77,10 +77,51 @@ export function* archiveOf(
   return undefined;
 }
 
-/** Any damage is an error with the file and the position. */
+/** Clients of etcd only accept a snapshot of whole sectors that a SHA-256 follows. */
+const SECTOR_BYTES = 512;
+export const SUM_BYTES = 32;
+
+/** Ends a backup as a snapshot of etcd ends: with zeros, and the checksum of all before it. */
+export function* withChecksum(
+  pieces: Generator<Buffer, "cut" | undefined>,
+): Generator<Buffer, "cut" | undefined> {
+  const hash = createHash("sha256");
+  let size = 0;
+  for (let next = pieces.next(); next.value !== undefined; next = pieces.next()) {
+    if (next.value === "cut") return "cut";
+    hash.update(next.value);
+    size += next.value.length;
+    yield next.value;
+  }
+  const zeros = Buffer.alloc(zerosAfter(size));
+  yield Buffer.concat([zeros, hash.update(zeros).digest()]);
+  return undefined;
+}
+
+function zerosAfter(size: number): number {
+  return (SECTOR_BYTES - (size % SECTOR_BYTES)) % SECTOR_BYTES;
+}
+
+/**
+ * Any damage is an error with the file and the position. Of the ending that `withChecksum` adds
+ * only the length is checked: it has no data, and the frames have their own checksums.
+ */
 export class ArchiveParser extends FrameParser<Archive> {
+  #ending = { at: 0, bytes: 0 };
+
   constructor(file: string, onChunk: (bytes: Uint8Array) => void = () => {}) {
     super(file, decodeArchiveDescription, onChunk);
+  }
+
+  protected override afterFooter(bytes: Buffer, offset: number): void {
+    this.#ending = { at: offset, bytes: this.#ending.bytes + bytes.length };
+    if (this.#ending.bytes > zerosAfter(offset) + SUM_BYTES) super.afterFooter(bytes, offset);
+  }
+
+  override end(): Archive {
+    const { at, bytes } = this.#ending;
+    if (bytes > 0 && bytes < zerosAfter(at) + SUM_BYTES) super.afterFooter(Buffer.alloc(0), at);
+    return super.end();
   }
 }
 
@@ -93,11 +134,15 @@ function decodeArchiveDescription(payload: Uint8Array): Archive {
   }
   const parsed = descriptionSchema.safeParse(found);
   if (!parsed.success) throw new MalformedError("the description lacks something");
-  const mark = createHash("sha256").update(payload).digest("hex").slice(0, MARK_DIGITS);
-  return { ...parsed.data, mark };
+  return { ...parsed.data, mark: markOf(payload) };
 }
 
 const MARK_DIGITS = 8;
+
+/** Returns the mark of a backup from bytes that no other backup has. */
+export function markOf(bytes: Uint8Array): string {
+  return createHash("sha256").update(bytes).digest("hex").slice(0, MARK_DIGITS);
+}
 
 function asJson(text: string): unknown {
   try {

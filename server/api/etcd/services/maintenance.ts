@@ -1,5 +1,4 @@
 /** How a node is doing, and what an administrator asks of it. */
-import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { MemberAnswer } from "../../../replica/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { type Answer, type Method, refused, unary } from "../method.ts";
@@ -28,10 +27,10 @@ import { HEADER_ONLY, NOTHING } from "../wire/kv-messages.ts";
 import type { ClusterParts } from "./cluster.ts";
 import { hashOf } from "./hash.ts";
 import { recordsAt } from "./range.ts";
+import { type SnapshotParts, snapshotMethod } from "./snapshot.ts";
 
-export interface MaintenanceParts extends ClusterParts {
+export interface MaintenanceParts extends ClusterParts, SnapshotParts {
   readonly gateway: Pick<Gateway, "status">;
-  readonly work: Pick<SlicedWork, "add">;
 }
 
 const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
@@ -65,7 +64,7 @@ export function maintenanceMethods(parts: MaintenanceParts): Record<string, Meth
     Defragment: unary(NOTHING, HEADER_ONLY, (_visitor, _asked, answer) => {
       answer({ header: identity.header() });
     }),
-    Snapshot: refused(unimplemented("save the data with raft-kv backup")),
+    Snapshot: snapshotMethod(parts),
     Hash: refused(unimplemented("compare the nodes with HashKV, or with raft-kv doctor")),
     Downgrade: refused(unimplemented("install the older version on each node")),
   };

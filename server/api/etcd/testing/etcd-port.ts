@@ -26,6 +26,7 @@ export async function startServer(
     clock: new SystemClock(),
     logger: createLogger({ level: "error", format: "json", nodeId: 1 }),
     bindAddress: "127.0.0.1",
+    version: "0.0.0",
     connectionsMax: 8,
     members: (done) => {
       const clientUrl = "http://127.0.0.1:23791";

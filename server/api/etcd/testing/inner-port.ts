@@ -24,7 +24,8 @@ export function openInnerPort(gateway = new FakeGateway()) {
   const hub = new WatchHub({ gateway, clock, work });
   const identity = new Identity(gateway, clock);
   const parts = { gateway, identity, work, hub, visitors, longReads: new Turns(1) };
-  const methods = new Methods({ ...parts, members: (done) => done([]) });
+  const about = { clock, logger: { info: () => {} }, version: "0.0.0" };
+  const methods = new Methods({ ...parts, ...about, members: (done) => done([]) });
   const sites = new SiteCheck({ bindAddress: "127.0.0.1" });
   const shared = { methods, visitors, sites, leadership: new LeaderWatch(gateway, clock), clock };
   const client = { address: "", certificateName: undefined };

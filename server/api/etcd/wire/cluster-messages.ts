@@ -1,6 +1,6 @@
 /** The messages about members, maintenance and access. */
 import { HEADER } from "./kv-messages.ts";
-import { bool, choice, int, list, message, part, small, text } from "./message.ts";
+import { bool, bytes, choice, int, list, message, part, small, text } from "./message.ts";
 
 const MEMBER = message({
   ID: int(1),
@@ -58,6 +58,8 @@ export const HASH_KV_RESPONSE = message({
 });
 
 export type HashKvResponse = (typeof HASH_KV_RESPONSE)["message"];
+
+export const SNAPSHOT_RESPONSE = message({ header: part(1, () => HEADER), blob: bytes(3) });
 
 export const AUTHENTICATE_REQUEST = message({ name: text(1), password: text(2) });
 export const AUTHENTICATE_RESPONSE = message({ header: part(1, () => HEADER), token: text(2) });

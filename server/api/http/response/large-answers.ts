@@ -12,6 +12,7 @@
 import { getHeapStatistics } from "node:v8";
 import type { Clock } from "../../../../raft/index.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
+import { BACKUPS_MAX } from "../../backup.ts";
 import type { RequestView } from "../request/request-view.ts";
 import type { Answer } from "./answer.ts";
 import { RequestRefusal } from "./refusal.ts";
@@ -30,12 +31,6 @@ export interface LargeAnswerLimits {
   /** How long an answer may have waited for its client before it can be ended. */
   readonly patienceMs: number;
 }
-
-/**
- * The number of backups. Each keeps overwritten data, and none is ended for others, so there are
- * few.
- */
-const BACKUPS_MAX = 2;
 
 const LARGE_ANSWER_LIMITS: LargeAnswerLimits = {
   lists: 16,

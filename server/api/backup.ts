@@ -1,0 +1,64 @@
+/**
+ * A backup that a node sends, on any port: the whole state of one revision as a file
+ * (kv/snapshot/archive.ts). The state is pinned, without a copy, and encoded piece by piece.
+ *
+ * - While others write, a backup takes a twentieth of a leader's time, and a tenth of a follower's.
+ * - It is abandoned after an hour, or if the history that it needs exceeds its limit.
+ */
+import type { Clock } from "../../raft/index.ts";
+import { archiveOf, decodeSummary, describeArchive, type KvReader } from "../kv/index.ts";
+import type { Gateway } from "./gateway.ts";
+
+/** How many backups a port sends at once. Each keeps overwritten data in memory. */
+export const BACKUPS_MAX = 2;
+/**
+ * The pause after each piece depends on the time to create it. Sending takes about half as long.
+ */
+const PAUSES_OF_LEADER = 30;
+const PAUSES = 15;
+const HELD_MS_MAX = 60 * 60 * 1000;
+
+export interface BackupSource {
+  readonly gateway: Gateway;
+  readonly clock: Pick<Clock, "after">;
+  /** The version of this software. */
+  readonly version: string;
+}
+
+export interface Backup {
+  readonly revision: number;
+  readonly pieces: Generator<Buffer, "cut" | undefined>;
+  /** Returns the pause after a piece that took this long. */
+  pauseMs(tookMs: number): number;
+  /** Must be called when the backup was sent or abandoned. */
+  release(): void;
+}
+
+export function beginBackup(source: BackupSource, reader: KvReader, consistency: string): Backup {
+  const { gateway, clock, version: software } = source;
+  const held = reader.capture();
+  const timer = clock.after(HELD_MS_MAX, () => held.giveUp("the backup took more than an hour"));
+  const { clusterId: cluster, nodeId: node, lastApplied: index } = gateway.status();
+  const { revision, hash, featureLevel, clusterTime } = decodeSummary(held.summary);
+  const time = new Date(gateway.clocks.wallTimeMs).toISOString();
+  const description = describeArchive({
+    ...{ cluster, node, revision, time, hash, keys: reader.withCollections.keyCount, featureLevel },
+    ...{ clusterTime, index, software, consistency },
+  });
+  let revisionBefore = revision;
+  return {
+    revision,
+    pieces: archiveOf(held, description),
+    pauseMs: (tookMs) => {
+      const now = gateway.reader.revision;
+      const isQuiet = now === revisionBefore;
+      revisionBefore = now;
+      if (isQuiet) return 0;
+      return tookMs * (gateway.leader()?.id === node ? PAUSES_OF_LEADER : PAUSES);
+    },
+    release: () => {
+      timer.cancel();
+      held.release();
+    },
+  };
+}

@@ -1,0 +1,118 @@
+/**
+ * Snapshot: what `etcdctl snapshot save` asks for. The file is a backup of this store, which ends
+ * as clients of etcd demand (`withChecksum`). Each piece is created when the client can take it.
+ */
+import type { Clock } from "../../../../raft/index.ts";
+import { withChecksum } from "../../../kv/index.ts";
+import type { Logger } from "../../../platform/logger.ts";
+import type { SlicedWork } from "../../../platform/sliced-work.ts";
+import { BACKUPS_MAX, type Backup, beginBackup } from "../../backup.ts";
+import type { Identity } from "../identity.ts";
+import type { Inlet, Outlet, StreamMethod } from "../method.ts";
+import { CODES, OK, PERMISSION_DENIED, Status, statusOfRefusal } from "../status.ts";
+import type { Visitor } from "../visitors.ts";
+import { SNAPSHOT_RESPONSE } from "../wire/cluster-messages.ts";
+import type { Form } from "../wire/form.ts";
+
+export interface SnapshotParts {
+  readonly identity: Identity;
+  readonly clock: Pick<Clock, "after" | "now">;
+  readonly work: Pick<SlicedWork, "add">;
+  readonly logger: Pick<Logger, "info">;
+  /** The version of this software. */
+  readonly version: string;
+}
+
+const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
+const BUSY = new Status(
+  CODES.resourceExhausted,
+  "raft-kv: this node is making the maximum number of backups; ask another node",
+);
+const GIVEN_UP = new Status(
+  CODES.deadlineExceeded,
+  "raft-kv: the backup took too long; use a closer node, or a quieter time",
+);
+
+export function snapshotMethod(parts: SnapshotParts): StreamMethod {
+  const underWay = new Set<Backup>();
+  return {
+    kind: "stream",
+    open: (visitor, form, outlet) => new Sending({ ...parts, underWay, visitor, form, outlet }),
+  };
+}
+
+interface Call extends SnapshotParts {
+  readonly underWay: Set<Backup>;
+  readonly visitor: Visitor;
+  readonly form: Form;
+  readonly outlet: Outlet;
+}
+
+class Sending implements Inlet {
+  readonly #call: Call;
+  #backup: Backup | undefined;
+  #isClosed = false;
+  /** Continues when the client has read enough. */
+  #resume: (() => void) | undefined;
+
+  constructor(call: Call) {
+    this.#call = call;
+  }
+
+  /** The request has no fields. */
+  receive(): void {}
+
+  finished(): void {
+    const { visitor, outlet, underWay, logger } = this.#call;
+    const { gateway } = visitor;
+    // A backup contains all data, including the hashes of tokens, so only admins may make it.
+    if (gateway.guard?.missing("admin") !== undefined) {
+      outlet.end(PERMISSION_DENIED);
+      return;
+    }
+    gateway.read(PRESENT, (outcome) => {
+      if (this.#isClosed) return;
+      if (outcome.kind === "refused") return outlet.end(statusOfRefusal(outcome.reason));
+      if (underWay.size >= BACKUPS_MAX) return outlet.end(BUSY);
+      const backup = beginBackup({ ...this.#call, gateway }, gateway.reader, outcome.used);
+      logger.info({ principal: visitor.name }, "a client of etcd saves a snapshot");
+      this.#backup = backup;
+      underWay.add(backup);
+      this.#sendNext(backup, withChecksum(backup.pieces));
+    });
+  }
+
+  drained(): void {
+    const resume = this.#resume;
+    this.#resume = undefined;
+    resume?.();
+  }
+
+  closed(): void {
+    this.#isClosed = true;
+    if (this.#backup === undefined) return;
+    this.#call.underWay.delete(this.#backup);
+    this.#backup.release();
+  }
+
+  #sendNext(backup: Backup, pieces: Backup["pieces"]): void {
+    const { identity, clock, work, form, outlet } = this.#call;
+    work.add(() => {
+      if (this.#isClosed) return true;
+      const startMs = clock.now();
+      const { done, value } = pieces.next();
+      if (done === true) {
+        outlet.end(value === "cut" ? GIVEN_UP : OK);
+        return true;
+      }
+      const piece = { header: identity.header(backup.revision), blob: value.toString("latin1") };
+      const takesMore = outlet.send(form.encode(SNAPSHOT_RESPONSE, piece));
+      const pauseMs = backup.pauseMs(clock.now() - startMs);
+      const next = (): void => this.#sendNext(backup, pieces);
+      const goOn = pauseMs === 0 ? next : () => void clock.after(pauseMs, next);
+      if (takesMore) goOn();
+      else this.#resume = goOn;
+      return true;
+    });
+  }
+}
