@@ -18,7 +18,11 @@ const OTHERS: readonly (readonly [mark: string, at: number, advice: string])[] =
   ["\x1f\x8b", 0, "compressed: gunzip -c FILE | raft-kv import"],
   ["PK\x03\x04", 0, "a workbook, or another archive: save it as CSV"],
   ["*2\r\n$6\r\nSELECT", 0, `a log of Redis: ${TAKE_SNAPSHOT}`],
-  ["\xed\xda\x0c\xed", 16, "a snapshot of etcd: use etcdctl get --prefix '' -w json"],
+  [
+    "\xed\xda\x0c\xed",
+    16,
+    "a snapshot of etcd, which begins a new cluster: raft-kv server --restore FILE",
+  ],
   ['"ClusterID" : ', 0, "a list of etcd's fields: use etcdctl get --prefix '' -w json"],
 ];
 

@@ -91,6 +91,7 @@ const SLOW = [
   "server/kv/store/hash-map.test.ts",
   "server/kv/store/memory/memory-store.test.ts",
   "server/kv/store/memory/tree.test.ts",
+  "server/node/backup/etcd/etcd-snapshot.test.ts",
   "server/node/backup/object-store.test.ts",
   "storage/array-model.test.ts",
   "storage/bit-flip.test.ts",

@@ -1,6 +1,5 @@
 /** The backup functions of the command line: writing, verifying and removing backups. */
 import { basename, dirname } from "node:path";
-import { KvStateMachine } from "../../kv/index.ts";
 import type { Archive } from "../../kv/snapshot/archive.ts";
 import { JournalKeeper } from "./journal-keeper.ts";
 import { checkFounding, type Founding, keepNewest } from "./keep.ts";
@@ -8,7 +7,7 @@ import { LocalPlace } from "./local-place.ts";
 import { backupName } from "./names.ts";
 import { isObjectAddress, ObjectStore } from "./object-store.ts";
 import { BackupWriter, type Place } from "./place.ts";
-import { loadArchive } from "./restore.ts";
+import { loadState } from "./restore.ts";
 import { type Moment, rewind } from "./rewind.ts";
 
 /** The interface is in `clients/cli/backup-port.ts`. */
@@ -23,12 +22,9 @@ export const backupFiles = {
   directory: (address: string) => placeFor(placeAt(address), backupName),
   rewind: (from: string, moment: Moment, path: string) => rewind(placeAt, from, moment, path),
   verify: async (path: string): Promise<Archive> => {
-    const machine = new KvStateMachine();
-    try {
-      return await loadArchive(path, machine);
-    } finally {
-      machine.close();
-    }
+    const { machine, archive } = await loadState(path);
+    machine.close();
+    return archive;
   },
 };
 

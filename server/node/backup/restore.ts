@@ -1,6 +1,7 @@
 /**
- * The first start of a node on a backup. It founds a new cluster that holds what the lost one held:
- * every first member reads the same file, and so begins with the same state and the same id.
+ * The first start of a node on a backup, or on a snapshot of etcd. It founds a new cluster that
+ * holds what the old one held: every first member reads the same file, and so begins with the same
+ * state and the same id.
  *
  * - All of the file has been checked, down to the hash of the state, before anything is written.
  * - Revisions go on so far ahead that the lost cluster never reached them: whoever still knows one
@@ -9,7 +10,8 @@
  *   sessions have the time left that they had.
  * - Once that is done, later starts with the same setting change nothing.
  */
-import type { Member } from "../../../raft/index.ts";
+import { stat } from "node:fs/promises";
+import { assert, type Member } from "../../../raft/index.ts";
 import {
   DirectoryInUseError,
   fillDirectory,
@@ -20,8 +22,13 @@ import {
   type StorageOptions,
   vacateUnused,
 } from "../../../storage/index.ts";
-import { KvStateMachine, type OpenStore } from "../../kv/index.ts";
+import { KvStateMachine, type OpenStore, openMemoryStore } from "../../kv/index.ts";
 import { type Archive, ArchiveParser } from "../../kv/snapshot/archive.ts";
+import type { LoadedStore } from "../../kv/store/record-store.ts";
+import type { Logger } from "../../platform/logger.ts";
+import { isBolt } from "./etcd/bolt-file.ts";
+import { type EtcdSnapshot, loadEtcdSnapshot, markOfEtcdSnapshot } from "./etcd/etcd-snapshot.ts";
+import { isObjectAddress } from "./object-store.ts";
 import { isMissing, readBackup } from "./source.ts";
 
 /** More writes than any cluster makes between a backup and its end. */
@@ -36,7 +43,7 @@ interface Restore {
   /** The first members of the new cluster. */
   readonly members: readonly Member[];
   readonly openStore: OpenStore;
-  readonly log: { info(fields: object, message: string): void };
+  readonly log: Pick<Logger, "info" | "warn">;
 }
 
 /** The caller must hold the lock of the directory. If this rejects, nothing was changed. */
@@ -46,14 +53,13 @@ export async function restoreBackup(restore: Restore): Promise<void> {
     log.info({ file }, "the backup was restored before: continuing with the existing data");
     return;
   }
-  const machine = new KvStateMachine(undefined, undefined, undefined, restore.openStore);
-  const archive = await loadArchive(file, machine);
+  const { machine, archive } = await loadState(file, restore.openStore);
   if (archive.revision > REVISION_MAX) throw new Error(`${file} was restored too often`);
   machine.leap(archive.revision + REVISIONS_AHEAD);
   const held = machine.capture();
   const metadata = foundingMetadata(archive, restore.members);
   const { summary } = held;
-  const options = { ...storage, clusterId: restoredId(storage, archive) };
+  const options = { ...storage, clusterId: restoredId(storage, archive.mark) };
   await new Promise<void>((resolve, reject) => {
     fillDirectory(options, { metadata, summary }, held.chunks(), (error) => {
       if (error === undefined) resolve();
@@ -64,19 +70,65 @@ export async function restoreBackup(restore: Restore): Promise<void> {
   machine.close();
   const { revision, keys, time } = archive;
   log.info({ file, keys, taken: time, revision: revision + REVISIONS_AHEAD }, "restored a backup");
+  if ("hadUsers" in archive && archive.hadUsers) {
+    log.warn(
+      { file },
+      "the users and roles of etcd are not restored: create tokens in their place",
+    );
+  }
+}
+
+interface Loaded {
+  /** The caller must close it. */
+  readonly machine: KvStateMachine;
+  readonly archive: Archive | EtcdSnapshot;
+}
+
+/** Checks a whole backup or snapshot of etcd by loading it into a new machine. */
+export async function loadState(file: string, open: OpenStore = openMemoryStore): Promise<Loaded> {
+  let records: LoadedStore | undefined;
+  const machine = new KvStateMachine(undefined, undefined, undefined, (sum, ends) => {
+    records = open(sum, ends);
+    return records;
+  });
+  assert(records !== undefined, "a new machine has opened its store");
+  try {
+    const isEtcd = await isOfEtcd(file);
+    const archive = isEtcd
+      ? loadEtcdSnapshot(file, machine, records)
+      : await loadArchive(file, machine);
+    return { machine, archive };
+  } catch (error) {
+    machine.close();
+    throw error;
+  }
+}
+
+/** The pages of a snapshot of etcd are not read in order, so it must be a local file. */
+async function isOfEtcd(file: string): Promise<boolean> {
+  if (isObjectAddress(file) || !(await stat(file)).isFile()) return false;
+  for await (const piece of readBackup(file)) return isBolt(Buffer.from(piece));
+  return false;
 }
 
 /** Checks a whole backup by loading it. Afterwards, the machine has its state. */
 export async function loadArchive(file: string, machine: KvStateMachine): Promise<Archive> {
   const restore = machine.beginRestore();
   const parser = new ArchiveParser(file, (bytes) => restore.chunk(bytes));
-  for await (const piece of readBackup(file)) parser.feed(piece);
+  for await (const piece of readBackup(file)) {
+    if (parser.frames === 0 && isBolt(Buffer.from(piece))) {
+      throw new Error(
+        `${file} is a snapshot of etcd, which can only be restored from a local file`,
+      );
+    }
+    parser.feed(piece);
+  }
   const archive = parser.end();
   restore.end();
   return archive;
 }
 
-function restoredId({ clusterId }: Place, { mark }: Archive): string {
+function restoredId({ clusterId }: Place, mark: string): string {
   return `${clusterId}-${mark}`;
 }
 
@@ -120,7 +172,9 @@ export async function holdsOtherData(file: string, place: Place): Promise<boolea
 /** The file may have been deleted after the restore. */
 async function isFrom(file: string, storage: Place, found: Identity): Promise<boolean> {
   try {
-    return found.clusterId === restoredId(storage, await readDescription(file));
+    const isEtcd = await isOfEtcd(file);
+    const mark = isEtcd ? markOfEtcdSnapshot(file) : (await readDescription(file)).mark;
+    return found.clusterId === restoredId(storage, mark);
   } catch (error) {
     if (!isMissing(error)) throw error;
     return found.clusterId.startsWith(`${storage.clusterId}-`);

@@ -143,7 +143,7 @@ export const serverSchema = z.strictObject({
   restore: text().optional().meta({
     title: "FILE",
     description:
-      "First start only: create a new cluster from this backup (or s3://BUCKET/NAME). All first members need the same one. Later starts ignore this option.",
+      "First start only: create a new cluster from this backup (or s3://BUCKET/NAME), or from a file of etcdctl snapshot save. All first members need the same one. Later starts ignore this option.",
   }),
   adminTokenFile: text().optional().meta({
     title: "FILE",

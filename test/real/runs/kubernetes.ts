@@ -13,6 +13,7 @@ import {
   startOurs,
 } from "../support/etcd/nodes.ts";
 import { ControlPlane, PROGRAMS } from "../support/kubernetes/control-plane.ts";
+import { move } from "../support/kubernetes/move.ts";
 import { Objects } from "../support/kubernetes/objects.ts";
 import { Rollout } from "../support/kubernetes/rollout.ts";
 import { WatchCheck } from "../support/kubernetes/watch-check.ts";
@@ -29,21 +30,23 @@ export const RUN = program({
     objects: count("how many objects to create", 1_000),
     watches: count("how many watches see all of them", 20),
     etcd: onOff("a real etcd instead of this store, to see what that does"),
+    move: onOff("begin on a real etcd, and move to this store; needs etcdctl"),
   },
-  run: async ({ objects: total, watches, etcd }) => {
+  run: async ({ objects: total, watches, etcd, move: moves }) => {
     const missing = PROGRAMS.filter((name) => findProgram(name) === undefined);
     if (missing.length > 0) throw new Error(`there is no ${missing.join(" and no ")}`);
     console.log(machineLine());
-    const nodes = etcd ? await startEtcds(NODES) : await startOurs(NODES);
+    const nodes = etcd || moves ? await startEtcds(NODES) : await startOurs(NODES);
     const startedAtMs = performance.now();
     const plane = await ControlPlane.start({
       endpoints: nodes.endpoints,
       compactionSeconds: COMPACTION_SECONDS,
+      keepsControllers: moves,
     });
     const seconds = ((performance.now() - startedAtMs) / 1_000).toFixed(1);
     console.log(`Kubernetes is ready after ${seconds} s`);
     try {
-      await use(plane, nodes, { total, watches });
+      await (moves ? move(plane, nodes, total) : use(plane, nodes, { total, watches }));
       return 0;
     } finally {
       plane.stop();

@@ -87,8 +87,8 @@ export async function startEtcds(count: number): Promise<Nodes> {
   return nodes;
 }
 
-export async function startOurs(count: number): Promise<Nodes> {
-  const cluster: Cluster = await startCluster({ nodes: count, etcd: true });
+export async function startOurs(count: number, flags: readonly string[] = []): Promise<Nodes> {
+  const cluster: Cluster = await startCluster({ nodes: count, etcd: true, flags });
   await cluster.settled(START_LIMIT_MS);
   const idOf = (at: number): number => cluster.nodes[at]?.id ?? 0;
   return {

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import { Agent, request } from "node:https";
 import * as z from "zod";
+import { until } from "../../../../loadtest/until.ts";
 
 const LIMIT_MS = 60_000;
 
@@ -67,7 +68,12 @@ export class KubernetesClient {
   }
 
   async list(path: string): Promise<KubernetesList> {
-    const { status, body } = await this.request("GET", path);
+    // The API server answers 429 while it fills its cache for a kind of resource.
+    const what = `${path} is served`;
+    const { status, body } = await until({ what, limitMs: LIMIT_MS, everyMs: 200 }, async () => {
+      const answer = await this.request("GET", path);
+      return answer.status === 429 ? undefined : answer;
+    });
     if (status !== 200) throw new Error(`${path}: ${status} ${JSON.stringify(body)}`);
     return listSchema.parse(body);
   }

@@ -19,18 +19,21 @@ const TOKEN = "choose-a-secret";
 const PORT = "6443";
 const ENDPOINTS = /http:\/\/127\.0\.0\.1:23791\S*/u;
 const SETUP_SECONDS = 30;
-const START_LIMIT_MS = 120_000;
-const ASK_EVERY_MS = 200;
+const PATIENCE = { limitMs: 120_000, everyMs: 200 };
 
 export interface ControlPlaneOptions {
   /** `host:port` of each node that speaks etcd's protocol. */
   readonly endpoints: readonly string[];
   readonly compactionSeconds: number;
+  /** Whether the controllers run on while the API server is away. With an election, they exit. */
+  readonly keepsControllers: boolean;
 }
 
 export class ControlPlane {
   readonly #directory: string;
-  readonly #programs: Program[] = [];
+  readonly #programs = new Map<"server" | "controllers", Program>();
+  #port = 0;
+  #serverCommand = "";
   #client: KubernetesClient | undefined = undefined;
 
   private constructor(directory: string) {
@@ -54,43 +57,52 @@ export class ControlPlane {
     return plane;
   }
 
-  async #start({ endpoints, compactionSeconds }: ControlPlaneOptions): Promise<void> {
-    const [port = 0] = await freePorts(1);
-    const urls = endpoints.map((endpoint) => `http://${endpoint}`).join(",");
+  async #start(options: ControlPlaneOptions): Promise<void> {
+    [this.#port = 0] = await freePorts(1);
     const [setup = "", server = "", controllers = ""] = snippetsOf(PAGE)
-      .map(({ text }) => text.trim().replace(ENDPOINTS, urls).replace(PORT, String(port)))
+      .map(({ text }) => text.trim().replace(PORT, String(this.#port)))
       .filter((text) => text.includes("accounts.key"));
-    const directory = this.#directory;
-    await outputOf({ file: "sh", args: ["-ec", setup], directory }, SETUP_SECONDS);
-    this.#run(`${server} --etcd-compaction-interval=${compactionSeconds}s`);
-    const patience = { limitMs: START_LIMIT_MS, everyMs: ASK_EVERY_MS };
-    const certificate = join(directory, "certificates", "apiserver.crt");
-    await until({ what: "kube-apiserver is ready", ...patience }, async () => {
-      this.assertAlive();
-      if (!existsSync(certificate)) return undefined;
-      this.#client ??= new KubernetesClient(port, TOKEN, readFileSync(certificate));
-      return (await this.#client.isReady()) ? true : undefined;
-    });
-    this.#run(controllers);
-    await until({ what: "the controllers have started", ...patience }, async () => {
+    await outputOf({ file: "sh", args: ["-ec", setup], directory: this.#directory }, SETUP_SECONDS);
+    this.#serverCommand = `${server} --etcd-compaction-interval=${options.compactionSeconds}s`;
+    await this.startServer(options.endpoints);
+    this.#run("controllers", `${controllers} --leader-elect=${!options.keepsControllers}`);
+    await until({ what: "the controllers have started", ...PATIENCE }, async () => {
       this.assertAlive();
       const path = "/api/v1/namespaces/default/serviceaccounts/default";
       return (await this.client.request("GET", path)).status === 200 ? true : undefined;
     });
   }
 
-  #run(command: string): void {
+  /** Resolves when the API server is ready on this store. */
+  async startServer(endpoints: readonly string[]): Promise<void> {
+    const urls = endpoints.map((endpoint) => `http://${endpoint}`).join(",");
+    this.#run("server", this.#serverCommand.replace(ENDPOINTS, urls));
+    const certificate = join(this.#directory, "certificates", "apiserver.crt");
+    await until({ what: "kube-apiserver is ready", ...PATIENCE }, async () => {
+      this.assertAlive();
+      if (!existsSync(certificate)) return undefined;
+      this.#client ??= new KubernetesClient(this.#port, TOKEN, readFileSync(certificate));
+      return (await this.#client.isReady()) ? true : undefined;
+    });
+  }
+
+  stopServer(): void {
+    this.#programs.get("server")?.end();
+    this.#programs.delete("server");
+  }
+
+  #run(name: "server" | "controllers", command: string): void {
     const args = ["-c", `exec ${command}`];
-    this.#programs.push(new Program({ file: "sh", args, directory: this.#directory }));
+    this.#programs.set(name, new Program({ file: "sh", args, directory: this.#directory }));
   }
 
   assertAlive(): void {
-    for (const program of this.#programs) program.assertAlive();
+    for (const program of this.#programs.values()) program.assertAlive();
   }
 
   stop(): void {
     this.#client?.close();
-    for (const program of this.#programs) program.end();
+    for (const program of this.#programs.values()) program.end();
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
