@@ -9,7 +9,7 @@ import type { StoredRecord } from "../store/record-store.ts";
 /** A `KeyRange` as strings, which compare faster than bytes. */
 export interface TextRange {
   readonly start: ByteString;
-  readonly end: ByteString | undefined;
+  readonly end: ByteString;
 }
 
 export class ChangeNode {
@@ -52,9 +52,9 @@ export function firstAdded(tree: Tree, key: ByteString, isBehind: boolean): Tree
 }
 
 /** Returns the last node with a record before a key. */
-export function lastAdded(tree: Tree, end: ByteString | undefined): Tree {
+export function lastAdded(tree: Tree, end: ByteString): Tree {
   if (tree === undefined || tree.added === 0) return undefined;
-  if (end !== undefined && tree.key >= end) return lastAdded(tree.left, end);
+  if (tree.key >= end) return lastAdded(tree.left, end);
   return (
     lastAdded(tree.right, end) ?? (tree.record === undefined ? lastAdded(tree.left, end) : tree)
   );
@@ -62,7 +62,7 @@ export function lastAdded(tree: Tree, end: ByteString | undefined): Tree {
 
 export function sumsIn(tree: Tree, { start, end }: TextRange): Sums {
   const before = sumsBefore(tree, start);
-  const upToEnd = end !== undefined && end <= start ? before : sumsBefore(tree, end);
+  const upToEnd = end <= start ? before : sumsBefore(tree, end);
   return { added: upToEnd.added - before.added, hidden: upToEnd.hidden - before.hidden };
 }
 
@@ -80,7 +80,7 @@ export function findRank(
   let growth = -growthOf(sumsBefore(tree, start));
   for (let node = tree; node !== undefined; ) {
     let isPassed = node.key < start;
-    if (!isPassed && (end === undefined || node.key < end)) {
+    if (!isPassed && node.key < end) {
       const own = storedBefore(node) + growth + growthOf(node.left);
       if (own === rank && node.record !== undefined) return node.record;
       isPassed = own <= rank;
@@ -96,11 +96,11 @@ export function growthOf(sums: Sums | undefined): number {
   return sums === undefined ? 0 : sums.added - sums.hidden;
 }
 
-function sumsBefore(tree: Tree, end: ByteString | undefined): Sums {
+function sumsBefore(tree: Tree, end: ByteString): Sums {
   let added = 0;
   let hidden = 0;
   for (let node = tree; node !== undefined; ) {
-    const isBefore = end === undefined || node.key < end;
+    const isBefore = node.key < end;
     if (isBefore) {
       added += node.added - (node.right?.added ?? 0);
       hidden += node.hidden - (node.right?.hidden ?? 0);

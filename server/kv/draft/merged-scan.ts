@@ -1,21 +1,21 @@
 /**
  * Scans the records of a store together with the changes of a draft.
  *
- * A scan remembers each long run of records that the changes hide, and later scans jump over it.
- * Otherwise, a thousand pops would cost half a million visits.
+ * A scan remembers where it has found only records that the changes hide, and later scans jump over
+ * those. Otherwise, a thousand pops would cost half a million visits.
  */
-import { keyBehind } from "../collections/element-key.ts";
 import { rangeOf, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordView, StoredRecord, Visit } from "../store/record-store.ts";
-import { type ChangeNode, firstAdded, lastAdded, type TextRange } from "./change-tree.ts";
+import { firstAdded, lastAdded, type TextRange } from "./change-tree.ts";
 import type { DraftChanges } from "./draft-changes.ts";
 
 /** Passing fewer records costs less than beginning another scan. */
 const JUMPED_MIN = 8;
+const BEHIND_ALL_KEYS = "\uffff";
 
-/** From each of these changes up to the other one, every record of the store is hidden. */
-type Jumps = Map<ChangeNode, ChangeNode>;
+/** Between each bound and the other one, the store has no record that the draft has not changed. */
+type Jumps = Map<ByteString, ByteString>;
 
 export class MergedScan {
   readonly #base: Pick<RecordView, "scan">;
@@ -31,24 +31,24 @@ export class MergedScan {
   /** `visitStored` gets the records of the store, and `visit` those of the draft. */
   scan(range: KeyRange, visitStored: Visit, visit: Visit): void {
     const { tree } = this.#changes;
-    const { start, end } = textRangeOf(range);
+    const texts = textRangeOf(range);
     const isReverse = range.reverse === true;
-    let next = isReverse ? lastAdded(tree, end) : firstAdded(tree, start, false);
+    let next = isReverse ? lastAdded(tree, texts.end) : firstAdded(tree, texts.start, false);
     let isOver = false;
-    const visitAddedUpTo = (bound: ByteString | undefined): void => {
+    const visitAddedUpTo = (bound: ByteString): void => {
       while (!isOver && next?.record !== undefined) {
         const { key } = next;
-        if (bound !== undefined && (isReverse ? key < bound : key >= bound)) return;
+        if (isReverse ? key < bound : key >= bound) return;
         isOver = !visit(next.record);
         if (!isOver) next = isReverse ? lastAdded(tree, key) : firstAdded(tree, key, true);
       }
     };
-    this.#scanUnchanged(range, { start, end }, (stored, key) => {
+    this.#scanUnchanged(range, texts, (stored, key) => {
       visitAddedUpTo(key);
       isOver ||= !visitStored(stored);
       return !isOver;
     });
-    visitAddedUpTo(isReverse ? start : end);
+    visitAddedUpTo(isReverse ? texts.start : texts.end);
   }
 
   #scanUnchanged(
@@ -56,47 +56,51 @@ export class MergedScan {
     { start, end }: TextRange,
     visit: (stored: StoredRecord, key: ByteString) => boolean,
   ): void {
-    const isReverse = range.reverse === true;
-    const jumps = isReverse ? this.#backward : this.#forward;
-    let run: ChangeNode[] = [];
-    let hasJumped = false;
-    let target: ChangeNode | undefined;
-    const endRun = (): void => {
-      const last = run.pop();
-      if (last === undefined) return;
-      if (hasJumped || run.length >= JUMPED_MIN) for (const one of run) jumps.set(one, last);
-      run = [];
-      hasJumped = false;
+    const reverse = range.reverse === true;
+    const jumps = reverse ? this.#backward : this.#forward;
+    const first = reverse ? end : start;
+    // The bounds and hidden keys since the last unchanged record.
+    let passed: ByteString[] = [];
+    let isWorthJump = true;
+    const arriveAt = (bound: ByteString): void => {
+      if (!isWorthJump && passed.length < JUMPED_MIN) return;
+      for (const one of passed) if (one !== bound) jumps.set(one, bound);
     };
+    let next: ByteString | undefined = first;
     const pass = (stored: StoredRecord): boolean => {
       const key = textOf(stored.key);
-      const change = this.#changes.find(key);
-      if (change === undefined) {
-        endRun();
-        return visit(stored, key);
+      if (this.#changes.find(key) !== undefined) {
+        passed.push(key);
+        next = jumps.get(key);
+        return next === undefined;
       }
-      run.push(change);
-      target = jumps.get(change);
-      return target === undefined;
+      if (passed.length > 0) {
+        arriveAt(reverse ? `${key}\0` : key);
+        passed = [];
+        isWorthJump = false;
+      }
+      return visit(stored, key);
     };
-    this.#base.scan(range, pass);
-    while (target !== undefined) {
-      const { key } = target;
-      run.push(target);
-      hasJumped = true;
-      target = jumps.get(target);
-      if (target !== undefined) continue;
+    while (next !== undefined) {
+      const bound: ByteString = next;
       // An engine need not take an empty range.
-      if (isReverse ? key <= start : end !== undefined && `${key}\0` >= end) break;
-      const rest = isReverse
-        ? { start: range.start, end: rangeOf(key), reverse: true }
-        : { start: keyBehind(rangeOf(key)), end: range.end, reverse: false };
-      this.#base.scan(rest, pass);
+      const isBeyond = reverse ? bound <= start : bound >= end;
+      isWorthJump = true;
+      if (isBeyond) break;
+      passed.push(bound);
+      next = jumps.get(bound);
+      if (next === undefined) this.#base.scan(bound === first ? range : restOf(range, bound), pass);
     }
-    endRun();
+    arriveAt(next ?? (reverse ? start : end));
   }
 }
 
+function restOf({ start, end, reverse = false }: KeyRange, bound: ByteString): KeyRange {
+  return reverse
+    ? { start, end: rangeOf(bound), reverse }
+    : { start: rangeOf(bound), end, reverse };
+}
+
 export function textRangeOf({ start, end }: KeyRange): TextRange {
-  return { start: textOf(start), end: end && textOf(end) };
+  return { start: textOf(start), end: end === undefined ? BEHIND_ALL_KEYS : textOf(end) };
 }
