@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { connect as connectHttp2 } from "node:http2";
 import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectSecurely } from "node:tls";
@@ -13,6 +15,7 @@ import { PREFACE, settingsFrame } from "./http2/frames.ts";
 import { closeServer, startServer, withPort } from "./testing/etcd-port.ts";
 import { GrpcClient } from "./testing/grpc-client.ts";
 import { PUT_REQUEST, PUT_RESPONSE, RANGE_REQUEST } from "./wire/kv-messages.ts";
+import { WATCH_REQUEST, WATCH_RESPONSE } from "./wire/watch-messages.ts";
 
 const LIMIT_MS = 10_000;
 const MIB = 1024 * 1024;
@@ -80,13 +83,13 @@ test("bytes that arrive one at a time are put together, and cost nothing while t
   files.remove();
 });
 
-test("over TLS, clients that also know HTTP/1.1 get it, with the pages that it has", async () => {
+test("over TLS, clients that offer both versions of HTTP get HTTP/2", async () => {
   const files = new OwnFiles({ needsClientCertificate: false });
   const log = createLogger({ level: "error", format: "json", nodeId: 1 });
   const certificate = new Certificate(files, new UnwatchfulClock(), log);
   const server = await startServer(new FakeGateway(), { certificate });
   const chosen: unknown[] = [];
-  for (const ALPNProtocols of [["h2", "http/1.1"], ["h2"], ["grpc-exp", "h2"]]) {
+  for (const ALPNProtocols of [["h2", "http/1.1"], ["h2"], ["grpc-exp", "h2"], ["http/1.1"]]) {
     const where = { host: "localhost", port: server.port, ca: pem("authority.pem") };
     const socket = connectSecurely({ ...where, ALPNProtocols });
     await once(socket, "secureConnect");
@@ -95,7 +98,7 @@ test("over TLS, clients that also know HTTP/1.1 get it, with the pages that it h
   }
   await closeServer(server);
   files.remove();
-  assert.deepEqual(chosen, ["http/1.1", "h2", "h2"]);
+  assert.deepEqual(chosen, ["h2", "h2", "h2", "http/1.1"]);
 });
 
 test("a client that does not take its answers is closed before they fill the memory", async () => {
@@ -225,5 +228,51 @@ test("a closed port lets a slow client read all of a large answer", async () => 
     await sleep(100);
     assert.equal(JSON.parse(await answer.text()).kvs.length, keys.length);
     await closed;
+  });
+});
+
+test("over TLS, a probe that offers both versions of HTTP is answered while the node starts", async (context) => {
+  const files = new OwnFiles();
+  const log = createLogger({ level: "error", format: "json", nodeId: 1 });
+  const certificate = new Certificate(files, new UnwatchfulClock(), log);
+  const gateway = new FakeGateway();
+  gateway.statusOverrides = { caughtUp: false };
+  const server = await startServer(gateway, { certificate });
+  const options = { ca: pem("authority.pem"), ALPNProtocols: ["h2", "http/1.1"] };
+  const createConnection = () => connectSecurely(server.port, "localhost", options);
+  const session = connectHttp2(`https://localhost:${server.port}`, { createConnection });
+  context.after(async () => {
+    session.destroy();
+    await closeServer(server);
+    files.remove();
+  });
+  assert.equal(await text(session.request({ ":path": "/livez" })), "ok\n");
+});
+
+test("a client that reduces its table of headers is told the new size", async () => {
+  await withPort(async ({ client }) => {
+    for (const headerTableSize of [2_048, 0]) {
+      client.session.settings({ headerTableSize });
+      await once(client.session, "localSettings");
+      assert.ok(
+        "header" in (await client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "a" })),
+      );
+      client.session.settings({ headerTableSize: 4_096 });
+      await once(client.session, "localSettings");
+    }
+  });
+});
+
+test("a call with too much metadata is refused alone, and a watch on its connection goes on", async () => {
+  await withPort(async ({ client }) => {
+    const watch = client.open("Watch/Watch");
+    watch.send(WATCH_REQUEST, { create_request: { key: "a" } });
+    await watch.take(WATCH_RESPONSE, 1);
+    const put = (metadata = {}) =>
+      client.call("KV/Put", [PUT_REQUEST, PUT_RESPONSE], { key: "a" }, metadata);
+    await assert.rejects(put({ baggage: "k=v,".repeat(12_000) }), /ENHANCE_YOUR_CALM/u);
+    await put();
+    const [told] = await watch.take(WATCH_RESPONSE, 1);
+    assert.equal(told?.events[0]?.kv?.version, 1);
   });
 });

@@ -2,7 +2,7 @@
  * The port for etcd's clients: its sockets and their limits. Both forms of the interface come over
  * it, and are told apart by the first bytes: HTTP/2 begins with a fixed text.
  */
-import { createServer, type Server } from "node:http";
+import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import type { Clock } from "../../../raft/index.ts";
@@ -22,8 +22,9 @@ import { LeaderWatch } from "./leadership.ts";
 import { ETCD_LIMITS } from "./limits.ts";
 import { Methods } from "./methods.ts";
 import { Opening } from "./opening.ts";
+import type { RestParts } from "./rest/json-request.ts";
 import { Pages } from "./rest/pages.ts";
-import { restHandler } from "./rest/rest-handler.ts";
+import { serveHttp1 } from "./rest/transports.ts";
 import type { EtcdMember } from "./services/cluster.ts";
 import { Turns } from "./services/turns.ts";
 import { Visitors } from "./visitors.ts";
@@ -67,8 +68,7 @@ export class EtcdServer {
   readonly #server: Server | SecureServer;
   readonly #methods: Methods;
   readonly #visitors: Visitors;
-  readonly #sites: SiteCheck;
-  readonly #leadership: LeaderWatch;
+  readonly #callParts: Omit<RestParts, "client">;
   readonly #hub: WatchHub;
   readonly #opening: Opening;
   readonly #entrance: Entrance;
@@ -76,6 +76,8 @@ export class EtcdServer {
   readonly #sockets = new Map<Socket, GrpcConnection | undefined>();
   /** Sockets that have not shown their protocol yet, or wait for their greeting. */
   readonly #arriving = new Set<Socket>();
+  /** Their clients also offered HTTP/1.1: probes, which must be answered while the node starts. */
+  readonly #offeredBoth = new WeakSet<object>();
   readonly #portSockets: PortSockets;
 
   constructor(options: EtcdServerOptions) {
@@ -94,33 +96,37 @@ export class EtcdServer {
     const longReads = new Turns(ETCD_LIMITS.longAnswersMax);
     const parts = { gateway, identity, work, longReads, members, hub, clock, logger, version };
     this.#methods = new Methods({ ...parts, visitors: this.#visitors });
-    this.#leadership = new LeaderWatch(gateway, clock);
-    this.#sites = new SiteCheck(options);
-    const pages = new Pages({ gateway, metrics, visitors: this.#visitors, sites: this.#sites });
-    this.#server = this.#createServer(pages);
+    const sites = new SiteCheck(options);
+    this.#callParts = {
+      ...{ methods: this.#methods, visitors: this.#visitors, sites, clock },
+      leadership: new LeaderWatch(gateway, clock),
+      pages: new Pages({ gateway, metrics, visitors: this.#visitors, sites }),
+      released: () => {},
+    };
+    this.#server = this.#createServer();
     this.#portSockets = new PortSockets(this.#server, clock);
   }
 
-  #createServer(pages: Pages): Server | SecureServer {
+  #createServer(): Server | SecureServer {
     const { certificate } = this.#options;
-    const answer = restHandler({
-      methods: this.#methods,
-      visitors: this.#visitors,
-      sites: this.#sites,
-      leadership: this.#leadership,
-      memory: this.#memory,
-      pages,
-    });
+    const answer: RequestListener = (request, response) => {
+      const parts = { ...this.#callParts, client: clientOf(request.socket) };
+      serveHttp1(parts, this.#memory.of(request.socket), request, response);
+    };
     if (certificate === undefined) {
       const server = createServer(answer);
       this.#sortConnections(server, "connection");
       return server;
     }
+    const offeredBoth = this.#offeredBoth;
     const server = createSecureServer(
       {
         ...certificate.context,
-        // Clients of gRPC offer HTTP/2 alone. The others get the form that has pages and JSON.
-        ALPNProtocols: ["http/1.1", "h2"],
+        // Proxies offer both, and can only pass gRPC on over HTTP/2.
+        ALPNCallback(this: object, { protocols }) {
+          if (protocols.includes("http/1.1")) offeredBoth.add(this);
+          return ["h2", "http/1.1"].find((protocol) => protocols.includes(protocol));
+        },
         handshakeTimeout: HANDSHAKE_MS,
         requestCert: certificate.needsClientCertificate,
         rejectUnauthorized: certificate.needsClientCertificate,
@@ -182,7 +188,8 @@ export class EtcdServer {
       if (first.length < HTTP_2.length && first[0] === HTTP_2[0]) return;
       if (first.subarray(0, HTTP_2.length).equals(HTTP_2)) {
         // Until the client may enter, its socket is read, so that its end is noticed.
-        if (!isWaiting) {
+        if (this.#offeredBoth.has(socket)) enter();
+        else if (!isWaiting) {
           isWaiting = true;
           socket.once("close", this.#entrance.wait(enter));
         } else if (first.length > WAITING_BYTES_MAX) socket.destroy();
@@ -211,12 +218,8 @@ export class EtcdServer {
         pause: () => socket.pause(),
         resume: () => socket.resume(),
       },
-      methods: this.#methods,
-      visitors: this.#visitors,
-      sites: this.#sites,
-      leadership: this.#leadership,
+      ...this.#callParts,
       client: clientOf(socket),
-      clock,
       held: (bytes) => held.add(bytes),
     });
     this.#sockets.set(socket, connection);

@@ -126,9 +126,14 @@ test(`extreme numbers and keys leave all replicas equal (seed ${SEED})`, async (
       answers += 1;
       return true;
     };
-    if (method?.kind === "unary") method.call(visitor, form, bytes, count, { isWaiting: true });
+    if (method?.kind === "unary")
+      method.call(visitor, form, bytes, count, {
+        isWaiting: true,
+        address: "",
+        whenGivenUp: () => {},
+      });
     else {
-      const inlet = method?.open(visitor, form, { send: count, end: count });
+      const inlet = method?.open(visitor, form, { address: "", send: count, end: count });
       inlet?.receive(bytes);
       if (random.below(2) === 0) inlet?.finished();
       await new Promise((resolve) => setImmediate(resolve));

@@ -1,13 +1,12 @@
 /** Ends the streams of clients that ask for a leader when this node has not known one for long. */
 import type { Clock, Timer } from "../../../raft/index.ts";
 import type { Gateway } from "../gateway.ts";
-import type { Leadership } from "./grpc/call.ts";
 
 const LOOK_MS = 500;
 /** An election is over sooner, and clients need not notice it. */
 const LOOKS_WITHOUT_LEADER = 6;
 
-export class LeaderWatch implements Leadership {
+export class LeaderWatch {
   readonly #gateway: Pick<Gateway, "leader">;
   readonly #clock: Pick<Clock, "every">;
   readonly #followers = new Set<() => void>();
@@ -23,6 +22,7 @@ export class LeaderWatch implements Leadership {
     return this.#gateway.leader() !== undefined;
   }
 
+  /** Calls `lost` when there is no leader for long. Returns how to stop that. */
   follow(lost: () => void): () => void {
     this.#followers.add(lost);
     this.#timer ??= this.#clock.every(LOOK_MS, () => this.#look());

@@ -14,13 +14,17 @@ export interface Pieces {
   readonly pieces: readonly Buffer[];
 }
 
-type Encoded = Buffer | Pieces;
+export type Encoded = Buffer | Pieces;
 export type Done = (answer: Encoded | Status) => void;
 
 /** Who waits for the answer of a method. */
 export interface Caller {
   /** False once the answer is of no use, because the client has given up. */
   readonly isWaiting: boolean;
+  /** The address of the client, without its port. */
+  readonly address: string;
+  /** For a method that may wait for long. It must still answer. Replaces an earlier function. */
+  whenGivenUp(run: () => void): void;
 }
 
 export interface UnaryMethod {
@@ -31,7 +35,7 @@ export interface UnaryMethod {
 }
 
 /** The output of a stream. */
-export interface Outlet {
+export interface Outlet extends Pick<Caller, "address"> {
   /** Returns false if the client must read before it gets more; then `drained` follows. */
   send(message: Buffer): boolean;
   end(status: Status): void;
@@ -50,7 +54,7 @@ export interface Inlet {
 
 export interface StreamMethod {
   readonly kind: "stream";
-  readonly isForStrangers?: never;
+  readonly isForStrangers?: true;
   open(visitor: Visitor, form: Form, outlet: Outlet): Inlet;
 }
 

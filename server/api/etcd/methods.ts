@@ -2,6 +2,8 @@
 import type { Method } from "./method.ts";
 import { type AuthParts, authMethods } from "./services/auth.ts";
 import { type ClusterParts, clusterMethods } from "./services/cluster.ts";
+import { electionMethods, lockMethods } from "./services/concurrency.ts";
+import { type HealthParts, healthMethods } from "./services/health.ts";
 import { kvMethods } from "./services/kv.ts";
 import { leaseMethods } from "./services/lease.ts";
 import { type MaintenanceParts, maintenanceMethods } from "./services/maintenance.ts";
@@ -13,7 +15,17 @@ export interface ServiceParts
     ClusterParts,
     MaintenanceParts,
     RangeParts,
-    WatchParts {}
+    WatchParts {
+  readonly gateway: HealthParts["gateway"] & MaintenanceParts["gateway"];
+  readonly clock: HealthParts["clock"] & MaintenanceParts["clock"];
+}
+
+/** The packages of protobuf, for services that are not in `etcdserverpb`. */
+const PACKAGES: Readonly<Record<string, string>> = {
+  Lock: "v3lockpb",
+  Election: "v3electionpb",
+  Health: "grpc.health.v1",
+};
 
 /** Where JSON finds the methods of each service. */
 const REST_PATHS: Readonly<Record<string, readonly string[]>> = {
@@ -41,6 +53,13 @@ const REST_PATHS: Readonly<Record<string, readonly string[]>> = {
   "Maintenance/Snapshot": ["/v3/maintenance/snapshot"],
   "Maintenance/MoveLeader": ["/v3/maintenance/transfer-leadership"],
   "Maintenance/Downgrade": ["/v3/maintenance/downgrade"],
+  "Lock/Lock": ["/v3/lock/lock"],
+  "Lock/Unlock": ["/v3/lock/unlock"],
+  "Election/Campaign": ["/v3/election/campaign"],
+  "Election/Proclaim": ["/v3/election/proclaim"],
+  "Election/Leader": ["/v3/election/leader"],
+  "Election/Observe": ["/v3/election/observe"],
+  "Election/Resign": ["/v3/election/resign"],
   "Auth/Authenticate": ["/v3/auth/authenticate"],
   "Auth/AuthStatus": ["/v3/auth/status"],
   "Auth/AuthEnable": ["/v3/auth/enable"],
@@ -78,17 +97,26 @@ export class Methods {
       Cluster: clusterMethods(parts),
       Maintenance: maintenanceMethods(parts),
       Auth: authMethods(parts),
+      Lock: lockMethods(parts),
+      Election: electionMethods(parts),
+      Health: healthMethods(parts),
     };
     for (const [service, methods] of Object.entries(services)) {
-      for (const [name, method] of Object.entries(methods)) this.#add(`${service}/${name}`, method);
+      for (const [name, method] of Object.entries(methods)) this.#add(service, name, method);
     }
   }
 
-  #add(name: string, method: Method): void {
+  #add(service: string, own: string, method: Method): void {
+    const name = `${service}/${own}`;
     const listed = { method, counted: { count: 0 } };
     this.counts.set(name, listed.counted);
-    this.#byPath.set(`/etcdserverpb.${name}`, listed);
+    this.#byPath.set(`/${PACKAGES[service] ?? "etcdserverpb"}.${name}`, listed);
     for (const path of REST_PATHS[name] ?? []) this.#byPath.set(path, listed);
+  }
+
+  /** Like `find`, without counting. */
+  named(path: string): Method | undefined {
+    return this.#byPath.get(path)?.method;
   }
 
   /** Finds a method by its path in either form, and counts the call. */

@@ -41,14 +41,11 @@ const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } a
 /** A caller, and the store as this caller may use it. */
 export class Visitor {
   readonly gateway: Gateway;
-  /** Only known of a caller without a token. */
-  readonly address: string;
   readonly #caller: Caller;
   readonly #visitors: Visitors;
 
-  constructor(caller: Caller, gateway: Gateway, visitors: Visitors, address = "") {
+  constructor(caller: Caller, gateway: Gateway, visitors: Visitors) {
     this.gateway = gateway;
-    this.address = address;
     this.#caller = caller;
     this.#visitors = visitors;
   }
@@ -91,7 +88,8 @@ export class Visitors {
   readonly #gateway: Gateway;
   readonly #clock: VisitorParts["clock"];
   readonly #opening: VisitorParts["opening"];
-  readonly #everybody: Visitor;
+  /** For calls that need no token. */
+  readonly stranger: Visitor;
   readonly #known = new WeakMap<Principal, Visitor>();
 
   constructor({ gateway, keyring, clock, opening }: VisitorParts) {
@@ -100,30 +98,26 @@ export class Visitors {
     this.#clock = clock;
     this.#opening = opening;
     this.#longCalls = new LongCalls(keyring, clock);
-    this.#everybody = this.#visitorOf(EVERYBODY);
+    this.stranger = this.#visitorOf(EVERYBODY);
   }
 
   spend(allowance: Allowance, bytes: number): void {
     allowance.spend(bytes, this.#clock.now());
   }
 
-  stay(caller: Caller, end: (status: Status) => void): () => void {
-    const forget = this.#longCalls.add(caller, () => end(RIGHTS_CHANGED));
+  /** Without a caller, the stream needs no rights. */
+  stay(caller: Caller | undefined, end: (status: Status) => void): () => void {
+    const forget = caller && this.#longCalls.add(caller, () => end(RIGHTS_CHANGED));
     this.#staying.add(end);
     return () => {
       this.#staying.delete(end);
-      forget();
+      forget?.();
     };
   }
 
   /** Ends all streams, so that their clients go on at another node. */
   dismiss(): void {
     for (const end of [...this.#staying]) end(STOPPED);
-  }
-
-  /** For calls that need no token. */
-  strangerFrom(address: string): Visitor {
-    return new Visitor(EVERYBODY, this.#everybody.gateway, this, address);
   }
 
   /** `done` is called once, now or later. */
@@ -142,7 +136,7 @@ export class Visitors {
   /** Like `admit`, for a caller that is no client of etcd, and so does not open the port. */
   identify(papers: Papers, done: (visitor: Visitor | Status) => void): void {
     if (this.keyring.isOpen) {
-      done(this.#everybody);
+      done(this.stranger);
       return;
     }
     if (!this.keyring.isReady) {

@@ -1,20 +1,13 @@
-/** A connection of a gRPC client: HTTP/2 whose requests are calls. */
-
-import type { Clock } from "../../../../raft/index.ts";
-import type { SiteCheck } from "../../http/index.ts";
+/** A connection of HTTP/2. Its requests are calls of gRPC, or the same as over HTTP/1.1. */
+import { RequestHead } from "../call.ts";
 import { Connection, type Port } from "../http2/connection.ts";
-import type { Methods } from "../methods.ts";
-import type { Client, Visitors } from "../visitors.ts";
-import { Call, type Leadership } from "./call.ts";
+import type { Input, Receiver, Stream } from "../http2/stream.ts";
+import { JsonRequest, type RestParts } from "../rest/json-request.ts";
+import { answerOnStream } from "../rest/transports.ts";
+import { GrpcRequest } from "./grpc-request.ts";
 
-export interface GrpcConnectionParts {
+export interface GrpcConnectionParts extends Omit<RestParts, "released"> {
   readonly port: Port;
-  readonly methods: Pick<Methods, "find">;
-  readonly visitors: Visitors;
-  readonly sites: SiteCheck;
-  readonly leadership: Leadership;
-  readonly client: Client;
-  readonly clock: Pick<Clock, "after">;
   /** The memory that the connection holds has grown by so many bytes, or shrunk. */
   readonly held?: ((bytes: number) => void) | undefined;
 }
@@ -32,7 +25,7 @@ export class GrpcConnection {
       port,
       held,
       streamsMax: CALLS_MAX,
-      receive: () => new Call(shared),
+      receive: () => new Request(shared),
     });
   }
 
@@ -64,5 +57,22 @@ export class GrpcConnection {
 
   closed(): void {
     this.#connection.closeAll();
+  }
+}
+
+class Request extends RequestHead implements Receiver {
+  readonly #parts: RestParts;
+
+  constructor(parts: RestParts) {
+    super();
+    this.#parts = parts;
+  }
+
+  open(stream: Stream): Input {
+    const isGrpc =
+      this.contentType.startsWith("application/grpc") || this.path.startsWith("/etcdserverpb.");
+    return isGrpc
+      ? new GrpcRequest(this.#parts, this, stream)
+      : new JsonRequest(this.#parts, this, answerOnStream(stream, this.method));
   }
 }

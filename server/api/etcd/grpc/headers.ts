@@ -1,4 +1,5 @@
 /** The headers of gRPC's answers. They are the same for almost all calls, so each is built once. */
+import { header, textOf } from "../http2/header-encoder.ts";
 import { OK, type Status } from "../status.ts";
 
 /** The numbers of these names and values in the table of HTTP/2. */
@@ -6,7 +7,6 @@ const STATUS_200 = 0x88;
 const CONTENT_TYPE = 31;
 /** A header that stays out of the table, with a name from it. */
 const KNOWN_NAME_MAX = 15;
-const LENGTH_MAX = 127;
 
 /** The first headers of an answer with messages. */
 export const HEAD = Buffer.concat([
@@ -28,20 +28,6 @@ export function loneHeaders(status: Status): Buffer {
 function trailersOf({ code, text }: Status): Buffer {
   const status = header("grpc-status", String(code));
   return text === "" ? status : Buffer.concat([status, header("grpc-message", escaped(text))]);
-}
-
-function header(name: string, value: string): Buffer {
-  return Buffer.concat([Buffer.of(0), textOf(name), textOf(value)]);
-}
-
-function textOf(text: string): Buffer {
-  const bytes = Buffer.from(text, "latin1");
-  const { length } = bytes;
-  if (length < LENGTH_MAX) return Buffer.concat([Buffer.of(length), bytes]);
-  const head = [LENGTH_MAX];
-  let rest = length - LENGTH_MAX;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) head.push((rest % 128) + 128);
-  return Buffer.concat([Buffer.from([...head, rest]), bytes]);
 }
 
 /** All but printable ASCII is written as in a URL. */

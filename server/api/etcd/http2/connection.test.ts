@@ -12,7 +12,7 @@ import {
   settingsFrame,
   TYPES,
 } from "./frames.ts";
-import { PIECE_BYTES, type Receiver, type Stream } from "./stream.ts";
+import { type Input, PIECE_BYTES, type Receiver, type Stream } from "./stream.ts";
 
 /** `:method: POST`, `:scheme: http`, `:path: /`. */
 const HEADERS = Buffer.from("838684", "hex");
@@ -57,9 +57,7 @@ class Peer {
   }
 
   #receiver(): Receiver {
-    return {
-      header: () => {},
-      opened: (stream) => void this.streams.push(stream),
+    const input: Input = {
       data: (bytes) => void this.received.push(bytes.toString()),
       finished: () => void this.received.push("end"),
       drained: () => {},
@@ -68,6 +66,11 @@ class Peer {
       },
       heldBytes: 0,
     };
+    const open = (stream: Stream): Input => {
+      this.streams.push(stream);
+      return input;
+    };
+    return { see: () => {}, open };
   }
 
   async say(...frames: readonly Buffer[]): Promise<void> {
@@ -167,7 +170,7 @@ test("violations end the connection, with a reason", async () => {
       11,
       [
         frame(TYPES.headers, FLAGS.none, 1, HEADERS),
-        ...Array.from({ length: 20 }, () => frame(TYPES.continuation, FLAGS.none, 1, NOTHING)),
+        ...Array.from({ length: 200 }, () => frame(TYPES.continuation, FLAGS.none, 1, NOTHING)),
       ],
     ],
   ];

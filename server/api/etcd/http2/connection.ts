@@ -21,6 +21,7 @@ import {
   WINDOW_BYTES_MAX,
 } from "./frames.ts";
 import { HEADER_LIST_BYTES_MAX, HeaderDecoder } from "./header-decoder.ts";
+import { NO_TABLE } from "./header-encoder.ts";
 import { RequestCheck } from "./request-check.ts";
 import { type Carrier, type Receiver, STREAM_WINDOW_BYTES, Stream } from "./stream.ts";
 
@@ -49,6 +50,9 @@ const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 export const STREAM_BYTES = 1_024;
 /** What is passed on to the socket at once. The rest waits, where it is counted. */
 const OUTPUT_BYTES_MAX = 1024 * 1024;
+/** Headers up to this size are read even if their request is refused, so that the others go on. */
+const BLOCK_BYTES_MAX = 1024 * 1024;
+const BLOCK_FRAMES_MAX = 128;
 /** Larger settings would not change anything here, and smaller ones are refused by the standard. */
 const PAYLOAD_BYTES_CEILING = 2 ** 24 - 1;
 
@@ -63,6 +67,8 @@ interface Headers {
   readonly isLast: boolean;
   readonly parts: Buffer[];
   bytes: number;
+  /** The size of the parts that wait for the rest. */
+  heldBytes: number;
 }
 
 export class Connection implements Carrier {
@@ -80,6 +86,8 @@ export class Connection implements Carrier {
   /** Headers that continue in the next frame. */
   #arriving: Headers | undefined;
   #hasSettings = false;
+  /** The next headers must begin with a size for the table (RFC 7541, 4.2). */
+  #owesTableSize = false;
   #lastStream = 0;
   #takenBytes = 0;
   #heldBytes = 0;
@@ -201,7 +209,7 @@ export class Connection implements Carrier {
 
   #beginHeaders({ stream, flags, payload }: Frame): void {
     const isLast = (flags & FLAGS.endStream) !== 0;
-    this.#arriving = { stream, isLast, parts: [], bytes: 0 };
+    this.#arriving = { stream, isLast, parts: [], bytes: 0, heldBytes: 0 };
     const block = withoutPadding(flags, payload);
     const priorityBytes = (flags & FLAGS.priority) === 0 ? 0 : 5;
     if (block.length < priorityBytes) {
@@ -217,16 +225,24 @@ export class Connection implements Carrier {
     }
     headers.parts.push(block);
     headers.bytes += block.length;
-    const isTooMuch = headers.bytes > HEADER_LIST_BYTES_MAX || headers.parts.length > 8;
+    const isTooMuch = headers.bytes > BLOCK_BYTES_MAX || headers.parts.length > BLOCK_FRAMES_MAX;
     if (isTooMuch) throw new ConnectionError(REASONS.calmDown, "the headers are too long");
     if ((flags & FLAGS.endHeaders) === 0) {
       // The next frame may come in another chunk.
       headers.parts[headers.parts.length - 1] = Buffer.from(block);
+      headers.heldBytes += block.length;
+      this.held(block.length);
       return;
     }
-    this.#arriving = undefined;
+    this.#forgetHeaders();
     const [only = block] = headers.parts;
     this.#open(headers, headers.parts.length === 1 ? only : Buffer.concat(headers.parts));
+  }
+
+  #forgetHeaders(): void {
+    const heldBytes = this.#arriving?.heldBytes ?? 0;
+    if (heldBytes > 0) this.held(-heldBytes);
+    this.#arriving = undefined;
   }
 
   #open({ stream: id, isLast }: Headers, block: Buffer): void {
@@ -238,24 +254,24 @@ export class Connection implements Carrier {
     this.#lastStream = id;
     const receiver = this.#parts.receive();
     const check = new RequestCheck();
-    this.#headers.decode(block, (name, value) => {
+    const isShort = this.#headers.decode(block, (name, value) => {
       check.see(name, value);
-      receiver.header(name, value);
+      receiver.see(name, value);
     });
     const { streamsMax } = this.#parts;
     if (this.#isLeaving || this.#working >= streamsMax || this.#streams.size >= streamsMax) {
       this.#refuse(id, REASONS.refusedStream);
       return;
     }
-    if (!check.isRequest) {
-      this.#refuse(id, REASONS.protocol);
+    if (!isShort || !check.isRequest) {
+      this.#refuse(id, isShort ? REASONS.protocol : REASONS.calmDown);
       return;
     }
-    const stream = new Stream(id, receiver, this);
+    const stream = new Stream(id, this);
     this.#streams.set(id, stream);
     this.held(STREAM_BYTES);
     this.#working += 1;
-    receiver.opened(stream);
+    stream.input = receiver.open(stream);
     if (isLast) stream.finish();
   }
 
@@ -301,6 +317,9 @@ export class Connection implements Carrier {
     for (let at = 0; at < payload.length; at += 6) {
       const value = payload.readUInt32BE(at + 2);
       switch (payload.readUInt16BE(at)) {
+        case SETTINGS.tableBytes:
+          this.#owesTableSize = true;
+          break;
         case SETTINGS.windowBytes:
           this.#setStreamWindow(value);
           break;
@@ -364,6 +383,12 @@ export class Connection implements Carrier {
     if (this.#output.length === 1) queueMicrotask(this.#write);
   }
 
+  headerBlock(block: Buffer): Buffer {
+    if (!this.#owesTableSize) return block;
+    this.#owesTableSize = false;
+    return Buffer.concat([NO_TABLE, block]);
+  }
+
   readonly #write = (): void => {
     const [only, ...more] = this.#output;
     if (only === undefined) return;
@@ -385,7 +410,7 @@ export class Connection implements Carrier {
     this.#parts.port.resume();
     this.#flush();
     for (const stream of this.#streams.values()) {
-      if (stream.waitingBytes === 0) stream.receiver.drained();
+      if (stream.waitingBytes === 0) stream.input?.drained();
     }
   }
 
@@ -427,7 +452,7 @@ export class Connection implements Carrier {
   #flushOne(stream: Stream): void {
     this.#blocked.delete(stream);
     stream.flush();
-    if (stream.waitingBytes === 0 && !this.isFull) stream.receiver.drained();
+    if (stream.waitingBytes === 0 && !this.isFull) stream.input?.drained();
   }
 
   // ---- The end ----------------------------------------------------------------------------------
@@ -458,6 +483,7 @@ export class Connection implements Carrier {
   /** The connection is gone. */
   closeAll(): void {
     this.#isOver = true;
+    this.#forgetHeaders();
     for (const stream of [...this.#streams.values()]) {
       this.#remove(stream);
       stream.cancel();

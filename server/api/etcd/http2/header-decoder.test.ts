@@ -34,5 +34,13 @@ test("a reference to nothing, a text beyond the end, and a number without end ar
 test("a few bytes cannot stand for a long list of headers", () => {
   const entry = `40 01 61 7f a1 1e ${"62".repeat(4_000)}`;
   const repeated = "be".repeat(10_000);
-  assert.throws(() => decode(new HeaderDecoder(), entry + repeated), /the headers are too long/u);
+  const decoder = new HeaderDecoder();
+  let visited = 0;
+  const block = Buffer.from(`${entry}${repeated}40 01 63 01 64`.replaceAll(" ", ""), "hex");
+  assert.equal(
+    decoder.decode(block, () => visited++),
+    false,
+  );
+  assert.equal(visited, 4);
+  assert.deepEqual(decode(decoder, "be"), ["c: d"], "the table has the last header of the list");
 });

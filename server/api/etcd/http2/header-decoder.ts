@@ -2,7 +2,7 @@
  * Reads the headers of requests (RFC 7541). The size of a list is limited while it is read, because
  * a byte can stand for an entry of four thousand.
  */
-import { CompressionError, ConnectionError, REASONS } from "./errors.ts";
+import { CompressionError } from "./errors.ts";
 import { type HeaderField, HeaderTable, sizeOf } from "./header-table.ts";
 import { decodeHuffman } from "./huffman.ts";
 
@@ -15,7 +15,11 @@ export class HeaderDecoder {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
 
-  decode(block: Buffer, visit: (name: string, value: string) => void): void {
+  /**
+   * Returns false if the list is too long. Its rest is not visited, but still read, because it may
+   * change the table.
+   */
+  decode(block: Buffer, visit: (name: string, value: string) => void): boolean {
     this.#bytes = block;
     this.#at = 0;
     let size = 0;
@@ -26,11 +30,9 @@ export class HeaderDecoder {
         continue;
       }
       size += sizeOf(field);
-      if (size > HEADER_LIST_BYTES_MAX) {
-        throw new ConnectionError(REASONS.calmDown, "the headers are too long");
-      }
-      visit(field.name, field.value);
+      if (size <= HEADER_LIST_BYTES_MAX) visit(field.name, field.value);
     }
+    return size <= HEADER_LIST_BYTES_MAX;
   }
 
   /** Returns undefined for a change of the table's size. */

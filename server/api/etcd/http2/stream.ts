@@ -1,7 +1,7 @@
 /**
  * One request and its answer. What the client cannot take yet waits here, in its order.
  *
- * The answer ends with headers, which gRPC uses for the status.
+ * The answer may end with headers, which gRPC uses for the status.
  */
 import { REASONS, type Reason } from "./errors.ts";
 import { FLAGS, frame, HEAD_BYTES, numbersFrame, TYPES, writeHead } from "./frames.ts";
@@ -9,9 +9,13 @@ import { Pieces } from "./pieces.ts";
 
 /** What receives a request. */
 export interface Receiver {
-  /** Called for each header, and then `opened` once. */
-  header(name: string, value: string): void;
-  opened(stream: Stream): void;
+  /** Called for each header, and then `open` once. */
+  see(name: string, value: string): void;
+  open(stream: Stream): Input;
+}
+
+/** What receives the body of a request. */
+export interface Input {
   /** The bytes must be used or copied at once. */
   data(bytes: Buffer): void;
   /** The client has sent everything. */
@@ -32,6 +36,8 @@ export interface Carrier {
   readonly streamWindow: number;
   readonly payloadBytesMax: number;
   send(bytes: Buffer): void;
+  /** Returns the block as it must be sent, which must happen at once. */
+  headerBlock(block: Buffer): Buffer;
   /** The memory for what waits has grown by so many bytes, or shrunk. */
   held(bytes: number): void;
   /** Whether the client reads too slowly for more. */
@@ -50,7 +56,8 @@ export const PIECE_BYTES = 128;
 
 export class Stream {
   readonly id: number;
-  readonly receiver: Receiver;
+  /** Undefined while the request is opened, which may answer it already. */
+  input: Input | undefined;
   readonly #carrier: Carrier;
   /** What the client has allowed beyond the first window, without what was sent. */
   #moreWindow = 0;
@@ -59,14 +66,13 @@ export class Stream {
   /** The headers after the last data. */
   #trailers: Buffer | undefined;
   #takenBytes = 0;
-  /** The size of the data that the receiver keeps. */
+  /** The size of the data that the input keeps. */
   #arrivingBytes = 0;
   #isFinished = false;
   #isAnswered = false;
 
-  constructor(id: number, receiver: Receiver, carrier: Carrier) {
+  constructor(id: number, carrier: Carrier) {
     this.id = id;
-    this.receiver = receiver;
     this.#carrier = carrier;
   }
 
@@ -97,8 +103,8 @@ export class Stream {
       this.#takenBytes = 0;
     }
     if (this.#isAnswered) return;
-    this.receiver.data(bytes);
-    if (!this.#isAnswered) this.#keeps(this.receiver.heldBytes);
+    this.input?.data(bytes);
+    if (!this.#isAnswered) this.#keeps(this.input?.heldBytes ?? 0);
   }
 
   #keeps(bytes: number): void {
@@ -109,7 +115,7 @@ export class Stream {
   finish(): void {
     this.#isFinished = true;
     if (this.#isAnswered) this.#carrier.closed(this);
-    else this.receiver.finished();
+    else this.input?.finished();
   }
 
   /** Returns false if the window would be too large. */
@@ -122,7 +128,12 @@ export class Stream {
 
   /** `block` is a complete list of headers. */
   respond(block: Buffer): void {
-    this.#carrier.send(frame(TYPES.headers, FLAGS.endHeaders, this.id, block));
+    this.#sendHeaders(FLAGS.endHeaders, block);
+  }
+
+  #sendHeaders(flags: number, block: Buffer): void {
+    if (this.#isAnswered) return;
+    this.#carrier.send(frame(TYPES.headers, flags, this.id, this.#carrier.headerBlock(block)));
   }
 
   /** Headers, data and trailers as one piece, if the client can take them. */
@@ -142,11 +153,12 @@ export class Stream {
     }
     this.#moreWindow -= length;
     this.#carrier.sendWindow -= length;
-    const bytes = Buffer.allocUnsafe(3 * HEAD_BYTES + head.length + length + trailers.length);
+    const first = this.#carrier.headerBlock(head);
+    const bytes = Buffer.allocUnsafe(3 * HEAD_BYTES + first.length + length + trailers.length);
     const { id: stream } = this;
     let at = 0;
     for (const [type, flags, part] of [
-      [TYPES.headers, FLAGS.endHeaders, head],
+      [TYPES.headers, FLAGS.endHeaders, first],
       [TYPES.data, FLAGS.none, data],
       [TYPES.headers, FLAGS.endHeaders | FLAGS.endStream, trailers],
     ] as const) {
@@ -186,7 +198,7 @@ export class Stream {
     this.#carrier.send(frame(TYPES.data, FLAGS.none, this.id, data));
   }
 
-  /** Ends the answer behind everything written. */
+  /** Ends the answer behind everything written. `trailers` may be empty. */
   end(trailers: Buffer): void {
     this.#trailers = trailers;
     this.flush();
@@ -196,7 +208,7 @@ export class Stream {
   fail(reason: Reason): void {
     const isCancelled = !this.#isAnswered;
     this.#reset(reason);
-    if (isCancelled) this.receiver.cancelled();
+    if (isCancelled) this.input?.cancelled();
   }
 
   #reset(reason: Reason): void {
@@ -211,7 +223,7 @@ export class Stream {
     this.#forget();
     if (this.#isAnswered) return;
     this.#isAnswered = true;
-    this.receiver.cancelled();
+    this.input?.cancelled();
   }
 
   /** Sends as much as the windows allow. */
@@ -230,8 +242,9 @@ export class Stream {
       this.#sendData(part);
     }
     if (this.#trailers === undefined || this.#isAnswered) return;
-    const flags = FLAGS.endHeaders | FLAGS.endStream;
-    carrier.send(frame(TYPES.headers, flags, this.id, this.#trailers));
+    const trailers = this.#trailers;
+    if (trailers.length > 0) this.#sendHeaders(FLAGS.endHeaders | FLAGS.endStream, trailers);
+    else carrier.send(frame(TYPES.data, FLAGS.endStream, this.id, trailers));
     this.#answered();
   }
 

@@ -1,5 +1,4 @@
 /** Statuses as answers of HTTP. */
-import type { ServerResponse } from "node:http";
 import { CODES, type Code, type Status } from "../status.ts";
 
 const HTTP_STATUS: Readonly<Record<Code, number>> = {
@@ -20,41 +19,39 @@ const HTTP_STATUS: Readonly<Record<Code, number>> = {
   [CODES.unauthenticated]: 401,
 };
 
-const JSON_TYPE = "application/json";
-/** The kernel takes this much without waiting for the client. */
-const SENT_AT_ONCE_BYTES = 8 * 1024;
+export const JSON_TYPE = "application/json";
 
-/** Returns the size of the answer. */
-export function sendJson(
-  response: ServerResponse,
+/** An answer in either version of HTTP. */
+export interface HttpAnswer {
+  /** The names are in lower case. */
+  begin(status: number, headers: Readonly<Record<string, string>>): void;
+  /** Returns false if the client must read before it gets more. */
+  write(bytes: Buffer): boolean;
+  end(): void;
+}
+
+export function send(
+  answer: HttpAnswer,
   status: number,
+  type: string,
   pieces: readonly Buffer[],
-): number {
+): void {
   const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  response.writeHead(status, { "Content-Type": JSON_TYPE, "Content-Length": length });
-  for (const piece of pieces) response.write(piece);
-  // After `end`, node:http takes the connection for idle, and a stop would close it before a slow
-  // client has read the rest.
-  if (length <= SENT_AT_ONCE_BYTES) response.end();
-  else response.write("", () => response.end());
-  return length;
+  answer.begin(status, { "content-type": type, "content-length": String(length) });
+  for (const piece of pieces) answer.write(piece);
+  answer.end();
 }
 
-export function sendObject(response: ServerResponse, status: number, body: object): void {
-  sendJson(response, status, [Buffer.from(JSON.stringify(body))]);
+export function sendObject(answer: HttpAnswer, status: number, body: object): void {
+  send(answer, status, JSON_TYPE, [Buffer.from(JSON.stringify(body))]);
 }
 
-export function sendStatus(response: ServerResponse, { code, text }: Status): void {
-  sendObject(response, HTTP_STATUS[code], { error: text, code, message: text });
+export function sendStatus(answer: HttpAnswer, { code, text }: Status): void {
+  sendObject(answer, HTTP_STATUS[code], { error: text, code, message: text });
 }
 
 /** The last line of a stream that did not end by itself. */
 export function lastLine({ code, text }: Status): string {
   const error = { grpc_code: code, http_code: HTTP_STATUS[code], message: text };
   return `${JSON.stringify({ error })}\n`;
-}
-
-/** Streams have no length, and send each message as soon as it exists. */
-export function beginLines(response: ServerResponse): void {
-  response.writeHead(200, { "Content-Type": JSON_TYPE });
 }

@@ -2,16 +2,15 @@
  * The pages of etcd that are no methods: its version, its health, and the node's metrics. Only the
  * metrics say something about the data, so they have the same protection as at the HTTP port.
  */
-import type { IncomingMessage, ServerResponse } from "node:http";
 import { QUIET_LEASES_LEVEL } from "../../../kv/index.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import type { SiteCheck } from "../../http/index.ts";
 import { checkHost } from "../browsers.ts";
-import { clientOf } from "../client-of.ts";
+import type { RequestHead } from "../call.ts";
 import { INVALID_TOKEN, Status, USER_EMPTY } from "../status.ts";
 import { ETCD_VERSION } from "../version.ts";
-import type { Visitors } from "../visitors.ts";
-import { sendObject, sendStatus } from "./answers.ts";
+import type { Client, Visitors } from "../visitors.ts";
+import { type HttpAnswer, send, sendObject, sendStatus } from "./answers.ts";
 
 const TEXT_FORMAT = "text/plain; version=0.0.4; charset=utf-8";
 const CLUSTER_VERSION = ETCD_VERSION.replace(/\d+$/u, "0");
@@ -31,8 +30,8 @@ export class Pages {
   }
 
   /** Returns false if there is no such page. */
-  answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
-    switch (path) {
+  answer(head: RequestHead, client: Client, response: HttpAnswer): boolean {
+    switch (head.path) {
       case "/version": {
         const version = { etcdserver: ETCD_VERSION, etcdcluster: CLUSTER_VERSION };
         sendObject(response, 200, version);
@@ -49,21 +48,21 @@ export class Pages {
         else sendText(response, 503, "this node cannot commit writes now\n");
         return true;
       case "/metrics":
-        this.#metrics(request, response);
+        this.#metrics(head, client, response);
         return true;
       default:
         return false;
     }
   }
 
-  #metrics({ headers, socket }: IncomingMessage, response: ServerResponse): void {
+  #metrics({ host, token }: RequestHead, client: Client, response: HttpAnswer): void {
     const { sites, visitors, metrics } = this.#parts;
-    const refusal = checkHost(sites, headers.host);
+    const refusal = checkHost(sites, host);
     if (refusal !== undefined) {
       sendStatus(response, refusal);
       return;
     }
-    visitors.identify({ token: headers.authorization, ...clientOf(socket) }, (visitor) => {
+    visitors.identify({ token, ...client }, (visitor) => {
       if (visitor instanceof Status) {
         // Prometheus expects 401, and etcd's status for a missing token is 400.
         sendStatus(response, visitor === USER_EMPTY ? INVALID_TOKEN : visitor);
@@ -76,7 +75,7 @@ export class Pages {
     });
   }
 
-  #health(response: ServerResponse): void {
+  #health(response: HttpAnswer): void {
     const { gateway } = this.#parts;
     const isHealthy = gateway.isReady() && gateway.reader.featureLevel >= QUIET_LEASES_LEVEL;
     const hasLeader = gateway.leader() !== undefined;
@@ -86,6 +85,6 @@ export class Pages {
   }
 }
 
-function sendText(response: ServerResponse, status: number, text: string): void {
-  response.writeHead(status, { "Content-Type": TEXT_FORMAT }).end(text);
+function sendText(response: HttpAnswer, status: number, text: string): void {
+  send(response, status, TEXT_FORMAT, [Buffer.from(text)]);
 }

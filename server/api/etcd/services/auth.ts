@@ -26,7 +26,7 @@ export function authMethods({ identity, visitors }: AuthParts): Record<string, M
   const authenticate = unary(
     AUTHENTICATE_REQUEST,
     AUTHENTICATE_RESPONSE,
-    ({ address }, { name, password: token }, answer) => {
+    (_visitor, { name, password: token }, answer, { caller: { address } }) => {
       if (visitors.keyring.isOpen) return answer(AUTH_NOT_ENABLED);
       visitors.admit({ token, address, certificateName: undefined }, (visitor) => {
         if (visitor instanceof Status) answer(visitor.isAboutToken ? AUTH_FAILED : visitor);

@@ -57,3 +57,14 @@ test("one stream renews many leases, and says which ones are over", async () => 
     assert.deepEqual(await stream.ended, { code: 0, text: "" });
   });
 });
+
+test("a follower that lags answers a revocation with the revision that deleted the keys", async () => {
+  await withPort(async ({ gateway, client }) => {
+    gateway.writeOutcome = {
+      kind: "applied",
+      result: { kind: "deleted", deleted: 1, revision: 77 },
+    };
+    const answer = await client.call("Lease/LeaseRevoke", [LEASE, HEADER_ONLY], { ID: 1 });
+    assert.equal("header" in answer && answer.header?.revision, 77);
+  });
+});

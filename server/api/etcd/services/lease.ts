@@ -46,8 +46,10 @@ export function leaseMethods(identity: Identity): Record<string, Method> {
     ),
     LeaseRevoke: unary(LEASE, HEADER_ONLY, ({ gateway }, { ID: lease }, answer) => {
       submit(gateway, encodeLease({ kind: "revoke", lease }), (result) => {
-        if (result instanceof Status) answer(result);
-        else answer({ header: identity.header() });
+        if (result instanceof Status) return answer(result);
+        if (result.kind !== "deleted") throw unexpected(result);
+        // A follower answers before it has applied the command itself.
+        answer({ header: identity.header(result.revision) });
       });
     }),
     LeaseTimeToLive: unary(TIME_TO_LIVE_REQUEST, TIME_TO_LIVE_RESPONSE, (visitor, asked, answer) =>
@@ -66,7 +68,7 @@ export function leaseMethods(identity: Identity): Record<string, Method> {
   };
 }
 
-function grant(
+export function grant(
   identity: Identity,
   { gateway }: Pick<Visitor, "gateway">,
   { TTL: seconds, ID: lease }: GrantRequest,

@@ -18,7 +18,7 @@ export class GrpcClient {
   open(method: string, metadata: Readonly<Record<string, string>> = {}): GrpcStream {
     const stream = this.session.request({
       ":method": "POST",
-      ":path": `/etcdserverpb.${method}`,
+      ":path": method.startsWith("/") ? method : `/etcdserverpb.${method}`,
       "content-type": "application/grpc",
       te: "trailers",
       ...metadata,

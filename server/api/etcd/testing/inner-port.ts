@@ -31,7 +31,7 @@ export function openInnerPort(gateway = new FakeGateway()) {
   const client = { address: "", certificateName: undefined };
   const connect = (write: Port["write"]): GrpcConnection => {
     const port = { write, end: () => {}, pause: () => {}, resume: () => {} };
-    return new GrpcConnection({ ...shared, client, port });
+    return new GrpcConnection({ ...shared, client, port, pages: { answer: () => false } });
   };
-  return { connect, hub, methods, visitor: visitors.strangerFrom("") };
+  return { connect, hub, methods, visitor: visitors.stranger };
 }

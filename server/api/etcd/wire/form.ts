@@ -1,4 +1,4 @@
-/** The two forms of messages: protobuf for gRPC, and JSON over HTTP/1.1. */
+/** The two forms of messages: protobuf for gRPC, and JSON. */
 import { CODES, type Code } from "../status.ts";
 import { decodeJson, encodeJson, LongJson } from "./json.ts";
 import type { Given, MessageType } from "./message.ts";

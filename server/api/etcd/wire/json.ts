@@ -34,8 +34,8 @@ function readMessage<Message>(type: MessageType<Message>, json: unknown, depth: 
   const message = type.create();
   for (const [name, value] of Object.entries(json)) {
     const field = type.byName(name);
-    if (field === undefined) throw new WireError(`unknown field ${JSON.stringify(name)}`);
-    if (value === null) continue;
+    // Clients of newer versions of etcd send fields that older ones ignore.
+    if (field === undefined || value === null) continue;
     message[field.name] = field.isList
       ? readList(field, value, depth)
       : readValue(field, value, depth);

@@ -62,7 +62,7 @@ test("bytes that are no message are refused", () => {
     nested = Buffer.concat([Buffer.from([0x12, inner.length]), inner]);
   }
   assert.throws(() => PROTOBUF.decode(TRANSACTION_REQUEST, nested), /parts within parts/u);
-  for (const text of ["[]", '{"kez":""}', '{"key":1}', '{"key":"?"}', '{"lease":"x"}', "{"]) {
+  for (const text of ["[]", '{"key":1}', '{"key":"?"}', '{"lease":"x"}', "{"]) {
     assert.throws(() => JSON_FORM.decode(PUT_REQUEST, Buffer.from(text)), WireError, text);
   }
 });

@@ -1,0 +1,267 @@
+/**
+ * One call of a method, as gRPC or as JSON, so that both forms follow the same rules. The method is
+ * called once the caller is known. Messages that arrive before that wait.
+ */
+
+import type { Clock, Timer } from "../../../raft/index.ts";
+import type { SiteCheck } from "../http/index.ts";
+import { checkBrowser } from "./browsers.ts";
+import { deadlineMs } from "./grpc/deadline.ts";
+import type { LeaderWatch } from "./leadership.ts";
+import type { Caller, Done, Encoded, Inlet, Method, StreamMethod, UnaryMethod } from "./method.ts";
+import type { Methods } from "./methods.ts";
+import { CODES, NO_LEADER, Status } from "./status.ts";
+import type { Client, Visitor, Visitors } from "./visitors.ts";
+import type { Form } from "./wire/form.ts";
+
+export interface CallParts {
+  readonly methods: Pick<Methods, "find" | "named">;
+  readonly visitors: Visitors;
+  readonly client: Client;
+  readonly sites: SiteCheck;
+  readonly leadership: LeaderWatch;
+  readonly clock: Pick<Clock, "after">;
+  /** Called once, when the call causes no more work. */
+  readonly released: () => void;
+}
+
+/** The headers of a request that matter, in either version of HTTP. */
+export class RequestHead {
+  method = "";
+  path = "";
+  contentType = "";
+  host: string | undefined;
+  origin: string | undefined;
+  token: string | undefined;
+  timeout: string | undefined;
+  needsLeader = false;
+
+  /** `name` is in lower case. JSON's clients put a prefix before the metadata of gRPC. */
+  see(name: string, value: string): void {
+    if (name === ":path") this.path = value;
+    else if (name === ":method") this.method = value;
+    else if (name === ":authority") this.host = value;
+    else if (name === "content-type") this.contentType = value;
+    else if (name === "token" || name === "authorization") this.token = value;
+    else if (name === "grpc-timeout") this.timeout = value;
+    else if (name === "origin") this.origin = value;
+    else if (name === "host") this.host ??= value;
+    else if (name === "hasleader" || name === "grpc-metadata-hasleader") {
+      this.needsLeader = value === "true";
+    }
+  }
+}
+
+/** How the answers of a call are sent. Nothing follows `answer`, `refuse` or `end`. */
+export interface Responder {
+  readonly form: Form;
+  /** These two end a unary call. */
+  answer(message: Encoded): void;
+  refuse(status: Status): void;
+  /** Returns false if the client must read before it gets more. */
+  send(message: Buffer): boolean;
+  end(status: Status): void;
+}
+
+/** Messages of a stream that arrive before its caller is known. */
+const WAITING_MAX = 1_000;
+const TOO_MANY_MESSAGES = new Status(
+  CODES.internal,
+  "raft-kv: the request has more messages than its method takes",
+);
+const DEADLINE_EXCEEDED = new Status(CODES.deadlineExceeded, "context deadline exceeded");
+const NO_TIMEOUT = new Status(CODES.internal, "malformed grpc-timeout");
+const NO_MESSAGE = new Status(CODES.internal, "raft-kv: the request has no message");
+
+export class Call implements Caller {
+  readonly #parts: CallParts;
+  readonly #responder: Responder;
+  #needsLeader = false;
+  #deadline: Timer | undefined;
+  #method: Method | undefined;
+  #visitor: Visitor | undefined;
+  /** Messages that no method has taken yet. */
+  readonly #waiting: Buffer[];
+  #waitingBytes = 0;
+  #inlet: Inlet | undefined;
+  #isFinished = false;
+  /** The caller is looked up, or a unary method is called. */
+  #isBusy = false;
+  #isOver = false;
+  #giveUp: (() => void) | undefined;
+  readonly #endings: (() => void)[] = [];
+
+  /** `messages` have arrived already. */
+  constructor(parts: CallParts, responder: Responder, messages: Buffer[] = []) {
+    this.#parts = parts;
+    this.#responder = responder;
+    this.#waiting = messages;
+    this.#endings.push(parts.released);
+  }
+
+  start(head: RequestHead): void {
+    const { methods, visitors, client } = this.#parts;
+    this.#method = methods.find(head.path);
+    this.#needsLeader = head.needsLeader;
+    const refusal = this.#refusalOf(head);
+    if (refusal !== undefined) {
+      this.end(refusal);
+      return;
+    }
+    if (this.#method?.isForStrangers === true) {
+      this.#begin(visitors.stranger);
+      return;
+    }
+    this.#isBusy = true;
+    visitors.admit({ token: head.token, ...client }, (visitor) => {
+      this.#isBusy = false;
+      if (this.#isOver) this.#release();
+      else if (visitor instanceof Status) this.#refuse(visitor);
+      else this.#begin(visitor);
+    });
+  }
+
+  #refusalOf({ origin, host, path, timeout }: RequestHead): Status | undefined {
+    const { sites, leadership } = this.#parts;
+    const refusal = checkBrowser(sites, origin, host);
+    if (refusal !== undefined) return refusal;
+    if (this.#method === undefined) return unknownMethod(path);
+    if (this.#needsLeader && !leadership.exists) return NO_LEADER;
+    return timeout === undefined || this.#setDeadline(timeout) ? undefined : NO_TIMEOUT;
+  }
+
+  /** Returns false if the text is no time. */
+  #setDeadline(text: string): boolean {
+    const delayMs = deadlineMs(text);
+    if (delayMs === undefined) return false;
+    this.#deadline = this.#parts.clock.after(delayMs, () => this.end(DEADLINE_EXCEEDED));
+    return true;
+  }
+
+  #begin(visitor: Visitor): void {
+    this.#visitor = visitor;
+    if (this.#method?.kind === "stream") this.#open(this.#method, visitor);
+    if (this.#inlet !== undefined) {
+      for (const message of this.#waiting.splice(0)) {
+        if (!this.#isOver) this.#inlet.receive(message);
+      }
+      this.#waitingBytes = 0;
+    }
+    if (this.#isFinished) this.#finish(visitor);
+  }
+
+  receive(message: Buffer): void {
+    if (this.#isOver) return;
+    if (this.#inlet === undefined) this.#wait(message);
+    else this.#inlet.receive(message);
+  }
+
+  #wait(message: Buffer): void {
+    const most = this.#method?.kind === "unary" ? 1 : WAITING_MAX;
+    if (this.#waiting.length === most) {
+      this.end(TOO_MANY_MESSAGES);
+      return;
+    }
+    // A short message must not keep the whole chunk in memory that it came in.
+    const isShort = message.length < message.buffer.byteLength / 2;
+    this.#waiting.push(isShort ? Buffer.from(message) : message);
+    this.#waitingBytes += message.length;
+  }
+
+  /** The client has sent everything. */
+  finished(): void {
+    this.#isFinished = true;
+    if (this.#visitor !== undefined && !this.#isOver) this.#finish(this.#visitor);
+  }
+
+  #finish(visitor: Visitor): void {
+    if (this.#method?.kind === "unary") this.#call(this.#method, visitor);
+    else this.#inlet?.finished();
+  }
+
+  drained(): void {
+    this.#inlet?.drained();
+  }
+
+  get address(): string {
+    return this.#parts.client.address;
+  }
+
+  get isWaiting(): boolean {
+    return !this.#isOver;
+  }
+
+  whenGivenUp(run: () => void): void {
+    if (this.#isOver) run();
+    else this.#giveUp = run;
+  }
+
+  get heldBytes(): number {
+    return this.#waitingBytes;
+  }
+
+  /** The client has left before the answer was complete. */
+  cancelled(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#deadline?.cancel();
+    // A method that was called still causes work.
+    if (this.#isBusy) this.#giveUp?.();
+    else this.#release();
+  }
+
+  #call(method: UnaryMethod, visitor: Visitor): void {
+    const [message] = this.#waiting;
+    if (message === undefined) {
+      this.end(NO_MESSAGE);
+      return;
+    }
+    this.#isBusy = true;
+    const done: Done = (answer) => {
+      this.#isBusy = false;
+      if (this.#isOver) return this.#release();
+      if (answer instanceof Status) return this.#refuse(answer);
+      this.#isOver = true;
+      this.#release();
+      this.#responder.answer(answer);
+    };
+    method.call(visitor, this.#responder.form, message, done, this);
+  }
+
+  #open(method: StreamMethod, visitor: Visitor): void {
+    const end = (status: Status): void => this.end(status);
+    const { visitors } = this.#parts;
+    this.#endings.push(method.isForStrangers ? visitors.stay(undefined, end) : visitor.stay(end));
+    if (this.#needsLeader) {
+      this.#endings.push(this.#parts.leadership.follow(() => this.end(NO_LEADER)));
+    }
+    this.#inlet = method.open(visitor, this.#responder.form, {
+      address: this.address,
+      send: (message) => this.#isOver || this.#responder.send(message),
+      end,
+    });
+    if (this.#isOver) this.#inlet.closed();
+  }
+
+  #refuse(status: Status): void {
+    this.cancelled();
+    if (this.#method?.kind === "unary") this.#responder.refuse(status);
+    else this.#responder.end(status);
+  }
+
+  end(status: Status): void {
+    if (this.#isOver) return;
+    this.cancelled();
+    this.#responder.end(status);
+  }
+
+  #release(): void {
+    this.#deadline?.cancel();
+    for (const end of this.#endings.splice(0)) end();
+    this.#inlet?.closed();
+  }
+}
+
+function unknownMethod(path: string): Status {
+  return new Status(CODES.unimplemented, `unknown method ${path.slice(0, 100)}`);
+}

@@ -1,0 +1,66 @@
+/** A call as gRPC: its messages are framed, and its status follows them as headers. */
+import { Call, type CallParts, type RequestHead, type Responder } from "../call.ts";
+import type { Input, Stream } from "../http2/stream.ts";
+import type { Encoded } from "../method.ts";
+import { OK, REPEAT, type Status } from "../status.ts";
+import { PROTOBUF } from "../wire/form.ts";
+import { HEAD, loneHeaders, trailers } from "./headers.ts";
+import { MessageReader } from "./message-reader.ts";
+
+export class GrpcRequest implements Input, Responder {
+  readonly form = PROTOBUF;
+  readonly #stream: Stream;
+  readonly #call: Call;
+  readonly #messages = new MessageReader();
+  #hasHead = false;
+
+  constructor(parts: CallParts, head: RequestHead, stream: Stream) {
+    this.#stream = stream;
+    this.#call = new Call(parts, this);
+    this.#call.start(head);
+  }
+
+  data(bytes: Buffer): void {
+    const refusal = this.#messages.read(bytes, (message) => this.#call.receive(message));
+    if (refusal !== undefined) this.#call.end(refusal);
+  }
+
+  finished(): void {
+    this.#call.finished();
+  }
+
+  drained(): void {
+    this.#call.drained();
+  }
+
+  cancelled(): void {
+    this.#call.cancelled();
+  }
+
+  get heldBytes(): number {
+    return this.#messages.pendingBytes + this.#call.heldBytes;
+  }
+
+  answer(message: Encoded): void {
+    if (!("pieces" in message)) {
+      this.#stream.answer(HEAD, message, trailers(OK));
+      return;
+    }
+    for (const piece of message.pieces) this.send(piece);
+    this.end(OK);
+  }
+
+  refuse(status: Status): void {
+    this.end(status.isPostponed ? REPEAT : status);
+  }
+
+  send(message: Buffer): boolean {
+    if (!this.#hasHead) this.#stream.respond(HEAD);
+    this.#hasHead = true;
+    return this.#stream.write(message);
+  }
+
+  end(status: Status): void {
+    this.#stream.end(this.#hasHead ? trailers(status) : loneHeaders(status));
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * etcd's JSON: each method has a path, and its message is the body. The answers of a stream come as
+ * lines; its request may have several messages, one after the other.
+ */
+import { Call, type CallParts, type RequestHead, type Responder } from "../call.ts";
+import type { Input } from "../http2/stream.ts";
+import { ETCD_LIMITS } from "../limits.ts";
+import type { Encoded } from "../method.ts";
+import { CODES, OK, REQUEST_TOO_LARGE, Status } from "../status.ts";
+import { JSON_FORM } from "../wire/form.ts";
+import { type HttpAnswer, JSON_TYPE, lastLine, send, sendStatus } from "./answers.ts";
+import type { Pages } from "./pages.ts";
+
+export interface RestParts extends CallParts {
+  readonly pages: Pick<Pages, "answer">;
+}
+
+/** Base64 is longer by a third, and names and braces are around it. */
+const BODY_BYTES_MAX = 2 * ETCD_LIMITS.messageBytesMax;
+const NOT_FOUND = new Status(CODES.notFound, "Not Found");
+const NOT_ALLOWED = new Status(CODES.unimplemented, "Method Not Allowed");
+const [QUOTE, BACKSLASH, OPEN, CLOSE] = Buffer.from('"\\{}');
+
+export class JsonRequest implements Input, Responder {
+  readonly form = JSON_FORM;
+  readonly #parts: RestParts;
+  readonly #head: RequestHead;
+  readonly #answer: HttpAnswer;
+  /** The body so far, with room for more, since it may come byte by byte. */
+  #body = Buffer.alloc(0);
+  #bytes = 0;
+  #call: Call | undefined;
+  #isFinished = false;
+  #hasLines = false;
+
+  constructor(parts: RestParts, head: RequestHead, answer: HttpAnswer) {
+    this.#parts = parts;
+    this.#head = head;
+    this.#answer = answer;
+  }
+
+  get heldBytes(): number {
+    return this.#body.length;
+  }
+
+  data(bytes: Buffer): void {
+    const at = this.#bytes;
+    this.#bytes += bytes.length;
+    if (this.#bytes > BODY_BYTES_MAX) {
+      this.#body = Buffer.alloc(0);
+      return;
+    }
+    if (this.#bytes > this.#body.length) {
+      const larger = Buffer.allocUnsafe(Math.max(this.#bytes, 2 * at));
+      larger.set(this.#body.subarray(0, at));
+      this.#body = larger;
+    }
+    this.#body.set(bytes, at);
+  }
+
+  finished(): void {
+    const { methods, pages, client, released } = this.#parts;
+    const head = this.#head;
+    const body = this.#body.subarray(0, this.#bytes);
+    this.#body = Buffer.alloc(0);
+    this.#isFinished = true;
+    head.path = head.path.replace(/\?.*/su, "").replace(/^\/v3beta\//u, "/v3/");
+    const method = methods.named(head.path);
+    if (method !== undefined && head.method === "POST" && this.#bytes <= BODY_BYTES_MAX) {
+      this.#call = new Call(
+        this.#parts,
+        this,
+        method.kind === "stream" ? messagesIn(body) : [body],
+      );
+      this.#call.start(head);
+      this.#call.finished();
+      return;
+    }
+    released();
+    if (method !== undefined) this.end(head.method === "POST" ? REQUEST_TOO_LARGE : NOT_ALLOWED);
+    else if (!pages.answer(head, client, this.#answer)) this.end(NOT_FOUND);
+  }
+
+  drained(): void {
+    this.#call?.drained();
+  }
+
+  cancelled(): void {
+    if (this.#isFinished) this.#call?.cancelled();
+    else this.#parts.released();
+  }
+
+  answer(message: Encoded): void {
+    send(this.#answer, 200, JSON_TYPE, "pieces" in message ? message.pieces : [message]);
+  }
+
+  refuse(status: Status): void {
+    sendStatus(this.#answer, status);
+  }
+
+  send(message: Buffer): boolean {
+    this.#beginLines();
+    return this.#answer.write(Buffer.from(`{"result":${message.toString()}}\n`));
+  }
+
+  end(status: Status): void {
+    if (!this.#hasLines && status !== OK) {
+      this.refuse(status);
+      return;
+    }
+    this.#beginLines();
+    if (status !== OK) this.#answer.write(Buffer.from(lastLine(status)));
+    this.#answer.end();
+  }
+
+  #beginLines(): void {
+    if (!this.#hasLines) this.#answer.begin(200, { "content-type": JSON_TYPE });
+    this.#hasLines = true;
+  }
+}
+
+/** Divides a body behind each complete object. Whether each part is JSON is checked later. */
+function messagesIn(body: Buffer): Buffer[] {
+  const messages: Buffer[] = [];
+  let [from, depth, isInText] = [0, 0, false];
+  for (let at = 0; at < body.length; at += 1) {
+    const byte = body[at];
+    if (byte === QUOTE) isInText = !isInText;
+    else if (isInText) at += byte === BACKSLASH ? 1 : 0;
+    else if (byte === OPEN) depth += 1;
+    else if (byte === CLOSE && --depth === 0) {
+      messages.push(body.subarray(from, at + 1));
+      from = at + 1;
+    }
+  }
+  const rest = body.subarray(from);
+  return rest.toString().trim() === "" ? messages : [...messages, rest];
+}

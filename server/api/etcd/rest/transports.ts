@@ -1,0 +1,68 @@
+/** Carries JSON and pages over either version of HTTP. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { RequestHead } from "../call.ts";
+import type { Held } from "../held-memory.ts";
+import { header } from "../http2/header-encoder.ts";
+import type { Stream } from "../http2/stream.ts";
+import type { HttpAnswer } from "./answers.ts";
+import { JsonRequest, type RestParts } from "./json-request.ts";
+
+/** The kernel takes this much without waiting for the client. */
+const SENT_AT_ONCE_BYTES = 8 * 1024;
+
+export function serveHttp1(
+  parts: RestParts,
+  held: Held,
+  request: IncomingMessage,
+  response: ServerResponse,
+): void {
+  const head = new RequestHead();
+  head.method = request.method ?? "";
+  head.path = request.url ?? "";
+  for (const [name, value] of Object.entries(request.headers)) head.see(name, String(value));
+  const input = new JsonRequest(parts, head, answerOnResponse(response, held));
+  request.on("data", (chunk: Buffer) => {
+    const before = input.heldBytes;
+    input.data(chunk);
+    held.add(input.heldBytes - before);
+  });
+  request.on("end", () => {
+    held.add(-input.heldBytes);
+    if (!response.destroyed) input.finished();
+  });
+  response.on("drain", () => input.drained());
+  response.on("close", () => input.cancelled());
+  // A watch or a lock may be silent for as long as it likes, unless its client does not read.
+  response.on("timeout", () => {
+    if (!request.complete || response.writableLength > 0) response.destroy();
+  });
+}
+
+function answerOnResponse(response: ServerResponse, held: Held): HttpAnswer {
+  let sentBytes = 0;
+  return {
+    begin: (status, headers) => void response.writeHead(status, headers),
+    write: (bytes) => {
+      sentBytes += bytes.length;
+      held.add(bytes.length);
+      return response.write(bytes, () => held.add(-bytes.length));
+    },
+    end: () => {
+      // After `end`, node:http takes the connection for idle, and a stop would close it before a
+      // slow client has read the rest.
+      if (sentBytes <= SENT_AT_ONCE_BYTES) response.end();
+      else response.write("", () => response.end());
+    },
+  };
+}
+
+export function answerOnStream(stream: Stream, method: string): HttpAnswer {
+  return {
+    begin: (status, headers) => {
+      const fields = Object.entries({ ":status": String(status), ...headers });
+      stream.respond(Buffer.concat(fields.map(([name, value]) => header(name, value))));
+    },
+    write: (bytes) => method === "HEAD" || stream.write(bytes),
+    end: () => stream.end(Buffer.alloc(0)),
+  };
+}
