@@ -104,11 +104,20 @@ export { decodeSummary } from "./snapshot/snapshot-format.ts";
 export type { StateHash } from "./snapshot/state-hash.ts";
 export {
   type ByteRange,
+  rangeIn,
   rangeOf,
   textOf,
   textOf as byteStringOf,
   wholeOf,
 } from "./store/byte-range.ts";
+export {
+  ALL_DATABASES,
+  DATABASE_COUNT,
+  DATABASES,
+  databaseOf,
+  keyIn,
+  nameOf,
+} from "./store/database.ts";
 export { EngineStore } from "./store/engine/engine-store.ts";
 export { KeySet } from "./store/key-set.ts";
 export { drawHashSecret } from "./store/keyed-hash.ts";
@@ -146,7 +155,14 @@ export {
   type SystemRecord,
   TOKENS_NEEDED,
 } from "./system/system-space.ts";
-export { isWarned, QUOTAS, quotaToValue, type Used } from "./system/usage.ts";
+export {
+  ALL_QUOTAS,
+  isWarned,
+  QUOTAS,
+  quotaToName,
+  quotaToValue,
+  type Used,
+} from "./system/usage.ts";
 export { JsonCheck } from "./text/json-check.ts";
 export { JsonReader, kindOf } from "./text/json-reader.ts";
 export { keyFromUrl, keyToJsonFields, prefixEnd } from "./text/key.ts";

@@ -158,8 +158,8 @@ export class PresentState implements KvReader {
     return revisionReader(this.#state.executor.records, revision);
   }
 
-  changesAfter(revision: number, visit: VisitChange): void {
-    this.#state.executor.records.changesAfter(revision, visit);
+  changesAfter(revision: number, visit: VisitChange, database = 0): void {
+    this.#state.executor.records.changesAfter(revision, visit, database);
   }
 
   versionsOf(key: ByteString, revision: number, visit: VisitChange): void {

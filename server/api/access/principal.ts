@@ -4,12 +4,12 @@
  */
 import type { RIGHTS } from "../../../clients/contract.ts";
 import type { ByteString } from "../../kv/index.ts";
-import { keyToJsonFields, prefixEnd } from "../../kv/index.ts";
+import { databaseOf, keyToJsonFields, nameOf, prefixEnd } from "../../kv/index.ts";
 
 export type Right = (typeof RIGHTS)[number];
 
 export interface Role {
-  /** Empty for all keys and locks. */
+  /** Has the database, as a key does. Empty for all keys of database 0, and all locks. */
   readonly prefix: ByteString;
   readonly may: readonly Right[];
 }
@@ -44,8 +44,10 @@ export function may({ isAdmin, roles }: Principal, need: Need): boolean {
 }
 
 function covers(prefix: ByteString, need: Exclude<Need, string>): boolean {
-  if ("key" in need) return need.key.startsWith(prefix);
-  if (prefix === "") return true;
+  const database = databaseOf(prefix);
+  if ("key" in need) return databaseOf(need.key) === database && need.key.startsWith(prefix);
+  if (databaseOf(need.start) !== database) return false;
+  if (need.end !== undefined && databaseOf(need.end) !== database) return false;
   const end = prefixEnd(prefix);
   const isWithin = end === undefined || (need.end !== undefined && need.end <= end);
   return need.start >= prefix && isWithin;
@@ -56,8 +58,10 @@ export function missingText({ name }: Principal, need: Need): string {
   if (need === "admin") return `${name} is not an admin.`;
   if (need === "some-writes") return `${name} has no right to write.`;
   const { right } = need;
-  if ("key" in need) return `${name} may not ${right} {${keyToJsonFields(need.key)}}.`;
-  const isAll = need.start === "" && need.end === undefined;
+  const database = databaseOf("key" in need ? need.key : need.start);
+  const where = database === 0 ? "" : ` in database ${database}`;
+  if ("key" in need) return `${name} may not ${right} {${keyToJsonFields(need.key)}}${where}.`;
+  const isAll = nameOf(need.start) === "" && need.end === undefined;
   const what = isAll ? "all keys" : `all keys from {${keyToJsonFields(need.start)}} on`;
-  return `${name} may not ${right} ${what}. Use a prefix that a role of the token covers.`;
+  return `${name} may not ${right} ${what}${where}. Use a prefix that a role of the token covers.`;
 }

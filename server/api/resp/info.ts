@@ -56,7 +56,8 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
   const memory = process.memoryUsage().rss;
   const { keyCount, expiring } = gateway.reader.withCollections;
   // Tools pass over a line that says only how many keys there are, but zero would be wrong.
-  const expires = expiring.count === undefined ? "" : `,expires=${expiring.count},avg_ttl=0`;
+  const count = expiring.countIn(0);
+  const expires = count === undefined ? "" : `,expires=${count},avg_ttl=0`;
   const isLeader = status.role === "leader";
   return {
     server: {

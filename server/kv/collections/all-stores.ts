@@ -1,6 +1,7 @@
 /** What the stores for values and for collections do together. */
+
 import type { HeldRecords } from "../snapshot/capture-state.ts";
-import type { Lanes } from "../snapshot/hash-sum.ts";
+import { addLanes } from "../snapshot/hash-sum.ts";
 import { NO_RECORDS } from "../snapshot/state-capture.ts";
 import type { RecordStore } from "../store/record-store.ts";
 import type { KeyStores } from "./collections.ts";
@@ -60,10 +61,7 @@ export function keepAll(
   if (lanes === undefined) return undefined;
   const { heads, elements } = collections;
   const others = hasCollections ? [heads.noteNumbers?.(), elements.noteNumbers?.()] : [];
-  const elsewhere = others.reduce<Lanes>(
-    (sum, each) => ({ a: (sum.a + (each?.a ?? 0)) | 0, b: (sum.b + (each?.b ?? 0)) | 0 }),
-    lanes,
-  );
+  const elsewhere = others.reduce(addLanes, lanes);
   const nothing = { records: NO_RECORDS, heads: NO_RECORDS, elements: NO_RECORDS };
   return { ...nothing, elementCount: 0, elsewhere };
 }

@@ -10,18 +10,20 @@
  * collection of any size removes its head, and leaves the elements: each later log entry removes a
  * fixed number of them, the same on every replica, since they are part of the state's hash.
  */
+
 import type { HashSum } from "../snapshot/hash-sum.ts";
 import { type ByteRange, copyOf, wholeOf } from "../store/byte-range.ts";
+import { DatabaseStore, type OtherStores } from "../store/database-store.ts";
 import { Deadlines } from "../store/deadlines.ts";
 import type {
   EndingRecords,
   KeyRange,
   LoadedStore,
+  OpenStore,
   Removal,
   StoredRecord,
   Written,
 } from "../store/record-store.ts";
-import type { Usage } from "../system/usage.ts";
 import {
   type CollectionId,
   LEFTOVERS,
@@ -47,11 +49,27 @@ export interface KeyStores {
   readonly collections: Collections;
 }
 
-/** `records` are the values. `sum` covers the records of all stores. */
-export function openCollections(records: LoadedStore, sum: HashSum, usage: Usage): Collections {
-  const deadlines = new Deadlines(usage, bytesOfCollection);
-  const heads = records.beside(HEADS, sum, deadlines);
-  return new Collections(heads, records.beside(ELEMENTS, sum, NOBODY_TOLD, true), deadlines);
+export interface OpenKeys extends KeyStores {
+  readonly records: DatabaseStore;
+  readonly heads: DatabaseStore;
+  /** Those of the values. */
+  readonly deadlines: Deadlines;
+}
+
+/** `sum` covers the records of all stores. The elements of all databases share one store. */
+export function openKeys(open: OpenStore, sum: HashSum): OpenKeys {
+  const deadlines = new Deadlines();
+  const ofHeads = new Deadlines(deadlines.usage, bytesOfCollection);
+  const first = open(sum, deadlines);
+  // Each database has two places in the engine, behind those of database 0.
+  const others = (offset: number, ends: Deadlines): OtherStores => ({
+    exists: (database) => first.hasBeside?.(2 * database + offset) === true,
+    open: (database) => first.beside(2 * database + offset, sum, ends.open(database)),
+  });
+  const records = new DatabaseStore(first, others(0, deadlines));
+  const heads = new DatabaseStore(first.beside(HEADS, sum, ofHeads), others(1, ofHeads));
+  const elements = first.beside(ELEMENTS, sum, NOBODY_TOLD, true);
+  return { records, heads, collections: new Collections(heads, elements, ofHeads), deadlines };
 }
 
 export class Collections {

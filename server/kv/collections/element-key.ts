@@ -14,7 +14,7 @@
  *   hash, and the value has all of it (element.ts).
  */
 import { createHash } from "node:crypto";
-import { type ByteRange, copyOf, copyRange, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, copyRange, rangeIn, wholeOf } from "../store/byte-range.ts";
 import type { KeyRange } from "../store/record-store.ts";
 
 export interface CollectionId {
@@ -136,10 +136,10 @@ export function scoreInKey({ bytes, from }: ByteRange): number {
 }
 
 /** Returns the first key after this one. */
-export function keyBehind({ bytes, from, to }: ByteRange): ByteRange {
+export function keyBehind({ bytes, from, to, database = 0 }: ByteRange): ByteRange {
   const next = Buffer.alloc(to - from + 1);
   next.set(bytes.subarray(from, to));
-  return wholeOf(next);
+  return rangeIn(database, wholeOf(next));
 }
 
 /** Returns the rest of a range in its order, beginning with a copy of this key. */

@@ -50,7 +50,8 @@ export function keyReader(present: () => Present): KeyReader {
       return count;
     },
     pin: () => pinned(present()),
-    changesAfter: (revision, visit) => visitAllChanges(present(), revision, visit),
+    changesAfter: (revision, visit, database = 0) =>
+      visitAllChanges(present(), revision, visit, database),
     isUnchanged: (start, end, revision) => {
       const { records, collections } = present();
       if (revision < records.compactedRevision) return false;
@@ -84,9 +85,11 @@ function pinned({ records, collections }: KeyStores): PinnedReader {
 
 function bothOf(one: Expiring, other: Expiring): Expiring {
   const next = Math.min(one.next ?? Infinity, other.next ?? Infinity);
-  const isCounted = one.count !== undefined && other.count !== undefined;
   return {
     next: Number.isFinite(next) ? next : undefined,
-    count: isCounted ? one.count + other.count : undefined,
+    countIn: (database) => {
+      const [first, second] = [one.countIn(database), other.countIn(database)];
+      return first === undefined || second === undefined ? undefined : first + second;
+    },
   };
 }

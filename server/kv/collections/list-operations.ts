@@ -13,7 +13,7 @@ import type {
   SetItemOperation,
   TrimOperation,
 } from "../command/list-operation.ts";
-import { type ByteRange, copyOf, isEqual, textOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, isSameKey, textOf } from "../store/byte-range.ts";
 import type { StoredRecord } from "../store/record-store.ts";
 import { bytesOfRecord, recordBytes } from "../store/version.ts";
 import type { Budget } from "../transaction/budget.ts";
@@ -79,7 +79,7 @@ export class ListOperations {
     budget.answerBytes -= value.to;
     budget.writtenBytes -= value.to;
     this.#remove(source, copyOf(nameInKey(outermost.key)));
-    if (isEqual(key, to)) {
+    if (isSameKey(key, to)) {
       this.#append(source, end, [value]);
       this.#save(key, source, revision, moment);
     } else {

@@ -71,18 +71,20 @@ export function visitAllChanges(
   { records, collections }: KeyStores,
   revision: number,
   visit: VisitChange,
+  database: number,
 ): void {
-  const changes = headChanges(collections.heads, revision);
+  const changes = headChanges(collections.heads, revision, database);
   let change = changes.next();
   let goesOn = true;
-  records.changesAfter(revision, (one) => {
+  const visitValue: VisitChange = (one) => {
     while (goesOn && !change.done && change.value.revision <= one.revision) {
       goesOn = visit(change.value);
       change = changes.next();
     }
     goesOn &&= visit(one);
     return goesOn;
-  });
+  };
+  records.changesAfter(revision, visitValue, database);
   while (goesOn && !change.done) {
     goesOn = visit(change.value);
     change = changes.next();
@@ -103,15 +105,20 @@ function* headsIn(heads: Scanned, range: KeyRange): Generator<StoredRecord, unde
 }
 
 /** A page has whole revisions. */
-function* headChanges(heads: RecordStore, after: number): Generator<RecordChange, undefined> {
+function* headChanges(
+  heads: RecordStore,
+  after: number,
+  database: number,
+): Generator<RecordChange, undefined> {
   let last = Math.max(after, heads.compactedRevision);
   let page: RecordChange[] = [];
+  const visit: VisitChange = (change) => {
+    if (page.length >= PAGE_HEADS && change.revision > (page.at(-1)?.revision ?? 0)) return false;
+    return page.push(shownChange(change)) > 0;
+  };
   do {
     page = [];
-    heads.changesAfter(last, (change) => {
-      if (page.length >= PAGE_HEADS && change.revision > (page.at(-1)?.revision ?? 0)) return false;
-      return page.push(shownChange(change)) > 0;
-    });
+    heads.changesAfter(last, visit, database);
     yield* page;
     last = page.at(-1)?.revision ?? last;
   } while (page.length >= PAGE_HEADS);

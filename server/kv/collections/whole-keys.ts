@@ -4,7 +4,7 @@
  */
 import type { OperationResult } from "../answers/result.ts";
 import type { CopyOperation } from "../command/operation.ts";
-import { type ByteRange, copyOf, isEqual } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, isSameKey } from "../store/byte-range.ts";
 import type { KeyRange, RecordView, Removal, StoredRecord } from "../store/record-store.ts";
 import type { Collections, KeyStores } from "./collections.ts";
 import { type CollectionId, rangeOfCollection, withId } from "./element-key.ts";
@@ -72,7 +72,7 @@ export class WholeKeys {
     const { records } = this.#keys;
     const head = headIn(source.valueBytes);
     const by: Removal = { cause: "write", ...author };
-    if (isEqual(key, to)) {
+    if (isSameKey(key, to)) {
       const { createRevision, version } = source;
       return { kind: "put", revision: records.revision, createRevision, version };
     }

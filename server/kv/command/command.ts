@@ -2,8 +2,10 @@
  * Encodes commands, with one allocation for each; the layout is in command-layout.ts. Protocols
  * must check limits and value types before.
  */
+
 import { assert } from "../../../raft/index.ts";
 import { writeBytes, writeUint64 } from "../bytes.ts";
+import { databaseOf } from "../store/database.ts";
 import type { ByteString, ValueType } from "../store/record.ts";
 import { valueTypeCode } from "../store/record-codec.ts";
 import {
@@ -27,6 +29,7 @@ import {
   SOURCE_BYTES,
 } from "./command-layout.ts";
 import type { Condition } from "./operation.ts";
+import { encodeOperation } from "./wide-command.ts";
 
 /** The conditions that a plain write can have. */
 export type PlainCondition = Exclude<Condition, { kind: "value" }>;
@@ -85,6 +88,11 @@ export interface CloseSessionRequest extends CommandContext {
 
 export function encodePut(request: PutRequest): Buffer {
   const { key, value, condition = NO_CONDITION } = request;
+  if (isBeyondPlain(key)) {
+    const { type, wantPrevious = false, requestId, session } = request;
+    const put = { key, value, type, condition, expiry: { kind: "none" }, wantPrevious } as const;
+    return encodeOperation({ kind: "put", ...put }, { requestId, session });
+  }
   const bodyBytes = PUT_FIXED_BYTES + key.length + value.length;
   const flags = request.wantPrevious === true ? FLAG_WANT_PREVIOUS : 0;
   const command = allocate(KIND_PUT, flags, bodyBytes, request);
@@ -100,6 +108,13 @@ export function encodePut(request: PutRequest): Buffer {
 
 export function encodeDelete(request: DeleteRequest): Buffer {
   const { key, condition = NO_CONDITION } = request;
+  if (isBeyondPlain(key)) {
+    const { wantPrevious = false, requestId, session } = request;
+    return encodeOperation(
+      { kind: "delete", key, condition, wantPrevious },
+      { requestId, session },
+    );
+  }
   const bodyBytes = DELETE_FIXED_BYTES + key.length;
   const flags = request.wantPrevious === true ? FLAG_WANT_PREVIOUS : 0;
   const command = allocate(KIND_DELETE, flags, bodyBytes, request);
@@ -108,6 +123,11 @@ export function encodeDelete(request: DeleteRequest): Buffer {
   command.writeUInt16LE(key.length, at + 9);
   writeBytes(command, key, at + DELETE_FIXED_BYTES);
   return command;
+}
+
+/** The layout of plain writes has no database. */
+function isBeyondPlain(key: ByteString | Uint8Array): boolean {
+  return typeof key === "string" && databaseOf(key) !== 0;
 }
 
 export function encodeOpenSession(request: OpenSessionRequest): Buffer {

@@ -1,9 +1,11 @@
 /** The formats of the numbers, keys and values in commands. Numbers are little-endian. */
+
 import { LIMITS } from "../../../clients/contract.ts";
 import { asBuffer, type ByteWriter } from "../bytes.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../errors.ts";
 import { FLAG, type Format } from "../format.ts";
-import { type ByteRange, textOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, rangeIn, textOf, wholeOf } from "../store/byte-range.ts";
+import { DATABASE_COUNT, databaseOf, nameOf } from "../store/database.ts";
 import type { ByteString, ValueType } from "../store/record.ts";
 import { valueTypeCode, valueTypeOf } from "../store/record-codec.ts";
 import type { Bytes, Range } from "./operation.ts";
@@ -56,15 +58,24 @@ export const VALUE: Format<ByteRange> = {
   read: (reader) => reader.range(reader.u32()),
 };
 
-/** An end of a range: like a key, but it may be empty. */
+/** From feature level 6 on, the two bytes of a key's length also have its database. */
+const DATABASE_SHIFT = 11;
+
+/** An end of a range: like a key, but it may be empty, and behind the last database. */
 export const BOUND: Format<ByteRange> = {
   write(writer, key) {
-    writer.u16(lengthOf(key));
-    writeBytes(writer, key);
+    const database = databaseIn(key);
+    const name = database !== 0 && typeof key === "string" ? nameOf(key) : key;
+    writer.hasDatabases ||= database !== 0;
+    writer.u16(lengthOf(name) + (database << DATABASE_SHIFT));
+    writeBytes(writer, name);
   },
   read(reader) {
-    const length = reader.u16();
-    if (length <= LIMITS.keyBytesMax) return reader.range(length);
+    const both = reader.u16();
+    if (both <= LIMITS.keyBytesMax) return reader.range(both);
+    const [database, length] = [both >> DATABASE_SHIFT, both % 2 ** DATABASE_SHIFT];
+    const isValid = reader.hasDatabases && database <= DATABASE_COUNT;
+    if (isValid && length <= LIMITS.keyBytesMax) return rangeIn(database, reader.range(length));
     throw new SnapshotFormatError("a key is longer than any can be");
   },
 };
@@ -74,15 +85,19 @@ export const KEY: Format<ByteRange> = {
   write: BOUND.write,
   read(reader) {
     const key = BOUND.read(reader);
-    if (key.to > key.from) return key;
-    throw new SnapshotFormatError("a key is not empty");
+    if (key.to > key.from && key.database !== DATABASE_COUNT) return key;
+    throw new SnapshotFormatError("a key is not empty, and its database exists");
   },
 };
 
-/** The names of locks, owners and system records follow the rules of keys. */
+/** The names of locks, owners and system records follow the rules of keys in database 0. */
 export const NAME: Format<ByteString> = {
   write: KEY.write,
-  read: (reader) => textOf(KEY.read(reader)),
+  read(reader) {
+    const name = KEY.read(reader);
+    if (name.database === undefined) return textOf(name);
+    throw new SnapshotFormatError("a name has no database");
+  },
 };
 
 /** Whether there is an end, then the start and the end. */
@@ -100,6 +115,11 @@ export const RANGE: Format<Range<ByteRange>> = {
 
 function lengthOf(bytes: Bytes): number {
   return isRange(bytes) ? bytes.to - bytes.from : bytes.length;
+}
+
+function databaseIn(key: Bytes): number {
+  if (typeof key === "string") return databaseOf(key);
+  return isRange(key) ? (key.database ?? 0) : 0;
 }
 
 function isRange(bytes: Bytes): bytes is ByteRange {

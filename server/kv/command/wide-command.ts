@@ -10,15 +10,17 @@
  *        8   lock: name length 2, name, token 8
  *        16  request key: length 1, key, source 4, milliseconds to remember the answer 4
  *        32  nothing: some operation is of feature level 5 (`LEVEL_FLAGS`)
- *        64  nothing: the same for level 6
+ *        64  nothing: the same for level 6, or some key is in another database than 0
  *        then the body of its kind (`BODIES`)
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
  * the level rises must send the same body, or its session would take it for another write.
  */
+
 import { assert } from "../../../raft/index.ts";
 import { asBuffer, ByteReader, ByteWriter } from "../bytes.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../errors.ts";
+import { LEVEL_6 } from "../feature-level.ts";
 import {
   type CaseOf,
   CaseTable,
@@ -223,6 +225,7 @@ function encode(
   const { code, write } = KINDS.named(body.kind);
   const writer = scratch;
   assert(writer.length === 0, "one command is encoded at a time");
+  writer.hasDatabases = false;
   writer.u8(WIDE_VERSION);
   writer.u8(code);
   writer.u8(
@@ -251,6 +254,7 @@ function encode(
   write(writer, body);
   const { length } = writer;
   const command = writer.take(length);
+  if (writer.hasDatabases) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];
   if (length > KEPT_CAPACITY) scratch = new ByteWriter(FIRST_CAPACITY);
   return command;
 }
@@ -298,6 +302,7 @@ function decode(command: Buffer): WideCommand | undefined {
     fingerprint,
     level: levelOfFlags(flags),
   };
+  reader.hasDatabases = decoded.level >= LEVEL_6;
   found.readInto(reader, decoded);
   reader.finish();
   return decoded as WideCommand;

@@ -6,7 +6,7 @@
  * still the same. A record that is due counts as deleted: the log deletes it before anything else.
  */
 import type { ClusterTime } from "../../../raft/index.ts";
-import { type ByteRange, rangeOf, textOf } from "../store/byte-range.ts";
+import { type ByteRange, isWholeDatabase, rangeOf, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import {
   countByScan,
@@ -21,7 +21,7 @@ import {
   type Written,
 } from "../store/record-store.ts";
 import { numbersOfWrite, recordBytes } from "../store/version.ts";
-import { type ChangeNode, sumsIn } from "./change-tree.ts";
+import { type ChangeNode, growthOf, sumsIn } from "./change-tree.ts";
 import { type DraftChange, DraftChanges } from "./draft-changes.ts";
 import { DraftRecord } from "./draft-record.ts";
 import { MergedScan, textRangeOf } from "./merged-scan.ts";
@@ -126,7 +126,9 @@ export class DraftStore implements LoadedStore {
   }
 
   count(range: KeyRange): number {
-    return countByScan(this, range);
+    if (!isWholeDatabase(range)) return countByScan(this, range);
+    this.hasReadRanges = true;
+    return this.#base.count(range) + growthOf(sumsIn(this.changeTree, textRangeOf(range)));
   }
 
   nth(range: KeyRange, place: number): StoredRecord | undefined {

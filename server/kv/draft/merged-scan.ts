@@ -5,6 +5,7 @@
  * those. Otherwise, a thousand pops would cost half a million visits.
  */
 import { rangeOf, textOf } from "../store/byte-range.ts";
+import { keyIn } from "../store/database.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordView, StoredRecord, Visit } from "../store/record-store.ts";
 import { firstAdded, lastAdded, type TextRange } from "./change-tree.ts";
@@ -12,7 +13,6 @@ import type { DraftChanges } from "./draft-changes.ts";
 
 /** Passing fewer records costs less than beginning another scan. */
 const JUMPED_MIN = 8;
-const BEHIND_ALL_KEYS = "\uffff";
 
 /** Between each bound and the other one, the store has no record that the draft has not changed. */
 type Jumps = Map<ByteString, ByteString>;
@@ -102,5 +102,6 @@ function restOf({ start, end, reverse = false }: KeyRange, bound: ByteString): K
 }
 
 export function textRangeOf({ start, end }: KeyRange): TextRange {
-  return { start: textOf(start), end: end === undefined ? BEHIND_ALL_KEYS : textOf(end) };
+  const behind = end === undefined ? keyIn((start.database ?? 0) + 1, "") : textOf(end);
+  return { start: textOf(start), end: behind };
 }

@@ -10,7 +10,7 @@ import { measuredBy, trimmingOf } from "../collections/trimming.ts";
 import { KEY, U32, VALUE, WHOLE } from "../command/field-formats.ts";
 import type { ListOperation, MoveItemOperation } from "../command/list-operation.ts";
 import { choice, FLAG, list } from "../format.ts";
-import { type ByteRange, isEqual, lengthOf } from "../store/byte-range.ts";
+import { type ByteRange, isSameKey, lengthOf } from "../store/byte-range.ts";
 import { recordBytes } from "../store/version.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
@@ -192,7 +192,7 @@ function grownByMove(
   { key, from, to }: MoveItemOperation<ByteRange>,
 ): readonly Grown[] {
   const length = keys.collections.headOf(key)?.length ?? 0;
-  if (length === 0 || isEqual(key, to)) return [];
+  if (length === 0 || isSameKey(key, to)) return [];
   const moved = itemLength(keys.collections, key, from === "first" ? 0 : -1);
   const isLast = length === 1;
   const left = isLast ? grownByRemoval(keys, key) : { key, bytes: -bytesOfItem(moved), keys: 0 };

@@ -24,6 +24,10 @@ export interface Lanes {
   readonly b: number;
 }
 
+export function addLanes(sum: Lanes, other: Lanes | undefined): Lanes {
+  return { a: (sum.a + (other?.a ?? 0)) | 0, b: (sum.b + (other?.b ?? 0)) | 0 };
+}
+
 export class HashSum {
   /** The sum over all items. */
   #sumA = 0;

@@ -11,10 +11,13 @@
  *
  * - The same state gives the same bytes on every replica, cut at the same positions.
  */
+
 import { asBuffer, ByteReader, ByteWriter } from "../bytes.ts";
 import { COLLECTIONS_LEVEL } from "../command/collection-operation.ts";
 import { SnapshotFormatError } from "../errors.ts";
+import { LEVEL_6 } from "../feature-level.ts";
 import type { ByteRange } from "../store/byte-range.ts";
+import { DATABASE_COUNT } from "../store/database.ts";
 import { readNumbers, writeNumbers } from "../store/record-codec.ts";
 import type { RecordNumbers, StoredRecord } from "../store/record-store.ts";
 import { hexadecimal } from "./hash-sum.ts";
@@ -48,15 +51,40 @@ export const SECTION_HEADS = 8;
 export const SECTION_HEAD_HISTORY = 9;
 export const SECTION_ELEMENTS = 10;
 
+/**
+ * From level 6 on, each database from 1 to 15 has four sections. They are like those of database 0:
+ * keys, their history, heads, and their history.
+ */
+export const SECTION_DATABASES = 11;
+const OF_A_DATABASE = [SECTION_KEYS, SECTION_HISTORY, SECTION_HEADS, SECTION_HEAD_HISTORY];
+const SECTION_LAST = SECTION_DATABASES + (DATABASE_COUNT - 1) * OF_A_DATABASE.length - 1;
+
+/** Returns the section of a database that is `like` one of database 0. */
+export function sectionIn(database: number, like: number): number {
+  if (database === 0) return like;
+  return SECTION_DATABASES + (database - 1) * OF_A_DATABASE.length + OF_A_DATABASE.indexOf(like);
+}
+
+/** The reverse of `sectionIn`. */
+export function partsOfSection(section: number): {
+  readonly database: number;
+  readonly like: number;
+} {
+  const place = section - SECTION_DATABASES;
+  const like = OF_A_DATABASE[place % OF_A_DATABASE.length];
+  if (place < 0 || like === undefined) return { database: 0, like: section };
+  return { database: 1 + Math.floor(place / OF_A_DATABASE.length), like };
+}
+
 export function sectionCountAt(featureLevel: number): number {
+  if (featureLevel >= LEVEL_6) return SECTION_LAST;
   if (featureLevel < 3) return SECTION_LOCKS;
   return featureLevel < COLLECTIONS_LEVEL ? SECTION_SYSTEM : SECTION_ELEMENTS;
 }
 
 /** Whether a section has records of some revision, or the changes since. */
 export function isOfRevisions(section: number): boolean {
-  const isOfHeads = section === SECTION_HEADS || section === SECTION_HEAD_HISTORY;
-  return section <= SECTION_HISTORY || isOfHeads;
+  return OF_A_DATABASE.includes(partsOfSection(section).like);
 }
 
 export const SECTION_VERSION = 1;

@@ -3,16 +3,18 @@
  * between. The store keeps the versions that are read here (see store/record-store.ts). For
  * sessions that changed since, the pin has copies (see store/pinnable-map.ts).
  */
+
 import { assert } from "../../../raft/index.ts";
 import { StateGivenUpError } from "../../../storage/index.ts";
 import { Session, type SessionState } from "../answers/session.ts";
 import { writeSessionItem } from "../answers/session-item.ts";
 import type { PinnedSessions } from "../answers/sessions.ts";
 import { ByteWriter } from "../bytes.ts";
-import { type ByteRange, rangeOf, textOf } from "../store/byte-range.ts";
+import { type ByteRange, rangeIn, rangeOf, textOf } from "../store/byte-range.ts";
+import { DATABASES } from "../store/database.ts";
 import type { HeldState } from "../store/reader.ts";
 import type { ByteString } from "../store/record.ts";
-import type { HeldView, StoredRecord } from "../store/record-store.ts";
+import type { HeldView, StoredRecord, VisitHeldChange } from "../store/record-store.ts";
 import { HashSum, type Lanes } from "./hash-sum.ts";
 import { hashChange, writeChange } from "./history-item.ts";
 import {
@@ -20,8 +22,9 @@ import {
   encodeSummary,
   HISTORY_VERSION,
   isOfRevisions,
+  partsOfSection,
+  SECTION_DATABASES,
   SECTION_ELEMENTS,
-  SECTION_HEAD_HISTORY,
   SECTION_HEADS,
   SECTION_HISTORY,
   SECTION_KEYED_ANSWERS,
@@ -35,6 +38,7 @@ import {
   STATE_MAGIC,
   type StateSummary,
   sectionCountAt,
+  sectionIn,
   sessionsVersionAt,
   writeKeyItem,
   writeSummary,
@@ -185,7 +189,7 @@ export class KvStateCapture implements HeldState {
       });
     }
     if (sectionCountAt(summary.featureLevel) >= SECTION_ELEMENTS) {
-      yield* this.#collections(writer, sum, last);
+      yield* this.#fromLevel5(writer, sum);
     }
     // A wrong state must not be passed on: the process ends, and starts again from its disk.
     assert(
@@ -197,25 +201,40 @@ export class KvStateCapture implements HeldState {
     while (writer.length > 0) yield writer.take(Math.min(writer.length, CHUNK_BYTES));
   }
 
-  *#collections(writer: ByteWriter, sum: HashSum, last: number): IterableIterator<Uint8Array> {
-    const { heads, elements, elementCount } = this.#state();
-    const form = { keyOf, write: writeKeyItem, hash: hashIn(sum) };
+  /** Writes the values or the heads of a database, and then the section with their history. */
+  *#withHistory(
+    writer: ByteWriter,
+    sum: HashSum,
+    database: number,
+    like: typeof SECTION_KEYS | typeof SECTION_HEADS,
+  ): IterableIterator<Uint8Array> {
+    const { records, heads, summary } = this.#state();
+    const view = like === SECTION_KEYS ? records : heads;
+    const type = sectionIn(database, like);
     yield* this.#section(writer, {
-      ...form,
-      ...UNCOUNTED,
-      type: SECTION_HEADS,
+      ...{ ...UNCOUNTED, type, keyOf, write: writeKeyItem, hash: hashIn(sum) },
       scan: (from, visit, passOver) =>
-        heads.scan({ start: rangeOf(from), end: undefined }, visit, passOver),
+        view.scan({ start: rangeIn(database, rangeOf(from)), end: undefined }, visit, passOver),
     });
-    yield* historySection(writer, sum, SECTION_HEAD_HISTORY, heads, last);
+    yield* historySection(writer, sum, type + 1, view, summary.revision);
+  }
+
+  *#fromLevel5(writer: ByteWriter, sum: HashSum): IterableIterator<Uint8Array> {
+    const { elements, elementCount, summary } = this.#state();
+    yield* this.#withHistory(writer, sum, 0, SECTION_HEADS);
     yield* this.#section(writer, {
-      ...form,
+      ...{ keyOf, write: writeKeyItem, hash: hashIn(sum) },
       type: SECTION_ELEMENTS,
       version: SECTION_VERSION,
       size: elementCount,
       scan: (from, visit, passOver) =>
         elements.scan({ start: rangeOf(from), end: undefined }, visit, passOver),
     });
+    if (sectionCountAt(summary.featureLevel) < SECTION_DATABASES) return;
+    for (const database of DATABASES.slice(1)) {
+      yield* this.#withHistory(writer, sum, database, SECTION_KEYS);
+      yield* this.#withHistory(writer, sum, database, SECTION_HEADS);
+    }
   }
 
   release(): void {
@@ -323,9 +342,10 @@ function* historySection(
   last: number,
 ): IterableIterator<Uint8Array> {
   writeSectionHeader(writer, type, HISTORY_VERSION, 0);
+  const { database } = partsOfSection(type);
   let done = records.revision;
   while (done < last) {
-    done = writeChanges(writer, sum, records, { after: done, last });
+    done = writeChanges(writer, sum, records, { after: done, last, database });
     while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
   }
   writer.u32(0);
@@ -336,11 +356,11 @@ function writeChanges(
   writer: ByteWriter,
   sum: HashSum,
   records: HeldView,
-  { after, last }: { readonly after: number; readonly last: number },
+  { after, last, database }: Readonly<Record<"after" | "last" | "database", number>>,
 ): number {
   let done = after;
   let isFull = false;
-  records.changesBetween(after, last, (change, isFinal) => {
+  const visit: VisitHeldChange = (change, isFinal) => {
     const { revision } = change;
     isFull = revision > done && writer.length >= CHUNK_BYTES;
     if (isFull) return false;
@@ -348,7 +368,8 @@ function writeChanges(
     writeItem(writer, () => writeChange(writer, change));
     hashChange(sum, change, records.revision, isFinal);
     return true;
-  });
+  };
+  records.changesBetween(after, last, visit, database);
   return isFull ? done : last;
 }
 

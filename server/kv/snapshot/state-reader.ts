@@ -13,12 +13,13 @@ import { readSessionItem } from "../answers/session-item.ts";
 import { readSessionItem1 } from "../answers/session-item-1.ts";
 import type { SessionMap } from "../answers/sessions.ts";
 import { asBuffer, ByteReader } from "../bytes.ts";
-import { type Collections, openCollections } from "../collections/collections.ts";
+import { type Collections, openKeys } from "../collections/collections.ts";
 import { Book } from "../coordination/book.ts";
 import { LeaseTable } from "../coordination/lease-table.ts";
 import { SnapshotFormatError } from "../errors.ts";
 import { compareRanges } from "../store/byte-range.ts";
-import { Deadlines } from "../store/deadlines.ts";
+import type { DatabaseStore } from "../store/database-store.ts";
+import type { Deadlines } from "../store/deadlines.ts";
 import { HashMap } from "../store/hash-map.ts";
 import { OrderedMap } from "../store/ordered-map.ts";
 import { PinnableMap } from "../store/pinnable-map.ts";
@@ -30,6 +31,7 @@ import { replayChange } from "./history-item.ts";
 import {
   HISTORY_VERSION,
   isOfRevisions,
+  partsOfSection,
   readKeyItem,
   readSummary,
   SECTION_ELEMENTS,
@@ -75,8 +77,9 @@ export interface RestoredKvState {
 export class StateReader {
   readonly #reader = new ByteReader();
   readonly #sum = new HashSum();
-  readonly #deadlines = new Deadlines();
-  readonly #records: LoadedStore;
+  readonly #deadlines: Deadlines;
+  readonly #records: DatabaseStore;
+  readonly #heads: DatabaseStore;
   readonly #collections: Collections;
   readonly #leases = new LeaseTable(this.#sum);
   readonly #book = new Book(this.#sum);
@@ -99,6 +102,7 @@ export class StateReader {
   #summary: StateSummary | undefined;
   /** The current section; 0 before the first. */
   #section = 0;
+  #parts = partsOfSection(0);
   #sectionCount = SECTION_LOCKS;
   #version = 0;
   #itemsLeft = 0;
@@ -109,8 +113,11 @@ export class StateReader {
   readonly #check: (summary: StateSummary) => void;
 
   constructor(open: OpenStore, check: (summary: StateSummary) => void) {
-    this.#records = open(this.#sum, this.#deadlines);
-    this.#collections = openCollections(this.#records, this.#sum, this.#deadlines.usage);
+    const keys = openKeys(open, this.#sum);
+    this.#records = keys.records;
+    this.#heads = keys.heads;
+    this.#collections = keys.collections;
+    this.#deadlines = keys.deadlines;
     this.#check = check;
   }
 
@@ -253,6 +260,7 @@ export class StateReader {
     // Records have the same hash in both versions.
     if (type === SECTION_SESSIONS && version === 1) this.#sum1 = this.#sum.fork();
     this.#section = type;
+    this.#parts = partsOfSection(type);
     this.#lastRecord = undefined;
     this.#version = version;
     this.#itemsLeft = isUncounted ? UNCOUNTED : count;
@@ -265,10 +273,11 @@ export class StateReader {
   }
 
   #item(): void {
-    if (this.#section === SECTION_HISTORY) {
-      replayChange(this.#reader, this.#records);
-    } else if (this.#section === SECTION_HEAD_HISTORY) {
-      replayChange(this.#reader, this.#collections.heads);
+    const { database, like } = this.#parts;
+    if (like === SECTION_HISTORY) {
+      replayChange(this.#reader, this.#records.storeOf(database));
+    } else if (like === SECTION_HEAD_HISTORY) {
+      replayChange(this.#reader, this.#heads.storeOf(database));
     } else if (this.#section !== SECTION_SESSIONS) {
       this.#record();
     } else {
@@ -297,9 +306,10 @@ export class StateReader {
 
   /** The store for the records of this section. */
   get #store(): Pick<LoadedStore, "load"> {
-    switch (this.#section) {
+    const { database, like } = this.#parts;
+    switch (like) {
       case SECTION_KEYS:
-        return this.#records;
+        return this.#records.storeOf(database);
       case SECTION_KEYED_ANSWERS:
         return this.#keyedAnswers.store;
       case SECTION_SYSTEM:
@@ -307,7 +317,7 @@ export class StateReader {
       case SECTION_LEASES:
         return this.#leases;
       case SECTION_HEADS:
-        return this.#collections.heads;
+        return this.#heads.storeOf(database);
       case SECTION_ELEMENTS:
         return this.#collections.elements;
       default:

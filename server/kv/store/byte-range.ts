@@ -2,6 +2,7 @@
  * Bytes in a buffer that belongs to other code: a key in a log entry, a value in the store. They
  * must be read or copied at once, since the buffer may have other contents later.
  */
+import { databaseOf, keyIn } from "./database.ts";
 import type { ByteString } from "./record.ts";
 import { areWordsWorthIt, wordsOf } from "./words.ts";
 
@@ -10,6 +11,8 @@ export interface ByteRange {
   readonly from: number;
   /** Exclusive. */
   readonly to: number;
+  /** Of a key that is not in database 0 (database.ts). The bytes are its name. */
+  readonly database?: number | undefined;
 }
 
 /** Up to this length, a loop is faster than a call of native code. */
@@ -19,7 +22,16 @@ const SHORT_COPY_BYTES = 512;
 
 /** Returns the bytes of a string in a new buffer. */
 export function rangeOf(text: ByteString): ByteRange {
-  return wholeOf(Buffer.from(text, "latin1"));
+  const bytes = Buffer.from(text, "latin1");
+  const database = databaseOf(text);
+  return database === 0 ? wholeOf(bytes) : { bytes, from: 1, to: bytes.length, database };
+}
+
+/** Returns the key with the same name in this database. */
+export function rangeIn(database: number, key: ByteRange): ByteRange {
+  if (database === (key.database ?? 0)) return key;
+  const { bytes, from, to } = key;
+  return database === 0 ? { bytes, from, to } : { bytes, from, to, database };
 }
 
 const SCRATCH = Buffer.allocUnsafeSlow(1_024);
@@ -27,7 +39,7 @@ const SCRATCH = Buffer.allocUnsafeSlow(1_024);
 /** Returns the bytes of a key for immediate use: the next call uses the same buffer. */
 export function passingRangeOf(key: ByteString): ByteRange {
   const { length } = key;
-  if (length > SCRATCH.length) return rangeOf(key);
+  if (length > SCRATCH.length || databaseOf(key) !== 0) return rangeOf(key);
   for (let at = 0; at < length; at += 1) SCRATCH[at] = key.charCodeAt(at);
   return { bytes: SCRATCH, from: 0, to: length };
 }
@@ -40,15 +52,15 @@ export function lengthOf({ from, to }: ByteRange): number {
   return to - from;
 }
 
-export function textOf({ bytes, from, to }: ByteRange): ByteString {
-  return bytes.toString("latin1", from, to);
+export function textOf({ bytes, from, to, database = 0 }: ByteRange): ByteString {
+  return keyIn(database, bytes.toString("latin1", from, to));
 }
 
 /** Returns bytes that may be kept. */
 export function copyOf(range: ByteRange): ByteRange {
   const bytes = Buffer.allocUnsafe(range.to - range.from);
   copyRange(range, bytes, 0);
-  return wholeOf(bytes);
+  return rangeIn(range.database ?? 0, wholeOf(bytes));
 }
 
 export function copyRange(source: ByteRange, target: Buffer, at: number): void {
@@ -92,6 +104,18 @@ export function compareRanges(a: ByteRange, b: ByteRange, skipped = 0): number {
     if (difference !== 0) return difference;
   }
   return lengthA - lengthB;
+}
+
+/** Unlike `isEqual`, for keys that may be in different databases. */
+export function isSameKey(a: ByteRange, b: ByteRange): boolean {
+  return a.database === b.database && isEqual(a, b);
+}
+
+export function isWholeDatabase(range: {
+  readonly start: ByteRange;
+  readonly end: unknown;
+}): boolean {
+  return range.end === undefined && lengthOf(range.start) === 0;
 }
 
 /** Returns the length of the common beginning, at most `atMost`. */

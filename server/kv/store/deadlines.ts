@@ -1,10 +1,11 @@
 /**
  * Records that expire or belong to a lease, sorted by expiry and by lease. It follows from the
- * records, so it is not in snapshots.
+ * records, so it is not in snapshots. Each database has its own, and that of database 0 answers
+ * for all of them.
  */
 import { type Int64, nextInt64 } from "../../../storage/index.ts";
 import { Usage } from "../system/usage.ts";
-import type { ByteRange } from "./byte-range.ts";
+import { type ByteRange, rangeIn } from "./byte-range.ts";
 import { type NumberedKeys, NumberedKeysInMemory } from "./numbered-keys.ts";
 import type { EndingRecords, StoredRecord } from "./record-store.ts";
 import { type BytesOf, bytesOfRecord } from "./version.ts";
@@ -14,7 +15,7 @@ export interface Expiring {
   /** When the next one does, in cluster time; passed, while the log has not said so yet. */
   readonly next: number | undefined;
   /** Undefined where an engine does not count them. */
-  readonly count: number | undefined;
+  countIn(database: number): number | undefined;
 }
 
 export class Deadlines implements EndingRecords, Expiring {
@@ -27,18 +28,34 @@ export class Deadlines implements EndingRecords, Expiring {
   /** Infinity if nothing expires; undefined until somebody asks for it again. */
   #next: number | undefined = Number.POSITIVE_INFINITY;
 
-  constructor(usage = new Usage(), bytesOf = bytesOfRecord) {
+  readonly #database: number;
+  /** In the order of their databases, which is the same on all replicas. */
+  readonly #others: Deadlines[] = [];
+
+  constructor(usage = new Usage(), bytesOf = bytesOfRecord, database = 0) {
+    this.#database = database;
     this.usage = usage;
     this.#bytesOf = bytesOf;
   }
 
-  get next(): number | undefined {
-    this.#next ??= Number(this.#byDeadline.first()?.number ?? Number.POSITIVE_INFINITY);
-    return Number.isFinite(this.#next) ? this.#next : undefined;
+  /** Returns the deadlines for the new store of another database. */
+  open(database: number): Deadlines {
+    const other = new Deadlines(this.usage, this.#bytesOf, database);
+    this.#others.push(other);
+    this.#others.sort((a, b) => a.#database - b.#database);
+    return other;
   }
 
-  get count(): number | undefined {
-    return this.#byDeadline.size;
+  get next(): number | undefined {
+    this.#next ??= Number(this.#byDeadline.first()?.number ?? Number.POSITIVE_INFINITY);
+    let next = this.#next;
+    for (const other of this.#others) next = Math.min(next, other.next ?? next);
+    return Number.isFinite(next) ? next : undefined;
+  }
+
+  countIn(database: number): number | undefined {
+    const found = [this, ...this.#others].find((one) => one.#database === database);
+    return found === undefined ? 0 : found.#byDeadline.size;
   }
 
   get wantsAll(): boolean {
@@ -58,7 +75,7 @@ export class Deadlines implements EndingRecords, Expiring {
   }
 
   add(record: StoredRecord): void {
-    if (this.usage.isLimited) this.usage.count(record.key, this.#bytesOf(record), 1);
+    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), this.#bytesOf(record), 1);
     const { key, expiresAt, lease } = record;
     if (expiresAt !== 0) {
       this.#byDeadline.add(expiresAt, key);
@@ -66,11 +83,11 @@ export class Deadlines implements EndingRecords, Expiring {
     }
     if (lease === 0) return;
     this.#byLease.add(lease, key);
-    this.#countByLease.set(lease, this.countOf(lease) + 1);
+    this.#countByLease.set(lease, (this.#countByLease.get(lease) ?? 0) + 1);
   }
 
   remove(record: StoredRecord): void {
-    if (this.usage.isLimited) this.usage.count(record.key, this.#bytesOf(record), -1);
+    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), this.#bytesOf(record), -1);
     const { key, expiresAt, lease } = record;
     if (expiresAt !== 0) {
       this.#byDeadline.remove(expiresAt, key);
@@ -78,7 +95,7 @@ export class Deadlines implements EndingRecords, Expiring {
     }
     if (lease === 0) return;
     this.#byLease.remove(lease, key);
-    const left = this.countOf(lease) - 1;
+    const left = (this.#countByLease.get(lease) ?? 0) - 1;
     if (left > 0) this.#countByLease.set(lease, left);
     else this.#countByLease.delete(lease);
   }
@@ -89,19 +106,31 @@ export class Deadlines implements EndingRecords, Expiring {
     return first;
   }
 
-  /** The keys of the first records that are due, in the order in which they end; copies. */
+  /** The keys of the first records that are due, by database and then by their end; copies. */
   due(now: number, countMax: number): readonly ByteRange[] {
     const { next } = this;
-    return next !== undefined && next <= now ? this.#byDeadline.upTo(now, countMax) : [];
+    if (next === undefined || next > now) return [];
+    const keys = this.#byDeadline.upTo(now, countMax).map((name) => this.#keyOf(name));
+    for (const other of this.#others) {
+      if (keys.length < countMax) keys.push(...other.due(now, countMax - keys.length));
+    }
+    return keys;
   }
 
   /** Returns the number of keys of this lease. */
   countOf(lease: Int64): number {
-    return this.#countByLease.get(lease) ?? 0;
+    const own = this.#countByLease.get(lease) ?? 0;
+    return this.#others.reduce((sum, other) => sum + other.countOf(lease), own);
   }
 
   /** Returns copies of the keys of this lease, sorted. */
   keysOf(lease: Int64): readonly ByteRange[] {
-    return this.countOf(lease) === 0 ? [] : this.#byLease.keysOf(lease);
+    const names = this.#countByLease.has(lease) ? this.#byLease.keysOf(lease) : [];
+    const others = this.#others.flatMap((other) => other.keysOf(lease));
+    return [...names.map((name) => this.#keyOf(name)), ...others];
+  }
+
+  #keyOf(name: ByteRange): ByteRange {
+    return rangeIn(this.#database, name);
   }
 }

@@ -16,7 +16,7 @@ import type { VisitChange } from "./record-store.ts";
 export interface WalkQuery {
   /** First key, inclusive. */
   readonly start: ByteString;
-  /** Exclusive; undefined for "up to the last key". */
+  /** Exclusive; undefined for "up to the last key" of the database of `start`. */
   readonly end: ByteString | undefined;
   /** From the last key to the first. */
   readonly reverse?: boolean | undefined;
@@ -143,6 +143,7 @@ export interface KvReader extends RevisionReader {
   readonly withCollections: KeyReader;
   /** Pins the state for a backup. It must be released. */
   capture(): HeldState;
+  /** In all databases. */
   readonly keyCount: number;
   /** The tokens and settings of the cluster. */
   readonly system: SystemReader;
@@ -179,9 +180,9 @@ export interface KvReader extends RevisionReader {
   at(revision: number): RevisionReader | "compacted" | "ahead";
   /**
    * Visits the changes after `revision`, which must not be below the compacted one, in order. All
-   * changes of one revision follow each other.
+   * changes of one revision follow each other. They are those of one database, by default 0.
    */
-  changesAfter(revision: number, visit: VisitChange): void;
+  changesAfter(revision: number, visit: VisitChange, database?: number): void;
   /** Holds the changes after the present revision for somebody who reads them soon. */
   holdChanges(): HeldChanges;
   /** Visits the kept versions of a key up to `revision`, newest first. */

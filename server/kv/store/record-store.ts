@@ -44,7 +44,7 @@ export interface Written extends Omit<RecordNumbers, "createRevision" | "version
 export interface KeyRange {
   /** Inclusive. */
   readonly start: ByteRange;
-  /** Exclusive; undefined for "to the last key". */
+  /** Exclusive; undefined for "to the last key of the database". */
   readonly end: ByteRange | undefined;
   /** From the last key to the first. */
   readonly reverse?: boolean;
@@ -98,7 +98,7 @@ export function nthByScan(
 /** Does not change when others write, until it is released. */
 export interface HeldView extends RecordView {
   /** Visits the changes after `after`, which must not be below the held revision, up to `last`. */
-  changesBetween(after: number, last: number, visit: VisitHeldChange): void;
+  changesBetween(after: number, last: number, visit: VisitHeldChange, database?: number): void;
   release(): void;
 }
 
@@ -165,8 +165,11 @@ export interface RecordStore extends RecordView {
   at(revision: number): RecordView;
   /** Like `at`, but keeps the versions until it is released. */
   hold(revision: number): HeldView;
-  /** Visits the changes after `revision`, which must not be below the compacted one, in order. */
-  changesAfter(revision: number, visit: VisitChange): void;
+  /**
+   * Visits the changes after `revision`, which must not be below the compacted one, in order. Only
+   * a `DatabaseStore` has other databases than 0.
+   */
+  changesAfter(revision: number, visit: VisitChange, database?: number): void;
   /** Visits the kept versions of a key up to `revision`, newest first. */
   versionsOf(key: ByteRange, revision: number, visit: VisitChange): void;
 
@@ -203,15 +206,17 @@ export interface LoadedStore extends RecordStore {
    * For a store whose engine may survive the process: writes data that is only in memory to the
    * engine. Returns the sum over the hashes of the records, or undefined for other stores.
    */
-  noteNumbers?(): Lanes;
+  noteNumbers?(): Lanes | undefined;
   /**
    * Opens another store in the same engine, which continues with the data of an earlier process as
-   * this one does. `place` identifies it, from 0 to 15.
+   * this one does. `place` identifies it, from 0 to 31.
    *
    * `isOfPresent`: of this store, nobody reads earlier revisions but those that are held. So it
    * need not keep others, and `count` and `nth` visit only a few hundred records.
    */
   beside(place: number, sum: HashSum, ends: EndingRecords, isOfPresent?: boolean): LoadedStore;
+  /** Whether an earlier process has written to the store at this place. */
+  hasBeside?(place: number): boolean;
   /** Another store replaces this one. Held revisions can be read until they are released. */
   close(): void;
 }

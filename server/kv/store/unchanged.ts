@@ -4,7 +4,7 @@
  * in a small one.
  */
 import { type ByteRange, compareRanges } from "./byte-range.ts";
-import type { KeyRange, RecordStore } from "./record-store.ts";
+import type { KeyRange, RecordStore, VisitChange } from "./record-store.ts";
 
 const CHANGES_MAX = 1_000;
 const KEYS_MAX = 2_000;
@@ -13,11 +13,12 @@ const KEYS_MAX = 2_000;
 export function isKnownUnchanged(records: RecordStore, range: KeyRange, revision: number): boolean {
   let changesLeft = CHANGES_MAX;
   let isChanged = false;
-  records.changesAfter(revision, ({ key }) => {
+  const visit: VisitChange = ({ key }) => {
     changesLeft -= 1;
     isChanged = isWithin(key, range);
     return !isChanged && changesLeft > 0;
-  });
+  };
+  records.changesAfter(revision, visit, range.start.database);
   if (isChanged || changesLeft > 0) return !isChanged;
   return records.isUnchanged(range, revision, { keys: KEYS_MAX }) === true;
 }

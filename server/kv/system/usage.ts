@@ -5,6 +5,7 @@
  * Only growth is refused: deletes, expiry, and writes of shorter values always succeed, so that
  * clients can free space.
  */
+
 import type { QuotaLimits } from "../../../clients/contract.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection } from "../collections/head.ts";
@@ -12,6 +13,7 @@ import type { Operation } from "../command/operation.ts";
 import type { Grown } from "../operations/grown.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import { rangeOf } from "../store/byte-range.ts";
+import { databaseOf, keyIn, nameOf } from "../store/database.ts";
 import type { ByteString } from "../store/record.ts";
 import type { RecordStore } from "../store/record-store.ts";
 import { type BytesOf, bytesOfRecord } from "../store/version.ts";
@@ -19,7 +21,9 @@ import { prefixEnd } from "../text/key.ts";
 import { grownBy } from "../transaction/growth.ts";
 import type { SystemReader } from "./system-space.ts";
 
-export const QUOTAS = "quota/";
+/** The records of quotas are `quota/PREFIX`, and `quota3/PREFIX` for database 3. */
+export const ALL_QUOTAS = "quota";
+export const QUOTAS = `${ALL_QUOTAS}/`;
 
 /** The limits for all keys with a prefix; 0 for none. */
 export interface Quota {
@@ -43,7 +47,7 @@ interface Counted extends Quota {
   keys: number;
 }
 
-type Records = Pick<RecordStore, "scan" | "size" | "recordBytes">;
+type Records = Pick<RecordStore, "count" | "scan" | "size" | "recordBytes">;
 
 export class Usage {
   #counted: readonly Counted[] = [];
@@ -115,7 +119,7 @@ function isBeyond({ start, bytesMax, keysMax, bytes, keys }: Counted, grown: rea
 
 function countedIn(quota: Quota, records: Records): Counted {
   const start = rangeOf(quota.prefix);
-  if (quota.prefix === "") {
+  if (nameOf(quota.prefix) === "" && records.count({ start, end: undefined }) === records.size) {
     return { ...quota, start, bytes: records.recordBytes, keys: records.size };
   }
   const counted = { ...quota, start, bytes: 0, keys: 0 };
@@ -135,10 +139,17 @@ function addScanned(counted: Counted, records: Pick<Records, "scan">, bytesOf: B
 
 /** Reads the records that `quotaToValue` wrote. */
 function quotasIn(system: SystemReader): readonly Quota[] {
-  return system.list(QUOTAS).map(({ name, value }) => {
+  return system.list(ALL_QUOTAS).map(({ name, value }) => {
     const [bytesMax = 0, keysMax = 0, bytesWarn = 0, keysWarn = 0] = value.split(" ").map(Number);
-    return { prefix: name.slice(QUOTAS.length), bytesMax, keysMax, bytesWarn, keysWarn };
+    const slashAt = name.indexOf("/");
+    const prefix = keyIn(Number(name.slice(ALL_QUOTAS.length, slashAt)), name.slice(slashAt + 1));
+    return { prefix, bytesMax, keysMax, bytesWarn, keysWarn };
   });
+}
+
+export function quotaToName(prefix: ByteString): ByteString {
+  const database = databaseOf(prefix);
+  return database === 0 ? QUOTAS + prefix : `${ALL_QUOTAS}${database}/${nameOf(prefix)}`;
 }
 
 export function quotaToValue(limits: QuotaLimits): ByteString {
@@ -153,7 +164,7 @@ export function isWarned({ bytes, bytesWarn, keys, keysWarn }: Used): boolean {
 
 function beginsWith(key: ByteRange, start: ByteRange): boolean {
   const length = start.to - start.from;
-  if (key.to - key.from < length) return false;
+  if (key.database !== start.database || key.to - key.from < length) return false;
   for (let at = 0; at < length; at += 1) {
     if (key.bytes[key.from + at] !== start.bytes[start.from + at]) return false;
   }

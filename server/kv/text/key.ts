@@ -5,8 +5,10 @@
  * - An invalid key is a value, not an exception; a valid one is a plain string, so that a request
  *   allocates nothing else.
  */
+
 import { isUtf8 } from "node:buffer";
 import { LIMITS } from "../../../clients/contract.ts";
+import { databaseOf, nameOf } from "../store/database.ts";
 import type { ByteString } from "../store/record.ts";
 
 export interface BadKey {
@@ -49,16 +51,17 @@ export function keyFromJson(text: string, encoding?: "base64" | undefined): Byte
 
 /** The fields of a key in a JSON object: `"key":"…"`, and `"keyEncoding":"base64"` if needed. */
 export function keyToJsonFields(key: ByteString): string {
-  const text = textOf(key);
+  const name = nameOf(key);
+  const text = textOf(name);
   if (text !== undefined) return `"key":${quote(text)}`;
-  return `"key":"${Buffer.from(key, "latin1").toString("base64")}","keyEncoding":"base64"`;
+  return `"key":"${Buffer.from(name, "latin1").toString("base64")}","keyEncoding":"base64"`;
 }
 
-/** Returns the end of the range of all keys with `prefix`; undefined for the last key. */
+/** Returns the end of the range of all keys with `prefix`; undefined at the end of its database. */
 export function prefixEnd(prefix: ByteString): ByteString | undefined {
   let length = prefix.length;
   while (length > 0 && prefix.charCodeAt(length - 1) === 0xff) length -= 1;
-  if (length === 0) return undefined;
+  if (length === (databaseOf(prefix) === 0 ? 0 : 1)) return undefined;
   const last = String.fromCharCode(prefix.charCodeAt(length - 1) + 1);
   return prefix.slice(0, length - 1) + last;
 }

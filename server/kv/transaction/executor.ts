@@ -19,7 +19,7 @@ import type {
 import type { Remembered } from "../answers/session.ts";
 import { decodeWhole, encodeWhole } from "../answers/whole-answer.ts";
 import { compactAll } from "../collections/all-stores.ts";
-import { type Collections, type KeyStores, openCollections } from "../collections/collections.ts";
+import { type Collections, type KeyStores, openKeys } from "../collections/collections.ts";
 import { COLLECTIONS_LEVEL } from "../command/collection-operation.ts";
 import type { DeleteCommand, PutCommand } from "../command/command-decoder.ts";
 import type { Coordination } from "../command/coordination.ts";
@@ -35,12 +35,12 @@ import { Lessor } from "../coordination/lessor.ts";
 import { rowOf } from "../operations/table.ts";
 import type { HashSum } from "../snapshot/hash-sum.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
-import { Deadlines, type Expiring } from "../store/deadlines.ts";
+import type { Deadlines, Expiring } from "../store/deadlines.ts";
 import type { ByteString } from "../store/record.ts";
 import type { LoadedStore, OpenStore } from "../store/record-store.ts";
 import { keptFrom } from "../store/version.ts";
 import { SystemSpace } from "../system/system-space.ts";
-import { QUOTAS, type Usage } from "../system/usage.ts";
+import { ALL_QUOTAS, type Usage } from "../system/usage.ts";
 import { BlockSize } from "./block-size.ts";
 import type { Spent } from "./budget.ts";
 import { holds } from "./compare.ts";
@@ -253,7 +253,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** A changed quota applies at once, as it does after a start. */
   #changedSystem(names: readonly ByteString[], revision: number): void {
     this.records.advance(revision);
-    if (names.some((name) => name.startsWith(QUOTAS))) {
+    if (names.some((name) => name.startsWith(ALL_QUOTAS))) {
       this.usage.restart(this.system, this);
     }
   }
@@ -459,12 +459,9 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
 /** Returns a state without records. `sum` covers them together with other items. */
 export function emptyRecords(sum: HashSum, open: OpenStore): RecordState {
-  const deadlines = new Deadlines();
   const system = new SystemSpace(sum);
   const [leases, book] = [new LeaseTable(sum), new Book(sum)];
-  const records = open(sum, deadlines);
-  const collections = openCollections(records, sum, deadlines.usage);
-  return { records, collections, deadlines, leases, book, system };
+  return { ...openKeys(open, sum), leases, book, system };
 }
 
 /** Returns the key whose record is shown if a condition does not hold. */

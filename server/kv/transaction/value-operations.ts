@@ -4,6 +4,7 @@
  * - An operation that cannot be executed changes nothing and returns the reason.
  * - A record that is written without an expiry has none from then on.
  */
+
 import { isUtf8 } from "node:buffer";
 import { unreachable } from "../../../raft/index.ts";
 import type { Int64 } from "../../../storage/index.ts";
@@ -33,6 +34,7 @@ import {
   textOf,
   wholeOf,
 } from "../store/byte-range.ts";
+import { nameOf } from "../store/database.ts";
 import type { ValueType } from "../store/record.ts";
 import type { KeyedRecord, RecordStore, Removal, StoredRecord } from "../store/record-store.ts";
 import type { Budget } from "./budget.ts";
@@ -183,7 +185,7 @@ export class ValueOperations {
     this.#records.scan(operation, (record) => {
       const hasRoom = items.length < limit && this.#takeAnswerBytes(record);
       isMore = !hasRoom;
-      if (hasRoom) items.push(record.copyWithKey());
+      if (hasRoom) items.push(withName(record.copyWithKey()));
       return hasRoom;
     });
     return { kind: "range", items, isMore };
@@ -354,6 +356,11 @@ export class ValueOperations {
     const current = this.#records.find(key);
     return { current, head: current === undefined ? this.#collections.find(key) : undefined };
   }
+}
+
+/** Results have no database, because the command says which it is. */
+function withName({ key, record }: KeyedRecord): KeyedRecord {
+  return { key: nameOf(key), record };
 }
 
 interface Ending {

@@ -1,6 +1,6 @@
 /** The service Lease. Times are whole seconds, as etcd has them. */
 import { randomInt } from "node:crypto";
-import { encodeLease, type Int64, type KvReader } from "../../../kv/index.ts";
+import { databaseOf, encodeLease, type Int64, type KvReader } from "../../../kv/index.ts";
 import type { Identity } from "../identity.ts";
 import { type Answer, type Inlet, type Method, type Outlet, read, unary } from "../method.ts";
 import {
@@ -103,13 +103,14 @@ function timeToLive(
     if (lease === undefined || leftMs <= 0) return answer({ header, ID, TTL: -1 });
     const isMissing = (key: string): boolean =>
       gateway.guard?.missing({ right: "read", key }) !== undefined;
-    if (wantsKeys && lease.keys.some(isMissing)) return answer(PERMISSION_DENIED);
+    const keys = lease.keys.filter((key) => databaseOf(key) === 0);
+    if (wantsKeys && keys.some(isMissing)) return answer(PERMISSION_DENIED);
     answer({
       header,
       ID,
       TTL: Math.floor(leftMs / SECOND_MS),
       grantedTTL: lease.ttlMs / SECOND_MS,
-      keys: wantsKeys ? lease.keys : [],
+      keys: wantsKeys ? keys : [],
     });
   });
 }

@@ -1,6 +1,13 @@
 /** Quotas: limits for the keys with a prefix, and how much of them is used. */
 import type { QuotaInfo, QuotaLimits } from "../../../../clients/contract.ts";
-import { type ByteString, isWarned, QUOTAS, quotaToValue, type Used } from "../../../kv/index.ts";
+import {
+  ALL_QUOTAS,
+  type ByteString,
+  isWarned,
+  quotaToName,
+  quotaToValue,
+  type Used,
+} from "../../../kv/index.ts";
 import type { Decide } from "../../access/system-change.ts";
 import type { Gateway } from "../../gateway.ts";
 import { nothing } from "../coordination/bodies.ts";
@@ -50,10 +57,10 @@ type Run<Fields> = Parameters<typeof byAdmin<Fields>>[3];
 
 function put(prefix: ByteString, value: ByteString | undefined): Decide<"too-many" | "no-quota"> {
   return (system) => {
-    const name = QUOTAS + prefix;
+    const name = quotaToName(prefix);
     const known = system.find(name);
     if (value === undefined && known === undefined) return { refusal: "no-quota" };
-    const isNew = known === undefined && system.list(QUOTAS).length >= QUOTAS_MAX;
+    const isNew = known === undefined && system.list(ALL_QUOTAS).length >= QUOTAS_MAX;
     if (isNew) return { refusal: "too-many" };
     return { compares: [], changes: [{ name, value, ttlMs: 0 }] };
   };

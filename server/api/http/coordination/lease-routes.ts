@@ -1,6 +1,6 @@
 /** Leases. Keys that are written with `?lease=` are deleted with their lease. */
 import { randomInt } from "node:crypto";
-import { keyToJsonFields, type LeaseView } from "../../../kv/index.ts";
+import { databaseOf, keyToJsonFields, type LeaseView } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
 import { parseDigits, parseQuery } from "../request/query.ts";
@@ -83,7 +83,9 @@ export function getLease(gateway: Gateway, request: RequestView): Answering {
     }
     // The lease may have keys of other clients, which this caller may not read.
     const { guard } = gateway;
-    const keys = lease.keys.filter((key) => guard?.missing({ right: "read", key }) === undefined);
+    const keys = lease.keys.filter(
+      (key) => databaseOf(key) === 0 && guard?.missing({ right: "read", key }) === undefined,
+    );
     return jsonAnswer(leaseJson(id, { ...lease, keys }, gateway), readHeaders(revision, used));
   });
 }

@@ -2,7 +2,9 @@
  * Several stores in one engine. Each but the first has a byte before all its keys, after the kinds
  * of entry-keys.ts. The engine is closed when none of them needs it any more.
  */
+
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../../engines/engine.ts";
+import { readNumbers } from "./store-numbers.ts";
 
 const FIRST_SPACE = 16;
 
@@ -17,6 +19,10 @@ export class EngineSpaces {
   open(place: number): Engine {
     this.#users += 1;
     return new EngineSpace(this.#engine, FIRST_SPACE + place, () => this.release());
+  }
+
+  has(place: number): boolean {
+    return readNumbers(new EngineSpace(this.#engine, FIRST_SPACE + place, () => {})).revision > 0;
   }
 
   /** One of the stores is not needed any more. */

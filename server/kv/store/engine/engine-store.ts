@@ -310,16 +310,14 @@ export class EngineStore implements LoadedStore {
     return lanes;
   }
 
+  hasBeside(place: number): boolean {
+    return this.#spaces.has(place);
+  }
+
   beside(place: number, sum: HashSum, ends: EndingRecords, isOfPresent = false): EngineStore {
     const engine = this.#spaces.open(place);
-    return new EngineStore(
-      engine,
-      sum,
-      ends,
-      this.#nearBytesMax,
-      this.#past.fewChanges,
-      isOfPresent,
-    );
+    const { fewChanges } = this.#past;
+    return new EngineStore(engine, sum, ends, this.#nearBytesMax, fewChanges, isOfPresent);
   }
 
   close(): void {
