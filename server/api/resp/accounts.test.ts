@@ -56,6 +56,20 @@ test("redis.acl_check_cmd tells a script the rights of its caller", async () => 
   assert.equal(await client.command("EXISTS", "shop:1"), ":0\r\n");
 });
 
+test("the patterns and targets of derived commands need rights, too", async () => {
+  gateway.raiseLevel(COLLECTIONS_LEVEL);
+  const client = new Talker(gateway);
+  await client.command("AUTH", shop);
+  await client.say("RPUSH shop:ids 1\r\nGEOADD shop:map 1 1 a\r\n");
+  assert.equal(await client.say("SORT shop:ids GET shop:*\r\n"), "*1\r\n$-1\r\n");
+  for (const command of [
+    ...["SORT shop:ids GET bank:*", "SORT shop:ids BY *->a", "SORT shop:ids STORE bank:1"],
+    ...["PFADD bank:1 a", "BITOP NOT bank:1 shop:1", "GEORADIUS shop:map 1 1 1 km STORE bank:1"],
+  ]) {
+    assert.match(await client.say(`${command}\r\n`), /^-NOPERM/u, command);
+  }
+});
+
 test("without a token nothing is answered but greetings", async () => {
   const talker = new Talker(gateway);
   assert.equal(await talker.command("PING"), NO_AUTH);

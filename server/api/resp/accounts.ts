@@ -263,7 +263,10 @@ export function mayDo(
       return areReadable(caller, action.attempt().operations);
     // Its write is checked when it is known.
     case "derived":
-      return areReadable(caller, action.reads);
+      return (
+        areReadable(caller, action.reads) &&
+        (action.prefixes ?? []).every((prefix) => may(caller, readsFrom(prefix)))
+      );
     case "write":
       return mayWrite(caller, action);
     case "look":

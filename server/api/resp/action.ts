@@ -70,6 +70,11 @@ export type Action =
   | {
       readonly kind: "write";
       readonly step: Step<Bytes>;
+      /**
+       * Makes room for `step`, whose types are checked before any of its operations. Only for the
+       * write of a `Derived` at the leader.
+       */
+      readonly clearing?: Step<Bytes>;
       readonly answer: (result: StepResult, reply: Reply) => void;
       /** Special replies for some refusals. refusals.ts has the default ones. */
       readonly refusals?: Refusals;
@@ -108,17 +113,31 @@ export type Write = Extract<Action, { kind: "write" }>;
 
 /**
  * A write that depends on reads. It is executed only if its conditions hold, and derived again if
- * they do not.
+ * they do not. Reads that depend on earlier ones are such an action, too.
  */
 export interface Derived {
   readonly kind: "derived";
   readonly reads: readonly Operation<Bytes>[];
+  /** The prefixes of the keys that `readMore` may get, besides the keys of `reads`. */
+  readonly prefixes?: readonly ByteString[];
+  /**
+   * The leader executes it like a script, so it needs no conditions and no second attempt. This is
+   * for keys that many clients write at once, and for writes that depend on very many keys.
+   */
+  readonly isAtLeader?: boolean;
   /** Returns the write, or the reply if there is nothing to write. */
   readonly then: (
     results: readonly OperationResult[],
     revision: number,
+    readMore: ReadMore,
   ) => Write | ((reply: Reply) => void);
 }
+
+/**
+ * Reads from the same state. Undefined if the key has another type, or if the command has read too
+ * much; then its reply is an error, whatever it returns.
+ */
+export type ReadMore = (operation: Operation<Bytes>) => OperationResult | undefined;
 
 /**
  * Takes elements from the first of the keys that has any. If none has, it may wait for them: first

@@ -38,6 +38,7 @@ const TRANSCRIPTS: readonly Transcript[] = [
   { name: "redis-7.0.15.txt", featureLevel: 3 },
   { name: "collections-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
   { name: "streams-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
+  { name: "derived-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
   { name: "scripts-7.0.15.txt", featureLevel: COLLECTIONS_LEVEL },
 ];
 

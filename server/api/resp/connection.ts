@@ -414,9 +414,9 @@ export class Connection {
     if (action.kind === "now" && (action.isUnknown === true || action.isBeyondLimit === true)) {
       return transaction.refuse(action);
     }
-    return transaction.isOpen && !NOT_QUEUED.has(name)
-      ? transaction.queue(action, bytes, words)
-      : action;
+    if (transaction.isOpen && !NOT_QUEUED.has(name)) return transaction.queue(action, bytes, words);
+    const isCall = action.kind === "derived" && action.isAtLeader === true;
+    return isCall ? { kind: "call", texts: this.#parts.table.scripts, sent: [], words } : action;
   }
 
   /** In RESP2, replies cannot be distinguished from messages of a subscription. */

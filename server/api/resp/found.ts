@@ -78,6 +78,7 @@ export function bytesRead(result: TransactionDone | Refused): number {
   if (result.kind === "refused" || result.results === "omitted") return 0;
   let bytes = 0;
   for (const one of result.results) {
+    if (one.kind === "record" && typeof one.record === "object") bytes += one.record.value.length;
     if (one.kind !== "elements") continue;
     for (const item of one.items) {
       bytes += ELEMENT_BYTES + (item === undefined ? 0 : item.name.length + item.value.length);

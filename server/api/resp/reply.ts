@@ -94,8 +94,7 @@ export class Reply {
     if (this.protocol === 3) this.list(2);
   }
 
-  double(value: number): void {
-    const text = textOfDouble(value);
+  double(value: number, text = textOfDouble(value)): void {
     if (this.protocol === 3) this.#text += `,${text}\r\n`;
     else this.bulk(text);
   }

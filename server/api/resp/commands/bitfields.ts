@@ -2,7 +2,7 @@
  * BITFIELD: integers of any number of bits within a value. Writes replace only the bytes that they
  * concern, if the value has not changed meanwhile.
  */
-import type { ByteString, OperationResult } from "../../../kv/index.ts";
+import type { ByteString } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import {
   type Action,
@@ -15,7 +15,7 @@ import {
 import { integer, safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Commands } from "./command.ts";
-import { unchanged } from "./derived.ts";
+import { unchanged, valuesIn, writeIf } from "./derived.ts";
 import { TOO_LONG } from "./strings.ts";
 
 type Overflow = "WRAP" | "SAT" | "FAIL";
@@ -142,11 +142,6 @@ function bytesOf(value: ByteString, end: number): Buffer {
   return bytes;
 }
 
-function valueIn([found]: readonly OperationResult[]): ByteString | undefined {
-  if (found?.kind !== "record" || found.record === "omitted") return undefined;
-  return found.record?.value ?? "";
-}
-
 function bitfield(isReadOnly: boolean) {
   return ([key = "", ...words]: readonly ByteString[]): Action => {
     const parts = parse(words, isReadOnly);
@@ -166,19 +161,14 @@ function bitfield(isReadOnly: boolean) {
       kind: "derived",
       reads: [{ kind: "get", key }],
       then: (results, revision) => {
-        const value = valueIn(results);
-        if (value === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
-        const bytes = bytesOf(value, end);
+        const values = valuesIn(results);
+        if (values === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
+        const bytes = bytesOf(values[0] ?? "", end);
         const numbers = execute(parts, bytes);
         const offset = Math.floor(Math.min(...writes.map((part) => part.offset)) / 8);
         const changed = bytes.toString("latin1", offset, end);
         const whenMet = [{ kind: "set-range", key, offset, value: changed }] as const;
-        const transaction = { compares: unchanged([key], revision), whenMet, otherwise: [] };
-        return {
-          kind: "write",
-          step: { kind: "transaction", transaction },
-          answer: (_result, reply) => answerAll(numbers, reply),
-        };
+        return writeIf(unchanged([key], revision), whenMet, (reply) => answerAll(numbers, reply));
       },
     };
   };

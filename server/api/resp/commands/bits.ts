@@ -1,8 +1,10 @@
 /** Bit commands. The first bit is the highest one of the first byte. Reads need the whole value. */
 import type { ByteString } from "../../../kv/index.ts";
-import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
+import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
 import { placeIn, safeInteger } from "../numbers.ts";
 import type { Commands } from "./command.ts";
+import { deletionOf, unchanged, valuesIn, writeIf } from "./derived.ts";
+import { put } from "./strings.ts";
 
 /** The limit of Redis. Values here are much shorter. */
 const OFFSET_MAX = 2 ** 32 - 1;
@@ -145,6 +147,57 @@ function firstOf(bit: 0 | 1, value: ByteString, { from, to }: Span): number {
   return -1;
 }
 
+const BIT_OPERATIONS = new Map<string, (one: number, other: number) => number>([
+  ["AND", (one, other) => one & other],
+  ["OR", (one, other) => one | other],
+  ["XOR", (one, other) => one ^ other],
+]);
+
+/** Shorter values count as if zeros followed them. Without `combine`, the first one is inverted. */
+function combined(
+  values: readonly ByteString[],
+  combine: ((one: number, other: number) => number) | undefined,
+): ByteString {
+  const [first = "", ...others] = values;
+  const bytes = Buffer.alloc(values.reduce((most, { length }) => Math.max(most, length), 0));
+  bytes.write(first, "latin1");
+  if (combine === undefined) return Buffer.from(bytes.map((byte) => ~byte)).toString("latin1");
+  for (const other of others) {
+    for (let at = 0; at < other.length; at += 1) {
+      bytes[at] = combine(bytes[at] ?? 0, other.charCodeAt(at));
+    }
+  }
+  // The zeros behind a value matter only to AND.
+  if (combine(1, 0) === 0) {
+    bytes.fill(
+      0,
+      values.reduce((least, { length }) => Math.min(least, length), first.length),
+    );
+  }
+  return bytes.toString("latin1");
+}
+
+function combineBits([how = "", to = "", ...keys]: readonly ByteString[]): Action {
+  const combine = BIT_OPERATIONS.get(how.toUpperCase());
+  if (combine === undefined && how.toUpperCase() !== "NOT") return SYNTAX_ERROR;
+  if (combine === undefined && keys.length > 1) {
+    return fail("ERR BITOP NOT must be called with a single source key.");
+  }
+  return {
+    kind: "derived",
+    reads: keys.map((key) => ({ kind: "get", key })),
+    then: (results, revision) => {
+      const values = valuesIn(results)?.map((found) => found ?? "");
+      if (values === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
+      const value = combined(values, combine);
+      const operation = value === "" ? deletionOf(to) : put({ key: to, value });
+      return writeIf(unchanged(keys, revision), [operation], (reply) =>
+        reply.integer(value.length),
+      );
+    },
+  };
+}
+
 const bits = { group: "bitmap", keys: [1, 1, 1] } as const;
 
 export const BIT_COMMANDS: Commands = {
@@ -168,6 +221,14 @@ export const BIT_COMMANDS: Commands = {
     flags: ["readonly"],
     summary: "Counts the bits that are set in a value.",
     compile: countBits,
+  },
+  bitop: {
+    ...bits,
+    keys: [2, -1, 1],
+    arity: -4,
+    flags: ["write", "denyoom"],
+    summary: "Replaces a key with the AND, OR, XOR or NOT of values.",
+    compile: combineBits,
   },
   bitpos: {
     ...bits,

@@ -1,11 +1,14 @@
-/** All commands for hashes, lists, sets and sorted sets. */
+/** All commands that need the feature level of collections. */
 
+import { GEO_COMMANDS } from "../geo/commands.ts";
+import { HYPERLOGLOG_COMMANDS } from "../hyperloglog/commands.ts";
 import { STREAM_COMMANDS } from "../streams/commands.ts";
 import { COMBINED_SORTED_SET_COMMANDS } from "./combined-sorted-sets.ts";
 import type { Commands } from "./command.ts";
 import { HASH_COMMANDS } from "./hashes.ts";
 import { LIST_COMMANDS } from "./lists.ts";
 import { SET_COMMANDS } from "./sets.ts";
+import { SORT_COMMANDS } from "./sort.ts";
 import { SORTED_RANGE_COMMANDS } from "./sorted-ranges.ts";
 import { SORTED_SET_COMMANDS } from "./sorted-sets.ts";
 import { TAKING_COMMANDS } from "./taking.ts";
@@ -19,4 +22,7 @@ export const COLLECTION_COMMANDS: Commands = {
   ...COMBINED_SORTED_SET_COMMANDS,
   ...TAKING_COMMANDS,
   ...STREAM_COMMANDS,
+  ...SORT_COMMANDS,
+  ...GEO_COMMANDS,
+  ...HYPERLOGLOG_COMMANDS,
 };

@@ -33,6 +33,8 @@ export interface Command {
     | "set"
     | "sorted-set"
     | "stream"
+    | "hyperloglog"
+    | "geo"
     | "generic"
     | "connection"
     | "server"

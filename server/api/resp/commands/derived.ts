@@ -8,9 +8,12 @@ import {
   type ByteString,
   type CollectionKind,
   type Compare,
+  type Operation,
+  type OperationResult,
   prefixEnd,
 } from "../../../kv/index.ts";
-import type { Action, Bytes } from "../action.ts";
+import type { Action, Bytes, Write } from "../action.ts";
+import type { Reply } from "../reply.ts";
 import type { Element } from "./elements.ts";
 
 /** The end of a range cannot be longer than a key, in the log either. */
@@ -24,6 +27,36 @@ export function rangeOfOne(key: ByteString): {
 /** Conditions that none of the keys was written after the revision. */
 export function unchanged(keys: readonly ByteString[], revision: number): Compare<Bytes>[] {
   return keys.map((key) => ({ kind: "unchanged-since", ...rangeOfOne(key), revision }));
+}
+
+/** Executes the operations if the conditions hold. The reply is known before. */
+export function writeIf(
+  compares: readonly Compare<Bytes>[],
+  whenMet: readonly Operation<Bytes>[],
+  answer: (reply: Reply) => void,
+): Write {
+  const transaction = { compares, whenMet, otherwise: [] };
+  return {
+    kind: "write",
+    step: { kind: "transaction", transaction },
+    answer: (_result, reply) => answer(reply),
+  };
+}
+
+export function deletionOf(key: ByteString): Operation<Bytes> {
+  return { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false };
+}
+
+/** Returns the values that `get` operations found, or undefined if some were too much to read. */
+export function valuesIn(
+  results: readonly OperationResult[],
+): readonly (ByteString | undefined)[] | undefined {
+  const values: (ByteString | undefined)[] = [];
+  for (const result of results) {
+    if (result.kind !== "record" || result.record === "omitted") return undefined;
+    values.push(result.record?.value);
+  }
+  return values;
 }
 
 /** The most elements that one operation writes. */

@@ -12,7 +12,7 @@ const NO_LIMIT = fail(
 );
 const NO_SCORES = fail("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
 /** As many as there are. */
-const EVERYTHING = 2 ** 32 - 1;
+export const EVERYTHING = 2 ** 32 - 1;
 
 export type Order = "rank" | "score" | "lex";
 

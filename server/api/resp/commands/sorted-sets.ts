@@ -52,7 +52,7 @@ function flagsOf(names: ReadonlySet<string>): Flags | Action {
 
 const OPTIONS: ReadonlySet<string> = new Set(["NX", "XX", "GT", "LT", "CH", "INCR"]);
 
-function add([key = "", ...words]: readonly ByteString[]): Action {
+export function addMembers([key = "", ...words]: readonly ByteString[]): Action {
   const names = new Set<string>();
   let start = 0;
   for (; OPTIONS.has(words[start]?.toUpperCase() ?? ""); start += 1) {
@@ -173,7 +173,7 @@ export const SORTED_SET_COMMANDS: Commands = {
     ...writingFast,
     arity: -4,
     summary: "Adds members with their scores, or changes these.",
-    compile: add,
+    compile: addMembers,
   },
   zincrby: { ...writingFast, arity: 4, summary: "Adds to the score of a member.", compile: addTo },
   zrem: {

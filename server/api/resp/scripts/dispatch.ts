@@ -31,6 +31,7 @@ import type { Outbox } from "../channels/outbox.ts";
 import { channelNeeds } from "../channels/rights.ts";
 import { badKeyOf, type CommandTable, hasCount } from "../command-table.ts";
 import type { Command } from "../commands/command.ts";
+import { nextOf } from "../deriving.ts";
 import { answerAsked, shownOf } from "../found.ts";
 import { failureText, WRONG_TYPE } from "../refusals.ts";
 import { type Protocol, Reply } from "../reply.ts";
@@ -195,18 +196,27 @@ export class Dispatcher {
 
   /** Nothing can change between the reads and the write, so this needs no conditions. */
   #derive(action: Derived, reply: Reply): void {
-    const found = this.#ask(action.reads);
-    if (found.kind === "refused") reply.error(failureText(found));
-    else if (found.results === "omitted") reply.error(TOO_MUCH_TO_READ);
-    else {
-      const next = action.then(found.results, this.#draft.revision);
-      const caller = this.#caller;
-      const isFree = caller === EVERYBODY || caller.isAdmin;
-      if (typeof next === "function") next(reply);
-      // Only now it is known what the command writes.
-      else if (!isFree && !mayWrite(caller, next)) reply.error(NO_KEYS_TEXT);
-      else this.#write({ ...next, step: withoutConditions(next.step) }, reply);
+    const next = nextOf(action, (operations) => this.#ask(operations), this.#draft.revision);
+    if (next === "too-much") {
+      this.limitsMet += 1;
+      reply.error(TOO_MUCH_TO_READ);
+    } else if (typeof next === "function") next(reply);
+    else this.#writeDerived(next, reply);
+  }
+
+  #writeDerived(write: Write, reply: Reply): void {
+    const [caller, { clearing, step }] = [this.#caller, write];
+    const steps = clearing === undefined ? [step] : [clearing, step];
+    // Only now it is known what the command writes.
+    const isFree = caller === EVERYBODY || caller.isAdmin;
+    if (!isFree && !steps.every((one) => mayWrite(caller, { step: one }))) {
+      reply.error(NO_KEYS_TEXT);
+      return;
     }
+    const { limitsMet } = this;
+    if (clearing !== undefined) this.#do(clearing);
+    this.#write({ ...write, step: withoutConditions(step) }, reply);
+    if (clearing !== undefined && this.limitsMet > limitsMet) this.isHalfDone = true;
   }
 
   /** Nothing waits here. */

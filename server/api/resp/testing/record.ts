@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { encode } from "./talker.ts";
 
-const ALL = ["redis", "collections", "streams", "scripts"];
+const ALL = ["redis", "collections", "streams", "scripts", "derived"];
 const TRANSCRIPTS = (process.argv.length > 2 ? process.argv.slice(2) : ALL).map((name) =>
   fileURLToPath(new URL(`../testdata/${name}-7.0.15.txt`, import.meta.url)),
 );

@@ -1,0 +1,239 @@
+/** SORT: the elements of a list, a set or a sorted set, ordered by themselves or by other keys. */
+import type { ByteString, CollectionKind } from "../../../kv/index.ts";
+import {
+  type Action,
+  type Derived,
+  NOT_AN_INTEGER,
+  type ReadMore,
+  SYNTAX_ERROR,
+  TOO_MUCH_TO_READ,
+} from "../action.ts";
+import { double } from "../doubles.ts";
+import { RESP_LIMITS } from "../limits.ts";
+import { placeIn } from "../numbers.ts";
+import { WRONG_TYPE } from "../refusals.ts";
+import { type Commands, refusalOfKey } from "./command.ts";
+import { deletionOf, valuesIn, writeIf } from "./derived.ts";
+import { ALL, named, type Picked, presentIn } from "./elements.ts";
+
+/** Names a key, or a field of a hash, with an element in place of the `*`: `user:*->name`. */
+interface Pattern {
+  readonly prefix: ByteString;
+  readonly suffix: ByteString;
+  readonly field: ByteString | undefined;
+}
+
+/** `#` is the element itself, and a pattern without a `*` names nothing. */
+type Source = Pattern | "element" | "nothing";
+
+interface Options {
+  by: Source;
+  readonly gets: Source[];
+  isDescending: boolean;
+  isAlpha: boolean;
+  offset: number;
+  count: number;
+  to: ByteString | undefined;
+}
+
+const NO_NUMBER = "ERR One or more scores can't be converted into double";
+/** What a part of the result counts besides its text. */
+const PART_BYTES = 16;
+
+function patternOf(text: ByteString): Pattern | "nothing" {
+  const star = text.indexOf("*");
+  if (star === -1) return "nothing";
+  const [prefix, rest] = [text.slice(0, star), text.slice(star + 1)];
+  const arrow = rest.indexOf("->");
+  return arrow === -1 || arrow + 2 === rest.length
+    ? { prefix, suffix: rest, field: undefined }
+    : { prefix, suffix: rest.slice(0, arrow), field: rest.slice(arrow + 2) };
+}
+
+function optionsOf(words: readonly ByteString[], mayStore: boolean): Options | Action {
+  const options: Options = {
+    ...{ by: "element", gets: [], isDescending: false, isAlpha: false },
+    ...{ offset: 0, count: Number.POSITIVE_INFINITY, to: undefined },
+  };
+  for (let at = 0; at < words.length; at += 1) {
+    const [name, next] = [words[at]?.toUpperCase(), words[at + 1]];
+    if (name === "ASC" || name === "DESC") options.isDescending = name === "DESC";
+    else if (name === "ALPHA") options.isAlpha = true;
+    else if (name === "LIMIT" && at + 2 < words.length) {
+      const [offset, count] = [placeIn(next), placeIn(words[at + 2])];
+      if (offset === undefined || count === undefined) return NOT_AN_INTEGER;
+      options.offset = Math.max(0, offset);
+      options.count = count < 0 ? Number.POSITIVE_INFINITY : count;
+      at += 2;
+    } else if (next !== undefined && takeArgument(options, name, next, mayStore)) at += 1;
+    else return SYNTAX_ERROR;
+  }
+  return (options.to === undefined ? undefined : refusalOfKey(options.to)) ?? options;
+}
+
+/** Returns false if there is no such option with one argument. */
+function takeArgument(options: Options, name = "", word: ByteString, mayStore: boolean): boolean {
+  if (name === "GET") options.gets.push(word === "#" ? "element" : patternOf(word));
+  // A BY without a `*` prevents the sorting, whatever follows.
+  else if (name === "BY") options.by = options.by === "nothing" ? "nothing" : patternOf(word);
+  else if (name === "STORE" && mayStore) options.to = word;
+  else return false;
+  return true;
+}
+
+/** A key of another type counts as absent. */
+function lookUp(source: Source, element: ByteString, read: ReadMore): ByteString | undefined {
+  if (typeof source === "string") return source === "element" ? element : undefined;
+  const key = source.prefix + element + source.suffix;
+  if (refusalOfKey(key) !== undefined) return undefined;
+  const found =
+    source.field === undefined
+      ? read({ kind: "get", key })
+      : read({ kind: "elements", of: "hash", key, pick: named([source.field]), shows: "all" });
+  if (found === undefined) return undefined;
+  return found.kind === "elements" ? found.items[0]?.value : valuesIn([found])?.[0];
+}
+
+function elementsOf(
+  key: ByteString,
+  of: CollectionKind,
+  pick: Picked,
+  read: ReadMore,
+): readonly ByteString[] {
+  const found = read({ kind: "elements", of, key, pick, shows: "all" });
+  if (found?.kind !== "elements") return [];
+  return presentIn(found).map(({ name, value }) => (of === "list" ? value : name));
+}
+
+function compare<Value extends number | string>(one: Value, other: Value): number {
+  return one < other ? -1 : one > other ? 1 : 0;
+}
+
+/** Undefined if a weight is no number. */
+function sorted(
+  elements: readonly ByteString[],
+  { by, isAlpha, isDescending }: Options,
+  read: ReadMore,
+): readonly ByteString[] | undefined {
+  const weighted: { element: ByteString; weight: number; text: ByteString }[] = [];
+  for (const element of elements) {
+    const found = lookUp(by, element, read);
+    if (isAlpha) {
+      // An absent text comes before the empty one.
+      weighted.push({ element, weight: found === undefined ? 0 : 1, text: found ?? "" });
+      continue;
+    }
+    const weight =
+      found === undefined || found === "" ? 0 : double(found.replace(/^[\t-\r ]+/u, ""));
+    if (weight === undefined) return undefined;
+    weighted.push({ element, weight, text: element });
+  }
+  const sign = isDescending ? -1 : 1;
+  weighted.sort(
+    (one, other) => sign * (compare(one.weight, other.weight) || compare(one.text, other.text)),
+  );
+  return weighted.map(({ element }) => element);
+}
+
+/** Returns the elements within the LIMIT, in their order. Undefined if a weight is no number. */
+function pageOf(
+  key: ByteString,
+  { kind, length }: { readonly kind: CollectionKind; readonly length: number },
+  options: Options,
+  read: ReadMore,
+): readonly ByteString[] | undefined {
+  const { offset, count, isDescending } = options;
+  const end = Math.min(length, offset + count);
+  if (options.by !== "nothing") {
+    return sorted(elementsOf(key, kind, ALL, read), options, read)?.slice(offset, end);
+  }
+  if (end <= offset) return [];
+  const [first, last] = isDescending ? [length - end, length - offset - 1] : [offset, end - 1];
+  const page = elementsOf(key, kind, { ...ALL, first, last }, read);
+  return isDescending ? [...page].reverse() : page;
+}
+
+/** Undefined if the result is too large. */
+function resultOf(
+  page: readonly ByteString[],
+  gets: readonly Source[],
+  read: ReadMore,
+): readonly (ByteString | undefined)[] | undefined {
+  if (gets.length === 0) return page;
+  const result: (ByteString | undefined)[] = [];
+  let bytes = 0;
+  for (const element of page) {
+    for (const source of gets) {
+      const found = lookUp(source, element, read);
+      bytes += PART_BYTES + (found?.length ?? 0);
+      if (bytes > RESP_LIMITS.readBytesMax) return undefined;
+      result.push(found);
+    }
+  }
+  return result;
+}
+
+function finish(
+  result: readonly (ByteString | undefined)[],
+  key: ByteString | undefined,
+): ReturnType<Derived["then"]> {
+  if (key === undefined) {
+    return (reply) => {
+      reply.list(result.length);
+      for (const part of result) reply.bulkOrNone(part);
+    };
+  }
+  const values = result.map((part) => part ?? "");
+  const push = { kind: "push", key, end: "last", values, onlyExisting: false } as const;
+  const write = writeIf([], values.length === 0 ? [] : [push], (reply) =>
+    reply.integer(values.length),
+  );
+  return { ...write, clearing: { kind: "operation", operation: deletionOf(key) } };
+}
+
+function sort(mayStore: boolean) {
+  return ([key = "", ...words]: readonly ByteString[]): Action => {
+    const options = optionsOf(words, mayStore);
+    if ("kind" in options) return options;
+    const { by, gets, to } = options;
+    return {
+      kind: "derived",
+      reads: [{ kind: "describe", key }],
+      prefixes: [by, ...gets].flatMap((one) => (typeof one === "string" ? [] : [one.prefix])),
+      isAtLeader: to !== undefined,
+      then: ([described], _revision, read) => {
+        const record = described?.kind === "described" ? described.record : undefined;
+        if (record === undefined) return finish([], to);
+        const { collection } = record;
+        if (
+          collection === undefined ||
+          collection.kind === "hash" ||
+          collection.kind === "stream"
+        ) {
+          return (reply) => reply.error(WRONG_TYPE);
+        }
+        const page = pageOf(key, collection, options, read);
+        if (page === undefined) return (reply) => reply.error(NO_NUMBER);
+        const result = resultOf(page, gets, read);
+        return result === undefined ? (reply) => reply.error(TOO_MUCH_TO_READ) : finish(result, to);
+      },
+    };
+  };
+}
+
+const sorting = { group: "generic", keys: [1, 1, 1], arity: -2 } as const;
+
+export const SORT_COMMANDS: Commands = {
+  sort: {
+    ...sorting,
+    flags: ["write", "denyoom", "movablekeys"],
+    summary: "Sorts the elements of a list, a set or a sorted set, and returns or stores them.",
+    compile: sort(true),
+  },
+  sort_ro: {
+    ...sorting,
+    flags: ["readonly", "movablekeys"],
+    summary: "Returns the sorted elements of a list, a set or a sorted set.",
+    compile: sort(false),
+  },
+};
