@@ -15,6 +15,7 @@ export type {
 } from "./answers/result.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
 export { shownKey } from "./answers/shown-keys.ts";
+export { writeBytes } from "./bytes.ts";
 export { lagOf } from "./collections/stream-progress.ts";
 export {
   CURSOR,

@@ -24,9 +24,6 @@ const LONG = "local a = ('a'):rep(1e6) local b = a .. 'b'";
 const DIGITS = "local a = '0.' .. ('1'):rep(1e6)";
 const LINES = "local a = ('\\n'):rep(3e5)";
 const EMPTIED = "local t = {} for n = 1, 2e5 do t[n] = 1 end for n = 1, 2e5 do t[n] = nil end";
-/** Lua hashes only every ninth byte of these texts, from the last one. */
-const COLLIDING = `local t = {} for n = 1000, 2000 do t[n - 999] = ('x'):rep(265) .. n .. 'x' end
-  local a = cjson.encode(t)`;
 
 for (const [name, preparation, work] of [
   ["comparing long texts", LONG, "a < b"],
@@ -35,7 +32,6 @@ for (const [name, preparation, work] of [
   ["arithmetic on a text", DIGITS, "a + 1"],
   ["compiling", "local a = 'local a return a' .. (' and a'):rep(2000)", "loadstring(a) and 1"],
   ["next in an emptied table", EMPTIED, "{next(t), next(t), next(t), next(t)}"],
-  ["decoding texts with one hash", COLLIDING, "#cjson.decode(a)"],
   ["a plain search", LONG, "a:rep(8):find(b, 1, true)"],
   ["a pattern", LONG, "a:sub(1, 1e5):find('a*$')"],
   ["a replacement with many captures", "local a = ('%1'):rep(3e5)", "('a'):gsub('(b*)a', a)"],
@@ -101,4 +97,34 @@ test("more decoded values than Lua's stack holds are an error", () => {
     assert.equal(run(script, ["7000"]), ":120\r\n");
     assert.match(run(script, ["100000"]), /^-ERR user_script:1: stack overflow/u);
   }
+});
+
+/** Runs a long script. Returns its reply, and how often it checked the time. */
+function runLong(text: string): { readonly reply: string; readonly looks: number } {
+  let looks = 0;
+  const surroundings = { log: () => {}, allows: () => true, call: () => "+OK\r\n" };
+  const isLate = (): boolean => ++looks < 0;
+  const invocation = { ...surroundings, keys: [], values: [], protocol: 2, isLate } as const;
+  const reply = interpreter.run({ sha: text, text }, invocation, 50 * STEPS_MAX).text;
+  return { reply, looks };
+}
+
+test("long texts that differ in a few bytes take linear time", () => {
+  const script = (middle: string): string =>
+    `local a, t = ('x'):rep(265), {} for n = 1000, 4000 do t[n] = a .. ${middle} end return 1`;
+  const [hidden, atEnd] = [runLong(script("n .. 'x'")), runLong(script("'x' .. n"))];
+  assert.equal(hidden.reply, ":1\r\n");
+  assert.ok(hidden.looks < 1.1 * atEnd.looks, `${hidden.looks} looks against ${atEnd.looks}`);
+});
+
+test("a script can hold more than 64 MiB, and is ended beyond 512 MiB", () => {
+  const items = "local t = {} for n = 1, 2^22 + 1 do t[n] = true end return #t";
+  assert.equal(runLong(items).reply, ":4194305\r\n");
+  const joined = `local a = ('x'):rep(2^22) return #(a${" .. a".repeat(150)})`;
+  assert.match(runLong(joined).reply, /^-ERR the script needs too much memory/u);
+});
+
+test("one text is not copied out of Lua without end", () => {
+  const many = "local a, t = ('x'):rep(2^22), {} for n = 1, 7000 do t[n] = a end";
+  assert.match(runLong(`${many} return t`).reply, /^-ERR the script needs too much memory/u);
 });

@@ -11,8 +11,12 @@ export const STEPS_PER_CALL = 600;
 const BYTES_PER_STEP = 32;
 /** A function that counts its work checks the time after so many steps. */
 const STEPS_UNTIMED_MAX = 20_000;
-/** What a script may use at one time, besides Lua itself. */
-const MEMORY_BYTES_MAX = 64 * 1024 * 1024;
+/** Room for the largest reply of a command, and for the garbage that Lua has not collected yet. */
+const MEMORY_BYTES_MAX = 512 * 1024 * 1024;
+/** V8 collects its own garbage whenever the memory grows, so the memory grows in large steps. */
+const GROWTH = 1.5;
+/** What one function, or the script's result, may copy out of Lua's memory. */
+const COPIED_BYTES_MAX = 256 * 1024 * 1024;
 
 export const TOO_LONG = "ERR the script runs too long; nothing was done";
 const TOO_LARGE = "ERR the script needs too much memory; nothing was done";
@@ -69,8 +73,14 @@ export class Budget {
     return this.spend(bytes / BYTES_PER_STEP);
   }
 
-  mayUse(bytes: number): boolean {
-    if (bytes > MEMORY_BYTES_MAX) this.excess ??= TOO_LARGE;
-    return this.excess === undefined;
+  /** Returns the size for a memory that needs this many bytes, or 0 if the script must end. */
+  memoryFor(bytes: number): number {
+    if (bytes > MEMORY_BYTES_MAX) this.end(TOO_LARGE);
+    return this.excess === undefined ? Math.min(GROWTH * bytes, MEMORY_BYTES_MAX) : 0;
+  }
+
+  /** Ends the script if one function holds this many bytes outside Lua's memory. */
+  hold(bytes: number): void {
+    if (bytes > COPIED_BYTES_MAX) this.end(TOO_LARGE);
   }
 }

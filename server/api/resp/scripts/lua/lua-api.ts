@@ -67,8 +67,8 @@ export interface LuaApi {
 export interface LuaHost {
   /** Copies bytes. Longer copies than these Lua makes itself. */
   copied(bytes: number): void;
-  /** Returns whether the memory may become this large. */
-  mayGrow(bytes: number): boolean;
+  /** Returns how large the memory may become, which needs this many bytes. Less is a refusal. */
+  sizeFor(bytes: number): number;
   /** The memory was replaced by a larger one. */
   grown(): void;
   /** Its loops have done much work. An exception ends it, and leaves the state unusable. */
@@ -87,11 +87,25 @@ let module: Module | undefined;
 
 /** The build puts the module beside the program; the sources use the package. */
 function luaModule(): Module {
-  module ??= new Module(metered(luaBytes(), LOOPED.index));
+  module ??= new Module(metered(hashingAllBytes(luaBytes()), LOOPED.index));
   return module;
 }
 
-function luaBytes(): Uint8Array {
+/** `length >> 5` in `luaS_newlstr`: how many bytes the hash skips behind each one that it reads. */
+const SKIPPED_BYTES = { code: Buffer.from("200241057622054b", "hex"), shiftAt: 3 } as const;
+
+/**
+ * Lua 5.1 hashes at most 32 bytes of a text, so that many similar long texts, such as the keys or
+ * the data of jobs, take quadratic time. Redis hashes all bytes since version 7, too.
+ */
+function hashingAllBytes(bytes: Buffer): Buffer {
+  const at = bytes.indexOf(SKIPPED_BYTES.code);
+  if (at === -1) throw new Error("this build of Lua has another hash function");
+  bytes[at + SKIPPED_BYTES.shiftAt] = 31;
+  return bytes;
+}
+
+function luaBytes(): Buffer {
   for (const place of PLACES) {
     try {
       return readFileSync(new URL(place, import.meta.url));
@@ -132,8 +146,10 @@ export function loadLua(host: LuaHost): LuaApi {
     },
     emscripten_resize_heap: (wanted: Int) => {
       const { byteLength } = lua.memory.buffer;
-      if (!host.mayGrow(wanted)) return 0;
-      lua.memory.grow(Math.ceil((wanted - byteLength) / PAGE_BYTES));
+      // Sizes from 2 GiB on arrive as negative numbers.
+      const size = host.sizeFor(wanted >>> 0);
+      if (size < wanted >>> 0) return 0;
+      lua.memory.grow(Math.ceil((size - byteLength) / PAGE_BYTES));
       host.grown();
       return 1;
     },

@@ -2,7 +2,7 @@
  * A Lua state: its stack and its functions, with texts as byte strings. Errors of Lua leave a
  * function as exceptions of the C code, so nothing here may catch them.
  */
-import type { ByteString } from "../../../../kv/index.ts";
+import { type ByteString, writeBytes } from "../../../../kv/index.ts";
 import { Budget } from "./budget.ts";
 import { type LuaApi, loadLua } from "./lua-api.ts";
 import { callable } from "./web-assembly.ts";
@@ -47,6 +47,7 @@ const HOOK_COUNT = 8;
 const STEPS_PER_LOOK = 100;
 /** What it costs to write out one value. */
 const STEPS_PER_VALUE = 20;
+const BYTES_PER_VALUE = 64;
 /** Enough for the arguments of any function here. */
 const SLOTS = 40;
 
@@ -62,6 +63,8 @@ export class Lua {
   readonly #scratch: number;
   readonly #length: number;
   #memory: Buffer;
+  /** What the running function has made of Lua's values, which may all be the same long text. */
+  #heldBytes = 0;
   /** The running thread: the main one or a coroutine. */
   #state: number;
   readonly #main: number;
@@ -72,10 +75,10 @@ export class Lua {
       copied: (bytes) => {
         if (!budget.spendBytes(bytes)) this.#watch(1);
       },
-      mayGrow: (bytes) => {
-        const mayGrow = budget.mayUse(bytes);
-        if (!mayGrow) this.#watch(1);
-        return mayGrow;
+      sizeFor: (bytes) => {
+        const size = budget.memoryFor(bytes);
+        if (size === 0) this.#watch(1);
+        return size;
       },
       looped: () => {
         if (!budget.look(0)) throw new Error("the script was interrupted");
@@ -114,6 +117,7 @@ export class Lua {
   restart(steps: number, isLate: () => boolean): void {
     this.#functions.length -= this.#oneTime;
     this.#oneTime = 0;
+    this.#heldBytes = 0;
     this.budget.restart(steps, isLate);
     this.#state = this.#main;
     this.#watch(STEPS_PER_LOOK);
@@ -143,11 +147,18 @@ export class Lua {
    * itself, many times.
    */
   spendValue(): void {
+    this.#hold(BYTES_PER_VALUE);
     this.spend(STEPS_PER_VALUE);
+  }
+
+  #hold(bytes: number): void {
+    this.#heldBytes += bytes;
+    this.budget.hold(this.#heldBytes);
   }
 
   #called(state: number): number {
     const caller = this.#state;
+    const heldBytes = this.#heldBytes;
     this.#state = state;
     let error: LuaError;
     try {
@@ -160,6 +171,8 @@ export class Lua {
       this.#state = caller;
       if (!(thrown instanceof LuaError)) throw thrown;
       error = thrown;
+    } finally {
+      this.#heldBytes = heldBytes;
     }
     this.#state = state;
     if (error.push !== undefined) error.push(this);
@@ -200,6 +213,7 @@ export class Lua {
     const from = this.api.lua_tolstring(this.#state, at, this.#length);
     if (from === 0) return "";
     const length = this.#memory.readUInt32LE(this.#length);
+    this.#hold(length);
     this.spendBytes(length);
     return this.#memory.toString("latin1", from, from + length);
   }
@@ -238,7 +252,7 @@ export class Lua {
     const isLong = text.length > SCRATCH_BYTES;
     const at = isLong ? api.malloc(text.length) : this.#scratch;
     if (at === 0) throw new LuaError("not enough memory");
-    this.#memory.write(text, at, "latin1");
+    writeBytes(this.#memory, text, at);
     api.lua_pushlstring(this.#state, at, text.length);
     if (isLong) api.free(at);
   }

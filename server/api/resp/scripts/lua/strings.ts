@@ -180,9 +180,8 @@ function repeat(lua: Lua): number {
   const wanted = numberArgument(lua, 2, "rep");
   const count = text === "" || Number.isNaN(wanted) ? 0 : Math.max(0, Math.trunc(wanted));
   const length = text.length * count;
-  if (!lua.budget.spendBytes(length) || !lua.budget.mayUse(length)) {
-    throw new LuaError(lua.budget.excess ?? "");
-  }
+  lua.budget.hold(length);
+  lua.spendBytes(length);
   lua.pushText(length === 0 ? "" : text.repeat(count));
   return 1;
 }
