@@ -1,11 +1,55 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  decodeEntry,
+  encodeEntry,
+  NO_PREVIOUS_ENTRY,
+  swapProvisional,
+} from "../../storage/index.ts";
 import { LEVEL_FLAGS } from "./command/operation-codec.ts";
 import { isKnownWide } from "./command/wide-command.ts";
-import { LEVEL_6 } from "./index.ts";
+import { SkipListEngine } from "./engines/skip-list.ts";
+import { EngineStore, KvStateMachine, LEVEL_6, type OpenStore } from "./index.ts";
+import { LogWriter, restoreFrom } from "./testing/entries.ts";
 
 test("a command with the flag of level 6 is proposed only at that level", () => {
   const operation = 1;
   assert.equal(isKnownWide(operation, LEVEL_FLAGS[LEVEL_6], LEVEL_6 - 1), false);
   assert.equal(isKnownWide(operation, LEVEL_FLAGS[LEVEL_6], LEVEL_6), true);
+});
+
+const REFUSAL = /level 6 as another build defined it.*Start the build that wrote the data/u;
+/** What builds with other meanings store, and a release of level 6. */
+const OTHERS = [swapProvisional(LEVEL_6) - 1, swapProvisional(LEVEL_6) + 1, LEVEL_6];
+
+test("a log entry raises the level to 6 only with the meaning of this build", () => {
+  const applyStored = (stored: number): number => {
+    const place = { group: 0, term: 1, index: 1, time: 0 };
+    const entry = { ...place, type: "feature-level", level: swapProvisional(stored) } as const;
+    const bytes = Buffer.from(encodeEntry(entry, NO_PREVIOUS_ENTRY));
+    assert.equal(bytes.readUInt32LE(bytes.length - 4), stored);
+    const machine = new KvStateMachine();
+    machine.apply([decodeEntry(bytes)], () => {});
+    return machine.featureLevel;
+  };
+  assert.equal(applyStored(swapProvisional(LEVEL_6)), LEVEL_6);
+  assert.equal(applyStored(5), 5);
+  for (const stored of OTHERS) assert.throws(() => applyStored(stored), REFUSAL);
+});
+
+test("a snapshot, a backup or an engine's state with another meaning of level 6 is refused", () => {
+  const open: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
+  const machine = new KvStateMachine(undefined, undefined, undefined, open);
+  new LogWriter(machine).raiseLevel(LEVEL_6);
+  // Behind a magic number, two versions and two revisions.
+  const levelAt = 22;
+  for (const held of [machine.capture(), machine.captureBesideRecords()]) {
+    const state = Buffer.concat([...(held?.chunks() ?? [])]);
+    assert.equal(state.readUInt32LE(levelAt), swapProvisional(LEVEL_6));
+    restoreFrom(new KvStateMachine(), [state]);
+    for (const stored of OTHERS) {
+      state.writeUInt32LE(stored, levelAt);
+      assert.throws(() => restoreFrom(new KvStateMachine(), [state]), REFUSAL);
+    }
+  }
 });

@@ -95,7 +95,7 @@ export type { HandOver } from "./coordination/coordinator.ts";
 export { Draft } from "./draft/draft.ts";
 export { BlockTrials } from "./draft/trial.ts";
 export { UnsupportedFeatureLevelError } from "./errors.ts";
-export { LEVEL_6 } from "./feature-level.ts";
+export { checkFeatureLevel, LEVEL_6 } from "./feature-level.ts";
 export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
 export { rightsOf } from "./operations/table.ts";

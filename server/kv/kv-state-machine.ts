@@ -10,6 +10,7 @@
  * - An invalid command gets an answer. If only a newer build knows a command, the process ends with
  *   an error, because replicas must stop rather than diverge.
  */
+
 import {
   type ClusterTime,
   type CommandEntry,
@@ -37,7 +38,7 @@ import { COLLECTIONS_LEVEL } from "./command/collection-operation.ts";
 import { type Command, decodeCommand } from "./command/command-decoder.ts";
 import { encodeCompaction } from "./command/wide-command.ts";
 import type { HandOver } from "./coordination/coordinator.ts";
-import { UnsupportedFeatureLevelError } from "./errors.ts";
+import { checkFeatureLevel } from "./feature-level.ts";
 import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
 import { type KvState, PresentState } from "./present-state.ts";
 import { captureState, type HeldRecords } from "./snapshot/capture-state.ts";
@@ -333,7 +334,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** `openStore` opens a store that has the records already: see `captureBesideRecords`. */
   beginRestore(openStore = this.#openStore): StateRestore {
     const reader = new StateReader(openStore, ({ featureLevel }) => {
-      this.#checkFeatureLevel(featureLevel);
+      checkFeatureLevel(featureLevel, this.#featureLevelMax);
     });
     return {
       chunk: (bytes) => reader.push(bytes),
@@ -393,7 +394,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   #raiseFeatureLevel(level: number, index: number): void {
-    this.#checkFeatureLevel(level);
+    checkFeatureLevel(level, this.#featureLevelMax);
     const before = this.#state.featureLevel;
     if (level <= before) return;
     this.#setFeatureLevel(level);
@@ -404,15 +405,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#state.featureLevel = level;
     this.#sessions.atLevel(level);
     this.#executor.atLevel(level);
-  }
-
-  #checkFeatureLevel(level: number): void {
-    const known = this.#featureLevelMax;
-    if (level <= known) return;
-    throw new UnsupportedFeatureLevelError(
-      `the cluster is at feature level ${level}, this build understands ${known}; ` +
-        "start the build that the other members run",
-    );
   }
 
   #applyCommand(data: Uint8Array, entry: CommandEntry): KvResult {

@@ -14,6 +14,7 @@
  *   before, so equal checksums mean equal prefixes: the Log Matching Property (section 5.3) as a
  *   number that can be checked.
  */
+
 import type { ConfigurationEntry, Entry, EntryId, Term } from "../../raft/index.ts";
 import { assert, unreachable } from "../../raft/index.ts";
 import { MalformedError, UnsupportedFormatError } from "../errors.ts";
@@ -22,6 +23,7 @@ import { ByteWriter } from "./byte-writer.ts";
 import { getUint8, getUint16, getUint32, getUint64, putUint32, putUint64 } from "./bytes.ts";
 import { checksum, checksumOfFirst } from "./checksum.ts";
 import { readConfiguration, writeConfiguration } from "./configuration-codec.ts";
+import { swapProvisional } from "./provisional-level.ts";
 
 export const ENTRY_HEADER_BYTES = 56;
 const ENTRY_FORMAT_VERSION = 1;
@@ -176,7 +178,7 @@ function buildEntry(header: EntryHeader, payload: Uint8Array, encoded: Uint8Arra
     }
     case TYPE_FEATURE_LEVEL: {
       const reader = new ByteReader(payload);
-      const level = reader.u32();
+      const level = swapProvisional(reader.u32());
       reader.end();
       return { type: "feature-level", group, term, index, time, level, encoded };
     }
@@ -200,7 +202,7 @@ function entryPayload(entry: Entry): Uint8Array {
       return configurationPayload(entry);
     case "feature-level": {
       const writer = new ByteWriter();
-      writer.u32(entry.level);
+      writer.u32(swapProvisional(entry.level));
       return writer.take();
     }
     default:

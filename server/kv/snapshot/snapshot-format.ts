@@ -12,6 +12,7 @@
  * - The same state gives the same bytes on every replica, cut at the same positions.
  */
 
+import { swapProvisional } from "../../../storage/index.ts";
 import { asBuffer, ByteReader, ByteWriter } from "../bytes.ts";
 import { COLLECTIONS_LEVEL } from "../command/collection-operation.ts";
 import { SnapshotFormatError } from "../errors.ts";
@@ -131,7 +132,7 @@ export function writeSummary(writer: ByteWriter, summary: StateSummary): void {
   writer.u8(SUMMARY_VERSION);
   writer.uint(summary.revision);
   writer.uint(summary.compactedRevision);
-  writer.u32(summary.featureLevel);
+  writer.u32(swapProvisional(summary.featureLevel));
   writer.uint(summary.clusterTime);
   writer.u32(summary.hash.version);
   writer.u32(Number.parseInt(summary.hash.value.slice(0, 8), 16));
@@ -154,7 +155,7 @@ export function readSummary(reader: ByteReader): StateSummary {
   return {
     revision: reader.uint(),
     compactedRevision: reader.uint(),
-    featureLevel: reader.u32(),
+    featureLevel: swapProvisional(reader.u32()),
     clusterTime: reader.uint(),
     hash: {
       version: reader.u32(),

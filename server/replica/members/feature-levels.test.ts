@@ -21,7 +21,7 @@ class Bench {
   readonly proposed: number[] = [];
   readonly levels: FeatureLevels<string>;
 
-  constructor(risesAlone = false, absentFounders: readonly number[] = []) {
+  constructor(risesAlone = false, absentFounders: readonly number[] = [], own = 3) {
     const bench = this;
     this.levels = new FeatureLevels<string>({
       node: {
@@ -47,7 +47,7 @@ class Bench {
         },
       },
       self: 1,
-      own: 3,
+      own,
       risesAlone,
       absentFounders,
     });
@@ -168,4 +168,12 @@ test("a fresh cluster waits for all its members, but for those that will never c
   surprised.meet(3, 2);
   surprised.tick();
   assert.deepEqual(surprised.proposed, [2], "it came after all");
+});
+
+test("members with different meanings of the provisional level stay below it", () => {
+  const bench = new Bench(true, [], 6);
+  bench.meet(2, 6);
+  bench.meet(3, 699);
+  bench.tick();
+  assert.deepEqual(bench.proposed, [5]);
 });

@@ -10,7 +10,9 @@
  * A new cluster raises its level by itself. A cluster with data keeps it until somebody finishes
  * the upgrade. Until then, every member can return to the older version.
  */
+
 import type { LogIndex, Member, MonotonicMs, NodeId, RaftNode, Term } from "../../../raft/index.ts";
+import { isOfOtherMeaning } from "../../../storage/index.ts";
 import type { ReplicatedMachine } from "../options.ts";
 import type { WaitingUpgrade } from "../outcome.ts";
 import type { PeerInfo } from "../peer/index.ts";
@@ -50,7 +52,8 @@ export class FeatureLevels<Result> {
   }
 
   peerUp({ id, featureLevel }: PeerInfo): void {
-    this.#known.set(id, featureLevel);
+    // With another meaning of the newest level, only the level before it is common.
+    this.#known.set(id, isOfOtherMeaning(featureLevel) ? this.#deps.own - 1 : featureLevel);
   }
 
   peerDown(id: NodeId): void {

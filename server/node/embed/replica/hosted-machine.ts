@@ -15,11 +15,7 @@ import {
   type StateCapture,
   type StateRestore,
 } from "../../../../raft/index.ts";
-import {
-  FEATURE_LEVEL_MAX,
-  type KvResult,
-  UnsupportedFeatureLevelError,
-} from "../../../kv/index.ts";
+import { checkFeatureLevel, FEATURE_LEVEL_MAX, type KvResult } from "../../../kv/index.ts";
 import type { ReplicatedMachine } from "../../../replica/index.ts";
 import { Answers, type SavedCaller } from "./answers.ts";
 import { type Answer, type Call, decodeCall } from "./call.ts";
@@ -130,9 +126,7 @@ export class HostedMachine implements ReplicatedMachine<KvResult> {
   }
 
   #raiseFeatureLevel(level: number): void {
-    if (level > FEATURE_LEVEL_MAX) {
-      throw new UnsupportedFeatureLevelError(`this build does not know feature level ${level}`);
-    }
+    checkFeatureLevel(level, FEATURE_LEVEL_MAX);
     this.#featureLevel = level;
   }
 }

@@ -35,6 +35,13 @@ test("what each side says about itself arrives as it was sent", () => {
   assert.deepEqual(readAnswer(answerHeaders(refused)), refused);
 });
 
+test("the provisional level is sent as the number of its meaning", () => {
+  const answer = { ...ANSWER, info: { ...ANSWER.info, featureLevel: 6 } };
+  const headers = answerHeaders(answer);
+  assert.match(String(headers["x-raft-feature-level"]), /^6\d\d$/u);
+  assert.deepEqual(readAnswer(headers), answer);
+});
+
 test("a proof holds for one secret, one call and every word of it", () => {
   const proven = new CallProof("secret", LINE, handshakeHeaders(CALL)).proven(
     handshakeHeaders(CALL),

@@ -16,8 +16,10 @@
  *
  * The text does not cover the TLS connection (its exporter). Adding that requires a new version.
  */
+
 import { createHmac, timingSafeEqual } from "node:crypto";
 import * as z from "zod";
+import { swapProvisional } from "../../../../storage/index.ts";
 import type { Caller, PeerInfo } from "../transport.ts";
 import type { CallLine, Headers, ReceivedHeaders } from "../wire.ts";
 import type { SessionKeys } from "./seal.ts";
@@ -270,7 +272,7 @@ export function answerHeaders({ info, refusal }: Answer): Headers {
     [ANSWER_HEADER.from]: String(info.id),
     [ANSWER_HEADER.fromIncarnation]: String(info.incarnation),
     [ANSWER_HEADER.fresh]: String(info.fresh),
-    [ANSWER_HEADER.featureLevel]: String(info.featureLevel),
+    [ANSWER_HEADER.featureLevel]: String(swapProvisional(info.featureLevel)),
     [ANSWER_HEADER.verdict]: refusal ?? ACCEPTED,
   };
 }
@@ -284,7 +286,7 @@ export function readAnswer(headers: ReceivedHeaders): Answer | undefined {
       id: parsed.data[ANSWER_HEADER.from],
       incarnation: parsed.data[ANSWER_HEADER.fromIncarnation],
       fresh: parsed.data[ANSWER_HEADER.fresh],
-      featureLevel: parsed.data[ANSWER_HEADER.featureLevel],
+      featureLevel: swapProvisional(parsed.data[ANSWER_HEADER.featureLevel]),
     },
     refusal: verdict === ACCEPTED ? undefined : verdict,
   };
