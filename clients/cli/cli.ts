@@ -10,6 +10,7 @@ import { parseEndpoints } from "../transport/endpoint.ts";
 import { checkUsage, parse, UsageError, type Values } from "./arguments.ts";
 import { backup, rewind, verify } from "./backup.ts";
 import { exportKeys, importKeys } from "./bulk.ts";
+import { fetchWithCertificates } from "./certificates.ts";
 import { COMMANDS, type CommandName, commandFirst, isClientCommand, usageOf } from "./commands.ts";
 import { completion } from "./completion.ts";
 import { type ClientIo, type Complaint, type Context, complain, EXIT, say } from "./context.ts";
@@ -44,6 +45,8 @@ const RUNS: Readonly<Record<CommandName, Run>> = {
     shell(context, (words, io, signal) => execute(words, io, { ...context, signal })),
 };
 
+/** With one of these, a command in the shell needs its own client. */
+const CONNECTING = ["endpoint", "timeout", "token-file", "tls-cert", "tls-key", "tls-ca"] as const;
 const TIMEOUT_MS = 5_000;
 /** Commands that report the state of each address, or that must print nothing else. */
 const TELLING: ReadonlySet<string> = new Set(["status", "doctor", "shell", "completion"]);
@@ -94,7 +97,7 @@ async function execute(
       return EXIT.ok;
     }
     checkUsage(name, positionals, values);
-    context = openContext(name, values, io, shell);
+    context = await openContext(name, values, io, shell);
     const stars = context.isJson ? [] : starsIn(name, positionals, values);
     for (const sentence of stars) await say(io, sentence);
     return await RUNS[name](context, positionals, values);
@@ -105,27 +108,26 @@ async function execute(
   }
 }
 
-function openContext(
+async function openContext(
   name: CommandName,
   values: Values,
   io: ClientIo,
   shell: Context | undefined,
-): Context {
+): Promise<Context> {
   const output = values.output ?? (io.env["RAFT_KV_OUTPUT"] || "text");
   if (output !== "text" && output !== "json") {
     throw new UsageError(`--output must be text or json, not ${output}`);
   }
   const isJson = values.output === undefined && shell ? shell.isJson : output === "json";
-  const isSame = [values.endpoint, values.timeout, values["token-file"]].every(
-    (value) => value === undefined,
-  );
+  const isSame = CONNECTING.every((option) => values[option] === undefined);
   if (shell !== undefined && isSame) {
     return { ...shell, io, isJson };
   }
   const timeout = values.timeout ?? (io.env["RAFT_KV_TIMEOUT_MS"] || undefined);
   const timeoutMs = timeMs("timeout", timeout);
+  const secure = (await fetchWithCertificates(values, io.env)) ?? shell?.ports.fetch;
   const ports: DiagnosisPorts = {
-    fetch: io.ports?.fetch ?? ((url, init) => fetch(url, init)),
+    fetch: io.ports?.fetch ?? secure ?? ((url, init) => fetch(url, init)),
     clock: io.ports?.clock ?? systemClock,
     devEndpoints: io.devEndpoints(),
   };

@@ -20,6 +20,9 @@ export const OPTIONS = {
   output: { type: "string", short: "o", value: "FORMAT", choices: ["text", "json"] },
   timeout: { type: "string", value: "TIME" },
   "token-file": { type: "string", value: "FILE" },
+  "tls-cert": { type: "string", value: "FILE" },
+  "tls-key": { type: "string", value: "FILE" },
+  "tls-ca": { type: "string", value: "FILE" },
   help: { type: "boolean", short: "h" },
   raw: { type: "boolean" },
   stale: { type: "boolean" },
@@ -90,6 +93,9 @@ export const COMMON_OPTIONS = {
   timeout: "how long each request may take (RAFT_KV_TIMEOUT_MS; default 5s)",
   "token-file":
     "a file with the token, if the cluster needs one (RAFT_KV_TOKEN contains the token itself)",
+  "tls-cert": "a client certificate (PEM), if the nodes need one (RAFT_KV_CLIENT_CERT)",
+  "tls-key": "the key of that certificate (RAFT_KV_CLIENT_KEY)",
+  "tls-ca": "the authority of the nodes' certificates (RAFT_KV_CLIENT_CA)",
   help: "print this text",
 } as const satisfies OptionTexts;
 

@@ -78,12 +78,16 @@ function isRefusal({ code }: KvClientError): boolean {
   return code === "UNAUTHENTICATED" || code === "FORBIDDEN";
 }
 
+const HOW_TO_SHOW = {
+  token: "Set RAFT_KV_TOKEN to a token, or name its file with --token-file.",
+  certificate: "Name its files with --tls-cert and --tls-key.",
+} as const;
+
 function refused(endpoint: string, { code, message }: KvClientError): Told {
   const isUnknown = code === "UNAUTHENTICATED";
-  const why = isUnknown ? "it needs a valid token" : message.replace(/\.+$/u, "");
-  const advice = isUnknown
-    ? "Set RAFT_KV_TOKEN to a token, or name its file with --token-file."
-    : "Use the token of an admin.";
+  const needed = message.includes("need a certificate") ? "certificate" : "token";
+  const why = isUnknown ? `it needs a valid ${needed}` : message.replace(/\.+$/u, "");
+  const advice = isUnknown ? HOW_TO_SHOW[needed] : "Use the token of an admin.";
   return { code: "refused", text: `${endpoint} runs, but says nothing: ${why}.`, advice };
 }
 

@@ -20,6 +20,8 @@ import {
   wordLike,
 } from "./schema.ts";
 
+export type Protocol = "http" | "redis" | "etcd";
+
 const reportFields = {
   version: text,
   state: text,
@@ -52,6 +54,12 @@ const reportFields = {
   certificateEndsAt: optional(amount),
   /** Where clients of etcd find it. */
   etcdUrl: optional(text),
+  /** It has refused a write for want of room, and has no more room since. */
+  isFull: optional(flag),
+  /** For each port that has turned a client away in the last minutes, the last reason. */
+  refusals: optional(listOf(object({ protocol: text, reason: text }))),
+  /** At its etcd port, a certificate with the name of an admin's token has that token's rights. */
+  admitsAdminsByName: optional(flag),
 } as const;
 /** The report of a node for the others. Other versions may send more or fewer fields. */
 export interface Report extends Infer<typeof reportFields> {}

@@ -87,3 +87,9 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has nearly no open files left."
+      - alert: RaftKvClientsRefused
+        expr: increase(raft_kv_clients_refused_total[5m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} turns clients away at its {{ $labels.protocol }} port."

@@ -48,6 +48,8 @@ export interface Holdings {
   /** What counts against the limit on the state. */
   readonly stateBytes: number;
   readonly stateBytesMax: number | undefined;
+  /** Writes are refused because the state or the disk has no room. */
+  readonly isFull?: boolean;
   /** The memory that the store uses, including its history and data that is not cleaned up yet. */
   readonly memoryBytes: number;
 }

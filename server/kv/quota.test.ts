@@ -92,3 +92,18 @@ test("a transaction is admitted by what it would leave, in whichever branch leav
   const range = { kind: "delete-range", start: "", end: undefined, limit: 10 } as const;
   assert.equal(quota.admits(encodeOperation(range, {}), 0), true);
 });
+
+test("the state is full from a refusal until there is room for that command", () => {
+  const machine = { recordBytes: 9_500, growthOf: () => 600, notesWork: () => false };
+  const quota = new StateQuota(machine, 10_000);
+  assert.equal(quota.isFull, false);
+  assert.equal(quota.admits(new Uint8Array(600), 0), false);
+  assert.equal(quota.isFull, true);
+  machine.recordBytes = 9_400;
+  assert.equal(quota.isFull, false);
+  machine.recordBytes = 9_500;
+  assert.equal(quota.isFull, false, "nothing was refused since");
+  const empty = new StateQuota({ ...machine, recordBytes: 0, growthOf: () => 20_000 }, 10_000);
+  assert.equal(empty.admits(new Uint8Array(20_000), 0), false);
+  assert.equal(empty.isFull, false, "the command was too large for any state");
+});

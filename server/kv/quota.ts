@@ -12,16 +12,27 @@ const RECORD_BYTES_MARGIN = 256;
  * by more than a part of it: many groups could note much more than a stream has.
  */
 const WORK_PART_MAX = 1 / 4;
+/** With this part free, the state is not full, whatever was too large for it. */
+const ALARM_PART_MAX = 1 / 10;
 
 type Limited = Pick<KvStateMachine, "recordBytes" | "growthOf" | "notesWork">;
 
 export class StateQuota {
   readonly #machine: Limited;
   readonly #bytesMax: number;
+  /** The room that the last refused command needed; undefined once there is as much. */
+  #lackedBytes: number | undefined;
 
   constructor(machine: Limited, bytesMax: number) {
     this.#machine = machine;
     this.#bytesMax = bytesMax;
+  }
+
+  /** Whether there is no room, or still too little for a command that was refused. */
+  get isFull(): boolean {
+    const room = this.#bytesMax - this.#machine.recordBytes;
+    if (room >= (this.#lackedBytes ?? 0)) this.#lackedBytes = undefined;
+    return room <= 0 || this.#lackedBytes !== undefined;
   }
 
   /** Uncommitted commands count completely, because all of their data may be new. */
@@ -30,7 +41,10 @@ export class StateQuota {
     // In most cases the command need not even be decoded.
     if (command.length + RECORD_BYTES_MARGIN <= room) return true;
     const growth = this.#machine.growthOf(command);
-    if (growth > Math.max(0, room)) return false;
+    if (growth > Math.max(0, room)) {
+      this.#lackedBytes = Math.min(growth, ALARM_PART_MAX * this.#bytesMax);
+      return false;
+    }
     const isFarBeyond = room < -WORK_PART_MAX * this.#bytesMax;
     return !isFarBeyond || !this.#machine.notesWork(command);
   }

@@ -3,7 +3,7 @@
  * they are asked for.
  */
 
-import type { MemberView } from "../../clients/contract.ts";
+import type { MemberView, Protocol } from "../../clients/contract.ts";
 import type { Keyring } from "../api/access/keyring.ts";
 import { settingOr } from "../api/access/settings.ts";
 import { type EtcdMember, EtcdServer } from "../api/etcd/index.ts";
@@ -13,15 +13,18 @@ import { type Channels, RespServer } from "../api/resp/index.ts";
 import { formatHostPort, type HostPort, parseHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import type { PortLimits } from "../platform/places.ts";
 import { Certificate } from "../platform/tls/certificate.ts";
 import { completion } from "./completion.ts";
 import type { Modes } from "./modes.ts";
-import { connectionsWithin, openFilesLimit, streamsWithin } from "./open-files.ts";
+import { openFilesLimit, type Shares, shareFiles } from "./open-files.ts";
 import { readPage } from "./read-page.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 /** The expected size of a cluster that this node joins, to reserve open files for its members. */
 const MEMBERS_EXPECTED = 5;
+const FEWER =
+  "accepting fewer client connections than configured, because of the limit on open files (ulimit -n)";
 
 export interface ClientPortParts {
   readonly config: ServerConfig;
@@ -37,7 +40,7 @@ export interface ClientPortParts {
 
 export class ClientPorts {
   readonly #parts: ClientPortParts;
-  readonly #places: Places;
+  readonly #shares: Shares;
   readonly #certificate: Certificate | undefined;
   readonly #http: HttpServer | undefined;
   #redis: RespServer | undefined;
@@ -46,7 +49,7 @@ export class ClientPorts {
   constructor(parts: ClientPortParts) {
     const { config, log, hasHttp } = parts;
     this.#parts = parts;
-    this.#places = clientPlaces(config, log);
+    this.#shares = sharesOf(config, hasHttp, log);
     this.#certificate =
       config.certificate && new Certificate(config.certificate, new SystemClock(), log);
     this.#http = hasHttp ? this.#createHttp() : undefined;
@@ -90,6 +93,13 @@ export class ClientPorts {
     return `${certificate === undefined ? "http" : "https"}://${formatHostPort(address)}`;
   }
 
+  /** Whether a certificate with the name of an admin's token has its rights. */
+  get admitsAdminsByName(): boolean {
+    const { config, keyring } = this.#parts;
+    const hasNames = config.etcdListen !== undefined && config.tlsClientCa !== undefined;
+    return hasNames && config.etcdCertificateTokens === "all" && !keyring.isOpen;
+  }
+
   /** How often each command of the Redis protocol came. */
   get redisCommands(): RespServer["commandCounts"] {
     return this.#redis?.commandCounts ?? new Map();
@@ -129,6 +139,16 @@ export class ClientPorts {
     this.#etcd?.close(graceMs);
   }
 
+  #limitsOf(protocol: Protocol): PortLimits {
+    const { config, insight } = this.#parts;
+    return {
+      connectionsMax: this.#shares.connections,
+      connectionsPerAddressMax: config.maxConnectionsPerAddress,
+      watchesMax: config.maxWatches,
+      refused: (reason) => insight.refusals.add(protocol, reason),
+    };
+  }
+
   #createHttp(): HttpServer {
     const { config, modes, keyring, insight, log, version } = this.#parts;
     const { gateway } = modes;
@@ -155,9 +175,8 @@ export class ClientPorts {
       allowedHosts: config.allowedHosts,
       allowedOrigins: config.allowedOrigins,
       bodyBytesMax: settingOr(gateway, "valueBytesMax", valueBytesMax),
-      socketsMax: this.#places.connections,
-      socketsPerAddressMax: config.maxConnectionsPerAddress,
-      streamsMax: this.#places.streams,
+      ...this.#limitsOf("http"),
+      watchesMax: this.#shares.watches,
       certificate: this.#certificate,
       requests: insight.requests,
     });
@@ -174,7 +193,8 @@ export class ClientPorts {
       logger: log,
       version,
       bindAddress,
-      connectionsMax: this.#places.redis,
+      ...this.#limitsOf("redis"),
+      advertised: (reached) => redisAddressOf(config, this.#certificate, reached),
       valueBytesMax: settingOr(gateway, "valueBytesMax", config.valueBytesMax),
       certificate: this.#certificate,
     });
@@ -192,7 +212,8 @@ export class ClientPorts {
       ownHost: (config.etcdAdvertise ?? parseHostPort(config.own.client))?.host,
       allowedHosts: config.allowedHosts,
       allowedOrigins: config.allowedOrigins,
-      connectionsMax: this.#places.etcd,
+      ...this.#limitsOf("etcd"),
+      certificateTokens: config.etcdCertificateTokens,
       certificate: this.#certificate,
       members: (done) => {
         void insight.cluster().then((view) => done((view?.members ?? []).map(etcdMemberOf)));
@@ -204,36 +225,34 @@ export class ClientPorts {
 
 function etcdMemberOf({ id, role, peerAddress, report }: MemberView): EtcdMember {
   const clientUrl = report?.etcdUrl;
-  const { stateBytes = 0, stateBytesMax = Number.POSITIVE_INFINITY } = report ?? {};
-  const isFull = stateBytes >= stateBytesMax;
+  const isFull = report?.isFull === true;
   return { id, peerUrl: `http://${peerAddress}`, clientUrl, hasVote: role === "voter", isFull };
 }
 
-/** How many connections there is room for. */
-interface Places {
-  readonly connections: number;
-  readonly streams: number;
-  readonly redis: number;
-  readonly etcd: number;
+/** A client checks the certificate against the host that a Sentinel names. */
+export function redisAddressOf(
+  { redisAdvertise, own }: Pick<ServerConfig, "redisAdvertise" | "own">,
+  certificate: Pick<Certificate, "covers"> | undefined,
+  reached: HostPort,
+): HostPort {
+  if (redisAdvertise !== undefined) return redisAdvertise;
+  const hosts = [reached.host, parseHostPort(own.client)?.host ?? reached.host];
+  return { ...reached, host: hosts.find((host) => certificate?.covers(host)) ?? reached.host };
 }
 
-function clientPlaces(
-  { maxConnections, maxWatches, members: { length } }: ServerConfig,
-  log: Logger,
-): Places {
-  const members = length || MEMBERS_EXPECTED;
+function sharesOf(config: ServerConfig, hasHttp: boolean, log: Logger): Shares {
+  const { redisListen, etcdListen, maxConnections, maxWatches } = config;
+  const ports = [hasHttp, redisListen, etcdListen].filter(Boolean).length;
   const openFiles = openFilesLimit();
-  const connections = connectionsWithin(openFiles, { wanted: maxConnections, members });
-  const streams = streamsWithin(openFiles, { wanted: maxWatches, members, connections });
-  // What is left for the port of Redis clients, which has as many of its own.
-  const taken = { members, connections: connections + streams };
-  const redis = streamsWithin(openFiles, { wanted: maxConnections, ...taken });
-  if (connections < maxConnections || streams < maxWatches) {
-    const message =
-      "accepting fewer client connections than configured, because of the limit on open files (ulimit -n)";
-    log.warn({ connections, watches: streams, openFiles }, message);
-  }
-  const withRedis = { members, connections: taken.connections + redis };
-  const etcd = streamsWithin(openFiles, { wanted: maxConnections, ...withRedis });
-  return { connections, streams, redis, etcd };
+  const shares = shareFiles(openFiles, {
+    members: config.members.length || MEMBERS_EXPECTED,
+    ports: Math.max(1, ports),
+    connections: maxConnections,
+    watches: hasHttp ? maxWatches : 0,
+  });
+  const facts = { connections: shares.connections, watches: shares.watches, openFiles };
+  if (ports === 0) return shares;
+  if (shares.isShort) log.warn(facts, FEWER);
+  else log.info(facts, "limits on the connections of each client port");
+  return shares;
 }

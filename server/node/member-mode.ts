@@ -124,7 +124,7 @@ export function serveMachine(
     reader: store.reader,
     clocks,
     readLog: (from, done) => replica.readLog(from, done),
-    status: () => memberStatus({ replica, machine: store, storage, stateBytesMax }),
+    status: () => memberStatus({ replica, machine: store, storage, stateBytesMax, quota }),
     onHandOver: (listener) => store.onHandOver(listener),
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),

@@ -10,6 +10,7 @@ interface Member {
   readonly storage: Storage;
   /** Undefined: the state may grow without limit. */
   readonly stateBytesMax?: number | undefined;
+  readonly quota?: { readonly isFull?: boolean } | undefined;
 }
 
 export function memberStatus(member: Member): ReplicaStatus {
@@ -46,7 +47,7 @@ export function memberStatus(member: Member): ReplicaStatus {
   };
 }
 
-function holdingsOf({ machine, stateBytesMax }: Member): Holdings {
+function holdingsOf({ machine, storage, stateBytesMax, quota }: Member): Holdings {
   return {
     keys: machine.reader.withCollections.keyCount,
     leases: machine.leaseCount,
@@ -54,6 +55,7 @@ function holdingsOf({ machine, stateBytesMax }: Member): Holdings {
     sessions: machine.sessionCount,
     stateBytes: machine.recordBytes,
     stateBytesMax,
+    isFull: quota?.isFull === true || !storage.hasRoom(0),
     memoryBytes: machine.memoryBytes,
   };
 }

@@ -73,6 +73,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
     etcdCalls: () => clients.etcdCalls,
     etcdWatches: () => clients.etcdWatches,
     connections: () => clients.connections,
+    admitsAdminsByName: () => clients.admitsAdminsByName,
     etcdUrl: () => clients.etcdUrl,
   });
   logStart(config, directory, { log, hasClientPort, gateway });

@@ -21,6 +21,10 @@ export const GATHERED_BYTES_MAX = 256 * KIB;
 export const FRAME_BYTES_MAX = 2 * VALUE_BYTES_CEILING;
 
 /** Places for clients, where no setting says otherwise. */
-export const CONNECTIONS_MAX = 1_024;
+export const CONNECTIONS_MAX = 10_000;
+/**
+ * These two are defaults of the HTTP port alone. One machine with Kubernetes or with a pool of
+ * Redis connections needs more.
+ */
 export const CONNECTIONS_PER_ADDRESS_MAX = 256;
 export const WATCHES_MAX = 10_000;

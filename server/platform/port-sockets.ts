@@ -1,6 +1,12 @@
-/** Closes a port, or one of its connections, within a given time. */
+/** Limits the sockets of a port, and closes the port, or one of them, within a given time. */
 import type { Server, Socket } from "node:net";
 import type { Clock } from "../../raft/index.ts";
+import {
+  connectionPlaces,
+  type PortLimits,
+  spareConnections,
+  watchesPerAddress,
+} from "./places.ts";
 
 /** The time for a client to read the last answers and to close the connection. */
 const LINGER_MS = 2_000;
@@ -14,13 +20,32 @@ export class PortSockets {
   readonly #clock: Pick<Clock, "after">;
   readonly #sockets = new Set<Socket>();
 
-  /** Whoever replaces the server's listeners for connections must have done that before. */
-  constructor(server: Server, clock: Pick<Clock, "after">) {
+  /**
+   * Whoever replaces the server's listeners for connections must have done that before. The
+   * protocol enforces `limits`, and tells its clients why. Sockets beyond the spare ones are closed
+   * here at once, so that handshakes cannot use up the open files. `streamsMax` watches have their
+   * own sockets.
+   */
+  constructor(server: Server, clock: Pick<Clock, "after">, limits: PortLimits, streamsMax = 0) {
     this.#server = server;
     this.#clock = clock;
+    // A protocol needs one more open connection to decide which one it closes.
+    const spare = spareConnections(limits.connectionsMax) + 1;
+    const perAddress = spare + watchesPerAddress(streamsMax);
+    const places = connectionPlaces(limits, { inAll: Number.POSITIVE_INFINITY, perAddress });
+    server.maxConnections = limits.connectionsMax + spare + streamsMax;
+    server.on("drop", () => places.refuse("inAll"));
     server.on("connection", (socket) => {
+      const free = places.take(socket.remoteAddress ?? "");
+      if (typeof free === "string") {
+        socket.destroy();
+        return;
+      }
       this.#sockets.add(socket);
-      socket.once("close", () => this.#sockets.delete(socket));
+      socket.once("close", () => {
+        this.#sockets.delete(socket);
+        free();
+      });
     });
   }
 

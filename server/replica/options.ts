@@ -98,6 +98,8 @@ export interface SnapshotPolicy {
 export interface Quota {
   /** `bytesUnderWay` is the size of the entries that are appended but not committed. */
   admits(command: Uint8Array, bytesUnderWay: number): boolean;
+  /** Only for the status of the node. */
+  readonly isFull?: boolean;
 }
 
 /** The questions of the transport during a handshake. */

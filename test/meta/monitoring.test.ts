@@ -111,6 +111,9 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
     [`process_open_fds{${AT}}`, "50x60", "95x60"],
     [`process_max_fds{${AT}}`, "100x60", "100x60"],
   ],
+  RaftKvClientsRefused: [
+    [`raft_kv_clients_refused_total{${AT},protocol="redis"}`, "3x60", "0+2x60"],
+  ],
 };
 
 test("each alert fires for what it warns of, and is silent otherwise", { skip }, (context) => {

@@ -7,6 +7,12 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { Socket } from "node:net";
 import type { Clock } from "../../../raft/index.ts";
 import type { Logger } from "../../platform/logger.ts";
+import {
+  connectionPlaces,
+  type Places,
+  type PortLimits,
+  watchPlaces,
+} from "../../platform/places.ts";
 import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
@@ -24,13 +30,13 @@ import { Methods } from "./methods.ts";
 import { Opening } from "./opening.ts";
 import type { RestParts } from "./rest/json-request.ts";
 import { Pages } from "./rest/pages.ts";
-import { serveHttp1 } from "./rest/transports.ts";
+import { serveHttp1, turnedAway } from "./rest/transports.ts";
 import type { EtcdMember } from "./services/cluster.ts";
 import { Turns } from "./services/turns.ts";
-import { Visitors } from "./visitors.ts";
+import { type CertificateTokens, Visitors } from "./visitors.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
 
-export interface EtcdServerOptions extends SiteOptions {
+export interface EtcdServerOptions extends SiteOptions, PortLimits {
   readonly gateway: NodeGateway;
   /** By default, the rights depend on the gateway's state. */
   readonly keyring?: Keyring | undefined;
@@ -38,7 +44,9 @@ export interface EtcdServerOptions extends SiteOptions {
   readonly logger: Logger;
   /** The version of this software. */
   readonly version: string;
-  readonly connectionsMax: number;
+  /** Which tokens the name in a certificate can stand for; all by default. */
+  readonly certificateTokens?: CertificateTokens | undefined;
+  readonly handshakeMs?: number | undefined;
   /** How long a client may be silent while it speaks, or does not read. */
   readonly silenceMs?: number;
   /** The memory for everything that waits on all connections. */
@@ -79,6 +87,7 @@ export class EtcdServer {
   /** Their clients also offered HTTP/1.1: probes, which must be answered while the node starts. */
   readonly #offeredBoth = new WeakSet<object>();
   readonly #portSockets: PortSockets;
+  readonly #places: Places;
 
   constructor(options: EtcdServerOptions) {
     this.#options = options;
@@ -91,10 +100,22 @@ export class EtcdServer {
     this.#opening = new Opening(gateway, clock);
     this.#entrance = new Entrance(gateway, clock);
     this.#memory = new HeldMemory(heldBytesMax);
-    this.#visitors = new Visitors({ gateway, keyring, clock, opening: this.#opening });
+    this.#visitors = new Visitors({ ...options, keyring, opening: this.#opening });
     const { logger, version } = options;
+    const watches = watchPlaces(options);
     const longReads = new Turns(ETCD_LIMITS.longAnswersMax);
-    const parts = { gateway, identity, work, longReads, members, hub, clock, logger, version };
+    const parts = {
+      gateway,
+      identity,
+      work,
+      longReads,
+      members,
+      hub,
+      watches,
+      clock,
+      logger,
+      version,
+    };
     this.#methods = new Methods({ ...parts, visitors: this.#visitors });
     const sites = new SiteCheck(options);
     this.#callParts = {
@@ -104,7 +125,8 @@ export class EtcdServer {
       released: () => {},
     };
     this.#server = this.#createServer();
-    this.#portSockets = new PortSockets(this.#server, clock);
+    this.#portSockets = new PortSockets(this.#server, clock, options);
+    this.#places = connectionPlaces(options);
   }
 
   #createServer(): Server | SecureServer {
@@ -127,7 +149,7 @@ export class EtcdServer {
           if (protocols.includes("http/1.1")) offeredBoth.add(this);
           return ["h2", "http/1.1"].find((protocol) => protocols.includes(protocol));
         },
-        handshakeTimeout: HANDSHAKE_MS,
+        handshakeTimeout: this.#options.handshakeMs ?? HANDSHAKE_MS,
         requestCert: certificate.needsClientCertificate,
         rejectUnauthorized: certificate.needsClientCertificate,
       },
@@ -145,13 +167,29 @@ export class EtcdServer {
     server.removeAllListeners(event);
     server.on(event, (socket: Socket) => {
       // A TLS handshake may end after the port was closed.
-      if (!this.#server.listening || this.#sockets.size >= this.#options.connectionsMax) {
+      if (!this.#server.listening) {
         socket.destroy();
         return;
       }
+      const free = this.#places.take(socket.remoteAddress ?? "");
+      if (typeof free === "string") {
+        this.#turnAway(socket, free);
+        return;
+      }
+      socket.once("close", free);
       this.#accept(socket, () => {
         for (const listener of older) listener.call(server, socket);
       });
+    });
+  }
+
+  /** Tells the reason in the version of HTTP that the client speaks. */
+  #turnAway(socket: Socket, reason: string): void {
+    socket.on("error", () => socket.destroy());
+    socket.setTimeout(HANDSHAKE_MS, () => socket.destroy());
+    socket.once("data", (first: Buffer) => {
+      socket.write(turnedAway(reason, first.subarray(0, HTTP_2.length).equals(HTTP_2)));
+      endSoon(socket, this.#options.clock);
     });
   }
 

@@ -4,12 +4,13 @@ import { SystemClock } from "../../platform/clock.ts";
 import { Keyring } from "../access/keyring.ts";
 import { setLimits } from "../access/limits.ts";
 import { asNode, changeSystem, type Decide } from "../access/system-change.ts";
-import { type Grant, newToken } from "../access/token.ts";
-import { issue, requireTokens, revoke, type TokenRefusal } from "../access/tokens.ts";
+import { newToken } from "../access/token.ts";
+import { revoke, type TokenRefusal } from "../access/tokens.ts";
 import type { FakeGateway } from "../http/testing/fake-gateway.ts";
+import { requireToken } from "../testing/three-ports.ts";
 import { Status } from "./status.ts";
 import { withPort } from "./testing/etcd-port.ts";
-import { Visitors } from "./visitors.ts";
+import { type CertificateTokens, Visitors } from "./visitors.ts";
 import {
   AUTHENTICATE_REQUEST,
   AUTHENTICATE_RESPONSE,
@@ -30,22 +31,9 @@ function change(gateway: FakeGateway, decide: Decide<TokenRefusal>): Promise<voi
   });
 }
 
-async function give(gateway: FakeGateway, grant: Grant): Promise<string> {
-  const token = newToken();
-  await change(
-    gateway,
-    issue(token, grant, 0, () => {}),
-  );
-  return token;
-}
-
 /** Returns the token of a shop, which may only use its own keys. */
 async function closed(gateway: FakeGateway): Promise<string> {
-  await give(gateway, { name: "root", admin: true });
-  const roles = [{ prefix: "shop/", may: ["read" as const, "write" as const] }];
-  const token = await give(gateway, { name: "shop", roles });
-  await change(gateway, requireTokens(true));
-  return token;
+  return (await requireToken(gateway)).shop;
 }
 
 test("a token's name and the token are a user and a password", async () => {
@@ -136,14 +124,20 @@ test("the common name of a checked certificate selects a token", async () => {
     await closed(gateway);
     const keyring = new Keyring(gateway);
     const opening = { isOpen: true, open: () => {} };
-    const visitors = new Visitors({ gateway, keyring, clock: new SystemClock(), opening });
-    const admitted = (certificateName: string | undefined) =>
+    const parts = { gateway, keyring, clock: new SystemClock(), opening };
+    const admitted = (certificateName: string | undefined, certificateTokens?: CertificateTokens) =>
       new Promise((resolve) => {
+        const visitors = new Visitors({ ...parts, certificateTokens });
         visitors.admit({ token: undefined, address: "", certificateName }, (visitor) => {
           resolve(visitor instanceof Status ? visitor.text : visitor.name);
         });
       });
     assert.equal(await admitted("shop"), "shop");
+    assert.equal(await admitted("shop", "no-admins"), "shop");
+    assert.equal(await admitted("shop", "none"), "etcdserver: user name is empty");
+    const admin = JSON.parse(keyring.nameOf(1));
+    assert.equal(await admitted(admin), admin);
+    assert.equal(await admitted(admin, "no-admins"), "etcdserver: user name is empty");
     assert.equal(await admitted("bank"), "etcdserver: user name is empty");
     assert.equal(await admitted(undefined), "etcdserver: user name is empty");
   });
@@ -151,11 +145,11 @@ test("the common name of a checked certificate selects a token", async () => {
 
 test("only an admin may save a snapshot", async () => {
   await withPort(async ({ gateway, client }) => {
-    const admin = await give(gateway, { name: "keeper", admin: true });
+    const { root: admin, shop } = await requireToken(gateway);
     const save = (token: string) =>
       client.call("Maintenance/Snapshot", [NOTHING, SNAPSHOT_RESPONSE], {}, { token });
     const denied = { code: 7, text: "etcdserver: permission denied" };
-    assert.deepEqual(await save(await closed(gateway)), denied);
+    assert.deepEqual(await save(shop), denied);
     assert("blob" in (await save(admin)));
   });
 });

@@ -74,7 +74,11 @@ export class Visitor {
   }
 }
 
+/** The tokens that the name in a certificate can stand for. */
+export type CertificateTokens = "all" | "no-admins" | "none";
+
 export interface VisitorParts {
+  readonly certificateTokens?: CertificateTokens | undefined;
   readonly gateway: Gateway;
   readonly keyring: Keyring;
   readonly clock: Pick<Clock, "after" | "now">;
@@ -90,9 +94,11 @@ export class Visitors {
   readonly #opening: VisitorParts["opening"];
   /** For calls that need no token. */
   readonly stranger: Visitor;
+  readonly #certificateTokens: CertificateTokens;
   readonly #known = new WeakMap<Principal, Visitor>();
 
-  constructor({ gateway, keyring, clock, opening }: VisitorParts) {
+  constructor({ gateway, keyring, clock, opening, certificateTokens = "all" }: VisitorParts) {
+    this.#certificateTokens = certificateTokens;
     this.#gateway = gateway;
     this.keyring = keyring;
     this.#clock = clock;
@@ -146,10 +152,16 @@ export class Visitors {
     const token = papers.token?.replace(BEARER, "") ?? "";
     const { certificateName: name } = papers;
     const isNamed = token === "" && name !== undefined;
-    const principal = isNamed ? this.keyring.findNamed(name) : this.keyring.find(token);
+    const principal = isNamed ? this.#named(name) : this.keyring.find(token);
     if (principal !== undefined) this.#serve(principal, done);
     else if (token === "") done(USER_EMPTY);
     else this.#lookAgain(token, papers.address, done);
+  }
+
+  #named(name: string): Principal | undefined {
+    if (this.#certificateTokens === "none") return undefined;
+    const found = this.keyring.findNamed(name);
+    return found?.isAdmin === true && this.#certificateTokens === "no-admins" ? undefined : found;
   }
 
   /** Another node may have created the token just now. */

@@ -204,7 +204,7 @@ class ShiftedClock extends SystemClock {
 
 test("a connection at rest gives way to one that asks for something", async () => {
   const clock = new ShiftedClock();
-  await withFixture({ socketsMax: 4, clock }, async ({ port }) => {
+  await withFixture({ connectionsMax: 4, clock }, async ({ port }) => {
     const sockets: Socket[] = [];
     for (let count = 0; count < 4; count += 1) {
       const socket = await openSocket(port);
@@ -230,7 +230,7 @@ test("a connection at rest gives way to one that asks for something", async () =
 
 test("no connection at work gives way; who asks how the node is gets an answer still", async () => {
   const clock = new ShiftedClock();
-  await withFixture({ socketsMax: 16, clock }, async (fixture) => {
+  await withFixture({ connectionsMax: 16, clock }, async (fixture) => {
     const { port, gateway } = fixture;
     gateway.isHolding = true;
     const sockets = await Promise.all(Array.from({ length: 16 }, () => openSocket(port)));
@@ -254,7 +254,7 @@ test("no connection at work gives way; who asks how the node is gets an answer s
 
 test("who stopped sending a request gives way, and who does not take an answer", async () => {
   const clock = new ShiftedClock();
-  await withFixture({ socketsMax: 2, clock }, async ({ port }) => {
+  await withFixture({ connectionsMax: 2, clock }, async ({ port }) => {
     // JSON has six characters for each byte, which is much more than the socket buffers accept.
     await request(port, "PUT /v1/kv/large", [], "\u0001".repeat(1_000_000));
     const deaf = await openSocket(port);
@@ -274,7 +274,7 @@ test("who stopped sending a request gives way, and who does not take an answer",
 
 test("silent connections keep nobody out", async () => {
   const clock = new ShiftedClock();
-  await withFixture({ socketsMax: 16, clock }, async ({ port }) => {
+  await withFixture({ connectionsMax: 16, clock }, async ({ port }) => {
     for (let round = 0; round < 5; round += 1) {
       const silent = await Promise.all(Array.from({ length: 10 }, () => openSocket(port)));
       for (const socket of silent) socket.resume();

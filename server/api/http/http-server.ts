@@ -26,12 +26,13 @@ import {
   CONNECTIONS_PER_ADDRESS_MAX,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
+import { type PortLimits, watchPlaces } from "../../platform/places.ts";
 import { PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { RequestMeters } from "../insight/index.ts";
 import { ArrivingBodies } from "./admission/arriving-bodies.ts";
-import { Connections, spareConnections } from "./admission/connections.ts";
+import { Connections } from "./admission/connections.ts";
 import { Origins } from "./admission/origins.ts";
 import { isPreflight, RequestGate } from "./admission/request-gate.ts";
 import { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
@@ -62,7 +63,7 @@ import {
   urlTooLong,
 } from "./response/refusal.ts";
 
-export interface HttpServerOptions extends SiteOptions {
+export interface HttpServerOptions extends SiteOptions, Partial<PortLimits> {
   readonly app: App;
   readonly clock: Clock;
   readonly logger: HttpLogger;
@@ -70,10 +71,6 @@ export interface HttpServerOptions extends SiteOptions {
   readonly bodyBytesMax?: (() => number) | undefined;
   /** The limit for all arriving bodies together. */
   readonly arrivingBytesMax?: number | undefined;
-  readonly socketsMax?: number | undefined;
-  readonly socketsPerAddressMax?: number | undefined;
-  /** The maximum number of endless answers, which do not count as connections. */
-  readonly streamsMax?: number | undefined;
   readonly timeouts?: HttpTimeouts | undefined;
   /** Undefined for HTTP without TLS. */
   readonly certificate?: PortCertificate | undefined;
@@ -143,19 +140,20 @@ export class HttpServer {
     this.#origins = new Origins(options.allowedOrigins ?? []);
     const bodyBytesMax = options.bodyBytesMax ?? (() => LIMITS.valueBytesMax);
     this.#gate = new RequestGate(new SiteCheck(options), bodyBytesMax);
-    const inAll = options.socketsMax ?? CONNECTIONS_MAX;
-    const perAddress = options.socketsPerAddressMax ?? CONNECTIONS_PER_ADDRESS_MAX;
-    this.#connections = new Connections({ inAll, perAddress }, options.clock);
-    const streams = options.streamsMax ?? WATCHES_MAX;
-    this.#streams = new Streams(streams, this.#connections);
+    const limits = {
+      connectionsMax: options.connectionsMax ?? CONNECTIONS_MAX,
+      connectionsPerAddressMax: options.connectionsPerAddressMax ?? CONNECTIONS_PER_ADDRESS_MAX,
+      watchesMax: options.watchesMax ?? WATCHES_MAX,
+      refused: options.refused,
+    };
+    this.#connections = new Connections(limits, options.clock);
+    this.#streams = new Streams(watchPlaces(limits), this.#connections);
     this.#requests = options.requests ?? new RequestMeters();
     this.#listener = this.#createListener();
     const timeouts = options.timeouts ?? HTTP_TIMEOUTS;
     this.#server = this.#createServer(timeouts);
     this.#direct = this.#readDirectly(timeouts);
-    this.#portSockets = new PortSockets(this.#server, options.clock);
-    // `connections` enforces the limits. It needs one more open connection to decide.
-    this.#server.maxConnections = inAll + spareConnections(inAll) + streams + 1;
+    this.#portSockets = new PortSockets(this.#server, options.clock, limits, limits.watchesMax);
   }
 
   /** `done` only gets the first result. Later errors of the server are logged. */

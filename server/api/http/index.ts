@@ -3,7 +3,6 @@
  * port.
  */
 
-export { spareConnections } from "./admission/connections.ts";
 export { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
 export { type App, type AppOptions, createApp } from "./app.ts";
 export {

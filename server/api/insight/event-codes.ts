@@ -38,6 +38,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["this process was not scheduled", "stall"],
   ["this program blocked the event loop", "stall"],
   ["accepting fewer client connections", "few-open-files"],
+  ["limits on the connections", "connection-limits"],
   ["a setting has another effect", "setting"],
   ["the settings name another cluster", "cluster-renamed"],
   // Disk, log and snapshots.
@@ -80,6 +81,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["the states of the replicas differ", "state-disputed"],
   ["a majority of the replicas agrees again", "state-agreed"],
   // Client ports.
+  ["a limit of a port turned", "client-refused"],
   ["using a new certificate", "certificate-new"],
   ["keeping the old certificate", "certificate-refused"],
   ["the certificate expires soon", "certificate-ends"],

@@ -57,6 +57,13 @@ const REQUESTS: readonly Figure[] = [
       Object.entries(connections()).map(([protocol, count]) => [{ protocol }, count]),
   },
   {
+    name: "raft_kv_clients_refused_total",
+    type: "counter",
+    help: "Connections and watches that a limit of a port has turned away, by protocol.",
+    read: ({ refusals }) =>
+      Object.entries(refusals).map(([protocol, count]) => [{ protocol }, count]),
+  },
+  {
     name: "raft_kv_watches",
     type: "gauge",
     help: "Open watches.",

@@ -63,6 +63,9 @@ test("a healthy cluster has nothing to look at, and each trouble has its finding
   assert.deepEqual(codes({}, { diskLeftMs: 3_600_000 }), ["disk-runway 3"]);
   assert.deepEqual(codes({}, { stateBytes: 91, stateBytesMax: 100 }), ["state-limit 3"]);
   assert.deepEqual(codes({}, { openFiles: 91, openFilesMax: 100 }), ["open-files 3"]);
+  const refusals = [{ protocol: "redis", reason: "All are in use." }];
+  assert.deepEqual(codes({}, { refusals }), ["clients-refused 3"]);
+  assert.deepEqual(codes({}, { admitsAdminsByName: true }), ["admin-certificate 3"]);
   assert.deepEqual(codes({}, { version: "0.9.0" }), ["versions"]);
   const upgrade = { level: 3, next: 4, waitsFor: [] };
   assert.deepEqual(codes({}, {}, { upgrade }), ["upgrade"]);

@@ -81,6 +81,23 @@ const RULES: readonly Rule[] = [
       text: `Node ${id} has ${openFiles} of ${openFilesMax} files open.`,
       advice: `ulimit -n ${4 * openFilesMax}`,
     },
+  ({ id }, { refusals = [] }) =>
+    refusals.length > 0 && {
+      ...{ level: "warning", code: "clients-refused" },
+      text: refusals
+        .map(
+          ({ protocol, reason }) =>
+            `Node ${id} turns clients away at its ${protocol} port. ${reason}`,
+        )
+        .join(" "),
+      advice: "Look for a client that leaks connections, or raise that option and ulimit -n.",
+    },
+  ({ id }, { admitsAdminsByName }) =>
+    admitsAdminsByName === true && {
+      ...{ level: "warning", code: "admin-certificate" },
+      text: `At the etcd port of node ${id}, any client certificate with the name of an admin's token has the rights of an admin.`,
+      advice: "raft-kv server … --etcd-certificate-tokens no-admins",
+    },
 ];
 
 /** Data besides the reports of the members. */

@@ -18,6 +18,7 @@ const NOTHING = {
   etcdWatches: () => 0,
   connections: () => ({ http: 0, redis: 0, etcd: 0 }),
   etcdUrl: () => undefined,
+  admitsAdminsByName: () => false,
   certificateEndsAt: () => undefined,
 };
 

@@ -17,6 +17,7 @@ import { Pulse } from "./pulse.ts";
 import { QuotaWatch } from "./quota-watch.ts";
 import { RateLimitedWarning } from "./rate-limited-warning.ts";
 import { Recorder, recordingLogger } from "./recorder.ts";
+import { Refusals } from "./refusals.ts";
 import { RequestMeters } from "./request-meters.ts";
 import { Runway } from "./runway.ts";
 import type { Sources } from "./sources.ts";
@@ -40,6 +41,7 @@ const LOOK_MS = 30_000;
 export interface Served extends Pick<Sources, "commands" | "etcdCalls" | "connections"> {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
   readonly certificateEndsAt: () => number | undefined;
+  readonly admitsAdminsByName: () => boolean;
   readonly etcdWatches: () => number;
   /** Where clients of etcd find this node. */
   readonly etcdUrl: () => string | undefined;
@@ -49,6 +51,7 @@ export class Insight {
   /** All its messages are also recorded as events. */
   readonly log: Logger;
   readonly requests = new RequestMeters();
+  readonly refusals: Refusals;
   readonly #options: InsightOptions;
   readonly #recorder = new Recorder(wallTimeMs);
   readonly #flushes = new Histogram();
@@ -71,6 +74,7 @@ export class Insight {
     this.#options = options;
     const causes = new Causes(options.nodeId);
     this.log = recordingLogger(log, this.#recorder, (said) => causes.of(said, clock.now()));
+    this.refusals = new Refusals(clock, this.log);
     this.#quotas = new QuotaWatch(this.log);
     const onSecond = (nowMs: number, lateMs: number): void => {
       this.#trend?.sample(nowMs, lateMs);
@@ -174,7 +178,7 @@ export class Insight {
     return this.#served === undefined ? "" : JSON.stringify(this.#report(this.#served));
   }
 
-  #report({ gateway, certificateEndsAt, etcdUrl }: Served): Report {
+  #report({ gateway, certificateEndsAt, etcdUrl, admitsAdminsByName }: Served): Report {
     const status = gateway.status();
     const { holdings, members, nodeId } = status;
     const { version, electionTimeoutMs, openFilesMax } = this.#options;
@@ -202,6 +206,9 @@ export class Insight {
       diskLeftMs: this.#runway.leftMs,
       certificateEndsAt: certificateEndsAt(),
       etcdUrl: etcdUrl(),
+      isFull: holdings?.isFull,
+      refusals: this.refusals.recent,
+      admitsAdminsByName: admitsAdminsByName(),
     };
   }
 
@@ -211,6 +218,7 @@ export class Insight {
       ...{ gateway, version, openFilesMax, electionTimeoutMs },
       ...{ commands, etcdCalls, connections },
       requests: this.requests,
+      refusals: this.refusals.counts,
       flushes: this.#flushes,
       pulse: this.#pulse,
       surroundings: this.#surroundings,

@@ -1,4 +1,5 @@
 /** The sources of a node's metrics. A scrape only reads existing data. */
+import type { Protocol } from "../../../clients/contract.ts";
 import type { NodeGateway, ReplicaStatus } from "../gateway.ts";
 import type { Histogram } from "./histogram.ts";
 import type { Pulse } from "./pulse.ts";
@@ -9,6 +10,7 @@ export interface Sources {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
   readonly version: string;
   readonly requests: RequestMeters;
+  readonly refusals: Readonly<Record<Protocol, number>>;
   readonly flushes: Histogram;
   readonly pulse: Pulse;
   readonly surroundings: Surroundings;

@@ -5,6 +5,7 @@
  */
 import type { Clock } from "../../../raft/index.ts";
 import { type ByteString, type Operation, prefixEnd } from "../../kv/index.ts";
+import type { Places } from "../../platform/places.ts";
 import { type Allowance, LATE_MS } from "../access/allowances.ts";
 import { GuardedGateway } from "../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../access/keyring.ts";
@@ -48,6 +49,8 @@ export interface AccountParts {
   readonly keyring: Keyring;
   readonly longCalls: LongCalls;
   readonly waiting: Waiting;
+  /** The places of subscribed connections, if they are limited. */
+  readonly watches?: Places | undefined;
 }
 
 /** The accounts of all connections of a port. */
@@ -192,16 +195,26 @@ export class Account {
   /** Returns the refusal of a command that exceeds the limits of its token. */
   refusalOfMore(words: readonly ByteString[]): Action | undefined {
     const allowance = this.#allowance;
-    if (allowance === undefined) return undefined;
+    if (allowance === undefined && this.#accounts.parts.watches === undefined) return undefined;
     const name = words[0]?.toLowerCase() ?? "";
     if (FREE.has(name)) return undefined;
-    if (allowance.take(this.#accounts.parts.clock.now()) > 0) {
+    if (allowance !== undefined && allowance.take(this.#accounts.parts.clock.now()) > 0) {
       this.#isLate = true;
       return TOO_MUCH;
     }
-    if (!SUBSCRIBING.has(name)) return undefined;
-    this.#unsubscribe ??= allowance.openWatch();
-    return this.#unsubscribe === undefined ? TOO_MANY_WATCHES : undefined;
+    if (!SUBSCRIBING.has(name) || this.#unsubscribe !== undefined) return undefined;
+    const free = this.#accounts.parts.watches?.take(this.#address);
+    if (typeof free === "string") return fail(`ERR ${free}`);
+    const forget = allowance?.openWatch();
+    if (allowance !== undefined && forget === undefined) {
+      free?.();
+      return TOO_MANY_WATCHES;
+    }
+    this.#unsubscribe = () => {
+      free?.();
+      forget?.();
+    };
+    return undefined;
   }
 
   /**

@@ -2,8 +2,15 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
+import type { HostPort } from "../../platform/address.ts";
 import { threadCpuMs } from "../../platform/cpu-time.ts";
 import type { Logger } from "../../platform/logger.ts";
+import {
+  connectionPlaces,
+  type Places,
+  type PortLimits,
+  watchPlaces,
+} from "../../platform/places.ts";
 import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
@@ -24,7 +31,7 @@ import type { ClientInfo, NodeView } from "./session.ts";
 import { REDIS_VERSION } from "./version.ts";
 import { Waiting } from "./waiting.ts";
 
-export interface RespServerOptions {
+export interface RespServerOptions extends PortLimits {
   readonly gateway: NodeGateway;
   readonly channels: Channels;
   /** By default, the rights depend on the gateway's state. */
@@ -34,10 +41,12 @@ export interface RespServerOptions {
   /** The version of this software. */
   readonly version: string;
   readonly bindAddress: string;
-  readonly connectionsMax: number;
   readonly valueBytesMax: () => number;
   /** Undefined for a port without TLS. */
   readonly certificate?: PortCertificate | undefined;
+  readonly handshakeMs?: number | undefined;
+  /** Returns where clients find this node, given the address at which one has reached it. */
+  readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
 }
 
 const KEEP_ALIVE_MS = 60_000;
@@ -62,6 +71,7 @@ export class RespServer {
   readonly #node: NodeView;
   readonly #waiting: Waiting;
   readonly #portSockets: PortSockets;
+  readonly #places: Places;
   #lastId = 0;
 
   constructor(options: RespServerOptions) {
@@ -74,13 +84,23 @@ export class RespServer {
     this.#waiting = new Waiting({ gateway, clock, others: options.channels.others });
     const waiting = this.#waiting;
     const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
-    this.#accounts = new Accounts({ gateway, clock, workClock, keyring, longCalls, waiting });
+    const watches = options.watchesMax === undefined ? undefined : watchPlaces(options);
+    this.#accounts = new Accounts({
+      gateway,
+      clock,
+      workClock,
+      keyring,
+      longCalls,
+      waiting,
+      watches,
+    });
     const work = new SlicedWork(clock);
     this.#work = work;
     this.#notifications = new Notifications(gateway, (step) => work.add(step));
     this.#opening = new Opening(gateway, clock);
     this.#server = this.#createServer();
-    this.#portSockets = new PortSockets(this.#server, clock);
+    this.#portSockets = new PortSockets(this.#server, clock, options);
+    this.#places = connectionPlaces(options);
     const clients = (): readonly ClientInfo[] =>
       [...this.#connections.values()].map(({ client }) => client);
     this.#node = {
@@ -106,6 +126,7 @@ export class RespServer {
       get runId() {
         return runIdOf(gateway.status());
       },
+      advertised: options.advertised,
       info: (sections) => infoText(gateway, this.#facts, sections),
     };
   }
@@ -124,23 +145,25 @@ export class RespServer {
 
   #createServer(): Server {
     const connected = (socket: Socket): void => this.#connected(socket);
-    const { certificate, clock } = this.#options;
+    const { certificate, clock, handshakeMs = HANDSHAKE_MS } = this.#options;
     if (certificate === undefined) return createServer({ noDelay: true }, connected);
     const server = createSecureServer({
       ...certificate.context,
       noDelay: true,
-      handshakeTimeout: HANDSHAKE_MS,
+      handshakeTimeout: handshakeMs,
       requestCert: certificate.needsClientCertificate,
       rejectUnauthorized: certificate.needsClientCertificate,
     });
     certificate.onRenewed((context) => server.setSecureContext(context));
     server.on("secureConnection", connected);
+    // node:tls reports a handshake that takes too long, but leaves its socket open.
+    server.on("tlsClientError", (_error, socket) => socket.destroy());
     const plain = (socket: Socket): void => {
       socket.on("error", () => socket.destroy());
       socket.write(SPEAKS_TLS);
       endSoon(socket, clock);
     };
-    sortByFirstByte(server, { silenceMs: HANDSHAKE_MS, plain });
+    sortByFirstByte(server, { silenceMs: handshakeMs, plain });
     return server;
   }
 
@@ -194,7 +217,8 @@ export class RespServer {
       socket.destroy();
       return;
     }
-    if (this.#connections.size >= this.#options.connectionsMax) {
+    const free = this.#places.take(socket.remoteAddress ?? "");
+    if (typeof free === "string") {
       socket.write(TOO_MANY);
       endSoon(socket, this.#options.clock);
       return;
@@ -223,6 +247,7 @@ export class RespServer {
     socket.on("drain", () => connection.drained());
     socket.on("close", () => {
       this.#connections.delete(socket);
+      free();
       connection.closed();
     });
   }

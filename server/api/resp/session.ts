@@ -1,5 +1,6 @@
 /** The state of a connection, apart from its commands. */
 import type { Clocks } from "../../kv/index.ts";
+import type { HostPort } from "../../platform/address.ts";
 import type { Account } from "./accounts.ts";
 import type { PublishChannels } from "./channels/outbox.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
@@ -36,6 +37,8 @@ export interface NodeView {
   readonly hasLeader: boolean;
   /** 40 characters, which stay the same while the node is a member. */
   readonly runId: string;
+  /** Returns where clients find this node. By default, that is where one has reached it. */
+  readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
 }
 
 export interface Session {

@@ -114,6 +114,11 @@ export const serverSchema = z.strictObject({
     title: "HOST:PORT",
     description: "The address for Redis clients, such as 127.0.0.1:63791. Default: none.",
   }),
+  redisAdvertise: hostPort().optional().meta({
+    title: "HOST:PORT",
+    description:
+      "The address in answers to Sentinel clients. Default: the one at which the client has reached the node; if the certificate covers only the host of the address for clients, that host.",
+  }),
   etcdListen: hostPort().optional().meta({
     title: "HOST:PORT",
     description: "The address for clients of etcd, such as 127.0.0.1:23791. Default: none.",
@@ -139,6 +144,11 @@ export const serverSchema = z.strictObject({
   tlsClientCa: text().optional().meta({
     title: "FILE",
     description: "An authority (PEM); only clients with one of its certificates are served.",
+  }),
+  etcdCertificateTokens: choice(["all", "no-admins", "none"]).default("all").meta({
+    title: "WHICH",
+    description:
+      "At the etcd port, a client without a token has the rights of the token that the common name of its certificate names. Which tokens this applies to: all, no-admins or none.",
   }),
   restore: text().optional().meta({
     title: "FILE",
@@ -230,19 +240,24 @@ export const serverSchema = z.strictObject({
     description:
       "The limit for all keys and values, plus 256 bytes per key. Beyond it, only deletes succeed. Default: 30 % of the memory available to the node.",
   }),
-  maxConnections: integer(1, 65_536).default(CONNECTIONS_MAX).meta({
-    title: "COUNT",
-    description: "The maximum number of connections at each client port.",
-  }),
-  maxConnectionsPerAddress: integer(1, 65_536).default(CONNECTIONS_PER_ADDRESS_MAX).meta({
-    title: "COUNT",
-    description: "The maximum number of HTTP connections from one other machine.",
-  }),
-  maxWatches: integer(1, 65_536).default(WATCHES_MAX).meta({
-    title: "COUNT",
-    description:
-      "The maximum number of open watches at the HTTP port, which do not count as connections; a quarter of it from one address.",
-  }),
+  maxConnections: integer(1, 65_536)
+    .optional()
+    .meta({
+      title: "COUNT",
+      description: `The maximum number of connections at each client port. Default: ${CONNECTIONS_MAX}, or what the limit on open files allows.`,
+    }),
+  maxConnectionsPerAddress: integer(1, 65_536)
+    .optional()
+    .meta({
+      title: "COUNT",
+      description: `The maximum number of connections from one other machine at each client port. Default: ${CONNECTIONS_PER_ADDRESS_MAX} for HTTP, and no limit for Redis and etcd.`,
+    }),
+  maxWatches: integer(1, 65_536)
+    .optional()
+    .meta({
+      title: "COUNT",
+      description: `The maximum number of watches, or subscribed Redis connections, at each client port; a quarter of it from one other machine. Default: ${WATCHES_MAX} for HTTP, and no limit for Redis and etcd.`,
+    }),
   trustedProxies: networks().default(new BlockList()).meta({
     title: "NETWORKS",
     description:

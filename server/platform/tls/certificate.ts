@@ -6,6 +6,7 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
 import type { SecureContextOptions } from "node:tls";
 import type { Clock, Timer } from "../../../raft/index.ts";
 import { wallTimeMs } from "../clock.ts";
@@ -32,6 +33,7 @@ const WARN_BEFORE_MS = 14 * DAY_MS;
 
 interface Loaded {
   readonly context: SecureContextOptions;
+  readonly parsed: X509Certificate;
   readonly subject: string;
   readonly expiresAtMs: number;
 }
@@ -75,6 +77,12 @@ export class Certificate implements PortCertificate {
 
   onRenewed(listener: (context: SecureContextOptions) => void): void {
     this.#listeners.add(listener);
+  }
+
+  /** Whether a client that connects to this name or address accepts the certificate. */
+  covers(host: string): boolean {
+    const { parsed } = this.#loaded;
+    return (isIP(host) === 0 ? parsed.checkHost(host) : parsed.checkIP(host)) !== undefined;
   }
 
   close(): void {
@@ -133,6 +141,7 @@ function load({ certificate, key, clientAuthorities }: CertificateFiles): Loaded
   }
   return {
     context: { cert, key: privateKey, ...(ca === undefined ? {} : { ca }) },
+    parsed,
     subject: parsed.subjectAltName ?? parsed.subject,
     expiresAtMs: Date.parse(parsed.validTo),
   };

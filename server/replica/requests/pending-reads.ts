@@ -53,8 +53,8 @@ const BEYOND = { kind: "refused", reason: "beyond", leader: undefined } as const
 const BEHIND = { kind: "refused", reason: "behind", leader: undefined } as const;
 
 /**
- * The maximum number of reads that wait for a write, because each keeps a connection. A node has
- * 1,024 connections by default, and one address gets fewer than this.
+ * The maximum number of reads that wait for a write, because each keeps a connection. By default,
+ * one address gets fewer HTTP connections than this.
  */
 export const UNWRITTEN_MAX = 512;
 /** A revision further ahead belongs to another cluster, so no read waits for it. */

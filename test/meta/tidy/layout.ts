@@ -86,6 +86,9 @@ const FOLDERS: ReadonlyMap<string, FolderRule> = new Map<string, FolderRule>([
 /** Returns additional imports that a few files may have. */
 function extraFor(path: string): Extra {
   const doors = doorsBesides(path);
+  if (path === "clients/tls.ts") {
+    return { doors, node: ["node:http", "node:https", "node:stream/consumers", "node:tls"] };
+  }
   // The client library runs in browsers, but its command line does not.
   const node = isClientCommandLine(path)
     ? ["node:util", "node:readline", "node:fs", "node:path"]
@@ -109,6 +112,7 @@ function isClientCommandLine(path: string): boolean {
 /** The files that users of the package import. Their exports need no use in this project. */
 export const LIBRARY: readonly string[] = [
   "clients/index.ts",
+  "clients/tls.ts",
   "server/node/embed/memory/memory.ts",
   "server/node/embed/node/create-node.ts",
   "server/node/embed/peer/open-peer.ts",

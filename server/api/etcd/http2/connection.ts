@@ -11,6 +11,7 @@ import { FrameReader } from "./frame-reader.ts";
 import {
   FLAGS,
   type Frame,
+  farewell,
   frame,
   numbersFrame,
   PAYLOAD_BYTES_MAX,
@@ -466,11 +467,7 @@ export class Connection implements Carrier {
   #leave(reason: number, message: string): void {
     if (this.#isLeaving && reason === REASONS.none) return;
     this.#isLeaving = true;
-    const numbers = Buffer.alloc(8);
-    numbers.writeUInt32BE(this.#lastStream, 0);
-    numbers.writeUInt32BE(reason, 4);
-    const payload = Buffer.concat([numbers, Buffer.from(message)]);
-    this.send(frame(TYPES.goAway, FLAGS.none, 0, payload));
+    this.send(farewell(this.#lastStream, reason, message));
   }
 
   #end(): void {

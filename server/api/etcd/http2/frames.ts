@@ -84,3 +84,11 @@ export function settingsFrame(settings: readonly (readonly [number, number])[]):
   }
   return frame(TYPES.settings, FLAGS.none, 0, payload);
 }
+
+/** The frame GOAWAY: no stream after `lastStream` is served. */
+export function farewell(lastStream: number, reason: number, message: string): Buffer {
+  const numbers = Buffer.alloc(8);
+  numbers.writeUInt32BE(lastStream, 0);
+  numbers.writeUInt32BE(reason, 4);
+  return frame(TYPES.goAway, FLAGS.none, 0, Buffer.concat([numbers, Buffer.from(message)]));
+}

@@ -2,9 +2,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { RequestHead } from "../call.ts";
 import type { Held } from "../held-memory.ts";
+import { REASONS } from "../http2/errors.ts";
+import { farewell, settingsFrame } from "../http2/frames.ts";
 import { header } from "../http2/header-encoder.ts";
 import type { Stream } from "../http2/stream.ts";
-import type { HttpAnswer } from "./answers.ts";
+import { CODES } from "../status.ts";
+import { type HttpAnswer, JSON_TYPE } from "./answers.ts";
 import { JsonRequest, type RestParts } from "./json-request.ts";
 
 /** The kernel takes this much without waiting for the client. */
@@ -65,4 +68,13 @@ export function answerOnStream(stream: Stream, method: string): HttpAnswer {
     write: (bytes) => method === "HEAD" || stream.write(bytes),
     end: () => stream.end(Buffer.alloc(0)),
   };
+}
+
+/** Returns all that a connection gets for which there is no place. Clients try another node. */
+export function turnedAway(reason: string, isHttp2: boolean): Buffer {
+  if (isHttp2)
+    return Buffer.concat([settingsFrame([]), farewell(0, REASONS.refusedStream, reason)]);
+  const body = JSON.stringify({ error: reason, code: CODES.unavailable, message: reason });
+  const fields = `Content-Type: ${JSON_TYPE}\r\nContent-Length: ${body.length}\r\nConnection: close`;
+  return Buffer.from(`HTTP/1.1 503 Service Unavailable\r\n${fields}\r\n\r\n${body}`);
 }

@@ -1,5 +1,6 @@
 /** The port for etcd's clients without sockets. */
 import { SystemClock } from "../../../platform/clock.ts";
+import { watchPlaces } from "../../../platform/places.ts";
 import { SlicedWork } from "../../../platform/sliced-work.ts";
 import { Keyring } from "../../access/keyring.ts";
 import { SiteCheck } from "../../http/index.ts";
@@ -23,7 +24,15 @@ export function openInnerPort(gateway = new FakeGateway()) {
   const work = new SlicedWork(clock);
   const hub = new WatchHub({ gateway, clock, work });
   const identity = new Identity(gateway, clock);
-  const parts = { gateway, identity, work, hub, visitors, longReads: new Turns(1) };
+  const parts = {
+    gateway,
+    identity,
+    work,
+    hub,
+    visitors,
+    longReads: new Turns(1),
+    watches: watchPlaces({}),
+  };
   const about = { clock, logger: { info: () => {} }, version: "0.0.0" };
   const methods = new Methods({ ...parts, ...about, members: (done) => done([]) });
   const sites = new SiteCheck({ bindAddress: "127.0.0.1" });

@@ -1,4 +1,5 @@
 /** The service Watch. */
+import type { Places } from "../../../platform/places.ts";
 import type { Identity } from "../identity.ts";
 import type { Method } from "../method.ts";
 import type { WatchHub } from "./watch-hub.ts";
@@ -7,13 +8,14 @@ import { WatchStream } from "./watch-stream.ts";
 export interface WatchParts {
   readonly identity: Identity;
   readonly hub: WatchHub;
+  readonly watches: Places;
 }
 
-export function watchMethods({ identity, hub }: WatchParts): Record<string, Method> {
+export function watchMethods(parts: WatchParts): Record<string, Method> {
   return {
     Watch: {
       kind: "stream",
-      open: (visitor, form, outlet) => new WatchStream({ identity, hub, visitor, form, outlet }),
+      open: (visitor, form, outlet) => new WatchStream({ ...parts, visitor, form, outlet }),
     },
   };
 }

@@ -1,4 +1,5 @@
 /** One stream of a client, with any number of watches. Their messages share its order. */
+import type { Places } from "../../../platform/places.ts";
 import type { Identity } from "../identity.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { type Inlet, type Outlet, read } from "../method.ts";
@@ -15,6 +16,7 @@ import type { WatchHub } from "./watch-hub.ts";
 
 export interface WatchStreamParts {
   readonly hub: WatchHub;
+  readonly watches: Places;
   readonly identity: Identity;
   readonly visitor: Visitor;
   readonly form: Form;
@@ -116,10 +118,22 @@ export class WatchStream implements Inlet {
     hub.join(watch);
   }
 
-  /** A token may have a limit for its watches. */
+  /** The port and the token may each have a limit for watches. */
   #count(): (() => void) | undefined {
-    const { allowance } = this.#parts.visitor;
-    return allowance === undefined ? () => {} : allowance.openWatch();
+    const { watches, outlet, visitor } = this.#parts;
+    const free = watches.take(outlet.address);
+    if (typeof free === "string") return undefined;
+    const { allowance } = visitor;
+    if (allowance === undefined) return free;
+    const forget = allowance.openWatch();
+    if (forget === undefined) {
+      free();
+      return undefined;
+    }
+    return () => {
+      free();
+      forget();
+    };
   }
 
   #freeId(): number {

@@ -18,7 +18,7 @@ function busy(connections: Connections, address: string): Socket {
 
 test("an address beyond this machine has only so many connections, and gets more as some end", () => {
   const clock = new ManualClock();
-  const connections = new Connections({ inAll: 10, perAddress: 2 }, clock);
+  const connections = new Connections({ connectionsMax: 10, connectionsPerAddressMax: 2 }, clock);
   const first = busy(connections, "10.0.0.1");
   busy(connections, "10.0.0.1");
   assert(!connections.isSpare(busy(connections, "10.0.0.2")));
@@ -33,7 +33,7 @@ test("an address beyond this machine has only so many connections, and gets more
 
 test("where one address has too many, no other one gives way", () => {
   const clock = new ManualClock();
-  const connections = new Connections({ inAll: 10, perAddress: 1 }, clock);
+  const connections = new Connections({ connectionsMax: 10, connectionsPerAddressMax: 1 }, clock);
   const other = busy(connections, "10.0.0.2");
   busy(connections, "10.0.0.1");
   connections.end(other);
@@ -44,7 +44,10 @@ test("where one address has too many, no other one gives way", () => {
 
 test("this machine is counted with all, not by its address", () => {
   for (const address of ["127.0.0.1", "127.1.2.3", "::1", "::ffff:127.0.0.1"]) {
-    const connections = new Connections({ inAll: 4, perAddress: 2 }, new ManualClock());
+    const connections = new Connections(
+      { connectionsMax: 4, connectionsPerAddressMax: 2 },
+      new ManualClock(),
+    );
     for (let count = 0; count < 4; count += 1) {
       assert(!connections.isSpare(busy(connections, address)));
     }
@@ -54,7 +57,7 @@ test("this machine is counted with all, not by its address", () => {
 
 test("a moment after its last answer a connection does not give way yet", () => {
   const clock = new ManualClock();
-  const connections = new Connections({ inAll: 1, perAddress: 1 }, clock);
+  const connections = new Connections({ connectionsMax: 1, connectionsPerAddressMax: 1 }, clock);
   const first = busy(connections, "10.0.0.1");
   connections.end(first);
   clock.nowMs += 50;
@@ -66,7 +69,7 @@ test("a moment after its last answer a connection does not give way yet", () => 
 
 test("spare connections are few: silent ones go, and in a burst the last", () => {
   const clock = new ManualClock();
-  const connections = new Connections({ inAll: 8, perAddress: 8 }, clock);
+  const connections = new Connections({ connectionsMax: 8, connectionsPerAddressMax: 8 }, clock);
   for (let count = 0; count < 8; count += 1) busy(connections, "10.0.0.1");
   const spare = ["10.0.0.2", "10.0.0.3", "10.0.0.4"].map((address) => busy(connections, address));
   const areOpen = (): boolean[] => spare.map(({ destroyed }) => !destroyed);

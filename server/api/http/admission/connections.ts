@@ -1,27 +1,22 @@
 /**
  * The connections of clients: their limits, and which one is closed for another.
  *
- * - The number of places is limited in total and for each address, so that no single machine can
- *   block the others. Connections from this machine only count for the total, because a proxy there
- *   may represent many clients.
- * - A connection beyond the limits is spare. It gets a place with its first request, and the
- *   longest idle one is closed for it. A connection with a request in progress is only closed if
- *   its client has stopped sending or reading.
+ * - A connection beyond the limits (places.ts) is spare. It gets a place with its first request,
+ *   and the longest idle one is closed for it. A connection with a request in progress is only
+ *   closed if its client has stopped sending or reading.
  * - Some spare connections stay open even if none can be closed, so that health checks are always
  *   answered.
  */
 import type { Socket } from "node:net";
 import type { Clock } from "../../../../raft/index.ts";
-import { isLoopback } from "../../../platform/address.ts";
-import { plainAddress } from "../../access/network.ts";
+import {
+  connectionPlaces,
+  type Places,
+  type PortLimits,
+  spareConnections,
+} from "../../../platform/places.ts";
 import { answerInFlight } from "../response/raw-answer.ts";
 
-export interface ConnectionMaxima {
-  readonly inAll: number;
-  readonly perAddress: number;
-}
-
-const SPARE_MAX = 64;
 /** After a shorter idle time, the next request may already be arriving. */
 const REST_MS = 100;
 /** The time without any transfer, although the client should send or read. */
@@ -29,22 +24,17 @@ const STALLED_MS = 2_000;
 /** The interval between checks of all connections, which take a while. */
 const LOOK_EVERY_MS = 100;
 
-/** Returns how many connections may be open beyond `connectionsMax`. */
-export function spareConnections(connectionsMax: number): number {
-  return Math.min(SPARE_MAX, Math.ceil(connectionsMax / 4));
-}
-
 interface Progress {
   readonly bytes: number;
   readonly sinceMs: number;
 }
 
 export class Connections {
-  readonly #maxima: ConnectionMaxima;
+  readonly #places: Places;
+  readonly #spareMax: number;
   readonly #clock: Clock;
   /** Connections with a place, and their addresses. */
   readonly #placed = new Map<Socket, string>();
-  readonly #byAddress = new Map<string, number>();
   /** Those without a request in progress, and since when; longest idle first. */
   readonly #resting = new Map<Socket, number>();
   /** Those on which only a part of a request has arrived. */
@@ -54,8 +44,9 @@ export class Connections {
   readonly #progress = new WeakMap<Socket, Progress>();
   #lookedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(maxima: ConnectionMaxima, clock: Clock) {
-    this.#maxima = maxima;
+  constructor(limits: PortLimits, clock: Clock) {
+    this.#places = connectionPlaces(limits);
+    this.#spareMax = spareConnections(limits.connectionsMax);
     this.#clock = clock;
   }
 
@@ -79,13 +70,16 @@ export class Connections {
     const address = socket.remoteAddress ?? "";
     const nowMs = this.#clock.now();
     socket.on("close", () => this.#forget(socket));
-    if (this.#limitReachedBy(address) === undefined) {
+    const limit = this.#places.limitReachedBy(address);
+    if (limit === undefined) {
       this.#place(socket, address);
       this.#resting.set(socket, nowMs);
       return;
     }
     this.#spare.set(socket, nowMs);
-    if (this.#spare.size > spareConnections(this.#maxima.inAll)) this.#thinOut(nowMs);
+    if (this.#spare.size <= this.#spareMax) return;
+    this.#places.refuse(limit);
+    this.#thinOut(nowMs);
   }
 
   /** The beginning of a request has arrived, but no handler is called before the rest. */
@@ -117,31 +111,17 @@ export class Connections {
   /** Gives a spare connection a place, or returns why that is impossible. */
   admit(socket: Socket): string | undefined {
     const address = socket.remoteAddress ?? "";
-    const limit = this.#limitReachedBy(address);
+    const limit = this.#places.limitReachedBy(address);
     if (limit !== undefined) {
       const isInTheWay = (other: Socket): boolean =>
         limit === "inAll" || this.#placed.get(other) === address;
       const idle = this.#longestResting(isInTheWay) ?? this.#stalled(isInTheWay);
-      if (idle === undefined) return this.#explain(limit);
+      if (idle === undefined) return this.#places.refuse(limit);
       this.#drop(idle);
     }
     this.#spare.delete(socket);
     this.#place(socket, address);
     return undefined;
-  }
-
-  #limitReachedBy(address: string): keyof ConnectionMaxima | undefined {
-    const { inAll, perAddress } = this.#maxima;
-    const held = this.#byAddress.get(address) ?? 0;
-    if (held >= perAddress && !isThisMachine(address)) return "perAddress";
-    return this.#placed.size >= inAll ? "inAll" : undefined;
-  }
-
-  #explain(limit: keyof ConnectionMaxima): string {
-    const max = this.#maxima[limit];
-    return limit === "inAll"
-      ? `All ${max} connections of this node are in use (--max-connections).`
-      : `All ${max} connections for one address are in use (--max-connections-per-address).`;
   }
 
   #longestResting(isInTheWay: (socket: Socket) => boolean): Socket | undefined {
@@ -177,7 +157,7 @@ export class Connections {
 
   #place(socket: Socket, address: string): void {
     this.#placed.set(socket, address);
-    this.#byAddress.set(address, (this.#byAddress.get(address) ?? 0) + 1);
+    this.#places.count(address, 1);
   }
 
   /**
@@ -204,12 +184,6 @@ export class Connections {
     const address = this.#placed.get(socket);
     if (address === undefined) return;
     this.#placed.delete(socket);
-    const left = (this.#byAddress.get(address) ?? 1) - 1;
-    if (left === 0) this.#byAddress.delete(address);
-    else this.#byAddress.set(address, left);
+    this.#places.count(address, -1);
   }
-}
-
-export function isThisMachine(address: string): boolean {
-  return isLoopback(plainAddress(address));
 }

@@ -14,7 +14,7 @@ import {
 let fixture: Fixture;
 
 before(async () => {
-  fixture = await startFixture({ streamsMax: 8 });
+  fixture = await startFixture({ watchesMax: 8 });
   fixture.gateway.raiseLevel(HISTORY_LEVEL);
 });
 after(() => fixture.close());
@@ -164,7 +164,7 @@ test("a watch from a revision that the cluster lacks is refused as a read is", a
 });
 
 test("a client that leaves while its revision is confirmed keeps no place", async (context) => {
-  const { gateway, server, port, close } = await startFixture({ streamsMax: 1 });
+  const { gateway, server, port, close } = await startFixture({ watchesMax: 1 });
   context.after(close);
   gateway.raiseLevel(HISTORY_LEVEL);
   const asked = new Promise<() => void>((resolve) => {

@@ -13,11 +13,12 @@ import type { Commands } from "./command.ts";
 const NAME = "mymaster";
 const NO_LEADER = fail("CLUSTERDOWN this node has no leader: use another one");
 
-/** As the client has reached this node: behind it there may be other addresses. */
-function addressOf({ client }: Session): readonly [host: string, port: string] {
+function addressOf({ client, node }: Session): readonly [host: string, port: string] {
   const end = client.localAddress.lastIndexOf(":");
   const host = client.localAddress.slice(0, end).replace(/^::ffff:(?=[\d.]+$)/u, "");
-  return [host, client.localAddress.slice(end + 1)];
+  const reached = { host, port: Number(client.localAddress.slice(end + 1)) };
+  const shown = node.advertised?.(reached) ?? reached;
+  return [shown.host, String(shown.port)];
 }
 
 function describe(name: ByteString, session: Session, reply: Reply): void {
