@@ -116,7 +116,12 @@ export class Connection {
     const account = this.#account;
     const transaction = new TransactionState();
     const database = new ChosenDatabase();
-    const subscriptions = new Subscriptions(parts, this.#reply, (text) => this.#tell(text));
+    const subscriptions = new Subscriptions(
+      parts,
+      this.#reply,
+      (text) => this.#tell(text),
+      () => this.#replies !== "on",
+    );
     this.#session = {
       client,
       account,

@@ -15,6 +15,8 @@ import { literalPrefix, matches } from "./glob.ts";
 
 const KEYSPACE = "__keyspace@0__:";
 const KEYEVENT = "__keyevent@0__:";
+/** A pattern that is meant for events, and does not merely match their channels. */
+const NAMES_EVENTS = /__|keyspace|keyevent/u;
 /** The number of changes that are examined in one step. */
 const SLICE_CHANGES = 500;
 const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
@@ -42,6 +44,8 @@ export class Notifications {
   #revision = 0;
   #isWorking = false;
   #isHooked = false;
+  /** `notify-keyspace-events`, whose `K` and `E` give events to patterns such as `*`, too. */
+  setting = "";
 
   constructor(
     gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">,
@@ -121,8 +125,9 @@ export class Notifications {
     if (listeners !== undefined) {
       tellSince(revision, listeners, new Push("channel", channel, channel, message));
     }
+    const isForAll = this.setting.includes(channel.startsWith("__keyspace") ? "K" : "E");
     for (const [pattern, those] of this.#patterns) {
-      if (!matches(pattern, channel)) continue;
+      if (!(isForAll || NAMES_EVENTS.test(pattern)) || !matches(pattern, channel)) continue;
       tellSince(revision, those, new Push("pattern", pattern, channel, message));
     }
   }

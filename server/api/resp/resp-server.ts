@@ -22,6 +22,7 @@ import { Accounts } from "./accounts.ts";
 import type { Channels } from "./channels/channels.ts";
 import { CommandTable } from "./command-table.ts";
 import { Connection } from "./connection.ts";
+import { ClockOffset } from "./expiry.ts";
 import { infoText, runIdOf, type ServerFacts } from "./info.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { Notifications } from "./notifications.ts";
@@ -105,6 +106,7 @@ export class RespServer {
       [...this.#connections.values()].map(({ client }) => client);
     this.#node = {
       clocks: gateway.clocks,
+      clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
       get clients() {
         return clients();

@@ -4,6 +4,7 @@ import type { HostPort } from "../../platform/address.ts";
 import type { Account } from "./accounts.ts";
 import type { PublishChannels } from "./channels/outbox.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
+import type { ClockOffset } from "./expiry.ts";
 import type { Reply } from "./reply.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 import type { TransactionState } from "./transaction.ts";
@@ -23,6 +24,7 @@ export type ReplyMode = "on" | "off" | "skip";
 /** The access of commands to the node. */
 export interface NodeView {
   readonly clocks: Clocks;
+  readonly clockOffset: ClockOffset;
   /** Returns the text of `INFO` for these sections. */
   info(sections: readonly string[]): string;
   readonly clients: readonly ClientInfo[];

@@ -10,7 +10,7 @@ import { NAME_KINDS, type NameKind } from "./channels/names.ts";
 import type { Push, Subscriber } from "./channels/push.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { mayHaveEvents, type Notifications } from "./notifications.ts";
-import type { Reply } from "./reply.ts";
+import { Reply } from "./reply.ts";
 
 export const LONG_CHANNEL = beyondLimit(
   `ERR the name of a channel has at most ${LIMITS.keyBytesMax} bytes`,
@@ -37,6 +37,7 @@ export class Subscriptions implements Subscriber {
   readonly #sources: SubscriptionSources;
   readonly #send: (text: ByteString) => void;
   readonly #reply: Reply;
+  readonly #isSilent: () => boolean;
   readonly #names: Readonly<Record<NameKind, Set<ByteString>>> = {
     channel: new Set(),
     pattern: new Set(),
@@ -45,8 +46,17 @@ export class Subscriptions implements Subscriber {
   #prepared: Prepared | undefined;
   #isClosed = false;
 
-  /** `reply` is that of the connection, because it knows the protocol version. */
-  constructor(sources: SubscriptionSources, reply: Reply, send: (text: ByteString) => void) {
+  /**
+   * `reply` is that of the connection, because it knows the protocol version. `isSilent` says
+   * whether CLIENT REPLY has switched replies off.
+   */
+  constructor(
+    sources: SubscriptionSources,
+    reply: Reply,
+    send: (text: ByteString) => void,
+    isSilent: () => boolean,
+  ) {
+    this.#isSilent = isSilent;
     this.#sources = sources;
     this.#reply = reply;
     this.#send = send;
@@ -110,6 +120,11 @@ export class Subscriptions implements Subscriber {
     };
   }
 
+  /** Sets `notify-keyspace-events` for this node. */
+  askForEvents(setting: string): void {
+    this.#sources.notifications.setting = setting;
+  }
+
   /** The connection was reset. */
   clear(): void {
     for (const kind of NAME_KINDS) {
@@ -144,11 +159,15 @@ export class Subscriptions implements Subscriber {
     prepared.heldBytes = 0;
   }
 
-  #confirm(reply: Reply, what: string, kind: NameKind, name: ByteString | undefined): void {
+  /** A confirmation is a message, so a client gets it even if it wants no replies. */
+  #confirm(to: Reply, what: string, kind: NameKind, name: ByteString | undefined): void {
+    const reply = this.#isSilent() ? new Reply() : to;
+    reply.protocol = to.protocol;
     const { channel, pattern, shard } = this.#names;
     reply.push(3);
     reply.bulk(`${PREFIXES[kind]}${what}`);
     reply.bulkOrNone(name);
     reply.integer(kind === "shard" ? shard.size : channel.size + pattern.size);
+    if (reply !== to) this.#send(reply.take());
   }
 }

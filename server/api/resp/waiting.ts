@@ -106,7 +106,8 @@ export class Waiting {
   /** Whether a key has more elements than those who came before will take. */
   hasFree(key: ByteString, of: CollectionKind, self: Waiter | undefined): boolean {
     const found = this.#gateway.reader.withCollections.get(key)?.collection;
-    if (found?.kind !== of) return false;
+    // A consumer of a group has to learn that its stream is gone.
+    if (found?.kind !== of) return self?.group !== undefined;
     if (self?.hasMore !== undefined) return self.hasMore(key, this.#tryingExcept(key, self));
     const [here, elsewhere] = this.#before(key, of, self);
     return found.length > here + elsewhere.length;
@@ -199,7 +200,7 @@ export class Waiting {
     });
   }
 
-  /** Returns the keys with waiters that were written since the last call. */
+  /** Returns the keys with waiters that were written or deleted since the last call. */
   #changedKeys(): ReadonlySet<ByteString> {
     const { reader } = this.#gateway;
     const changed = new Set<ByteString>();
@@ -210,7 +211,6 @@ export class Waiting {
       return new Set(this.#places.keys());
     }
     reader.withCollections.changesAfter(from, (change) => {
-      if (change.kind === "delete") return true;
       const key = textOf(change.key);
       if (this.#places.has(key)) changed.add(key);
       return true;

@@ -6,6 +6,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { encodeRun } from "../index.ts";
 import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
 import { decodeCommand } from "./command-decoder.ts";
 import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
@@ -14,7 +15,7 @@ const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "7aed900afba1ad14" }],
   [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "b8a123f2a5340f9c" }],
   [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "720631ad5a79aac5" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "4ffeba3e4a9474ac" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "1a4d360ee41246c0" }],
 ] as const;
 
 function decoded(command: Buffer): string {
@@ -36,3 +37,11 @@ for (const [level, digests] of DIGESTS) {
     );
   });
 }
+
+test("an expiry with a deadline keeps its format, and has the flag of feature level 6", () => {
+  const expiry = { kind: "ttl", ttlMs: 5, deadline: 7 } as const;
+  const operation = { kind: "set-expiry", key: "k", expiry, when: "always" } as const;
+  const command = Buffer.from(encodeRun([{ kind: "operation", operation }], {}));
+  assert.equal(command.toString("hex"), "0303400100010a50050000000000000007000000000000000001006b");
+  assert.match(decoded(command), /"deadline":7/u);
+});

@@ -19,6 +19,8 @@ const KINDS = new CaseTable(
   }),
 );
 
+import { hasDeadline } from "./value-codec.ts";
+
 /**
  * The flag that a command has in its header if it contains an operation of this feature level. So a
  * leader sees without decoding it whether all members can read it.
@@ -26,6 +28,7 @@ const KINDS = new CaseTable(
 export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64 } as const;
 
 export function levelFlagOf(operation: Operation<Bytes>): number {
+  if ("expiry" in operation && hasDeadline(operation.expiry)) return LEVEL_FLAGS[6];
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;
   return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ROWS[operation.kind].level];

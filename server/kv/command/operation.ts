@@ -32,7 +32,11 @@ export type Expiry =
   | { readonly kind: "none" }
   /** Keeps the expiry of the current record, if there is one. */
   | { readonly kind: "keep" }
-  | { readonly kind: "ttl"; readonly ttlMs: number }
+  /**
+   * `deadline` is the cluster time that the sender means, from feature level 6 on. It counts only
+   * if it is near the end of the ttl, since the sender's reading of that time may be an old one.
+   */
+  | { readonly kind: "ttl"; readonly ttlMs: number; readonly deadline?: number }
   /** Expires with the lease, which must exist. */
   | { readonly kind: "lease"; readonly lease: number };
 

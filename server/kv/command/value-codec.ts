@@ -33,6 +33,7 @@ const CONDITION_MASK = 0b111;
 const EXPIRY_SHIFT = 3;
 const EXPIRY_MASK = 0b11;
 const WANT_PREVIOUS = 0b10_0000;
+const WITH_DEADLINE = 0b100_0000;
 /** Of a `delete-range`. */
 const WITH_COLLECTIONS = 1;
 
@@ -109,8 +110,13 @@ function writeLimitedRange(
 }
 
 function flagsOf(condition: Condition, expiry: Expiry, wantPrevious: boolean): number {
-  const expiryBits = EXPIRIES.indexOf(expiry.kind) << EXPIRY_SHIFT;
+  const expiryBits =
+    (EXPIRIES.indexOf(expiry.kind) << EXPIRY_SHIFT) | (hasDeadline(expiry) ? WITH_DEADLINE : 0);
   return CONDITIONS.indexOf(condition.kind) | expiryBits | (wantPrevious ? WANT_PREVIOUS : 0);
+}
+
+export function hasDeadline(expiry: Expiry): expiry is Expiry & { readonly deadline: number } {
+  return expiry.kind === "ttl" && expiry.deadline !== undefined;
 }
 
 function writeCondition(writer: ByteWriter, condition: Condition): void {
@@ -121,6 +127,7 @@ function writeCondition(writer: ByteWriter, condition: Condition): void {
 function writeExpiry(writer: ByteWriter, expiry: Expiry): void {
   if (expiry.kind === "ttl") writer.uint(expiry.ttlMs);
   else if (expiry.kind === "lease") writer.uint(expiry.lease);
+  if (hasDeadline(expiry)) writer.uint(expiry.deadline);
 }
 
 const NO_CONDITION: Condition = { kind: "none" };
@@ -152,7 +159,9 @@ function readExpiry(reader: ByteReader, flags: number): Expiry {
     case "keep":
       return KEEP_EXPIRY;
     case "ttl":
-      return { kind, ttlMs: reader.uint() };
+      return (flags & WITH_DEADLINE) === 0
+        ? { kind, ttlMs: reader.uint() }
+        : { kind, ttlMs: reader.uint(), deadline: reader.uint() };
     case "lease":
       return { kind, lease: reader.uint() };
     default:

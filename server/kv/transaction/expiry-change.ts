@@ -1,7 +1,18 @@
-/** Whether a new expiry replaces the one that a record has. */
+/** When a new expiry ends, and whether it replaces the one that a record has. */
 import { unreachable } from "../../../raft/index.ts";
-import type { SetExpiryOperation } from "../command/operation.ts";
+import type { Expiry, SetExpiryOperation } from "../command/operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
+
+/** How far a deadline may be from the end of its ttl. This is part of the meaning of the log. */
+const DEADLINE_SLACK_MS = 500;
+
+export function deadlineOf(
+  { ttlMs, deadline }: Extract<Expiry, { kind: "ttl" }>,
+  now: number,
+): number {
+  const isNear = deadline !== undefined && Math.abs(now + ttlMs - deadline) <= DEADLINE_SLACK_MS;
+  return isNear ? Math.max(now + 1, deadline) : now + ttlMs;
+}
 
 /** A record without an expiry counts as the last one to expire. */
 export function isChanging(

@@ -40,7 +40,7 @@ import type { KeyedRecord, RecordStore, Removal, StoredRecord } from "../store/r
 import type { Budget } from "./budget.ts";
 import { isMet } from "./compare.ts";
 import { addDecimals } from "./decimal.ts";
-import { isChanging } from "./expiry-change.ts";
+import { deadlineOf, isChanging } from "./expiry-change.ts";
 import { COMMAND_LIMITS } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import type { Leases } from "./operations.ts";
@@ -120,7 +120,7 @@ export class ValueOperations {
           : { lease: current.lease, expiresAt: current.expiresAt };
       }
       case "ttl":
-        return { lease: 0, expiresAt: this.#moment.time + expiry.ttlMs };
+        return { lease: 0, expiresAt: deadlineOf(expiry, this.#moment.time) };
       case "lease": {
         const { lease } = expiry;
         const isNew = this.#records.find(key)?.lease !== lease;

@@ -128,3 +128,21 @@ test("a message to a name that no channel can have is refused before it is compa
   const answer = await client.command("PUBLISH", "a".repeat(300_000), "hi");
   assert.match(answer, /^-ERR the name of a channel has at most/u);
 });
+
+test("a pattern for all channels gets keyspace events only after CONFIG SET", async () => {
+  const listener = new Talker();
+  listener.gateway.raiseLevel(3);
+  await listener.say("HELLO 3\r\nPSUBSCRIBE * __key*__:a\r\n");
+  const heard = async (command: string) =>
+    (await listener.say(command)).match(/(?<=pmessage\r\n\$\d+\r\n)\S+/gu);
+  assert.deepEqual(await heard("SET a 1\r\n"), ["__key*__:a"]);
+  await listener.command("CONFIG", "SET", "notify-keyspace-events", "EA");
+  assert.deepEqual(await heard("SET b 1\r\n"), ["*"]);
+});
+
+test("subscriptions are confirmed although replies are switched off", async () => {
+  for (const mode of ["OFF", "SKIP"]) {
+    const confirmed = await new Talker().say(`CLIENT REPLY ${mode}\r\nSUBSCRIBE c\r\n`);
+    assert.equal(confirmed, "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+  }
+});

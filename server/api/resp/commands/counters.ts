@@ -1,6 +1,7 @@
 /** INCR and similar commands: numbers in decimal digits. */
 import type { ByteString, StepResult } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER } from "../action.ts";
+import { double } from "../doubles.ts";
 import { integer } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Commands } from "./command.ts";
@@ -18,6 +19,9 @@ function answerSum(result: StepResult, reply: Reply): void {
 }
 
 function addDecimal([key = "", by = ""]: readonly ByteString[]): Action {
+  if (Math.abs(double(by) ?? 0) === Number.POSITIVE_INFINITY) {
+    return fail("ERR increment would produce NaN or Infinity");
+  }
   const operation = { kind: "add-decimal", key, by } as const;
   return {
     kind: "write",

@@ -16,7 +16,7 @@ import {
   SYNTAX_ERROR,
   unknownPart,
 } from "../action.ts";
-import { durationOf, MILLISECONDS, SECONDS, UNIX_MILLISECONDS, UNIX_SECONDS } from "../expiry.ts";
+import { expiryFrom, MILLISECONDS, SECONDS, UNIX_MILLISECONDS, UNIX_SECONDS } from "../expiry.ts";
 import { inParts } from "../parts.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
@@ -82,9 +82,8 @@ function expire(unit: typeof SECONDS, command: string) {
   return ([key = "", amount, ...options]: readonly ByteString[], session: Session): Action => {
     const when = changeOf(options);
     if (typeof when !== "string") return when;
-    const ms = durationOf(amount, unit, session.node.clocks, command);
-    if (typeof ms !== "number") return ms;
-    return setExpiry(key, { kind: "ttl", ttlMs: Math.max(0, Math.ceil(ms)) }, when);
+    const expiry = expiryFrom(amount, unit, session.node, command);
+    return expiry.kind === "ttl" ? setExpiry(key, expiry, when) : expiry;
   };
 }
 
@@ -103,15 +102,17 @@ const [NO_KEY, NO_EXPIRY] = [-2, -1];
  * Returns when a key expires, in units: as remaining time, or as a time on this node's wall clock.
  */
 function ending({ ms: unitMs, isMoment }: typeof SECONDS) {
-  return ([key = ""]: readonly ByteString[]): Action => ({
+  return ([key = ""]: readonly ByteString[], { node }: Session): Action => ({
     kind: "read",
     keys: [key],
     keysOnly: true,
     answer: ([record], reply, clocks) => {
       if (record === undefined) return reply.integer(NO_KEY);
       if (record.expiresAt === 0) return reply.integer(NO_EXPIRY);
-      const leftMs = Math.max(0, record.expiresAt - clocks.clusterTime);
-      return reply.integer(Math.round((leftMs + (isMoment ? clocks.wallTimeMs : 0)) / unitMs));
+      const ms = isMoment
+        ? record.expiresAt + node.clockOffset.between(clocks)
+        : Math.max(0, record.expiresAt - clocks.clusterTime);
+      return reply.integer(Math.round(ms / unitMs));
     },
   });
 }

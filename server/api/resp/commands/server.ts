@@ -19,7 +19,7 @@ const SETTINGS: Readonly<Record<string, string>> = {
   timeout: "0",
 };
 
-function config([what = "", ...rest]: readonly ByteString[]): Action {
+function config([what = "", ...rest]: readonly ByteString[], session: Session): Action {
   switch (what.toUpperCase()) {
     case "GET": {
       const found = Object.entries(SETTINGS).filter(([name]) =>
@@ -31,9 +31,12 @@ function config([what = "", ...rest]: readonly ByteString[]): Action {
       });
     }
     case "SET":
-      // Notifications are always enabled.
+      // Subscriptions that name keyspace events get them whatever this says.
       if (rest.length === 2 && rest[0]?.toLowerCase() === "notify-keyspace-events") {
-        return now((reply) => reply.ok());
+        return now((reply) => {
+          session.subscriptions.askForEvents(rest[1] ?? "");
+          reply.ok();
+        });
       }
       return fail("ERR settings are given at the start of a node: see raft-kv server --help");
     case "RESETSTAT":

@@ -12,6 +12,7 @@ import { type Action, type Bytes, fail, now, SYNTAX_ERROR, TOO_MUCH_TO_READ } fr
 import {
   durationOf,
   EXPIRY_OPTIONS,
+  expiryFrom,
   expiryIn,
   invalidExpiry,
   MILLISECONDS,
@@ -116,22 +117,22 @@ function setOptionsOf(
     } else return SYNTAX_ERROR;
   }
   if (deadline === undefined) return options;
-  const ms = msUntil(deadline, command, session);
-  return typeof ms === "number" ? { ...options, expiry: expiryIn(ms) } : ms;
+  const expiry = expiryOfOption(deadline, command, session);
+  if (expiry.kind !== "ttl") return expiry;
+  return { ...options, expiry: { ...expiry, ...expiryIn(expiry.ttlMs) } };
 }
 
 /**
  * Converts the time of an option such as `EX`. Refuses invalid times, but accepts times in the
  * past.
  */
-function msUntil(
+function expiryOfOption(
   [name, time]: readonly [name: string, time: ByteString],
   command: string,
   { node }: Session,
-): number | Action {
-  const unit = EXPIRY_OPTIONS[name] ?? SECONDS;
-  const ms = durationOf(time, unit, node.clocks, command);
-  return typeof ms === "number" && (safeInteger(time) ?? 0) <= 0 ? invalidExpiry(command) : ms;
+): ReturnType<typeof expiryFrom> {
+  const expiry = expiryFrom(time, EXPIRY_OPTIONS[name] ?? SECONDS, node, command);
+  return expiry.kind === "ttl" && Number(time) <= 0 ? invalidExpiry(command) : expiry;
 }
 
 function set(words: readonly ByteString[], session: Session): Action {
@@ -227,9 +228,9 @@ function getAndExpire(words: readonly ByteString[], session: Session): Action {
   const name = option.toUpperCase();
   let expiry: Expiry = NO_EXPIRY;
   if (name in EXPIRY_OPTIONS && amount !== undefined && words.length === 3) {
-    const ms = msUntil([name, amount], "getex", session);
-    if (typeof ms !== "number") return ms;
-    expiry = { kind: "ttl", ttlMs: Math.max(0, Math.ceil(ms)) };
+    const given = expiryOfOption([name, amount], "getex", session);
+    if (given.kind !== "ttl") return given;
+    expiry = given;
   } else if (name !== "PERSIST" || words.length !== 2) return SYNTAX_ERROR;
   const whenMet = [
     { kind: "get", key },

@@ -2,6 +2,7 @@
 import type { Clocks } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import { ChosenDatabase } from "../chosen-database.ts";
+import { ClockOffset } from "../expiry.ts";
 import { scriptInfoText } from "../info.ts";
 import { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
@@ -25,6 +26,7 @@ export function scriptSession(
     database: new ChosenDatabase(),
     node: {
       clocks,
+      clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
       featureLevel,
       clients: [],

@@ -2,21 +2,29 @@
 import {
   type ByteString,
   consumerIn,
+  DELIVERY_BYTES,
+  deliveryIn,
   groupIn,
   lagOf,
+  type Operation,
+  type OperationResult,
   rangeOf,
+  type StreamPart,
   streamStateAt,
 } from "../../../kv/index.ts";
-import { type Action, fail, unknownPart, wrongPart } from "../action.ts";
+import { type Action, fail, NOT_AN_INTEGER, unknownPart, wrongPart } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import type { Element } from "../commands/elements.ts";
+import { placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { answerEntry, errorOf } from "./entries.ts";
-import { itemsOf, ofAll } from "./groups.ts";
-import { bulkId, ZERO_ID } from "./ids.ts";
+import { answerEntries, answerEntry, ENTRIES_MAX, errorOf } from "./entries.ts";
+import { itemsOf, ofAll, reads } from "./groups.ts";
+import { bulkId, LAST_ID, ZERO_ID } from "./ids.ts";
 
 const ENTRIES_PER_NODE = 100;
+/** What FULL shows without a COUNT. */
+const FULL_COUNT = 10;
 
 type Pair = readonly [name: string, answer: (reply: Reply) => void];
 
@@ -40,6 +48,18 @@ function entry(name: string, value: Element | undefined): Pair {
   return [name, (reply) => (value === undefined ? reply.none() : answerEntry(value, reply))];
 }
 
+function list<Item>(
+  name: string,
+  items: readonly Item[],
+  answer: (item: Item, reply: Reply) => void,
+): Pair {
+  const answerAll = (reply: Reply): void => {
+    reply.list(items.length);
+    for (const item of items) answer(item, reply);
+  };
+  return [name, answerAll];
+}
+
 const NO_SUCH_KEY = { "no-such-key": errorOf("ERR no such key") };
 
 function endOf(key: ByteString, reverse: boolean) {
@@ -47,33 +67,144 @@ function endOf(key: ByteString, reverse: boolean) {
   return { kind: "elements", of: "stream", key, pick, shows: "all" } as const;
 }
 
-function aboutStream(key: ByteString): Action {
+/** The first fields of both forms of XINFO STREAM. */
+function summaryOf(stream: Stream): readonly Pair[] {
+  const nodes = Math.ceil(stream.length / ENTRIES_PER_NODE);
+  return [
+    count("length", stream.length),
+    count("radix-tree-keys", nodes),
+    count("radix-tree-nodes", nodes + 1),
+    id("last-generated-id", stream.last),
+    id("max-deleted-entry-id", stream.deleted),
+    count("entries-added", stream.added),
+    id("recorded-first-entry-id", stream.first),
+  ];
+}
+
+function stateOf(key: ByteString): Operation<ByteString> {
+  return reads(key, { part: "state" });
+}
+
+type Stream = NonNullable<ReturnType<typeof streamIn>>;
+
+/** `oldest` has the first entries. Undefined if there is no such key. */
+function streamIn(state: OperationResult | undefined, oldest: OperationResult | undefined) {
+  const [item] = itemsOf(state);
+  if (item === undefined || state?.kind !== "elements") return undefined;
+  const first = itemsOf(oldest)[0]?.name ?? ZERO_ID;
+  return { ...streamStateAt(rangeOf(item.value).bytes, 0), length: state.length, first };
+}
+
+function aboutStream(
+  key: ByteString,
+  words: readonly ByteString[],
+  what: ByteString,
+  session: Session,
+): Action {
+  const [full, option, amount = String(FULL_COUNT), ...more] = words.map((word) =>
+    word.toUpperCase(),
+  );
+  if (full === undefined) return aboutEnds(key);
+  const isCounted = option === "COUNT" && words.length === 3;
+  if (full !== "FULL" || more.length > 0 || (option !== undefined && !isCounted)) {
+    return wrongPart("XINFO", what);
+  }
+  const limit = placeIn(amount);
+  if (limit === undefined) return NOT_AN_INTEGER;
+  return aboutAll(
+    key,
+    limit < 0 ? FULL_COUNT : Math.min(limit || ENTRIES_MAX, ENTRIES_MAX),
+    session,
+  );
+}
+
+/** `limit` applies to the entries, and to each list of pending ones. */
+function aboutAll(key: ByteString, limit: number, { node }: Session): Action {
+  const oldest = endOf(key, false);
+  return {
+    kind: "derived",
+    reads: [stateOf(key)],
+    then: ([state], _revision, read) => {
+      if (itemsOf(state).length === 0) return NO_SUCH_KEY["no-such-key"];
+      const entries = read({ ...oldest, pick: { ...oldest.pick, last: limit - 1 } });
+      const stream = streamIn(state, entries);
+      if (stream === undefined) return NO_SUCH_KEY["no-such-key"];
+      const parts = (part: StreamPart<ByteString>) => itemsOf(read(reads(key, part)));
+      const offsetMs = node.clockOffset.between(node.clocks);
+      const groups = parts({ part: "groups" }).map((group) =>
+        wholeGroup(group, { stream, parts, limit, offsetMs }),
+      );
+      const pairs: readonly Pair[] = [
+        ...summaryOf(stream),
+        ["entries", (to) => answerEntries(itemsOf(entries), to)],
+        list("groups", groups, answerPairs),
+      ];
+      return (reply) => answerPairs(pairs, reply);
+    },
+  };
+}
+
+interface Whole {
+  readonly stream: Stream;
+  readonly parts: (part: StreamPart<ByteString>) => readonly Element[];
+  readonly limit: number;
+  /** From cluster time to the wall clock. */
+  readonly offsetMs: number;
+}
+
+function wholeGroup(
+  { name, value }: Element,
+  { stream, parts, limit, offsetMs }: Whole,
+): readonly Pair[] {
+  const all = { first: ZERO_ID, last: LAST_ID, reverse: false, until: Number.MAX_SAFE_INTEGER };
+  const pending = (consumer: ByteString | undefined): Pair =>
+    list(
+      "pending",
+      parts({ part: "pending", group: name, consumer, limit, ...all }),
+      (one, reply) => {
+        const delivery = deliveryIn(rangeOf(one.value));
+        reply.list(consumer === undefined ? 4 : 3);
+        bulkId(one.name, reply);
+        if (consumer === undefined) reply.bulk(one.value.slice(DELIVERY_BYTES));
+        reply.integer(delivery.time + offsetMs);
+        reply.integer(delivery.count);
+      },
+    );
+  const consumers = parts({ part: "consumers", group: name }).map((one): readonly Pair[] => {
+    const consumer = consumerIn(rangeOf(one.value));
+    return [
+      ["name", (to) => to.bulk(one.name)],
+      count("seen-time", consumer.seen + offsetMs),
+      count("pel-count", consumer.pending),
+      pending(one.name),
+    ];
+  });
+  const group = groupIn(rangeOf(value));
+  return [
+    ["name", (to) => to.bulk(name)],
+    id("last-delivered-id", group.last),
+    count("entries-read", group.read),
+    count("lag", lagOf(stream, group)),
+    count("pel-count", group.pending),
+    pending(undefined),
+    list("consumers", consumers, answerPairs),
+  ];
+}
+
+function aboutEnds(key: ByteString): Action {
   return {
     kind: "ask",
-    operations: [
-      { kind: "read-stream", key, part: { part: "state" } },
-      endOf(key, false),
-      endOf(key, true),
-    ],
+    operations: [stateOf(key), endOf(key, false), endOf(key, true)],
     answer: ofAll(([found, first, last], reply) => {
-      const [item] = itemsOf(found);
-      if (item === undefined || found?.kind !== "elements") {
+      const stream = streamIn(found, first);
+      if (stream === undefined) {
         reply.error("ERR no such key");
         return;
       }
-      const state = streamStateAt(rangeOf(item.value).bytes, 0);
-      const [oldest] = itemsOf(first);
-      const nodes = Math.ceil(found.length / ENTRIES_PER_NODE);
       const pairs = [
-        count("length", found.length),
-        count("radix-tree-keys", nodes),
-        count("radix-tree-nodes", nodes + 1),
-        id("last-generated-id", state.last),
-        id("max-deleted-entry-id", state.deleted),
-        count("entries-added", state.added),
-        id("recorded-first-entry-id", oldest?.name ?? ZERO_ID),
-        count("groups", state.groups),
-        entry("first-entry", oldest),
+        ...summaryOf(stream),
+        count("groups", stream.groups),
+        entry("first-entry", itemsOf(first)[0]),
         entry("last-entry", itemsOf(last)[0]),
       ];
       answerPairs(pairs, reply);
@@ -84,18 +215,11 @@ function aboutStream(key: ByteString): Action {
 function aboutGroups(key: ByteString): Action {
   return {
     kind: "ask",
-    operations: [
-      { kind: "read-stream", key, part: { part: "groups" } },
-      { kind: "read-stream", key, part: { part: "state" } },
-      endOf(key, false),
-    ],
+    operations: [reads(key, { part: "groups" }), stateOf(key), endOf(key, false)],
     refusals: NO_SUCH_KEY,
     answer: ofAll(([groups, found, oldest], reply) => {
-      const [item] = itemsOf(found);
-      if (item === undefined || found?.kind !== "elements") return;
-      const state = streamStateAt(rangeOf(item.value).bytes, 0);
-      const first = itemsOf(oldest)[0]?.name ?? ZERO_ID;
-      const stream = { ...state, length: found.length, first };
+      const stream = streamIn(found, oldest);
+      if (stream === undefined) return;
       const items = itemsOf(groups);
       reply.list(items.length);
       for (const { name, value } of items) {
@@ -139,7 +263,7 @@ function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): 
 function about([what = "", key = "", ...words]: readonly ByteString[], session: Session): Action {
   const name = what.toUpperCase();
   const [group] = words;
-  if (name === "STREAM") return words.length === 0 ? aboutStream(key) : wrongPart("XINFO", what);
+  if (name === "STREAM") return aboutStream(key, words, what, session);
   if (name === "GROUPS" && words.length === 0) return aboutGroups(key);
   if (name === "CONSUMERS" && group !== undefined && words.length === 1) {
     return aboutConsumers(key, group, session);

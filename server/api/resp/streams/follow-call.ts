@@ -10,6 +10,7 @@ import { failureText, refusalText, UNKNOWN } from "../refusals.ts";
 import type { TakeParts } from "../takes.ts";
 import type { Waiter } from "../waiting.ts";
 
+const STREAM_GONE = "UNBLOCKED the stream key no longer exists";
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 /** One command until its reply. */
@@ -94,7 +95,9 @@ export class FollowCall {
       const [result] = outcome.result.kind === "run" ? outcome.result.results : [outcome.result];
       if (result?.kind === "refused") {
         const isMissing = result.reason === "no-such-key" || result.reason === "no-such-group";
-        this.#pending.fail(isMissing ? refusal(result.at) : failureText(result));
+        const isGone = result.reason === "no-such-key" || result.reason === "wrong-type";
+        if (isGone && this.#pending.hasPlaces) this.#pending.fail(STREAM_GONE);
+        else this.#pending.fail(isMissing ? refusal(result.at) : failureText(result));
         return after();
       }
       const results = result?.kind === "transaction" ? result.results : "omitted";

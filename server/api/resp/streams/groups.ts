@@ -27,7 +27,7 @@ import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { changeStream, ENTRIES_MAX, errorOf, idsFrom, untilDone } from "./entries.ts";
-import { bulkId, INVALID_ID, idFrom, idRangeFrom, LAST_ID, ZERO_ID } from "./ids.ts";
+import { bulkId, endFrom, INVALID_ID, idFrom, idRangeFrom, LAST_ID, ZERO_ID } from "./ids.ts";
 
 type Refusals = NonNullable<Write["refusals"]>;
 
@@ -100,7 +100,7 @@ function setGroup(name: "CREATE" | "SETID", words: readonly ByteString[]): Actio
       at += 1;
     } else return wrongPart("XGROUP", name);
   }
-  const after = where === "$" ? undefined : idFrom(where);
+  const after = idFrom(where) ?? (name === "SETID" ? endFrom(where) : undefined);
   if (where !== "$" && after === undefined) return INVALID_ID;
   const place = { group: own, after, read };
   return changeStream(
@@ -137,7 +137,7 @@ export function ofAll(answer: Ask["answer"]): Ask["answer"] {
   };
 }
 
-function reads(key: ByteString, part: StreamPart<ByteString>): Operation<ByteString> {
+export function reads(key: ByteString, part: StreamPart<ByteString>): Operation<ByteString> {
   return { kind: "read-stream", key, part };
 }
 

@@ -68,9 +68,14 @@ export function idRangeFrom(start: ByteString, end: ByteString): IdRange | Actio
   return typeof last === "string" ? { first, last } : last;
 }
 
+/** Undefined for anything but `-` and `+`. */
+export function endFrom(text: ByteString | undefined): ByteString | undefined {
+  return text === "-" ? ZERO_ID : text === "+" ? LAST_ID : undefined;
+}
+
 function boundFrom(text: ByteString, inwards: 1n | -1n): ByteString | Action {
-  if (text === "-") return ZERO_ID;
-  if (text === "+") return LAST_ID;
+  const end = endFrom(text);
+  if (end !== undefined) return end;
   const isOpen = text.startsWith("(");
   const id = idFrom(isOpen ? text.slice(1) : text, inwards === 1n ? 0n : MAX);
   if (id === undefined) return INVALID_ID;

@@ -26,6 +26,34 @@ function read(key: string, id: string): string {
   return `*1\r\n*2\r\n$${key.length}\r\n${key}\r\n*1\r\n${entry}`;
 }
 
+for (const ending of ["DEL s", "RENAME s other", "SET s text", "FLUSHALL", "PEXPIRE s 0"]) {
+  test(`${ending} ends the wait of all consumers, but not that of XREAD`, async () => {
+    const [one, two, reader, writer] = clients(4);
+    await ask(writer, "XGROUP CREATE s g $ MKSTREAM");
+    await ask(one, "XREADGROUP GROUP g one BLOCK 0 STREAMS s >");
+    await ask(two, "XREADGROUP GROUP g two BLOCK 0 STREAMS s >");
+    await ask(reader, "XREAD BLOCK 0 STREAMS s $");
+    await ask(writer, ending);
+    const gone = "-UNBLOCKED the stream key no longer exists\r\n";
+    assert.deepEqual([one?.sent, two?.sent, reader?.sent], [gone, gone, ""]);
+  });
+}
+
+test("XINFO STREAM FULL shows the pending entries of groups and consumers", async () => {
+  const [client] = clients(1);
+  for (const id of ["1-1", "2-1"]) await ask(client, `XADD s ${id} f v`);
+  await ask(client, "XGROUP CREATE s g 0");
+  await ask(client, "XREADGROUP GROUP g ann STREAMS s >");
+  const reply = await ask(client, "XINFO STREAM s FULL COUNT 1");
+  const words = reply.split("\r\n").filter((line) => !/^(?:[$*]|$)/u.test(line));
+  const now = `:${client?.gateway.clocks.wallTimeMs}`;
+  assert.equal(
+    words.slice(words.indexOf("pel-count")).join(" "),
+    `pel-count :2 pending 1-1 ann ${now} :1 ` +
+      `consumers name ann seen-time ${now} pel-count :2 pending 1-1 ${now} :1`,
+  );
+});
+
 test("everybody who waits for a stream gets what comes", async () => {
   const [one, two, other, adding] = clients(4);
   await ask(adding, "XADD s 1-1 f v");

@@ -9,6 +9,7 @@ import { Accounts } from "../accounts.ts";
 import type { Channels } from "../channels/channels.ts";
 import { CommandTable } from "../command-table.ts";
 import { Connection } from "../connection.ts";
+import { ClockOffset } from "../expiry.ts";
 import { Notifications } from "../notifications.ts";
 import { Opening } from "../opening.ts";
 import type { ClientInfo } from "../session.ts";
@@ -86,6 +87,7 @@ export class Talker {
       },
       node: {
         clocks: gateway.clocks,
+        clockOffset: new ClockOffset(),
         clients: this.clients,
         kill: (id) => this.killed.push(id) > 0,
         replicas: 2,

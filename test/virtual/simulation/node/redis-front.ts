@@ -11,6 +11,7 @@ import { Accounts } from "../../../../server/api/resp/accounts.ts";
 import { Channels } from "../../../../server/api/resp/channels/channels.ts";
 import { CommandTable } from "../../../../server/api/resp/command-table.ts";
 import { Connection } from "../../../../server/api/resp/connection.ts";
+import { ClockOffset } from "../../../../server/api/resp/expiry.ts";
 import { Notifications } from "../../../../server/api/resp/notifications.ts";
 import { Opening } from "../../../../server/api/resp/opening.ts";
 import type { Port } from "../../../../server/api/resp/output.ts";
@@ -70,6 +71,7 @@ export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
     }),
     node: {
       clocks: gateway.clocks,
+      clockOffset: new ClockOffset(),
       clients: [],
       kill: () => false,
       replicas: 0,
