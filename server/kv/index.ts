@@ -100,6 +100,8 @@ export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
 export { rightsOf } from "./operations/table.ts";
 export { StateQuota } from "./quota.ts";
+export { ITEM_BYTES, type PagedElements, type ReadResult, type Steps } from "./reading/pages.ts";
+export type { PausableReader } from "./reading/pausable-reader.ts";
 export { ARCHIVE_TYPE, archiveOf, describeArchive, withChecksum } from "./snapshot/archive.ts";
 export { decodeSummary } from "./snapshot/snapshot-format.ts";
 export type { StateHash } from "./snapshot/state-hash.ts";

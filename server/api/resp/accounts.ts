@@ -18,6 +18,7 @@ import { type Action, type Bytes, fail, type Write } from "./action.ts";
 import { channelNeeds, SUBSCRIBING } from "./channels/rights.ts";
 import { type Command, lastKeyOf } from "./commands/command.ts";
 import { literalPrefix } from "./glob.ts";
+import { type LargeReadParts, LargeReads } from "./large-reads.ts";
 import { Outage, PatientStore } from "./patience.ts";
 import { Runs } from "./runs.ts";
 import type { WorkClock } from "./scripts/work-limit.ts";
@@ -42,7 +43,7 @@ const TOO_MANY_WATCHES = fail("ERR this token has the maximum number of subscrib
 /** They show and close the connections of other clients. */
 const ABOUT_OTHERS: ReadonlySet<string> = new Set(["list", "kill"]);
 
-export interface AccountParts {
+export interface AccountParts extends LargeReadParts {
   readonly gateway: NodeGateway;
   readonly clock: Pick<Clock, "after" | "now">;
   readonly workClock: WorkClock;
@@ -57,6 +58,7 @@ export interface AccountParts {
 export class Accounts {
   readonly parts: AccountParts;
   readonly #outage: Outage;
+  readonly #largeReads: LargeReads;
   readonly #gateways = new WeakMap<Principal, Gateway>();
   readonly #everybodys: Gateway;
 
@@ -64,6 +66,7 @@ export class Accounts {
     this.parts = parts;
     const { gateway, keyring, clock } = parts;
     this.#outage = new Outage(gateway, clock);
+    this.#largeReads = new LargeReads(parts);
     this.#everybodys = new GuardedGateway(gateway, keyring, EVERYBODY);
   }
 
@@ -71,7 +74,7 @@ export class Accounts {
   runsOf(caller: Caller | undefined, hasGone: () => boolean): Runs {
     const { clock, workClock, waiting } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
-    return new Runs({ store, clock, workClock, waiting });
+    return new Runs({ store, clock, workClock, waiting, largeReads: this.#largeReads, hasGone });
   }
 
   #gatewayOf(caller: Caller | undefined): Gateway {

@@ -9,13 +9,16 @@ import type {
   KvReader,
   KvRecord,
   Operation,
-  OperationResult,
+  PagedElements,
+  ReadResult,
   Refused,
   Step,
   StepResult,
+  Steps,
 } from "../../kv/index.ts";
 import type { Reply } from "./reply.ts";
 import type { ScriptTexts } from "./scripts/script-texts.ts";
+import type { Rest } from "./steps.ts";
 
 export type Bytes = ByteString | Uint8Array;
 
@@ -53,7 +56,7 @@ export type Action =
        * matters.
        */
       readonly collections?: "absent" | "shown";
-      readonly answer: (found: Found, reply: Reply, clocks: Clocks) => void;
+      readonly answer: (found: Found, reply: Reply, clocks: Clocks) => Rest;
     }
   /** Operations that only read. Between writes, the log executes them at their position. */
   | Ask
@@ -104,7 +107,7 @@ export interface Ask {
   readonly operations: readonly Operation<Bytes>[];
   /** As for a write. */
   readonly refusals?: Refusals | undefined;
-  readonly answer: (results: readonly OperationResult[], reply: Reply) => void;
+  readonly answer: (results: readonly ReadResult[], reply: Reply) => Rest;
 }
 
 /** `at` is the position of the refused operation. */
@@ -127,17 +130,19 @@ export interface Derived {
   readonly isAtLeader?: boolean;
   /** Returns the write, or the reply if there is nothing to write. */
   readonly then: (
-    results: readonly OperationResult[],
+    results: readonly ReadResult[],
     revision: number,
     readMore: ReadMore,
-  ) => Write | ((reply: Reply) => void);
+  ) => Derivation | Steps<Derivation>;
 }
+
+export type Derivation = Write | ((reply: Reply) => Rest);
 
 /**
  * Reads from the same state. Undefined if the key has another type, or if the command has read too
  * much; then its reply is an error, whatever it returns.
  */
-export type ReadMore = (operation: Operation<Bytes>) => OperationResult | undefined;
+export type ReadMore = (operation: Operation<Bytes>) => Steps<ReadResult | undefined>;
 
 /**
  * Takes elements from the first of the keys that has any. If none has, it may wait for them: first
@@ -164,9 +169,7 @@ export interface Follow {
     readonly isWriting: boolean;
     readonly operations: readonly Operation<ByteString>[];
     /** Returns the reply, or undefined if nothing was there. */
-    readonly understand: (
-      results: readonly OperationResult[],
-    ) => ((reply: Reply) => void) | undefined;
+    readonly understand: (results: readonly ReadResult[]) => ((reply: Reply) => Rest) | undefined;
     /** The error if the stream at this position or its group does not exist. */
     readonly refusal: (at: number) => string;
   };
@@ -174,7 +177,7 @@ export interface Follow {
   readonly hasMore: (
     key: ByteString,
     others: number,
-    evaluate: (operation: Operation<ByteString>) => OperationResult | undefined,
+    evaluate: (operation: Operation<ByteString>) => ReadResult | undefined,
   ) => boolean;
   /** All who wait for the same entries: a group of the stream. */
   readonly group?: ByteString | undefined;
@@ -183,7 +186,7 @@ export interface Follow {
   readonly waitMs: number | undefined;
 }
 
-export type Elements = Extract<OperationResult, { kind: "elements" }>;
+export type Elements = PagedElements;
 
 /**
  * Replaces the revision of a key whose WATCH was not executed. Since it is unknown whether the key

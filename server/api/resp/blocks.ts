@@ -23,6 +23,7 @@ import { rangeOfOne } from "./commands/derived.ts";
 import { answerAsked, answerNow } from "./found.ts";
 import { failureText } from "./refusals.ts";
 import type { Reply } from "./reply.ts";
+import { finish } from "./steps.ts";
 
 type Reading = Extract<Action, { kind: "read" }>;
 
@@ -148,5 +149,5 @@ function answerRead(
     }
   }
   if (found.length < keys.length) reply.error(TOO_MUCH_TO_READ);
-  else answer(found, reply, clocks);
+  else finish(answer(found, reply, clocks));
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RESP_LIMITS } from "./limits.ts";
 import { cursorOf } from "./scan-cursors.ts";
+import { useRespLimits } from "./testing/limits.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
 function start(): Talker {
@@ -226,11 +227,12 @@ test("a transaction that could not tell all that it deletes is not done", async 
   assert.equal(await talker.command("EXISTS", ...keys), ":6\r\n");
 });
 
-test("more values than one reply may hold are refused, and counting keys reads none", async () => {
+test("more values than one reply may hold are refused, and counting keys reads none", async (context) => {
+  useRespLimits(context, { keptBytesMax: 4 * 1024 * 1024 });
   const talker = start();
   await talker.command("SET", "a", "x".repeat(1024 * 1024));
   const many = Array.from({ length: 600 }, () => "a");
-  assert.equal(await talker.command("MGET", ...many), "-ERR the command reads too much data\r\n");
+  assert.match(await talker.command("MGET", ...many), /^-ERR the command needs more than 4 MiB/u);
   assert.equal(await talker.command("EXISTS", ...many), ":600\r\n");
   assert.match(await talker.command("MGET", "a", "a"), /^\*2\r\n\$1048576\r\n/u);
 });

@@ -9,13 +9,13 @@
  */
 import type { ByteString } from "../../kv/index.ts";
 import { Account, type Accounts } from "./accounts.ts";
-import { type Action, fail, type LongSurroundings, weightOf } from "./action.ts";
+import { type Action, fail, weightOf } from "./action.ts";
 import { type AllUnread, Unread } from "./channels/unread.ts";
 import { ChosenDatabase } from "./chosen-database.ts";
 import type { CommandTable } from "./command-table.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { Opening } from "./opening.ts";
-import { type AllOutput, Output, type Port } from "./output.ts";
+import { Output, type Port } from "./output.ts";
 import { CommandParser, type Parsed } from "./parser.ts";
 import { Reply } from "./reply.ts";
 import { isShort, isSlow, type Short, type Slow, type Way, wayOf } from "./runs.ts";
@@ -39,8 +39,6 @@ export interface ConnectionParts extends SubscriptionSources {
   /** These are shared by all connections of a port. */
   readonly opening: Opening;
   readonly allUnread: AllUnread;
-  readonly allOutput: AllOutput;
-  readonly work: LongSurroundings["work"];
   readonly valueBytesMax: () => number;
 }
 
@@ -109,9 +107,10 @@ export class Connection {
     });
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
     this.#unread = new Unread(parts.allUnread);
-    const { port, accounts, allOutput: all } = parts;
+    const { port } = parts;
+    const { clock, allOutput: all } = parts.accounts.parts;
     const retry = (): void => this.#useRoom();
-    this.#output = new Output({ port, clock: accounts.parts.clock, all, retry });
+    this.#output = new Output({ port, clock, all, retry });
     this.#account = new Account(parts.accounts, address, () => this.stop());
     const account = this.#account;
     const transaction = new TransactionState();
@@ -233,7 +232,7 @@ export class Connection {
   #yield(): void {
     this.#usedMs = 0;
     this.#isBusy = true;
-    this.#parts.work(() => {
+    this.#parts.accounts.parts.work(() => {
       this.#done(0);
       return true;
     });
@@ -266,7 +265,7 @@ export class Connection {
     const start = (): void =>
       this.#account.inTime(() => {
         this.#account.runs.start(run, this.#reply, (answered) => {
-          this.#sendReply(this.#reply.take());
+          this.#sendReplies();
           this.#done(answered);
         });
       });
@@ -277,7 +276,7 @@ export class Connection {
 
   #setReplies(mode: ReplyMode): void {
     // Earlier replies use the previous mode.
-    this.#sendReply(this.#reply.take());
+    this.#sendReplies();
     this.#replies = mode;
     this.#skipsLeft = mode === "skip" ? 2 : 0;
   }
@@ -300,7 +299,7 @@ export class Connection {
       const leave = this.#account.runs.slow(action, this.#reply, (answered) => {
         isOver = true;
         this.#leaveQueue = undefined;
-        this.#sendReply(this.#reply.take());
+        this.#sendReplies();
         this.#done(answered);
       });
       if (!isOver) this.#leaveQueue = leave;
@@ -308,7 +307,7 @@ export class Connection {
   }
 
   #startLong({ start }: Extract<Action, { kind: "long" }>): void {
-    const { work } = this.#parts;
+    const { work } = this.#parts.accounts.parts;
     this.#account.runs.long(this.#reply, start, work, (pieces) => {
       if (this.#isOver) pieces.return?.();
       else this.#sendPieces(pieces);
@@ -318,7 +317,7 @@ export class Connection {
   #sendPieces(pieces: Iterator<ByteString>): void {
     this.#pieces = pieces;
     this.#needsRoom = false;
-    this.#parts.work(() => {
+    this.#parts.accounts.parts.work(() => {
       this.#needsRoom = !this.#output.hasRoom;
       if (this.#isOver || this.#needsRoom) return true;
       const { done, value } = pieces.next();
@@ -429,6 +428,15 @@ export class Connection {
     return this.#reply.protocol === 2 && this.#session.subscriptions.size > 0;
   }
 
+  #sendReplies(): void {
+    for (const piece of this.#reply.takePieces()) {
+      if (this.#replies !== "on" || this.#isOver) break;
+      this.#account.spend(piece.length);
+      this.#output.writePiece(piece);
+    }
+    this.#sendReply(this.#reply.take());
+  }
+
   #sendReply(text: ByteString): void {
     if (this.#replies === "on") this.#send(text);
   }
@@ -441,7 +449,7 @@ export class Connection {
   /** Earlier replies are still sent. */
   #end(): void {
     if (this.#isOver) return;
-    this.#sendReply(this.#reply.take());
+    this.#sendReplies();
     this.#isOver = true;
     // Nothing that it would get now could be sent.
     this.#leaveQueue?.(false);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL } from "../../kv/index.ts";
 import { TOO_MUCH_TO_READ } from "./action.ts";
+import { useRespLimits } from "./testing/limits.ts";
 import { Talker } from "./testing/talker.ts";
 
 function talker(): Talker {
@@ -17,7 +18,8 @@ test("pipelined additions to a HyperLogLog are one revision", async () => {
   assert.equal(client.gateway.reader.revision, before + 1);
 });
 
-test("a SORT whose patterns read too much is refused, and stores nothing", async () => {
+test("a SORT whose patterns read too much is refused, and stores nothing", async (context) => {
+  useRespLimits(context, { keptBytesMax: 16_000_000 });
   const client = talker();
   await client.command("SET", "large:1", "1".repeat(1_000_000));
   await client.command("RPUSH", "ids", ...Array.from({ length: 100 }, () => "1"));

@@ -1,60 +1,89 @@
 /** Executes writes that depend on reads: SMOVE, SUNIONSTORE and similar commands. */
-import { encodeRun, type Refused, type TransactionDone } from "../../kv/index.ts";
-import { type Derived, type ReadMore, TOO_MUCH_TO_READ, type Write } from "./action.ts";
+import {
+  encodeRun,
+  ITEM_BYTES,
+  type ReadResult,
+  type Refused,
+  type Steps,
+} from "../../kv/index.ts";
+import { type Derivation, type Derived, type ReadMore, TOO_MUCH_TO_READ } from "./action.ts";
 import { answerWrite } from "./blocks.ts";
-import { bytesRead, evaluate } from "./found.ts";
+import { evaluate, pausable } from "./found.ts";
+import type { LargeReads } from "./large-reads.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
-import type { Reply } from "./reply.ts";
+import { Reply } from "./reply.ts";
+import type { WorkClock } from "./scripts/work-limit.ts";
+import { type Rest, stepsOf } from "./steps.ts";
 
 /** How often a write is derived again because something that it depends on has changed. */
 const TIMES_MAX = 100;
 const CONTENDED = "TRYAGAIN other clients kept changing the same keys; nothing was done";
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
-type Answer = (reply: Reply) => void;
+type Answer = (reply: Reply) => Rest;
 
-/** What a read counts besides its result, so that many small ones have a limit, too. */
-const BYTES_PER_READ = 128;
+export interface DerivingParts {
+  readonly store: Store;
+  readonly workClock: WorkClock;
+  readonly largeReads: LargeReads;
+  readonly hasGone: () => boolean;
+}
 
-/** Executes the reads of the action with `ask`, and returns its write or its reply. */
-export function nextOf(
+type Asked = readonly ReadResult[] | Refused;
+export type Asking = (operations: Derived["reads"]) => Asked | Steps<Asked>;
+
+/**
+ * Executes the reads of the action with `ask`, and returns its write or its reply. Its further
+ * reads may have `bytesMax` together.
+ */
+export function* nextOf(
   action: Derived,
-  ask: (operations: Derived["reads"]) => TransactionDone | Refused,
+  ask: Asking,
   revision: number,
-): Write | Answer | "too-much" {
-  const found = ask(action.reads);
-  if (found.kind === "refused") return (reply) => reply.error(failureText(found));
-  if (found.results === "omitted") return "too-much";
-  let room: number = RESP_LIMITS.readBytesMax;
-  const readMore: ReadMore = (operation) => {
+  bytesMax: number,
+): Steps<Derivation | "too-much"> {
+  const found = yield* stepsOf(ask(action.reads));
+  if ("kind" in found) return errorOf(failureText(found));
+  let room = bytesMax;
+  function* readMore(operation: Derived["reads"][number]): ReturnType<ReadMore> {
     if (room < 0) return undefined;
-    const more = ask([operation]);
-    room -= BYTES_PER_READ + bytesRead(more);
-    if (more.kind === "refused" && more.reason === "wrong-type") return undefined;
-    const [result] = more.kind === "refused" || more.results === "omitted" ? [] : more.results;
+    const more = yield* stepsOf(ask([operation]));
+    const [result] = "kind" in more ? [] : more;
+    const bytes = bytesOf(result);
+    room -= bytes;
+    yield bytes;
+    if ("kind" in more && more.reason === "wrong-type") return undefined;
     if (result === undefined || (result.kind === "elements" && result.isMore)) room = -1;
     return result;
-  };
-  const next = action.then(found.results, revision, readMore);
+  }
+  const next = yield* stepsOf(action.then(found, revision, readMore));
   return room < 0 ? "too-much" : next;
 }
 
+/** Without further pages. */
+function bytesOf(result: ReadResult | undefined): number {
+  let bytes = ITEM_BYTES;
+  if (result?.kind === "record" && typeof result.record === "object") {
+    bytes += result.record.value.length;
+  }
+  for (const item of result?.kind === "elements" ? result.items : []) {
+    bytes += (item?.name.length ?? 0) + (item?.value.length ?? 0);
+  }
+  return bytes;
+}
+
 export function derive(
-  store: Store,
+  parts: DerivingParts,
   action: Derived,
   done: (answer: Answer) => void,
   timesLeft = TIMES_MAX,
 ): void {
-  const fail = (text: string): void => done((reply) => reply.error(text));
-  store.read(READ, (outcome) => {
-    if (outcome.kind === "refused") return fail(refusalText(outcome.reason));
-    const { reader } = store;
-    const next = nextOf(action, (operations) => evaluate(reader, operations), reader.revision);
-    if (next === "too-much") return fail(TOO_MUCH_TO_READ);
+  const fail = (text: string): void => done(errorOf(text));
+  read(parts, action, (next) => {
     if (typeof next === "function") return done(next);
-    store.submit(encodeRun([next.step], {}), true, (written) => {
+    parts.store.submit(encodeRun([next.step], {}), true, (written) => {
       if (written.kind === "unknown") return fail(UNKNOWN);
       if (written.kind === "not-applied") return fail(refusalText(written.reason));
       const [result] = written.result.kind === "run" ? written.result.results : [];
@@ -62,7 +91,29 @@ export function derive(
       const isStale = result.kind === "transaction" && !result.succeeded;
       if (!isStale) return done((reply) => answerWrite(next, result, reply));
       if (timesLeft === 0) return fail(CONTENDED);
-      derive(store, action, done, timesLeft - 1);
+      derive(parts, action, done, timesLeft - 1);
     });
   });
+}
+
+function read(parts: DerivingParts, action: Derived, done: (next: Derivation) => void): void {
+  const { store, workClock, largeReads, hasGone } = parts;
+  store.read(READ, (outcome) => {
+    if (outcome.kind === "refused") return done(errorOf(refusalText(outcome.reason)));
+    const reader = pausable(store.reader);
+    let next: Derivation;
+    function* steps(): Steps {
+      const ask: Asking = (operations) => evaluate(reader, operations);
+      const derived = yield* nextOf(action, ask, reader.revision, RESP_LIMITS.keptBytesMax);
+      next = derived === "too-much" ? errorOf(TOO_MUCH_TO_READ) : derived;
+    }
+    const end = (error?: string): void => done(error === undefined ? next : errorOf(error));
+    const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
+    if (largeReads.begin({ reader, steps: steps(), reply: new Reply(), hasGone }, untilMs, end))
+      end();
+  });
+}
+
+function errorOf(text: string): Answer {
+  return (reply) => reply.error(text);
 }

@@ -1,18 +1,23 @@
 /** Reads records and elements for the replies of commands, within a granted read. */
-import type { ByteString, KvReader, KvRecord, Refused, TransactionDone } from "../../kv/index.ts";
+import {
+  type ByteString,
+  ITEM_BYTES,
+  type KvReader,
+  type KvRecord,
+  type Operation,
+  type PausableReader,
+  type ReadResult,
+  type Refused,
+  type Steps,
+  type TransactionDone,
+} from "../../kv/index.ts";
 import { type Action, type Ask, type Found, TOO_MUCH_TO_READ, UNSEEN } from "./action.ts";
 import { rangeOfOne } from "./commands/derived.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { inRanges } from "./ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "./refusals.ts";
 import type { Reply } from "./reply.ts";
-
-/**
- * The remaining size of the values for one reply, since all of them are in memory at the same time.
- */
-export interface Room {
-  bytes: number;
-}
+import { finish } from "./steps.ts";
 
 type Reading = Extract<Action, { kind: "read" }>;
 
@@ -26,24 +31,37 @@ export function shownOf(
   return collections === "absent" ? undefined : "wrong-type";
 }
 
+export function pausable({ withCollections }: KvReader): PausableReader {
+  return withCollections.pausable(RESP_LIMITS);
+}
+
+type Keys = Pick<PausableReader, "get" | "list">;
+
 /** Returns the records, or the error if they cannot be the reply. */
-export function find(reader: KvReader, action: Reading, room: Room): Found | string {
+export function* find(reader: Keys, action: Reading): Steps<Found | string> {
   const found: (KvRecord | undefined)[] = [];
+  let bytes = 0;
   for (const key of action.keys) {
-    if (room.bytes <= 0) return TOO_MUCH_TO_READ;
-    const record =
-      action.keysOnly === true ? withoutValue(reader, key) : reader.withCollections.get(key);
-    const shown = shownOf(record, action);
+    if (bytes >= RESP_LIMITS.pageBytes) {
+      yield bytes;
+      bytes = 0;
+    }
+    const shown = findOne(reader, key, action);
     if (shown === "wrong-type") return WRONG_TYPE;
-    room.bytes -= record?.value.length ?? 0;
+    bytes += ITEM_BYTES + (shown?.value.length ?? 0);
     found.push(shown);
   }
   return found;
 }
 
-function withoutValue(reader: KvReader, key: ByteString): KvRecord | undefined {
+export function findOne(
+  reader: Keys,
+  key: ByteString,
+  action: Reading,
+): ReturnType<typeof shownOf> {
+  if (action.keysOnly !== true) return shownOf(reader.get(key), action);
   const only = { ...rangeOfOne(key), limit: 1, bytesMax: 1, keysOnly: true };
-  return reader.withCollections.list(only).items[0]?.record;
+  return reader.list(only).items[0]?.record;
 }
 
 export function isUnchanged(reader: KvReader, key: ByteString, revision: number): boolean {
@@ -55,47 +73,31 @@ export function isUnchanged(reader: KvReader, key: ByteString, revision: number)
 
 /** Executes operations that only read. */
 export function evaluate(
-  reader: KvReader,
+  reader: PausableReader,
   operations: Ask["operations"],
-): TransactionDone | Refused {
-  return reader.evaluate({ compares: [], whenMet: operations.map(inRanges), otherwise: [] });
+): Steps<readonly ReadResult[] | Refused> {
+  return reader.evaluate(allInRanges(operations));
 }
 
-/** What is read has its own limit, which this leaves room for. */
-const REPLY_BYTES_MAX = 2 * RESP_LIMITS.readBytesMax;
+function* allInRanges(operations: Ask["operations"]): Iterable<Operation> {
+  for (const operation of operations) yield inRanges(operation);
+}
 
 /** Answers a command of a transaction at once, unless the whole reply is too long already. */
 export function answerNow({ answer }: Extract<Action, { kind: "now" }>, reply: Reply): void {
-  if (reply.length > REPLY_BYTES_MAX) reply.error(TOO_MUCH_TO_READ);
+  if (reply.length > RESP_LIMITS.replyBytesMax) reply.error(TOO_MUCH_TO_READ);
   else answer(reply);
 }
 
-/** An element without a text needs room in a reply, too. */
-const ELEMENT_BYTES = 16;
-
-/** Returns about how much these operations have read. */
-export function bytesRead(result: TransactionDone | Refused): number {
-  if (result.kind === "refused" || result.results === "omitted") return 0;
-  let bytes = 0;
-  for (const one of result.results) {
-    if (one.kind === "record" && typeof one.record === "object") bytes += one.record.value.length;
-    if (one.kind !== "elements") continue;
-    for (const item of one.items) {
-      bytes += ELEMENT_BYTES + (item === undefined ? 0 : item.name.length + item.value.length);
-    }
-  }
-  return bytes;
+/** Answers with what the log or a draft has read. */
+export function answerAsked(ask: Ask, result: TransactionDone | Refused, reply: Reply): void {
+  if (result.kind === "refused") answerRefused(ask, result, reply);
+  else if (result.results === "omitted") reply.error(TOO_MUCH_TO_READ);
+  else finish(ask.answer(result.results, reply));
 }
 
-export function answerAsked(
-  { answer, refusals }: Pick<Ask, "answer" | "refusals">,
-  result: TransactionDone | Refused,
-  reply: Reply,
-): void {
-  if (result.kind === "refused") {
-    const own = refusals?.[result.reason];
-    if (own === undefined) reply.error(failureText(result));
-    else own(reply, result.at);
-  } else if (result.results === "omitted") reply.error(TOO_MUCH_TO_READ);
-  else answer(result.results, reply);
+export function answerRefused({ refusals }: Ask, refused: Refused, reply: Reply): void {
+  const own = refusals?.[refused.reason];
+  if (own === undefined) reply.error(failureText(refused));
+  else own(reply, refused.at);
 }

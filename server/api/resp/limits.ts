@@ -36,8 +36,18 @@ export const RESP_LIMITS = {
   patternBytesMax: 256 * KIB,
   /** The limit for one command, for all in one run, and for all in one transaction. */
   keysPerCommandMax: COMMAND_LIMITS.keysMax,
-  /** The size of the values that one command reads. The last one may exceed it. */
-  readBytesMax: 16 * MIB,
+  /** The size of the elements that one step of a read copies, and the steps of one slice. */
+  pageBytes: 64 * KIB,
+  sliceStepsMax: 256,
+  /** The size of the elements that one HSCAN examines. */
+  cursorPageBytes: 4 * MIB,
+  /** The size of what one read keeps besides its reply, such as the members of a union. */
+  keptBytesMax: 256 * MIB,
+  /** The same for the keys that SORT and the like look up in a script, which cannot pause. */
+  draftReadBytesMax: 16 * MIB,
+  /** How long a read may hold its state, and the size of the changes that are kept for that. */
+  heldMsMax: 60_000,
+  heldBytesMax: 256 * MIB,
   /** The size of the replies of scripts that another node has sent, which get one frame. */
   forwardedReplyBytesMax: FRAME_BYTES_MAX - KIB,
 } as const;

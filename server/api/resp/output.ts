@@ -70,6 +70,15 @@ export class Output {
     }
   }
 
+  /** The same for a part of a large reply, which is not copied. */
+  writePiece(piece: Buffer): void {
+    if (this.#isFull) {
+      this.#closeNewest();
+      this.#pieces.push(piece);
+      this.#count(piece.length);
+    } else this.write(piece.toString("latin1"));
+  }
+
   /** The client has read what the socket had. */
   drained(): void {
     this.#isFull = false;
@@ -101,7 +110,11 @@ export class Output {
   #keep(piece: ByteString): void {
     this.#newest += piece;
     this.#count(piece.length);
-    if (this.#newest.length < PIECE_BYTES) return;
+    if (this.#newest.length >= PIECE_BYTES) this.#closeNewest();
+  }
+
+  #closeNewest(): void {
+    if (this.#newest === "") return;
     this.#pieces.push(Buffer.from(this.#newest, "latin1"));
     this.#newest = "";
   }

@@ -4,9 +4,10 @@
  */
 import type { Clock, Timer } from "../../../raft/index.ts";
 import type { Reply } from "./reply.ts";
+import type { Rest } from "./steps.ts";
 import type { Waiter, Waiting } from "./waiting.ts";
 
-export type Answer = (reply: Reply) => void;
+export type Answer = (reply: Reply) => Rest;
 
 export interface PendingParts {
   readonly clock: Pick<Clock, "after">;

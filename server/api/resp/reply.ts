@@ -9,9 +9,13 @@ import { textOfDouble } from "./doubles.ts";
 
 export type Protocol = 2 | 3;
 
+const NO_PIECES: readonly Buffer[] = [];
+
 export class Reply {
   protocol: Protocol = 2;
   #text = "";
+  /** A large reply, which comes before the text. */
+  #pieces: readonly Buffer[] = NO_PIECES;
 
   get length(): number {
     return this.#text.length;
@@ -22,6 +26,17 @@ export class Reply {
     const text = this.#text;
     this.#text = "";
     return text;
+  }
+
+  /** Must be called while there is no text. */
+  addPieces(pieces: readonly Buffer[]): void {
+    this.#pieces = pieces;
+  }
+
+  takePieces(): readonly Buffer[] {
+    const pieces = this.#pieces;
+    this.#pieces = NO_PIECES;
+    return pieces;
   }
 
   ok(): void {

@@ -12,7 +12,7 @@ import {
   watchPlaces,
 } from "../../platform/places.ts";
 import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
-import { SlicedWork } from "../../platform/sliced-work.ts";
+import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { Keyring } from "../access/keyring.ts";
@@ -60,11 +60,9 @@ export class RespServer {
   readonly #server: Server;
   readonly #table: CommandTable;
   readonly #accounts: Accounts;
-  readonly #work: SlicedWork;
   readonly #notifications: Notifications;
   readonly #opening: Opening;
   readonly #allUnread = { bytes: 0 };
-  readonly #allOutput = { bytes: 0 };
   readonly #connections = new Map<
     Socket,
     { readonly connection: Connection; readonly client: ClientInfo }
@@ -86,18 +84,13 @@ export class RespServer {
     const waiting = this.#waiting;
     const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
     const watches = options.watchesMax === undefined ? undefined : watchPlaces(options);
+    const slices = new SlicedWork(clock);
+    const work = (step: Step): void => slices.add(step);
     this.#accounts = new Accounts({
-      gateway,
-      clock,
-      workClock,
-      keyring,
-      longCalls,
-      waiting,
-      watches,
+      ...{ gateway, clock, workClock, keyring, longCalls, waiting, watches, work },
+      allOutput: { bytes: 0 },
     });
-    const work = new SlicedWork(clock);
-    this.#work = work;
-    this.#notifications = new Notifications(gateway, (step) => work.add(step));
+    this.#notifications = new Notifications(gateway, work);
     this.#opening = new Opening(gateway, clock);
     this.#server = this.#createServer();
     this.#portSockets = new PortSockets(this.#server, clock, options);
@@ -237,8 +230,6 @@ export class RespServer {
       notifications: this.#notifications,
       opening: this.#opening,
       allUnread: this.#allUnread,
-      allOutput: this.#allOutput,
-      work: (step) => this.#work.add(step),
       valueBytesMax: this.#options.valueBytesMax,
     });
     this.#connections.set(socket, { connection, client });

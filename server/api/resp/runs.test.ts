@@ -32,12 +32,11 @@ test("a pipeline of slow commands that read nothing lets other work in between",
   assert.equal(talker.sent, "+PONG\r\n".repeat(8));
 });
 
-test("the reads of a transaction are refused after a fifth of a second", async () => {
+test("the reads of a transaction go on in later turns, however long they take", async () => {
   const talker = await start();
-  await talker.say(encode(["MULTI"]) + GET.repeat(100));
+  await talker.say(encode(["MULTI"]) + GET.repeat(10));
   talker.gateway.workMs = 30;
-  const reply = await talker.command("EXEC");
-  assert.match(reply, /^\*100\r\n(\$1\r\n1\r\n){1,7}(-ERR the reads of a [^\r]*\r\n){93,99}$/u);
+  assert.equal(await talker.command("EXEC"), `*10\r\n${"$1\r\n1\r\n".repeat(10)}`);
 });
 
 test("a long pattern is compared with fewer keys at a time", async () => {

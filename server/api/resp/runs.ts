@@ -6,9 +6,10 @@
  * - A run ends where reads are followed by writes or the other way round.
  * - Commands that would exceed the limits of a run are left for the next one. So are reads
  *   once the run has used its slice of time: the next run is confirmed in a later turn.
+ * - A read that needs more than that slice is the last one of its run (large-reads.ts).
  */
 import type { Clock } from "../../../raft/index.ts";
-import type { ByteString } from "../../kv/index.ts";
+import type { ByteString, PausableReader, Steps } from "../../kv/index.ts";
 import {
   type Action,
   type Derived,
@@ -19,24 +20,16 @@ import {
   type Queueable,
   type StartLong,
   type Take,
-  TOO_MUCH_TO_READ,
+  weightOf,
 } from "./action.ts";
-import { derive } from "./deriving.ts";
-import {
-  answerAsked,
-  answerNow,
-  bytesRead,
-  evaluate,
-  find,
-  isUnchanged,
-  type Room,
-} from "./found.ts";
+import { type DerivingParts, derive } from "./deriving.ts";
+import { answerRefused, evaluate, find, findOne, isUnchanged, pausable } from "./found.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { PatientStore } from "./patience.ts";
-import { refusalText } from "./refusals.ts";
+import { refusalText, WRONG_TYPE } from "./refusals.ts";
 import { Reply } from "./reply.ts";
 import { callLeader, isCalling } from "./scripts/call-leader.ts";
-import { UNIT_MS_MAX, type WorkClock, WorkLimit } from "./scripts/work-limit.ts";
+import { finish, NOTHING_KEPT, type Rest } from "./steps.ts";
 import { FollowCall } from "./streams/follow-call.ts";
 import { TakeCall, type TakeParts } from "./takes.ts";
 import { writeRun } from "./write-run.ts";
@@ -57,14 +50,13 @@ export function isShort(action: Action): action is Short {
 export type Done = (answered: number) => void;
 
 const REPLY_BYTES_MAX = 1024 * 1024;
-/** The size of the values that were read. A short reply may need a long value. */
-const RUN_READ_BYTES_MAX = 4 * REPLY_BYTES_MAX;
 /**
  * How often, and how many times, a read is repeated if a key has expired but was not removed yet.
  */
 const DUE_AGAIN_MS = 10;
 const DUE_TIMES_MAX = 10;
-const TOO_LONG = `ERR the reads of a transaction can take ${UNIT_MS_MAX} ms; send fewer in one`;
+/** A command with more keys is taken to read one that has expired, if there is any. */
+const DUE_KEYS_MAX = 2_000;
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 /** Which way an action goes. A run has only one. */
@@ -85,16 +77,14 @@ function isKnown(action: Action): boolean {
   return action.kind === "now" && action.isCurrent !== true;
 }
 
-interface RunParts extends TakeParts {
+interface RunParts extends TakeParts, DerivingParts {
   readonly store: PatientStore;
-  readonly workClock: WorkClock;
 }
 
 export class Runs {
   readonly #parts: RunParts;
   readonly #store: PatientStore;
   readonly #clock: Pick<Clock, "after">;
-  #limit: WorkLimit | undefined;
 
   constructor(parts: RunParts) {
     this.#parts = parts;
@@ -105,7 +95,7 @@ export class Runs {
   start(run: readonly Short[], reply: Reply, done: Done): void {
     if (run.some(isCalling)) callLeader(this.#store, run, reply, done);
     else if (run.some(isWriting)) writeRun(this.#store, run, reply, done);
-    else if (run.every(isKnown)) done(this.#answerAll(run, reply));
+    else if (run.every(isKnown)) this.#answerAll(run, reply, done);
     else this.#read(run, reply, done, DUE_TIMES_MAX);
   }
 
@@ -134,18 +124,20 @@ export class Runs {
    * returns false for a command that is about to have its reply.
    */
   slow(action: Slow, reply: Reply, done: Done): (isThere: boolean) => boolean {
-    const finish = (answer: (to: Reply) => void): void => {
-      answer(reply);
-      done(1);
+    const reader = pausable(this.#store.reader);
+    const end = (answer: (to: Reply) => Rest): void => {
+      const steps = answer(reply);
+      const untilMs = this.#parts.workClock.now() + RESP_LIMITS.sliceMs;
+      if (steps === undefined || this.#begin(reader, steps, reply, untilMs, () => done(1))) done(1);
     };
     if (action.kind === "derived") {
-      derive(this.#store, action, finish);
+      derive(this.#parts, action, end);
       return () => false;
     }
     const call =
       action.kind === "follow"
-        ? new FollowCall(this.#parts, action, finish)
-        : new TakeCall(this.#parts, action, finish);
+        ? new FollowCall(this.#parts, reader, action, end)
+        : new TakeCall(this.#parts, action, end);
     call.start();
     return (isThere) => call.cancel(isThere);
   }
@@ -168,7 +160,7 @@ export class Runs {
         this.#clock.after(DUE_AGAIN_MS, () => this.#read(run, reply, done, timesLeft - 1));
         return;
       }
-      done(this.#answerAll(run, reply));
+      this.#answerAll(run, reply, done);
     });
   }
 
@@ -177,6 +169,7 @@ export class Runs {
     const now = clocks.clusterTime;
     const { expiring } = reader.withCollections;
     if ((expiring.next ?? Number.POSITIVE_INFINITY) > now) return false;
+    if (weightOf(action) > DUE_KEYS_MAX) return true;
     if (action.kind === "exec") return action.actions.some((each) => this.#isDue(each));
     return keysRead(action).some((key) => {
       const { expiresAt } = reader.withCollections.get(key) ?? { expiresAt: 0 };
@@ -185,66 +178,88 @@ export class Runs {
   }
 
   /** Called within a granted read, or if nothing is read. */
-  #answerAll(run: readonly Short[], reply: Reply): number {
-    let [answered, readBytes] = [0, 0];
+  #answerAll(run: readonly Short[], reply: Reply, done: Done): void {
+    let answered = 0;
+    let reader: PausableReader | undefined;
     const { workClock } = this.#parts;
     const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
+    const end = (): void => done(answered);
     for (const action of run) {
-      const isMuch = reply.length > REPLY_BYTES_MAX || readBytes > RUN_READ_BYTES_MAX;
-      if (answered > 0 && (isMuch || workClock.now() > untilMs)) break;
-      const room: Room = { bytes: RESP_LIMITS.readBytesMax };
-      if (action.kind === "exec") this.#readTogether(action, reply, room);
-      else if (!isCalling(action)) this.#answer(action, reply, room);
+      if (answered > 0 && (reply.length > REPLY_BYTES_MAX || workClock.now() > untilMs)) break;
       answered += 1;
-      readBytes += RESP_LIMITS.readBytesMax - room.bytes;
+      if (isCalling(action) || this.#answerAtOnce(action, reply)) continue;
+      reader ??= pausable(this.#store.reader);
+      const steps =
+        action.kind === "exec"
+          ? this.#readTogether(reader, action, reply)
+          : this.#answer(reader, action, reply);
+      if (!this.#begin(reader, steps, reply, untilMs, end)) return;
     }
-    return answered;
+    end();
   }
 
-  #answer(action: Queueable, reply: Reply, room: Room): void {
+  /** Returns false if the read goes on in later turns, and calls `end` then. */
+  #begin(
+    reader: PausableReader,
+    steps: Steps,
+    reply: Reply,
+    untilMs: number,
+    end: () => void,
+  ): boolean {
+    const { largeReads, hasGone } = this.#parts;
+    return largeReads.begin({ reader, steps, reply, hasGone }, untilMs, (error) => {
+      if (error !== undefined) reply.error(error);
+      end();
+    });
+  }
+
+  /** The most frequent commands have one key or none, and are spared the steps. */
+  #answerAtOnce(action: Queueable | Exec, reply: Reply): boolean {
+    if (action.kind === "now") action.answer(reply);
+    if (action.kind !== "read" || action.keys.length !== 1) return action.kind === "now";
     const { reader, clocks } = this.#store;
+    const shown = findOne(reader.withCollections, action.keys[0] ?? "", action);
+    if (shown === "wrong-type") reply.error(WRONG_TYPE);
+    else finish(action.answer([shown], reply, clocks));
+    return true;
+  }
+
+  *#answer(reader: PausableReader, action: Queueable, reply: Reply): Steps {
     switch (action.kind) {
       case "now":
-        answerNow(action, reply);
+        action.answer(reply);
         return;
       case "read": {
-        const found = find(reader, action, room);
+        const found = yield* find(reader, action);
         if (typeof found === "string") reply.error(found);
-        else action.answer(found, reply, clocks);
+        else yield* action.answer(found, reply, this.#store.clocks) ?? [];
         return;
       }
       case "ask": {
-        if (room.bytes <= 0) {
-          reply.error(TOO_MUCH_TO_READ);
-          return;
-        }
-        const found = evaluate(reader, action.operations);
-        room.bytes -= bytesRead(found);
-        answerAsked(action, found, reply);
+        const found = yield* evaluate(reader, action.operations);
+        if ("kind" in found) answerRefused(action, found, reply);
+        else yield* action.answer(found, reply) ?? [];
         return;
       }
       case "look":
-        action.look(reader, reply);
+        action.look({ revision: reader.revision, withCollections: reader }, reply);
         return;
       default:
         throw new Error("a write is not answered from the records");
     }
   }
 
-  #readTogether({ actions, watched }: Exec, reply: Reply, room: Room): void {
-    const { reader } = this.#store;
-    const isSame = [...watched].every(([key, revision]) => isUnchanged(reader, key, revision));
-    if (!isSame) {
-      reply.noList();
-      return;
+  *#readTogether(reader: PausableReader, { actions, watched }: Exec, reply: Reply): Steps {
+    // A key may be examined after the state was held. Then the transaction counts as executed at
+    // the time of its change, which is true of one that reads nothing.
+    for (const [key, revision] of watched) {
+      if (!isUnchanged(this.#store.reader, key, revision)) return reply.noList();
+      yield 0;
     }
     reply.list(actions.length);
-    // All reads see one state, so nothing else can be done between them.
-    this.#limit ??= new WorkLimit(this.#parts.workClock, UNIT_MS_MAX);
-    this.#limit.begin();
-    for (const action of actions) {
-      if (action.kind !== "now" && this.#limit.isOver) reply.error(TOO_LONG);
-      else this.#answer(action, reply, room);
+    for (const [at, action] of actions.entries()) {
+      if (at > 0) yield NOTHING_KEPT;
+      yield* this.#answer(reader, action, reply);
     }
   }
 }

@@ -10,11 +10,16 @@ type Drawn = Extract<ElementPick<never>, { readonly by: "random" }>;
 const TWO_32 = 2 ** 32;
 
 /** Returns ranks below `length`. */
-export function* drawRanks({ seed, count, isDistinct }: Drawn, length: number): Iterable<number> {
+export function drawRanks(pick: Drawn, length: number): Iterable<number> {
+  return drawAll({ ...pick, count: Math.min(pick.count, COMMAND_LIMITS.drawnMax) }, length);
+}
+
+/** The same without the limit of a command. */
+export function* drawAll(pick: Drawn, length: number): Iterable<number> {
+  const { seed, count: wanted, isDistinct } = pick;
   if (length === 0) return;
   const next = numbersFrom(seed);
   const below = (end: number): number => Math.floor((next() / TWO_32) * end);
-  const wanted = Math.min(count, COMMAND_LIMITS.drawnMax);
   if (!isDistinct) {
     for (let left = wanted; left > 0; left -= 1) yield below(length);
     return;
@@ -30,7 +35,7 @@ export function* drawRanks({ seed, count, isDistinct }: Drawn, length: number): 
 }
 
 /** Whole numbers below 2^32 (the generator mulberry32). */
-function numbersFrom(seed: number): () => number {
+export function numbersFrom(seed: number): () => number {
   let state = seed | 0;
   return () => {
     state = (state + 0x6d2b79f5) | 0;

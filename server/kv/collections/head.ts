@@ -55,9 +55,11 @@ export function isOtherThan(
   key: ByteRange,
   head: Head | undefined,
 ): boolean {
-  if (head === undefined) return records.find(key) !== undefined;
-  const { kind } = head;
-  return wanted === "members" ? kind !== "set" && kind !== "sorted-set" : kind !== wanted;
+  return head === undefined ? records.find(key) !== undefined : !isOfKind(wanted, head);
+}
+
+export function isOfKind(wanted: CollectionKind | "members", { kind }: Head): boolean {
+  return wanted === "members" ? kind === "set" || kind === "sorted-set" : kind === wanted;
 }
 
 /** The positions are part of the format. */

@@ -1,4 +1,5 @@
 /** Shows protocols that know collections all keys. */
+import { PausableReader } from "../reading/pausable-reader.ts";
 import { passingRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
 import type { Expiring } from "../store/deadlines.ts";
 import { countKeys, countPage, listPage } from "../store/list-page.ts";
@@ -52,6 +53,7 @@ export function keyReader(present: () => Present): KeyReader {
     pin: () => pinned(present()),
     changesAfter: (revision, visit, database = 0) =>
       visitAllChanges(present(), revision, visit, database),
+    pausable: (limits) => new PausableReader(present, limits),
     isUnchanged: (start, end, revision) => {
       const { records, collections } = present();
       if (revision < records.compactedRevision) return false;

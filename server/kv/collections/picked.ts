@@ -158,7 +158,11 @@ function finderOf(
 }
 
 /** Returns how many elements are picked; for names, how many of them exist. */
-export function countPicked(elements: Elements, head: Head, pick: ElementPick<ByteRange>): number {
+export function countPicked(
+  elements: Pick<Elements, "count" | "find">,
+  head: Head,
+  pick: ElementPick<ByteRange>,
+): number {
   switch (pick.by) {
     case "name":
       return pick.names.filter((name) => elements.find(keyByName(head.id, name)) !== undefined)
@@ -201,7 +205,12 @@ export function itemAt(
 }
 
 /** Returns the rank of an element, which must exist. */
-export function rankOf(elements: Elements, head: Head, key: ByteRange, reverse: boolean): number {
+export function rankOf(
+  elements: Pick<Elements, "count">,
+  head: Head,
+  key: ByteRange,
+  reverse: boolean,
+): number {
   const { start } = rangeOfCollection(head.id, orderOf(head));
   const before = elements.count({ start, end: key });
   return reverse ? head.length - 1 - before : before;
@@ -238,7 +247,7 @@ function orNothing(span: Span): Span {
   return isEmpty ? { ...span, count: 0 } : span;
 }
 
-function spanOf(
+export function spanOf(
   head: Head,
   pick: Exclude<ElementPick<ByteRange>, { readonly by: "name" | "random" }>,
 ): Span {

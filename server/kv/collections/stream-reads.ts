@@ -1,9 +1,8 @@
 /** Reads what a stream has besides its entries. Answers have the records as they are. */
-import { unreachable } from "../../../raft/index.ts";
 import type { ElementsResult } from "../answers/result.ts";
 import type { ReadStreamOperation, StreamPart } from "../command/stream-operation.ts";
 import { type ByteRange, textOf, wholeOf } from "../store/byte-range.ts";
-import type { RecordStore } from "../store/record-store.ts";
+import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
 import type { Budget } from "../transaction/budget.ts";
 import type { KeyStores } from "./collections.ts";
 import type { Element } from "./element.ts";
@@ -29,7 +28,8 @@ import {
 } from "./stream-records.ts";
 import { examinedMax } from "./stream-sizes.ts";
 
-type Pending = Extract<StreamPart<ByteRange>, { readonly part: "pending" }>;
+type PartOf<Part> = Extract<StreamPart<ByteRange>, { readonly part: Part }>;
+type Found = Pick<RecordStore, "find">;
 type Elements = Pick<RecordStore, "find" | "scan">;
 
 const ITEM_ANSWER_BYTES = 64;
@@ -62,66 +62,92 @@ function visitPart(
   part: StreamPart<ByteRange>,
   visit: Visit,
 ): boolean {
-  const { id, stream } = head;
-  switch (part.part) {
-    case "state": {
-      const value = Buffer.alloc(STREAM_STATE_BYTES);
-      if (stream !== undefined) writeStreamState(value, 0, stream);
-      visit(itemOf("", wholeOf(value)));
-      return false;
-    }
-    case "groups":
-      elements.scan(rangeOfCollection(id, "group"), ({ key, valueBytes }) =>
-        visit(itemOf(textOf(nameInKey(key)), valueBytes)),
-      );
-      return false;
-    case "group": {
-      const record = elements.find(groupKey(id, part.group));
-      if (record !== undefined) visit(itemOf(textOf(part.group), record.valueBytes));
-      return false;
-    }
-    case "consumers":
-      elements.scan(consumersOf(id, groupOf(elements, id, part.group)), ({ key, valueBytes }) =>
-        visit(itemOf(textOf(consumerInKey(key)), valueBytes)),
-      );
-      return false;
-    case "pending":
-      return visitPending(elements, id, part, visit);
-    default:
-      return unreachable(part);
+  if (part.part === "state" || part.part === "group") {
+    for (const item of singleOfPart(elements, head, part)) visit(item);
+    return false;
   }
-}
-
-/** Visits deliveries. The name of the consumer follows the record. */
-function visitPending(elements: Elements, id: CollectionId, part: Pending, visit: Visit): boolean {
-  const { first, last, reverse, until } = part;
-  const group = groupOf(elements, id, part.group);
-  const owner = part.consumer && elements.find(consumerKey(id, group, part.consumer));
-  if (part.consumer !== undefined && owner === undefined) return false;
-  const number = owner && consumerIn(owner.valueBytes).number;
-  const keyOf = (entry: string): ByteRange =>
-    number === undefined ? deliveryKey(id, group, entry) : ownedKey(id, group, number, entry);
-  let [left, examined] = [part.limit, 0];
-  if (left === 0 || first > last) return false;
-  const most = examinedMax(part);
-  const range = { start: keyOf(first), end: keyBehind(keyOf(last)), reverse };
-  elements.scan(range, ({ key, valueBytes }) => {
-    const entry = entryInKey(key);
-    const value =
-      number === undefined ? valueBytes : elements.find(deliveryKey(id, group, entry))?.valueBytes;
+  const scan = scanOfPart(elements, head.id, part);
+  if (scan === undefined) return false;
+  let [left, examined] = [scan.limit, 0];
+  const most = part.part === "pending" ? examinedMax(part) : Number.POSITIVE_INFINITY;
+  elements.scan(scan.range, (record) => {
     examined += 1;
-    if (value === undefined) return true;
-    const { consumer, time } = deliveryIn(value);
-    if (time > until) return examined < most;
+    const item = scan.itemOf(record);
+    if (item === undefined) return examined < most;
     left -= 1;
-    const text = textOf(value);
-    const name = nameOfConsumer(elements, id, group, consumer);
-    return visit({ name: entry, value: text + name, score: 0 }) && left > 0 && examined < most;
+    return visit(item) && left > 0 && examined < most;
   });
   return left > 0 && examined === most;
 }
 
-function groupOf(elements: Elements, id: CollectionId, name: ByteRange): number {
+export function singleOfPart(
+  elements: Found,
+  { id, stream }: Head,
+  part: PartOf<"group" | "state">,
+): readonly Element[] {
+  if (part.part === "group") {
+    const record = elements.find(groupKey(id, part.group));
+    return record === undefined ? [] : [itemOf(textOf(part.group), record.valueBytes)];
+  }
+  const value = Buffer.alloc(STREAM_STATE_BYTES);
+  if (stream !== undefined) writeStreamState(value, 0, stream);
+  return [itemOf("", wholeOf(value))];
+}
+
+interface PartScan {
+  readonly range: KeyRange;
+  readonly limit: number;
+  /** Returns undefined for a record that is not wanted. */
+  readonly itemOf: (record: StoredRecord) => Element | undefined;
+}
+
+/** Returns undefined if there is nothing to scan. */
+export function scanOfPart(
+  elements: Found,
+  id: CollectionId,
+  part: PartOf<"consumers" | "groups" | "pending">,
+): PartScan | undefined {
+  if (part.part === "pending") return scanOfPending(elements, id, part);
+  const isOfGroups = part.part === "groups";
+  const nameIn = isOfGroups ? nameInKey : consumerInKey;
+  return {
+    range: isOfGroups
+      ? rangeOfCollection(id, "group")
+      : consumersOf(id, groupOf(elements, id, part.group)),
+    limit: Number.POSITIVE_INFINITY,
+    itemOf: ({ key, valueBytes }) => itemOf(textOf(nameIn(key)), valueBytes),
+  };
+}
+
+/** Finds deliveries. The name of the consumer follows the record. */
+function scanOfPending(
+  elements: Found,
+  id: CollectionId,
+  part: PartOf<"pending">,
+): PartScan | undefined {
+  const { first, last, reverse, until, limit } = part;
+  const group = groupOf(elements, id, part.group);
+  const owner = part.consumer && elements.find(consumerKey(id, group, part.consumer));
+  if (part.consumer !== undefined && owner === undefined) return undefined;
+  const number = owner && consumerIn(owner.valueBytes).number;
+  const keyOf = (entry: string): ByteRange =>
+    number === undefined ? deliveryKey(id, group, entry) : ownedKey(id, group, number, entry);
+  if (limit === 0 || first > last) return undefined;
+  const range = { start: keyOf(first), end: keyBehind(keyOf(last)), reverse };
+  const deliveryOf = ({ key, valueBytes }: StoredRecord): Element | undefined => {
+    const entry = entryInKey(key);
+    const value =
+      number === undefined ? valueBytes : elements.find(deliveryKey(id, group, entry))?.valueBytes;
+    if (value === undefined) return undefined;
+    const { consumer, time } = deliveryIn(value);
+    if (time > until) return undefined;
+    const text = textOf(value);
+    return { name: entry, value: text + nameOfConsumer(elements, id, group, consumer), score: 0 };
+  };
+  return { range, limit, itemOf: deliveryOf };
+}
+
+function groupOf(elements: Found, id: CollectionId, name: ByteRange): number {
   const record = elements.find(groupKey(id, name));
   return record === undefined ? 0 : groupIn(record.valueBytes).number;
 }

@@ -121,7 +121,8 @@ export interface StreamTime {
 export type StreamPart<Text> =
   | { readonly part: "state" }
   | { readonly part: "groups" }
-  | { readonly part: "group" | "consumers"; readonly group: Text }
+  | { readonly part: "group"; readonly group: Text }
+  | { readonly part: "consumers"; readonly group: Text }
   | {
       readonly part: "pending";
       readonly group: Text;

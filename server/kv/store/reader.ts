@@ -6,6 +6,7 @@ import type { Refused, RequestFate, TransactionDone } from "../answers/result.ts
 import type { NestedTransaction } from "../command/nested-transaction.ts";
 import type { Transaction } from "../command/operation.ts";
 import type { Draft } from "../draft/draft.ts";
+import type { PausableLimits, PausableReader } from "../reading/pausable-reader.ts";
 import type { SystemReader } from "../system/system-space.ts";
 import type { Used } from "../system/usage.ts";
 import type { Expiring } from "./deadlines.ts";
@@ -133,6 +134,8 @@ export interface KeyReader
   countCollections(range: CollectionRange): number;
   /** The same for the collections that the revision has created, changed or removed. */
   countChangedCollections(range: CollectionRange): number;
+  /** For reads of keys and their elements that may take several turns. */
+  pausable(limits: PausableLimits): PausableReader;
 }
 
 /**

@@ -13,9 +13,9 @@ import { EVERYBODY } from "../../../server/api/access/keyring.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
-import { RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 import { UNKNOWN } from "../../../server/api/resp/refusals.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
+import { type RespLimits, setRespLimits } from "../../../server/api/resp/testing/limits.ts";
 import { setCommandLimits } from "../../../server/kv/testing/limits.ts";
 import { type Difference, isSameReply } from "../../real/support/redis/compare.ts";
 import { FAMILIES } from "../../real/support/redis/random-collections.ts";
@@ -41,11 +41,10 @@ export interface Compared {
 
 const REFUSAL =
   /-(?:OOM |EXECABORT .* more than|ERR [^,]*(?:too (?:much|many|large|long)|exceeds max))/u;
-const PRODUCTION_RESP_LIMITS = { ...RESP_LIMITS };
 
 interface Limits {
   readonly command: Parameters<typeof setCommandLimits>[0];
-  readonly resp: Partial<Record<keyof typeof RESP_LIMITS, number>>;
+  readonly resp: RespLimits;
 }
 
 function drawLimits(random: SeededRandom): Limits {
@@ -60,7 +59,8 @@ function drawLimits(random: SeededRandom): Limits {
       valueBytesMax: pick(random, [50, 400, 400]),
     },
     resp: {
-      readBytesMax: pick(random, [100, 2_000]),
+      pageBytes: pick(random, [1, 400, 4_000]),
+      sliceStepsMax: pick(random, [1, 3, 100]),
       forwardedReplyBytesMax: pick(random, [150, 2_000, 2_000]),
     },
   };
@@ -68,7 +68,7 @@ function drawLimits(random: SeededRandom): Limits {
 
 function setLimits(limits?: Limits): void {
   setCommandLimits(limits?.command);
-  Object.assign(RESP_LIMITS, PRODUCTION_RESP_LIMITS, limits?.resp);
+  setRespLimits(limits?.resp);
 }
 
 export async function compareAtLimits(

@@ -32,8 +32,8 @@ function clocksOf(gateway: { readonly clocks: Clocks }): Clocks {
 }
 
 export class FakeGateway implements NodeGateway {
-  readonly machine = new KvStateMachine();
-  readonly reader = this.machine.reader;
+  readonly machine: KvStateMachine;
+  readonly reader: KvStateMachine["reader"];
   /** The times at which all commands are applied. */
   clocks = { clusterTime: 1_000, wallTimeMs: 1_700_000_000_000 };
   /** The number of received commands, whether applied or not. */
@@ -65,16 +65,22 @@ export class FakeGateway implements NodeGateway {
   /** The clock only advances when a test tells it to. */
   readonly clock = new ManualClock();
   readonly channels = new Channels(this.clock);
-  readonly #calls = new ScriptHost({
-    channels: this.channels,
-    workClock: this.workClock,
-    reader: this.reader,
-    clocks: clocksOf(this),
-    log: (text) => this.logged.push(text),
-  });
+  readonly #calls: ScriptHost;
   readonly #held: (() => void)[] = [];
   readonly #listeners: (() => void)[] = [];
   #index = 0;
+
+  constructor(machine = new KvStateMachine()) {
+    this.machine = machine;
+    this.reader = machine.reader;
+    this.#calls = new ScriptHost({
+      channels: this.channels,
+      workClock: this.workClock,
+      reader: this.reader,
+      clocks: clocksOf(this),
+      log: (text) => this.logged.push(text),
+    });
+  }
 
   submit(command: Uint8Array, forward: boolean, done: (outcome: WriteOutcome) => void): void {
     this.submitted += 1;

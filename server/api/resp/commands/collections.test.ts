@@ -1,8 +1,10 @@
 /** Collections within transactions and scripts, and more elements than one command can remove. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
 import { CommandTable } from "../command-table.ts";
+import { useRespLimits } from "../testing/limits.ts";
 import { Talker } from "../testing/talker.ts";
 
 function newTalker(): Talker {
@@ -28,29 +30,30 @@ test("in a transaction, writes that depend on reads see the commands before them
   assert.equal(popped, "*2\r\n*2\r\n$6\r\nsecond\r\n*1\r\n$1\r\n1\r\n*-1\r\n");
 });
 
-test("a transaction that only reads collections has a reply of limited length", async () => {
+const TOO_LONG = /^-ERR the reply has more than 2 MiB; [^\r]*\r\n$/u;
+
+test("a transaction that only reads collections has a reply of limited length", async (context) => {
+  useRespLimits(context, { replyBytesMax: 2 * 1024 * 1024 });
   const talker = newTalker();
   for (const field of ["a", "b", "c"]) {
-    await talker.command("HSET", "long", field, field.repeat(1_000_000));
+    await talker.command("HSET", "long", field, field.repeat(100_000));
   }
   const reads = Array.from({ length: 20 }, () => "HGETALL long");
-  const reply = await inMulti(talker, ...reads, "HLEN long");
-  assert(reply.length < 20_000_000, `${reply.length}`);
-  assert(reply.startsWith("*21\r\n*6\r\n"));
-  assert(reply.endsWith("-ERR the command reads too much data\r\n"));
+  assert.match(await inMulti(talker, ...reads, "HLEN long"), TOO_LONG);
+  assert.match(await inMulti(talker, ...reads.slice(15), "HLEN long"), /^\*6\r\n.*:3\r\n$/su);
 });
 
-test("a transaction about many clients has a reply of limited length", async () => {
-  for (const others of [[], ["SET a 1"]]) {
-    const talker = newTalker();
-    const client = { id: 1, address: "127.0.0.1:1", localAddress: "127.0.0.1:2", sinceMs: 0 };
-    const named = { ...client, name: "x".repeat(1_000), library: "", libraryVersion: "" };
-    talker.clients.push(...Array.from({ length: 1_000 }, () => named));
-    const lists = Array.from({ length: 40 }, () => "CLIENT LIST");
-    const reply = await inMulti(talker, ...others, ...lists);
-    assert(reply.length < 36_000_000, `${reply.length}`);
-    assert(reply.endsWith("-ERR the command reads too much data\r\n"));
-  }
+test("a transaction about many clients has a reply of limited length", async (context) => {
+  useRespLimits(context, { replyBytesMax: 2 * 1024 * 1024 });
+  const talker = newTalker();
+  const client = { id: 1, address: "127.0.0.1:1", localAddress: "127.0.0.1:2", sinceMs: 0 };
+  const named = { ...client, name: "x".repeat(1_000), library: "", libraryVersion: "" };
+  talker.clients.push(...Array.from({ length: 100 }, () => named));
+  const lists = Array.from({ length: 40 }, () => "CLIENT LIST");
+  assert.match(await inMulti(talker, ...lists), TOO_LONG);
+  const reply = await inMulti(talker, "SET a 1", ...lists);
+  assert(reply.length < 2_300_000, `${reply.length}`);
+  assert(reply.endsWith("-ERR the command reads too much data\r\n"));
 });
 
 test("scripts use collections, and see what they wrote", async () => {

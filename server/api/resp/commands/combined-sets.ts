@@ -1,9 +1,12 @@
 /** SINTER, SUNION, SDIFF, their forms that store the result, and SINTERCARD and ZINTERCARD. */
-import type { ByteString, OperationResult } from "../../../kv/index.ts";
+
+import type { ByteString, ReadResult, Steps } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
 import { placeIn, safeInteger } from "../numbers.ts";
+import type { Reply } from "../reply.ts";
+import { eachOf, keepSome } from "../steps.ts";
 import { store } from "./derived.ts";
-import { ALL, presentIn } from "./elements.ts";
+import { ALL, type Element } from "./elements.ts";
 
 export type Combination = "inter" | "union" | "diff";
 
@@ -13,37 +16,56 @@ function readNames(of: Of, keys: readonly ByteString[]) {
   return keys.map((key) => ({ kind: "elements", of, key, pick: ALL, shows: "names" }) as const);
 }
 
-/** Returns undefined if an answer was too long to be complete. */
-function namesIn(
-  results: readonly OperationResult[],
-): readonly ReadonlySet<ByteString>[] | undefined {
-  const all: ReadonlySet<ByteString>[] = [];
-  for (const result of results) {
-    if (result.kind !== "elements" || result.isMore) return undefined;
-    all.push(new Set(presentIn(result).map(({ name }) => name)));
-  }
-  return all;
+/** How the members of sorted sets get their scores. */
+export interface Scoring {
+  /** `at` is the position of the set. */
+  readonly weighted: (score: number, at: number) => number;
+  readonly aggregate: (one: number, other: number) => number;
 }
 
-function combine(
+const NO_SCORES: Scoring = { weighted: () => 0, aggregate: () => 0 };
+
+/** Returns undefined if a result of the log or of a draft was too long to be complete. */
+export function* combine(
   how: Combination,
-  [first = new Set(), ...others]: readonly ReadonlySet<ByteString>[],
-): readonly ByteString[] {
-  if (how === "union") return [...new Set([first, ...others].flatMap((each) => [...each]))];
-  const isWanted = how === "inter";
-  return [...first].filter((name) => others.every((other) => other.has(name) === isWanted));
+  sets: readonly ReadResult[],
+  { weighted, aggregate } = NO_SCORES,
+): Steps<readonly Element[] | undefined> {
+  let scores = new Map<ByteString, number>();
+  for (const [at, set] of sets.entries()) {
+    if (set.kind !== "elements" || set.isMore) return undefined;
+    const isAdded = at === 0 || how === "union";
+    if (!isAdded && scores.size === 0) continue;
+    const earlier = scores;
+    if (how === "inter") scores = new Map();
+    yield* keepSome(set, ({ name, score }) => {
+      const [before, own] = [earlier.get(name), weighted(score, at)];
+      if (how === "diff" && at > 0) scores.delete(name);
+      else if (before !== undefined) scores.set(name, aggregate(before, own));
+      else if (isAdded) scores.set(name, own);
+      return isAdded && before === undefined;
+    });
+  }
+  const elements: Element[] = [];
+  yield* eachOf(scores, ([name, score]) => {
+    elements.push({ name, value: "", score });
+    return 0;
+  });
+  return elements;
 }
 
 export function combineSets(how: Combination, keys: readonly ByteString[]): Action {
   return {
     kind: "ask",
     operations: readNames("set", keys),
-    answer: (results, reply) => {
-      const sets = namesIn(results);
-      if (sets === undefined) return reply.error(TOO_MUCH_TO_READ);
-      const names = combine(how, sets);
-      reply.set(names.length);
-      for (const name of names) reply.bulk(name);
+    *answer(results, reply): Steps {
+      const members = yield* combine(how, results);
+      if (members === undefined) return tooMuch(reply);
+      reply.set(members.length);
+      yield* eachOf(members, ({ name }) => {
+        reply.bulk(name);
+        return name.length;
+      });
     },
   };
 }
@@ -52,13 +74,15 @@ export function storeSets(how: Combination, to: ByteString, keys: readonly ByteS
   return {
     kind: "derived",
     reads: readNames("set", keys),
-    then: (results, revision) => {
-      const sets = namesIn(results);
-      if (sets === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
-      const elements = combine(how, sets).map((name) => ({ name, value: "", score: 0 }));
-      return store({ of: "set", to, elements, keys, revision });
+    *then(results, revision) {
+      const elements = yield* combine(how, results);
+      return elements === undefined ? tooMuch : store({ of: "set", to, elements, keys, revision });
     },
   };
+}
+
+export function tooMuch(reply: Reply): void {
+  reply.error(TOO_MUCH_TO_READ);
 }
 
 /** Redis has other errors for each of the two commands. */
@@ -95,10 +119,10 @@ export function countShared(of: Of, [count, ...words]: readonly ByteString[]): A
   return {
     kind: "ask",
     operations: readNames(of, words.slice(0, keyCount)),
-    answer: (results, reply) => {
-      const sets = namesIn(results);
-      if (sets === undefined) return reply.error(TOO_MUCH_TO_READ);
-      const { length } = combine("inter", sets);
+    *answer(results, reply): Steps {
+      const shared = yield* combine("inter", results);
+      if (shared === undefined) return tooMuch(reply);
+      const { length } = shared;
       reply.integer(limit === 0 ? length : Math.min(limit, length));
     },
   };

@@ -1,16 +1,17 @@
 /** ZUNION, ZINTER, ZDIFF, and their forms that store the result. */
-import type { ByteString, OperationResult } from "../../../kv/index.ts";
-import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
+
+import type { ByteString, ReadResult, Steps } from "../../../kv/index.ts";
+import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { double } from "../doubles.ts";
 import { safeInteger } from "../numbers.ts";
-import { type Combination, countShared } from "./combined-sets.ts";
+import { eachOf, sorted } from "../steps.ts";
+import { type Combination, combine, countShared, tooMuch } from "./combined-sets.ts";
 import type { Commands } from "./command.ts";
 import { store } from "./derived.ts";
-import { ALL, type Element, presentIn } from "./elements.ts";
-import { answerElements } from "./sorted-sets.ts";
+import { ALL, type Element } from "./elements.ts";
+import { answerElement, beginElements } from "./sorted-sets.ts";
 
 const of = "sorted-set";
-type Scores = ReadonlyMap<ByteString, number>;
 type Aggregate = (one: number, other: number) => number;
 
 /** The sum of opposite infinities is 0 here. */
@@ -72,61 +73,42 @@ function readAll({ keys }: Sources) {
   );
 }
 
-/** Returns undefined if an answer was too long to be complete. */
 function combined(
   how: Combination,
   { weights, aggregate }: Sources,
-  results: readonly OperationResult[],
-): readonly Element[] | undefined {
-  const sets: Scores[] = [];
-  for (const [at, weight] of weights.entries()) {
-    const [result, described] = results.slice(2 * at);
-    if (result?.kind !== "elements" || result.isMore) return undefined;
-    const record = described?.kind === "described" ? described.record : undefined;
+  results: readonly ReadResult[],
+): ReturnType<typeof combine> {
+  const weighted = (score: number, at: number): number => {
+    const described = results[2 * at + 1];
     // Members of a set without scores have the score 1.
-    const isPlain = record?.collection?.kind === "set";
+    const isPlain = described?.kind === "described" && described.record?.collection?.kind === "set";
     // An infinite weight of 0 counts as 0, too.
-    const weighted = (score: number): number => score * weight || 0;
-    sets.push(
-      new Map(presentIn(result).map(({ name, score }) => [name, weighted(isPlain ? 1 : score)])),
-    );
-  }
-  const [first = new Map<ByteString, number>(), ...others] = sets;
-  const scores = new Map(first);
-  for (const other of others) {
-    if (how === "union") {
-      for (const [name, score] of other) {
-        const before = scores.get(name);
-        scores.set(name, before === undefined ? score : aggregate(before, score));
-      }
-      continue;
-    }
-    for (const [name, before] of scores) {
-      const score = other.get(name);
-      if ((score === undefined) === (how === "inter")) scores.delete(name);
-      else if (score !== undefined) scores.set(name, aggregate(before, score));
-    }
-  }
-  return sorted([...scores].map(([name, score]) => ({ name, value: "", score })));
+    return (isPlain ? 1 : score) * (weights[at] ?? 1) || 0;
+  };
+  const sets = results.filter((_result, at) => at % 2 === 0);
+  return combine(how, sets, { weighted, aggregate });
 }
 
-function sorted(elements: readonly Element[]): readonly Element[] {
-  return [...elements].sort((one, other) =>
-    one.score === other.score ? (one.name < other.name ? -1 : 1) : one.score < other.score ? -1 : 1,
-  );
+function byScore(one: Element, other: Element): number {
+  const isFirst = one.score === other.score ? one.name < other.name : one.score < other.score;
+  return isFirst ? -1 : 1;
 }
 
-function combine(how: Combination, command: string) {
+function readCombined(how: Combination, command: string) {
   return (words: readonly ByteString[]): Action => {
     const sources = sourcesOf(how, false, command, words);
     if (!("weights" in sources)) return sources;
     return {
       kind: "ask",
       operations: readAll(sources),
-      answer: (results, reply) => {
-        const elements = combined(how, sources, results);
-        if (elements === undefined) reply.error(TOO_MUCH_TO_READ);
-        else answerElements(elements, sources.withScores, reply);
+      *answer(results, reply): Steps {
+        const elements = yield* combined(how, sources, results);
+        if (elements === undefined) return tooMuch(reply);
+        beginElements(elements.length, sources.withScores, reply);
+        yield* eachOf(yield* sorted(elements, byScore), (element) => {
+          answerElement(element, sources.withScores, reply);
+          return element.name.length;
+        });
       },
     };
   };
@@ -140,10 +122,9 @@ function storeCombined(how: Combination, command: string) {
     return {
       kind: "derived",
       reads: readAll(sources),
-      then: (results, revision) => {
-        const elements = combined(how, sources, results);
-        if (elements === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
-        return store({ of, to, elements, keys, revision });
+      *then(results, revision) {
+        const elements = yield* combined(how, sources, results);
+        return elements === undefined ? tooMuch : store({ of, to, elements, keys, revision });
       },
     };
   };
@@ -169,17 +150,17 @@ export const COMBINED_SORTED_SET_COMMANDS: Commands = {
   zunion: {
     ...reading,
     summary: "Returns the members that any of the sorted sets has.",
-    compile: combine("union", "zunion"),
+    compile: readCombined("union", "zunion"),
   },
   zinter: {
     ...reading,
     summary: "Returns the members that all sorted sets have.",
-    compile: combine("inter", "zinter"),
+    compile: readCombined("inter", "zinter"),
   },
   zdiff: {
     ...reading,
     summary: "Returns the members that only the first sorted set has.",
-    compile: combine("diff", "zdiff"),
+    compile: readCombined("diff", "zdiff"),
   },
   zunionstore: {
     ...storing,

@@ -2,6 +2,7 @@
  * The actions of commands for collections: each is one operation of the log, or one that only
  * reads, and its reply depends on the result alone.
  */
+
 import type {
   ByteString,
   CollectionKind,
@@ -15,6 +16,7 @@ import type {
 import { type Action, type Bytes, type Elements, TOO_MUCH_TO_READ, type Write } from "../action.ts";
 import { inParts } from "../parts.ts";
 import type { Reply } from "../reply.ts";
+import type { Rest } from "../steps.ts";
 
 export type Element = ElementOf<ByteString>;
 export type Changed = Extract<OperationResult, { kind: "changed" }>;
@@ -39,14 +41,14 @@ interface Asked {
 /** Reads elements. A reply that would lack some of them is an error. */
 export function ask(
   { of, key, pick, shows = "all" }: Asked,
-  answer: (found: Elements, reply: Reply) => void,
+  answer: (found: Elements, reply: Reply) => Rest,
 ): Action {
   return {
     kind: "ask",
     operations: [{ kind: "elements", of, key, pick, shows }],
     answer: ([found], reply) => {
-      if (found?.kind === "elements" && !found.isMore) answer(found, reply);
-      else reply.error(TOO_MUCH_TO_READ);
+      if (found?.kind === "elements" && !found.isMore) return answer(found, reply);
+      return reply.error(TOO_MUCH_TO_READ);
     },
   };
 }
@@ -127,7 +129,7 @@ export function answerCount({ count }: Elements, reply: Reply): void {
   reply.integer(count);
 }
 
-/** What exists of the picked elements. */
+/** What exists of the picked elements, in a result without further pages. */
 export function presentIn({ items }: Elements): readonly Element[] {
   return items.filter((item) => item !== undefined);
 }

@@ -1,9 +1,11 @@
 /** HSET, HGET and similar commands: fields with values under one key. */
+
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER } from "../action.ts";
 import { double, isDecimal } from "../doubles.ts";
 import { integer } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
+import { eachElement, eachItem, type Rest, sizeOf } from "../steps.ts";
 import type { Commands } from "./command.ts";
 import {
   ALL,
@@ -13,7 +15,6 @@ import {
   type Changed,
   change,
   named,
-  presentIn,
   setAll,
   takeOrAdd,
 } from "./elements.ts";
@@ -48,7 +49,7 @@ function field(answer: (value: ByteString | undefined, reply: Reply) => void) {
     ask({ of, key, pick: named([name]) }, ({ items: [item] }, reply) => answer(item?.value, reply));
 }
 
-function fields(shows: "all" | "names", answer: (found: Elements, reply: Reply) => void) {
+function fields(shows: "all" | "names", answer: (found: Elements, reply: Reply) => Rest) {
   return ([key = ""]: readonly ByteString[]): Action => ask({ of, key, pick: ALL, shows }, answer);
 }
 
@@ -77,18 +78,22 @@ function addDecimal([key = "", name = "", by = ""]: readonly ByteString[]): Acti
   });
 }
 
-function answerValues(found: Elements, reply: Reply): void {
-  reply.list(found.items.length);
-  for (const item of found.items) reply.bulkOrNone(item?.value);
+function answerNames(found: Elements, reply: Reply): Rest {
+  reply.list(sizeOf(found));
+  return eachElement(found, ({ name }) => reply.bulk(name));
 }
 
-function answerPairs(found: Elements, reply: Reply): void {
-  const present = presentIn(found);
-  reply.map(present.length);
-  for (const { name, value } of present) {
+function answerValues(found: Elements, reply: Reply): Rest {
+  reply.list(sizeOf(found));
+  return eachItem(found, (item) => reply.bulkOrNone(item?.value));
+}
+
+function answerPairs(found: Elements, reply: Reply): Rest {
+  reply.map(sizeOf(found));
+  return eachElement(found, ({ name, value }) => {
     reply.bulk(name);
     reply.bulk(value);
-  }
+  });
 }
 
 const one = { group: "hash", keys: [1, 1, 1] } as const;
@@ -137,7 +142,7 @@ export const HASH_COMMANDS: Commands = {
     ...reading,
     arity: 2,
     summary: "Returns the names of all fields of a hash.",
-    compile: fields("names", (found, reply) => reply.bulks(presentIn(found).map(nameOf))),
+    compile: fields("names", answerNames),
   },
   hvals: {
     ...reading,
@@ -196,7 +201,3 @@ export const HASH_COMMANDS: Commands = {
     compile: drawElements(of, "WITHVALUES", ({ value }, reply) => reply.bulk(value)),
   },
 };
-
-function nameOf({ name }: { readonly name: ByteString }): ByteString {
-  return name;
-}

@@ -1,8 +1,10 @@
 /** LPOS: the places of an item in a list. */
-import type { ByteString } from "../../../kv/index.ts";
+
+import type { ByteString, Steps } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { placeIn } from "../numbers.ts";
-import { ask, presentIn } from "./elements.ts";
+import { eachOf, pagesIn } from "../steps.ts";
+import { ask } from "./elements.ts";
 
 interface Options {
   /** From which match on; negative from the end of the list. */
@@ -13,6 +15,7 @@ interface Options {
   most: number;
 }
 
+const PLACE_BYTES = 8;
 const RANK_ZERO = fail(
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use " +
     "negative to start from the end of the list",
@@ -41,17 +44,27 @@ export function findPlaces([key = "", item = "", ...words]: readonly ByteString[
   const { rank, count, most } = options;
   const reverse = rank < 0;
   const pick = { by: "rank", first: 0, last: most === 0 ? -1 : most - 1, reverse } as const;
-  return ask({ of: "list", key, pick }, (found, reply) => {
+  const wanted = count === 0 ? Number.POSITIVE_INFINITY : (count ?? 1);
+  return ask({ of: "list", key, pick }, function* answer(found, reply): Steps {
     const places: number[] = [];
-    for (const [at, { value }] of presentIn(found).entries()) {
-      if (value === item) places.push(reverse ? found.length - 1 - at : at);
+    let [at, matches] = [0, 0];
+    for (const page of pagesIn(found)) {
+      const before = places.length;
+      for (const one of page) {
+        if (one?.value === item && places.length < wanted) {
+          matches += 1;
+          if (matches >= Math.abs(rank)) places.push(reverse ? found.length - 1 - at : at);
+        }
+        at += 1;
+      }
+      if (places.length === wanted) break;
+      yield PLACE_BYTES * (places.length - before);
     }
-    const from = Math.abs(rank) - 1;
-    const wanted = places.slice(from, count === 0 ? undefined : from + (count ?? 1));
-    if (count !== undefined) {
-      reply.list(wanted.length);
-      for (const place of wanted) reply.integer(place);
-    } else if (wanted[0] === undefined) reply.none();
-    else reply.integer(wanted[0]);
+    if (count !== undefined) reply.list(places.length);
+    else if (places.length === 0) reply.none();
+    yield* eachOf(places, (place) => {
+      reply.integer(place);
+      return PLACE_BYTES;
+    });
   });
 }

@@ -1,19 +1,12 @@
 /** LPUSH, RPOP and similar commands: items in order, which both ends give and take quickly. */
+
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
+import { eachElement, type Rest, sizeOf } from "../steps.ts";
 import type { Commands } from "./command.ts";
-import {
-  ALL,
-  answerCount,
-  answerLength,
-  ask,
-  change,
-  type Picked,
-  presentIn,
-  takeOrAdd,
-} from "./elements.ts";
+import { ALL, answerCount, answerLength, ask, change, type Picked, takeOrAdd } from "./elements.ts";
 import { findPlaces } from "./list-places.ts";
 import { removeAllEqual } from "./remove-equal.ts";
 
@@ -64,8 +57,9 @@ function answerNoItems({ length }: Elements, reply: Reply): void {
   else reply.list(0);
 }
 
-function answerItems(found: Elements, reply: Reply): void {
-  reply.bulks(presentIn(found).map(({ value }) => value));
+function answerItems(found: Elements, reply: Reply): Rest {
+  reply.list(sizeOf(found));
+  return eachElement(found, ({ value }) => reply.bulk(value));
 }
 
 interface Ranks {

@@ -1,10 +1,11 @@
 /** HSCAN, SSCAN and ZSCAN that go on at other nodes, in collections of many replies' size. */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { COLLECTIONS_LEVEL, type CollectionKind } from "../../../kv/index.ts";
-import { setCommandLimits } from "../../../kv/testing/limits.ts";
-import { answerAsked, evaluate } from "../found.ts";
+import { evaluate } from "../found.ts";
+import { RESP_LIMITS } from "../limits.ts";
 import { Reply } from "../reply.ts";
+import { finish } from "../steps.ts";
 import { Talker } from "../testing/talker.ts";
 import { scanElements } from "./scan-elements.ts";
 
@@ -16,18 +17,22 @@ const ADDING = {
 } as const;
 
 /** Returns three nodes with the same data, each of which remembers only its own cursors. */
-async function nodesWith(context: TestContext, of: CollectionKind & keyof typeof ADDING) {
+async function nodesWith(of: CollectionKind & keyof typeof ADDING) {
   const talker = new Talker();
   talker.gateway.raiseLevel(COLLECTIONS_LEVEL);
   await talker.command(...ADDING[of]);
-  setCommandLimits({ answerBytesMax: 300 });
-  context.after(() => setCommandLimits());
+  const reader = talker.gateway.reader.withCollections.pausable({
+    ...RESP_LIMITS,
+    cursorPageBytes: 600,
+  });
   const commands = [1, 2, 3].map(() => scanElements(of, ({ name }) => [name]));
   const scan = (node: number, cursor: string) => {
     const action = commands[node]?.(["k", cursor]);
     assert(action?.kind === "ask");
     const reply = new Reply();
-    answerAsked(action, evaluate(talker.gateway.reader, action.operations), reply);
+    const found = finish(evaluate(reader, action.operations));
+    assert(!("kind" in found));
+    action.answer(found, reply);
     const [, , next = "", ...lines] = reply.take().split("\r\n");
     return { next, names: lines.filter((line) => line.startsWith("name")) };
   };
@@ -45,16 +50,16 @@ async function nodesWith(context: TestContext, of: CollectionKind & keyof typeof
 }
 
 for (const of of ["hash", "set", "sorted-set"] as const) {
-  test(`a scan of a ${of} returns each element once, at whichever nodes`, async (context) => {
+  test(`a scan of a ${of} returns each element once, at whichever nodes`, async () => {
     for (const nodeOf of [(call: number) => call % 3, (call: number) => (call < 4 ? 0 : 1)]) {
-      const { scanFrom } = await nodesWith(context, of);
+      const { scanFrom } = await nodesWith(of);
       assert.deepEqual(scanFrom("0", nodeOf), NAMES);
     }
   });
 }
 
-test("a scan begins again at another node if the element of its cursor is gone", async (context) => {
-  const { talker, scan, scanFrom } = await nodesWith(context, "set");
+test("a scan begins again at another node if the element of its cursor is gone", async () => {
+  const { talker, scan, scanFrom } = await nodesWith("set");
   const { next, names } = scan(0, "0");
   const gone = names.at(-1) ?? "";
   await talker.command("SREM", "k", gone);

@@ -1,22 +1,15 @@
 /** SADD, SISMEMBER and similar commands: members without an order. */
+
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, SYNTAX_ERROR } from "../action.ts";
 import { placeIn } from "../numbers.ts";
 import { WRONG_TYPE } from "../refusals.ts";
 import type { Reply } from "../reply.ts";
+import { eachElement, eachItem, type Rest, sizeOf } from "../steps.ts";
 import { combineSets, countShared, storeSets } from "./combined-sets.ts";
 import type { Commands } from "./command.ts";
 import { unchanged } from "./derived.ts";
-import {
-  ALL,
-  answerCount,
-  answerLength,
-  ask,
-  named,
-  presentIn,
-  setAll,
-  takeOrAdd,
-} from "./elements.ts";
+import { ALL, answerCount, answerLength, ask, named, setAll, takeOrAdd } from "./elements.ts";
 import { drawElements, randomSeed } from "./random-elements.ts";
 import { scanElements } from "./scan-elements.ts";
 
@@ -32,10 +25,9 @@ function add([key = "", ...names]: readonly ByteString[]): Action {
   return setAll(of, key, elements, ({ created }, reply) => reply.integer(created));
 }
 
-function answerMembers(found: Elements, reply: Reply): void {
-  const present = presentIn(found);
-  reply.set(present.length);
-  for (const { name } of present) reply.bulk(name);
+function answerMembers(found: Elements, reply: Reply): Rest {
+  reply.set(sizeOf(found));
+  return eachElement(found, ({ name }) => reply.bulk(name));
 }
 
 const OUT_OF_RANGE = fail("ERR value is out of range, must be positive");
@@ -129,9 +121,9 @@ export const SET_COMMANDS: Commands = {
     arity: -3,
     summary: "Returns which of several members a set has.",
     compile: ([key = "", ...names]) =>
-      ask({ of, key, pick: named(names), shows: "names" }, ({ items }, reply) => {
-        reply.list(items.length);
-        for (const item of items) reply.flag(item !== undefined);
+      ask({ of, key, pick: named(names), shows: "names" }, (found, reply) => {
+        reply.list(sizeOf(found));
+        return eachItem(found, (item) => reply.flag(item !== undefined));
       }),
   },
   scard: {

@@ -1,8 +1,9 @@
 /** SORT: the elements of a list, a set or a sorted set, ordered by themselves or by other keys. */
-import type { ByteString, CollectionKind } from "../../../kv/index.ts";
+
+import type { ByteString, CollectionKind, Steps } from "../../../kv/index.ts";
 import {
   type Action,
-  type Derived,
+  type Derivation,
   NOT_AN_INTEGER,
   type ReadMore,
   SYNTAX_ERROR,
@@ -12,9 +13,10 @@ import { double } from "../doubles.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { placeIn } from "../numbers.ts";
 import { WRONG_TYPE } from "../refusals.ts";
+import { eachOf, keepSome, sorted } from "../steps.ts";
 import { type Commands, refusalOfKey } from "./command.ts";
 import { deletionOf, valuesIn, writeIf } from "./derived.ts";
-import { ALL, named, type Picked, presentIn } from "./elements.ts";
+import { ALL, named, type Picked } from "./elements.ts";
 
 /** Names a key, or a field of a hash, with an element in place of the `*`: `user:*->name`. */
 interface Pattern {
@@ -82,27 +84,39 @@ function takeArgument(options: Options, name = "", word: ByteString, mayStore: b
 }
 
 /** A key of another type counts as absent. */
-function lookUp(source: Source, element: ByteString, read: ReadMore): ByteString | undefined {
+function* lookUp(
+  source: Source,
+  element: ByteString,
+  read: ReadMore,
+): Steps<ByteString | undefined> {
   if (typeof source === "string") return source === "element" ? element : undefined;
   const key = source.prefix + element + source.suffix;
   if (refusalOfKey(key) !== undefined) return undefined;
   const found =
     source.field === undefined
-      ? read({ kind: "get", key })
-      : read({ kind: "elements", of: "hash", key, pick: named([source.field]), shows: "all" });
+      ? yield* read({ kind: "get", key })
+      : yield* read({
+          kind: "elements",
+          of: "hash",
+          key,
+          pick: named([source.field]),
+          shows: "all",
+        });
   if (found === undefined) return undefined;
   return found.kind === "elements" ? found.items[0]?.value : valuesIn([found])?.[0];
 }
 
-function elementsOf(
+function* elementsOf(
   key: ByteString,
   of: CollectionKind,
   pick: Picked,
   read: ReadMore,
-): readonly ByteString[] {
-  const found = read({ kind: "elements", of, key, pick, shows: "all" });
-  if (found?.kind !== "elements") return [];
-  return presentIn(found).map(({ name, value }) => (of === "list" ? value : name));
+): Steps<ByteString[]> {
+  const found = yield* read({ kind: "elements", of, key, pick, shows: "all" });
+  const texts: ByteString[] = [];
+  if (found?.kind !== "elements") return texts;
+  yield* keepSome(found, ({ name, value }) => texts.push(of === "list" ? value : name) > 0);
+  return texts;
 }
 
 function compare<Value extends number | string>(one: Value, other: Value): number {
@@ -110,14 +124,15 @@ function compare<Value extends number | string>(one: Value, other: Value): numbe
 }
 
 /** Undefined if a weight is no number. */
-function sorted(
+function* inOrder(
   elements: readonly ByteString[],
   { by, isAlpha, isDescending }: Options,
   read: ReadMore,
-): readonly ByteString[] | undefined {
+): Steps<readonly ByteString[] | undefined> {
   const weighted: { element: ByteString; weight: number; text: ByteString }[] = [];
   for (const element of elements) {
-    const found = lookUp(by, element, read);
+    if (weighted.length > 0) yield 0;
+    const found = yield* lookUp(by, element, read);
     if (isAlpha) {
       // An absent text comes before the empty one.
       weighted.push({ element, weight: found === undefined ? 0 : 1, text: found ?? "" });
@@ -129,45 +144,48 @@ function sorted(
     weighted.push({ element, weight, text: element });
   }
   const sign = isDescending ? -1 : 1;
-  weighted.sort(
+  const ordered = yield* sorted(
+    weighted,
     (one, other) => sign * (compare(one.weight, other.weight) || compare(one.text, other.text)),
   );
-  return weighted.map(({ element }) => element);
+  return ordered.map(({ element }) => element);
 }
 
 /** Returns the elements within the LIMIT, in their order. Undefined if a weight is no number. */
-function pageOf(
+function* pageOf(
   key: ByteString,
   { kind, length }: { readonly kind: CollectionKind; readonly length: number },
   options: Options,
   read: ReadMore,
-): readonly ByteString[] | undefined {
+): Steps<readonly ByteString[] | undefined> {
   const { offset, count, isDescending } = options;
   const end = Math.min(length, offset + count);
   if (options.by !== "nothing") {
-    return sorted(elementsOf(key, kind, ALL, read), options, read)?.slice(offset, end);
+    const elements = yield* elementsOf(key, kind, ALL, read);
+    return (yield* inOrder(elements, options, read))?.slice(offset, end);
   }
   if (end <= offset) return [];
   const [first, last] = isDescending ? [length - end, length - offset - 1] : [offset, end - 1];
-  const page = elementsOf(key, kind, { ...ALL, first, last }, read);
-  return isDescending ? [...page].reverse() : page;
+  const page = yield* elementsOf(key, kind, { ...ALL, first, last }, read);
+  return isDescending ? page.reverse() : page;
 }
 
 /** Undefined if the result is too large. */
-function resultOf(
+function* resultOf(
   page: readonly ByteString[],
   gets: readonly Source[],
   read: ReadMore,
-): readonly (ByteString | undefined)[] | undefined {
+): Steps<readonly (ByteString | undefined)[] | undefined> {
   if (gets.length === 0) return page;
   const result: (ByteString | undefined)[] = [];
   let bytes = 0;
   for (const element of page) {
     for (const source of gets) {
-      const found = lookUp(source, element, read);
+      const found = yield* lookUp(source, element, read);
       bytes += PART_BYTES + (found?.length ?? 0);
-      if (bytes > RESP_LIMITS.readBytesMax) return undefined;
+      if (bytes > RESP_LIMITS.replyBytesMax) return undefined;
       result.push(found);
+      yield PART_BYTES;
     }
   }
   return result;
@@ -176,11 +194,14 @@ function resultOf(
 function finish(
   result: readonly (ByteString | undefined)[],
   key: ByteString | undefined,
-): ReturnType<Derived["then"]> {
+): Derivation {
   if (key === undefined) {
     return (reply) => {
       reply.list(result.length);
-      for (const part of result) reply.bulkOrNone(part);
+      return eachOf(result, (part) => {
+        reply.bulkOrNone(part);
+        return part?.length ?? 0;
+      });
     };
   }
   const values = result.map((part) => part ?? "");
@@ -201,7 +222,7 @@ function sort(mayStore: boolean) {
       reads: [{ kind: "describe", key }],
       prefixes: [by, ...gets].flatMap((one) => (typeof one === "string" ? [] : [one.prefix])),
       isAtLeader: to !== undefined,
-      then: ([described], _revision, read) => {
+      *then([described], _revision, read): Steps<Derivation> {
         const record = described?.kind === "described" ? described.record : undefined;
         if (record === undefined) return finish([], to);
         const { collection } = record;
@@ -212,9 +233,9 @@ function sort(mayStore: boolean) {
         ) {
           return (reply) => reply.error(WRONG_TYPE);
         }
-        const page = pageOf(key, collection, options, read);
+        const page = yield* pageOf(key, collection, options, read);
         if (page === undefined) return (reply) => reply.error(NO_NUMBER);
-        const result = resultOf(page, gets, read);
+        const result = yield* resultOf(page, gets, read);
         return result === undefined ? (reply) => reply.error(TOO_MUCH_TO_READ) : finish(result, to);
       },
     };

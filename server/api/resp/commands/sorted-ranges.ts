@@ -1,9 +1,11 @@
 /** ZRANGE and the other commands for a part of a sorted set. */
+
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, TOO_MUCH_TO_READ } from "../action.ts";
+import { collect } from "../steps.ts";
 import type { Commands } from "./command.ts";
 import { store } from "./derived.ts";
-import { answerCount, ask, presentIn, takeOrAdd } from "./elements.ts";
+import { answerCount, ask, takeOrAdd } from "./elements.ts";
 import { type Fixed, type Order, pickBetween, rangeOf, WHOLE } from "./score-ranges.ts";
 import { answerElements } from "./sorted-sets.ts";
 
@@ -15,7 +17,7 @@ function range(fixed?: Fixed) {
     if (!("pick" in options)) return options;
     const { pick, withScores } = options;
     return ask({ of, key, pick, shows: withScores ? "all" : "names" }, (found, reply) =>
-      answerElements(presentIn(found), withScores, reply),
+      answerElements(found, withScores, reply),
     );
   };
 }
@@ -27,11 +29,11 @@ function storeRange([to = "", key = "", ...words]: readonly ByteString[]): Actio
   return {
     kind: "derived",
     reads: [{ kind: "elements", of, key, pick, shows: "all" }],
-    then: ([found], revision) => {
+    *then([found], revision) {
       if (found?.kind !== "elements" || found.isMore) {
         return (reply) => reply.error(TOO_MUCH_TO_READ);
       }
-      return store({ of, to, elements: presentIn(found), keys: [key], revision });
+      return store({ of, to, elements: yield* collect(found), keys: [key], revision });
     },
   };
 }

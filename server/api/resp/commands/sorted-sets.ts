@@ -1,9 +1,11 @@
 /** ZADD, ZSCORE and similar commands: members in the order of their scores. */
+
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, SYNTAX_ERROR } from "../action.ts";
 import { double, textOfDouble } from "../doubles.ts";
 import { placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
+import { eachElement, eachItem, type Items, type Rest, sizeOf } from "../steps.ts";
 import type { Commands } from "./command.ts";
 import {
   ALL,
@@ -144,22 +146,24 @@ function pop(reverse: boolean) {
   };
 }
 
-function answerScored(found: Elements, reply: Reply): void {
-  answerElements(presentIn(found), true, reply);
+function answerScored(found: Elements, reply: Reply): Rest {
+  return answerElements(found, true, reply);
 }
 
-export function answerElements(
-  elements: readonly Element[],
-  withScores: boolean,
-  reply: Reply,
-): void {
-  if (withScores) reply.pairs(elements.length);
-  else reply.list(elements.length);
-  for (const { name, score } of elements) {
-    if (withScores) reply.pair();
-    reply.bulk(name);
-    if (withScores) reply.double(score);
-  }
+export function answerElements(found: Items, withScores: boolean, reply: Reply): Rest {
+  beginElements(sizeOf(found), withScores, reply);
+  return eachElement(found, (element) => answerElement(element, withScores, reply));
+}
+
+export function beginElements(count: number, withScores: boolean, reply: Reply): void {
+  if (withScores) reply.pairs(count);
+  else reply.list(count);
+}
+
+export function answerElement({ name, score }: Element, withScores: boolean, reply: Reply): void {
+  if (withScores) reply.pair();
+  reply.bulk(name);
+  if (withScores) reply.double(score);
 }
 
 const one = { group: "sorted-set", keys: [1, 1, 1] } as const;
@@ -200,12 +204,11 @@ export const SORTED_SET_COMMANDS: Commands = {
     arity: -3,
     summary: "Returns the scores of several members.",
     compile: ([key = "", ...names]) =>
-      ask({ of, key, pick: named(names) }, ({ items }, reply) => {
-        reply.list(items.length);
-        for (const item of items) {
-          if (item === undefined) reply.none();
-          else reply.double(item.score);
-        }
+      ask({ of, key, pick: named(names) }, (found, reply) => {
+        reply.list(sizeOf(found));
+        return eachItem(found, (item) =>
+          item === undefined ? reply.none() : reply.double(item.score),
+        );
       }),
   },
   zrank: {

@@ -1,4 +1,5 @@
 /** GET, SET and similar commands. */
+
 import {
   type AnsweredRecord,
   type ByteString,
@@ -21,6 +22,7 @@ import {
 import { integer, safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
+import { eachOf } from "../steps.ts";
 import type { Commands } from "./command.ts";
 
 const NO_CONDITION: Condition = { kind: "none" };
@@ -372,7 +374,10 @@ export const STRING_COMMANDS: Commands = {
       collections: "absent",
       answer: (found, reply) => {
         reply.list(found.length);
-        for (const record of found) reply.bulkOrNone(record?.value);
+        return eachOf(found, (record) => {
+          reply.bulkOrNone(record?.value);
+          return record?.value.length ?? 0;
+        });
       },
     }),
   },

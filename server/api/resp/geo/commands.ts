@@ -1,10 +1,12 @@
 /** Commands for positions on the earth, which are the members of a sorted set (geohash.ts). */
-import type { ByteString } from "../../../kv/index.ts";
+
+import type { ByteString, Steps } from "../../../kv/index.ts";
 import { type Action, SYNTAX_ERROR } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
-import { ask, type Element, named } from "../commands/elements.ts";
+import { ask, named } from "../commands/elements.ts";
 import { addMembers } from "../commands/sorted-sets.ts";
 import type { Reply } from "../reply.ts";
+import { collect, eachItem, sizeOf } from "../steps.ts";
 import { distanceOf, geohashOf, type Position, positionOf, scoreOf } from "./geohash.ts";
 import { search, searchAndStore, searchRadius } from "./search.ts";
 import { answerDistance, answerPosition, positionFrom, unitFrom } from "./words.ts";
@@ -24,25 +26,11 @@ function add([key = "", ...words]: readonly ByteString[]): Action {
 }
 
 /** The position of an absent member is undefined. */
-function askPositions(
-  key: ByteString,
-  names: readonly ByteString[],
-  answer: (positions: readonly (Position | undefined)[], reply: Reply) => void,
-): Action {
-  const positionIn = (item: Element | undefined) => item && positionOf(item.score);
-  return ask({ of: "sorted-set", key, pick: named(names) }, ({ items }, reply) =>
-    answer(
-      names.map((_name, at) => positionIn(items[at])),
-      reply,
-    ),
-  );
-}
-
 function eachPosition(answer: (position: Position | undefined, reply: Reply) => void) {
   return ([key = "", ...names]: readonly ByteString[]): Action =>
-    askPositions(key, names, (positions, reply) => {
-      reply.list(positions.length);
-      for (const position of positions) answer(position, reply);
+    ask({ of: "sorted-set", key, pick: named(names) }, (found, reply) => {
+      reply.list(sizeOf(found));
+      return eachItem(found, (item) => answer(item && positionOf(item.score), reply));
     });
 }
 
@@ -50,7 +38,9 @@ function distance([key = "", ...words]: readonly ByteString[]): Action {
   if (words.length > 3) return SYNTAX_ERROR;
   const unit = unitFrom(words[2] ?? "m");
   if (typeof unit !== "number") return unit;
-  return askPositions(key, words.slice(0, 2), ([from, to], reply) => {
+  const pick = named(words.slice(0, 2));
+  return ask({ of: "sorted-set", key, pick }, function* answer(found, reply): Steps {
+    const [from, to] = (yield* collect(found)).map(({ score }) => positionOf(score));
     if (from === undefined || to === undefined) reply.none();
     else answerDistance(distanceOf(from, to) / unit, reply);
   });

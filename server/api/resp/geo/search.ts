@@ -1,7 +1,9 @@
 /** GEOSEARCH, and its older forms GEORADIUS and GEORADIUSBYMEMBER. */
-import type { ByteString } from "../../../kv/index.ts";
+
+import type { ByteString, Steps } from "../../../kv/index.ts";
 import {
   type Action,
+  type Derivation,
   type Derived,
   fail,
   NOT_AN_INTEGER,
@@ -10,11 +12,12 @@ import {
 } from "../action.ts";
 import { refusalOfKey } from "../commands/command.ts";
 import { store } from "../commands/derived.ts";
-import { named, presentIn } from "../commands/elements.ts";
+import { named } from "../commands/elements.ts";
 import { EVERYTHING } from "../commands/score-ranges.ts";
 import { double } from "../doubles.ts";
 import { placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
+import { eachOf, keepSome, type Rest, sorted } from "../steps.ts";
 import {
   distanceOf,
   isWithin,
@@ -141,42 +144,47 @@ interface Found {
   readonly distance: number;
 }
 
-function find(
+function* find(
   key: ByteString,
   centre: Position,
   shape: NonNullable<Options["shape"]>,
   { count, order, flags }: Options,
   read: ReadMore,
-): readonly Found[] {
+): Steps<readonly Found[]> {
   const found: Found[] = [];
   const enough = (flags.has("ANY") ? count : undefined) ?? Number.POSITIVE_INFINITY;
   for (const [min, max] of rangesAround(shape, centre)) {
     if (found.length >= enough) break;
     const ends = { min, max, isMinOpen: false, isMaxOpen: true };
     const pick = { by: "score", ...ends, reverse: false, offset: 0, limit: EVERYTHING } as const;
-    const cell = read({ kind: "elements", of, key, pick, shows: "all" });
-    for (const { name, score } of cell?.kind === "elements" ? presentIn(cell) : []) {
+    const cell = yield* read({ kind: "elements", of, key, pick, shows: "all" });
+    yield* keepSome(cell?.kind === "elements" ? cell : { items: [] }, ({ name, score }) => {
       const position = positionOf(score);
-      if (found.length >= enough || !isWithin(shape, centre, position)) continue;
+      if (found.length >= enough || !isWithin(shape, centre, position)) return false;
       found.push({ name, score, distance: distanceOf(centre, position) / shape.unit });
-    }
+      return true;
+    });
   }
   // A COUNT without ANY means the nearest ones.
   const sign = order ?? (count === undefined || flags.has("ANY") ? 0 : 1);
-  if (sign !== 0) found.sort((one, other) => sign * (one.distance - other.distance));
-  return found.slice(0, count);
+  if (sign === 0) return found.slice(0, count);
+  return (yield* sorted(found, (one, other) => sign * (one.distance - other.distance))).slice(
+    0,
+    count,
+  );
 }
 
-function answerFound(found: readonly Found[], flags: ReadonlySet<string>, reply: Reply): void {
+function answerFound(found: readonly Found[], flags: ReadonlySet<string>, reply: Reply): Rest {
   const details = DETAILS.filter((name) => flags.has(name)).length;
   reply.list(found.length);
-  for (const { name, score, distance } of found) {
+  return eachOf(found, ({ name, score, distance }) => {
     if (details > 0) reply.list(1 + details);
     reply.bulk(name);
     if (flags.has("WITHDIST")) answerDistance(distance, reply);
     if (flags.has("WITHHASH")) reply.integer(Math.trunc(score));
     if (flags.has("WITHCOORD")) answerPosition(positionOf(score), reply);
-  }
+    return name.length;
+  });
 }
 
 /** `command` is the name for errors. */
@@ -194,13 +202,13 @@ function actionOf(key: ByteString, options: Options, command: string): Action {
     return fail("ERR the ANY argument requires COUNT argument");
   }
   const pick = named([typeof centre === "string" ? centre : ""]);
-  const then: Derived["then"] = ([result], revision, read) => {
+  const then: Derived["then"] = function* then([result], revision, read): Steps<Derivation> {
     const { items: [member] = [], length = 0 } = result?.kind === "elements" ? result : {};
     const from = typeof centre === "object" ? centre : member && positionOf(member.score);
     if (from === undefined && length > 0) {
       return (reply) => reply.error("ERR could not decode requested zset member");
     }
-    const found = from === undefined ? [] : find(key, from, shape, options, read);
+    const found = from === undefined ? [] : yield* find(key, from, shape, options, read);
     if (to === undefined) return (reply) => answerFound(found, flags, reply);
     const elements = found.map(({ name, score, distance }) => ({
       ...{ name, value: "", score: flags.has("STOREDIST") ? distance : score },

@@ -31,11 +31,13 @@ import type { Outbox } from "../channels/outbox.ts";
 import { channelNeeds } from "../channels/rights.ts";
 import { badKeyOf, type CommandTable, hasCount } from "../command-table.ts";
 import type { Command } from "../commands/command.ts";
-import { nextOf } from "../deriving.ts";
+import { type Asking, nextOf } from "../deriving.ts";
 import { answerAsked, shownOf } from "../found.ts";
+import { RESP_LIMITS } from "../limits.ts";
 import { failureText, WRONG_TYPE } from "../refusals.ts";
 import { type Protocol, Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
+import { finish } from "../steps.ts";
 import { nowOf } from "../streams/reading.ts";
 import { scriptSession } from "./script-session.ts";
 
@@ -54,6 +56,7 @@ const REPEATS_MAX = 20;
 const WORK_STEPS_MAX = 100;
 const UNKNOWN_COMMAND = "ERR Unknown Redis command called from script";
 const TOO_MUCH_WORK = "ERR this command takes too long for a script";
+const TOO_MUCH: Refused = { kind: "refused", reason: "too-large", at: 0 };
 
 export interface DispatchOptions {
   readonly protocol: Protocol;
@@ -175,7 +178,7 @@ export class Dispatcher {
       }
       found.push(shown);
     }
-    action.answer(found, reply, this.#clocks);
+    finish(action.answer(found, reply, this.#clocks));
   }
 
   #do(step: Write["step"]): StepResult {
@@ -196,11 +199,19 @@ export class Dispatcher {
 
   /** Nothing can change between the reads and the write, so this needs no conditions. */
   #derive(action: Derived, reply: Reply): void {
-    const next = nextOf(action, (operations) => this.#ask(operations), this.#draft.revision);
+    const ask: Asking = (operations) => {
+      const found = this.#ask(operations);
+      return found.kind === "refused"
+        ? found
+        : found.results === "omitted"
+          ? TOO_MUCH
+          : found.results;
+    };
+    const next = finish(nextOf(action, ask, this.#draft.revision, RESP_LIMITS.draftReadBytesMax));
     if (next === "too-much") {
       this.limitsMet += 1;
       reply.error(TOO_MUCH_TO_READ);
-    } else if (typeof next === "function") next(reply);
+    } else if (typeof next === "function") finish(next(reply));
     else this.#writeDerived(next, reply);
   }
 

@@ -1,4 +1,5 @@
 /** XINFO: what a stream, its groups and their consumers have. */
+
 import {
   type ByteString,
   consumerIn,
@@ -7,32 +8,41 @@ import {
   groupIn,
   lagOf,
   type Operation,
-  type OperationResult,
+  type ReadResult,
   rangeOf,
+  type Steps,
   type StreamPart,
   streamStateAt,
 } from "../../../kv/index.ts";
-import { type Action, fail, NOT_AN_INTEGER, unknownPart, wrongPart } from "../action.ts";
+import {
+  type Action,
+  type Derivation,
+  fail,
+  NOT_AN_INTEGER,
+  unknownPart,
+  wrongPart,
+} from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import type { Element } from "../commands/elements.ts";
 import { placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { answerEntries, answerEntry, ENTRIES_MAX, errorOf } from "./entries.ts";
-import { itemsOf, ofAll, reads } from "./groups.ts";
+import { collect, type Rest } from "../steps.ts";
+import { answerEntry, ENTRIES_MAX, errorOf } from "./entries.ts";
+import { firstOf, itemsOf, ofAll, reads } from "./groups.ts";
 import { bulkId, LAST_ID, ZERO_ID } from "./ids.ts";
 
 const ENTRIES_PER_NODE = 100;
 /** What FULL shows without a COUNT. */
 const FULL_COUNT = 10;
 
-type Pair = readonly [name: string, answer: (reply: Reply) => void];
+type Pair = readonly [name: string, answer: (reply: Reply) => Rest];
 
-function answerPairs(pairs: readonly Pair[], reply: Reply): void {
+function* answerPairs(pairs: readonly Pair[], reply: Reply): Steps {
   reply.map(pairs.length);
   for (const [name, answer] of pairs) {
     reply.bulk(name);
-    answer(reply);
+    yield* answer(reply) ?? [];
   }
 }
 
@@ -51,12 +61,15 @@ function entry(name: string, value: Element | undefined): Pair {
 function list<Item>(
   name: string,
   items: readonly Item[],
-  answer: (item: Item, reply: Reply) => void,
+  answer: (item: Item, reply: Reply) => Rest,
 ): Pair {
-  const answerAll = (reply: Reply): void => {
+  function* answerAll(reply: Reply): Steps {
     reply.list(items.length);
-    for (const item of items) answer(item, reply);
-  };
+    for (const item of items) {
+      yield* answer(item, reply) ?? [];
+      yield 0;
+    }
+  }
   return [name, answerAll];
 }
 
@@ -88,10 +101,10 @@ function stateOf(key: ByteString): Operation<ByteString> {
 type Stream = NonNullable<ReturnType<typeof streamIn>>;
 
 /** `oldest` has the first entries. Undefined if there is no such key. */
-function streamIn(state: OperationResult | undefined, oldest: OperationResult | undefined) {
-  const [item] = itemsOf(state);
+function streamIn(state: ReadResult | undefined, oldest: ReadResult | undefined) {
+  const item = firstOf(state);
   if (item === undefined || state?.kind !== "elements") return undefined;
-  const first = itemsOf(oldest)[0]?.name ?? ZERO_ID;
+  const first = firstOf(oldest)?.name ?? ZERO_ID;
   return { ...streamStateAt(rangeOf(item.value).bytes, 0), length: state.length, first };
 }
 
@@ -124,19 +137,23 @@ function aboutAll(key: ByteString, limit: number, { node }: Session): Action {
   return {
     kind: "derived",
     reads: [stateOf(key)],
-    then: ([state], _revision, read) => {
-      if (itemsOf(state).length === 0) return NO_SUCH_KEY["no-such-key"];
-      const entries = read({ ...oldest, pick: { ...oldest.pick, last: limit - 1 } });
+    *then([state], _revision, read): Steps<Derivation> {
+      if (firstOf(state) === undefined) return NO_SUCH_KEY["no-such-key"];
+      const entries = yield* read({ ...oldest, pick: { ...oldest.pick, last: limit - 1 } });
       const stream = streamIn(state, entries);
       if (stream === undefined) return NO_SUCH_KEY["no-such-key"];
-      const parts = (part: StreamPart<ByteString>) => itemsOf(read(reads(key, part)));
+      function* parts(part: StreamPart<ByteString>): Steps<readonly Element[]> {
+        return yield* collect(itemsOf(yield* read(reads(key, part))));
+      }
       const offsetMs = node.clockOffset.between(node.clocks);
-      const groups = parts({ part: "groups" }).map((group) =>
-        wholeGroup(group, { stream, parts, limit, offsetMs }),
-      );
+      const groups: (readonly Pair[])[] = [];
+      for (const group of yield* parts({ part: "groups" })) {
+        groups.push(yield* wholeGroup(group, { stream, parts, limit, offsetMs }));
+      }
+      const first = yield* collect(itemsOf(entries));
       const pairs: readonly Pair[] = [
         ...summaryOf(stream),
-        ["entries", (to) => answerEntries(itemsOf(entries), to)],
+        list("entries", first, answerEntry),
         list("groups", groups, answerPairs),
       ];
       return (reply) => answerPairs(pairs, reply);
@@ -146,21 +163,21 @@ function aboutAll(key: ByteString, limit: number, { node }: Session): Action {
 
 interface Whole {
   readonly stream: Stream;
-  readonly parts: (part: StreamPart<ByteString>) => readonly Element[];
+  readonly parts: (part: StreamPart<ByteString>) => Steps<readonly Element[]>;
   readonly limit: number;
   /** From cluster time to the wall clock. */
   readonly offsetMs: number;
 }
 
-function wholeGroup(
+function* wholeGroup(
   { name, value }: Element,
   { stream, parts, limit, offsetMs }: Whole,
-): readonly Pair[] {
+): Steps<readonly Pair[]> {
   const all = { first: ZERO_ID, last: LAST_ID, reverse: false, until: Number.MAX_SAFE_INTEGER };
-  const pending = (consumer: ByteString | undefined): Pair =>
-    list(
+  function* pending(consumer: ByteString | undefined): Steps<Pair> {
+    return list(
       "pending",
-      parts({ part: "pending", group: name, consumer, limit, ...all }),
+      yield* parts({ part: "pending", group: name, consumer, limit, ...all }),
       (one, reply) => {
         const delivery = deliveryIn(rangeOf(one.value));
         reply.list(consumer === undefined ? 4 : 3);
@@ -170,15 +187,17 @@ function wholeGroup(
         reply.integer(delivery.count);
       },
     );
-  const consumers = parts({ part: "consumers", group: name }).map((one): readonly Pair[] => {
+  }
+  const consumers: (readonly Pair[])[] = [];
+  for (const one of yield* parts({ part: "consumers", group: name })) {
     const consumer = consumerIn(rangeOf(one.value));
-    return [
+    consumers.push([
       ["name", (to) => to.bulk(one.name)],
       count("seen-time", consumer.seen + offsetMs),
       count("pel-count", consumer.pending),
-      pending(one.name),
-    ];
-  });
+      yield* pending(one.name),
+    ]);
+  }
   const group = groupIn(rangeOf(value));
   return [
     ["name", (to) => to.bulk(name)],
@@ -186,7 +205,7 @@ function wholeGroup(
     count("entries-read", group.read),
     count("lag", lagOf(stream, group)),
     count("pel-count", group.pending),
-    pending(undefined),
+    yield* pending(undefined),
     list("consumers", consumers, answerPairs),
   ];
 }
@@ -197,17 +216,14 @@ function aboutEnds(key: ByteString): Action {
     operations: [stateOf(key), endOf(key, false), endOf(key, true)],
     answer: ofAll(([found, first, last], reply) => {
       const stream = streamIn(found, first);
-      if (stream === undefined) {
-        reply.error("ERR no such key");
-        return;
-      }
+      if (stream === undefined) return reply.error("ERR no such key");
       const pairs = [
         ...summaryOf(stream),
         count("groups", stream.groups),
-        entry("first-entry", itemsOf(first)[0]),
-        entry("last-entry", itemsOf(last)[0]),
+        entry("first-entry", firstOf(first)),
+        entry("last-entry", firstOf(last)),
       ];
-      answerPairs(pairs, reply);
+      return answerPairs(pairs, reply);
     }),
   };
 }
@@ -217,10 +233,10 @@ function aboutGroups(key: ByteString): Action {
     kind: "ask",
     operations: [reads(key, { part: "groups" }), stateOf(key), endOf(key, false)],
     refusals: NO_SUCH_KEY,
-    answer: ofAll(([groups, found, oldest], reply) => {
+    answer: ofAll(function* answer([groups, found, oldest], reply): Steps {
       const stream = streamIn(found, oldest);
       if (stream === undefined) return;
-      const items = itemsOf(groups);
+      const items = yield* collect(itemsOf(groups));
       reply.list(items.length);
       for (const { name, value } of items) {
         const group = groupIn(rangeOf(value));
@@ -232,7 +248,8 @@ function aboutGroups(key: ByteString): Action {
           count("entries-read", group.read),
           count("lag", lagOf(stream, group)),
         ];
-        answerPairs(pairs, reply);
+        yield* answerPairs(pairs, reply);
+        yield 0;
       }
     }),
   };
@@ -244,8 +261,8 @@ function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): 
     kind: "ask",
     operations: [{ kind: "read-stream", key, part: { part: "consumers", group } }],
     refusals: { ...NO_SUCH_KEY, "no-such-group": errorOf(error) },
-    answer: ofAll(([found], reply) => {
-      const items = itemsOf(found);
+    answer: ofAll(function* answer([found], reply): Steps {
+      const items = yield* collect(itemsOf(found));
       reply.list(items.length);
       for (const { name, value } of items) {
         const { pending, seen } = consumerIn(rangeOf(value));
@@ -254,7 +271,8 @@ function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): 
           count("pending", pending),
           count("idle", Math.max(0, node.clocks.clusterTime - seen)),
         ];
-        answerPairs(pairs, reply);
+        yield* answerPairs(pairs, reply);
+        yield 0;
       }
     }),
   };

@@ -29,7 +29,7 @@ function answerClaimed(entries: readonly Element[], onlyIds: boolean, reply: Rep
   if (onlyIds) {
     reply.list(entries.length);
     for (const { name } of entries) bulkId(name, reply);
-  } else answerEntries(entries, reply);
+  } else answerEntries({ items: entries }, reply);
 }
 
 function claim(words: readonly ByteString[], { node }: Session): Action {

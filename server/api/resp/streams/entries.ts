@@ -1,4 +1,5 @@
 /** XADD, XRANGE and the other commands on the entries of a stream. */
+
 import {
   type ByteString,
   packFields,
@@ -23,11 +24,11 @@ import {
   ask,
   type Element,
   type Picked,
-  presentIn,
 } from "../commands/elements.ts";
 import { safeInteger } from "../numbers.ts";
 import { inParts } from "../parts.ts";
 import type { Reply } from "../reply.ts";
+import { eachElement, type Items, type Rest, sizeOf } from "../steps.ts";
 import {
   bulkId,
   type IdRange,
@@ -102,9 +103,9 @@ export function answerEntry({ name, value }: Element, reply: Reply): void {
   else reply.bulks(unpackFields(value));
 }
 
-export function answerEntries(entries: readonly Element[], reply: Reply): void {
-  reply.list(entries.length);
-  for (const entry of entries) answerEntry(entry, reply);
+export function answerEntries(entries: Items, reply: Reply): Rest {
+  reply.list(sizeOf(entries));
+  return eachElement(entries, (entry) => answerEntry(entry, reply));
 }
 
 // ---- Commands ----------------------------------------------------------------------------------
@@ -171,7 +172,7 @@ function range(reverse: boolean) {
     if (typeof limit !== "number") return limit;
     if (limit === 0) return readNothing(key);
     const pick = entriesIn(ids, limit, reverse);
-    return ask({ of, key, pick }, (found, reply) => answerEntries(presentIn(found), reply));
+    return ask({ of, key, pick }, answerEntries);
   };
 }
 

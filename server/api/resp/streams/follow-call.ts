@@ -2,11 +2,12 @@
  * Executes XREAD and XREADGROUP with BLOCK. Who finds nothing waits for changes of the streams
  * (waiting.ts), and tries again. For a group, the log decides who gets an entry.
  */
-import { encodeRun, type Operation, type OperationResult } from "../../../kv/index.ts";
-import { type Follow, TOO_MUCH_TO_READ } from "../action.ts";
+import { encodeRun, type PausableReader } from "../../../kv/index.ts";
+import type { Follow } from "../action.ts";
 import { evaluate } from "../found.ts";
 import { type Answer, PendingReply } from "../pending-reply.ts";
 import { failureText, refusalText, UNKNOWN } from "../refusals.ts";
+import { finish } from "../steps.ts";
 import type { TakeParts } from "../takes.ts";
 import type { Waiter } from "../waiting.ts";
 
@@ -16,12 +17,20 @@ const READ = { consistency: "linearizable", minRevision: 0, forward: true } as c
 /** One command until its reply. */
 export class FollowCall {
   readonly #parts: TakeParts;
+  readonly #reader: PausableReader;
   readonly #action: Follow;
   readonly #pending: PendingReply;
   readonly #waiter: Waiter;
 
-  constructor(parts: TakeParts, action: Follow, done: (answer: Answer) => void) {
+  /** The answer may read further pages from `reader`. */
+  constructor(
+    parts: TakeParts,
+    reader: PausableReader,
+    action: Follow,
+    done: (answer: Answer) => void,
+  ) {
     this.#parts = parts;
+    this.#reader = reader;
     this.#action = action;
     this.#pending = new PendingReply(parts, action, done);
     this.#waiter = {
@@ -44,15 +53,12 @@ export class FollowCall {
     return this.#pending.cancel(isThere);
   }
 
-  #hasMore(key: string, others: number): boolean {
-    return this.#action.hasMore(key, others, (operation) => this.#evaluate([operation])?.[0]);
-  }
-
   /** Must be called within a granted read, or when something was applied. */
-  #evaluate(operations: readonly Operation<string>[]): readonly OperationResult[] | undefined {
-    const found = evaluate(this.#parts.store.reader, operations);
-    if (found.kind === "refused" || found.results === "omitted") return undefined;
-    return found.results;
+  #hasMore(key: string, others: number): boolean {
+    return this.#action.hasMore(key, others, (operation) => {
+      const found = finish(evaluate(this.#reader, [operation]));
+      return "kind" in found ? undefined : found[0];
+    });
   }
 
   /** `after` is called when this attempt is over. */
@@ -64,11 +70,10 @@ export class FollowCall {
       return;
     }
     this.#read((): void => {
-      const found = evaluate(this.#parts.store.reader, attempt.operations);
-      if (found.kind === "refused") this.#pending.fail(failureText(found));
-      else if (found.results === "omitted") this.#pending.fail(TOO_MUCH_TO_READ);
+      const found = finish(evaluate(this.#reader, attempt.operations));
+      if ("kind" in found) this.#pending.fail(failureText(found));
       else {
-        const answer = attempt.understand(found.results);
+        const answer = attempt.understand(found);
         if (answer === undefined) this.#pending.wait(this.#waiter);
         else this.#pending.answer(answer);
       }

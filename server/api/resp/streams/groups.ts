@@ -1,4 +1,5 @@
 /** XGROUP, XACK and XPENDING. */
+
 import {
   type ByteString,
   consumerIn,
@@ -6,8 +7,9 @@ import {
   deliveryIn,
   groupIn,
   type Operation,
-  type OperationResult,
+  type ReadResult,
   rangeOf,
+  type Steps,
   type StreamPart,
 } from "../../../kv/index.ts";
 import {
@@ -22,10 +24,11 @@ import {
   wrongPart,
 } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
-import { answerCount, type Element, presentIn } from "../commands/elements.ts";
+import { answerCount, type Element } from "../commands/elements.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
+import { collect, eachOf, type Items } from "../steps.ts";
 import { changeStream, ENTRIES_MAX, errorOf, idsFrom, untilDone } from "./entries.ts";
 import { bulkId, endFrom, INVALID_ID, idFrom, idRangeFrom, LAST_ID, ZERO_ID } from "./ids.ts";
 
@@ -124,16 +127,19 @@ function acknowledge([key = "", own = "", ...words]: readonly ByteString[]): Act
 
 // ---- XPENDING ----------------------------------------------------------------------------------
 
-export function itemsOf(result: OperationResult | undefined): readonly Element[] {
-  return result?.kind === "elements" ? presentIn(result) : [];
+export function itemsOf(result: ReadResult | undefined): Items {
+  return result?.kind === "elements" ? result : { items: [] };
+}
+
+export function firstOf(result: ReadResult | undefined): Element | undefined {
+  return itemsOf(result).items[0];
 }
 
 /** A reply that would lack something is an error. */
 export function ofAll(answer: Ask["answer"]): Ask["answer"] {
   return (results, reply) => {
     const isMore = results.some((result) => result.kind === "elements" && result.isMore);
-    if (isMore) reply.error(TOO_MUCH_TO_READ);
-    else answer(results, reply);
+    return isMore ? reply.error(TOO_MUCH_TO_READ) : answer(results, reply);
   };
 }
 
@@ -160,17 +166,17 @@ function summarize(key: ByteString, own: ByteString): Action {
       reads(key, { part: "consumers", group: own }),
     ],
     refusals: neitherOf(key, own),
-    answer: ofAll(([found, first, last, consumers], reply) => {
-      const [state] = itemsOf(found);
+    answer: ofAll(function* answer([found, first, last, consumers], reply): Steps {
+      const state = firstOf(found);
       const count = state === undefined ? 0 : groupIn(rangeOf(state.value)).pending;
       reply.list(4);
       reply.integer(count);
-      for (const [end] of [itemsOf(first), itemsOf(last)]) {
+      for (const end of [firstOf(first), firstOf(last)]) {
         if (end === undefined) reply.none();
         else bulkId(end.name, reply);
       }
       if (count === 0) reply.noList();
-      else answerOwners(itemsOf(consumers), reply);
+      else answerOwners(yield* collect(itemsOf(consumers)), reply);
     }),
   };
 }
@@ -216,17 +222,19 @@ function listPending(
     kind: "ask",
     operations: [reads(key, part)],
     refusals: neitherOf(key, own),
-    answer: ofAll(([found], reply) => {
-      const entries = itemsOf(found);
+    answer: ofAll(function* answer([found], reply): Steps {
+      // How many have been idle for so long is only known at the end.
+      const entries = yield* collect(itemsOf(found));
       reply.list(entries.length);
-      for (const { name, value } of entries) {
+      yield* eachOf(entries, ({ name, value }) => {
         const delivery = deliveryIn(rangeOf(value));
         reply.list(4);
         bulkId(name, reply);
         reply.bulk(value.slice(DELIVERY_BYTES));
         reply.integer(Math.max(0, node.clocks.clusterTime - delivery.time));
         reply.integer(delivery.count);
-      }
+        return value.length;
+      });
     }),
   };
 }

@@ -1,10 +1,12 @@
 /** XREAD and XREADGROUP, which may wait for new entries. */
+
 import {
   type ByteString,
   groupIn,
   type Operation,
-  type OperationResult,
+  type ReadResult,
   rangeOf,
+  type Steps,
 } from "../../../kv/index.ts";
 import {
   type Action,
@@ -15,9 +17,9 @@ import {
   SYNTAX_ERROR,
 } from "../action.ts";
 import { type Commands, refusalOfKey } from "../commands/command.ts";
-import { type Element, presentIn } from "../commands/elements.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
+import { finish, type Items, type Rest, sizeOf } from "../steps.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
 import { INVALID_ID, idFrom, LAST_ID, ZERO_ID } from "./ids.ts";
 
@@ -86,26 +88,26 @@ function waitFrom(word: ByteString | undefined): number | Action {
 
 interface Served {
   readonly key: ByteString;
-  readonly entries: readonly Element[];
+  readonly entries: Items;
 }
 
 /** Undefined if no stream has anything to say. */
-function answerOf(served: readonly Served[]): ((reply: Reply) => void) | undefined {
+function answerOf(served: readonly Served[]): ((reply: Reply) => Rest) | undefined {
   if (served.length === 0) return undefined;
-  return (reply) => {
+  return function* answer(reply): Steps {
     const isMap = reply.protocol === 3;
     if (isMap) reply.map(served.length);
     else reply.list(served.length);
     for (const { key, entries } of served) {
       if (!isMap) reply.list(2);
       reply.bulk(key);
-      answerEntries(entries, reply);
+      yield* answerEntries(entries, reply) ?? [];
     }
   };
 }
 
-function itemsOf(result: OperationResult | undefined): readonly Element[] {
-  return result?.kind === "elements" ? presentIn(result) : [];
+function itemsOf(result: ReadResult | undefined): Items {
+  return result?.kind === "elements" ? result : { items: [] };
 }
 
 function entriesBehind(key: ByteString, id: ByteString, limit: number): Operation<ByteString> {
@@ -117,9 +119,8 @@ function entriesBehind(key: ByteString, id: ByteString, limit: number): Operatio
 /** Answers at once, and never waits. */
 export function nowOf({ attempt, answerNone }: Follow): Queueable {
   const { operations, isWriting, understand, refusal } = attempt();
-  const answer = (results: readonly OperationResult[], reply: Reply): void => {
+  const answer = (results: readonly ReadResult[], reply: Reply): Rest =>
     (understand(results) ?? answerNone)(reply);
-  };
   if (!isWriting) return { kind: "ask", operations, answer };
   return {
     kind: "write",
@@ -133,7 +134,7 @@ export function nowOf({ attempt, answerNone }: Follow): Queueable {
     },
     answer: (result, reply) => {
       if (result.kind === "transaction" && result.results !== "omitted") {
-        answer(result.results, reply);
+        finish(answer(result.results, reply));
       }
     },
   };
@@ -177,8 +178,9 @@ function read(words: readonly ByteString[]): Action {
         const served: Served[] = [];
         for (const [at, key] of keys.entries()) {
           const entries = itemsOf(results[at]);
-          if (!known.has(at)) ids.set(at, entries[0]?.value.slice(0, ZERO_ID.length) ?? ZERO_ID);
-          else if (entries.length > 0) served.push({ key, entries });
+          if (!known.has(at))
+            ids.set(at, entries.items[0]?.value.slice(0, ZERO_ID.length) ?? ZERO_ID);
+          else if (sizeOf(entries) > 0) served.push({ key, entries });
         }
         return answerOf(served);
       },
@@ -188,7 +190,7 @@ function read(words: readonly ByteString[]): Action {
     ...{ kind: "follow", keys, waitMs, answerNone, attempt },
     hasMore: (key, _others, evaluate) => {
       const id = ids.get(keys.indexOf(key)) ?? ZERO_ID;
-      return itemsOf(evaluate(entriesBehind(key, id, 1))).length > 0;
+      return sizeOf(itemsOf(evaluate(entriesBehind(key, id, 1)))) > 0;
     },
   });
 }
@@ -224,10 +226,10 @@ function readGroup(words: readonly ByteString[]): Action {
         : ({ does: "deliver-again", group, consumer, after, limit } as const);
     return { kind: "change-stream", key, change };
   });
-  const understand = (results: readonly OperationResult[]) => {
+  const understand = (results: readonly ReadResult[]) => {
     const served = keys.map((key, at) => ({ key, entries: itemsOf(results[at]), id: ids[at] }));
     // A consumer always learns what it has already.
-    return answerOf(served.filter(({ entries, id }) => id !== undefined || entries.length > 0));
+    return answerOf(served.filter(({ entries, id }) => id !== undefined || sizeOf(entries) > 0));
   };
   const refusal = (at: number): string =>
     `NOGROUP No such key '${keys[at]}' or consumer group '${group}' in XREADGROUP with GROUP option`;
@@ -237,11 +239,11 @@ function readGroup(words: readonly ByteString[]): Action {
     hasMore: (key, others, evaluate) => {
       const [found] = itemsOf(
         evaluate({ kind: "read-stream", key, part: { part: "group", group } }),
-      );
+      ).items;
       // Then the next attempt says that there is no group.
       if (found === undefined) return true;
       const { last } = groupIn(rangeOf(found.value));
-      return itemsOf(evaluate(entriesBehind(key, last, others + 1))).length > others;
+      return sizeOf(itemsOf(evaluate(entriesBehind(key, last, others + 1)))) > others;
     },
   });
 }

@@ -1,7 +1,9 @@
 /** Streams with clients that wait, in transactions and in scripts, and with many entries. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
+import { PausableReader } from "../../../kv/reading/pausable-reader.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Talker } from "../testing/talker.ts";
 
@@ -84,20 +86,13 @@ test("of those who wait in a group, each gets another entry", async () => {
   assert.equal(await ask(adding, "XACK s g 1-0 2-0 3-0"), ":2\r\n");
 });
 
-test("a client that finds nothing in a group does not ask for all who wait there", async () => {
+test("a client that finds nothing in a group does not ask for all who wait there", async (context) => {
   const [adding, last, ...waiting] = clients(52);
   await ask(adding, "XGROUP CREATE s g $ MKSTREAM");
   for (const one of waiting) await ask(one, "XREADGROUP GROUP g a COUNT 1 BLOCK 0 STREAMS s >");
-  const reader = adding?.gateway.reader;
-  assert(reader);
-  const evaluate = reader.evaluate.bind(reader);
-  let asked = 0;
-  const counting: typeof evaluate = (transaction) => {
-    asked += 1;
-    return evaluate(transaction);
-  };
-  Object.assign(reader, { evaluate: counting });
+  const { mock } = context.mock.method(PausableReader.prototype, "evaluate");
   await ask(last, "XREADGROUP GROUP g a COUNT 1 BLOCK 0 STREAMS s >");
+  const asked = mock.callCount();
   assert.ok(asked > 0 && asked < 20, `${asked} questions`);
   for (let at = 0; at < 3; at += 1) await ask(adding, "XADD s * f v");
   assert.equal(waiting.filter(({ sent }) => sent !== "").length, 3);

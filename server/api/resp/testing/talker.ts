@@ -29,7 +29,7 @@ export class Talker {
   /** Whether the client reads. */
   isTaking = true;
 
-  readonly allOutput = { bytes: 0 };
+  readonly allOutput: { bytes: number };
   readonly accounts: Accounts;
   readonly channels: Channels;
 
@@ -49,11 +49,13 @@ export class Talker {
     this.accounts =
       accounts ??
       new Accounts({
-        ...{ gateway, clock, keyring, longCalls, workClock: gateway.workClock },
+        ...{ gateway, clock, keyring, longCalls, work, workClock: gateway.workClock },
+        allOutput: { bytes: 0 },
         waiting: new Waiting({ gateway, clock, others: this.channels.others }),
       });
     const table = new CommandTable(() => gateway.reader.featureLevel);
     this.channels.others.onScriptFlush(() => table.scripts.clear());
+    this.allOutput = this.accounts.parts.allOutput;
     this.connection = new Connection({
       port: {
         write: (text) => {
@@ -105,8 +107,6 @@ export class Talker {
       notifications: new Notifications(gateway, work),
       opening: new Opening(gateway, clock),
       allUnread: { bytes: 0 },
-      allOutput: this.allOutput,
-      work,
       valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
     });
   }

@@ -65,7 +65,8 @@ export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
   return {
     table: new CommandTable(() => gateway.reader.featureLevel),
     accounts: new Accounts({
-      ...{ gateway, clock, keyring, longCalls },
+      ...{ gateway, clock, keyring, longCalls, work },
+      allOutput: { bytes: 0 },
       workClock: { now: () => clock.now(), cpuMs: () => 0 },
       waiting: new Waiting({ gateway, clock, others: channels.others }),
     }),
@@ -87,8 +88,6 @@ export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
     notifications: new Notifications(gateway, work),
     opening: new Opening(gateway, clock),
     allUnread: { bytes: 0 },
-    allOutput: { bytes: 0 },
-    work,
     valueBytesMax: () => VALUE_BYTES_MAX,
   };
 }
