@@ -59,8 +59,8 @@ function highWord(value: number): number {
 
 /** A growing buffer that is written at its end and read from its front. */
 export class ByteWriter {
-  /** Set when a key of another database than 0 is written (command/field-formats.ts). */
-  hasDatabases = false;
+  /** Set when a field is written in a form of feature level 6 (command/field-formats.ts). */
+  isOfLevel6 = false;
   #buffer: Buffer;
   #view: DataView;
   /** The written bytes that were not taken yet are between these positions. */
@@ -173,8 +173,8 @@ const NO_VIEW = viewOf(NO_BYTES);
 
 /** Reads what a ByteWriter wrote, between two offsets of a buffer. */
 export class ByteReader {
-  /** Whether keys may be in other databases than 0 (command/field-formats.ts). */
-  hasDatabases = false;
+  /** Whether fields may have the forms of feature level 6 (command/field-formats.ts). */
+  isOfLevel6 = false;
   #buffer: Buffer = NO_BYTES;
   #view: DataView = NO_VIEW;
   #at = 0;

@@ -20,6 +20,22 @@ export const U32: Format<number> = {
   read: (reader) => reader.u32(),
 };
 
+const LARGE_COUNT = 0xffff;
+
+/** Two bytes. In a command of feature level 6, the highest number says that four bytes follow. */
+export const COUNT: Format<number> = {
+  write(writer, count) {
+    writer.u16(Math.min(count, LARGE_COUNT));
+    if (count < LARGE_COUNT) return;
+    writer.isOfLevel6 = true;
+    writer.u32(count);
+  },
+  read(reader) {
+    const count = reader.u16();
+    return count === LARGE_COUNT && reader.isOfLevel6 ? reader.u32() : count;
+  },
+};
+
 export const BIGINT: Format<bigint> = {
   write: (writer, number) => writer.int64(number),
   read: (reader) => reader.int64(),
@@ -66,7 +82,7 @@ export const BOUND: Format<ByteRange> = {
   write(writer, key) {
     const database = databaseIn(key);
     const name = database !== 0 && typeof key === "string" ? nameOf(key) : key;
-    writer.hasDatabases ||= database !== 0;
+    writer.isOfLevel6 ||= database !== 0;
     writer.u16(lengthOf(name) + (database << DATABASE_SHIFT));
     writeBytes(writer, name);
   },
@@ -74,7 +90,7 @@ export const BOUND: Format<ByteRange> = {
     const both = reader.u16();
     if (both <= LIMITS.keyBytesMax) return reader.range(both);
     const [database, length] = [both >> DATABASE_SHIFT, both % 2 ** DATABASE_SHIFT];
-    const isValid = reader.hasDatabases && database <= DATABASE_COUNT;
+    const isValid = reader.isOfLevel6 && database <= DATABASE_COUNT;
     if (isValid && length <= LIMITS.keyBytesMax) return rangeIn(database, reader.range(length));
     throw new SnapshotFormatError("a key is longer than any can be");
   },

@@ -1,7 +1,7 @@
 /** The formats of conditions, transactions and runs. */
 import { unsupportedCommand } from "../errors.ts";
 import { type CaseOf, choice, type Format, list, openUnion, struct, UINT } from "../format.ts";
-import { KEY, LENIENT_FLAG, RANGE, U16, VALUE } from "./field-formats.ts";
+import { COUNT, KEY, LENIENT_FLAG, RANGE, VALUE } from "./field-formats.ts";
 import type { Block, Compare, Run, Step, Transaction } from "./operation.ts";
 import { OPERATION } from "./operation-codec.ts";
 
@@ -29,9 +29,9 @@ const COMPARE: Format<Compare> = openUnion("kind", unknown("compare"), {
 });
 
 export const TRANSACTION: Format<Transaction> = struct({
-  compares: list(U16, COMPARE),
-  whenMet: list(U16, OPERATION),
-  otherwise: list(U16, OPERATION),
+  compares: list(COUNT, COMPARE),
+  whenMet: list(COUNT, OPERATION),
+  otherwise: list(COUNT, OPERATION),
 });
 
 const STEPS = {
@@ -45,10 +45,10 @@ export const BLOCK_CODE = 3;
 
 const STEP_OR_BLOCK: Format<Step | Block> = openUnion("kind", unknown("step"), {
   ...STEPS,
-  block: [BLOCK_CODE, { compares: list(U16, COMPARE), steps: list(U16, STEP) }],
+  block: [BLOCK_CODE, { compares: list(COUNT, COMPARE), steps: list(COUNT, STEP) }],
 });
 
-export const RUN: Format<Run> = list(U16, STEP_OR_BLOCK);
+export const RUN: Format<Run> = list(COUNT, STEP_OR_BLOCK);
 
 function unknown(what: string): (code: number) => Error {
   return (code) => unsupportedCommand(what, code);

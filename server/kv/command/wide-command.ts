@@ -225,7 +225,7 @@ function encode(
   const { code, write } = KINDS.named(body.kind);
   const writer = scratch;
   assert(writer.length === 0, "one command is encoded at a time");
-  writer.hasDatabases = false;
+  writer.isOfLevel6 = false;
   writer.u8(WIDE_VERSION);
   writer.u8(code);
   writer.u8(
@@ -254,7 +254,7 @@ function encode(
   write(writer, body);
   const { length } = writer;
   const command = writer.take(length);
-  if (writer.hasDatabases) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];
+  if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];
   if (length > KEPT_CAPACITY) scratch = new ByteWriter(FIRST_CAPACITY);
   return command;
 }
@@ -302,7 +302,7 @@ function decode(command: Buffer): WideCommand | undefined {
     fingerprint,
     level: levelOfFlags(flags),
   };
-  reader.hasDatabases = decoded.level >= LEVEL_6;
+  reader.isOfLevel6 = decoded.level >= LEVEL_6;
   found.readInto(reader, decoded);
   reader.finish();
   return decoded as WideCommand;
