@@ -32,6 +32,7 @@ export {
   type TokenLimits,
   type TokenRole,
 } from "./contract/access-contract.ts";
+export * from "./contract/collection-contract.ts";
 export * from "./contract/coordination-contract.ts";
 export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";
 export * from "./contract/findings.ts";
@@ -63,6 +64,13 @@ export const LIMITS = {
   transactionStepsMax: 1_000,
   /** The maximum number of keys that the ranges of a writing call may read or delete. */
   rangeKeysMax: 2_000,
+  /** The maximum number of elements in one page of a collection, and in one change. */
+  elementsMax: 1_000,
+  /** The longest name of a group or a consumer of a stream. */
+  groupBytesMax: 900,
+  /** The maximum number of jobs in one call, and how long a claim can wait for one. */
+  jobsMax: 100,
+  claimWaitMsMax: 60_000,
   /** A hundred years. */
   ttlMsMax: 100 * 365 * 24 * 60 * 60 * 1000,
   /** The limit for one call. A client that asks again at once keeps its place. */
@@ -94,6 +102,8 @@ export const ERRORS = {
   NOT_A_NUMBER: { status: 409, retryable: false, outcome: "not_applied" },
   /** The result would not be a 64-bit integer. */
   NUMBER_OVERFLOW: { status: 409, retryable: false, outcome: "not_applied" },
+  /** The key has a value or a collection of another type than the call needs. */
+  WRONG_TYPE: { status: 409, retryable: false, outcome: "not_applied" },
   NO_SUCH_LEASE: { status: 409, retryable: false, outcome: "not_applied" },
   /** The revision is no longer kept. */
   COMPACTED: { status: 410, retryable: false, outcome: "not_applied" },
@@ -191,6 +201,8 @@ const recordFields = {
   ...versionFields,
   /** The key is deleted with this lease. */
   lease: optional(whole),
+  /** The same for an id beyond 2^53, which clients of etcd may choose. */
+  leaseId: optional(text),
   /** The time until it expires, and the same as a wall-clock time. */
   ttlMs: optional(whole),
   expiresAt: optional(whole),

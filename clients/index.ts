@@ -6,9 +6,20 @@
 export type { Admin, TokenWanted } from "./calls/admin.ts";
 export type { Collection, Item } from "./calls/collection.ts";
 export type { Counter } from "./calls/counter.ts";
+export type {
+  Consumer,
+  ConsumerGroup,
+  ElementChange,
+  ElementPage,
+  ElementsChanged,
+  ElementTypes,
+  KeyDescription,
+  PendingEntry,
+} from "./calls/elements.ts";
 export type { ExportedLines } from "./calls/export-lines.ts";
 export type { Lease, Lock } from "./calls/lock.ts";
 export type { MemberAddresses, MemberOptions, Members, NewMember } from "./calls/members.ts";
+export type { Job, Queue } from "./calls/queue.ts";
 export type { StandardSchema } from "./calls/standard-schema.ts";
 export type { Committed, Done, DoneElse, Transaction } from "./calls/transaction.ts";
 export type { WatchEvent, WatchedChange } from "./calls/watch-message.ts";
@@ -26,6 +37,7 @@ export type {
 export type {
   BackupInfo,
   ClusterSettings,
+  CollectionType,
   NewToken,
   Outcome,
   QuotaInfo,

@@ -28,13 +28,31 @@ import { Admin } from "./calls/admin.ts";
 import { downloadBackup, downloadJournal } from "./calls/backup.ts";
 import { Collection } from "./calls/collection.ts";
 import { Counter } from "./calls/counter.ts";
+import {
+  changeElements,
+  describeKeys,
+  type ElementChange,
+  type ElementPage,
+  type ElementsChanged,
+  type KeyDescription,
+  readElements,
+} from "./calls/elements.ts";
 import type { ExportedLines } from "./calls/export-lines.ts";
-import { countKeys, listEntries, listKeys, listVersions, rangeOf, scan } from "./calls/listing.ts";
+import {
+  countKeys,
+  deleteRange,
+  listEntries,
+  listKeys,
+  listVersions,
+  rangeOf,
+  scan,
+} from "./calls/listing.ts";
 import { acquireLock, type Holding, type Lease, type Lock, openLease } from "./calls/lock.ts";
 import { Members } from "./calls/members.ts";
+import { Queue } from "./calls/queue.ts";
 import type { StandardSchema } from "./calls/standard-schema.ts";
-import { countCollections, requireNoCollection } from "./calls/strings-only.ts";
 import { Transaction } from "./calls/transaction.ts";
+import { type Changer, update } from "./calls/update.ts";
 import { watch } from "./calls/watch.ts";
 import type { WatchEvent } from "./calls/watch-message.ts";
 import { whereabouts } from "./calls/whereabouts.ts";
@@ -42,35 +60,18 @@ import { systemClock } from "./clock.ts";
 import { type Finding, findingsSchema } from "./contract/findings.ts";
 import {
   API_PREFIX,
+  type CollectionType,
   deleteResponseSchema,
   putResponseSchema,
   recordSchema,
   type StatusResponse,
   statusResponseSchema,
-  transactionResponseSchema,
 } from "./contract.ts";
-import {
-  BACKUP,
-  CALL,
-  CLIENT,
-  DELETE,
-  DELETE_RANGE,
-  EXPORT,
-  IMPORT,
-  LEASE,
-  LOCK,
-  PUT,
-  pairsOf,
-  READ,
-  RETRY,
-  STATUS,
-  UPDATE,
-} from "./encoding/arguments.ts";
+import * as Check from "./encoding/arguments.ts";
 import { decode, decodeConditionFailed, decodeEntry, decodePrevious } from "./encoding/decode.ts";
-import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "./encoding/key.ts";
+import { type Key, keyPath, type QueryParameters, withQuery } from "./encoding/key.ts";
 import {
   conditionHeaders,
-  listParameters,
   putParameters,
   readParameters,
   writeParameters,
@@ -83,10 +84,12 @@ import type {
   AnyCondition,
   BackupOptions,
   CallOptions,
-  Change,
+  ChangeOptions,
   Condition,
   ConditionFailed,
   Deleted,
+  DescribeOptions,
+  ElementsOptions,
   ExportOptions,
   GuardedOptions,
   History,
@@ -99,6 +102,7 @@ import type {
   NoCondition,
   Page,
   PutOptions,
+  QueueOptions,
   RangeDeleted,
   RangeToDelete,
   ReadOptions,
@@ -119,9 +123,9 @@ export class KvClient {
   readonly #holding: Holding;
 
   constructor(options: KvClientOptions) {
-    const wanted = CLIENT.take(options);
+    const wanted = Check.CLIENT.take(options);
     const { clock = systemClock, random = Math.random, retry = {} } = wanted;
-    this.#caller = new ClusterCaller({ ...wanted, retry: RETRY.take(retry) });
+    this.#caller = new ClusterCaller({ ...wanted, retry: Check.RETRY.take(retry) });
     // Who brings dice wants each run to be the same.
     const place = wanted.random === undefined ? `${whereabouts()} ` : "";
     this.#holding = { caller: this.#caller, clock, random, place };
@@ -145,7 +149,7 @@ export class KvClient {
   /** A second signature, so that mocks in tests need not be generic. */
   get<Json = unknown>(key: Key, options?: ReadOptions): Promise<Entry<Json> | undefined>;
   async get<Json>(key: Key, options: ReadOptions = {}): Promise<Entry<Json> | undefined> {
-    const wanted = READ.take(options);
+    const wanted = Check.READ.take(options);
     const path = withQuery(keyPath(key), readParameters(wanted));
     const answer = await this.#caller.read({ path }, wanted);
     if (answer === undefined) return undefined;
@@ -154,7 +158,7 @@ export class KvClient {
 
   /** Returns the bytes of the value exactly as they were stored, for any type. */
   async getBytes(key: Key, options: ReadOptions = {}): Promise<Uint8Array | undefined> {
-    const wanted = READ.take(options);
+    const wanted = Check.READ.take(options);
     const parameters: QueryParameters = [["raw", "true"], ...readParameters(wanted)];
     const path = withQuery(keyPath(key), parameters);
     const answer = await this.#caller.read({ path, expects: "bytes" }, wanted);
@@ -174,7 +178,7 @@ export class KvClient {
     value: Value,
     options: PutOptions & AnyCondition = {},
   ): Promise<Written | ConditionFailed> {
-    const wanted = PUT.take(options);
+    const wanted = Check.PUT.take(options);
     const body = toBody(value);
     const contentType =
       CONTENT_TYPES[wanted.type ?? (typeof value === "string" ? "text" : "binary")];
@@ -215,7 +219,7 @@ export class KvClient {
     key: Key,
     options: WriteOptions & AnyCondition = {},
   ): Promise<Deleted | ConditionFailed> {
-    const wanted = DELETE.take(options);
+    const wanted = Check.DELETE.take(options);
     const path = withQuery(keyPath(key), writeParameters(wanted));
     const headers = conditionHeaders(wanted);
     const result = await this.#caller.write({ method: "DELETE", path, headers }, wanted);
@@ -229,28 +233,12 @@ export class KvClient {
    * Reads the key, calls `change` with the record and writes the result. Repeats this if the key
    * was written in between. Returns undefined if there was nothing to change.
    */
-  async update(
+  update(
     key: Key,
-    change: (entry: Entry | undefined) => Change | Promise<Change>,
+    change: Changer,
     options: UpdateOptions = {},
   ): Promise<Written | Deleted | undefined> {
-    UPDATE.check(options);
-    const { done } = await this.#caller.repeat(keyPath(key), options, async (rest) => {
-      const entry = await this.get(key, rest);
-      const value = await change(entry);
-      if (value === undefined || (value === null && entry === undefined))
-        return { done: undefined };
-      const condition =
-        entry === undefined ? ({ ifAbsent: true } as const) : { ifRevision: entry.revision };
-      const result =
-        value === null
-          ? await this.delete(key, { ...rest, ...condition })
-          : await this.put(key, value, { ...options, ...rest, ...condition });
-      if (result.ok) return { done: result };
-      if (result.omitted !== undefined) await requireNoCollection(this.#caller, key, rest);
-      return undefined;
-    });
-    return done;
+    return update(this, this.#caller, key, change, options);
   }
 
   /**
@@ -268,6 +256,30 @@ export class KvClient {
   /** Returns a counter that many clients can increase. */
   counter(key: Key): Counter {
     return new Counter(this, key);
+  }
+
+  /** Returns a durable queue of JSON values, which many workers can share: see queue.ts. */
+  queue<Value = unknown>(name: string, options: QueueOptions = {}): Queue<Value> {
+    return new Queue(this.#caller, name, options);
+  }
+
+  /** Returns one page of the keys of all types, with their size and expiry. */
+  describeKeys(options: DescribeOptions = {}): Promise<Page<KeyDescription>> {
+    return describeKeys(this.#caller, options);
+  }
+
+  /** Returns one page of a hash, a list, a set or a stream; undefined if there is no such key. */
+  elements(key: Key, options: ElementsOptions = {}): Promise<ElementPage | undefined> {
+    return readElements(this.#caller, key, options);
+  }
+
+  /** Adds and removes up to 1,000 elements atomically. With a condition, check `ok`. */
+  changeElements<Type extends CollectionType>(
+    key: Key,
+    change: ElementChange<Type>,
+    options: ChangeOptions & AnyCondition = {},
+  ): Promise<ElementsChanged | ConditionFailed> {
+    return changeElements(this.#caller, key, change, options);
   }
 
   /** Begins a transaction with several conditions and operations: see transaction.ts. */
@@ -293,7 +305,7 @@ export class KvClient {
     options: GuardedOptions = {},
   ): Promise<{ readonly revision: number }> {
     const txn = this.txn();
-    for (const [key, value] of pairsOf(entries)) {
+    for (const [key, value] of Check.pairsOf(entries)) {
       if (value === null) txn.delete(key);
       else txn.put(key, value);
     }
@@ -302,20 +314,8 @@ export class KvClient {
   }
 
   /** Deletes all keys of a range, 2,000 at a time. */
-  async deleteRange(
-    range: Key | RangeToDelete,
-    options: GuardedOptions = {},
-  ): Promise<RangeDeleted> {
-    CALL.check(options);
-    const { all, ...keys }: RangeToDelete = rangeOf(range);
-    DELETE_RANGE.check({ all, ...keys });
-    const path = withQuery(KV_PATH, [...listParameters(keys), ["all", all ? "true" : undefined]]);
-    for (let deleted = 0; ; ) {
-      const { body } = await this.#caller.write({ method: "DELETE", path, headers: {} }, options);
-      const answer = decode(deleteResponseSchema, body, "unknown");
-      deleted += answer.deleted;
-      if (!answer.more) return { deleted, revision: answer.revision };
-    }
+  deleteRange(range: Key | RangeToDelete, options: GuardedOptions = {}): Promise<RangeDeleted> {
+    return deleteRange(this.#caller, range, options);
   }
 
   /** Returns one page of a range, in byte order of the keys. */
@@ -350,23 +350,19 @@ export class KvClient {
   }
 
   /**
-   * Returns all records of a range as lines of JSON, for a file and `importLines`. Keys and values
-   * are exact, even if they are not text. Hashes, lists and sets of Redis clients do not fit into
-   * such lines, so a range that has some is refused, unless `stringsOnly` leaves them out.
+   * Returns the keys of a range, of all types and at one moment, as lines of JSON for a file and
+   * `importLines`. Keys and values are exact, even if they are not text.
    */
   async *exportLines(options: ExportOptions = {}): AsyncGenerator<ExportedLines, void, undefined> {
-    EXPORT.check(options);
-    const { timeoutMs, timeout, signal } = options;
-    const now = { limit: 1, timeoutMs, timeout, signal };
-    const { revision = (await this.listKeys(now)).revision } = options;
+    Check.EXPORT.check(options);
     // Like an import: loaded when it is used.
     const { exportLines } = await import("./calls/export-lines.ts");
-    yield* exportLines(this.#caller, revision, options);
+    yield* exportLines(this.#caller, options);
   }
 
   /** Returns a backup of everything at one moment, for `raft-kv server --restore`. */
   async *backup(options: BackupOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
-    BACKUP.check(options);
+    Check.BACKUP.check(options);
     yield* downloadBackup(this.#caller, options);
   }
 
@@ -375,7 +371,7 @@ export class KvClient {
    * newer ones. `raft-kv backup --journal` saves them, to restore any moment.
    */
   journal(after: number, options: CallOptions = {}): Promise<Uint8Array> {
-    CALL.check(options);
+    Check.CALL.check(options);
     return downloadJournal(this.#caller, after, options);
   }
 
@@ -387,23 +383,12 @@ export class KvClient {
     source: AsyncIterable<Uint8Array | string>,
     options: ImportOptions = {},
   ): AsyncGenerator<ImportProgress, void, undefined> {
-    IMPORT.check(options);
-    const caller = this.#caller;
-    const ports = {
-      now: () => caller.clock.now(),
-      pause: caller.pause.bind(caller),
-      transact: async (json: string, call: GuardedOptions) => {
-        const { body } = await this.#transact(json, call, "json");
-        return decode(transactionResponseSchema, body, "unknown");
-      },
-      put: this.put.bind(this),
-      listKeys: this.listKeys.bind(this),
-      countCollections: (range: ListOptions) => countCollections(caller, range),
-    };
+    Check.IMPORT.check(options);
+    const [kv, caller, { random }] = [this, this.#caller, this.#holding];
     return (async function* () {
       // Few pages import files, and a bundler can leave this out of what they load at first.
-      const { importLines } = await import("./import/import-lines.ts");
-      yield* importLines(ports, source, options);
+      const { importLines, portsOf } = await import("./import/import-lines.ts");
+      yield* importLines(portsOf(kv, caller, random), source, options);
     })();
   }
 
@@ -434,7 +419,7 @@ export class KvClient {
 
   /** Waits until this client has the lock, and keeps it until it is released. */
   async elect(name: string, options: LockOptions = {}): Promise<Lock> {
-    LOCK.check(options);
+    Check.LOCK.check(options);
     return acquireLock(this.#holding, name, options);
   }
 
@@ -443,7 +428,7 @@ export class KvClient {
    * gone.
    */
   async lease(options: LeaseOptions = {}): Promise<Lease> {
-    LEASE.check(options);
+    Check.LEASE.check(options);
     return openLease(this.#holding, options);
   }
 
@@ -466,14 +451,14 @@ export class KvClient {
   /** Returns the state of a node, and its view of the cluster. */
   async status(options: StatusOptions = {}): Promise<StatusResponse> {
     const path = `${API_PREFIX}/status`;
-    const answer = await this.#caller.readNode({ path }, STATUS.take(options));
+    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options));
     return decode(statusResponseSchema, answer?.body);
   }
 
   /** Returns possible problems in the cluster as one node sees it; empty if there are none. */
   async findings(options: StatusOptions = {}): Promise<readonly Finding[]> {
     const path = `${API_PREFIX}/cluster`;
-    const answer = await this.#caller.readNode({ path }, STATUS.take(options));
+    const answer = await this.#caller.readNode({ path }, Check.STATUS.take(options));
     return decode(findingsSchema, answer?.body).findings;
   }
 
@@ -491,7 +476,7 @@ export class KvClient {
   }
 
   #transact(body: string, options: GuardedOptions, expects: "json" | "bytes") {
-    CALL.check(options);
+    Check.CALL.check(options);
     const headers = { "content-type": CONTENT_TYPES.json };
     const path = `${API_PREFIX}/txn`;
     return this.#caller.write({ method: "POST", path, body, headers, expects }, options);

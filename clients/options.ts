@@ -264,11 +264,11 @@ export interface BackupOptions extends CallOptions {
 }
 
 export interface ExportOptions extends CallOptions, Range {
-  /** The revision to export; the current one by default. */
+  /** The revision to export; the current one by default. Collections have no earlier ones. */
   readonly revision?: number | undefined;
   /** Begins after this key, to continue an export that ended early. */
   readonly after?: Key | undefined;
-  /** Leaves out hashes, lists and sets. Otherwise, a range that has some is refused. */
+  /** Leaves out hashes, lists, sets and streams. */
   readonly stringsOnly?: boolean | undefined;
 }
 
@@ -288,4 +288,30 @@ export interface ImportOptions extends GuardedOptions {
   readonly stringsOnly?: boolean | undefined;
   /** Imports only this database of a snapshot of Redis. Several are refused otherwise. */
   readonly database?: number | undefined;
+}
+
+/** Each page shows the present. Every byte of `delimiter` is a delimiter: "/:". */
+export type DescribeOptions = Omit<ListOptions, "revision" | "whenCompacted">;
+
+export interface ElementsOptions extends Omit<DescribeOptions, keyof Range | "delimiter"> {
+  /** Returns the consumers and pending entries of this group of a stream instead of its entries. */
+  readonly group?: Value | undefined;
+}
+
+/** A collection keeps its expiry, unless a change has a `ttl`. */
+export interface ChangeOptions extends GuardedOptions, Pick<PutOptions, "ttlMs" | "ttl"> {}
+
+export interface QueueOptions {
+  /**
+   * A claim also takes jobs that were claimed this long ago and not acknowledged; 30 seconds by
+   * default. All workers of a queue should have the same time.
+   */
+  readonly visibilityMs?: number | undefined;
+  readonly visibility?: Duration | undefined;
+}
+
+export interface ClaimOptions extends CallOptions {
+  /** How long to wait for a job, up to a minute; not at all by default. */
+  readonly waitMs?: number | undefined;
+  readonly wait?: Duration | undefined;
 }

@@ -9,7 +9,6 @@
  */
 import type { Entry } from "../entry.ts";
 import { InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
-import type { KvClient } from "../kv-client.ts";
 import type {
   AnyCondition,
   Condition,
@@ -24,6 +23,7 @@ import type {
   Written,
 } from "../options.ts";
 import type { StandardSchema } from "./standard-schema.ts";
+import type { Changer, KeyCalls } from "./update.ts";
 
 export interface Item<Value> {
   /** The key without the prefix of the collection. */
@@ -33,7 +33,16 @@ export interface Item<Value> {
 }
 
 type ItemOptions = Omit<PutOptions, "type">;
-type Client = Pick<KvClient, "get" | "putJson" | "delete" | "update" | "entries">;
+
+interface Client extends Pick<KeyCalls, "get" | "delete"> {
+  putJson(
+    key: string,
+    value: unknown,
+    options?: ItemOptions & AnyCondition,
+  ): Promise<Written | ConditionFailed>;
+  update(key: string, change: Changer, options: UpdateOptions): Promise<unknown>;
+  entries(range: ScanOptions): AsyncIterable<Entry>;
+}
 
 /** `Input` is the type of written values, and `Output` what the schema returns for them. */
 export class Collection<Output, Input = Output> {

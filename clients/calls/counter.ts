@@ -4,14 +4,19 @@
 
 import type { Key } from "../encoding/key.ts";
 import { UnexpectedResponseError } from "../errors.ts";
-import type { KvClient } from "../kv-client.ts";
 import type { GuardedOptions, ReadOptions } from "../options.ts";
+import type { Transaction } from "./transaction.ts";
+import type { KeyCalls } from "./update.ts";
+
+interface Client extends Pick<KeyCalls, "get"> {
+  txn(): Transaction;
+}
 
 export class Counter {
-  readonly #kv: Pick<KvClient, "get" | "txn">;
+  readonly #kv: Client;
   readonly #key: Key;
 
-  constructor(kv: Pick<KvClient, "get" | "txn">, key: Key) {
+  constructor(kv: Client, key: Key) {
     this.#kv = kv;
     this.#key = key;
   }

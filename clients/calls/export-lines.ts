@@ -1,25 +1,34 @@
 /**
- * Exports all records of a range as lines of JSON, as they were at one revision. The bytes of the
- * node are passed on unchanged, so that nothing is lost and little is kept in memory. If the
- * connection is lost, another node continues after the last complete line.
+ * Exports the keys of a range as lines of JSON, as they were at one revision. The bytes of the node
+ * are passed on unchanged, so that nothing is lost and little is kept in memory.
+ *
+ * Values have a history, so if the connection is lost, another node continues after the last
+ * complete line. Collections have none: one node holds them for the export, which ends with it.
  */
 
 import type { ClientClock } from "../clock.ts";
-import { object } from "../contract/schema.ts";
-import { compactedBodySchema, errorBodySchema, keyFields } from "../contract.ts";
+import { object, whole } from "../contract/schema.ts";
+import { API_PREFIX, compactedBodySchema, errorBodySchema, keyFields } from "../contract.ts";
 import { decode, decodeKey } from "../encoding/decode.ts";
 import { afterKey, type Key, KV_PATH, keyBytes, withQuery } from "../encoding/key.ts";
 import { decimal } from "../encoding/request-options.ts";
-import { CompactedError, InvalidArgumentError, UnexpectedResponseError } from "../errors.ts";
-import type { ExportOptions, ListOptions, Range } from "../options.ts";
+import {
+  CompactedError,
+  InvalidArgumentError,
+  RefusedError,
+  UnexpectedResponseError,
+} from "../errors.ts";
+import type { CallOptions, ExportOptions, Range } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import type { StreamReader } from "../transport/http-try.ts";
 import { readWithin } from "../transport/read-within.ts";
+import { listKeys } from "./listing.ts";
 import { countCollections } from "./strings-only.ts";
 
 interface Lines {
   /** Complete lines with their line ends. */
   readonly bytes: Uint8Array;
+  /** The number of keys. A large collection has several lines. */
   readonly count: number;
   readonly lastKey: Key;
 }
@@ -27,6 +36,8 @@ interface Lines {
 export interface ExportedLines extends Lines {
   /** The revision of all lines of the export. */
   readonly revision: number;
+  /** The export has collections, so it cannot be continued at its revision. */
+  readonly hasCollections?: true;
 }
 
 const HEADERS = { accept: "application/x-ndjson" };
@@ -35,42 +46,90 @@ const LINE_END = 0x0a;
 const BROKEN_MAX = 5;
 
 const keySchema = object(keyFields);
+const firstLineSchema = object({ revision: whole });
 const decoder = new TextDecoder();
+/** The end of a line after which the same collection continues. */
+const MORE = new TextEncoder().encode(',"more":true}');
 
-export async function* exportLines(
-  caller: ClusterCaller,
-  revision: number,
-  { prefix, start, end, after, timeoutMs, timeout, signal, stringsOnly = false }: ExportOptions,
-): AsyncGenerator<ExportedLines, void, undefined> {
+type Export = AsyncGenerator<ExportedLines, void, undefined>;
+
+export async function* exportLines(caller: ClusterCaller, options: ExportOptions): Export {
+  const { prefix, start, end, after, timeoutMs, timeout, signal, stringsOnly = false } = options;
   const calls = { timeoutMs, timeout, signal };
-  if (!stringsOnly) await requireStrings(caller, { prefix, start, end, revision, ...calls });
+  const {
+    revision = (await listKeys(caller, { prefix, start, end, limit: 1, ...calls })).revision,
+  } = options;
   const behind = (key: Key): Range => ({ start: afterKey(key), end: end ?? endOf(prefix) });
   let range: Range = after === undefined ? { prefix, start, end } : behind(after);
+  const collections = stringsOnly
+    ? 0
+    : await countCollections(caller, { ...range, revision, ...calls });
+  if (collections > 0) {
+    if (options.revision !== undefined)
+      throw withoutCollections(collections, "earlier revisions do not keep");
+    return yield* exportAll(caller, range, calls, collections);
+  }
   for (let broken = 0; broken < BROKEN_MAX; broken += 1) {
     const path = withQuery(KV_PATH, [...Object.entries(range), ["revision", decimal(revision)]]);
     const reader = await caller.open(path, HEADERS, calls);
-    const lines = wholeLines(reader, caller.clock);
-    for (let next = await lines.next(); ; next = await lines.next()) {
-      if (next.done === true && next.value === "whole") return;
-      if (next.done === true) break;
+    const ending = { isWhole: false };
+    for await (const bytes of wholeLines(reader, caller.clock, ending)) {
+      const lines = linesIn(bytes);
       broken = 0;
-      range = behind(next.value.lastKey);
-      yield { ...next.value, revision };
+      range = behind(lines.lastKey);
+      yield { ...lines, revision };
     }
+    if (ending.isWhole) return;
   }
-  throw new UnexpectedResponseError("the connection was lost repeatedly", {
-    outcome: "not_applied",
-  });
+  throw lost("the connection was lost repeatedly");
 }
 
-/** Refuses if the range has data that lists and exports lack. */
-async function requireStrings(caller: ClusterCaller, range: ListOptions): Promise<void> {
-  const collections = await countCollections(caller, range);
-  if (collections === 0) return;
-  const some = collections === 1 ? "1 key has" : `${collections} keys have`;
-  throw new InvalidArgumentError(
-    `${some} a hash, a list or a set, which lines of JSON cannot contain; a backup has everything`,
+/** Passes a collection on when it is complete, so that an export never ends within a key. */
+async function* exportAll(
+  caller: ClusterCaller,
+  range: Range,
+  calls: CallOptions,
+  collections: number,
+): Export {
+  const path = withQuery(`${API_PREFIX}/export`, Object.entries(range));
+  const reader = await caller.open(path, HEADERS, calls).catch((error) => {
+    const isOld = error instanceof RefusedError && error.code === "NO_SUCH_ROUTE";
+    throw isOld
+      ? withoutCollections(collections, "nodes of an earlier release cannot export")
+      : error;
+  });
+  const ending = { isWhole: false };
+  const kept: Uint8Array[] = [];
+  let revision: number | undefined;
+  for await (const received of wholeLines(reader, caller.clock, ending)) {
+    const from = revision === undefined ? received.indexOf(LINE_END) + 1 : 0;
+    revision ??= decode(
+      firstLineSchema,
+      JSON.parse(decoder.decode(received.subarray(0, from))),
+    ).revision;
+    const bytes = received.subarray(from);
+    if (bytes.length === 0) continue;
+    kept.push(bytes);
+    if (hasMore(bytes, bytes.length - 1)) continue;
+    yield { ...linesIn(joined(kept.splice(0))), revision, hasCollections: true };
+  }
+  if (!ending.isWhole || kept.length > 0)
+    throw lost("the node ended the export, or the connection was lost");
+}
+
+function lost(message: string): UnexpectedResponseError {
+  return new UnexpectedResponseError(message, { outcome: "not_applied" });
+}
+
+function withoutCollections(count: number, why: string): InvalidArgumentError {
+  const some = count === 1 ? "1 key has" : `${count} keys have`;
+  return new InvalidArgumentError(
+    `${some} a hash, a list, a set or a stream, which ${why}; a backup has everything`,
   );
+}
+
+function hasMore(bytes: Uint8Array, lineEnd: number): boolean {
+  return MORE.every((byte, at) => bytes[lineEnd - MORE.length + at] === byte);
 }
 
 /** Returns the end of the keys with this prefix; undefined if there is none. */
@@ -83,23 +142,21 @@ function endOf(prefix: Key | undefined): Uint8Array | undefined {
   return end;
 }
 
+/** Sets `ending.isWhole` unless the connection was lost. */
 async function* wholeLines(
   reader: StreamReader,
   clock: ClientClock,
-): AsyncGenerator<Lines, "whole" | "broken", undefined> {
+  ending: { isWhole: boolean },
+): AsyncGenerator<Uint8Array, void, undefined> {
   const rest: Uint8Array[] = [];
   try {
     for (;;) {
       const bytes = await readWithin(reader, clock);
-      if (bytes === "broken") return bytes;
       // An incomplete line at the end means that the connection was lost.
-      if (bytes === undefined) return rest.length === 0 ? "whole" : "broken";
+      ending.isWhole = bytes === undefined && rest.length === 0;
+      if (bytes === "broken" || bytes === undefined) return;
       const end = bytes.lastIndexOf(LINE_END) + 1;
-      if (end > 0) {
-        const lines = joined([...rest.splice(0), bytes.subarray(0, end)]);
-        const found = linesIn(lines);
-        if (found !== undefined) yield found;
-      }
+      if (end > 0) yield joined([...rest.splice(0), bytes.subarray(0, end)]);
       if (end < bytes.length) rest.push(bytes.slice(end));
     }
   } finally {
@@ -107,11 +164,11 @@ async function* wholeLines(
   }
 }
 
-/** Returns undefined if there is only the line that explains why the export ended. */
-function linesIn(bytes: Uint8Array): Lines | undefined {
+/** Throws if there is only the line that explains why the export ended. */
+function linesIn(bytes: Uint8Array): Lines {
   let count = 0;
   for (let at = bytes.indexOf(LINE_END); at !== -1; at = bytes.indexOf(LINE_END, at + 1)) {
-    count += 1;
+    if (!hasMore(bytes, at)) count += 1;
   }
   const lastStart = bytes.lastIndexOf(LINE_END, bytes.length - 2) + 1;
   const last: unknown = JSON.parse(decoder.decode(bytes.subarray(lastStart)));

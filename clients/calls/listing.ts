@@ -1,19 +1,29 @@
-/** Reads several records: pages of a range, scans over all pages, and the versions of a key. */
+/** Calls for several records: pages of a range, scans, its deletion, and the versions of a key. */
 
 import {
   countResponseSchema,
+  deleteResponseSchema,
   historyResponseSchema,
   listKeysResponseSchema,
   listResponseSchema,
 } from "../contract.ts";
 import { isBytes } from "../encoding/any-value.ts";
-import { HISTORY, LIST } from "../encoding/arguments.ts";
+import { CALL, DELETE_RANGE, HISTORY, LIST } from "../encoding/arguments.ts";
 import { decode, decodeEntry, decodeKey, decodeVersion } from "../encoding/decode.ts";
 import { type Key, KV_PATH, keyPath, type QueryParameters, withQuery } from "../encoding/key.ts";
 import { decimal, listParameters, readParameters } from "../encoding/request-options.ts";
 import type { Entry } from "../entry.ts";
 import { CompactedError } from "../errors.ts";
-import type { History, HistoryOptions, ListOptions, Page, ScanOptions } from "../options.ts";
+import type {
+  GuardedOptions,
+  History,
+  HistoryOptions,
+  ListOptions,
+  Page,
+  RangeDeleted,
+  RangeToDelete,
+  ScanOptions,
+} from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 
 export async function listEntries(
@@ -111,4 +121,21 @@ export function rangeOf<Options extends object>(
   const isPrefix = typeof range === "string" || isBytes(range);
   if (options === undefined) return isPrefix ? { prefix: range } : range;
   return isPrefix ? { ...options, prefix: range } : { ...options, ...range };
+}
+
+export async function deleteRange(
+  caller: ClusterCaller,
+  range: Key | RangeToDelete,
+  options: GuardedOptions,
+): Promise<RangeDeleted> {
+  CALL.check(options);
+  const { all, ...keys }: RangeToDelete = rangeOf(range);
+  DELETE_RANGE.check({ all, ...keys });
+  const path = withQuery(KV_PATH, [...listParameters(keys), ["all", all ? "true" : undefined]]);
+  for (let deleted = 0; ; ) {
+    const { body } = await caller.write({ method: "DELETE", path, headers: {} }, options);
+    const answer = decode(deleteResponseSchema, body, "unknown");
+    deleted += answer.deleted;
+    if (!answer.more) return { deleted, revision: answer.revision };
+  }
 }

@@ -3,11 +3,13 @@
  * error, and how to continue if they end early.
  */
 
-import type { Key } from "../encoding/key.ts";
+import type { ExportedLines } from "../calls/export-lines.ts";
 import { CompactedError, InvalidArgumentError, KvClientError } from "../errors.ts";
 import { type ImportProgress, noProgress } from "../import/import-lines.ts";
 import { readImport } from "../import/read-import.ts";
 import {
+  type ImportedPiece,
+  type ImportedRecord,
   KeyExistsError,
   ONE_DATABASE,
   OWN_FORM,
@@ -16,6 +18,7 @@ import {
 } from "../import/record.ts";
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type ClientIo, type Context, complain, EXIT } from "./context.ts";
+import { jsonKey, jsonLine } from "./format.ts";
 import { OutputError, write } from "./output.ts";
 import { Progress } from "./progress.ts";
 import { shown, shownJson, typedKey, typedPrefix } from "./text.ts";
@@ -30,7 +33,7 @@ export async function exportKeys(
   const after = values.after === undefined ? undefined : typedKey(values.after);
   const progress = new Progress(context);
   let keys = 0;
-  let last: { readonly revision: number; readonly lastKey: Key } | undefined;
+  let last: ExportedLines | undefined;
   const stringsOnly = values["strings-only"];
   const asked = wholeNumber("revision", values.revision);
   const options = { prefix, after, revision: asked, stringsOnly, signal };
@@ -45,7 +48,7 @@ export async function exportKeys(
     // If the output is closed or full, there is nothing to continue.
     if (last !== undefined && !(error instanceof OutputError)) {
       // Data that is no longer kept can only be exported as of now.
-      const isGone = error instanceof CompactedError;
+      const isGone = error instanceof CompactedError || last.hasCollections === true;
       const words = [
         ...["raft-kv export", ...(typed === "" ? [] : [quoted(typed)])],
         ...["--after", quoted(shown(last.lastKey))],
@@ -107,9 +110,11 @@ export async function importKeys(
     const isRefused = error instanceof InvalidArgumentError;
     if (isRefused && done.form === "") return await refuseFile(context, error);
     const isUnknown = error instanceof KvClientError && error.outcome === "unknown";
-    const behind = isUnknown ? "the next lines may have been written, too" : "no later line was";
+    const behind =
+      isUnknown || done.isAhead ? "the next lines may have been written, too" : "no later line was";
     // The same command would end at the same key.
-    const how = error instanceof KeyExistsError ? " --existing skip, or overwrite" : "";
+    const how =
+      error instanceof KeyExistsError || done.isAhead ? " --existing skip, or overwrite" : "";
     const next = `continue with --from ${done.line + 1}${how}`;
     const rest = done.form === "" ? "" : `, ${behind}; ${next}`;
     await progress.end(`${told()}${rest}`, done);
@@ -177,12 +182,10 @@ async function showImport(context: Context, fromLine: number, values: Values): P
       if (item.record === "other") others += 1;
       if (item.record === "expired") expired += 1;
       if (item.record === undefined || typeof item.record === "string") continue;
-      keys += 1;
-      if (keys > SHOWN_RECORDS) continue;
-      const { key, value, type, members } = item.record;
-      const text = type === "json" ? shownJson(String(value)) : shown(value);
-      const line = isJson ? shownJson(`{${members}}`) : `${shown(key)}\t${text}`;
-      await write(io.stdout, `${line}\n`);
+      if ("elements" in item.record && item.record.more) continue;
+      if ("elements" in item.record && values["strings-only"]) others += 1;
+      else if (++keys <= SHOWN_RECORDS)
+        await write(io.stdout, `${recordLine(item.record, isJson)}\n`);
     }
   } catch (error) {
     if (error instanceof InvalidArgumentError) return await refuseFile(context, error);
@@ -193,4 +196,13 @@ async function showImport(context: Context, fromLine: number, values: Values): P
   const text = `${found}; nothing was written`;
   await new Progress(context).end(text, { form, keys, ...left });
   return EXIT.ok;
+}
+
+function recordLine(record: ImportedRecord | ImportedPiece, isJson: boolean): string {
+  const { key, type } = record;
+  if ("elements" in record)
+    return isJson ? jsonLine({ ...jsonKey(key), type }) : `${shown(key)}\t(${type})`;
+  const { value, members } = record;
+  const text = type === "json" ? shownJson(String(value)) : shown(value);
+  return isJson ? shownJson(`{${members}}`) : `${shown(key)}\t${text}`;
 }

@@ -1,12 +1,18 @@
 /**
- * Says what Redis clients have stored that the other commands cannot show: hashes, lists, sets and
- * streams. Nobody should take such a key for a free one.
+ * Hashes, lists, sets and streams on the command line. Commands that see only values say that such
+ * keys exist, so that nobody takes one for a free key.
  */
 
+import type { Contents, KeyDescription } from "../calls/elements.ts";
+import { scan } from "../calls/listing.ts";
 import { afterKey, type Key } from "../encoding/key.ts";
-import { KvClientError } from "../errors.ts";
-import type { Range } from "../options.ts";
+import { KvClientError, RefusedError } from "../errors.ts";
+import { contentsIn } from "../import/piece.ts";
+import type { DescribeOptions } from "../options.ts";
 import { type Context, say } from "./context.ts";
+import { jsonKey, jsonLine } from "./format.ts";
+import { write } from "./output.ts";
+import { shown, shownJson } from "./text.ts";
 
 export const A_COLLECTION = "a hash, a list, a set or a stream of Redis clients";
 
@@ -32,10 +38,10 @@ export async function tellOfCollections(
   await say(context.io, `${keys} ${A_COLLECTION}: see redis-cli --scan`);
 }
 
-/** The command has done its work already, so a failure here is none. */
+/** A failure is left to the calls that do the work of the command. */
 async function counted(
   { client, signal }: Context,
-  range: Range,
+  range: DescribeOptions,
   revision: number | undefined,
 ): Promise<number> {
   try {
@@ -44,4 +50,76 @@ async function counted(
     if (error instanceof KvClientError) return 0;
     throw error;
   }
+}
+
+/** `hidden`: the range has some, but the node is of a release that cannot show them. */
+export async function findCollections(
+  context: Context,
+  range: DescribeOptions,
+): Promise<"none" | "shown" | "hidden"> {
+  if ((await counted(context, range, undefined)) === 0) return "none";
+  try {
+    await context.client.describeKeys({ ...range, limit: 1 });
+    return "shown";
+  } catch (error) {
+    if (error instanceof RefusedError && error.code === "NO_SUCH_ROUTE") return "hidden";
+    throw error;
+  }
+}
+
+export async function* collectionsIn(
+  { client }: Context,
+  range: DescribeOptions,
+): AsyncGenerator<KeyDescription, void, undefined> {
+  for await (const item of scan((page) => client.describeKeys(page), {
+    ...range,
+    pageLimit: 1_000,
+  })) {
+    if (item.length !== undefined) yield item;
+  }
+}
+
+export function descriptionLine({ isJson }: Context, { key, ...rest }: KeyDescription): string {
+  if (isJson) return jsonLine({ ...jsonKey(key), ...rest });
+  return `${shown(key)}\t(${rest.type} of ${rest.length})`;
+}
+
+/**
+ * Prints a collection as it is at one moment: as JSON the lines of an export, otherwise a line for
+ * each element. Returns false if the key has none any more.
+ */
+export async function printCollection(
+  { client, io, isJson, signal }: Context,
+  key: Key,
+): Promise<boolean> {
+  let isFound = false;
+  for await (const { bytes, hasCollections } of client.exportLines({
+    start: key,
+    end: afterKey(key),
+    signal,
+  })) {
+    for (const line of hasCollections
+      ? new TextDecoder().decode(bytes).trimEnd().split("\n")
+      : []) {
+      const record = JSON.parse(line);
+      if (record.length === undefined) continue;
+      isFound = true;
+      const lines = isJson ? [shownJson(line)] : contentLines(contentsIn(record));
+      await write(io.stdout, lines.map((text) => `${text}\n`).join(""));
+    }
+  }
+  return isFound;
+}
+
+function contentLines({ elements, groups = [], pending = [] }: Contents): readonly string[] {
+  const column = (part: unknown) =>
+    part instanceof Uint8Array ? shown(part) : shown(String(part));
+  return [
+    ...elements.map((element) => Object.values(element).flat(2).map(column).join("\t")),
+    ...groups.map(({ name, lastId }) => `(group ${shown(name)}: delivered up to ${lastId})`),
+    ...pending.map(
+      ({ group, id, consumer, idleMs, deliveries }) =>
+        `(pending in ${shown(group)}: ${id} at ${shown(consumer)} for ${idleMs} ms, delivery ${deliveries})`,
+    ),
+  ];
 }

@@ -166,12 +166,13 @@ export const COMMANDS = {
     usage: "[PREFIX]",
     summary: "list keys and values in order",
     about:
-      "Prints keys and values, one pair per line, in byte order of the keys. With -o json: one record per line.",
+      "Prints keys and values, one pair per line, in byte order of the keys; of a collection, its type and length. With -o json: one record per line.",
     options: {
       keys: "print only the keys",
       count: "print only the number of keys",
       reverse: "list from the last key to the first",
       limit: "print at most N",
+      "strings-only": "leave out hashes, lists, sets and streams",
       ...READING,
     },
     examples: ["list", "list users/ --keys", "list --reverse --limit 3"],
@@ -216,9 +217,9 @@ export const COMMANDS = {
     about:
       "Prints all records with the prefix, as of one moment, one per line. `import` reads these lines. Keys and values are exact, even if they are not text. Progress goes to standard error. If the export ends early, it prints there how to get the rest.",
     options: {
-      revision: "export the state at revision N",
+      revision: "export the state at revision N, which has only values",
       after: "begin after this key",
-      "strings-only": "leave out hashes, lists and sets, with which an export is refused",
+      "strings-only": "leave out hashes, lists, sets and streams",
     },
     examples: ["export users/ > users.ndjson"],
   },
@@ -230,7 +231,7 @@ export const COMMANDS = {
     options: {
       existing: "what to do if a key exists: refuse (default), skip or overwrite",
       fast: "do not pause for other clients: for a cluster that nobody else uses",
-      "strings-only": "leave out hashes, lists and other types of a Redis snapshot, and count them",
+      "strings-only": "leave out hashes, lists and other collections, and count them",
       database: "import only database N of a Redis snapshot",
       from: "begin with line N, or with record N of an array",
       "dry-run": "write nothing: check all records, and show the first three",

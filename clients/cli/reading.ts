@@ -1,10 +1,19 @@
 /** The commands that read: get, list, watch and status. */
 import { errorBodySchema } from "../contract.ts";
-import type { Key } from "../encoding/key.ts";
+import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import { KvClientError } from "../errors.ts";
+import { inOrder } from "../import/record.ts";
 import type { ReadOptions } from "../options.ts";
 import { readOptions, UsageError, type Values, wholeNumber } from "./arguments.ts";
-import { A_COLLECTION, hasCollection, tellOfCollections } from "./collections.ts";
+import {
+  A_COLLECTION,
+  collectionsIn,
+  descriptionLine,
+  findCollections,
+  hasCollection,
+  printCollection,
+  tellOfCollections,
+} from "./collections.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { diagnose, withoutAttempt } from "./diagnosis.ts";
 import {
@@ -34,17 +43,28 @@ export async function get(context: Context, [typed = ""]: readonly string[], val
   if (values.history) return await history(context, key, options);
   if (isJson && !values.raw) {
     const entry = await client.get(key, options);
-    if (entry === undefined) return await withoutValue(key, context, options.revision);
+    if (entry === undefined) return await getCollection(key, context, options, values);
     await write(io.stdout, `${jsonEntry(entry)}\n`);
     return EXIT.ok;
   }
   const bytes = await client.getBytes(key, options);
-  if (bytes === undefined) return await withoutValue(key, context, options.revision);
+  if (bytes === undefined) return await getCollection(key, context, options, values);
   const isText = asText(bytes) !== undefined;
   if (values.raw) await write(io.stdout, bytes);
   else if (io.stdout.isTTY) await write(io.stdout, `${shownInLines(bytes)}\n`);
   else await write(io.stdout, isText ? joined([bytes, NEWLINE]) : bytes);
   return EXIT.ok;
+}
+
+/** A collection has no past, and no bytes for --raw. */
+async function getCollection(key: Key, context: Context, options: ReadOptions, values: Values) {
+  const isWanted = options.revision === undefined && !values.raw;
+  const found = isWanted
+    ? await findCollections(context, { ...options, start: key, end: afterKey(key) })
+    : "hidden";
+  if (found === "none") return await absent(key, context);
+  const isShown = found === "shown" && (await printCollection(context, key));
+  return isShown ? EXIT.ok : await withoutValue(key, context, options.revision);
 }
 
 async function history(context: Context, key: Key, options: ReadOptions) {
@@ -61,27 +81,53 @@ export async function list(context: Context, [typed = ""]: readonly string[], va
   const limit = wholeNumber("limit", values.limit) ?? Number.POSITIVE_INFINITY;
   const prefix = typed === "" ? undefined : typedPrefix(typed);
   const range = { ...readOptions(values), signal, prefix, reverse: values.reverse };
+  const ofNow = () => (range.revision === undefined ? findCollections(context, range) : "hidden");
+  const found = values["strings-only"] ? "none" : await ofNow();
+  const [isAll, isTold] = [found === "shown", found === "hidden"];
   if (values.count) {
-    const count = await client.count(range);
+    let count = await client.count(range);
+    if (isAll) for await (const _item of collectionsIn(context, range)) count += 1;
     await write(io.stdout, `${isJson ? jsonLine({ count }) : count}\n`);
-    await tellOfCollections(context, prefix, range.revision);
+    if (isTold) await tellOfCollections(context, prefix, range.revision);
     return EXIT.ok;
   }
   const options = { ...range, pageLimit: Math.min(limit, PAGE_ITEMS) };
-  await writeLines(io.stdout, first(limit, values.keys ? keyLines() : entryLines()));
-  if (values.limit === undefined) await tellOfCollections(context, prefix, range.revision);
+  const keyLine = (key: Key): string => (isJson ? jsonLine(jsonKey(key)) : shown(key));
+  const lines = inKeyOrder(valueLines(), collectionLines(), values.reverse === true);
+  await writeLines(io.stdout, first(limit, lines));
+  if (isTold && values.limit === undefined)
+    await tellOfCollections(context, prefix, range.revision);
   return EXIT.ok;
 
-  async function* keyLines() {
-    for await (const key of client.keys(options)) {
-      yield isJson ? jsonLine(jsonKey(key)) : shown(key);
+  async function* valueLines(): KeyedLines {
+    if (values.keys) for await (const key of client.keys(options)) yield [key, keyLine(key)];
+    else {
+      for await (const entry of client.entries(options)) {
+        yield [entry.key, isJson ? jsonEntry(entry) : entryLine(entry)];
+      }
     }
   }
-  async function* entryLines() {
-    for await (const entry of client.entries(options)) {
-      yield isJson ? jsonEntry(entry) : entryLine(entry);
+  async function* collectionLines(): KeyedLines {
+    for await (const item of isAll ? collectionsIn(context, range) : []) {
+      yield [item.key, values.keys ? keyLine(item.key) : descriptionLine(context, item)];
     }
   }
+}
+
+type KeyedLines = AsyncGenerator<readonly [key: Key, line: string], void, undefined>;
+
+/** Merges two lists that are in the order of their keys. */
+async function* inKeyOrder(some: KeyedLines, others: KeyedLines, isReverse: boolean) {
+  const comesFirst = (one: Key, other: Key): boolean =>
+    inOrder(keyBytes(one)) < inOrder(keyBytes(other)) !== isReverse;
+  let other = await others.next();
+  for await (const [key, line] of some) {
+    for (; !other.done && comesFirst(other.value[0], key); other = await others.next()) {
+      yield other.value[1];
+    }
+    yield line;
+  }
+  for (; !other.done; other = await others.next()) yield other.value[1];
 }
 
 async function* first(limit: number, lines: AsyncIterable<string>) {

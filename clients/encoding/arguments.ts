@@ -10,6 +10,9 @@ import type {
   AnyCondition,
   BackupOptions,
   CallOptions,
+  ChangeOptions,
+  ClaimOptions,
+  ElementsOptions,
   ExportOptions,
   GuardedOptions,
   HistoryOptions,
@@ -19,6 +22,7 @@ import type {
   ListOptions,
   LockOptions,
   PutOptions,
+  QueueOptions,
   RangeToDelete,
   ReadOptions,
   StatusOptions,
@@ -247,6 +251,22 @@ export const UPDATE = new OptionCheck<UpdateOptions>({
   ttlMs: whole,
   ttl: duration,
 });
+export const ELEMENTS = new OptionCheck<ElementsOptions>({
+  ...call,
+  consistency: read.consistency,
+  minRevision: whole,
+  reverse: flag,
+  limit: whole,
+  cursor: text,
+  group: bytes,
+});
+const { previous: _previous, ...conditional } = write;
+export const CHANGE = open<ChangeOptions & AnyCondition>(
+  { ...conditional, ttlMs: whole, ttl: duration },
+  OF_OTHERS,
+);
+export const QUEUE = new OptionCheck<QueueOptions>({ visibilityMs: whole, visibility: duration });
+export const CLAIM = new OptionCheck<ClaimOptions>({ ...call, waitMs: whole, wait: duration });
 export const CALL = new OptionCheck<GuardedOptions>(guarded);
 export const WATCH = new OptionCheck<WatchOptions>({
   signal,

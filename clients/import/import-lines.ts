@@ -1,28 +1,29 @@
 /**
  * Writes the records of a file, in atomic batches, one after the other. If a record cannot be
  * written, the error names it and its whole batch is not written; the import can continue after the
- * last batch.
+ * last batch. Each collection is atomic by itself (collection-writer.ts).
  *
  * To avoid delaying other clients, batches are small, and after each one the import pauses for as
  * long as the batch took.
  */
 
+import { countCollections } from "../calls/strings-only.ts";
+import type { KeyCalls } from "../calls/update.ts";
+import { transactionResponseSchema } from "../contract.ts";
+import { decode } from "../encoding/decode.ts";
 import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import { RefusedError } from "../errors.ts";
-import type {
-  AnyCondition,
-  CallOptions,
-  ConditionFailed,
-  GuardedOptions,
-  ImportOptions,
-  ListOptions,
-  Page,
-  PutOptions,
-  Value,
-  Written,
-} from "../options.ts";
+import type { CallOptions, GuardedOptions, ImportOptions, ListOptions, Page } from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import { type CollectionPorts, CollectionWriter } from "./collection-writer.ts";
 import { readImport } from "./read-import.ts";
-import { badPlace, type ImportedRecord, inOrder, KeyExistsError } from "./record.ts";
+import {
+  badPlace,
+  type ImportedPiece,
+  type ImportedRecord,
+  inOrder,
+  KeyExistsError,
+} from "./record.ts";
 
 /** Reported after each batch. */
 export interface ImportProgress {
@@ -40,21 +41,41 @@ export interface ImportProgress {
   readonly others?: number;
   /** The number of skipped records whose time has ended since the export, if there are any. */
   readonly expired?: number;
+  /** Reported before an error if some keys after `line` may have been written. */
+  readonly isAhead?: true;
 }
 
 /** The functions of the client that an import needs. */
-export interface ImportPorts {
+export interface ImportPorts extends CollectionPorts, Pick<KeyCalls, "put"> {
   now(): number;
   pause(delayMs: number, options: CallOptions): Promise<void>;
   transact(json: string, options: GuardedOptions): Promise<{ readonly succeeded: boolean }>;
-  put(
-    key: Key,
-    value: Value,
-    options: PutOptions & AnyCondition,
-  ): Promise<Written | ConditionFailed>;
   listKeys(options: ListOptions): Promise<Page<Key>>;
   countCollections(range: ListOptions): Promise<number>;
 }
+
+interface Client extends Pick<ImportPorts, "changeElements" | "delete" | "listKeys" | "put"> {
+  txnJson(json: string, options: GuardedOptions): Promise<string>;
+}
+
+export function portsOf(kv: Client, caller: ClusterCaller, random: () => number): ImportPorts {
+  return {
+    random,
+    now: () => caller.clock.now(),
+    pause: caller.pause.bind(caller),
+    transact: async (json, options) =>
+      decode(transactionResponseSchema, JSON.parse(await kv.txnJson(json, options)), "unknown"),
+    put: kv.put.bind(kv),
+    delete: kv.delete.bind(kv),
+    changeElements: kv.changeElements.bind(kv),
+    listKeys: kv.listKeys.bind(kv),
+    countCollections: (range) => countCollections(caller, range),
+  };
+}
+
+type Existing = NonNullable<ImportOptions["existing"]>;
+type Line = ImportedRecord | ImportedPiece;
+type Progress = AsyncGenerator<ImportProgress, void, undefined>;
 
 /** A small batch, so that others do not wait long. */
 const BATCH_LINES = 100;
@@ -73,7 +94,7 @@ export async function* importLines(
   ports: ImportPorts,
   source: AsyncIterable<Uint8Array | string>,
   options: ImportOptions,
-): AsyncGenerator<ImportProgress, void, undefined> {
+): Progress {
   const {
     existing = "refuse",
     fromLine = 1,
@@ -82,78 +103,197 @@ export async function* importLines(
     database,
     ...call
   } = options;
-  const done: { -readonly [Name in keyof ImportProgress]: ImportProgress[Name] } = {
+  const run = new Import(ports, existing, fast, call, {
     ...noProgress(fromLine),
     ...(stringsOnly ? { others: 0 } : {}),
-  };
-  let batch = new Batch();
-  let tookMs = 0;
-  const flush = async (line: number): Promise<ImportProgress> => {
-    const lines = batch.lines;
-    batch = new Batch();
-    if (!fast && tookMs > 0) await ports.pause(tookMs, call);
-    const beginMs = ports.now();
-    const written = await writeBatch(ports, lines, existing, call);
-    tookMs = ports.now() - beginMs;
-    done.written += written;
-    done.skipped += lines.length - written;
-    done.line = line;
-    return { ...done };
-  };
+  });
+  const { done } = run;
   let number = done.line;
-  const items = readImport(source, fromLine, { stringsOnly, database });
-  for await (const { place, form, record } of items) {
-    done.form = form;
-    done.unit = place.unit;
-    if (record === "leased") done.leased += 1;
-    else if (record === "other") done.others = (done.others ?? 0) + 1;
-    else if (record === "expired") done.expired = (done.expired ?? 0) + 1;
-    else if (record !== undefined) {
-      if (!batch.hasRoomFor(record)) yield await flush(place.number - 1);
-      batch.add(record);
+  try {
+    for await (const { place, form, record } of readImport(source, fromLine, {
+      stringsOnly,
+      database,
+    })) {
+      done.form = form;
+      done.unit = place.unit;
+      if (record === "leased") done.leased += 1;
+      else if (record === "other") done.others = (done.others ?? 0) + 1;
+      else if (record === "expired") done.expired = (done.expired ?? 0) + 1;
+      else if (stringsOnly && record !== undefined && "elements" in record) {
+        if (record.more !== true) done.others = (done.others ?? 0) + 1;
+      } else if (record !== undefined) yield* run.add(record);
+      ({ number } = place);
     }
-    ({ number } = place);
+    yield* run.flush(number);
+  } finally {
+    await run.end();
   }
-  yield await flush(number);
+}
+
+class Import {
+  readonly done: { -readonly [Name in keyof ImportProgress]: ImportProgress[Name] };
+  readonly #ports: ImportPorts;
+  readonly #existing: Existing;
+  readonly #isFast: boolean;
+  readonly #call: GuardedOptions;
+  #batch = new Batch();
+  /** The collection of several pieces that is being written, or skipped. */
+  #large: CollectionWriter | "skipped" | undefined;
+  #tookMs = 0;
+
+  constructor(
+    ports: ImportPorts,
+    existing: Existing,
+    isFast: boolean,
+    call: GuardedOptions,
+    done: ImportProgress,
+  ) {
+    this.#ports = ports;
+    this.#existing = existing;
+    this.#isFast = isFast;
+    this.#call = call;
+    this.done = done;
+  }
+
+  async *add(line: Line): Progress {
+    const { number } = line.place;
+    if ("members" in line || (line.more !== true && this.#large === undefined)) {
+      if (!this.#batch.hasRoomFor(line)) yield* this.flush(number - 1);
+      this.#batch.add(line);
+      return;
+    }
+    if (this.#batch.lines.length > 0) yield* this.flush(number - 1);
+    this.#large ??= (await this.#wanted([line])).length > 0 ? this.#newWriter() : "skipped";
+    const writer = this.#large;
+    const isWritten =
+      writer !== "skipped" && (await this.#paced(() => this.#writePiece(writer, line)));
+    if (line.more === true) return;
+    this.#large = undefined;
+    yield this.#count(number, 1, Number(isWritten));
+  }
+
+  /** The values of a batch are one transaction. Its collections follow, all at once. */
+  async *flush(line: number): Progress {
+    const { lines } = this.#batch;
+    this.#batch = new Batch();
+    const { written, ends } = await this.#paced(async () => {
+      const left = lines.some((one) => "elements" in one) ? await this.#wanted(lines) : lines;
+      const [values, pieces] = [
+        left.filter((one) => "members" in one),
+        left.filter((one) => "elements" in one),
+      ];
+      return {
+        written: await writeBatch(this.#ports, values, this.#existing, this.#call),
+        ends: await Promise.allSettled(
+          pieces.map((piece) => this.#writePiece(this.#newWriter(), piece)),
+        ),
+      };
+    });
+    const all = written + ends.filter((end) => end.status === "fulfilled" && end.value).length;
+    const failed = ends.find((end) => end.status === "rejected");
+    if (failed === undefined) return yield this.#count(line, lines.length, all);
+    if (all > 0) yield { ...this.done, isAhead: true };
+    throw failed.reason;
+  }
+
+  /** Removes the beginning of a collection whose end has not come. */
+  async end(): Promise<void> {
+    if (typeof this.#large === "object") await this.#large.discard();
+  }
+
+  async #wanted(lines: readonly Line[]): Promise<readonly Line[]> {
+    if (this.#existing === "overwrite") return lines;
+    return absentOf(this.#ports, lines, this.#existing, this.#call);
+  }
+
+  #newWriter(): CollectionWriter {
+    return new CollectionWriter(this.#ports, this.#existing === "overwrite", this.#call);
+  }
+
+  async #writePiece(writer: CollectionWriter, piece: ImportedPiece): Promise<boolean> {
+    let isWritten = false;
+    try {
+      isWritten = await writer.write(piece);
+    } finally {
+      if (!isWritten) await writer.discard();
+    }
+    if (!isWritten && this.#existing === "refuse") throw keyExists(piece);
+    return isWritten;
+  }
+
+  async #paced<Result>(work: () => Promise<Result>): Promise<Result> {
+    if (!this.#isFast && this.#tookMs > 0) await this.#ports.pause(this.#tookMs, this.#call);
+    const beginMs = this.#ports.now();
+    const result = await work();
+    this.#tookMs = this.#ports.now() - beginMs;
+    return result;
+  }
+
+  #count(line: number, keys: number, written: number): ImportProgress {
+    this.done.line = line;
+    this.done.written += written;
+    this.done.skipped += keys - written;
+    return { ...this.done };
+  }
 }
 
 class Batch {
-  readonly lines: ImportedRecord[] = [];
+  readonly lines: Line[] = [];
   readonly #keys = new Set<string>();
   #characters = 0;
 
   /** A transaction can write each key only once. */
-  hasRoomFor({ order, members }: ImportedRecord): boolean {
+  hasRoomFor(line: Line): boolean {
     if (this.lines.length === 0) return true;
     const isFull =
-      this.lines.length === BATCH_LINES || this.#characters + members.length > BATCH_CHARACTERS;
-    return !isFull && !this.#keys.has(order);
+      this.lines.length === BATCH_LINES || this.#characters + sizeOf(line) > BATCH_CHARACTERS;
+    return !isFull && !this.#keys.has(line.order);
   }
 
-  add(line: ImportedRecord): void {
+  add(line: Line): void {
     this.lines.push(line);
     this.#keys.add(line.order);
-    this.#characters += line.members.length;
+    this.#characters += sizeOf(line);
   }
+}
+
+/** An element takes about as long to write as a value of so many characters. */
+const ELEMENT_CHARACTERS = 256;
+
+function sizeOf(line: Line): number {
+  return "elements" in line ? line.elements.length * ELEMENT_CHARACTERS : line.members.length;
+}
+
+/** Returns the lines whose keys do not exist, or refuses the first other one. */
+async function absentOf<One extends Line>(
+  ports: ImportPorts,
+  lines: readonly One[],
+  existing: Existing,
+  options: GuardedOptions,
+): Promise<readonly One[]> {
+  const there = await keysThere(ports, lines, options);
+  const first = lines.find(({ order }) => there.has(order));
+  if (existing === "refuse" && first !== undefined) throw keyExists(first);
+  return lines.filter(({ order }) => !there.has(order));
+}
+
+function keyExists({ key, order, place }: Line): KeyExistsError {
+  return new KeyExistsError(
+    `${place.name}: its key exists already: ${typeof key === "string" ? key : order}`,
+  );
 }
 
 /** Returns how many records were written; the others existed before. */
 async function writeBatch(
   ports: ImportPorts,
   lines: readonly ImportedRecord[],
-  existing: NonNullable<ImportOptions["existing"]>,
+  existing: Existing,
   options: GuardedOptions,
 ): Promise<number> {
   // If other clients write the same keys meanwhile, the existing keys are read again.
   for (let left = lines; left.length > 0; ) {
     if (await wasWritten(ports, left, existing === "overwrite", options)) return left.length;
-    const there = await keysThere(ports, left, options);
-    const [first] = left.filter(({ order }) => there.has(order));
-    if (existing === "refuse" && first !== undefined) {
-      const key = typeof first.key === "string" ? first.key : first.order;
-      throw new KeyExistsError(`${first.place.name}: its key exists already: ${key}`);
-    }
-    left = left.filter(({ order }) => !there.has(order));
+    left = await absentOf(ports, left, existing, options);
   }
   return 0;
 }
@@ -205,7 +345,7 @@ const ABOUT_VALUE: ReadonlySet<string> = new Set(["BODY_TOO_LARGE", "BAD_JSON", 
  */
 async function keysThere(
   { listKeys, countCollections }: ImportPorts,
-  lines: readonly ImportedRecord[],
+  lines: readonly Line[],
   options: GuardedOptions,
 ): Promise<ReadonlySet<string>> {
   const { signal, timeoutMs, timeout } = options;

@@ -3,6 +3,7 @@
  * which must not be stored as text.
  */
 import { fromBase64 } from "../entry.ts";
+import type { CollectionPiece } from "./piece.ts";
 import {
   type Fields,
   type Given,
@@ -17,7 +18,7 @@ import {
 export interface JsonForm {
   readonly name: string;
   /** Undefined for a record that did not exist any more during the export. */
-  readonly read: (record: Fields, json: string) => Given | LeftOut | undefined;
+  readonly read: (record: Fields, json: string) => Given | CollectionPiece | LeftOut | undefined;
 }
 
 const OWN: JsonForm = { name: OWN_FORM, read: readOwn };

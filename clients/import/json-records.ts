@@ -13,6 +13,7 @@ import {
   type Place,
   type ReadItem,
   type ReadItems,
+  toPiece,
   toRecord,
 } from "./record.ts";
 import { type Bytes, inText, linesOf, textOf } from "./text.ts";
@@ -26,10 +27,15 @@ const COMMENT = /^(?:#|\/[/*])/u;
 
 class JsonRecords {
   #form: string | undefined;
+  /** The last piece of a collection that is not complete yet. */
+  #open: { readonly key: unknown; readonly piece: number; readonly place: Place } | undefined;
 
   read(place: Place, json: string): ReadItem {
     try {
       const record = parseRecord(json);
+      // GET /v1/export begins with such a line.
+      if (Object.keys(record).join() === "revision") return this.skip(place);
+      this.#follow(record, place);
       const form = formOf(record);
       if (this.#form === undefined && !("key" in record || "Key" in record)) {
         invalid(`it has no key; ${FORMS}`);
@@ -41,11 +47,32 @@ class JsonRecords {
         );
       }
       const given = form.read(record, json);
-      const isWritten = typeof given === "object";
-      return { place, form: form.name, record: isWritten ? toRecord(place, given) : given };
+      if (typeof given !== "object") return { place, form: form.name, record: given };
+      const checked = "elements" in given ? toPiece(place, given) : toRecord(place, given);
+      return { place, form: form.name, record: checked };
     } catch (error) {
       throw error instanceof InvalidArgumentError ? badPlace(place, error.message) : error;
     }
+  }
+
+  /** Checks that no line of a collection is missing. */
+  #follow({ key, piece = 1, more }: Fields, place: Place): void {
+    const open = this.#open;
+    const expected = (open?.piece ?? 0) + 1;
+    if (open !== undefined && (key !== open.key || piece !== expected)) {
+      invalid(`the rest of the collection of ${open.place.name} is missing`);
+    }
+    if (piece !== expected)
+      invalid("it continues a collection; begin at the line with its first piece");
+    this.#open = more === true ? { key, piece: expected, place } : undefined;
+  }
+
+  end(): void {
+    if (this.#open === undefined) return;
+    throw badPlace(
+      this.#open.place,
+      "the rest of its collection is missing: the file is incomplete",
+    );
   }
 
   /** Skips a place without a record. */
@@ -85,6 +112,7 @@ export async function* lineItems(bytes: Bytes, from: number): ReadItems {
     const text = inText(line, place);
     yield text.trim() === "" ? records.skip(place) : records.read(place, text);
   }
+  records.end();
 }
 
 /** `opening` is the text before the first record. */
@@ -106,6 +134,7 @@ export async function* arrayItems(bytes: Bytes, opening: string, from: number): 
   }
   if (array.rest === undefined) invalid("the array is not closed: the file is incomplete");
   checkEnd(opening, array.rest, isAnswer);
+  records.end();
   // etcd omits empty values, so nothing else tells such a file from one of empty values.
   if (isAnswer && number > 1 && !hasValues) invalid(NO_VALUES);
 }

@@ -31,6 +31,7 @@ async function read(file: string | Uint8Array, { from = 1, step = 7 } = {}) {
     ({ form } = item);
     if (typeof item.record === "string") records.push(item.record);
     else if (item.record !== undefined) {
+      assert.ok("value" in item.record);
       const { key, value, type, ttlMs } = item.record;
       records.push([key, value, ...(type === "text" ? [] : [type]), ...(ttlMs ? [ttlMs] : [])]);
     }
@@ -285,7 +286,9 @@ test("the strings are read from among other types when only they are wanted", as
   };
   const records = [];
   for await (const { record } of readImport(source(), 1, { stringsOnly: true })) {
-    records.push(typeof record === "object" ? [record.key, record.value] : record);
+    records.push(
+      typeof record === "object" && "value" in record ? [record.key, record.value] : record,
+    );
   }
   assert.equal(records.filter((record) => record === "other").length, 10);
   const strings = records.filter((record) => record !== "other");
@@ -314,7 +317,9 @@ test("one database of a snapshot is read if it is named", async () => {
     };
     const keys = [];
     for await (const { record } of readImport(source(), 1, selection)) {
-      keys.push(typeof record === "object" ? `${record.key}=${record.value}` : record);
+      keys.push(
+        typeof record === "object" && "value" in record ? `${record.key}=${record.value}` : record,
+      );
     }
     return keys;
   };

@@ -4,12 +4,13 @@
  */
 import { wallTimeMs } from "../clock.ts";
 import { A_DURATION, durationMs } from "../contract/duration.ts";
-import { LIMITS } from "../contract.ts";
+import { COLLECTION_TYPES, LIMITS } from "../contract.ts";
 import { type Key, keyBytes } from "../encoding/key.ts";
 import { keyMember, valueMembers } from "../encoding/request-json.ts";
 import { fromBase64, toKey } from "../entry.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type { ImportOptions, Value } from "../options.ts";
+import { type CollectionPiece, contentsIn } from "./piece.ts";
 
 /** The position of a record in its file. */
 export interface Place {
@@ -41,6 +42,9 @@ export interface ImportedRecord extends Given {
   readonly members: string;
 }
 
+/** A collection to write, or a piece of it. */
+export type ImportedPiece = CollectionPiece & Pick<ImportedRecord, "place" | "order">;
+
 /**
  * Why a record is left out: it has a lease, it is a value of Redis that is no string, or its time
  * has ended since the file was written.
@@ -53,7 +57,7 @@ export interface ReadItem {
   /** The recognized format, as a text. */
   readonly form: string;
   /** Undefined if there is no record at this place. */
-  readonly record: ImportedRecord | LeftOut | undefined;
+  readonly record: ImportedRecord | ImportedPiece | LeftOut | undefined;
 }
 
 export type ReadItems = AsyncGenerator<ReadItem, void, undefined>;
@@ -105,16 +109,27 @@ export function typedValue(bytes: Uint8Array): Pick<Given, "value" | "type"> {
 
 export function toRecord(place: Place, given: Given): ImportedRecord {
   const { key, value, type, ttlMs } = given;
-  const bytes = keyBytes(key);
-  if (bytes.length === 0 || bytes.length > LIMITS.keyBytesMax) {
-    invalid(`a key has 1 to ${LIMITS.keyBytesMax} bytes`);
-  }
-  // A record without remaining time expires at once, as it would have.
-  const leftMs = ttlMs === undefined ? undefined : Math.max(1, ttlMs);
+  const order = orderOf(key);
+  const leftMs = someTime(ttlMs);
   const ending = leftMs === undefined ? "" : `,"ttlMs":${leftMs}`;
   const keyJson = keyMember(key);
   const members = `${keyJson},${valueMembers(value, type)}${ending}`;
-  return { place, key, order: inOrder(bytes), value, type, ttlMs: leftMs, keyJson, members };
+  return { place, key, order, value, type, ttlMs: leftMs, keyJson, members };
+}
+
+export function toPiece(place: Place, piece: CollectionPiece): ImportedPiece {
+  return { ...piece, place, order: orderOf(piece.key), ttlMs: someTime(piece.ttlMs) };
+}
+
+function orderOf(key: Key): string {
+  const bytes = keyBytes(key);
+  if (bytes.length > 0 && bytes.length <= LIMITS.keyBytesMax) return inOrder(bytes);
+  return invalid(`a key has 1 to ${LIMITS.keyBytesMax} bytes`);
+}
+
+/** A record without remaining time expires at once, as it would have. */
+function someTime(ttlMs: number | undefined): number | undefined {
+  return ttlMs === undefined ? undefined : Math.max(1, ttlMs);
 }
 
 export function inOrder(bytes: Uint8Array): string {
@@ -124,17 +139,19 @@ export function inOrder(bytes: Uint8Array): string {
 }
 
 /** `json` is the text that the record was parsed from. */
-export function readOwn(record: Fields, json: string): Given | LeftOut {
+export function readOwn(record: Fields, json: string): Given | CollectionPiece | LeftOut {
   const key = keyOf(record);
   const ttlMs = timeLeft(record);
-  const { lease, expiresAt } = record;
-  if (lease !== undefined) return "leased";
-  const given = { key, ...valueIn(record, json) };
+  const { lease, leaseId, expiresAt, type, piece } = record;
+  if (lease !== undefined || leaseId !== undefined) return "leased";
+  const isCollection = COLLECTION_TYPES.some((each) => each === type);
+  const given = { key, ...(isCollection ? contentsIn(record) : valueIn(record, json)) };
   if (expiresAt === undefined) return { ...given, ttlMs };
   if (!Number.isSafeInteger(expiresAt)) invalid("its expiresAt is not in milliseconds since 1970");
   // `ttlMs` is the time that was left at the export, so a clock that is behind adds nothing to it.
   const leftMs = Math.min(Number(expiresAt) - wallTimeMs(), ttlMs ?? Number.POSITIVE_INFINITY);
-  return leftMs > 0 ? { ...given, ttlMs: leftMs } : "expired";
+  // The time may end between two pieces, so a collection of several is written, and expires then.
+  return leftMs > 0 || piece !== undefined ? { ...given, ttlMs: leftMs } : "expired";
 }
 
 /** An export has `ttlMs`. Records that were written by hand may have `ttl`, as in a transaction. */
@@ -168,7 +185,8 @@ function valueIn(record: Fields, json: string): Pick<Given, "value" | "type"> {
   }
   if (typeof value !== "string") return invalid("its value is not a string");
   if (type === "text") return { type, value };
-  if (type !== "binary") return invalid("its type is not text, json or binary");
+  if (type !== "binary")
+    return invalid("its type is not text, json or binary, or that of a collection");
   return { type, value: fromBase64(value) ?? invalid("its value is not base64") };
 }
 

@@ -16,6 +16,9 @@ export type {
 export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
 export { shownKey } from "./answers/shown-keys.ts";
 export { writeBytes } from "./bytes.ts";
+export type { Element } from "./collections/element.ts";
+export type { HeldKeys, KeyView, Paged, PageQuery, PendingEntry } from "./collections/key-view.ts";
+export { idFrom, idOf, LAST_ID, textOfId, ZERO_ID } from "./collections/stream-id.ts";
 export { lagOf } from "./collections/stream-progress.ts";
 export {
   CURSOR,
@@ -23,6 +26,7 @@ export {
   DELIVERY_BYTES,
   deliveryIn,
   GONE,
+  type GroupState,
   groupIn,
   packFields,
   streamStateAt,
@@ -168,11 +172,12 @@ export {
 } from "./system/usage.ts";
 export { JsonCheck } from "./text/json-check.ts";
 export { JsonReader, kindOf } from "./text/json-reader.ts";
-export { keyFromUrl, keyToJsonFields, prefixEnd } from "./text/key.ts";
+export { keyFromUrl, keyToJsonFields, prefixEnd, textOf as utf8Of } from "./text/key.ts";
 export {
   type Clocks,
   classifyValue,
   hasLineEnds,
+  numbersToJsonFields,
   principalToJson,
   recordToJson,
   recordToJsonPieces,

@@ -34,6 +34,7 @@ import {
   holdAll,
   keepAll,
 } from "./collections/all-stores.ts";
+import { HeldKeys, type Hold } from "./collections/key-view.ts";
 import { COLLECTIONS_LEVEL } from "./command/collection-operation.ts";
 import { type Command, decodeCommand } from "./command/command-decoder.ts";
 import { encodeCompaction } from "./command/wide-command.ts";
@@ -44,7 +45,6 @@ import { type KvState, PresentState } from "./present-state.ts";
 import { captureState, type HeldRecords } from "./snapshot/capture-state.ts";
 import { HashSum } from "./snapshot/hash-sum.ts";
 import type { StateNumbers } from "./snapshot/snapshot-format.ts";
-import type { KvStateCapture } from "./snapshot/state-capture.ts";
 import { type StateHash, stateHash } from "./snapshot/state-hash.ts";
 import { type RestoredKvState, StateReader } from "./snapshot/state-reader.ts";
 import { ChangeHolder } from "./store/held-changes.ts";
@@ -80,8 +80,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #featureLevelMax: number;
   readonly #window: HistoryWindow;
   readonly #openStore: OpenStore;
-  /** Snapshots that are being written. */
-  readonly #captures = new Set<KvStateCapture>();
+  /** Snapshots and exports that are being written. */
+  readonly #captures = new Set<Hold>();
   /** Changes that are about to be read. */
   readonly #heldChanges = new Set<ChangeHolder>();
   #sum = new HashSum();
@@ -112,6 +112,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     };
     this.reader = new PresentState(this.#state, {
       capture: () => this.capture(),
+      holdKeys: () => new HeldKeys(this.#executor, this.#captures),
       holdChanges: () => this.#holdChanges(),
       fullness: () =>
         this.#window.fullness(historyOf(this.#executor), this.#system.setting(HISTORY_MS)),

@@ -8,6 +8,7 @@ import type { NestedDone } from "./answers/nested-result.ts";
 import type { Refused, RequestFate, TransactionDone } from "./answers/result.ts";
 import type { Sessions } from "./answers/sessions.ts";
 import { keyReader } from "./collections/key-reader.ts";
+import type { HeldKeys } from "./collections/key-view.ts";
 import type { NestedTransaction } from "./command/nested-transaction.ts";
 import type { Transaction } from "./command/operation.ts";
 import { locksAfter, lockView } from "./coordination/views.ts";
@@ -53,20 +54,23 @@ export interface KvState {
 /** What the machine does itself, because it limits the history. */
 interface Holding {
   readonly capture: () => HeldState;
+  readonly holdKeys: () => HeldKeys;
   readonly holdChanges: () => HeldChanges;
   readonly fullness: () => number;
 }
 
 export class PresentState implements KvReader {
   readonly capture: () => HeldState;
+  readonly holdKeys: () => HeldKeys;
   readonly holdChanges: () => HeldChanges;
   readonly withCollections = keyReader(() => this.#state.executor);
   readonly #state: Readonly<KvState>;
   readonly #fullness: () => number;
 
-  constructor(state: Readonly<KvState>, { capture, holdChanges, fullness }: Holding) {
+  constructor(state: Readonly<KvState>, { capture, holdKeys, holdChanges, fullness }: Holding) {
     this.#state = state;
     this.capture = capture;
+    this.holdKeys = holdKeys;
     this.holdChanges = holdChanges;
     this.#fullness = fullness;
   }

@@ -97,6 +97,7 @@ const SLOW = [
   "storage/bit-flip.test.ts",
   "storage/fault.test.ts",
   "storage/log/covered-log.test.ts",
+  "test/conformance/collections.test.ts",
   "test/judges/linearizability/verify.test.ts",
   "test/meta/monitoring.test.ts",
   "test/virtual/bulk-commands.test.ts",

@@ -1,12 +1,7 @@
 /** Runs the programs in docs/recipes.md without changes on the store in memory. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  KvClientError,
-  type LeaseOptions,
-  TimeoutError,
-  type WatchEvent,
-} from "../../clients/index.ts";
+import { type LeaseOptions, TimeoutError, type WatchEvent } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 import { snippetsOf } from "../real/support/snippets.ts";
 
@@ -70,39 +65,25 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
 
 test("a queue: each job is done once, and that of a dead worker by another one", async () => {
   const kv = openKv(":memory:");
-  for (const file of ["1.png", "2.png", "3.png"]) {
-    await run("kv.putJson(`queue/", { kv: { putJson: () => kv.putJson(`queue/${file}`, file) } });
-  }
+  await run('kv.queue("images").add', { kv });
+  await kv.queue("images").add({ resize: "dog.png" });
   const done: string[] = [];
-  const warnings: string[] = [];
-  const worker = (name: string, client: typeof kv, work: (job: string) => Promise<void>) => {
-    const sleep = () => Promise.reject(new Error("the queue was read once"));
-    const warn = (text: string) => warnings.push(text);
-    const doWork = async (job: string) => {
-      await work(job);
-      done.push(`${name} ${job}`);
+  const worker = (name: string, fails: string) => {
+    const work = async ({ resize }: { readonly resize: string }) => {
+      if (resize === fails) throw new Error("it fails");
+      done.push(`${name} ${resize}`);
     };
-    const given = { kv: client, sleep, work: doWork, console: { warn }, KvClientError };
-    return assert.rejects(run("kv.lock(\n", given), /the queue was read once/u);
+    const sleep = () => Promise.reject(new Error("it has died"));
+    const given = { kv, sleep, work, console: { warn: () => {} } };
+    return assert.rejects(run("images.claim(", given), /it has died/u);
   };
-  const dying = kv.another();
-  const isStuck = new Promise<void>((resolve) => {
-    // Nobody waits for this worker: it hangs in its second job.
-    void worker("one", dying, async (job) => {
-      if (job !== "2.png") return;
-      resolve();
-      await new Promise(() => {});
-    });
-  });
-  await isStuck;
-  await worker("two", kv, async () => {});
-  assert.deepEqual(done, ["one 1.png", "two 3.png"]);
-  void dying.stall(60_000);
-  await kv.advance(10_000);
-  await worker("three", kv, async () => {});
-  assert.deepEqual(done, ["one 1.png", "two 3.png", "three 2.png"]);
-  assert.equal(await kv.count("queue/"), 0);
-  assert.deepEqual(warnings, []);
+  await worker("one", "dog.png");
+  const second = worker("two", "last.png");
+  await kv.advance(31_000);
+  await kv.queue("images").add({ resize: "last.png" });
+  await second;
+  assert.deepEqual(done, ["one cat.png", "two dog.png"]);
+  assert.equal((await kv.elements("images"))?.length, 1);
   await kv.close();
 });
 

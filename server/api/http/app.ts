@@ -24,6 +24,7 @@ import { LockWaits } from "./coordination/lock-waits.ts";
 import type { KvDeps } from "./keys/kv-routes.ts";
 import type { HttpLogger } from "./logger.ts";
 import { DASHBOARD, PAGES, Pages, type ReadPage } from "./pages.ts";
+import { QueueWaits } from "./queues/queue-waits.ts";
 import { clientAddressOf, sourceFor, sourceOf } from "./request/client-source.ts";
 import type { RequestView } from "./request/request-view.ts";
 import { routeOf } from "./request/target.ts";
@@ -105,6 +106,7 @@ export function createApp(options: AppOptions): App {
     clock,
     hub: new WatchHub({ gateway, clock, work: new SlicedWork(clock, WATCH_BUDGET_MS) }),
     waits: new LockWaits(gateway, clock),
+    queueWaits: new QueueWaits(gateway, clock),
     longCalls: new LongCalls(keyring, clock),
     tickets: new Tickets(gateway, clock),
     allowances: keyring.allowances,

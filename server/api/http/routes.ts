@@ -27,6 +27,9 @@ import { backup } from "./admin/backup-route.ts";
 import { cluster, events, metrics } from "./admin/insight-routes.ts";
 import { journal } from "./admin/journal-route.ts";
 import { status } from "./admin/status-routes.ts";
+import { changeCollection } from "./collections/change-route.ts";
+import { exportKeys } from "./collections/export-route.ts";
+import { getCollection, listAllKeys } from "./collections/read-routes.ts";
 import { listLeases, listLocks } from "./coordination/held-routes.ts";
 import { getLease, grantLease, renewLease, revokeLease } from "./coordination/lease-routes.ts";
 import { acquireLock, getLock, releaseLock, renewLock } from "./coordination/lock-routes.ts";
@@ -44,10 +47,17 @@ import {
   removeMember,
   transferLeadership,
 } from "./members/routes.ts";
+import { acknowledgeJobs, addJob, claimJobs, renewJobs } from "./queues/queue-routes.ts";
+import type { QueueWaits } from "./queues/queue-waits.ts";
 import type { RequestView } from "./request/request-view.ts";
 import {
+  ACK_PATH,
+  ALL_KEYS_PATH,
   BACKUP_PATH,
   BACKUPS_PATH,
+  CLAIM_PATH,
+  COLLECTION_PATH,
+  EXPORT_PATH,
   JOURNAL_PATH,
   KEEPALIVE_PATH,
   KEY_PATH,
@@ -59,7 +69,9 @@ import {
   MEMBER_PATH,
   MEMBERS_PATH,
   PROMOTE_PATH,
+  QUEUE_PATH,
   QUOTAS_PATH,
+  RENEW_JOB_PATH,
   RENEW_PATH,
   REQUEST_PATH,
   ROLES_PATH,
@@ -90,6 +102,7 @@ export interface Deps {
   readonly clock: Clock;
   readonly hub: WatchHub;
   readonly waits: LockWaits;
+  readonly queueWaits: QueueWaits;
   readonly longCalls: LongCalls;
   readonly tickets: Tickets;
   readonly allowances: Allowances;
@@ -117,6 +130,14 @@ export const ROUTES: readonly (readonly [
     LIST_PATH,
     ({ kv }, request) => (isKeyed(request.target) ? deleteKey : deleteRange)(kv, request),
   ],
+  ["GET", ALL_KEYS_PATH, ({ kv }, request) => listAllKeys(kv, request)],
+  ["GET", EXPORT_PATH, ({ kv }, request) => exportKeys(kv, request)],
+  ["GET", COLLECTION_PATH, ({ kv }, request) => getCollection(kv, request)],
+  ["POST", COLLECTION_PATH, ({ kv }, request) => changeCollection(kv, request)],
+  ["POST", QUEUE_PATH, ({ kv }, request) => addJob(kv, request)],
+  ["POST", CLAIM_PATH, ({ kv, queueWaits }, request) => claimJobs(kv, queueWaits, request)],
+  ["POST", ACK_PATH, ({ kv }, request) => acknowledgeJobs(kv, request)],
+  ["POST", RENEW_JOB_PATH, ({ kv }, request) => renewJobs(kv, request)],
   ["POST", TRANSACTION_PATH, ({ kv }, request) => transact(kv, request)],
   ["GET", WATCH_PATH, (deps, request) => watch(deps, request)],
   ["POST", LEASES_PATH, ({ gateway }, request) => grantLease(gateway, request)],

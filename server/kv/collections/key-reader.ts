@@ -6,6 +6,7 @@ import { countKeys, countPage, listPage } from "../store/list-page.ts";
 import type { KeyReader, PinnedReader } from "../store/reader.ts";
 import { isKnownUnchanged } from "../store/unchanged.ts";
 import type { KeyStores } from "./collections.ts";
+import { KeyView } from "./key-view.ts";
 import { MergedKeys, visitAllChanges } from "./merged-keys.ts";
 
 interface Present extends KeyStores {
@@ -54,6 +55,10 @@ export function keyReader(present: () => Present): KeyReader {
     changesAfter: (revision, visit, database = 0) =>
       visitAllChanges(present(), revision, visit, database),
     pausable: (limits) => new PausableReader(present, limits),
+    view: () => {
+      const { records, collections } = present();
+      return new KeyView(records, collections.heads, collections.elements);
+    },
     isUnchanged: (start, end, revision) => {
       const { records, collections } = present();
       if (revision < records.compactedRevision) return false;

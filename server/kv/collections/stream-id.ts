@@ -47,3 +47,32 @@ export function nextId(wanted: NewId, last: EntryId, wallMs: number): EntryId | 
       return wanted.id > last ? wanted.id : undefined;
   }
 }
+
+const HALF_MAX = 2n ** 64n - 1n;
+const DIGITS = /^\d{1,40}$/u;
+
+function half(text: string): bigint | undefined {
+  if (!DIGITS.test(text)) return undefined;
+  const value = BigInt(text);
+  return value > HALF_MAX ? undefined : value;
+}
+
+export function idOf(ms: bigint, sequence: bigint): EntryId {
+  const bytes = Buffer.allocUnsafe(16);
+  bytes.writeBigUInt64BE(ms, 0);
+  bytes.writeBigUInt64BE(sequence, 8);
+  return bytes.toString("latin1");
+}
+
+/** Parses `1700000000000-0`. `sequence` is meant if the client gives only milliseconds. */
+export function idFrom(text: string | undefined, sequence = 0n): EntryId | undefined {
+  const [first = "", second, ...more] = (text ?? "").split("-");
+  const ms = half(first);
+  const own = second === undefined ? sequence : half(second);
+  return ms === undefined || own === undefined || more.length > 0 ? undefined : idOf(ms, own);
+}
+
+export function textOfId(id: EntryId): string {
+  const bytes = Buffer.from(id, "latin1");
+  return `${bytes.readBigUInt64BE(0)}-${bytes.readBigUInt64BE(8)}`;
+}

@@ -8,6 +8,7 @@
  *     4 | group 4 | 3 | id 16           an entry that was delivered and not acknowledged
  *     4 | group 4 | 4 | consumer 4 | id 16     the same, by consumer
  */
+import { LIMITS } from "../../../clients/contract.ts";
 import type { EntryId } from "../command/stream-operation.ts";
 import { type ByteRange, wholeOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordView } from "../store/record-store.ts";
@@ -27,7 +28,7 @@ const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4 } as const;
 type Part = keyof typeof PARTS;
 
 /** An engine takes keys of up to 1,200 bytes. */
-export const STREAM_NAME_BYTES_MAX = 900;
+export const STREAM_NAME_BYTES_MAX = LIMITS.groupBytesMax;
 
 export function entryKey(id: CollectionId, entry: EntryId): ByteRange {
   return keyByName(id, wholeOf(Buffer.from(entry, "latin1")));

@@ -90,8 +90,15 @@ function walk(records: Scanned, query: WalkQuery, visit: Visit): ByteString | un
 }
 
 /** Returns the key up to the first delimiter after the part that all keys share. */
-function groupOf(key: ByteRange, { delimiter, sharedLength }: Grouping): ByteString | undefined {
+function groupOf(key: ByteRange, grouping: Grouping): ByteString | undefined {
+  const { delimiter, sharedLength, isAnyByte } = grouping;
   const text = textOf(key);
+  if (isAnyByte === true) {
+    for (let at = sharedLength; at < text.length; at += 1) {
+      if (delimiter.includes(text.charAt(at))) return text.slice(0, at + 1);
+    }
+    return undefined;
+  }
   const at = text.indexOf(delimiter, sharedLength);
   return at === -1 ? undefined : text.slice(0, at + delimiter.length);
 }

@@ -3,6 +3,7 @@ import type { StateCapture } from "../../../raft/index.ts";
 import type { Int64 } from "../../../storage/index.ts";
 import type { NestedDone } from "../answers/nested-result.ts";
 import type { Refused, RequestFate, TransactionDone } from "../answers/result.ts";
+import type { HeldKeys, KeyView } from "../collections/key-view.ts";
 import type { NestedTransaction } from "../command/nested-transaction.ts";
 import type { Transaction } from "../command/operation.ts";
 import type { Draft } from "../draft/draft.ts";
@@ -33,6 +34,8 @@ export interface Grouping {
    * The length of the common beginning of all keys in the range. Delimiters count only after it.
    */
   readonly sharedLength: number;
+  /** Each byte of `delimiter` is a delimiter. */
+  readonly isAnyByte?: boolean | undefined;
 }
 
 export interface ListQuery extends WalkQuery {
@@ -136,6 +139,8 @@ export interface KeyReader
   countChangedCollections(range: CollectionRange): number;
   /** For reads of keys and their elements that may take several turns. */
   pausable(limits: PausableLimits): PausableReader;
+  /** Returns all keys with their elements. Only valid during this turn. */
+  view(): KeyView;
 }
 
 /**
@@ -146,6 +151,8 @@ export interface KvReader extends RevisionReader {
   readonly withCollections: KeyReader;
   /** Pins the state for a backup. It must be released. */
   capture(): HeldState;
+  /** Pins all keys with their elements for an export. They must be released. */
+  holdKeys(): HeldKeys;
   /** In all databases. */
   readonly keyCount: number;
   /** The tokens and settings of the cluster. */

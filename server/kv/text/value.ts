@@ -61,11 +61,13 @@ export function recordToJson(key: ByteString, record: KvRecord, clocks?: Clocks)
   return `{${keyToJsonFields(key)},${valueToJsonFields(record)},${numbers}}`;
 }
 
-function numbersToJsonFields(record: KvRecord, clocks: Clocks | undefined): string {
+/** All fields of a record behind its key, its value and its type. */
+export function numbersToJsonFields(record: KvRecord, clocks: Clocks | undefined): string {
   const { revision, createRevision, version, lease, expiresAt, time } = record;
   let json = `"revision":${revision},"createRevision":${createRevision},"version":${version}`;
   // Clients of this API read only safe integers; longer ids come from those of etcd.
-  if (lease !== 0 && typeof lease === "number") json += `,"lease":${lease}`;
+  if (lease !== 0)
+    json += typeof lease === "number" ? `,"lease":${lease}` : `,"leaseId":"${lease}"`;
   if (expiresAt !== 0 && clocks !== undefined) {
     const leftMs = Math.max(0, expiresAt - clocks.clusterTime);
     json += `,"ttlMs":${leftMs},"expiresAt":${clocks.wallTimeMs + leftMs}`;
@@ -159,7 +161,7 @@ function pieceToJson(piece: ByteString, type: ValueType): Buffer {
  * has another meaning, the type of the value has another name.
  */
 export function valueToJsonFields(
-  { type, value }: KvRecord,
+  { type, value }: Pick<KvRecord, "type" | "value">,
   typeField: "type" | "valueType" = "type",
 ): string {
   const text = type === "binary" ? undefined : textOf(value);

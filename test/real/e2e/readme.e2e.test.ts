@@ -19,8 +19,11 @@ function shape(answer: string): string {
   return answer
     .replaceAll(/\d+\.\d+ s\b/gu, "# s")
     .replaceAll(/,"time":\d{13}/gu, "")
-    .replaceAll(/pid \d+/gu, "pid #");
+    .replaceAll(/pid \d+/gu, "pid #")
+    .replaceAll(JOB_ID, "#");
 }
+
+const JOB_ID = /\d{13}-\d+/gu;
 
 test("whoever types README.md line by line gets the answers that it prints", {
   skip,
@@ -33,7 +36,9 @@ test("whoever types README.md line by line gets the answers that it prints", {
     let printed = "";
     if (language === "sh") {
       for (const line of moved(text).trimEnd().split("\n")) {
-        printed += await type("sh", "-c", line);
+        // The reader types the id that the cluster has printed.
+        const [id = ""] = printed.match(JOB_ID) ?? [];
+        printed += await type("sh", "-c", line.replace(JOB_ID, id));
       }
     } else {
       assert.equal(language, "ts");

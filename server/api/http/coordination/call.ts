@@ -16,7 +16,7 @@ import type { Gateway } from "../../gateway.ts";
 import { withoutMark } from "../request/json-body.ts";
 import { booleanParameter, parseQuery, type Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import type { Answer } from "../response/answer.ts";
+import type { Answer, Answering } from "../response/answer.ts";
 import {
   commandRefusedResponse,
   errorResponse,
@@ -33,7 +33,7 @@ type Respond = (response: Answer) => void;
 export function withFields<Fields>(
   request: RequestView,
   schema: z.ZodType<Fields>,
-  run: (fields: Fields, respond: Respond) => void,
+  run: (fields: Fields, respond: (response: Answering) => void) => void,
 ): Promise<Answer> {
   return new Promise((resolve) => {
     const refusal = refuseHeaders(request);

@@ -123,7 +123,7 @@ function absentText({ withCollections }: KvReader, key: ByteString, revision: nu
   const range = { start: key, end: `${key}\0`, revision, limit: 1 };
   return withCollections.countCollections(range) === 0
     ? "There is no such key."
-    : "The key has no value, but a collection, such as a hash or a list, for Redis clients.";
+    : "The key has no value, but a collection, such as a hash or a list: GET /v1/collections/{key}.";
 }
 
 function* bytesInPieces(value: ByteString): IterableIterator<Buffer> {
@@ -292,11 +292,16 @@ function parseWrite(
   });
 }
 
-function parseKey(target: string, query: Query): ByteString | RequestRefusal {
+/** Returns the key behind `path`, or that of the query if the target has no such path. */
+export function parseKey(
+  target: string,
+  query: Query,
+  path = KEY_PATH,
+): ByteString | RequestRefusal {
   const given = query.get("key");
-  if (target.startsWith(KEY_PATH)) {
+  if (target.startsWith(path)) {
     if (given !== undefined) return badRequest("Give the key in the path or as ?key=, not both.");
-    const key = keyFromUrl(restOfPath(target, KEY_PATH));
+    const key = keyFromUrl(restOfPath(target, path));
     return typeof key === "string" ? key : badKey(key.message);
   }
   if (given === undefined) return badKey("give it in the path, /v1/kv/{key}, or as ?key=");

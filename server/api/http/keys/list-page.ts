@@ -124,7 +124,7 @@ export function countToJson(counted: CountedPage, listing: Listing): string {
 }
 
 /** Returns the JSON after the items. */
-function pageEnd(page: Page, listing: Listing): string {
+export function pageEnd(page: Omit<Page, "items">, listing: Listing): string {
   const groups = page.groups.map((group) => `{${keyToJsonFields(group)}}`);
   const prefixes = listing.grouping === undefined ? "" : `"prefixes":[${groups.join()}],`;
   return `],${prefixes}${placeToJsonFields(page, listing)}}`;

@@ -45,7 +45,7 @@ const PAGE_BOUNDS = { absent: LIMITS.listItemsDefault, min: 1, max: LIMITS.listI
 const WHOLE_BOUNDS = { ...PAGE_BOUNDS, absent: Number.POSITIVE_INFINITY };
 
 /** Replaces refused values (see `Parts`). */
-const EVERYTHING: Listing = {
+export const EVERYTHING: Listing = {
   start: "",
   end: undefined,
   reverse: false,
@@ -86,7 +86,7 @@ function parseShown(query: Query): ListRequest["shown"] | RequestRefusal {
 }
 
 /** Returns the remaining listing: the query itself, or the one in a cursor. */
-function parseRest(query: Query): Listing | RequestRefusal {
+export function parseRest(query: Query): Listing | RequestRefusal {
   const parts = new Parts();
   const asked = parts.take(parseListing(query), EVERYTHING);
   const cursor = query.get("cursor");

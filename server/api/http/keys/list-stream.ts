@@ -66,8 +66,8 @@ export function presentCursor(listing: Listing): string {
   return encodeCursor({ ...listing, revision: 0 });
 }
 
-function* linesOf(
-  { items }: ListPage,
+export function* linesOf(
+  { items }: Pick<ListPage, "items">,
   keysOnly: boolean,
   clocks: Clocks,
 ): IterableIterator<Buffer> {

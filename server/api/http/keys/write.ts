@@ -16,6 +16,7 @@ import {
 } from "../../../kv/index.ts";
 import type { Milestones, WriteOutcome } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
+import { changeAnswer } from "../collections/change-answer.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, jsonAnswer, plainHeaders, writeHeaders } from "../response/answer.ts";
 import {
@@ -40,6 +41,8 @@ export interface Writer {
   readonly shownKeys?: ShownKeys | undefined;
   /** Whether the client requested the duration of each step. */
   readonly explain?: boolean | undefined;
+  /** Whether the command is a change of a collection, or a new job of a queue. */
+  readonly changes?: "collection" | "queue" | undefined;
 }
 
 const NO_KEYS: ShownKeys = { whenMet: [], otherwise: [] };
@@ -66,6 +69,10 @@ export function runWrite(
 }
 
 export function resultAnswer(result: KvResult, writer: Writer): Answer {
+  return changeAnswer(result, writer.changes) ?? valueAnswer(result, writer);
+}
+
+function valueAnswer(result: KvResult, writer: Writer): Answer {
   switch (result.kind) {
     case "put": {
       const { revision, createRevision, version } = result;

@@ -76,6 +76,7 @@ const type =
 export const record = described(recordSchema, "A key with its value.", {
   ...{ ...KEY, type, ...VERSIONS, ...ORIGIN },
   lease: "The lease with which the key is deleted.",
+  leaseId: "The same for an id beyond 2^53, which clients of etcd may choose.",
   ttlMs: "The remaining time until the key is deleted.",
   expiresAt: time,
 });

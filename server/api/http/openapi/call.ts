@@ -25,7 +25,7 @@ export interface Answer {
 
 export const GROUPS = [
   ...(["Keys", "Transactions", "Watching", "Leases", "Locks", "Repeats", "Access"] as const),
-  ...(["Members", "Nodes"] as const),
+  ...(["Collections", "Queues", "Members", "Nodes"] as const),
 ];
 
 export const UNSERVED: readonly ErrorCode[] = [
@@ -37,6 +37,12 @@ export const READING: readonly ErrorCode[] = [
 export const WRITING: readonly ErrorCode[] = [
   ...UNSERVED,
   ...(["FORBIDDEN", "STATE_DISPUTED", "OUTCOME_UNKNOWN", "DISK_FULL", "QUOTA_EXCEEDED"] as const),
+];
+/** Errors of writes with `GUARDS`. */
+export const GUARDED: readonly ErrorCode[] = [
+  ...WRITING,
+  ...(["LOCK_LOST", "SESSION_CONFLICT", "SESSION_EXPIRED", "SESSIONS_FULL"] as const),
+  ...(["REQUEST_CONFLICT", "REQUEST_SETTLED", "REQUESTS_FULL"] as const),
 ];
 
 export function json(schema: z.ZodType, says: string, status: 200 | 201 = 200): Answer {

@@ -7,7 +7,8 @@ import { ERRORS, type ErrorCode } from "../../../../clients/contract.ts";
 import { leaseWanted, lockHeld, lockWanted, nothing } from "../coordination/bodies.ts";
 import { ACCESS } from "./access-calls.ts";
 import * as answers from "./answers.ts";
-import { type Answer, type Call, json, READING, UNSERVED, WRITING } from "./call.ts";
+import { type Answer, type Call, GUARDED, json, READING, UNSERVED, WRITING } from "./call.ts";
+import { COLLECTIONS } from "./collection-calls.ts";
 import { cluster, events } from "./insight-answers.ts";
 import { MEMBERS } from "./member-calls.ts";
 import { GUARDS, HEADER, PAST_READ, PATH, QUERY, READ } from "./parameters.ts";
@@ -19,12 +20,6 @@ const ALWAYS: readonly ErrorCode[] = [
   ...(["UNSUPPORTED_ENCODING", "UNKNOWN_HOST", "HEADERS_TOO_LARGE", "INTERNAL"] as const),
   ...(["UNSUPPORTED_TRANSFER_CODING", "TOO_MANY_CONNECTIONS", "OVERLOADED"] as const),
   ...(["UNAUTHENTICATED", "LIMIT_REACHED"] as const),
-];
-/** Errors of writes with `GUARDS`. */
-const GUARDED: readonly ErrorCode[] = [
-  ...WRITING,
-  ...(["LOCK_LOST", "SESSION_CONFLICT", "SESSION_EXPIRED", "SESSIONS_FULL"] as const),
-  ...(["REQUEST_CONFLICT", "REQUEST_SETTLED", "REQUESTS_FULL"] as const),
 ];
 const WRITE_OPTIONS = [QUERY.forward, QUERY.explain, ...GUARDS];
 const CONDITIONS = [HEADER.ifMatch, HEADER.ifNoneMatch];
@@ -435,6 +430,7 @@ export const CALLS: readonly Call[] = [
   ...LEASES_AND_LOCKS,
   ...REPEATS,
   ...ACCESS,
+  ...COLLECTIONS,
   ...MEMBERS,
   ...NODES,
 ];

@@ -55,7 +55,7 @@ describe("the API document", () => {
   });
 
   test("names no path, parameter or header that the HTTP reference leaves out", () => {
-    const text = ["http", "http-admin", "http-answers"]
+    const text = ["http", "http-admin", "http-answers", "collections", "queues"]
       .map((name) => readFileSync(new URL(`../../../../docs/${name}.md`, import.meta.url), "utf8"))
       .join("");
     const missing = CALLS.flatMap(({ path, parameters }) => [
@@ -79,7 +79,7 @@ function byText(one: string, other: string): number {
 let fixture: Fixture;
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(3);
+  fixture.gateway.raiseLevel(5);
 });
 after(() => fixture.close());
 
@@ -152,6 +152,24 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [410, "DELETE /v1/kv/a", "Session: none;1;1"],
   [200, "PUT /v1/kv?key=..", "", "1"],
   [200, "GET /v1/kv?key=.."],
+  [
+    200,
+    "POST /v1/collections/z?ttl=1h",
+    "",
+    '{"type":"sorted-set","add":[{"name":"a","score":"inf"}]}',
+  ],
+  [412, "POST /v1/collections/z", "If-None-Match: *", '{"type":"sorted-set"}'],
+  [409, "POST /v1/collections/z", "", '{"type":"hash"}'],
+  [200, "GET /v1/collections/z"],
+  [404, "GET /v1/collections/none"],
+  [200, "POST /v1/queues/q", "", "job"],
+  [200, "POST /v1/queues/q/claim"],
+  [200, "GET /v1/collections/q"],
+  [200, "GET /v1/collections/q?group=workers"],
+  [200, "POST /v1/queues/q/renew?id=1-1"],
+  [200, "POST /v1/queues/q/ack?id=1-1"],
+  [409, "POST /v1/queues/z/claim"],
+  [200, "GET /v1/keys?delimiter=/:"],
   [200, "GET /v1/members"],
   [200, "POST /v1/members", "", '{"id":2,"peerAddress":"a:1","clientAddress":"a:2"}'],
   [200, "POST /v1/members/2/promote"],

@@ -22,7 +22,7 @@ const time = z.string().regex(/^\d{1,12}(\.\d{1,3})?(ms|s|m|h|d)$/);
 const keyPart = z.string().max(LIMITS.keyBytesMax);
 const key = keyPart.min(1);
 
-function query(name: string, schema: z.ZodType, description: string): Parameter {
+export function query(name: string, schema: z.ZodType, description: string): Parameter {
   return { name, in: "query", schema, description };
 }
 

@@ -126,7 +126,7 @@ export function integerParameter(
 /** Parses `ttl=30s`, or `ttlMs=30000`. A number without a unit is only allowed in the latter. */
 export function timeParameter(
   query: Query,
-  name: "ttl" | "wait",
+  name: "ttl" | "wait" | "visibility",
   bounds: IntegerBounds,
 ): number | RequestRefusal {
   const text = query.get(name);

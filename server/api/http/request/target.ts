@@ -7,6 +7,11 @@ import { API_PREFIX, LIMITS } from "../../../../clients/contract.ts";
 export const LIST_PATH = `${API_PREFIX}/kv`;
 /** All keys share this one route. */
 export const KEY_PATH = `${API_PREFIX}/kv/`;
+export const ALL_KEYS_PATH = `${API_PREFIX}/keys`;
+export const EXPORT_PATH = `${API_PREFIX}/export`;
+/** All collections share this one route, and all queues the next. */
+export const COLLECTION_PATH = `${API_PREFIX}/collections/`;
+export const QUEUE_PATH = `${API_PREFIX}/queues/`;
 export const SESSIONS_PATH = `${API_PREFIX}/sessions`;
 /** All idempotency keys share this one route. */
 export const REQUEST_PATH = `${API_PREFIX}/requests/`;
@@ -40,6 +45,11 @@ export const KEEPALIVE = "/keepalive";
 export const RENEW = "/renew";
 export const SETTLE = "/settle";
 export const PROMOTE = "/promote";
+export const CLAIM = "/claim";
+export const ACK = "/ack";
+export const CLAIM_PATH = `${QUEUE_PATH}${CLAIM}`;
+export const ACK_PATH = `${QUEUE_PATH}${ACK}`;
+export const RENEW_JOB_PATH = `${QUEUE_PATH}${RENEW}`;
 export const KEEPALIVE_PATH = `${LEASE_PATH}${KEEPALIVE}`;
 export const RENEW_PATH = `${LOCK_PATH}${RENEW}`;
 export const SETTLE_PATH = `${REQUEST_PATH}${SETTLE}`;
@@ -51,6 +61,8 @@ export const PROMOTE_PATH = `${MEMBER_PATH}${PROMOTE}`;
  */
 export function routeOf(target: string): string {
   if (target.startsWith(KEY_PATH)) return KEY_PATH;
+  if (target.startsWith(COLLECTION_PATH)) return COLLECTION_PATH;
+  if (target.startsWith(QUEUE_PATH)) return withCall(target, QUEUE_PATH, CLAIM, ACK, RENEW);
   if (target.startsWith(SESSION_PATH)) return SESSION_PATH;
   if (target.startsWith(TOKEN_PATH)) return TOKEN_PATH;
   if (target.startsWith(LOCK_PATH)) return withCall(target, LOCK_PATH, RENEW);
@@ -61,8 +73,9 @@ export function routeOf(target: string): string {
   return questionMark === -1 ? target : target.slice(0, questionMark);
 }
 
-function withCall(target: string, path: string, call: string): string {
-  return restOfPath(target, path).endsWith(call) ? `${path}${call}` : path;
+function withCall(target: string, path: string, ...calls: readonly string[]): string {
+  const rest = restOfPath(target, path);
+  return path + (calls.find((call) => rest.endsWith(call)) ?? "");
 }
 
 /** Requests of supervisors and monitoring. */
@@ -74,7 +87,8 @@ export function isAboutNode(target: string): boolean {
 
 /** Returns the limit for routes whose bodies may exceed a value; 0 for all others. */
 export function ownBodyBytesMax(target: string): number {
-  return routeOf(target) === TRANSACTION_PATH ? LIMITS.transactionBytesMax : 0;
+  const route = routeOf(target);
+  return route === TRANSACTION_PATH || route === COLLECTION_PATH ? LIMITS.transactionBytesMax : 0;
 }
 
 /** Returns the subject of an action at the end of a path. */

@@ -226,7 +226,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   "no-token": ["UNAUTHENTICATED", "The token was revoked, or the cluster needs a token now."],
   "wrong-type": [
     "BAD_REQUEST",
-    "The key has a collection, such as a hash or a list, which only Redis clients can use.",
+    "The key has a collection, such as a hash or a list, which is changed by POST /v1/collections/{key}.",
   ],
   "out-of-range": ["NOT_FOUND", "The list has no item with this rank."],
   "no-such-group": ["NOT_FOUND", "The stream has no group with this name."],

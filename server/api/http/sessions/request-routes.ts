@@ -85,7 +85,8 @@ async function fateAnswer(
   }
   if (fate.kind !== "keyed") return resultAnswer(fate, { request, answers, key: "" });
   const { answer, keys, leftMs } = fate;
-  for (const key of guard === undefined ? [] : keys) {
+  // A result without a key shows no record.
+  for (const key of guard === undefined ? [] : keys.filter((each) => each !== "")) {
     const missing = guard?.missing({ right: "read", key });
     if (missing !== undefined) return forbidden(missing);
   }

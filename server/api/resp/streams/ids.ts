@@ -1,41 +1,21 @@
 /** Ids of entries as clients write them: `1700000000000-0`. The store has them as 16 bytes. */
-import type { ByteString, NewId } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  idFrom,
+  idOf,
+  LAST_ID,
+  type NewId,
+  textOfId,
+  ZERO_ID,
+} from "../../../kv/index.ts";
 import { type Action, fail } from "../action.ts";
 import type { Reply } from "../reply.ts";
 
 export const INVALID_ID = fail("ERR Invalid stream ID specified as stream command argument");
-export const ZERO_ID = "\0".repeat(16);
-export const LAST_ID = "\xff".repeat(16);
+export { idFrom, LAST_ID, ZERO_ID };
 
 const MAX = 2n ** 64n - 1n;
-const DIGITS = /^\d{1,40}$/u;
 const HALF_BITS = 64n;
-
-function half(text: ByteString): bigint | undefined {
-  if (!DIGITS.test(text)) return undefined;
-  const value = BigInt(text);
-  return value > MAX ? undefined : value;
-}
-
-function idOf(ms: bigint, sequence: bigint): ByteString {
-  const bytes = Buffer.allocUnsafe(16);
-  bytes.writeBigUInt64BE(ms, 0);
-  bytes.writeBigUInt64BE(sequence, 8);
-  return bytes.toString("latin1");
-}
-
-/** `sequence` is meant if the client gives only milliseconds. */
-export function idFrom(text: ByteString | undefined, sequence = 0n): ByteString | undefined {
-  const [first = "", second, ...more] = (text ?? "").split("-");
-  const ms = half(first);
-  const own = second === undefined ? sequence : half(second);
-  return ms === undefined || own === undefined || more.length > 0 ? undefined : idOf(ms, own);
-}
-
-function textOfId(id: ByteString): ByteString {
-  const bytes = Buffer.from(id, "latin1");
-  return `${bytes.readBigUInt64BE(0)}-${bytes.readBigUInt64BE(8)}`;
-}
 
 /** The id for a new entry: `*`, `ms-*`, or a whole one. */
 export function newIdFrom(text: ByteString): NewId | undefined {

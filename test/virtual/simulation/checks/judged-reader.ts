@@ -98,6 +98,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.evaluateNested(transaction);
   }
 
+  holdKeys(): ReturnType<KvReader["holdKeys"]> {
+    return this.#reader.holdKeys();
+  }
+
   capture(): HeldState {
     return this.#reader.capture();
   }

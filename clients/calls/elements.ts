@@ -1,0 +1,156 @@
+/** Keys of all types, and the elements of hashes, lists, sets, sorted sets and streams. */
+import {
+  API_PREFIX,
+  type CollectionType,
+  collectionChangedSchema,
+  collectionPageSchema,
+  descriptionPageSchema,
+  type JsonDescription,
+} from "../contract.ts";
+import { CHANGE, ELEMENTS, LIST } from "../encoding/arguments.ts";
+import { decode, decodeKey } from "../encoding/decode.ts";
+import { fromJsonBytes, toJsonBytes } from "../encoding/json-bytes.ts";
+import { type Key, withQuery } from "../encoding/key.ts";
+import { conditionHeaders, listParameters, putParameters } from "../encoding/request-options.ts";
+import type {
+  AnyCondition,
+  ChangeOptions,
+  ConditionFailed,
+  DescribeOptions,
+  ElementsOptions,
+  Page,
+  Value,
+} from "../options.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+
+/** A key of any type, without its value or its elements. */
+export interface KeyDescription extends Omit<JsonDescription, "key" | "keyEncoding"> {
+  readonly key: Key;
+}
+
+/** The elements of each type. In answers, a `Value` is a string if it is valid UTF-8. */
+export interface ElementTypes {
+  readonly hash: { readonly name: Value; readonly value: Value };
+  readonly list: { readonly value: Value };
+  readonly set: { readonly name: Value };
+  readonly "sorted-set": { readonly name: Value; readonly score: number };
+  readonly stream: { readonly id: string; readonly fields: readonly (readonly [Value, Value])[] };
+}
+
+/** What a stream has besides its entries; docs/collections.md explains the fields. */
+export interface StreamParts {
+  readonly stream?:
+    | { readonly lastId: string; readonly deletedId: string; readonly added: number }
+    | undefined;
+  readonly groups?: readonly ConsumerGroup[] | undefined;
+  readonly consumers?: readonly Consumer[] | undefined;
+  readonly pending?: readonly PendingEntry[] | undefined;
+}
+
+export interface ConsumerGroup {
+  readonly name: Value;
+  readonly lastId: string;
+  readonly read?: number | undefined;
+  readonly lag?: number | undefined;
+  readonly pending?: number | undefined;
+  readonly consumers?: number | undefined;
+}
+
+export interface Consumer {
+  readonly group: Value;
+  readonly name: Value;
+  readonly pending?: number | undefined;
+  readonly idleMs?: number | undefined;
+}
+
+export interface PendingEntry {
+  readonly group: Value;
+  readonly id: string;
+  readonly consumer: Value;
+  readonly idleMs: number;
+  readonly deliveries: number;
+}
+
+/** Some elements of a collection, and for a stream some of its other parts. */
+export type Contents = StreamParts &
+  {
+    [Type in CollectionType]: {
+      readonly type: Type;
+      readonly elements: readonly ElementTypes[Type][];
+    };
+  }[CollectionType];
+
+export type ElementPage = KeyDescription & Contents & { readonly cursor?: string | undefined };
+
+type NewElement<Type extends CollectionType> = Type extends "stream"
+  ? Omit<ElementTypes[Type], "id"> & { readonly id?: string }
+  : ElementTypes[Type];
+
+/** An atomic change: `remove` comes before `add`. */
+export type ElementChange<Type extends CollectionType = CollectionType> = StreamParts & {
+  readonly type: Type;
+  /** By name or id; of a list, the first item with each value. */
+  readonly remove?: readonly Partial<ElementTypes[Type]>[] | undefined;
+  /** A list gets them at its end. An entry of a stream gets an id if it has none. */
+  readonly add?: readonly NewElement<Type>[] | undefined;
+  /** Removes the oldest entries of a stream beyond this number. */
+  readonly maxLength?: number | undefined;
+  /** Instead of all else: replaces the key with the collection of this key. */
+  readonly moveFrom?: Key | undefined;
+};
+
+/** Only the revision is known if the change was repeated too late for its answer. */
+export interface ElementsChanged {
+  readonly ok: true;
+  readonly revision: number;
+  readonly length?: number | undefined;
+  readonly changed?: number | undefined;
+  /** The ids of new entries. */
+  readonly ids?: readonly string[] | undefined;
+}
+
+export async function describeKeys(
+  caller: ClusterCaller,
+  options: DescribeOptions,
+): Promise<Page<KeyDescription>> {
+  const wanted = LIST.take(options);
+  const path = withQuery(`${API_PREFIX}/keys`, listParameters(wanted));
+  const answer = await caller.read({ path, isList: true }, wanted);
+  const { items, prefixes = [], revision, cursor } = decode(descriptionPageSchema, answer?.body);
+  return { items: items.map(described), prefixes: prefixes.map(decodeKey), revision, cursor };
+}
+
+function described({ keyEncoding, ...rest }: JsonDescription): KeyDescription {
+  return { ...rest, key: decodeKey({ key: rest.key, keyEncoding }) };
+}
+
+function pathOf(key: Key): string {
+  return withQuery(`${API_PREFIX}/collections/`, [["key", key]]);
+}
+
+export async function readElements(
+  caller: ClusterCaller,
+  key: Key,
+  options: ElementsOptions,
+): Promise<ElementPage | undefined> {
+  ELEMENTS.check(options);
+  const path = withQuery(pathOf(key), [["group", options.group], ...listParameters(options)]);
+  const answer = await caller.read({ path, isList: true }, options);
+  if (answer === undefined) return undefined;
+  const page = described(decode(collectionPageSchema, answer.body));
+  return { elements: [], ...(fromJsonBytes(page) as object) } as unknown as ElementPage;
+}
+
+export async function changeElements(
+  caller: ClusterCaller,
+  key: Key,
+  change: ElementChange,
+  options: ChangeOptions & AnyCondition,
+): Promise<ElementsChanged | ConditionFailed> {
+  const wanted = CHANGE.take(options);
+  const path = withQuery(pathOf(key), putParameters(wanted));
+  const write = { path, body: toJsonBytes(change), headers: conditionHeaders(wanted) };
+  const result = await caller.write({ method: "POST", ...write }, wanted);
+  if (result.kind === "refusal") return { ok: false, omitted: "current" };
+  return { ok: true, ...decode(collectionChangedSchema, result.body, "unknown") };
+}

@@ -1,0 +1,163 @@
+/**
+ * Writes one collection of an import, completely or not at all. If it needs several calls, they go
+ * to a temporary key, which the last call moves to its place. If the import is killed, the
+ * temporary key expires.
+ */
+import type { ElementChange, ElementsChanged } from "../calls/elements.ts";
+import { LIMITS } from "../contract.ts";
+import { toJsonBytes } from "../encoding/json-bytes.ts";
+import { type Key, keyBytes } from "../encoding/key.ts";
+import { KvClientError, RefusedError } from "../errors.ts";
+import type {
+  AnyCondition,
+  CallOptions,
+  ChangeOptions,
+  ConditionFailed,
+  GuardedOptions,
+} from "../options.ts";
+import type { CollectionPiece } from "./piece.ts";
+import { badPlace, type ImportedPiece } from "./record.ts";
+import { both } from "./text.ts";
+
+export interface CollectionPorts {
+  random(): number;
+  changeElements(
+    key: Key,
+    change: ElementChange,
+    options: ChangeOptions & AnyCondition,
+  ): Promise<ElementsChanged | ConditionFailed>;
+  delete(key: Key, options: CallOptions): Promise<unknown>;
+}
+
+/** One call is short, so that other clients do not wait long. */
+const CALL_ITEMS = 500;
+const CALL_CHARACTERS = 256 * 1024;
+const TEMPORARY_TTL_MS = 60 * 60 * 1000;
+/** A stream without entries is made by adding one and removing it. */
+const EMPTY_STREAM: ElementChange = {
+  type: "stream",
+  add: [{ id: "0-1", fields: [["", ""]] }],
+  maxLength: 0,
+};
+const ABOUT_DATA: ReadonlySet<string> = new Set([
+  "BAD_REQUEST",
+  "BODY_TOO_LARGE",
+  "WRITE_TOO_LARGE",
+  "NOT_FOUND",
+]);
+
+export class CollectionWriter {
+  readonly #ports: CollectionPorts;
+  readonly #mayExist: boolean;
+  readonly #options: GuardedOptions;
+  #temporary: Key | undefined;
+
+  constructor(ports: CollectionPorts, mayExist: boolean, options: GuardedOptions) {
+    this.#ports = ports;
+    this.#mayExist = mayExist;
+    this.#options = options;
+  }
+
+  /** Takes the pieces in order. Returns false if the key exists and may not. */
+  async write(piece: ImportedPiece): Promise<boolean> {
+    try {
+      return await this.#write(piece);
+    } catch (error) {
+      const isAboutData = error instanceof RefusedError && ABOUT_DATA.has(error.code);
+      throw isAboutData ? badPlace(piece.place, error.message) : error;
+    }
+  }
+
+  /** Deletes what was written of a collection that did not reach its place. */
+  async discard(): Promise<void> {
+    const temporary = this.#temporary;
+    this.#temporary = undefined;
+    try {
+      if (temporary !== undefined) await this.#ports.delete(temporary, {});
+    } catch (error) {
+      // The import reports its first failure, and the key expires.
+      if (!(error instanceof KvClientError)) throw error;
+    }
+  }
+
+  async #write(piece: ImportedPiece): Promise<boolean> {
+    const { key, type, ttlMs, more } = piece;
+    const isFirst = this.#temporary === undefined;
+    const changes = [
+      ...(isFirst && type === "stream" && piece.elements.length === 0 ? [EMPTY_STREAM] : []),
+      ...changesOf(piece),
+    ];
+    const [only] = changes;
+    if (isFirst && more !== true && only !== undefined && changes.length === 1) {
+      const isWritten = await this.#change(key, only, { ttlMs, ifAbsent: true });
+      if (isWritten || !this.#mayExist) return isWritten;
+    }
+    for (const change of changes) {
+      const condition = this.#temporary === undefined ? {} : ({ ifExists: true } as const);
+      this.#temporary ??= temporaryKey(key, this.#ports.random());
+      if (
+        !(await this.#change(this.#temporary, change, { ttlMs: TEMPORARY_TTL_MS, ...condition }))
+      ) {
+        throw badPlace(
+          piece.place,
+          "the first part of its collection was deleted during the import",
+        );
+      }
+    }
+    if (more === true) return true;
+    const condition = this.#mayExist ? {} : ({ ifAbsent: true } as const);
+    const isMoved = await this.#change(
+      key,
+      { type, moveFrom: this.#temporary },
+      { ttlMs, ...condition },
+    );
+    if (isMoved) this.#temporary = undefined;
+    return isMoved;
+  }
+
+  async #change(
+    key: Key,
+    change: ElementChange,
+    options: ChangeOptions & AnyCondition,
+  ): Promise<boolean> {
+    return (await this.#ports.changeElements(key, change, { ...this.#options, ...options })).ok;
+  }
+}
+
+/** It begins like the key, so that the same rights and quotas apply. */
+function temporaryKey(key: Key, random: number): Key {
+  const ending = keyBytes(`.importing-${random.toString(36).slice(2)}`);
+  return both(keyBytes(key).subarray(0, LIMITS.keyBytesMax - ending.length), ending);
+}
+
+function changesOf({
+  type,
+  elements,
+  stream,
+  groups = [],
+  consumers = [],
+  pending = [],
+}: CollectionPiece): readonly ElementChange[] {
+  return [
+    ...divided<CollectionPiece["elements"][number]>(elements).map((add) => ({ type, add })),
+    ...(stream === undefined ? [] : [{ type, stream }]),
+    ...divided(groups).map((some) => ({ type, groups: some })),
+    ...divided(consumers).map((some) => ({ type, consumers: some })),
+    ...divided(pending).map((some) => ({ type, pending: some })),
+  ];
+}
+
+function divided<Item extends object>(items: readonly Item[]): readonly (readonly Item[])[] {
+  const calls: Item[][] = [];
+  let characters = 0;
+  for (const item of items) {
+    const { length } = toJsonBytes(item);
+    const last = calls.at(-1);
+    const hasRoom =
+      last !== undefined && last.length < CALL_ITEMS && characters + length <= CALL_CHARACTERS;
+    if (hasRoom) last.push(item);
+    else calls.push([item]);
+    characters = length + (hasRoom ? characters : 0);
+  }
+  return calls;
+}

@@ -1,0 +1,38 @@
+/** A key with a collection, as the readers of all formats give it to the import. */
+import type { Contents } from "../calls/elements.ts";
+import { ELEMENT_FIELDS, pieceSchema } from "../contract.ts";
+import { fromJsonBytes } from "../encoding/json-bytes.ts";
+import type { Key } from "../encoding/key.ts";
+import { InvalidArgumentError } from "../errors.ts";
+
+/**
+ * A hash, a list, a set, a sorted set or a stream, or a piece of one. A piece can have any size:
+ * the writer divides it. The pieces of a key follow each other, and each needs only those before
+ * it: the entries of a stream in order, its `stream`, `groups`, `consumers`, and `pending`.
+ */
+export type CollectionPiece = Contents & {
+  readonly key: Key;
+  /** The remaining time. That of the last piece counts. */
+  readonly ttlMs?: number | undefined;
+  /** More pieces of this key follow. */
+  readonly more?: boolean | undefined;
+};
+
+/** Returns the contents of a line of `raft-kv export` whose type is that of a collection. */
+export function contentsIn(line: unknown): Contents & Pick<CollectionPiece, "more"> {
+  let piece: ReturnType<typeof pieceSchema.parse>;
+  try {
+    piece = pieceSchema.parse(line);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw new InvalidArgumentError(error.message.replace("value.", ""));
+  }
+  const { type, elements = [], stream, groups, consumers, pending, more } = piece;
+  const fields: readonly string[] = ELEMENT_FIELDS[type];
+  const isWhole = (element: object) =>
+    Object.keys(element).length === fields.length && fields.every((name) => name in element);
+  if (!elements.every(isWhole) || (elements.length === 0 && type !== "stream")) {
+    throw new InvalidArgumentError(`a ${type} needs elements with ${fields.join(" and ")}`);
+  }
+  return fromJsonBytes({ type, elements, stream, groups, consumers, pending, more }) as Contents;
+}

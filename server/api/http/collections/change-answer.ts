@@ -1,0 +1,116 @@
+/**
+ * The answers to changes of collections. They follow from the results alone, so that
+ * `GET /v1/requests/{key}`, which does not know the call, shows the same answer.
+ */
+import {
+  type KvResult,
+  type OperationResult,
+  type Refused,
+  type TransactionDone,
+  textOfId,
+} from "../../../kv/index.ts";
+import { type Answer, jsonAnswer, writeHeaders } from "../response/answer.ts";
+import {
+  commandRefusedResponse,
+  errorHeaders,
+  errorJson,
+  errorResponse,
+} from "../response/error-response.ts";
+
+const OF_COLLECTIONS: ReadonlySet<OperationResult["kind"]> = new Set([
+  "elements",
+  "changed",
+  "described",
+]);
+
+const PARTLY_CHANGED = "The stream reached a limit during the change, of which a part was made.";
+
+/** Returns undefined for a result that is answered like those of values. */
+export function changeAnswer(
+  result: KvResult,
+  changes: "collection" | "queue" | undefined,
+): Answer | undefined {
+  switch (result.kind) {
+    case "transaction": {
+      const { results } = result;
+      const isOwn =
+        changes !== undefined ||
+        (results !== "omitted" && results.some(({ kind }) => OF_COLLECTIONS.has(kind)));
+      return isOwn ? changedAnswer(result) : undefined;
+    }
+    // Only a new job is a single operation.
+    case "elements":
+      return jsonAnswer(JSON.stringify({ id: idsIn(result)[0] }));
+    case "record":
+      return changes === "queue" ? jsonAnswer('{"omitted":"id"}') : undefined;
+    case "refused":
+      return changes === undefined ? undefined : collectionRefusedResponse(result);
+    default:
+      return undefined;
+  }
+}
+
+function changedAnswer({ succeeded, revision, results }: TransactionDone): Answer {
+  const [, source] = results === "omitted" ? [] : results;
+  if (!succeeded && source?.kind === "described" && source.record === undefined) {
+    return errorResponse("NOT_FOUND", "The key in moveFrom does not exist. Nothing changed.");
+  }
+  if (!succeeded) {
+    const error = errorJson(
+      "CONDITION_FAILED",
+      "The condition does not hold; nothing changed.",
+      {},
+    );
+    const json = `${error.slice(0, -1)},"omitted":"current","current":null,"revision":${revision}}`;
+    return jsonAnswer(json, errorHeaders("CONDITION_FAILED", { revision }), 412);
+  }
+  const headers = writeHeaders(revision);
+  if (results === "omitted")
+    return jsonAnswer(`{"revision":${revision},"omitted":"results"}`, headers);
+  let [length, changed] = [0, 0];
+  for (const result of results) {
+    // Limits that only the operations together exceed, such as that of groups, are met too late.
+    if (result.kind === "refused") return errorResponse("OUTCOME_UNKNOWN", PARTLY_CHANGED);
+    if (result.kind === "changed") changed += result.created + result.changed;
+    if (result.kind === "elements") changed += result.count;
+    if (result.kind === "described") length = result.record?.collection?.length ?? 0;
+  }
+  const ids = results.flatMap(idsIn);
+  return jsonAnswer(
+    JSON.stringify({ revision, length, changed, ids: ids.length > 0 ? ids : undefined }),
+    headers,
+  );
+}
+
+function idsIn(result: OperationResult): readonly string[] {
+  if (result.kind !== "elements") return [];
+  return result.items.flatMap((item) => (item === undefined ? [] : [textOfId(item.name)]));
+}
+
+export function collectionRefusedResponse(refused: Refused): Answer {
+  switch (refused.reason) {
+    case "wrong-type":
+      return errorResponse(
+        "WRONG_TYPE",
+        "The key has a value or a collection of another type. Nothing changed.",
+      );
+    case "out-of-range":
+    case "overflow":
+      return errorResponse(
+        "BAD_REQUEST",
+        "The ids and the count of a stream cannot be lower than its entries show. Nothing changed.",
+      );
+    case "no-room":
+      return errorResponse(
+        "NO_ROOM",
+        "The stream has the maximum number of groups or consumers. Nothing changed.",
+      );
+    case "too-many-keys":
+      return errorResponse(
+        "TOO_MANY_KEYS",
+        "The call would change or examine more elements than one call may. Nothing changed.",
+      );
+    default:
+      return commandRefusedResponse(refused);
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * Converts the body of `POST /v1/collections/{key}` to the operations of one transaction. The log
+ * checks each of them against the state before the first, so whatever would make one operation
+ * refuse a later one is refused here.
+ */
+import {
+  collectionChangeSchema,
+  ELEMENT_FIELDS,
+  type JsonBytes,
+  type JsonChange,
+  type JsonElement,
+  LIMITS,
+} from "../../../../clients/contract.ts";
+import {
+  type ByteString,
+  idFrom,
+  type Operation,
+  packFields,
+  type StreamChange,
+} from "../../../kv/index.ts";
+import { bytesOf } from "../../../kv/utf8.ts";
+import { badKey, badRequest, Parts, type RequestRefusal } from "../response/refusal.ts";
+
+type Change = Operation<ByteString>;
+
+const LISTS = ["remove", "add", "groups", "consumers", "pending"] as const;
+const OF_STREAMS = ["maxLength", "stream", "groups", "consumers", "pending"] as const;
+const FIELDS: readonly string[] = ["type", "moveFrom", "remove", "add", ...OF_STREAMS];
+const EXAMPLE =
+  'A body is like {"type":"hash","add":[{"name":"a","value":"1"}],"remove":[{"name":"b"}]}.';
+const WHOLE = 0xffff_ffff;
+
+/** `json` is valid JSON. */
+export function parseChange(key: ByteString, json: Buffer): readonly Change[] | RequestRefusal {
+  let change: JsonChange;
+  try {
+    change = collectionChangeSchema.parse(JSON.parse(json.toString()));
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    return badRequest(`In the body, this is ${error.message.replace("value", "body")}. ${EXAMPLE}`);
+  }
+  const why = faultOf(change);
+  if (why !== undefined) return badRequest(why);
+  const converter = new Converter(key, change);
+  return converter.parts.finish(converter.operations());
+}
+
+function faultOf(change: JsonChange): string | undefined {
+  const { type, moveFrom, add = [], remove = [] } = change;
+  const names = Object.keys(change);
+  if (!names.every((name) => FIELDS.includes(name))) {
+    return `The body has an unknown field. It may have ${FIELDS.join(", ")}.`;
+  }
+  if (moveFrom !== undefined && names.length > 2)
+    return "A body with moveFrom has only a type besides.";
+  const ofStream = OF_STREAMS.find((name) => change[name] !== undefined);
+  if (type !== "stream" && ofStream !== undefined) return `Only a stream has ${ofStream}.`;
+  if (change.stream !== undefined && add.length > 0)
+    return "Give add and stream in separate calls.";
+  if (LISTS.reduce((sum, name) => sum + (change[name]?.length ?? 0), 0) > LIMITS.elementsMax) {
+    return `One call can change at most ${LIMITS.elementsMax} elements.`;
+  }
+  const fields: readonly string[] = ELEMENT_FIELDS[type];
+  const has = (element: JsonElement, needed: readonly string[]) =>
+    needed.every((name) => name in element) &&
+    Object.keys(element).every((name) => fields.includes(name));
+  const wrong = add.findIndex((element) => !has(element, type === "stream" ? ["fields"] : fields));
+  if (wrong !== -1) return `add[${wrong}]: an element of a ${type} has ${fields.join(" and ")}.`;
+  const unnamed = remove.findIndex((element) => !has(element, fields.slice(0, 1)));
+  return unnamed === -1
+    ? undefined
+    : `remove[${unnamed}]: an element of a ${type} is removed by its ${fields[0]}.`;
+}
+
+/** After the first refusal in `parts`, it continues with empty texts. */
+class Converter {
+  readonly parts = new Parts();
+  readonly #key: ByteString;
+  readonly #change: JsonChange;
+
+  constructor(key: ByteString, change: JsonChange) {
+    this.#key = key;
+    this.#change = change;
+  }
+
+  operations(): readonly Change[] {
+    const key = this.#key;
+    const { type: of, moveFrom, add = [], remove = [] } = this.#change;
+    if (moveFrom !== undefined) return this.#move(this.#bytes(moveFrom));
+    if (of === "stream") {
+      const changes = [...this.#entries(), ...this.#groups()];
+      return [
+        this.#typeCheck(key),
+        ...changes.map((change): Change => ({ kind: "change-stream", key, change })),
+      ];
+    }
+    if (of === "list") {
+      const values = add.map(({ value }) => this.#bytes(value));
+      const removals = remove.map(
+        ({ value }): Change => ({ kind: "remove-items", key, value: this.#bytes(value), count: 1 }),
+      );
+      const push: Change = { kind: "push", key, end: "last", values, onlyExisting: false };
+      return [...removals, values.length > 0 ? push : this.#typeCheck(key)];
+    }
+    const pick = { by: "name", names: remove.map(({ name }) => this.#bytes(name)) } as const;
+    const elements = add.map(({ name, value, score = 0 }) => ({
+      name: this.#bytes(name),
+      value: this.#bytes(value),
+      score: typeof score === "number" ? score : Number(score.replace("inf", "Infinity")),
+    }));
+    return [
+      { kind: "take", key, of, pick, shows: "count" },
+      { kind: "set-elements", key, of, when: "always", than: "any", elements },
+    ];
+  }
+
+  /** Reads nothing, but is refused if the key has another type. */
+  #typeCheck(key: ByteString): Change {
+    const pick = { by: "name", names: [] } as const;
+    return { kind: "elements", key, of: this.#change.type, pick, shows: "count" };
+  }
+
+  #move(from: ByteString): readonly Change[] {
+    if (from.length === 0 || from.length > LIMITS.keyBytesMax) {
+      this.parts.refuse(badKey(`moveFrom has 1 to ${LIMITS.keyBytesMax} bytes`));
+    }
+    return [this.#typeCheck(from), { kind: "rename", key: from, to: this.#key, isReplacing: true }];
+  }
+
+  #entries(): readonly StreamChange<ByteString>[] {
+    const { add = [], remove = [], maxLength, stream } = this.#change;
+    const changes: StreamChange<ByteString>[] = [];
+    if (remove.length > 0)
+      changes.push({ does: "delete", ids: remove.map(({ id }) => this.#id(id)) });
+    let last = "";
+    for (const { id: given, fields = [] } of add) {
+      const id = given === undefined ? undefined : this.#id(given);
+      if ((id === undefined) !== (add[0]?.id === undefined) || (id !== undefined && id <= last)) {
+        this.parts.refuse(badRequest("Give ascending ids for all new entries, or none."));
+      }
+      last = id ?? last;
+      if (fields.length === 0 || fields.some((pair) => pair.length !== 2)) {
+        this.parts.refuse(badRequest('The fields of an entry are pairs: [["name","value"]].'));
+      }
+      const value = packFields(fields.flat().map((text) => this.#bytes(text)));
+      const newId =
+        id === undefined ? ({ kind: "now" } as const) : ({ kind: "exact", id } as const);
+      changes.push({ does: "add", id: newId, value, onlyExisting: false, trim: undefined });
+    }
+    if (maxLength !== undefined) {
+      changes.push({
+        does: "trim",
+        trim: { by: "length", length: this.#count(maxLength), limit: WHOLE },
+      });
+    }
+    if (stream !== undefined) {
+      const [id, deleted] = [this.#id(stream.lastId), this.#id(stream.deletedId)];
+      changes.push({ does: "set-last", id, added: this.#count(stream.added), deleted });
+    }
+    return changes;
+  }
+
+  #groups(): readonly StreamChange<ByteString>[] {
+    const { groups = [], consumers = [], pending = [] } = this.#change;
+    return [
+      ...groups.map(
+        ({ name, lastId, read }): StreamChange<ByteString> => ({
+          does: "create-group",
+          group: this.#bytes(name),
+          after: this.#id(lastId),
+          read: read === undefined ? undefined : this.#count(read),
+          makesStream: true,
+        }),
+      ),
+      ...consumers.map(
+        ({ group, name }): StreamChange<ByteString> => ({
+          does: "create-consumer",
+          group: this.#bytes(group),
+          consumer: this.#bytes(name),
+        }),
+      ),
+      ...pending.map(
+        ({ group, consumer, id, idleMs, deliveries }): StreamChange<ByteString> => ({
+          does: "claim",
+          ...{ group: this.#bytes(group), consumer: this.#bytes(consumer), ids: [this.#id(id)] },
+          ...{ idleMs: this.#count(idleMs), deliveries: this.#count(deliveries) },
+          ...{ minIdleMs: 0, onlyIds: true, isForced: true, last: undefined },
+        }),
+      ),
+    ];
+  }
+
+  #count(count: number): number {
+    return this.parts.take(
+      count >= 0 ? count : badRequest("A count or a time cannot be negative."),
+      0,
+    );
+  }
+
+  #id(text: string | undefined): ByteString {
+    return this.parts.take(
+      idFrom(text) ?? badRequest('The id of an entry is like "1700000000000-0".'),
+      "",
+    );
+  }
+
+  #bytes(given: JsonBytes = ""): ByteString {
+    if (typeof given === "string") {
+      if (!/\p{Surrogate}/u.test(given)) return bytesOf(given);
+      return this.parts.take(
+        badRequest("A string has an unpaired surrogate, which UTF-8 cannot represent."),
+        "",
+      );
+    }
+    const bytes = Buffer.from(given.base64, "base64");
+    // Buffer ignores invalid characters; only valid base64 is the same after encoding it again.
+    const isValid = bytes.toString("base64") === given.base64;
+    return this.parts.take(
+      isValid ? bytes.toString("latin1") : badRequest("The body has invalid base64."),
+      "",
+    );
+  }
+}

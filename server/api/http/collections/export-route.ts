@@ -1,0 +1,160 @@
+/**
+ * `GET /v1/export`: the keys of a range with everything that they have, at one moment, as lines of
+ * JSON. A large collection has several lines. The first line has only the revision.
+ *
+ * Elements have no history, so the state is pinned while the client reads. If the writes meanwhile
+ * keep too much memory, the connection is closed, and the client can continue as of then.
+ */
+import { LIMITS } from "../../../../clients/contract.ts";
+import type {
+  ByteString,
+  Clocks,
+  CollectionKind,
+  HeldKeys,
+  KeyView,
+  KvRecord,
+  Paged,
+  PageQuery,
+} from "../../../kv/index.ts";
+import type { Range } from "../keys/cursor.ts";
+import type { KvDeps } from "../keys/kv-routes.ts";
+import { EVERYTHING, parseRange } from "../keys/list-request.ts";
+import { linesOf, STREAM_BYTES } from "../keys/list-stream.ts";
+import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
+import { NO_QUERY, parseQuery } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { type Answering, readHeaders } from "../response/answer.ts";
+import { forbidden, refuse } from "../response/error-response.ts";
+import { type Cut, LARGE_BYTES } from "../response/large-answers.ts";
+import { Parts, RequestRefusal } from "../response/refusal.ts";
+import {
+  descriptionToJson,
+  jsonBytes,
+  jsonElement,
+  jsonGroup,
+  jsonPending,
+  jsonStreamState,
+} from "./collection-json.ts";
+
+const PARAMETERS: ReadonlySet<string> = new Set(["prefix", "start", "end", ...READ_PARAMETERS]);
+const SLICE_KEYS = 250;
+
+export function exportKeys({ gateway, answers }: KvDeps, request: RequestView): Answering {
+  const parts = new Parts();
+  const query = parts.take(parseQuery(request.target, PARAMETERS), NO_QUERY);
+  const { start, end } = parts.take(parseRange(query), EVERYTHING);
+  const read = parts.finish(parts.take(parseRead(query), DEFAULT_READ));
+  if (read instanceof RequestRefusal) return refuse(request, read);
+  const missing = gateway.guard?.missing({ right: "read", start, end });
+  if (missing !== undefined) return forbidden(missing);
+  return runRead(gateway, read, (reader, used) => {
+    const held = reader.holdKeys();
+    const answer = answers.begin(request, "list", STREAM_BYTES, { ended: () => held.giveUp() });
+    if (answer instanceof RequestRefusal) {
+      held.giveUp();
+      return refuse(request, answer);
+    }
+    const { clusterTime, wallTimeMs, nameOf } = gateway.clocks;
+    const lines = allLines(held.view, { start, end }, { clusterTime, wallTimeMs, nameOf });
+    const headers = {
+      ...readHeaders(reader.revision, used),
+      "Content-Type": "application/x-ndjson",
+    };
+    return answer.send(headers, whileHeld(held, lines));
+  });
+}
+
+/** Joins short lines, since each piece of an answer costs a pass of the event loop. */
+function* whileHeld(held: HeldKeys, lines: Iterator<Buffer>): Generator<Buffer, Cut | undefined> {
+  while (held.isReadable) {
+    const joined: Buffer[] = [];
+    for (let bytes = 0; bytes < LARGE_BYTES; ) {
+      const { done, value } = lines.next();
+      if (done === true) {
+        if (bytes > 0) yield Buffer.concat(joined);
+        return undefined;
+      }
+      joined.push(value);
+      bytes += value.length;
+    }
+    yield Buffer.concat(joined);
+  }
+  return "cut";
+}
+
+function* allLines(view: KeyView, range: Range, clocks: Clocks): IterableIterator<Buffer> {
+  yield Buffer.from(`{"revision":${view.revision}}\n`);
+  for (let start: ByteString | undefined = range.start; start !== undefined; ) {
+    const { items, next } = view.list({
+      ...range,
+      start,
+      limit: SLICE_KEYS,
+      bytesMax: LARGE_BYTES,
+    });
+    for (const item of items) {
+      const { key, record } = item;
+      if (record.collection === undefined) yield* linesOf({ items: [item] }, false, clocks);
+      else
+        yield* numbered(key, record, piecesOf(view, key, record.collection.kind, clocks), clocks);
+    }
+    start = next;
+  }
+}
+
+/** Only a collection of several lines has `piece`, and all its lines but the last have `more`. */
+function* numbered(
+  key: ByteString,
+  record: KvRecord,
+  pieces: Iterator<object>,
+  clocks: Clocks,
+): IterableIterator<Buffer> {
+  let next = pieces.next();
+  for (let piece = 1; next.done !== true; piece += 1) {
+    const { value } = next;
+    next = pieces.next();
+    const more = next.done === true ? undefined : true;
+    const place = piece === 1 && more === undefined ? {} : { piece, more };
+    yield Buffer.from(`${descriptionToJson(key, record, clocks, { ...value, ...place })}\n`);
+  }
+}
+
+/** Each piece needs only those before it: entries, groups, consumers, pending entries. */
+function* piecesOf(
+  view: KeyView,
+  key: ByteString,
+  kind: CollectionKind,
+  { clusterTime }: Clocks,
+): IterableIterator<object> {
+  for (const items of pagesOf((query) => view.elements(key, query))) {
+    yield { elements: items.map((item) => jsonElement(kind, item)) };
+  }
+  if (kind !== "stream") return;
+  yield { stream: jsonStreamState(view, key) };
+  for (const groups of pagesOf((query) => view.groups(key, query))) {
+    yield { groups: groups.map((group) => jsonGroup(group.name, group)) };
+    for (const group of groups) {
+      for (const items of pagesOf((query) => view.consumers(key, group, query))) {
+        yield {
+          consumers: items.map(({ name }) => ({
+            group: jsonBytes(group.name),
+            name: jsonBytes(name),
+          })),
+        };
+      }
+      for (const items of pagesOf((query) => view.pending(key, group, query))) {
+        yield { pending: items.map((entry) => jsonPending(group.name, entry, clusterTime)) };
+      }
+    }
+  }
+}
+
+function* pagesOf<Item>(
+  read: (query: PageQuery) => Paged<Item>,
+): IterableIterator<readonly Item[]> {
+  let from: ByteString | undefined;
+  do {
+    const { items, next } = read({ from, limit: LIMITS.elementsMax });
+    if (items.length > 0) yield items;
+    from = next;
+  } while (from !== undefined);
+}

@@ -1,0 +1,149 @@
+/**
+ * One attempt of a worker to get jobs: first those that another worker has not acknowledged in
+ * time, then new ones. It looks before it writes, so an empty queue adds nothing to the log.
+ */
+import {
+  type ByteString,
+  deliveryIn,
+  type Element,
+  encodeOperation,
+  type KvReader,
+  LAST_ID,
+  rangeOf,
+  type StreamChange,
+  type Transaction,
+  ZERO_ID,
+} from "../../../kv/index.ts";
+import type { ReadRequest } from "../../../replica/outcome.ts";
+import type { Gateway } from "../../gateway.ts";
+import { collectionRefusedResponse } from "../collections/change-answer.ts";
+import { type Answer, jsonAnswer } from "../response/answer.ts";
+import {
+  internalErrorResponse,
+  readRefusedResponse,
+  writeFailedResponse,
+} from "../response/error-response.ts";
+import { jobToJson, WORKERS } from "./jobs.ts";
+
+export interface Claim {
+  readonly key: ByteString;
+  readonly limit: number;
+  readonly visibilityMs: number;
+  readonly forward: boolean;
+}
+
+interface Seen {
+  readonly needsGroup: boolean;
+  readonly hasNew: boolean;
+  /** How often each overdue job was delivered, by its id. */
+  readonly overdue: ReadonlyMap<ByteString, number>;
+}
+
+const NOTHING: Seen = { needsGroup: false, hasNew: false, overdue: new Map() };
+/** The stream or its group was deleted since the worker looked. */
+const VANISHED: ReadonlySet<string> = new Set(["no-such-key", "no-such-group"]);
+
+export function jobsAnswer(jobs: readonly string[]): Answer {
+  return jsonAnswer(`{"jobs":[${jobs.join()}]}`);
+}
+
+/** Returns undefined if there is no job for the worker. */
+export async function tryClaim(
+  gateway: Gateway,
+  claim: Claim,
+  consistency: ReadRequest["consistency"],
+  withOverdue: boolean,
+): Promise<Answer | undefined> {
+  const { limit, visibilityMs, forward } = claim;
+  const seen = await new Promise<Seen | Answer>((resolve) => {
+    gateway.read({ consistency, minRevision: 0, forward }, (outcome) => {
+      const until = withOverdue ? gateway.clocks.clusterTime - visibilityMs : -1;
+      resolve(
+        outcome.kind === "granted"
+          ? look(gateway.reader, claim, until)
+          : readRefusedResponse(outcome),
+      );
+    });
+  });
+  if ("status" in seen) return seen;
+  const changes: StreamChange<ByteString>[] = [];
+  if (seen.needsGroup) {
+    changes.push({
+      does: "create-group",
+      group: WORKERS.group,
+      after: ZERO_ID,
+      read: undefined,
+      makesStream: false,
+    });
+  }
+  if (seen.overdue.size > 0) changes.push(claimOf([...seen.overdue.keys()], visibilityMs, false));
+  if (seen.hasNew) changes.push({ does: "deliver", ...WORKERS, limit, isForgotten: false });
+  for (const change of changes) {
+    const got = await submit(gateway, claim, change);
+    if ("status" in got) return got;
+    const jobs = got.map((job) => jobToJson(job, 1 + (seen.overdue.get(job.name) ?? 0)));
+    if (jobs.length > 0) return jobsAnswer(jobs);
+  }
+  return undefined;
+}
+
+/** With `onlyIds`, it does not count as another delivery. */
+export function claimOf(
+  ids: readonly ByteString[],
+  minIdleMs: number,
+  onlyIds: boolean,
+): StreamChange<ByteString> {
+  const plain = { idleMs: 0, deliveries: undefined, isForced: false, last: undefined };
+  return { does: "claim", ...WORKERS, ids, minIdleMs, onlyIds, ...plain };
+}
+
+/** Jobs that were delivered `until` this cluster time are overdue. */
+function look(reader: KvReader, { key, limit }: Claim, until: number): Seen | Answer {
+  const view = reader.withCollections.view();
+  const record = view.get(key);
+  if (record === undefined) return NOTHING;
+  if (record.collection?.kind !== "stream") {
+    return collectionRefusedResponse({ kind: "refused", reason: "wrong-type", at: 0 });
+  }
+  const group = view.group(key, WORKERS.group);
+  if (group === undefined)
+    return { ...NOTHING, needsGroup: true, hasNew: record.collection.length > 0 };
+  const overdue =
+    group.pending > 0 && until >= 0 ? overdueIn(reader, key, limit, until) : NOTHING.overdue;
+  return { needsGroup: false, hasNew: view.hasEntryAfter(key, group.last), overdue };
+}
+
+function overdueIn(
+  reader: KvReader,
+  key: ByteString,
+  limit: number,
+  until: number,
+): Seen["overdue"] {
+  const all = { consumer: undefined, first: ZERO_ID, last: LAST_ID, reverse: false };
+  const part = { part: "pending", group: rangeOf(WORKERS.group), ...all, limit, until } as const;
+  const whenMet: Transaction["whenMet"] = [{ kind: "read-stream", key: rangeOf(key), part }];
+  const done = reader.evaluate({ compares: [], whenMet, otherwise: [] });
+  const [found] = done.kind === "transaction" && done.results !== "omitted" ? done.results : [];
+  const items = found?.kind === "elements" ? found.items.filter((item) => item !== undefined) : [];
+  return new Map(items.map(({ name, value }) => [name, deliveryIn(rangeOf(value)).count]));
+}
+
+function submit(
+  gateway: Gateway,
+  { key, forward }: Claim,
+  change: StreamChange<ByteString>,
+): Promise<readonly Element[] | Answer> {
+  return new Promise((resolve) => {
+    gateway.submit(
+      encodeOperation({ kind: "change-stream", key, change }, {}),
+      forward,
+      (outcome) => {
+        if (outcome.kind !== "applied") return resolve(writeFailedResponse(outcome));
+        const { result } = outcome;
+        if (result.kind === "elements") resolve(result.items.filter((item) => item !== undefined));
+        else if (result.kind !== "refused") resolve(internalErrorResponse());
+        else resolve(VANISHED.has(result.reason) ? [] : collectionRefusedResponse(result));
+      },
+    );
+  });
+}

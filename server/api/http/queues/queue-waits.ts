@@ -1,0 +1,133 @@
+/**
+ * The workers that wait for a job at this node, in the order in which they came. Only the first one
+ * of a queue looks for jobs, so many idle workers cost as much as one. The log decides who gets a
+ * job, so nodes need not agree on an order.
+ */
+import type { Clock, Timer } from "../../../../raft/index.ts";
+import { type ByteString, textOf } from "../../../kv/index.ts";
+import type { NodeGateway } from "../../gateway.ts";
+
+/**
+ * Tries to get jobs, and resolves with whether the worker is answered. `isDue`: time has passed,
+ * so jobs of other workers may be overdue.
+ */
+export type Attempt = (isDue: boolean) => Promise<boolean>;
+
+interface Worker {
+  readonly attempt: Attempt;
+  readonly giveUp: () => void;
+  /** Its time ended while it tried. */
+  isOver: boolean;
+}
+
+interface Line {
+  readonly workers: Set<Worker>;
+  timer: Timer;
+  trying: Worker | undefined;
+  /** Why the first worker should look (again). */
+  reason: "changed" | "due" | undefined;
+}
+
+const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
+/** How much later than its visibility timeout a job may reach a waiting worker. */
+const LOOK_MS = 250;
+
+export class QueueWaits {
+  readonly #gateway: NodeGateway;
+  readonly #clock: Pick<Clock, "after">;
+  readonly #lines = new Map<ByteString, Line>();
+  /** Changes up to this revision have woken their workers. */
+  #revision = 0;
+
+  constructor(gateway: NodeGateway, clock: Pick<Clock, "after">) {
+    this.#gateway = gateway;
+    this.#clock = clock;
+    gateway.onAdvance(() => {
+      if (this.#lines.size > 0)
+        gateway.read(HERE, ({ kind }) => kind === "granted" && this.#advance());
+    });
+  }
+
+  /** Calls `giveUp` after `waitMs` without a job. Returns a function that ends the wait sooner. */
+  add(key: ByteString, waitMs: number, attempt: Attempt, giveUp: () => void): () => void {
+    if (this.#lines.size === 0) this.#revision = this.#gateway.reader.revision;
+    const line = this.#lines.get(key) ?? this.#open(key);
+    const end = (): void => {
+      worker.isOver = true;
+      // Jobs that the log is giving to the worker must reach it.
+      if (line.trying !== worker && this.#leave(key, line, worker)) giveUp();
+    };
+    const timer = this.#clock.after(waitMs, end);
+    const timed: Attempt = async (isDue) => {
+      const isAnswered = await attempt(isDue);
+      if (isAnswered) timer.cancel();
+      return isAnswered;
+    };
+    const worker: Worker = { attempt: timed, giveUp, isOver: false };
+    line.workers.add(worker);
+    // A job may have come since the worker looked.
+    this.#wake(key, line, "changed");
+    return () => {
+      timer.cancel();
+      end();
+    };
+  }
+
+  #open(key: ByteString): Line {
+    const tick = (): Timer =>
+      this.#clock.after(LOOK_MS, () => {
+        line.timer = tick();
+        this.#wake(key, line, "due");
+      });
+    const line: Line = { workers: new Set(), timer: tick(), trying: undefined, reason: undefined };
+    this.#lines.set(key, line);
+    return line;
+  }
+
+  #leave(key: ByteString, line: Line, worker: Worker): boolean {
+    if (!line.workers.delete(worker)) return false;
+    if (line.workers.size === 0) {
+      line.timer.cancel();
+      this.#lines.delete(key);
+    }
+    return true;
+  }
+
+  /** If a snapshot has replaced the changes, the timers of the lines find the jobs. */
+  #advance(): void {
+    const { revision, compactedRevision, withCollections } = this.#gateway.reader;
+    const changed = new Set<ByteString>();
+    withCollections.changesAfter(Math.max(this.#revision, compactedRevision), ({ key }) => {
+      changed.add(textOf(key));
+      return true;
+    });
+    this.#revision = revision;
+    for (const key of changed) {
+      const line = this.#lines.get(key);
+      if (line !== undefined) this.#wake(key, line, "changed");
+    }
+  }
+
+  #wake(key: ByteString, line: Line, reason: Line["reason"]): void {
+    if (line.reason !== "due") line.reason = reason;
+    if (line.trying === undefined) void this.#serve(key, line);
+  }
+
+  async #serve(key: ByteString, line: Line): Promise<void> {
+    for (
+      let [worker] = line.workers;
+      worker !== undefined && line.reason !== undefined;
+      [worker] = line.workers
+    ) {
+      const { reason } = line;
+      line.reason = undefined;
+      line.trying = worker;
+      const isAnswered = await worker.attempt(reason === "due");
+      line.trying = undefined;
+      // There may be jobs for the next worker, too.
+      if (isAnswered && line.reason !== "due") line.reason = reason;
+      if (isAnswered || worker.isOver) this.#leave(key, line, worker);
+      if (!isAnswered && worker.isOver) worker.giveUp();
+    }
+  }
+}

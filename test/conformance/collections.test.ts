@@ -1,0 +1,363 @@
+/** Collections and queues through the client, with Redis commands as the other view of the data. */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import type { ElementChange, ImportOptions } from "../../clients/index.ts";
+import { KvClient } from "../../clients/kv-client.ts";
+import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
+import { Talker } from "../../server/api/resp/testing/talker.ts";
+import { COLLECTIONS_LEVEL, encodeLease, encodeNested } from "../../server/kv/index.ts";
+
+interface Store extends Fixture {
+  readonly kv: KvClient;
+  /** The words are bytes, and a single text is divided at its spaces. */
+  redis(...words: readonly string[]): Promise<string>;
+}
+
+const opened: Store[] = [];
+let store: Store;
+beforeEach(async () => {
+  store = await open();
+});
+afterEach(async () => {
+  for (const { kv, close, errors } of opened.splice(0)) {
+    await kv.close();
+    await close();
+    assert.deepEqual(errors, []);
+  }
+});
+
+async function open(): Promise<Store> {
+  const fixture = await startFixture();
+  fixture.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  // An import compares the times of an export with its own clock.
+  fixture.gateway.clocks.wallTimeMs = Date.now() + 60_000;
+  const talker = new Talker(fixture.gateway);
+  const redis = (first = "", ...rest: readonly string[]) =>
+    talker.command(...first.split(" "), ...rest);
+  const made = { ...fixture, kv: new KvClient({ endpoints: `127.0.0.1:${fixture.port}` }), redis };
+  opened.push(made);
+  return made;
+}
+
+async function post(target: string, body = "", headers: readonly string[] = []) {
+  const { status, body: text } = await request(store.port, `POST ${target}`, headers, body);
+  return { status, ...JSON.parse(text) };
+}
+
+function numbers(count: number): readonly string[] {
+  return Array.from({ length: count }, (_, at) => String(at));
+}
+
+describe("collections over HTTP", () => {
+  test("elements of every type are added, read and removed", async () => {
+    const { kv, redis } = store;
+    const bytes = Uint8Array.of(0xff, 0);
+    const changes: readonly ElementChange[] = [
+      {
+        type: "hash",
+        add: [
+          { name: "é", value: "1" },
+          { name: bytes, value: bytes },
+        ],
+      },
+      { type: "list", add: [{ value: "b" }, { value: "a" }] },
+      { type: "set", add: [{ name: "" }, { name: "x" }] },
+      {
+        type: "sorted-set",
+        add: [
+          { name: "z", score: -Infinity },
+          { name: "a", score: 1.5 },
+        ],
+      },
+      {
+        type: "stream",
+        add: [
+          {
+            id: "1-1",
+            fields: [
+              ["a", "1"],
+              ["a", bytes],
+            ],
+          },
+          { id: "2-0", fields: [["", ""]] },
+        ],
+      },
+    ];
+    for (const { type, add = [] } of changes) {
+      const added = await kv.changeElements(type, { type, add });
+      assert.deepEqual(added.ok && [added.length, added.changed], [2, 2], type);
+      assert.deepEqual((await kv.elements(type))?.elements, add);
+      await kv.changeElements(type, { type, remove: add.slice(0, 1) });
+      assert.deepEqual((await kv.elements(type))?.elements, add.slice(1));
+    }
+    assert.equal(await redis("ZSCORE sorted-set a"), "$3\r\n1.5\r\n");
+    assert.equal(await redis("HGET hash \xff\0"), "$2\r\n\xff\0\r\n");
+    assert.deepEqual((await kv.listKeys()).items, []);
+  });
+
+  test("pages of a list are not shifted by pops", async () => {
+    const { kv, redis } = store;
+    await redis("RPUSH l a b c d e");
+    const first = await kv.elements("l", { limit: 2 });
+    await redis("LPOP l");
+    const second = await kv.elements("l", { limit: 2, cursor: first?.cursor });
+    assert.deepEqual(second?.elements, [{ value: "c" }, { value: "d" }]);
+    const last = await kv.elements("l", { limit: 3, reverse: true });
+    const rest = await kv.elements("l", { reverse: true, cursor: last?.cursor });
+    assert.deepEqual([rest?.elements, rest?.cursor], [[{ value: "b" }], undefined]);
+  });
+
+  test("the cursor of one key shows nothing of another", async () => {
+    const { kv, redis } = store;
+    await redis("SADD secret a b");
+    await redis("SADD mine c");
+    const { cursor } = (await kv.elements("secret", { limit: 1 })) ?? assert.fail();
+    assert.deepEqual((await kv.elements("mine", { cursor }))?.elements, []);
+  });
+
+  test("keys of all types are listed with size and expiry, in folders of / and :", async () => {
+    const { kv, redis } = store;
+    for (const command of ["SET a:b 1", "SADD a/c 1", "SET n 123 PX 500", "RPUSH q x y"])
+      await redis(command);
+    const page = await kv.describeKeys({ delimiter: "/:", limit: 3 });
+    const rest = await kv.describeKeys({ cursor: page.cursor });
+    assert.deepEqual(page.prefixes, ["a/", "a:"]);
+    const [value, list] = [...page.items, ...rest.items];
+    assert.deepEqual([value?.key, value?.type, value?.bytes, value?.ttlMs], ["n", "text", 3, 500]);
+    assert.deepEqual([list?.key, list?.type, list?.length], ["q", "list", 2]);
+  });
+
+  test("a repeated change is made once, and its answer can be looked up", async () => {
+    const push = () =>
+      post("/v1/collections/l", '{"type":"list","add":[{"value":"a"}]}', ["Idempotency-Key: k"]);
+    const { status, ...answer } = await push();
+    assert.deepEqual(await push(), { status, ...answer });
+    assert.equal(await store.redis("LLEN l"), ":1\r\n");
+    assert.deepEqual(
+      JSON.parse((await request(store.port, "GET /v1/requests/k")).body).answer,
+      answer,
+    );
+  });
+
+  test("a bad change is refused as a whole", async () => {
+    await store.redis("XADD s 5-0 a b");
+    await store.redis("SET v 1");
+    const { revision } = store.gateway.reader;
+    const entry = (id: string) => `{"id":"${id}","fields":[["a","b"]]}`;
+    for (const [key, body, code] of [
+      ["k", '{"type":"map"}', "BAD_REQUEST"],
+      ["k", '{"type":"set","ad":[]}', "BAD_REQUEST"],
+      ["k", '{"type":"hash","add":[{"name":"a"}]}', "BAD_REQUEST"],
+      ["k", '{"type":"set","add":[{"name":{"base64":"!"}}]}', "BAD_REQUEST"],
+      ["k", '{"type":"set","add":[{"name":"\\ud800"}]}', "BAD_REQUEST"],
+      [
+        "k",
+        JSON.stringify({ type: "set", add: numbers(1_001).map((name) => ({ name })) }),
+        "BAD_REQUEST",
+      ],
+      ["k", '{"type":"set","moveFrom":"none"}', "NOT_FOUND"],
+      ["k", '{"type":"set","moveFrom":"v"}', "WRONG_TYPE"],
+      ["v", '{"type":"list","add":[{"value":"a"}]}', "WRONG_TYPE"],
+      ["s", `{"type":"stream","add":[${entry("7-0")},${entry("6-0")}]}`, "BAD_REQUEST"],
+      ["s", `{"type":"stream","add":[${entry("4-0")},${entry("6-0")}]}`, "BAD_REQUEST"],
+      ["s", '{"type":"stream","maxLength":-1}', "BAD_REQUEST"],
+    ]) {
+      assert.equal((await post(`/v1/collections/${key}`, body)).error?.code, code, body);
+    }
+    assert.equal(store.gateway.reader.revision, revision);
+  });
+
+  test("one call takes a thousand entries", async () => {
+    const add = numbers(1_000).map((text) => ({ fields: [["n", text] as const] }));
+    const done = await store.kv.changeElements(
+      "s",
+      { type: "stream", add, maxLength: 900 },
+      { ttl: "1h" },
+    );
+    assert.deepEqual(done.ok && [done.length, done.ids?.length], [900, 1_000]);
+  });
+});
+
+async function exported({ kv }: Store): Promise<string> {
+  let text = "";
+  for await (const { bytes } of kv.exportLines()) text += Buffer.from(bytes).toString();
+  return text;
+}
+
+async function imported({ kv }: Store, text: string, options: ImportOptions = {}) {
+  const source = (async function* () {
+    yield text;
+  })();
+  let [written, skipped] = [0, 0];
+  for await ({ written, skipped } of kv.importLines(source, { fast: true, ...options }));
+  return { written, skipped };
+}
+
+describe("an export of all types", () => {
+  const FILLING = [
+    ...[
+      "SET value \xff PX 9000",
+      "HSET hash \xff \0",
+      "PEXPIRE hash 5000",
+      "ZADD scores inf a -2.5 b",
+    ],
+    ...["XADD s 1-1 a b", "XADD s 2-1 a b a c", "XADD s 3-1 c d", "XADD s 4-1 e f", "XDEL s 4-1"],
+    ...["XGROUP CREATE s g 0", "XGROUP CREATE s late $", "XGROUP CREATECONSUMER s g idle"],
+    ...["XREADGROUP GROUP g ann COUNT 2 STREAMS s >", "XCLAIM s g ben 0 2-1 IDLE 300"],
+    ...["XGROUP CREATE empty g $ MKSTREAM", "XADD emptied 7-7 a b", "XDEL emptied 7-7"],
+    `RPUSH long ${numbers(2_500).join(" ")}`,
+    "PEXPIRE long 7000",
+    `SADD wide ${"\x01".repeat(900_000)} ${"n".repeat(2_000)}`,
+  ];
+  const VIEWS = [
+    ...[
+      "KEYS *",
+      "GET value",
+      "HGETALL hash",
+      "ZRANGE scores 0 -1 WITHSCORES",
+      "LRANGE long 0 -1",
+      "SMEMBERS wide",
+    ],
+    ...["value", "hash", "long", "s"].map((key) => `PTTL ${key}`),
+    ...["s", "empty", "emptied"].flatMap((key) => [`XINFO STREAM ${key}`, `XINFO GROUPS ${key}`]),
+    ...["XRANGE s - +", "XPENDING s g - + 10", "XINFO CONSUMERS s g"],
+  ];
+
+  test("is the same data after an import, which skips or replaces existing keys", async () => {
+    for (const command of FILLING) assert.doesNotMatch(await store.redis(command), /^-/u, command);
+    const [text, copy] = [await exported(store), await open()];
+    assert.deepEqual(await imported(copy, text), { written: 8, skipped: 0 });
+    await assert.rejects(imported(copy, text), /line 1: its key exists already: emptied/u);
+    assert.deepEqual(await imported(copy, text, { existing: "skip" }), { written: 0, skipped: 8 });
+    for (const command of ["SET hash other", "RPUSH long more", "PEXPIRE s 100"])
+      await copy.redis(command);
+    assert.deepEqual(await imported(copy, text, { existing: "overwrite" }), {
+      written: 8,
+      skipped: 0,
+    });
+    for (const view of VIEWS) assert.equal(await copy.redis(view), await store.redis(view), view);
+  });
+
+  test("shows one moment, although the keys change while it is read", async () => {
+    const { gateway, redis } = store;
+    await redis("RPUSH a x y");
+    const held = gateway.reader.holdKeys();
+    for (const command of ["LMOVE a b LEFT LEFT", "DEL a", "SET a 1"]) await redis(command);
+    gateway.machine.tidy();
+    assert.deepEqual(
+      held.view.elements("a", { limit: 9 }).items.map(({ value }) => value),
+      ["x", "y"],
+    );
+    assert.equal(held.view.get("b"), undefined);
+    held.giveUp();
+    assert.equal(held.isReadable, false);
+  });
+
+  test("that lacks a line of a collection leaves no part of it", async () => {
+    await store.redis(`RPUSH long ${numbers(2_500).join(" ")}`);
+    const [first, second, third] = (await exported(store)).split("\n");
+    const copy = await open();
+    await assert.rejects(imported(copy, `${first}\n${second}\n`), /line 2: .* incomplete/u);
+    await assert.rejects(imported(copy, `${first}\n${third}\n`), /line 2: the rest of/u);
+    await assert.rejects(imported(copy, `${second}\n${third}\n`), /line 1: it continues/u);
+    assert.equal(await copy.redis("DBSIZE"), ":0\r\n");
+  });
+
+  test("can be made with curl", async () => {
+    await store.redis("SADD s a");
+    const text = await (await fetch(`http://127.0.0.1:${store.port}/v1/export`)).text();
+    assert.deepEqual(await imported(await open(), text), { written: 1, skipped: 0 });
+  });
+
+  test("does not make a key permanent whose lease has an id beyond 2^53", async () => {
+    const lease = 7_587_869_753_155_394_567n;
+    const put = {
+      kind: "put",
+      key: "held",
+      value: "x",
+      type: "text",
+      lease,
+      wantPrevious: false,
+    } as const;
+    for (const command of [
+      encodeLease({ kind: "grant", lease, ttlMs: 60_000 }),
+      encodeNested({ compares: [], whenMet: [put], otherwise: [] }),
+    ]) {
+      await new Promise((done) => store.gateway.submit(command, false, done));
+    }
+    const text = await exported(store);
+    assert.match(text, /"leaseId":"7587869753155394567"/u);
+    assert.deepEqual(await imported(await open(), text), { written: 0, skipped: 0 });
+  });
+});
+
+describe("a queue", () => {
+  test("gives a job to another worker if it is not acknowledged or renewed in time", async () => {
+    const { kv, gateway, redis } = store;
+    const queue = kv.queue<{ readonly n: number }>("a/claim", { visibility: "10s" });
+    const id = (await queue.add({ n: 1 })) ?? assert.fail();
+    assert.deepEqual(await queue.claim(), { id, value: { n: 1 }, deliveries: 1 });
+    gateway.clocks.clusterTime += 9_000;
+    assert.equal(await queue.renew(id), true);
+    gateway.clocks.clusterTime += 9_000;
+    assert.equal(await queue.claim(), undefined);
+    await queue.add({ n: 2 });
+    gateway.clocks.clusterTime += 1_000;
+    assert.deepEqual(await queue.claim(), { id, value: { n: 1 }, deliveries: 2 });
+    await queue.acknowledge(id);
+    assert.equal(await queue.renew(id), false);
+    assert.equal(await redis("XLEN a/claim"), ":1\r\n");
+  });
+
+  test("serves waiting workers with new jobs and with overdue ones", async () => {
+    const queue = store.kv.queue<string>("q");
+    const claims = numbers(3).map(() => queue.claim({ wait: "30s" }));
+    await Promise.all(["a", "b", "c"].map((job) => queue.add(job)));
+    assert.deepEqual(new Set((await Promise.all(claims)).map((job) => job?.value)), new Set("abc"));
+    const late = queue.claim({ wait: "30s" });
+    assert.equal(await queue.claim({ waitMs: 20 }), undefined);
+    store.gateway.clocks.clusterTime += 30_000;
+    assert.equal((await late)?.deliveries, 2);
+  });
+
+  test("that is empty adds nothing to the log", async () => {
+    assert.deepEqual(await post("/v1/queues/q/claim?waitMs=10"), { status: 200, jobs: [] });
+    assert.equal(store.gateway.submitted, 0);
+  });
+
+  test("adds a job once for an Idempotency-Key", async () => {
+    const add = () => post("/v1/queues/q", "job", ["Idempotency-Key: k"]);
+    assert.deepEqual(await add(), await add());
+    assert.equal(await store.redis("XLEN q"), ":1\r\n");
+  });
+
+  test("is shared with Redis clients", async () => {
+    const { redis } = store;
+    for (const fields of ["value text", "to ann", "value { type json"])
+      await redis(`XADD q * ${fields}`);
+    const { jobs } = await post("/v1/queues/q/claim?limit=5");
+    assert.deepEqual(
+      jobs.map(({ value }: { value: unknown }) => value),
+      ["text", { to: "ann" }, "{"],
+    );
+    const { id } = await post("/v1/queues/q", "for redis");
+    assert.match(
+      await redis("XREADGROUP GROUP workers me STREAMS q >"),
+      /value\r\n\$9\r\nfor redis\r\n$/u,
+    );
+    assert.deepEqual(await post(`/v1/queues/q/ack?id=${id}&id=${jobs[0].id}&id=1-1`), {
+      status: 200,
+      count: 2,
+    });
+  });
+
+  test("refuses a misspelled call, a bad id and a key of another type", async () => {
+    await store.redis("SET v 1");
+    const targets = ["q/clam", "q/ack", "q/ack?id=x", "q/claim?wait=2m", "v/claim", "v/ack?id=1-1"];
+    const answers = await Promise.all(targets.map((target) => post(`/v1/queues/${target}`)));
+    assert.deepEqual(
+      answers.map(({ status }) => status),
+      [400, 400, 400, 400, 409, 409],
+    );
+  });
+});
