@@ -1,20 +1,22 @@
 /** PFADD, PFCOUNT and PFMERGE: estimates of the number of distinct elements, kept in strings. */
-import type { ByteString, Operation } from "../../../kv/index.ts";
-import { type Action, type Bytes, type Derived, TOO_MUCH_TO_READ } from "../action.ts";
+import type { ByteString } from "../../../kv/index.ts";
+import { type Action, type Derivation, TOO_MUCH_TO_READ } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import { valuesIn, writeIf } from "../commands/derived.ts";
 import { put } from "../commands/strings.ts";
+import type { Reply } from "../reply.ts";
 import {
   cachedCount,
   decode,
   EMPTY,
   encode,
-  HEADER_BYTES,
   isDense,
   isHyperLogLog,
+  raiseDense,
 } from "./format.ts";
-import { addElement, estimate, mergeInto, type Registers } from "./registers.ts";
+import { estimate, mergeInto, placeOf, type Registers } from "./registers.ts";
 
+type Place = ReturnType<typeof placeOf>;
 type Values = readonly (ByteString | undefined)[];
 
 const OTHER_STRING = "WRONGTYPE Key is not a valid HyperLogLog string value.";
@@ -34,55 +36,54 @@ function unionOf(values: Values): Registers | string {
 }
 
 /** A counter is typically written by many clients at once. */
-function update(
-  keys: readonly ByteString[],
-  then: (union: Registers, values: Values) => ReturnType<Derived["then"]>,
-): Action {
+function update(keys: readonly ByteString[], then: (values: Values) => Derivation): Action {
   return {
     kind: "derived",
     isAtLeader: true,
     reads: keys.map((key) => ({ kind: "get", key })),
     then: (results) => {
       const values = valuesIn(results);
-      if (values === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
-      const union = unionOf(values);
-      return typeof union === "string" ? (reply) => reply.error(union) : then(union, values);
+      return values === undefined ? (reply) => reply.error(TOO_MUCH_TO_READ) : then(values);
     },
   };
 }
 
-/** The log gets only the changed bytes of a dense value, which has 12 KiB. */
-function changesOf(
-  key: ByteString,
-  before: ByteString | undefined,
-  value: ByteString,
-): readonly Operation<Bytes>[] {
-  if (before === undefined || !isDense(before))
-    return [put({ key, value, expiry: { kind: "keep" } })];
-  const range = (offset: number, end: number): Operation<Bytes> => ({
-    ...{ kind: "set-range", key, offset, value: value.slice(offset, end) },
-  });
-  let [from, end] = [HEADER_BYTES, value.length];
-  while (from < end && before.charCodeAt(from) === value.charCodeAt(from)) from += 1;
-  while (from < end && before.charCodeAt(end - 1) === value.charCodeAt(end - 1)) end -= 1;
-  if (from === end) return [range(0, HEADER_BYTES)];
-  return [range(cachedCount(before) === undefined ? from : 0, end)];
+function replace(key: ByteString, value: ByteString, answer: (reply: Reply) => void): Derivation {
+  return writeIf([], [put({ key, value, expiry: { kind: "keep" } })], answer);
+}
+
+/** A dense value has 12 KiB, so it is not decoded, and the log gets only the changed part. */
+function addToDense(key: ByteString, before: ByteString, places: readonly Place[]): Derivation {
+  const bytes = Buffer.from(before, "latin1");
+  const raised = places.flatMap(({ index, rank }) => raiseDense(bytes, index, rank) ?? []);
+  raised.sort((one, other) => one - other);
+  const [first, last = 0] = [raised[0], raised.at(-1)];
+  if (first === undefined) return (reply) => reply.integer(0);
+  // The header changes if its count becomes stale.
+  const offset = cachedCount(before) === undefined ? first : 0;
+  const value = bytes.toString("latin1", offset, last + 2);
+  return writeIf([], [{ kind: "set-range", key, offset, value }], (reply) => reply.integer(1));
 }
 
 function add([key = "", ...elements]: readonly ByteString[]): Action {
-  return update([key], (registers, [before]) => {
-    const raised = elements.filter((element) => addElement(registers, element));
-    if (raised.length === 0 && before !== undefined) return (reply) => reply.integer(0);
-    const value = encode(registers, before ?? EMPTY, !isDense(before ?? EMPTY));
-    return writeIf([], changesOf(key, before, value), (reply) => reply.integer(1));
+  return update([key], ([found]) => {
+    const [before, places] = [found ?? EMPTY, elements.map(placeOf)];
+    if (isHyperLogLog(before) && isDense(before)) return addToDense(key, before, places);
+    const registers = unionOf([before]);
+    if (typeof registers === "string") return (reply) => reply.error(registers);
+    const raising = places.filter(({ index, rank }) => rank > (registers[index] ?? 0));
+    if (raising.length === 0 && found !== undefined) return (reply) => reply.integer(0);
+    for (const { index, rank } of raising) registers[index] = Math.max(rank, registers[index] ?? 0);
+    return replace(key, encode(registers, before, true), (reply) => reply.integer(1));
   });
 }
 
 function merge(keys: readonly ByteString[]): Action {
-  return update(keys, (union, values) => {
-    const [[key = ""], [before]] = [keys, values];
-    const value = encode(union, before ?? EMPTY, !values.some((one) => isDense(one ?? EMPTY)));
-    return writeIf([], changesOf(key, before, value), (reply) => reply.ok());
+  return update(keys, (values) => {
+    const union = unionOf(values);
+    if (typeof union === "string") return (reply) => reply.error(union);
+    const value = encode(union, values[0] ?? EMPTY, !values.some((one) => isDense(one ?? EMPTY)));
+    return replace(keys[0] ?? "", value, (reply) => reply.ok());
   });
 }
 

@@ -12,7 +12,7 @@ import { REGISTER_COUNT, type Registers } from "./registers.ts";
 const MAGIC = "HYLL";
 const [DENSE, SPARSE] = [0, 1];
 const [ENCODING_AT, COUNT_AT] = [4, 8];
-export const HEADER_BYTES = 16;
+const HEADER_BYTES = 16;
 const STALE = 0x80;
 const DENSE_BYTES = HEADER_BYTES + (REGISTER_COUNT * 6) / 8;
 /** The default of `hll-sparse-max-bytes` in Redis. */
@@ -33,6 +33,18 @@ export function isDense(value: ByteString): boolean {
 export function cachedCount(value: ByteString): bigint | undefined {
   const count = Buffer.from(value.slice(COUNT_AT, HEADER_BYTES), "latin1").readBigInt64LE();
   return count < 0n ? undefined : count;
+}
+
+/** Raises a register of a dense value. Returns where its two bytes are, if it was lower. */
+export function raiseDense(bytes: Buffer, index: number, rank: number): number | undefined {
+  const [at, shift] = [HEADER_BYTES + ((index * 6) >> 3), (index * 6) & 7];
+  // The last register has only one byte.
+  const length = Math.min(2, DENSE_BYTES - at);
+  const both = bytes.readUIntLE(at, length);
+  if (rank <= ((both >> shift) & 0x3f)) return undefined;
+  bytes.writeUIntLE((both & ~(0x3f << shift)) | (rank << shift), at, length);
+  bytes[HEADER_BYTES - 1] = (bytes[HEADER_BYTES - 1] ?? 0) | STALE;
+  return at;
 }
 
 /** Undefined if the runs of a sparse value do not add up. */

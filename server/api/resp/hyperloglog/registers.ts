@@ -34,8 +34,8 @@ function hashOf(element: ByteString): bigint {
   return mixed(multiplied(mixed(hash)));
 }
 
-/** Returns whether a register has changed. */
-export function addElement(registers: Registers, element: ByteString): boolean {
+/** Returns the register of an element, and the least value that it has with that element. */
+export function placeOf(element: ByteString): { readonly index: number; readonly rank: number } {
   const hash = hashOf(element);
   const index = Number(BigInt.asUintN(INDEX_BITS, hash));
   let rank = 1;
@@ -43,9 +43,7 @@ export function addElement(registers: Registers, element: ByteString): boolean {
     if (rank > RANK_BITS) break;
     rank += 1;
   }
-  if (rank <= (registers[index] ?? 0)) return false;
-  registers[index] = rank;
-  return true;
+  return { index, rank };
 }
 
 export function mergeInto(registers: Registers, other: Registers): void {

@@ -21,6 +21,8 @@ export class FollowCall {
   readonly #action: Follow;
   readonly #pending: PendingReply;
   readonly #waiter: Waiter;
+  /** An attempt of a consumer has found its stream without new entries. */
+  #hasBlocked = false;
 
   /** The answer may read further pages from `reader`. */
   constructor(
@@ -101,7 +103,7 @@ export class FollowCall {
       if (result?.kind === "refused") {
         const isMissing = result.reason === "no-such-key" || result.reason === "no-such-group";
         const isGone = result.reason === "no-such-key" || result.reason === "wrong-type";
-        if (isGone && this.#pending.hasPlaces) this.#pending.fail(STREAM_GONE);
+        if (isGone && this.#hasBlocked) this.#pending.fail(STREAM_GONE);
         else this.#pending.fail(isMissing ? refusal(result.at) : failureText(result));
         return after();
       }
@@ -111,6 +113,7 @@ export class FollowCall {
         this.#pending.answer(answer);
         return after();
       }
+      this.#hasBlocked = true;
       // Something may have come since then.
       this.#read(() => {
         const hasMore = this.#action.keys.some((key) => this.#hasMore(key, 0));
