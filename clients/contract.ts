@@ -32,6 +32,7 @@ export {
   type TokenLimits,
   type TokenRole,
 } from "./contract/access-contract.ts";
+export * from "./contract/client-contract.ts";
 export * from "./contract/collection-contract.ts";
 export * from "./contract/coordination-contract.ts";
 export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";

@@ -21,6 +21,7 @@ import {
   type TokenRole,
   tokenListSchema,
 } from "../contract/access-contract.ts";
+import { clientsResponseSchema, type NodeClients } from "../contract/client-contract.ts";
 import type { Duration } from "../contract/duration.ts";
 import { API_PREFIX } from "../contract.ts";
 import { CALL } from "../encoding/arguments.ts";
@@ -144,6 +145,13 @@ export class Admin {
     const path = withQuery(BACKUPS, [["place", place]]);
     const method = told === undefined ? "DELETE" : "PUT";
     await this.#caller.call({ method, path, body: JSON.stringify(told ?? {}) }, options);
+  }
+
+  /** Returns the connections, the slow log and the counts of commands of each node. */
+  async clients(options: CallOptions = {}): Promise<readonly NodeClients[]> {
+    CALL.check(options);
+    const answer = await this.#caller.readNode({ path: `${API_PREFIX}/clients` }, options);
+    return decode(clientsResponseSchema, answer?.body).nodes;
   }
 
   async settings(options: CallOptions = {}): Promise<ClusterSettings> {

@@ -11,6 +11,7 @@ import { checkUsage, parse, UsageError, type Values } from "./arguments.ts";
 import { backup, rewind, verify } from "./backup.ts";
 import { exportKeys, importKeys } from "./bulk.ts";
 import { fetchWithCertificates } from "./certificates.ts";
+import { clients, slowlog } from "./clients.ts";
 import { COMMANDS, type CommandName, commandFirst, isClientCommand, usageOf } from "./commands.ts";
 import { completion } from "./completion.ts";
 import { type ClientIo, type Complaint, type Context, complain, EXIT, say } from "./context.ts";
@@ -39,6 +40,7 @@ type Run = (context: Context, positionals: readonly string[], values: Values) =>
 const RUNS: Readonly<Record<CommandName, Run>> = {
   ...{ get, put, del, list, txn, watch, lock, status, doctor, completion, diff, undo },
   ...{ backup, rewind, verify, token, role, quota, settings, member, transfer, upgrade },
+  ...{ clients, slowlog },
   export: exportKeys,
   import: importKeys,
   shell: (context) =>

@@ -309,6 +309,22 @@ export const COMMANDS = {
     options: {},
     examples: ["doctor", "doctor -o json"],
   },
+  clients: {
+    usage: "",
+    summary: "list the clients of all nodes",
+    about:
+      "Lists the open connections of all protocols, with the token and the last command of each. Needs the token of an admin.",
+    options: {},
+    examples: ["clients", "clients -o json"],
+  },
+  slowlog: {
+    usage: "",
+    summary: "list the slow requests of all nodes",
+    about:
+      "Lists the newest 128 requests of each node that took at least its --slow-ms, oldest first, with their clients and their first keys. Needs the token of an admin.",
+    options: {},
+    examples: ["slowlog", "slowlog -o json"],
+  },
   token: {
     usage: "ACTION [SUBJECT]",
     summary: "create, list, limit and revoke tokens",

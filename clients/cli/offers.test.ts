@@ -22,7 +22,7 @@ async function offered(...words: readonly string[]): Promise<readonly string[]> 
 
 test("commands, options, their values and keys are offered where they may stand", async () => {
   assert.deepEqual(await offered("p"), ["put"]);
-  assert.deepEqual(await offered("s"), ["status", "settings", "shell", "server"]);
+  assert.deepEqual(await offered("s"), ["status", "slowlog", "settings", "shell", "server"]);
   assert.deepEqual(await offered("get", "co"), ["color", "count me"]);
   assert.deepEqual(await offered("get", "--timeout", "9", "col"), ["color"]);
   assert.deepEqual(await offered("list", "--li"), ["--limit"]);

@@ -88,7 +88,7 @@ export const memberViewSchema: Schema<MemberView> = object(memberFields);
 const sampleFields = {
   /** Milliseconds since 1970, ascending. */
   time: whole,
-  /** HTTP requests for data to this node per second, without monitoring requests. */
+  /** Requests for data to this node per second, in all protocols, without monitoring requests. */
   reads: whole,
   writes: whole,
   /** Changes in the whole cluster per second. */

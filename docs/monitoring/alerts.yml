@@ -93,3 +93,25 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} turns clients away at its {{ $labels.protocol }} port."
+      - alert: RaftKvRequestsFail
+        expr: >-
+          sum by (job, protocol, error) (rate(raft_kv_command_errors_total{error!="invalid"}[5m]))
+          > on (job, protocol) group_left
+          0.05 * sum by (job, protocol) (rate(raft_kv_commands_total[5m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5 % of the {{ $labels.protocol }} requests fail: {{ $labels.error }}."
+      - alert: RaftKvSlowRequests
+        expr: >-
+          histogram_quantile(0.99, sum by (job, protocol, le)
+          (rate(raft_kv_command_duration_seconds_bucket[5m]))) > 0.1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "One {{ $labels.protocol }} request in a hundred takes more than 100 ms."
+      - alert: RaftKvAuditLog
+        expr: increase(raft_kv_audit_lines_dropped_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} loses lines of its audit log."

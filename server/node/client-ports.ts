@@ -100,19 +100,9 @@ export class ClientPorts {
     return hasNames && config.etcdCertificateTokens === "all" && !keyring.isOpen;
   }
 
-  /** How often each command of the Redis protocol came. */
-  get redisCommands(): RespServer["commandCounts"] {
-    return this.#redis?.commandCounts ?? new Map();
-  }
-
   /** The watches of etcd's clients. */
   get etcdWatches(): number {
     return this.#etcd?.watchCount ?? 0;
-  }
-
-  /** How often each method of etcd's interface was called. */
-  get etcdCalls(): EtcdServer["callCounts"] {
-    return this.#etcd?.callCounts ?? new Map();
   }
 
   /** Ends all connections now. */
@@ -178,12 +168,12 @@ export class ClientPorts {
       ...this.#limitsOf("http"),
       watchesMax: this.#shares.watches,
       certificate: this.#certificate,
-      requests: insight.requests,
+      activity: insight.activity,
     });
   }
 
   #createRedis(bindAddress: string): RespServer {
-    const { config, modes, keyring, channels, log, version } = this.#parts;
+    const { config, modes, keyring, channels, insight, log, version } = this.#parts;
     const { gateway } = modes;
     return new RespServer({
       gateway,
@@ -194,6 +184,7 @@ export class ClientPorts {
       version,
       bindAddress,
       ...this.#limitsOf("redis"),
+      activity: insight.activity,
       advertised: (reached) => redisAddressOf(config, this.#certificate, reached),
       valueBytesMax: settingOr(gateway, "valueBytesMax", config.valueBytesMax),
       certificate: this.#certificate,
@@ -213,6 +204,7 @@ export class ClientPorts {
       allowedHosts: config.allowedHosts,
       allowedOrigins: config.allowedOrigins,
       ...this.#limitsOf("etcd"),
+      activity: insight.activity,
       certificateTokens: config.etcdCertificateTokens,
       certificate: this.#certificate,
       members: (done) => {

@@ -75,6 +75,7 @@ export class PeerPort {
       configurationIndex: () => member.configurationIndex,
       term: () => member.term,
       report: () => insight.reportText(),
+      clients: () => JSON.stringify(insight.activity.view()),
       notice: (notice) => {
         logNotice(log, notice);
         if (member.isFresh && this.#isLookedForElsewhere(notice)) {

@@ -46,8 +46,8 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const directory = resolve(config.data);
   const admin = config.adminTokenFile && readAdminToken(config.adminTokenFile);
   const clock = new SystemClock();
-  const lock = await lockDirectory({ directory, host: hostname(), clock, onCompromised: fail });
   const insight = insightOf(config, directory, given);
+  const lock = await lockDirectory({ directory, host: hostname(), clock, onCompromised: fail });
   const { log } = insight;
   for (const problem of config.warnings) {
     log.warn({ problem }, "a setting has another effect than given");
@@ -69,8 +69,6 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   insight.start({
     gateway,
     certificateEndsAt: () => clients.certificateEndsAt,
-    commands: () => clients.redisCommands,
-    etcdCalls: () => clients.etcdCalls,
     etcdWatches: () => clients.etcdWatches,
     connections: () => clients.connections,
     admitsAdminsByName: () => clients.admitsAdminsByName,
@@ -83,13 +81,13 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
 }
 
 function insightOf(
-  { id: nodeId, electionTimeoutMs }: ServerConfig,
+  { id: nodeId, electionTimeoutMs, slowMs, auditLog }: ServerConfig,
   dataDirectory: string,
   { log, version }: Surroundings,
 ): Insight {
   const openFilesMax = openFilesLimit();
   const own = { clock: new SystemClock(), log, version, dataDirectory, openFilesMax };
-  return new Insight({ ...own, nodeId, electionTimeoutMs });
+  return new Insight({ ...own, nodeId, electionTimeoutMs, slowMs, auditLog });
 }
 
 async function restoreIfAsked(context: NodeContext, isKeyValueStore: boolean): Promise<void> {
@@ -152,7 +150,7 @@ function end({ clients, modes, lock, insight, adminToken }: Running, done: () =>
   let left = 2;
   const oneDone = () => {
     left--;
-    if (left === 0) lock.release().then(done, done);
+    if (left === 0) void Promise.allSettled([insight.audit?.flush(), lock.release()]).then(done);
   };
   clients.close(PORTS_GRACE_MS, oneDone);
   modes.close(oneDone);

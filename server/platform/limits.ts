@@ -28,3 +28,6 @@ export const CONNECTIONS_MAX = 10_000;
  */
 export const CONNECTIONS_PER_ADDRESS_MAX = 256;
 export const WATCHES_MAX = 10_000;
+
+/** From this duration on, a request is kept in the slow log, where no setting says otherwise. */
+export const SLOW_MS = 50;

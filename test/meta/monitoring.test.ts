@@ -114,6 +114,17 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
   RaftKvClientsRefused: [
     [`raft_kv_clients_refused_total{${AT},protocol="redis"}`, "3x60", "0+2x60"],
   ],
+  RaftKvRequestsFail: [
+    [`raft_kv_commands_total{${AT},protocol="redis"}`, "0+100x60", "0+100x60"],
+    [`raft_kv_command_errors_total{${AT},protocol="redis",error="full"}`, "0+1x60", "0+9x60"],
+    [`raft_kv_command_errors_total{${AT},protocol="redis",error="invalid"}`, "0+50x60", "0x60"],
+  ],
+  RaftKvSlowRequests: [
+    [`raft_kv_command_duration_seconds_bucket{${AT},le="0.1"}`, "0+60x60", "0+30x60"],
+    [`raft_kv_command_duration_seconds_bucket{${AT},le="0.5"}`, "0+60x60", "0+60x60"],
+    [`raft_kv_command_duration_seconds_bucket{${AT},le="+Inf"}`, "0+60x60", "0+60x60"],
+  ],
+  RaftKvAuditLog: [[`raft_kv_audit_lines_dropped_total{${AT}}`, "3x60", "0+2x60"]],
 };
 
 test("each alert fires for what it warns of, and is silent otherwise", { skip }, (context) => {

@@ -6,6 +6,7 @@ import { type ComponentChild, h, render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { hasToken, setToken, signals, UNAUTHENTICATED } from "./api.ts";
 import { backupView } from "./backup.ts";
+import { clientsView } from "./clients.ts";
 import { nowMs } from "./clock.ts";
 import { timeline } from "./events.ts";
 import { keysView } from "./keys/view.ts";
@@ -26,6 +27,7 @@ const VIEWS = [
   ["keys", "Keys", keysHash(""), "k"],
   ["watch", "Watch", watchHash(""), "w"],
   ["locks", "Leases and locks", "#/locks", "l"],
+  ["clients", "Clients", "#/clients", "c"],
   ["timeline", "Timeline", "#/timeline", "t"],
   ["members", "Members", "#/members", "m"],
   ["backup", "Backup", "#/backup", "b"],
@@ -186,6 +188,8 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
       return h(watchView, { prefix: route.prefix });
     case "locks":
       return h(locksView, {});
+    case "clients":
+      return h(clientsView, {});
     case "timeline":
       return h(timeline, { world });
     case "backup":

@@ -5,7 +5,7 @@
 import { type ByteString, escaped, unescaped } from "./bytes.ts";
 
 export type Route =
-  | { readonly view: "overview" | "timeline" | "locks" | "members" | "backup" }
+  | { readonly view: "overview" | "timeline" | "clients" | "locks" | "members" | "backup" }
   | { readonly view: "keys"; readonly prefix: ByteString; readonly key: ByteString | undefined }
   | { readonly view: "watch"; readonly prefix: ByteString };
 
@@ -18,6 +18,7 @@ export function routeOf(hash: string): Route {
     case "watch":
       return { view, prefix };
     case "timeline":
+    case "clients":
     case "locks":
     case "members":
     case "backup":

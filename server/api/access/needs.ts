@@ -77,6 +77,20 @@ export function missingForNested(guard: Guard, transaction: NestedTransaction): 
   return missing;
 }
 
+/** Returns the first keys for which a transaction needs this right. */
+export function keysOfTransaction(
+  transaction: Transaction,
+  right: Right,
+  most: number,
+): readonly Keys<string>[] {
+  const found: Keys<string>[] = [];
+  ofTransaction(transaction, byteStringOf, (need) => {
+    if (typeof need === "object" && need.right === right) found.push(need);
+    return found.length < most;
+  });
+  return found;
+}
+
 function first(needs: readonly Need[], isMet: Visit): Need | undefined {
   return needs.find((need) => !isMet(need));
 }

@@ -5,19 +5,24 @@
 
 import type { Clock, Timer } from "../../../raft/index.ts";
 import type { SiteCheck } from "../http/index.ts";
+import type { Activity, Meter, Client as Sender } from "../insight/index.ts";
 import { checkBrowser } from "./browsers.ts";
 import { deadlineMs } from "./grpc/deadline.ts";
 import type { LeaderWatch } from "./leadership.ts";
 import type { Caller, Done, Encoded, Inlet, Method, StreamMethod, UnaryMethod } from "./method.ts";
 import type { Methods } from "./methods.ts";
-import { CODES, NO_LEADER, Status } from "./status.ts";
+import type { Keys } from "./services/keys.ts";
+import { CODES, failureOf, NO_LEADER, OK, Status } from "./status.ts";
 import type { Client, Visitor, Visitors } from "./visitors.ts";
 import type { Form } from "./wire/form.ts";
 
 export interface CallParts {
-  readonly methods: Pick<Methods, "find" | "named">;
+  readonly methods: Pick<Methods, "find">;
   readonly visitors: Visitors;
   readonly client: Client;
+  readonly activity: Activity;
+  /** The connection, as `activity` knows it. */
+  readonly sender: Sender;
   readonly sites: SiteCheck;
   readonly leadership: LeaderWatch;
   readonly clock: Pick<Clock, "after">;
@@ -77,6 +82,10 @@ export class Call implements Caller {
   readonly #parts: CallParts;
   readonly #responder: Responder;
   #needsLeader = false;
+  /** Undefined once the call is counted. */
+  #meter: Meter | undefined;
+  /** Undefined for a call that may wait for as long as its client likes. */
+  #startedMs: number | undefined;
   #deadline: Timer | undefined;
   #method: Method | undefined;
   #visitor: Visitor | undefined;
@@ -99,11 +108,13 @@ export class Call implements Caller {
     this.#endings.push(parts.released);
   }
 
-  start(head: RequestHead): void {
-    const { methods, visitors, client } = this.#parts;
-    this.#method = methods.find(head.path);
+  /** `known` is a reason to refuse the call that its form has found. */
+  start(head: RequestHead, known?: Status): void {
+    const { methods, visitors, client, activity } = this.#parts;
+    ({ method: this.#method, meter: this.#meter } = methods.find(head.path));
+    if (this.#method?.kind === "unary") this.#startedMs = activity.clock.now();
     this.#needsLeader = head.needsLeader;
-    const refusal = this.#refusalOf(head);
+    const refusal = this.#refusalOf(head) ?? known;
     if (refusal !== undefined) {
       this.end(refusal);
       return;
@@ -192,6 +203,7 @@ export class Call implements Caller {
   }
 
   whenGivenUp(run: () => void): void {
+    this.#startedMs = undefined;
     if (this.#isOver) run();
     else this.#giveUp = run;
   }
@@ -219,6 +231,7 @@ export class Call implements Caller {
     this.#isBusy = true;
     const done: Done = (answer) => {
       this.#isBusy = false;
+      this.#count(answer instanceof Status ? answer : OK);
       if (this.#isOver) return this.#release();
       if (answer instanceof Status) return this.#refuse(answer);
       this.#isOver = true;
@@ -229,6 +242,8 @@ export class Call implements Caller {
   }
 
   #open(method: StreamMethod, visitor: Visitor): void {
+    const meter = this.#meter;
+    this.#count(OK);
     const end = (status: Status): void => this.end(status);
     const { visitors } = this.#parts;
     this.#endings.push(method.isForStrangers ? visitors.stay(undefined, end) : visitor.stay(end));
@@ -239,11 +254,35 @@ export class Call implements Caller {
       address: this.address,
       send: (message) => this.#isOver || this.#responder.send(message),
       end,
+      refused: (status, keys) => this.#count(status, meter, keys),
     });
     if (this.#isOver) this.#inlet.closed();
   }
 
+  /** A unary call is counted with its result, also if its client has left, and a stream at once. */
+  #count(status: Status, meter = this.#meter, refused?: Keys): void {
+    if (meter === undefined) return;
+    this.#meter = undefined;
+    const { activity, sender } = this.#parts;
+    const keys = (): readonly Keys[] => {
+      const [method, [body]] = [this.#method, this.#waiting];
+      if (refused !== undefined) return [refused];
+      if (method?.kind !== "unary" || body === undefined) return [];
+      return method.keysIn?.(this.#responder.form, body) ?? [];
+    };
+    const request = {
+      meter,
+      startedMs: this.#startedMs,
+      isWrite: meter.effect === "write",
+      token: this.#visitor?.name,
+      failure: failureOf(status),
+      keys,
+    };
+    activity.finished(sender, request, activity.clock.now());
+  }
+
   #refuse(status: Status): void {
+    this.#count(status);
     this.cancelled();
     if (this.#method?.kind === "unary") this.#responder.refuse(status);
     else this.#responder.end(status);
@@ -251,6 +290,7 @@ export class Call implements Caller {
 
   end(status: Status): void {
     if (this.#isOver) return;
+    this.#count(status);
     this.cancelled();
     this.#responder.end(status);
   }

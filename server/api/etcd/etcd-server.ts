@@ -19,6 +19,7 @@ import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { Keyring } from "../access/keyring.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { SiteCheck, type SiteOptions } from "../http/index.ts";
+import { Activity } from "../insight/index.ts";
 import { clientOf } from "./client-of.ts";
 import { Entrance } from "./entrance.ts";
 import { GrpcConnection } from "./grpc/grpc-connection.ts";
@@ -46,6 +47,8 @@ export interface EtcdServerOptions extends SiteOptions, PortLimits {
   readonly version: string;
   /** Which tokens the name in a certificate can stand for; all by default. */
   readonly certificateTokens?: CertificateTokens | undefined;
+  /** Where calls are counted. */
+  readonly activity?: Activity | undefined;
   readonly handshakeMs?: number | undefined;
   /** How long a client may be silent while it speaks, or does not read. */
   readonly silenceMs?: number;
@@ -74,9 +77,8 @@ const WAITING_BYTES_MAX = 256 * 1024;
 export class EtcdServer {
   readonly #options: EtcdServerOptions;
   readonly #server: Server | SecureServer;
-  readonly #methods: Methods;
   readonly #visitors: Visitors;
-  readonly #callParts: Omit<RestParts, "client">;
+  readonly #callParts: Omit<RestParts, "client" | "sender">;
   readonly #hub: WatchHub;
   readonly #opening: Opening;
   readonly #entrance: Entrance;
@@ -116,10 +118,11 @@ export class EtcdServer {
       logger,
       version,
     };
-    this.#methods = new Methods({ ...parts, visitors: this.#visitors });
+    const activity = options.activity ?? new Activity(clock);
+    const methods = new Methods({ ...parts, visitors: this.#visitors }, activity);
     const sites = new SiteCheck(options);
     this.#callParts = {
-      ...{ methods: this.#methods, visitors: this.#visitors, sites, clock },
+      ...{ methods, visitors: this.#visitors, sites, clock, activity },
       leadership: new LeaderWatch(gateway, clock),
       pages: new Pages({ gateway, metrics, visitors: this.#visitors, sites }),
       released: () => {},
@@ -132,8 +135,8 @@ export class EtcdServer {
   #createServer(): Server | SecureServer {
     const { certificate } = this.#options;
     const answer: RequestListener = (request, response) => {
-      const parts = { ...this.#callParts, client: clientOf(request.socket) };
-      serveHttp1(parts, this.#memory.of(request.socket), request, response);
+      const { socket } = request;
+      serveHttp1(this.#partsFor(socket), this.#memory.of(socket), request, response);
     };
     if (certificate === undefined) {
       const server = createServer(answer);
@@ -242,6 +245,11 @@ export class EtcdServer {
     socket.on("readable", look);
   }
 
+  #partsFor(socket: Socket): RestParts {
+    const sender = this.#callParts.activity.clientOf("etcd", socket);
+    return { ...this.#callParts, client: clientOf(socket), sender };
+  }
+
   #speakGrpc(socket: Socket): void {
     const { clock } = this.#options;
     const held = this.#memory.of(socket);
@@ -256,8 +264,7 @@ export class EtcdServer {
         pause: () => socket.pause(),
         resume: () => socket.resume(),
       },
-      ...this.#callParts,
-      client: clientOf(socket),
+      ...this.#partsFor(socket),
       held: (bytes) => held.add(bytes),
     });
     this.#sockets.set(socket, connection);
@@ -296,11 +303,6 @@ export class EtcdServer {
       });
       done(undefined);
     });
-  }
-
-  /** How often each method was called, by name. */
-  get callCounts(): ReadonlyMap<string, { readonly count: number }> {
-    return this.#methods.counts;
   }
 
   get watchCount(): number {

@@ -118,7 +118,7 @@ test(`extreme numbers and keys leave all replicas equal (seed ${SEED})`, async (
   let answers = 0;
   for (let call = 0; call < CALLS; call += 1) {
     const [name, type] = pick(random, METHODS) ?? ["", LEASE];
-    const method = methods.find(`/etcdserverpb.${name}`);
+    const method = methods.find(`/etcdserverpb.${name}`).method;
     const form = pick(random, [JSON_FORM, PROTOBUF]) ?? PROTOBUF;
     const encoded = form.encode(type, messageOf(type, random));
     const bytes = form === PROTOBUF ? encoded.subarray(MESSAGE_HEAD_BYTES) : encoded;

@@ -3,6 +3,7 @@
  * gets one message and gives one answer; a stream gets and gives any number.
  */
 
+import { type Keys, keysIn } from "./services/keys.ts";
 import { Status } from "./status.ts";
 import type { Visitor } from "./visitors.ts";
 import type { Form } from "./wire/form.ts";
@@ -31,6 +32,8 @@ export interface UnaryMethod {
   readonly kind: "unary";
   /** Whether a caller without a token may use it. */
   readonly isForStrangers?: true;
+  /** Reads a request again, for the keys that it names. */
+  keysIn?(form: Form, body: Buffer): readonly Keys[];
   call(visitor: Visitor, form: Form, body: Buffer, done: Done, caller: Caller): void;
 }
 
@@ -39,6 +42,8 @@ export interface Outlet extends Pick<Caller, "address"> {
   /** Returns false if the client must read before it gets more; then `drained` follows. */
   send(message: Buffer): boolean;
   end(status: Status): void;
+  /** Notes a refused message, after which the stream goes on. */
+  refused?(status: Status, keys: Keys): void;
 }
 
 /** The input of a stream. */
@@ -78,6 +83,10 @@ export function unary<Request, Response>(
 ): UnaryMethod {
   return {
     kind: "unary",
+    keysIn: (form, body) => {
+      const asked = read(form, request, body);
+      return asked instanceof Status ? [] : keysIn(request, asked);
+    },
     call: (visitor, form, body, finish, caller) => {
       visitor.spend(body.length);
       const done: Done = (answered) => {

@@ -1,4 +1,5 @@
 /** All methods, by the paths that both forms use. */
+import type { Activity, Meter } from "../insight/index.ts";
 import type { Method } from "./method.ts";
 import { type AuthParts, authMethods } from "./services/auth.ts";
 import { type ClusterParts, clusterMethods } from "./services/cluster.ts";
@@ -79,17 +80,21 @@ const REST_PATHS: Readonly<Record<string, readonly string[]>> = {
   "Auth/RoleRevokePermission": ["/v3/auth/role/revoke"],
 };
 
-interface Listed {
-  readonly method: Method;
-  readonly counted: { count: number };
+const WRITES =
+  /^(?:KV\/(?:Put|DeleteRange|Txn|Compact)|Lease\/Lease(?:Grant|Revoke)|Lock\/.*|Election\/(?:Campaign|Proclaim|Resign)|Maintenance\/MoveLeader)$/u;
+
+export interface Listed {
+  /** Undefined for a path that does not exist. */
+  readonly method: Method | undefined;
+  readonly meter: Meter;
 }
 
 export class Methods {
-  /** How often each method was called, by names such as KV/Range. */
-  readonly counts = new Map<string, { count: number }>();
+  readonly #activity: Activity;
   readonly #byPath = new Map<string, Listed>();
 
-  constructor(parts: ServiceParts) {
+  constructor(parts: ServiceParts, activity: Activity) {
+    this.#activity = activity;
     const services: Readonly<Record<string, Record<string, Method>>> = {
       KV: kvMethods(parts),
       Watch: watchMethods(parts),
@@ -108,22 +113,17 @@ export class Methods {
 
   #add(service: string, own: string, method: Method): void {
     const name = `${service}/${own}`;
-    const listed = { method, counted: { count: 0 } };
-    this.counts.set(name, listed.counted);
+    const effect = WRITES.test(name) ? "write" : name === "KV/Range" ? "read" : "none";
+    const listed = { method, meter: this.#activity.meters.named("etcd", name, effect) };
     this.#byPath.set(`/${PACKAGES[service] ?? "etcdserverpb"}.${name}`, listed);
     for (const path of REST_PATHS[name] ?? []) this.#byPath.set(path, listed);
   }
 
-  /** Like `find`, without counting. */
-  named(path: string): Method | undefined {
-    return this.#byPath.get(path)?.method;
-  }
-
-  /** Finds a method by its path in either form, and counts the call. */
-  find(path: string): Method | undefined {
+  /** Finds a method by its path in either form. */
+  find(path: string): Listed {
     const listed = this.#byPath.get(path);
-    if (listed === undefined) return undefined;
-    listed.counted.count += 1;
-    return listed.method;
+    return (
+      listed ?? { method: undefined, meter: this.#activity.meters.named("etcd", "unknown", "none") }
+    );
   }
 }

@@ -5,6 +5,7 @@
  */
 import type { Refused } from "../../kv/index.ts";
 import type { ReadOutcome, Refusal, WriteOutcome } from "../../replica/outcome.ts";
+import type { Failure } from "../insight/index.ts";
 
 /** The numbers of gRPC. */
 export const CODES = {
@@ -154,6 +155,21 @@ const NAMES: readonly string[] = [
 /** An error as etcd writes it into the reason of a message. */
 export function reasonOf({ code, text }: Status): string {
   return `rpc error: code = ${NAMES[code]} desc = ${text}`;
+}
+
+const KINDS: Readonly<Partial<Record<Code, Failure>>> = {
+  [CODES.unauthenticated]: "unauthenticated",
+  [CODES.permissionDenied]: "forbidden",
+  [CODES.resourceExhausted]: "limited",
+  [CODES.deadlineExceeded]: "unavailable",
+  [CODES.unavailable]: "unavailable",
+};
+
+/** Returns the kind of error, for the metrics and the audit log. */
+export function failureOf(status: Status): Failure | undefined {
+  if (status === OK || status === GIVEN_UP) return undefined;
+  if (status === USER_EMPTY || status === AUTH_FAILED) return "unauthenticated";
+  return status === NO_SPACE ? "full" : (KINDS[status.code] ?? "invalid");
 }
 
 /** `text` says what to use instead. */

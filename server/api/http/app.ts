@@ -112,7 +112,6 @@ export function createApp(options: AppOptions): App {
     allowances: keyring.allowances,
     version: options.version,
   };
-  insight?.requests.setRoutes((route) => ALLOWED_METHODS.has(route));
   insight?.setWatches(() => shared.hub.size);
   const bind = (own: Gateway, caller: Caller, ticket?: string): Deps => {
     const repeats = { ...kv.repeats, sourceOf: sourceFor(caller, kv.repeats.sourceOf) };

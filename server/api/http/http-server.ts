@@ -30,7 +30,7 @@ import { type PortLimits, watchPlaces } from "../../platform/places.ts";
 import { PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
-import { RequestMeters } from "../insight/index.ts";
+import { Activity } from "../insight/index.ts";
 import { ArrivingBodies } from "./admission/arriving-bodies.ts";
 import { Connections } from "./admission/connections.ts";
 import { Origins } from "./admission/origins.ts";
@@ -42,6 +42,7 @@ import { AnswerHeads } from "./direct/answer-head.ts";
 import { DirectConnections } from "./direct/direct-connections.ts";
 import type { HttpLogger } from "./logger.ts";
 import { NodeRequest, type Shared } from "./request/node-request.ts";
+import { RequestRecords } from "./request/request-record.ts";
 import { isAboutNode } from "./request/target.ts";
 import { type Answering, toResponse } from "./response/answer.ts";
 import { clientResponse } from "./response/client-response.ts";
@@ -75,7 +76,7 @@ export interface HttpServerOptions extends SiteOptions, Partial<PortLimits> {
   /** Undefined for HTTP without TLS. */
   readonly certificate?: PortCertificate | undefined;
   /** Where requests are counted. */
-  readonly requests?: RequestMeters | undefined;
+  readonly activity?: Activity | undefined;
 }
 
 export interface HttpTimeouts {
@@ -121,7 +122,7 @@ export class HttpServer {
   readonly #gate: RequestGate;
   readonly #listener: Listener;
   readonly #connections: Connections;
-  readonly #requests: RequestMeters;
+  readonly #requests: RequestRecords;
   readonly #portSockets: PortSockets;
   /** Connections with ordinary requests, which need no node:http. */
   readonly #direct: DirectConnections;
@@ -148,7 +149,10 @@ export class HttpServer {
     };
     this.#connections = new Connections(limits, options.clock);
     this.#streams = new Streams(watchPlaces(limits), this.#connections);
-    this.#requests = options.requests ?? new RequestMeters();
+    this.#requests = new RequestRecords(
+      options.activity ?? new Activity(options.clock),
+      options.app.routes,
+    );
     this.#listener = this.#createListener();
     const timeouts = options.timeouts ?? HTTP_TIMEOUTS;
     this.#server = this.#createServer(timeouts);

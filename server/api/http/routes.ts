@@ -24,7 +24,7 @@ import {
   revokeToken,
 } from "./access/token-routes.ts";
 import { backup } from "./admin/backup-route.ts";
-import { cluster, events, metrics } from "./admin/insight-routes.ts";
+import { clients, cluster, events, metrics } from "./admin/insight-routes.ts";
 import { journal } from "./admin/journal-route.ts";
 import { status } from "./admin/status-routes.ts";
 import { changeCollection } from "./collections/change-route.ts";
@@ -180,6 +180,7 @@ export const ROUTES: readonly (readonly [
   ["GET", BACKUP_PATH, (deps, request) => backup(deps, request)],
   ["GET", JOURNAL_PATH, ({ gateway }, request) => journal(gateway, request)],
   ["GET", "/v1/cluster", ({ insight }, request) => cluster(insight, request)],
+  ["GET", "/v1/clients", ({ insight, gateway }, request) => clients(insight, gateway, request)],
   ["GET", "/v1/events", ({ insight }, request) => events(insight, request)],
   ["GET", "/metrics", ({ insight }, request) => metrics(insight, request)],
   ["GET", "/v1/status", ({ gateway, version }, request) => status(gateway, version, request)],

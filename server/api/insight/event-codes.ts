@@ -82,6 +82,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["a majority of the replicas agrees again", "state-agreed"],
   // Client ports.
   ["a limit of a port turned", "client-refused"],
+  ["lines of the audit log", "audit-lost"],
   ["using a new certificate", "certificate-new"],
   ["keeping the old certificate", "certificate-refused"],
   ["the certificate expires soon", "certificate-ends"],

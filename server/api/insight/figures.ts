@@ -8,6 +8,7 @@
 import { isWarned } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import { backupsIn, isMissed } from "../access/backup-notes.ts";
+import type { Meter } from "./meters.ts";
 import { PROCESS_FIGURES } from "./process-figures.ts";
 import type { Figure, Labels } from "./sources.ts";
 
@@ -17,37 +18,74 @@ const CLASSES = ["1xx", "2xx", "3xx", "4xx", "5xx"] as const;
 
 const REQUESTS: readonly Figure[] = [
   {
+    name: "raft_kv_commands_total",
+    type: "counter",
+    help: "Answered requests by protocol and command.",
+    read: ({ meters }) =>
+      used(meters.of()).map(({ protocol, command, count }) => [{ protocol, command }, count]),
+  },
+  {
+    name: "raft_kv_command_duration_seconds",
+    type: "histogram",
+    help: "Time until the answer, by protocol and command; without requests that wait, such as watches and BLPOP.",
+    read: ({ meters }) =>
+      used(meters.of()).map(({ protocol, command, seconds }) => [{ protocol, command }, seconds]),
+  },
+  {
+    name: "raft_kv_command_errors_total",
+    type: "counter",
+    help: "Failed requests by protocol, command and kind of error.",
+    read: ({ meters }) =>
+      meters
+        .of()
+        .flatMap(({ protocol, command, failures }) =>
+          [...failures].map(([error, count]): [Labels, number] => [
+            { protocol, command, error },
+            count,
+          ]),
+        ),
+  },
+  {
     name: "raft_kv_requests_total",
     type: "counter",
     help: "HTTP answers by route, method and status class.",
-    read: ({ requests }) =>
-      [...requests.all()].flatMap(({ route, method, byClass }) =>
+    read: ({ meters }) =>
+      meters.of("http").flatMap((meter) =>
         CLASSES.flatMap((status, at): [Labels, number][] => {
-          const count = byClass[at + 1] ?? 0;
-          return count === 0 ? [] : [[{ route: shownRoute(route), method, status }, count]];
+          const count = meter.byClass[at + 1] ?? 0;
+          return count === 0 ? [] : [[{ ...routeLabels(meter), status }, count]];
         }),
       ),
   },
   {
     name: "raft_kv_request_duration_seconds",
     type: "histogram",
-    help: "Duration of HTTP requests, from the headers to the end of the answer.",
-    read: ({ requests }) =>
-      [...requests.all()]
+    help: "Duration of HTTP requests, from the headers to the answer.",
+    read: ({ meters }) =>
+      meters
+        .of("http")
         .filter(({ seconds }) => seconds.count > 0)
-        .map(({ route, method, seconds }) => [{ route: shownRoute(route), method }, seconds]),
+        .map((meter) => [routeLabels(meter), meter.seconds]),
   },
   {
     name: "raft_kv_redis_commands_total",
     type: "counter",
     help: "Commands of Redis clients by name.",
-    read: ({ commands }) => [...commands()].map(([command, { count }]) => [{ command }, count]),
+    read: ({ meters }) =>
+      used(meters.of("redis")).map(({ command, count }) => [{ command }, count]),
   },
   {
     name: "raft_kv_etcd_calls_total",
     type: "counter",
     help: "Calls of etcd clients by method.",
-    read: ({ etcdCalls }) => [...etcdCalls()].map(([method, { count }]) => [{ method }, count]),
+    read: ({ meters }) =>
+      meters.of("etcd").map(({ command, count }) => [{ method: command }, count]),
+  },
+  {
+    name: "raft_kv_audit_lines_dropped_total",
+    type: "counter",
+    help: "Lines that could not be written to the audit log; only with --audit-log.",
+    read: ({ audit }) => audit?.dropped,
   },
   {
     name: "raft_kv_connections",
@@ -269,7 +307,12 @@ export const FIGURES: readonly Figure[] = [
   ...PROCESS_FIGURES,
 ];
 
-/** Keys, locks and similar objects share one route, in which a star replaces their name. */
-function shownRoute(route: string): string {
-  return route === "/" ? route : route.replace("//", "/*/").replace(/\/$/u, "/*");
+function used(meters: readonly Meter[]): readonly Meter[] {
+  return meters.filter(({ count }) => count > 0);
+}
+
+/** A command of HTTP is its method and its route. */
+function routeLabels({ command }: Meter): Labels {
+  const [method = "", route = ""] = command.split(" ");
+  return { route, method };
 }

@@ -1,3 +1,4 @@
-/** The entry point of server/api/insight: metrics, events and findings. */
+/** The entry point of server/api/insight: metrics, events, findings, and what clients do. */
+export { Activity, type Client, type Finished } from "./activity.ts";
 export { Insight } from "./insight.ts";
-export { type RequestMeter, RequestMeters } from "./request-meters.ts";
+export type { Effect, Failure, Meter } from "./meters.ts";

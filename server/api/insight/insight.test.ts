@@ -4,6 +4,7 @@ import { describe, test } from "node:test";
 import type { Clock } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { RequestRecords } from "../http/request/request-record.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { FIGURES } from "./figures.ts";
 import { Histogram, quantile } from "./histogram.ts";
@@ -13,8 +14,6 @@ import { Recorder, recordingLogger } from "./recorder.ts";
 const SILENT: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 const NOTHING = {
-  commands: () => new Map(),
-  etcdCalls: () => new Map(),
   etcdWatches: () => 0,
   connections: () => ({ http: 0, redis: 0, etcd: 0 }),
   etcdUrl: () => undefined,
@@ -81,20 +80,22 @@ describe("the flight recorder", () => {
 describe("the figures", () => {
   test("are read when they are asked for, and have a label for each route and none for a key", async () => {
     const insight = newInsight();
-    insight.requests.setRoutes((route) => route === "/v1/kv/");
+    const records = new RequestRecords(insight.activity, [{ path: "/v1/kv/" }]);
     const gateway = new FakeGateway();
     insight.start({
       ...NOTHING,
       gateway,
-      commands: () => new Map([["get", { count: 7 }]]),
     });
+    const get = insight.activity.meters.named("redis", "get", "read");
+    get.count = 7;
+    get.failures.set("full", 2);
     for (const [route, method] of [
       ["/v1/kv/", "PUT"],
       ["/made/up", "GET"],
       ["/x", "BREW"],
     ]) {
-      const meter = insight.requests.meterOf(route ?? "", method ?? "");
-      meter.answered(200);
+      const meter = records.meterOf(route ?? "", method ?? "");
+      meter.byClass[2] = 1;
       meter.seconds.observe(0.0015);
     }
     insight.flushed(1);
@@ -110,6 +111,8 @@ describe("the figures", () => {
       'raft_kv_request_duration_seconds_bucket{route="/v1/kv/*",method="PUT",le="+Inf"} 1',
       'raft_kv_request_duration_seconds_count{route="/v1/kv/*",method="PUT"} 1',
       'raft_kv_redis_commands_total{command="get"} 7',
+      'raft_kv_commands_total{protocol="redis",command="get"} 7',
+      'raft_kv_command_errors_total{protocol="redis",command="get",error="full"} 2',
       'raft_kv_role{role="follower"} 1',
       'raft_kv_role{role="leader"} 0',
       "raft_kv_flush_duration_seconds_count 1",

@@ -3,13 +3,15 @@
  * /v1/events, and the cluster for /v1/cluster. The parts of the node maintain plain numbers;
  * everything else is computed on request.
  */
-import type { NodeEvent, Report, Sample } from "../../../clients/contract.ts";
-import type { Clock, MonotonicMs } from "../../../raft/index.ts";
+import type { NodeClients, NodeEvent, Report, Sample } from "../../../clients/contract.ts";
+import type { Clock, Member, MonotonicMs } from "../../../raft/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import type { Logger } from "../../platform/logger.ts";
 import type { PeerTransport } from "../../replica/peer/index.ts";
 import { backupsIn } from "../access/backup-notes.ts";
 import type { NodeGateway } from "../gateway.ts";
+import { Activity } from "./activity.ts";
+import { AuditLog } from "./audit-log.ts";
 import { Causes } from "./causes.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
 import { Histogram } from "./histogram.ts";
@@ -18,7 +20,7 @@ import { QuotaWatch } from "./quota-watch.ts";
 import { RateLimitedWarning } from "./rate-limited-warning.ts";
 import { Recorder, recordingLogger } from "./recorder.ts";
 import { Refusals } from "./refusals.ts";
-import { RequestMeters } from "./request-meters.ts";
+import { readActivity } from "./report.ts";
 import { Runway } from "./runway.ts";
 import type { Sources } from "./sources.ts";
 import { Surroundings } from "./surroundings.ts";
@@ -32,13 +34,16 @@ export interface InsightOptions {
   readonly dataDirectory: string;
   readonly openFilesMax: number | undefined;
   readonly electionTimeoutMs: number;
+  readonly slowMs?: number | undefined;
+  /** The path of the audit log; undefined for none. */
+  readonly auditLog?: string | undefined;
 }
 
 /** The interval at which the disk is checked without requests. */
 const LOOK_MS = 30_000;
 
 /** The parts of a node that serves requests. */
-export interface Served extends Pick<Sources, "commands" | "etcdCalls" | "connections"> {
+export interface Served extends Pick<Sources, "connections"> {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
   readonly certificateEndsAt: () => number | undefined;
   readonly admitsAdminsByName: () => boolean;
@@ -50,7 +55,8 @@ export interface Served extends Pick<Sources, "commands" | "etcdCalls" | "connec
 export class Insight {
   /** All its messages are also recorded as events. */
   readonly log: Logger;
-  readonly requests = new RequestMeters();
+  readonly activity: Activity;
+  readonly audit: AuditLog | undefined;
   readonly refusals: Refusals;
   readonly #options: InsightOptions;
   readonly #recorder = new Recorder(wallTimeMs);
@@ -74,6 +80,9 @@ export class Insight {
     this.#options = options;
     const causes = new Causes(options.nodeId);
     this.log = recordingLogger(log, this.#recorder, (said) => causes.of(said, clock.now()));
+    const { slowMs, auditLog } = options;
+    this.audit = auditLog === undefined ? undefined : new AuditLog(auditLog, clock, this.log);
+    this.activity = new Activity(clock, { slowMs, audit: this.audit });
     this.refusals = new Refusals(clock, this.log);
     this.#quotas = new QuotaWatch(this.log);
     const onSecond = (nowMs: number, lateMs: number): void => {
@@ -101,7 +110,7 @@ export class Insight {
     this.#served = served;
     const { clock } = this.#options;
     const status = () => served.gateway.status();
-    const counted = { requests: this.requests, flushes: this.#flushes };
+    const counted = { meters: this.activity.meters, flushes: this.#flushes };
     const revision = () => status().revision;
     this.#trend = new Trend({ ...counted, revision, wallTimeMs }, clock.now());
     const report = () => this.#report(served);
@@ -169,6 +178,21 @@ export class Insight {
     return new Promise((resolve) => cluster.look(resolve));
   }
 
+  /** Asks all members what their clients do. Resolves with undefined before the node serves. */
+  async clients(): Promise<readonly NodeClients[] | undefined> {
+    const status = this.#served?.gateway.status();
+    if (status === undefined) return undefined;
+    const own = { nodeId: status.nodeId, activity: this.activity.view(), reason: null };
+    const reports = this.#transport?.reports;
+    if (reports === undefined) return [own];
+    const ask = (member: Member): Promise<NodeClients> =>
+      new Promise((resolve) => {
+        reports.askClients(member, (told) => resolve(readActivity(member.id, told)));
+      });
+    const others = await Promise.all(status.members.filter(({ id }) => id !== own.nodeId).map(ask));
+    return [own, ...others].sort((one, other) => one.nodeId - other.nodeId);
+  }
+
   trendAfter(time: number): readonly Sample[] {
     return this.#trend?.after(time) ?? [];
   }
@@ -212,12 +236,13 @@ export class Insight {
     };
   }
 
-  #sources({ gateway, commands, etcdCalls, etcdWatches, connections }: Served): Sources {
+  #sources({ gateway, etcdWatches, connections }: Served): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
     return {
       ...{ gateway, version, openFilesMax, electionTimeoutMs },
-      ...{ commands, etcdCalls, connections },
-      requests: this.requests,
+      connections,
+      meters: this.activity.meters,
+      audit: this.audit,
       refusals: this.refusals.counts,
       flushes: this.#flushes,
       pulse: this.#pulse,

@@ -1,11 +1,31 @@
-/** The reports of the other members, small enough for a header between members. */
-import { type Report, reportSchema } from "../../../clients/contract.ts";
+/** Checks what other members tell of themselves, since it comes from another process. */
+import {
+  type NodeClients,
+  nodeActivitySchema,
+  type Report,
+  reportSchema,
+} from "../../../clients/contract.ts";
+import type { Reported } from "../../replica/peer/index.ts";
 
-/** Returns undefined for an invalid report, since it comes from another process. */
+/** Returns undefined for an invalid report. */
 export function readReport(text: string): Report | undefined {
+  const said = parsed(text);
+  return reportSchema.accepts(said) ? said : undefined;
+}
+
+export function readActivity(nodeId: number, told: Reported): NodeClients {
+  const said = told.kind === "report" ? parsed(told.text) : undefined;
+  if (nodeActivitySchema.accepts(said)) return { nodeId, activity: said, reason: null };
+  return {
+    nodeId,
+    activity: null,
+    reason: told.kind === "silent" ? told.reason : "its answer is invalid",
+  };
+}
+
+function parsed(text: string): unknown {
   try {
-    const said: unknown = JSON.parse(text);
-    return reportSchema.accepts(said) ? said : undefined;
+    return JSON.parse(text);
   } catch {
     return undefined;
   }

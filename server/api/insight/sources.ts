@@ -2,24 +2,21 @@
 import type { Protocol } from "../../../clients/contract.ts";
 import type { NodeGateway, ReplicaStatus } from "../gateway.ts";
 import type { Histogram } from "./histogram.ts";
+import type { Meters } from "./meters.ts";
 import type { Pulse } from "./pulse.ts";
-import type { RequestMeters } from "./request-meters.ts";
 import type { Surroundings } from "./surroundings.ts";
 
 export interface Sources {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
   readonly version: string;
-  readonly requests: RequestMeters;
+  readonly meters: Meters;
+  readonly audit: { readonly dropped: number } | undefined;
   readonly refusals: Readonly<Record<Protocol, number>>;
   readonly flushes: Histogram;
   readonly pulse: Pulse;
   readonly surroundings: Surroundings;
   readonly openFilesMax: number | undefined;
   readonly electionTimeoutMs: number;
-  /** The commands of Redis clients by name. */
-  readonly commands: () => ReadonlyMap<string, { readonly count: number }>;
-  /** The calls of etcd's clients by method. */
-  readonly etcdCalls: () => ReadonlyMap<string, { readonly count: number }>;
   readonly connections: () => {
     readonly http: number;
     readonly redis: number;

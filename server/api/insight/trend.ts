@@ -4,14 +4,12 @@
  */
 import type { Sample } from "../../../clients/contract.ts";
 import { type Histogram, quantile } from "./histogram.ts";
-import type { RequestMeters } from "./request-meters.ts";
+import type { Meters } from "./meters.ts";
 
 const SAMPLES_MAX = 300;
-const WRITING: ReadonlySet<string> = new Set(["PUT", "POST", "DELETE"]);
-const DATA = /^\/v1\/(?:kv|txn|watch|leases|locks|sessions|requests)\b/u;
 
 export interface TrendSources {
-  readonly requests: RequestMeters;
+  readonly meters: Meters;
   readonly flushes: Histogram;
   readonly revision: () => number;
   readonly wallTimeMs: () => number;
@@ -64,13 +62,12 @@ export class Trend {
   }
 
   #count(nowMs: number): Before {
-    const { requests, flushes, revision } = this.#sources;
+    const { meters, flushes, revision } = this.#sources;
     const writes = new Float64Array(flushes.counts.length);
     let reads = 0;
-    for (const { route, method, seconds } of requests.all()) {
-      if (!DATA.test(route)) continue;
-      if (!WRITING.has(method)) reads += seconds.count;
-      else
+    for (const { effect, count: all, seconds } of meters.of()) {
+      if (effect === "read") reads += all;
+      else if (effect === "write" && all > 0)
         for (const [at, count] of seconds.counts.entries()) writes[at] = (writes[at] ?? 0) + count;
     }
     const counts = Float64Array.from(flushes.counts);

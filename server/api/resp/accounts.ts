@@ -32,6 +32,7 @@ export const NO_CHANNEL = fail(
   "NOPERM this user has no permissions to access one of the channels used as arguments",
 );
 const NO_CLIENTS = fail("NOPERM this user has no permissions to run the 'client' command");
+const NO_SLOWLOG = fail("NOPERM this user has no permissions to run the 'slowlog' command");
 const EVERYTHING: Need = { right: "read", start: "", end: undefined };
 /** Commands that identify the caller, or reset the connection. */
 const BEFORE_ALL: ReadonlySet<string> = new Set(["auth", "hello", "quit", "reset"]);
@@ -57,6 +58,8 @@ export interface AccountParts extends LargeReadParts {
 /** The accounts of all connections of a port. */
 export class Accounts {
   readonly parts: AccountParts;
+  /** How many keys that were read existed, and how many did not. */
+  readonly lookups = { hits: 0, misses: 0 };
   readonly #outage: Outage;
   readonly #largeReads: LargeReads;
   readonly #gateways = new WeakMap<Principal, Gateway>();
@@ -74,7 +77,15 @@ export class Accounts {
   runsOf(caller: Caller | undefined, hasGone: () => boolean): Runs {
     const { clock, workClock, waiting } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
-    return new Runs({ store, clock, workClock, waiting, largeReads: this.#largeReads, hasGone });
+    return new Runs({
+      store,
+      clock,
+      workClock,
+      waiting,
+      largeReads: this.#largeReads,
+      hasGone,
+      lookups: this.lookups,
+    });
   }
 
   #gatewayOf(caller: Caller | undefined): Gateway {
@@ -127,6 +138,10 @@ export class Account {
   /** The name in the format of ACL WHOAMI. */
   get name(): string {
     return this.#principal?.name ?? "default";
+  }
+
+  get tokenName(): string | undefined {
+    return this.#principal?.name;
   }
 
   get runs(): Runs {
@@ -234,6 +249,8 @@ export class Account {
     switch (name) {
       case "client":
         return ABOUT_OTHERS.has(words[1]?.toLowerCase() ?? "") ? NO_CLIENTS : undefined;
+      case "slowlog":
+        return NO_SLOWLOG;
       case "watch":
         return mayReadKeys(caller, words, command) ? undefined : NO_KEYS;
       default:

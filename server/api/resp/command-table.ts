@@ -15,6 +15,7 @@ import { scanCommands } from "./commands/scan.ts";
 import { scriptCommands } from "./commands/scripts.ts";
 import { SENTINEL_COMMANDS } from "./commands/sentinel.ts";
 import { serverCommands } from "./commands/server.ts";
+import { SLOWLOG_COMMANDS } from "./commands/slowlog.ts";
 import { STRING_COMMANDS } from "./commands/strings.ts";
 import { SUBSCRIPTION_COMMANDS } from "./commands/subscriptions.ts";
 import { transactionCommands } from "./commands/transactions.ts";
@@ -44,8 +45,6 @@ export class CommandTable {
   readonly #levelMax: number;
   /** The scripts that clients have sent. */
   readonly scripts = new ScriptTexts();
-  /** How often each command was called. */
-  readonly counts = new Map<string, { count: number }>();
 
   /** `levelMax` is the highest level that the cluster can reach with this release. */
   constructor(featureLevel: () => number, levelMax: number = FEATURE_LEVEL_MAX) {
@@ -64,6 +63,7 @@ export class CommandTable {
       ...transactionCommands(),
       ...SUBSCRIPTION_COMMANDS,
       ...SENTINEL_COMMANDS,
+      ...SLOWLOG_COMMANDS,
       ...COLLECTION_COMMANDS,
       ...scriptCommands(this.scripts),
       ...serverCommands(() => this.#present),
@@ -119,9 +119,6 @@ export class CommandTable {
     const { name, command } = known;
     const early = this.earlyText(name);
     if (early !== undefined) return fail(early);
-    const counted = this.counts.get(name);
-    if (counted === undefined) this.counts.set(name, { count: 1 });
-    else counted.count++;
     if (!hasCount(words, command))
       return fail(`ERR wrong number of arguments for '${name}' command`);
     return badKeyOf(words, command) ?? command;

@@ -14,6 +14,7 @@ import { type AllUnread, Unread } from "./channels/unread.ts";
 import { ChosenDatabase } from "./chosen-database.ts";
 import type { CommandTable } from "./command-table.ts";
 import { RESP_LIMITS } from "./limits.ts";
+import type { Observer, Sent } from "./observer.ts";
 import type { Opening } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
 import { CommandParser, type Parsed } from "./parser.ts";
@@ -23,8 +24,7 @@ import type { ClientInfo, NodeView, ReplyMode, Session } from "./session.ts";
 import { type SubscriptionSources, Subscriptions } from "./subscriptions.ts";
 import { TransactionState } from "./transaction.ts";
 
-interface Waiting {
-  readonly action: Action;
+interface Waiting extends Sent {
   readonly bytes: number;
 }
 
@@ -36,6 +36,7 @@ export interface ConnectionParts extends SubscriptionSources {
   readonly accounts: Accounts;
   readonly client: ClientInfo;
   readonly node: NodeView;
+  readonly observer?: Observer | undefined;
   /** These are shared by all connections of a port. */
   readonly opening: Opening;
   readonly allUnread: AllUnread;
@@ -244,6 +245,7 @@ export class Connection {
     const [first] = run;
     if (first === undefined || this.#isOver) return false;
     this.#isBusy = true;
+    this.#parts.observer?.begin(this.#waiting[0]);
     if (first.kind === "long") this.#startLong(first);
     else if (isSlow(first)) this.#startSlow(first);
     else this.#start(run.filter(isShort));
@@ -282,6 +284,7 @@ export class Connection {
   }
 
   #done(answered: number): void {
+    this.#parts.observer?.finished(this.#waiting, answered, this.#account.tokenName);
     this.#waiting.splice(0, answered);
     this.#isBusy = false;
     if (this.#replies === "skip" && answered > 0) {
@@ -372,7 +375,7 @@ export class Connection {
             reply.error(message);
             this.#end();
           };
-          return this.#keep({ kind: "now", isLast: true, answer }, 0);
+          return this.#keep({ kind: "now", isLast: true, answer }, 0, []);
         }
         case "command":
           if (this.#isEarly(parsed)) return undefined;
@@ -392,11 +395,11 @@ export class Connection {
 
   #understood({ words, bytes }: Understood) {
     this.#account.spend(bytes);
-    return this.#keep(this.#compile(words, bytes), bytes);
+    return this.#keep(this.#compile(words, bytes), bytes, words);
   }
 
-  #keep(action: Action, bytes: number): Waiting {
-    const next = { action, bytes };
+  #keep(action: Action, bytes: number, words: Sent["words"]): Waiting {
+    const next = { action, bytes, words };
     this.#waiting.push(next);
     return next;
   }
@@ -429,7 +432,9 @@ export class Connection {
   }
 
   #sendReplies(): void {
-    for (const piece of this.#reply.takePieces()) {
+    const pieces = this.#reply.takePieces();
+    if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
+    for (const piece of pieces) {
       if (this.#replies !== "on" || this.#isOver) break;
       this.#account.spend(piece.length);
       this.#output.writePiece(piece);
@@ -438,6 +443,7 @@ export class Connection {
   }
 
   #sendReply(text: ByteString): void {
+    this.#parts.observer?.replied(text);
     if (this.#replies === "on") this.#send(text);
   }
 

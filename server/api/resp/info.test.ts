@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
+import { Meter } from "../insight/meters.ts";
 import { infoText } from "./info.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
@@ -10,7 +11,9 @@ const FACTS = {
   clientsMax: 100,
   blocked: 0,
   connections: 7,
-  commands: 9,
+  meters: [Object.assign(new Meter("redis", "get", "read"), { count: 9 })],
+  hits: 0,
+  misses: 0,
 };
 
 /** Parses all sections into one table, as libraries do. */

@@ -1,5 +1,6 @@
 /** The reply to INFO: the fields that tools expect, as far as they are true for this node. */
 import type { Gateway } from "../gateway.ts";
+import type { Meter } from "../insight/index.ts";
 import { REDIS_VERSION } from "./version.ts";
 
 export interface ServerFacts {
@@ -11,7 +12,9 @@ export interface ServerFacts {
   readonly blocked: number;
   /** Since the node started. */
   readonly connections: number;
-  readonly commands: number;
+  readonly meters: readonly Meter[];
+  readonly hits: number;
+  readonly misses: number;
 }
 
 type Section = Readonly<Record<string, string | number>>;
@@ -21,7 +24,10 @@ const ALL = new Set(["", "all", "default", "everything"]);
 
 /** `wanted` are names of sections in lower case; all sections if it is empty. */
 export function infoText(gateway: Gateway, facts: ServerFacts, wanted: readonly string[]): string {
-  return textOf(sectionsOf(gateway, facts), wanted);
+  // As in Redis, this long section is not among the default ones.
+  const isAsked = wanted.some((name) => ["all", "everything", "commandstats"].includes(name));
+  const more = isAsked ? { commandstats: Object.fromEntries(facts.meters.map(statsOf)) } : {};
+  return textOf({ ...sectionsOf(gateway, facts), ...more }, wanted);
 }
 
 /** A script runs on the leader, whichever node was asked, so it learns what holds for all nodes. */
@@ -51,9 +57,31 @@ function inMebibytes(bytes: number): string {
   return `${(bytes / 2 ** 20).toFixed(2)}M`;
 }
 
+/** Alerts compare `used_memory` with `maxmemory`, so it is what counts against that limit. */
+function memoryOf({ holdings }: ReturnType<Gateway["status"]>): Section {
+  const { stateBytes = 0, stateBytesMax = 0 } = holdings ?? {};
+  return {
+    used_memory: stateBytes,
+    used_memory_human: inMebibytes(stateBytes),
+    used_memory_rss: process.memoryUsage.rss(),
+    maxmemory: stateBytesMax,
+    maxmemory_human: inMebibytes(stateBytesMax),
+    maxmemory_policy: "noeviction",
+  };
+}
+
+function statsOf({ command, count, seconds, errors, failures }: Meter): readonly [string, string] {
+  const usec = Math.round(seconds.sum * 1e6);
+  const failed = failures.get("invalid") ?? 0;
+  const times = `calls=${count},usec=${usec},usec_per_call=${(usec / count).toFixed(2)}`;
+  return [
+    `cmdstat_${command}`,
+    `${times},rejected_calls=${errors - failed},failed_calls=${failed}`,
+  ];
+}
+
 function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<string, Section>> {
   const status = gateway.status();
-  const memory = process.memoryUsage().rss;
   const { keyCount, expiring } = gateway.reader.withCollections;
   // Tools pass over a line that says only how many keys there are, but zero would be wrong.
   const count = expiring.countIn(0);
@@ -72,11 +100,15 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
       maxclients: facts.clientsMax,
       blocked_clients: facts.blocked,
     },
-    memory: { used_memory: memory, used_memory_human: inMebibytes(memory), maxmemory: 0 },
+    memory: memoryOf(status),
     persistence: { loading: status.caughtUp ? 0 : 1, aof_enabled: 1, rdb_bgsave_in_progress: 0 },
     stats: {
       total_connections_received: facts.connections,
-      total_commands_processed: facts.commands,
+      total_commands_processed: facts.meters.reduce((sum, { count }) => sum + count, 0),
+      total_error_replies: facts.meters.reduce((sum, { errors }) => sum + errors, 0),
+      keyspace_hits: facts.hits,
+      keyspace_misses: facts.misses,
+      evicted_keys: 0,
     },
     // Every node accepts writes, so tools that look for a master find one at each node.
     replication: { role: "master", connected_slaves: isLeader ? status.progress.length : 0 },

@@ -18,6 +18,7 @@ import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
+import { Activity } from "../insight/index.ts";
 import { Accounts } from "./accounts.ts";
 import type { Channels } from "./channels/channels.ts";
 import { CommandTable } from "./command-table.ts";
@@ -26,6 +27,7 @@ import { ClockOffset } from "./expiry.ts";
 import { infoText, runIdOf, type ServerFacts } from "./info.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { Notifications } from "./notifications.ts";
+import { CommandMeters, Observer } from "./observer.ts";
 import { Opening } from "./opening.ts";
 import type { Port } from "./output.ts";
 import type { ClientInfo, NodeView } from "./session.ts";
@@ -45,6 +47,8 @@ export interface RespServerOptions extends PortLimits {
   readonly valueBytesMax: () => number;
   /** Undefined for a port without TLS. */
   readonly certificate?: PortCertificate | undefined;
+  /** Where commands are counted. */
+  readonly activity?: Activity | undefined;
   readonly handshakeMs?: number | undefined;
   /** Returns where clients find this node, given the address at which one has reached it. */
   readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
@@ -59,6 +63,7 @@ export class RespServer {
   readonly #options: RespServerOptions;
   readonly #server: Server;
   readonly #table: CommandTable;
+  readonly #meters: CommandMeters;
   readonly #accounts: Accounts;
   readonly #notifications: Notifications;
   readonly #opening: Opening;
@@ -78,6 +83,7 @@ export class RespServer {
     const { gateway, clock } = options;
     this.#table = new CommandTable(() => gateway.reader.featureLevel);
     options.channels.others.onScriptFlush(() => this.#table.scripts.clear());
+    this.#meters = new CommandMeters(options.activity ?? new Activity(clock), this.#table);
     const keyring = options.keyring ?? new Keyring(gateway);
     const longCalls = new LongCalls(keyring, clock);
     this.#waiting = new Waiting({ gateway, clock, others: options.channels.others });
@@ -121,20 +127,24 @@ export class RespServer {
       get runId() {
         return runIdOf(gateway.status());
       },
+      activity: this.#meters.activity,
+      get stateBytesMax() {
+        return gateway.status().holdings?.stateBytesMax;
+      },
       advertised: options.advertised,
       info: (sections) => infoText(gateway, this.#facts, sections),
     };
   }
 
   get #facts(): ServerFacts {
-    const counts = [...this.#table.counts.values()];
     return {
       version: this.#options.version,
       clients: this.#connections.size,
       clientsMax: this.#options.connectionsMax,
       blocked: this.#waiting.size,
       connections: this.#lastId,
-      commands: counts.reduce((sum, { count }) => sum + count, 0),
+      meters: this.#meters.activity.meters.of("redis").filter(({ count }) => count > 0),
+      ...this.#accounts.lookups,
     };
   }
 
@@ -178,11 +188,6 @@ export class RespServer {
     return this.#connections.size;
   }
 
-  /** How often each command was called, by name. */
-  get commandCounts(): ReadonlyMap<string, { readonly count: number }> {
-    return this.#table.counts;
-  }
-
   /** The port in use; 0 before `listen` has completed. */
   get port(): number {
     const address = this.#server.address();
@@ -220,7 +225,10 @@ export class RespServer {
     }
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
     const client = this.#clientOf(socket);
+    const observed = this.#meters.activity.clientOf("redis", socket);
+    observed.name = () => client.name;
     const connection = new Connection({
+      observer: new Observer(this.#meters, observed),
       port: portOf(socket, client, this.#options),
       table: this.#table,
       accounts: this.#accounts,

@@ -79,6 +79,7 @@ function isKnown(action: Action): boolean {
 
 interface RunParts extends TakeParts, DerivingParts {
   readonly store: PatientStore;
+  readonly lookups: { hits: number; misses: number };
 }
 
 export class Runs {
@@ -219,9 +220,15 @@ export class Runs {
     if (action.kind !== "read" || action.keys.length !== 1) return action.kind === "now";
     const { reader, clocks } = this.#store;
     const shown = findOne(reader.withCollections, action.keys[0] ?? "", action);
+    this.#count(shown);
     if (shown === "wrong-type") reply.error(WRONG_TYPE);
     else finish(action.answer([shown], reply, clocks));
     return true;
+  }
+
+  #count(record: unknown): void {
+    if (record === undefined) this.#parts.lookups.misses += 1;
+    else this.#parts.lookups.hits += 1;
   }
 
   *#answer(reader: PausableReader, action: Queueable, reply: Reply): Steps {
@@ -231,11 +238,15 @@ export class Runs {
         return;
       case "read": {
         const found = yield* find(reader, action);
-        if (typeof found === "string") reply.error(found);
-        else yield* action.answer(found, reply, this.#store.clocks) ?? [];
+        if (typeof found === "string") return reply.error(found);
+        for (const record of found) this.#count(record);
+        yield* action.answer(found, reply, this.#store.clocks) ?? [];
         return;
       }
       case "ask": {
+        const [first] = action.operations;
+        const key = first !== undefined && "key" in first ? first.key : undefined;
+        if (typeof key === "string") this.#count(this.#store.reader.withCollections.get(key));
         const found = yield* evaluate(reader, action.operations);
         if ("kind" in found) answerRefused(action, found, reply);
         else yield* action.answer(found, reply) ?? [];

@@ -1,6 +1,7 @@
 /** The state of a connection, apart from its commands. */
 import type { Clocks } from "../../kv/index.ts";
 import type { HostPort } from "../../platform/address.ts";
+import type { Activity } from "../insight/index.ts";
 import type { Account } from "./accounts.ts";
 import type { PublishChannels } from "./channels/outbox.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
@@ -39,6 +40,9 @@ export interface NodeView {
   readonly hasLeader: boolean;
   /** 40 characters, which stay the same while the node is a member. */
   readonly runId: string;
+  /** These two are undefined in a script. */
+  readonly activity?: Pick<Activity, "slow" | "forgetSlow"> | undefined;
+  readonly stateBytesMax?: number | undefined;
   /** Returns where clients find this node. By default, that is where one has reached it. */
   readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
 }

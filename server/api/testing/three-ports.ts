@@ -15,6 +15,7 @@ import { startServer } from "../etcd/testing/etcd-port.ts";
 import { createApp, createHttpServer, HTTP_TIMEOUTS } from "../http/index.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { nodeHeadersOf } from "../http/testing/http-fixture.ts";
+import { Activity } from "../insight/index.ts";
 import { RespServer } from "../resp/index.ts";
 import { encode } from "../resp/testing/talker.ts";
 
@@ -38,7 +39,11 @@ export async function openPorts(context: TestContext, options: PortOptions = {})
   const [gateway, clock] = [new FakeGateway(), new StillClock()];
   const refusals: string[] = [];
   const logger = createLogger({ level: "error", format: "json", nodeId: 1 });
+  const audited: Record<string, unknown>[] = [];
+  const audit = { add: (entry: object) => void audited.push(JSON.parse(JSON.stringify(entry))) };
+  const activity = new Activity(clock, { audit });
   const shared = {
+    activity,
     ...{ gateway, clock, logger, version: "0.0.0", bindAddress: "127.0.0.1", connectionsMax: 8 },
     refused: (reason: string) => void refusals.push(reason),
     ...options,
@@ -68,7 +73,7 @@ export async function openPorts(context: TestContext, options: PortOptions = {})
   };
   /** Sends a request on a new connection, which stays open. */
   const ask = async (protocol: Protocol, request: string) => say(await dial(protocol), request);
-  return { gateway, clock, servers, refusals, dial, ask };
+  return { gateway, clock, servers, refusals, activity, audited, dial, ask };
 }
 
 /** Resolves with the answer, or with what came before the connection was closed. */

@@ -22,6 +22,7 @@ import {
 import {
   CONNECTIONS_MAX,
   CONNECTIONS_PER_ADDRESS_MAX,
+  SLOW_MS,
   VALUE_BYTES_CEILING,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
@@ -262,6 +263,15 @@ export const serverSchema = z.strictObject({
     title: "NETWORKS",
     description:
       "Proxies whose X-Forwarded-For header is trusted: addresses or networks, separated by commas.",
+  }),
+  slowMs: milliseconds(1, 600_000).default(SLOW_MS).meta({
+    title: "TIME",
+    description: "Requests that take at least this long are kept in the slow log.",
+  }),
+  auditLog: text().optional().meta({
+    title: "FILE",
+    description:
+      "Append a line of JSON for each write and each failed request: who, what and which keys, but no values. Default: none.",
   }),
   logFormat: choice(["auto", "json", "text"]).default("auto").meta({
     title: "FORMAT",

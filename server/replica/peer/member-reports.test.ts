@@ -26,8 +26,15 @@ test("members tell one another how they are, and who is gone is silent with a re
     first.transport.reports.close();
     assert.equal((await ask(first, member)).kind, "report");
 
+    const askClients = () =>
+      new Promise<Reported>((resolve) => first.transport.reports.askClients(member, resolve));
+    second.report = "ä".repeat(100_000);
+    const clients = await askClients();
+    assert.equal(clients.kind === "report" && clients.text, second.report);
+
     // Unknown callers get no report.
     second.membership = () => "unknown";
+    assert.deepEqual(await askClients(), { kind: "silent", reason: "403 UNKNOWN_MEMBER" });
     assert.deepEqual(await ask(first, member), { kind: "silent", reason: "403 UNKNOWN_MEMBER" });
     second.membership = () => "member";
     await second.close();

@@ -11,7 +11,9 @@ import type { Conversation, PeerCaller } from "./outbound/member-calls.ts";
 
 export const REPORT_PATH = "/raft/report";
 export const REPORT_HEADER = "x-raft-report";
+export const CLIENTS_PATH = "/raft/clients";
 const IDLE_MS = 10_000;
+const CLIENTS_MS = 2_000;
 
 export type Reported =
   | { readonly kind: "report"; readonly text: string; readonly roundTripMs: number }
@@ -46,6 +48,40 @@ export class MemberReports {
       // Only one question is sent at a time, so this member must answer the previous one first.
       else if (!asked.isWaiting) this.#ask(asked, (reported) => done(member.id, reported));
     }
+  }
+
+  /** Asks what the member's clients do, which is too long for a header. `done` is called once. */
+  askClients(member: Member, done: (reported: Reported) => void): void {
+    const conversation = this.#caller.open(member);
+    if (conversation === undefined) {
+      done(silent("its address is invalid"));
+      return;
+    }
+    const askedMs = this.#clock.now();
+    const end = (reported: Reported): void => {
+      patience.cancel();
+      conversation.close();
+      done(reported);
+    };
+    const patience = this.#clock.after(CLIENTS_MS, () => end(silent("it does not answer")));
+    const call = { method: "GET", path: CLIENTS_PATH, headers: {} } as const;
+    conversation.call(
+      call,
+      () => {},
+      (outcome) => {
+        if (outcome.kind === "answered") {
+          end({
+            kind: "report",
+            text: outcome.body ?? "",
+            roundTripMs: this.#clock.now() - askedMs,
+          });
+        } else if (outcome.kind === "upgraded") end(silent("it misunderstood"));
+        else
+          end(
+            silent(outcome.reason.startsWith("404") ? "it runs an older version" : outcome.reason),
+          );
+      },
+    );
   }
 
   close(): void {

@@ -67,6 +67,7 @@ export interface PeerTransportOptions {
   term(): number;
   /** Returns this node's status for other members, as ASCII text of a few kilobytes. */
   report?(): string;
+  clients?(): string;
   notice(notice: TransportNotice): void;
   /** The interval of a leader's heartbeats. A peer that is alive must answer within this time. */
   readonly heartbeatMs: number;
@@ -151,6 +152,7 @@ export class PeerTransport implements Transport {
       addresses: () => this.#addresses,
       term: this.#options.term,
       report: () => this.#options.report?.() ?? "",
+      clients: () => this.#options.clients?.() ?? "",
       gate: new HandshakeGate({
         ...{ self, clock, membership, isFresh },
         claimed: (claim) => {

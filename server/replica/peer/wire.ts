@@ -24,6 +24,8 @@ export interface WireRequest extends CallLine {
 export interface WireAnswer {
   readonly status: number;
   readonly headers: ReceivedHeaders;
+  /** Only an answer with the status 200 has one. */
+  readonly body?: string | undefined;
 }
 
 /** Exactly one of these ends a request. */

@@ -5,13 +5,22 @@
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { appendFileSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from "node:fs";
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { Redis } from "ioredis";
 import { createCluster } from "../../../loadtest/cluster.ts";
 import { newToken } from "../../../server/api/access/token.ts";
 import { RamDisk } from "../runs/chaos/ram-disk.ts";
@@ -289,6 +298,34 @@ test("a port that turns clients away", async () => {
     await Promise.all([first.body?.cancel(), second.text()]);
     await complains(cluster.endpoints, "clients-refused");
     await alerts(cluster, calm, "RaftKvClientsRefused");
+  });
+});
+
+test("requests that fail, requests that are slow, and an audit log that cannot be written", async (context) => {
+  const audit = join(directoryFor(context), "audit.log");
+  await withCluster({ nodes: 1, flags: ["--audit-log", audit] }, async (cluster) => {
+    const kv = clientOf(cluster);
+    const redis = new Redis(`redis://${cluster.node(1).redis}`);
+    context.after(() => redis.disconnect());
+    await kv.admin.setQuota("app:", { keysMax: 1 });
+    await kv.close();
+    await redis.set("app:first", 1);
+    await assert.rejects(redis.set("app:second", 1), /OOM/u);
+    const calm = await scrapeAll(cluster);
+    await until(
+      { what: "the refusal is audited", limitMs: PATIENCE_MS },
+      () =>
+        /"keys":\["app:second"\],"outcome":"full"/u.exec(readFileSync(audit, "utf8")) ?? undefined,
+    );
+    rmSync(audit);
+    mkdirSync(audit);
+    for (let count = 0; count < 10; count += 1) await assert.rejects(redis.set("app:second", 1));
+    await alerts(cluster, calm, "RaftKvRequestsFail");
+    await alerts(cluster, calm, "RaftKvAuditLog");
+    await assert.rejects(redis.eval("while true do end", 0));
+    const slow = await scrapeAll(cluster);
+    await assert.rejects(redis.eval("while true do end", 0));
+    await alerts(cluster, slow, "RaftKvSlowRequests");
   });
 });
 

@@ -65,19 +65,19 @@ export class JsonRequest implements Input, Responder {
     this.#body = Buffer.alloc(0);
     this.#isFinished = true;
     head.path = head.path.replace(/\?.*/su, "").replace(/^\/v3beta\//u, "/v3/");
-    const method = methods.named(head.path);
-    if (method !== undefined && head.method === "POST" && this.#bytes <= BODY_BYTES_MAX) {
+    const { method } = methods.find(head.path);
+    if (method !== undefined && head.method === "POST") {
       this.#call = new Call(
         this.#parts,
         this,
         method.kind === "stream" ? messagesIn(body) : [body],
       );
-      this.#call.start(head);
+      this.#call.start(head, this.#bytes > BODY_BYTES_MAX ? REQUEST_TOO_LARGE : undefined);
       this.#call.finished();
       return;
     }
     released();
-    if (method !== undefined) this.end(head.method === "POST" ? REQUEST_TOO_LARGE : NOT_ALLOWED);
+    if (method !== undefined) this.end(NOT_ALLOWED);
     else if (!pages.answer(head, client, this.#answer)) this.end(NOT_FOUND);
   }
 

@@ -4,6 +4,7 @@ import type { Need, Right } from "../../access/principal.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { EMPTY_KEY, KEY_TOO_LONG, type Status } from "../status.ts";
 import type { KeyValue } from "../wire/kv-messages.ts";
+import type { MessageType } from "../wire/message.ts";
 
 /** One key, or all from `start` up to and excluding `end`; undefined for "up to the last key". */
 export type Keys =
@@ -32,6 +33,20 @@ function boundOf(end: ByteString): ByteString | undefined {
 export function refusalOfKey({ key }: Pick<Named, "key">): Status | undefined {
   if (key === "") return EMPTY_KEY;
   return key.length > ETCD_LIMITS.keyBytesMax ? KEY_TOO_LONG : undefined;
+}
+
+/** Returns the keys in any request, also those of inner ones, and the names of locks. */
+export function keysIn(type: MessageType<unknown>, message: unknown): readonly Keys[] {
+  // A message that was read has exactly the fields of its type.
+  const values = message as Readonly<Record<string, unknown>>;
+  const inner = type.fields.flatMap(({ name, part }) => {
+    const parts: readonly unknown[] = [values[name] ?? []].flat();
+    return part === undefined ? [] : parts.flatMap((each) => keysIn(part(), each));
+  });
+  const field = type.byName("key") ?? type.byName("name");
+  if (field?.kind !== "bytes") return inner;
+  const named = { key: String(values[field.name]), range_end: String(values["range_end"] ?? "") };
+  return [keysOf(named), ...inner];
 }
 
 export function needOf(right: Right, keys: Keys): Need {

@@ -1,10 +1,12 @@
 /** The port for etcd's clients without sockets. */
+import { Socket } from "node:net";
 import { SystemClock } from "../../../platform/clock.ts";
 import { watchPlaces } from "../../../platform/places.ts";
 import { SlicedWork } from "../../../platform/sliced-work.ts";
 import { Keyring } from "../../access/keyring.ts";
 import { SiteCheck } from "../../http/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
+import { Activity } from "../../insight/index.ts";
 import { GrpcConnection } from "../grpc/grpc-connection.ts";
 import type { Port } from "../http2/connection.ts";
 import { Identity } from "../identity.ts";
@@ -34,13 +36,22 @@ export function openInnerPort(gateway = new FakeGateway()) {
     watches: watchPlaces({}),
   };
   const about = { clock, logger: { info: () => {} }, version: "0.0.0" };
-  const methods = new Methods({ ...parts, ...about, members: (done) => done([]) });
+  const activity = new Activity(clock);
+  const methods = new Methods({ ...parts, ...about, members: (done) => done([]) }, activity);
   const sites = new SiteCheck({ bindAddress: "127.0.0.1" });
   const shared = { methods, visitors, sites, leadership: new LeaderWatch(gateway, clock), clock };
   const client = { address: "", certificateName: undefined };
+  const sender = activity.clientOf("etcd", new Socket());
   const connect = (write: Port["write"]): GrpcConnection => {
     const port = { write, end: () => {}, pause: () => {}, resume: () => {} };
-    return new GrpcConnection({ ...shared, client, port, pages: { answer: () => false } });
+    return new GrpcConnection({
+      ...shared,
+      activity,
+      sender,
+      client,
+      port,
+      pages: { answer: () => false },
+    });
   };
   return { connect, hub, methods, visitor: visitors.stranger };
 }

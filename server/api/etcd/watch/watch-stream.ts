@@ -76,7 +76,7 @@ export class WatchStream implements Inlet {
   }
 
   #create(asked: WatchCreate): void {
-    const { hub, visitor, identity } = this.#parts;
+    const { hub, visitor, identity, outlet } = this.#parts;
     const { start_revision: start, watch_id: wantedId } = asked;
     const named = { key: asked.key === "" ? "\0" : asked.key, range_end: asked.range_end };
     const keys = keysOf(named);
@@ -86,6 +86,7 @@ export class WatchStream implements Inlet {
     }
     const missing = visitor.gateway.guard?.missing(needOf("read", keys));
     if (missing !== undefined) {
+      outlet.refused?.(PERMISSION_DENIED, keys);
       this.#refuse(reasonOf(PERMISSION_DENIED));
       return;
     }
@@ -100,6 +101,7 @@ export class WatchStream implements Inlet {
     }
     const forget = this.#watches.size < ETCD_LIMITS.watchesMax ? this.#count() : undefined;
     if (forget === undefined) {
+      outlet.refused?.(TOO_MANY_REQUESTS, keys);
       this.#refuse(reasonOf(TOO_MANY_REQUESTS));
       return;
     }

@@ -2,7 +2,7 @@
  * Identifies the caller of a request. The objects for its handler are created for this caller, and
  * are the only access of the handler to the store.
  *
- * While no token is needed, all callers share the same objects, and this costs two comparisons.
+ * While no token is needed, all callers share the same objects, and this costs a few comparisons.
  */
 
 import type { Clock } from "../../../../raft/index.ts";
@@ -68,6 +68,9 @@ export class Door<Deps> {
   /** Wraps a handler so that it only serves callers with a valid token. */
   guard(handler: Handler<Deps>): (context: { readonly env: RequestView }) => Answering {
     return ({ env: request }) => {
+      if (request.record !== undefined && request.header("x-forwarded-for") !== undefined) {
+        request.record.forwardedFor = this.#addressOf(request);
+      }
       if (this.#keyring.isOpen) return handler(this.#everybodys, request);
       const known = this.#known.get(request.header("authorization") ?? "");
       if (known !== undefined && this.#keyring.isCurrent(known.principal)) {
@@ -89,6 +92,7 @@ export class Door<Deps> {
     { principal, deps }: Known<Deps>,
     request: RequestView,
   ): Answering {
+    if (request.record !== undefined) request.record.token = principal.name;
     const allowance = this.#keyring.allowances.of(principal);
     if (allowance === undefined) return handler(deps, request);
     return tooMuch(allowance, request, this.#clock) ?? handler(deps, request);

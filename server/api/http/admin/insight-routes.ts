@@ -1,9 +1,12 @@
-/** The state of the cluster, the events of this node, and the metrics for Prometheus. */
+/**
+ * The state of the cluster, its clients, the events of this node, and the metrics for Prometheus.
+ */
+import type { Gateway } from "../../gateway.ts";
 import type { Insight } from "../../insight/index.ts";
 import { integerParameter, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, jsonAnswer, plainHeaders } from "../response/answer.ts";
-import { errorResponse, refuse } from "../response/error-response.ts";
+import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 
 const TEXT_FORMAT = "text/plain; version=0.0.4; charset=utf-8";
@@ -30,10 +33,28 @@ export function events(insight: Insight | undefined, request: RequestView): Answ
 export async function cluster(insight: Insight | undefined, request: RequestView): Promise<Answer> {
   const after = numberOf(request, "trend");
   if (after instanceof RequestRefusal) return refuse(request, after);
+  // It waits for members that are down, and each open dashboard would fill the slow log.
+  if (request.record !== undefined) request.record.startedMs = undefined;
   const view = await insight?.cluster();
   if (insight === undefined || view === undefined) return notKept(insight);
   const trend = after === undefined ? {} : { trend: insight.trendAfter(after) };
   return jsonAnswer(JSON.stringify({ ...view, lastEventId: insight.lastEventId, ...trend }));
+}
+
+/** Only admins see the addresses and the keys of others. It works without a leader, too. */
+export async function clients(
+  insight: Insight | undefined,
+  { guard }: Gateway,
+  request: RequestView,
+): Promise<Answer> {
+  const query = parseQuery(request.target, new Set());
+  if (query instanceof RequestRefusal) return refuse(request, query);
+  const missing = guard?.missing("admin");
+  if (missing !== undefined) return forbidden(missing);
+  // It waits for members that are down, and would fill the slow log that it shows.
+  if (request.record !== undefined) request.record.startedMs = undefined;
+  const nodes = await insight?.clients();
+  return nodes === undefined ? notKept(insight) : jsonAnswer(JSON.stringify({ nodes }));
 }
 
 /** Returns the only supported parameter; undefined if it is missing. */

@@ -8,12 +8,12 @@
  */
 import type { Socket } from "node:net";
 import type { Clock } from "../../../../raft/index.ts";
-import type { RequestMeter, RequestMeters } from "../../insight/index.ts";
+import type { Client } from "../../insight/index.ts";
 import type { Connections } from "../admission/connections.ts";
 import type { Origins } from "../admission/origins.ts";
 import type { RequestGate } from "../admission/request-gate.ts";
 import type { App } from "../app.ts";
-import { routeOf } from "../request/target.ts";
+import { RequestRecord, type RequestRecords } from "../request/request-record.ts";
 import type { Answer } from "../response/answer.ts";
 import type { NodeHeaders } from "../response/node-headers.ts";
 import { notHttp, type RequestRefusal, requestTimeout } from "../response/refusal.ts";
@@ -38,7 +38,7 @@ export interface DirectParts {
   readonly heads: AnswerHeads;
   readonly node: NodeHeaders;
   readonly origins: Origins;
-  readonly requests: RequestMeters;
+  readonly requests: RequestRecords;
   /** Whether all connections shall be closed after their next answer. */
   readonly isClosing: () => boolean;
   readonly limits: WaitingLimits;
@@ -53,12 +53,14 @@ export interface DirectParts {
 export class DirectConnection {
   readonly #socket: Socket;
   readonly #parts: DirectParts;
+  readonly #client: Client;
   #fields: Fields | undefined;
   /** The beginning of a request. */
   #begun: Buffer | undefined;
   /** The request that is being answered. */
   #request: DirectRequest | undefined;
-  #meter: RequestMeter | undefined;
+  /** Outlasts the connection: a write may be applied after its client has left. */
+  #record: RequestRecord | undefined;
   /** The answer says that the connection will be closed. */
   #isLast = false;
   /** The client will send nothing more. */
@@ -70,6 +72,7 @@ export class DirectConnection {
   constructor(socket: Socket, parts: DirectParts) {
     this.#socket = socket;
     this.#parts = parts;
+    this.#client = parts.requests.clientOf(socket);
     this.#sinceMs = parts.clock.now();
     socket.on("data", this.#read);
     socket.on("end", this.#end);
@@ -123,11 +126,14 @@ export class DirectConnection {
   };
 
   #serve(request: DirectRequest): void {
-    const { app, clock, connections } = this.#parts;
+    const { app, clock, connections, requests } = this.#parts;
     this.#request = request;
     this.#isLast = request.fields.isLast;
     this.#hasServed = true;
     this.#sinceMs = clock.now();
+    const { method, target } = request;
+    this.#record = new RequestRecord(requests, this.#client, method, target, this.#sinceMs);
+    request.record = this.#record;
     connections.begin(this.#socket);
     const answer = app.answer(request);
     if (answer instanceof Promise) void answer.then(this.#answer);
@@ -137,15 +143,14 @@ export class DirectConnection {
   readonly #answer = ({ status, headers, body }: Answer): void => {
     const socket = this.#socket;
     const request = this.#request;
-    const { heads, node, origins, requests, isClosing, limits } = this.#parts;
+    const { heads, node, origins, isClosing, limits } = this.#parts;
+    this.#record?.answered(status);
     if (request === undefined || !socket.writable) {
       if (body instanceof ReadableStream) void body.cancel();
       return;
     }
     node.addTo(headers);
     origins.addTo(headers, request.headers.origin);
-    this.#meter = requests.meterOf(routeOf(request.target), request.method);
-    this.#meter.answered(status);
     if (isClosing() || headers["Connection"] !== undefined) this.#isLast = true;
     const isLast = this.#isLast;
     if (typeof body === "string") {
@@ -181,11 +186,8 @@ export class DirectConnection {
     if (request === undefined) return;
     const socket = this.#socket;
     const { clock, connections } = this.#parts;
-    const nowMs = clock.now();
     this.#request = undefined;
-    this.#meter?.seconds.observe((nowMs - this.#sinceMs) / 1_000);
-    this.#meter = undefined;
-    this.#sinceMs = nowMs;
+    this.#sinceMs = clock.now();
     request.complete();
     connections.end(socket);
     if (socket.timeout) socket.setTimeout(0, this.#hangUp);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
 import { SystemClock } from "../../../platform/clock.ts";
-import { RequestMeters } from "../../insight/index.ts";
+import { Activity } from "../../insight/index.ts";
 import { createHttpServer, HTTP_TIMEOUTS } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
 import {
@@ -54,9 +54,8 @@ test("a connection is closed when it was idle for too long after an answer", asy
 });
 
 test("requests are counted by route, method and status", async () => {
-  const requests = new RequestMeters();
-  requests.setRoutes(() => true);
-  const fixture = await startFixture({ requests });
+  const activity = new Activity({ now: () => performance.now() });
+  const fixture = await startFixture({ activity });
   const socket = await openSocket(fixture.port);
   socket.write(GET);
   await once(socket, "data");
@@ -64,14 +63,12 @@ test("requests are counted by route, method and status", async () => {
   await once(socket, "data");
   socket.end();
   await fixture.close();
-  const counted = [...requests.all()].map(({ route, method, byClass, seconds }) => [
-    `${method} ${route}`,
-    [...byClass],
-    seconds.count,
-  ]);
+  const counted = activity.meters
+    .of()
+    .map(({ command, byClass, seconds }) => [command, [...byClass], seconds.count]);
   assert.deepEqual(counted, [
-    ["GET /v1/kv/", [0, 0, 0, 0, 1, 0], 1],
-    ["PUT /v1/kv/", [0, 0, 1, 0, 0, 0], 1],
+    ["GET /v1/kv/*", [0, 0, 0, 0, 1, 0], 1],
+    ["PUT /v1/kv/*", [0, 0, 1, 0, 0, 0], 1],
   ]);
 });
 

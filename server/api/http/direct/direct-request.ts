@@ -10,6 +10,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { GatedRequest } from "../admission/request-gate.ts";
+import type { RequestRecord } from "../request/request-record.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type RequestRefusal, tooLarge } from "../response/refusal.ts";
 
@@ -43,6 +44,7 @@ export class DirectRequest implements RequestView, GatedRequest {
   readonly fields: Fields;
   readonly awaitsContinue = false;
   readonly httpVersionMinor = 1;
+  record: RequestRecord | undefined;
   readonly #body: Buffer;
   readonly #socket: Socket;
   #count: ((bytes: number) => void) | undefined;

@@ -9,7 +9,7 @@ import { ACCESS } from "./access-calls.ts";
 import * as answers from "./answers.ts";
 import { type Answer, type Call, GUARDED, json, READING, UNSERVED, WRITING } from "./call.ts";
 import { COLLECTIONS } from "./collection-calls.ts";
-import { cluster, events } from "./insight-answers.ts";
+import { clients, cluster, events } from "./insight-answers.ts";
 import { MEMBERS } from "./member-calls.ts";
 import { GUARDS, HEADER, PAST_READ, PATH, QUERY, READ } from "./parameters.ts";
 import { transaction } from "./transaction-body.ts";
@@ -372,6 +372,16 @@ const NODES: readonly Call[] = [
     parameters: [QUERY.trend],
     answers: [json(cluster, "For members that do not answer, the last known state.")],
     errors: ["STARTING"],
+  },
+  {
+    method: "get",
+    path: "/v1/clients",
+    id: "getClients",
+    group: "Nodes",
+    summary: "List the clients, the slow requests and the commands of all nodes",
+    parameters: [],
+    answers: [json(clients, "What each member tells within two seconds. Only for admins.")],
+    errors: ["FORBIDDEN", "STARTING"],
   },
   {
     method: "get",

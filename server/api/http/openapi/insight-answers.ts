@@ -1,11 +1,16 @@
 /** The schemas of answers about the state of nodes; see answers.ts. */
 import * as z from "zod";
 import {
+  clientsResponseSchema,
   clusterResponseSchema,
+  connectedClientSchema,
   findingSchema,
   memberViewSchema,
+  nodeActivitySchema,
+  nodeClientsSchema,
   nodeEventSchema,
   sampleSchema,
+  slowRequestSchema,
   waitingUpgradeSchema,
 } from "../../../../clients/contract.ts";
 import { described } from "./described.ts";
@@ -54,3 +59,20 @@ export const cluster = described(clusterResponseSchema, "The cluster as one node
   findings: "The findings of `raft-kv doctor`.",
   lastEventId: "The id of this node's newest event.",
 });
+
+described(connectedClientSchema, "An open connection.", {
+  token: "The name of the token of its last request; null without one.",
+  name: "What a Redis client has set with CLIENT SETNAME.",
+});
+described(slowRequestSchema, "A request that took at least --slow-ms.", {
+  time: "When it was answered, in milliseconds since 1970.",
+  keys: "Its first three keys.",
+});
+described(nodeActivitySchema, undefined, {
+  clients: "The thousand connections that were active last.",
+  slow: "The newest 128 slow requests, newest first.",
+  commands: "The requests since the node started.",
+});
+described(nodeClientsSchema, undefined, { reason: "Why `activity` is null." });
+
+export const clients = described(clientsResponseSchema, "The clients of all nodes.", {});

@@ -6,6 +6,7 @@ import type { ArrivingBodies } from "../admission/arriving-bodies.ts";
 import type { Streams } from "../admission/streams.ts";
 import { openStream } from "../response/open-stream.ts";
 import { badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
+import type { RequestRecord } from "./request-record.ts";
 import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts";
 
 /** Data that all requests of a server share. */
@@ -16,16 +17,20 @@ export interface Shared {
   readonly waiting: Set<() => void>;
 }
 
+type RecordedResponse = ServerResponse & { readonly record?: RequestRecord };
+
 const EMPTY = Buffer.alloc(0);
 /** The interval at which the system checks whether a silent client still exists. */
 const ALIVE_MS = 10_000;
 
 export class NodeRequest implements RequestView {
+  readonly record: RequestRecord | undefined;
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
   readonly #shared: Shared;
 
-  constructor(incoming: IncomingMessage, outgoing: ServerResponse, shared: Shared) {
+  constructor(incoming: IncomingMessage, outgoing: RecordedResponse, shared: Shared) {
+    this.record = outgoing.record;
     this.#shared = shared;
     this.#incoming = incoming;
     this.#outgoing = outgoing;
@@ -65,6 +70,7 @@ export class NodeRequest implements RequestView {
       if (waiting.delete(stop) && !outgoing.writableFinished) run("client");
     };
     waiting.add(stop);
+    if (this.record !== undefined) this.record.startedMs = undefined;
     // No data is transferred while the client waits, so the timeout must not apply.
     socket.setTimeout(0);
     socket.setKeepAlive(true, ALIVE_MS);

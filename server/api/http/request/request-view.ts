@@ -4,6 +4,7 @@
  */
 import type { Answer } from "../response/answer.ts";
 import type { RequestRefusal } from "../response/refusal.ts";
+import type { RequestRecord } from "./request-record.ts";
 
 export interface RequestView {
   readonly method: string;
@@ -13,6 +14,9 @@ export interface RequestView {
   readonly awaitsContinue: boolean;
   /** The address of the connection, possibly of a proxy; undefined without a connection. */
   readonly remoteAddress: string | undefined;
+
+  /** What the node notes of the request; undefined without a port. */
+  readonly record?: RequestRecord | undefined;
 
   /** `name` in lower case. */
   header(name: string): string | undefined;

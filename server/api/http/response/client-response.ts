@@ -10,10 +10,9 @@ import {
 } from "node:http";
 import type { Socket } from "node:net";
 import { assert, type Clock } from "../../../../raft/index.ts";
-import type { RequestMeter, RequestMeters } from "../../insight/index.ts";
 import type { Connections } from "../admission/connections.ts";
 import type { Origins } from "../admission/origins.ts";
-import { routeOf, WATCH_PATH } from "../request/target.ts";
+import { RequestRecord, type RequestRecords } from "../request/request-record.ts";
 import type { NodeHeaders } from "./node-headers.ts";
 
 type Headers = OutgoingHttpHeaders | OutgoingHttpHeader[];
@@ -22,11 +21,11 @@ export interface ResponseParts {
   readonly node: NodeHeaders;
   readonly origins: Origins;
   readonly connections: Connections;
-  readonly requests: RequestMeters;
+  readonly requests: RequestRecords;
   readonly clock: Pick<Clock, "now">;
 }
 
-/** Adds headers to answers, and reports their beginning, end and duration. */
+/** Adds headers to answers, and reports their beginning and end. */
 export function clientResponse({
   node,
   origins,
@@ -35,8 +34,20 @@ export function clientResponse({
   clock,
 }: ResponseParts): typeof ServerResponse<IncomingMessage> {
   return class ClientResponse extends ServerResponse {
-    #begunMs = 0;
-    #meter: RequestMeter | undefined;
+    #record: RequestRecord | undefined;
+
+    /** It begins when the gate has normalised the target, or has refused the request. */
+    get record(): RequestRecord {
+      const { url = "/", method = "GET", socket } = this.req;
+      this.#record ??= new RequestRecord(
+        requests,
+        requests.clientOf(socket),
+        method,
+        url,
+        clock.now(),
+      );
+      return this.#record;
+    }
 
     override writeHead(status: number, given?: string | Headers, more?: Headers): this {
       assert(
@@ -46,24 +57,17 @@ export function clientResponse({
       const headers = given ?? {};
       node.addTo(headers);
       origins.addTo(headers, this.req.headers.origin);
-      const { url = "/", method = "GET" } = this.req;
-      const route = routeOf(url);
-      const meter = requests.meterOf(route, method);
-      meter.answered(status);
-      // The duration of a watch depends on its client, so it is not measured.
-      if (route !== WATCH_PATH) this.#meter = meter;
+      this.record.answered(status);
       return super.writeHead(status, headers);
     }
 
     override assignSocket(socket: Socket): void {
       super.assignSocket(socket);
-      this.#begunMs = clock.now();
       connections.begin(socket);
     }
 
     override detachSocket(socket: Socket): void {
       super.detachSocket(socket);
-      this.#meter?.seconds.observe((clock.now() - this.#begunMs) / 1000);
       connections.end(socket);
     }
   };

@@ -6,7 +6,7 @@ import { LIMITS } from "../../../../clients/contract.ts";
 import { encodeTransaction, type LockGuard, type Transaction } from "../../../kv/index.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
-import { missingForTransaction } from "../../access/needs.ts";
+import { keysOfTransaction, missingForTransaction } from "../../access/needs.ts";
 import { hasCondition, parseLock } from "../keys/conditions.ts";
 import type { KvDeps } from "../keys/kv-routes.ts";
 import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
@@ -33,14 +33,21 @@ export function transact(deps: KvDeps, request: RequestView): Answering {
         if (json instanceof RequestRefusal) return resolve(refuse(request, json));
         const parsing = parseTransaction(json, deps.valueBytesMax());
         runInSlices(deps.work, parsing, (parsed) => {
-          if (parsed instanceof RequestRefusal) resolve(refuse(request, parsed));
-          else if (isRead(parsed) && call.lock === undefined)
+          if (parsed instanceof RequestRefusal) return resolve(refuse(request, parsed));
+          noteKeys(request, parsed);
+          if (isRead(parsed) && call.lock === undefined)
             resolve(read(deps, request, call.read, parsed));
           else write(deps, request, call, parsed, resolve);
         });
       });
     });
   });
+}
+
+function noteKeys({ record }: RequestView, transaction: Transaction): void {
+  if (record === undefined) return;
+  record.isWrite = !isRead(transaction);
+  record.named = keysOfTransaction(transaction, record.isWrite ? "write" : "read", record.keysMax);
 }
 
 interface Call {

@@ -22,7 +22,8 @@ const SETTINGS: Readonly<Record<string, string>> = {
 function config([what = "", ...rest]: readonly ByteString[], session: Session): Action {
   switch (what.toUpperCase()) {
     case "GET": {
-      const found = Object.entries(SETTINGS).filter(([name]) =>
+      const maxmemory = String(session.node.stateBytesMax ?? 0);
+      const found = Object.entries({ ...SETTINGS, maxmemory }).filter(([name]) =>
         rest.some((pattern) => matches(pattern.toLowerCase(), name)),
       );
       return now((reply) => {

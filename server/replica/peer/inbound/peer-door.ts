@@ -38,6 +38,8 @@ export interface PeerDoor {
   term(): number;
   /** Returns this node's status as ASCII text of a few kilobytes. */
   report(): string;
+  /** Returns what the clients of this node do, as JSON. */
+  clients?(): string;
   stream(accepted: AcceptedStream, stream: ByteStream): void;
   message(message: PeerMessage): void;
   /** Reads the whole body, which is one piece of a snapshot. */

@@ -1,8 +1,8 @@
 /**
- * Handles the five requests of the peer port: for a challenge, a stream, messages in a POST, a
- * piece of a snapshot, and the status of this node. There are no client routes here. A caller that
- * has not proven the secret gets a challenge and the versions of the protocol, but learns nothing
- * about this node.
+ * Handles the requests of the peer port: for a challenge, a stream, messages in a POST, a piece of
+ * a snapshot, the status of this node, and its clients. There are no client routes here. A caller
+ * that has not proven the secret gets a challenge and the versions of the protocol, but learns
+ * nothing about this node.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -10,7 +10,7 @@ import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response";
 import { type Context, Hono, type Next } from "hono";
 import { InvariantError } from "../../../../raft/index.ts";
 import { receiveMessages } from "../encoding/messages-body.ts";
-import { REPORT_HEADER, REPORT_PATH } from "../member-reports.ts";
+import { CLIENTS_PATH, REPORT_HEADER, REPORT_PATH } from "../member-reports.ts";
 import { channelOf, STREAM_PATH } from "../outbound/dial.ts";
 import { CHALLENGE_PATH } from "../outbound/member-calls.ts";
 import { MESSAGES_PATH } from "../outbound/post-carrier.ts";
@@ -70,6 +70,8 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
     context.header(REPORT_HEADER, door.report());
     return taken(context);
   });
+
+  app.get(CLIENTS_PATH, shakeHands, (context) => context.text(door.clients?.() ?? ""));
 
   app.post(MESSAGES_PATH, plainBody, shakeHands, async (context) => {
     const outcome = await receiveMessages(context.env.incoming, context.get("call"), door.term());

@@ -17,6 +17,9 @@ import type {
 } from "../wire.ts";
 import { OTHER_SECRET } from "./member-calls.ts";
 
+/** The rest of a longer body is dropped. */
+const BODY_LENGTH_MAX = 2 * 1024 * 1024;
+
 export interface HttpConnectionParts {
   readonly address: HostPort;
   readonly lookup: LookupFunction;
@@ -82,8 +85,7 @@ export class HttpConnection implements WireConnection {
     call.on("response", (response) => {
       response.on("error", fail);
       if (response.headers[REFUSAL_HEADER] === ENCRYPTED_ONLY) misunderstood();
-      response.on("end", () => finish(() => events.answered(answerOf(response))));
-      response.resume();
+      readAnswer(response, (answer) => finish(() => events.answered(answer)));
     });
     return {
       write: (bytes, sent) => {
@@ -115,6 +117,14 @@ export class HttpConnection implements WireConnection {
     this.#request?.destroy();
     this.#agent.destroy();
   }
+}
+
+function readAnswer(response: IncomingMessage, done: (answer: WireAnswer) => void): void {
+  let body = "";
+  response.on("end", () => done({ ...answerOf(response), body }));
+  response.setEncoding("utf8").on("data", (text: string) => {
+    if (response.statusCode === 200 && body.length < BODY_LENGTH_MAX) body += text;
+  });
 }
 
 function answerOf(response: IncomingMessage): WireAnswer {

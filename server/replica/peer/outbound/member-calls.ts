@@ -66,6 +66,7 @@ export type CallOutcome =
       readonly info: PeerInfo;
       /** All headers of the answer. Only those in `info` are proven. */
       readonly headers: ReceivedHeaders;
+      readonly body?: string | undefined;
     }
   | CallRefusal
   /** The member did not answer. */
@@ -236,12 +237,12 @@ export class Conversation {
     if (incarnation !== 0 && info.incarnation !== incarnation) {
       return refused("the member has another incarnation");
     }
-    if (answer.status !== 101 && answer.status !== 204) return refused(reasonOf(answer));
+    if (![101, 200, 204].includes(answer.status)) return refused(reasonOf(answer));
     const next = answer.headers[CHALLENGE_HEADER];
     if (typeof next === "string") {
       this.#challenge = { text: next, untilMs: this.#clock.now() + CHALLENGE_LIFETIME_MS / 2 };
     }
-    return { kind: "answered", info, headers: answer.headers };
+    return { kind: "answered", info, headers: answer.headers, body: answer.body };
   }
 }
 

@@ -104,6 +104,7 @@ export class LoopbackNode {
       configurationIndex: () => this.configurationIndex,
       term: () => 7,
       report: () => this.report,
+      clients: () => this.report,
       notice: (notice) => this.#record({ kind: "notice", notice }),
       events: {
         message: (message) => this.#record({ kind: "message", message }),

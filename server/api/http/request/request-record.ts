@@ -1,0 +1,130 @@
+/** Tells the node's activity (insight/activity.ts) of each request, when its answer begins. */
+import type { Socket } from "node:net";
+import { type ByteString, type Keys, prefixEnd } from "../../../kv/index.ts";
+import type { Activity, Client, Effect, Failure, Finished, Meter } from "../../insight/index.ts";
+import { routeOf, SESSION_PATH, WATCH_PATH } from "./target.ts";
+
+const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE"]);
+const WRITING: ReadonlySet<string> = new Set(["PUT", "POST", "PATCH", "DELETE"]);
+const OTHER = "other";
+const NOT_DATA =
+  /^(?!\/v1\/)|^\/v1\/(?:cluster|clients|events|status|members|tokens|tickets|roles|quotas|backup|journal)/u;
+/** A key that is missing and a condition that does not hold are answers, not failures. */
+const FAILURES: ReadonlyMap<number, Failure | undefined> = new Map([
+  [401, "unauthenticated"],
+  [403, "forbidden"],
+  [404, undefined],
+  [409, undefined],
+  [412, undefined],
+  [429, "limited"],
+  [507, "full"],
+]);
+
+export class RequestRecords {
+  readonly activity: Activity;
+  readonly #routes: ReadonlySet<string>;
+  readonly #meters = new Map<string, Map<string, Meter>>();
+
+  constructor(activity: Activity, routes: readonly { readonly path: string }[]) {
+    this.activity = activity;
+    this.#routes = new Set(routes.map(({ path }) => path));
+  }
+
+  clientOf(socket: Socket): Client {
+    return this.activity.clientOf("http", socket);
+  }
+
+  /** `route` may be any path from a client. */
+  meterOf(route: string, method: string): Meter {
+    return this.#meters.get(route)?.get(method) ?? this.#add(route, method);
+  }
+
+  #add(asked: string, called: string): Meter {
+    const route = this.#routes.has(asked) ? asked : OTHER;
+    const method = METHODS.has(called) ? called : OTHER;
+    const effect: Effect = NOT_DATA.test(route) ? "none" : WRITING.has(method) ? "write" : "read";
+    // Keys, locks and similar objects share one route, in which a star replaces their name.
+    const shown = route === "/" ? route : route.replace("//", "/*/").replace(/\/$/u, "/*");
+    const meter = this.activity.meters.named("http", `${method} ${shown}`, effect);
+    this.#meters.set(route, (this.#meters.get(route) ?? new Map()).set(method, meter));
+    return meter;
+  }
+}
+
+/** The door and the handlers add what only they know. */
+export class RequestRecord implements Finished {
+  readonly meter: Meter;
+  startedMs: number | undefined;
+  isWrite: boolean;
+  token: string | undefined;
+  forwardedFor: string | undefined;
+  failure: Failure | undefined;
+  status = 0;
+  /** The keys in its body, up to `keysMax`. */
+  named: readonly Keys<ByteString>[] | undefined;
+  readonly #activity: Activity;
+  readonly #client: Client;
+  readonly #target: string;
+
+  constructor(
+    records: RequestRecords,
+    client: Client,
+    method: string,
+    target: string,
+    nowMs: number,
+  ) {
+    const route = routeOf(target);
+    this.meter = records.meterOf(route, method);
+    this.startedMs = route === WATCH_PATH ? undefined : nowMs;
+    this.isWrite = WRITING.has(method);
+    this.#activity = records.activity;
+    this.#client = client;
+    this.#target = target;
+  }
+
+  get keysMax(): number {
+    return this.#activity.keysMax;
+  }
+
+  answered(status: number): void {
+    const first = Math.trunc(status / 100);
+    this.meter.byClass[first] = (this.meter.byClass[first] ?? 0) + 1;
+    this.status = status;
+    if (FAILURES.has(status)) this.failure = FAILURES.get(status);
+    else if (first >= 4) this.failure = first === 4 ? "invalid" : "unavailable";
+    this.#activity.finished(this.#client, this, this.#activity.clock.now());
+  }
+
+  keys(): readonly Keys<ByteString>[] {
+    return this.named ?? keysIn(this.#target);
+  }
+}
+
+/** Other parameters may be secret, such as a ticket, and so is the id of a session. */
+function keysIn(target: string): readonly Keys<ByteString>[] {
+  const route = routeOf(target);
+  const [path = "", query = ""] = target.split(/\?(.*)/su);
+  const [before = "", after = ""] = route.split(/(?<=\/)(?=\/|$)/u);
+  if (before.endsWith("/") && path.length > route.length) {
+    const name = path.slice(before.length, path.length - after.length);
+    return route === SESSION_PATH ? [] : [{ key: decoded(name) }];
+  }
+  const all = (name: string): ByteString[] =>
+    query
+      .split("&")
+      .filter((part) => part.startsWith(`${name}=`))
+      .map((part) => decoded(part.slice(name.length + 1).replaceAll("+", " ")));
+  const [[start], [end]] = [all("start"), all("end")];
+  return [
+    ...all("key").map((key) => ({ key })),
+    ...all("prefix").map((prefix) => ({ start: prefix, end: prefixEnd(prefix) })),
+    ...(start === undefined && end === undefined ? [] : [{ start: start ?? "", end }]),
+  ];
+}
+
+/** The request may have been refused for a wrong escape, which then stays as it is. */
+function decoded(text: string): ByteString {
+  return text.replace(/%([\da-f]{2})/giu, (_all, hex) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+}
