@@ -65,6 +65,11 @@ export function tickTime(state: NodeState, leader: LeaderRole): void {
   leader.isTimeStopped = time - waitingSince >= stallMsMax(state);
 }
 
+export function stopTime(state: NodeState, leader: LeaderRole): void {
+  state.timeReading = { time: exactTime(state), atMs: state.nowMs, term: state.term };
+  leader.isTimeStopped = true;
+}
+
 /** Leaves out a long pause of this process, which ends `now`. */
 export function skipPause(state: NodeState, now: MonotonicMs): void {
   const { timeReading: reading } = state;

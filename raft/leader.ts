@@ -237,7 +237,7 @@ function hasLostQuorum(state: NodeState, leader: LeaderRole): boolean {
   if (!isQuorumActive(state, leader)) return true;
   const { nowMs } = state;
   const limitMs = patienceMs(state);
-  const heardMs = quorumOf(state, leader, nowMs, (peer) => peer.heardMs);
+  const heardMs = quorumOf(state, leader, nowMs, (peer) => peer.aliveMs);
   if (nowMs - heardMs < limitMs) {
     leader.overdueSinceMs = undefined;
     return false;

@@ -5,8 +5,9 @@
  * describes what the host must do, and in which order).
  */
 import { assert } from "./assert.ts";
+import { excuse } from "./busy.ts";
 import { countOwnVote, tickCandidate } from "./candidate.ts";
-import { clusterTime, skipPause } from "./cluster-time.ts";
+import { clusterTime, skipPause, stopTime } from "./cluster-time.ts";
 import type { RaftConfig } from "./config.ts";
 import type { IndexedConfiguration } from "./configuration-history.ts";
 import { receive } from "./dispatch.ts";
@@ -181,10 +182,15 @@ export class RaftNode {
     return propose(this.#observe(now), { type: "time" });
   }
 
-  /** Stops the cluster time until the next tick, because this leader refuses writes. */
-  stopTime(): void {
-    const { role } = this.#state;
-    if (role.kind === "leader") role.isTimeStopped = true;
+  /** Stops the cluster time until the next tick, because this leader takes no writes. */
+  stopTime(now: MonotonicMs): void {
+    const state = this.#observe(now);
+    if (state.role.kind === "leader") stopTime(state, state.role);
+  }
+
+  /** The member is in long work, so its silence until now does not count (busy.ts). */
+  excuse(id: NodeId, leadsIn: Term, now: MonotonicMs): void {
+    excuse(this.#observe(now), id, leadsIn);
   }
 
   proposeFeatureLevel(level: number, now: MonotonicMs): Proposed {

@@ -42,6 +42,8 @@ export class Progress {
   readonly #limits: ProgressLimits;
   #heardMs: MonotonicMs;
   #heardAwakeMs: number;
+  /** When it was last known to be in long work (busy.ts). */
+  #excused: Moment = { nowMs: -Infinity, awakeMs: -Infinity };
   /**
    * False until this leader has received a message from it without the flag of a recovering node.
    */
@@ -102,9 +104,22 @@ export class Progress {
     return this.#heardMs;
   }
 
-  /** The same in the time for which the leader was awake (CheckQuorum). */
+  /** The same in the time for which the leader was awake. */
   get heardAwakeMs(): number {
     return this.#heardAwakeMs;
+  }
+
+  /** When it was last heard or excused, by the clock and in the time awake (CheckQuorum). */
+  get aliveMs(): MonotonicMs {
+    return Math.max(this.#heardMs, this.#excused.nowMs);
+  }
+
+  get aliveAwakeMs(): number {
+    return Math.max(this.#heardAwakeMs, this.#excused.awakeMs);
+  }
+
+  excuse(moment: Moment): void {
+    this.#excused = moment;
   }
 
   get nextIndex(): LogIndex {

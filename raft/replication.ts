@@ -77,7 +77,7 @@ export function quorumOf(
  */
 export function isQuorumActive(state: NodeState, leader: LeaderRole): boolean {
   const { awakeMs } = state.time;
-  const heardMs = quorumOf(state, leader, awakeMs, (peer) => peer.heardAwakeMs);
+  const heardMs = quorumOf(state, leader, awakeMs, (peer) => peer.aliveAwakeMs);
   return awakeMs - heardMs < patienceMs(state);
 }
 

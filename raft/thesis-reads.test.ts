@@ -367,7 +367,7 @@ describe("cluster time", () => {
     bench.leadAndCommit([2, 3]);
     bench.tick();
     const before = bench.node.clusterTime(bench.nowMs);
-    bench.node.stopTime();
+    bench.node.stopTime(bench.nowMs);
     bench.tick();
     assert.equal(bench.node.clusterTime(bench.nowMs), before);
     bench.tick();

@@ -142,6 +142,11 @@ export interface Gateway {
   /** `done` may be called before `read` returns (stale reads, leases). */
   read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void;
 
+  /**
+   * Calls `work` once, when the peers know that this node will be busy. For work that may hold the
+   * event loop for more than about 50 ms, such as encoding a large command.
+   */
+  doLongWork(work: () => void): void;
   status(): ReplicaStatus;
 
   /** To see or to change the members: whoever leads is asked, as long as a request may wait. */

@@ -4,6 +4,7 @@ export { type Int64, int64Of } from "../../storage/index.ts";
 export type { NestedDone, NestedResult } from "./answers/nested-result.ts";
 export type {
   AnsweredRecord,
+  Excess,
   KvResult,
   LockResult,
   OperationResult,
@@ -15,6 +16,15 @@ export type {
 } from "./answers/result.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
 export { shownKey } from "./answers/shown-keys.ts";
+export {
+  BUDGET_RECORDS,
+  budgetText,
+  type CommandBudget,
+  DEFAULT_BUDGET,
+  REPLY_EXCESS,
+} from "./budget/budget.ts";
+export { LongRules } from "./budget/long-rules.ts";
+export { inOnePart } from "./budget/staging.ts";
 export { writeBytes } from "./bytes.ts";
 export type { Element } from "./collections/element.ts";
 export type { HeldKeys, KeyView, Paged, PageQuery, PendingEntry } from "./collections/key-view.ts";
@@ -54,7 +64,7 @@ export {
   type PlainCondition,
   type SessionStamp,
 } from "./command/command.ts";
-export { decodeCommand, isSupportedCommand } from "./command/command-decoder.ts";
+export { decodeCommand, isSupportedCommand, leaseEndedBy } from "./command/command-decoder.ts";
 export { SESSION_RANDOM_BYTES } from "./command/command-layout.ts";
 export type { Coordination } from "./command/coordination.ts";
 export { type LeaseRequest, QUIET_LEASES_LEVEL } from "./command/lease-request.ts";
@@ -97,11 +107,11 @@ export {
 export { writesTwice } from "./command/written-twice.ts";
 export type { HandOver } from "./coordination/coordinator.ts";
 export { Draft } from "./draft/draft.ts";
-export { BlockTrials } from "./draft/trial.ts";
 export { UnsupportedFeatureLevelError } from "./errors.ts";
 export { checkFeatureLevel, LEVEL_6 } from "./feature-level.ts";
 export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
+export { BlockTrials } from "./level-5/trial.ts";
 export { rightsOf } from "./operations/table.ts";
 export { StateQuota } from "./quota.ts";
 export { ITEM_BYTES, type PagedElements, type ReadResult, type Steps } from "./reading/pages.ts";

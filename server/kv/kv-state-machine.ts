@@ -13,7 +13,6 @@
 
 import {
   type ClusterTime,
-  type CommandEntry,
   type Entry,
   forEachCommand,
   type OnResult,
@@ -22,10 +21,10 @@ import {
   unreachable,
   wallClockOf,
 } from "../../raft/index.ts";
-import { executeOnce } from "./answers/exactly-once.ts";
 import { KeyedAnswers, noKeyedAnswers } from "./answers/keyed-answers.ts";
 import type { KvResult } from "./answers/result.ts";
 import { SESSION_LIMITS, type SessionLimits, Sessions } from "./answers/sessions.ts";
+import { dropStaged, lastPartIn } from "./budget/staging.ts";
 import {
   closeAll,
   compactAll,
@@ -36,12 +35,13 @@ import {
 } from "./collections/all-stores.ts";
 import { HeldKeys, type Hold } from "./collections/key-view.ts";
 import { COLLECTIONS_LEVEL } from "./command/collection-operation.ts";
-import { type Command, decodeCommand } from "./command/command-decoder.ts";
+import { decodeCommand } from "./command/command-decoder.ts";
 import { encodeCompaction } from "./command/wide-command.ts";
+import { Commands } from "./commands.ts";
 import type { HandOver } from "./coordination/coordinator.ts";
 import { checkFeatureLevel } from "./feature-level.ts";
 import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
-import { type KvState, PresentState } from "./present-state.ts";
+import { hasBudget, type KvState, PresentState } from "./present-state.ts";
 import { captureState, type HeldRecords } from "./snapshot/capture-state.ts";
 import { HashSum } from "./snapshot/hash-sum.ts";
 import type { StateNumbers } from "./snapshot/snapshot-format.ts";
@@ -54,24 +54,15 @@ import type { OpenStore } from "./store/record-store.ts";
 import { HISTORY_MS, SESSIONS_MAX, type SystemReader } from "./system/system-space.ts";
 import { bringsTimeAlone } from "./time-entry.ts";
 import { emptyRecords, HISTORY_LEVEL, RecordExecutor } from "./transaction/executor.ts";
-import {
-  growthOfNested,
-  growthOfOperation,
-  growthOfRun,
-  growthOfTransaction,
-  notesWork,
-} from "./transaction/growth.ts";
+import { growthOfCommand, notesWork } from "./transaction/growth.ts";
 
 /** The newest feature level that this build supports (docs/design/kv.md). */
 export const FEATURE_LEVEL_MAX = 6;
 
-const MALFORMED: KvResult = { kind: "malformed" };
-const NO_TOKEN: KvResult = { kind: "refused", reason: "no-token", at: 0 };
-const SESSION_EXPIRED: KvResult = { kind: "session-expired" };
-const SESSIONS_FULL: KvResult = { kind: "sessions-full" };
 /** Half a millisecond if all of them are deletions. */
 const TRIMMED_PER_TICK = 200;
-const SESSION_CLOSED: KvResult = { kind: "session-closed" };
+/** After so much work (budget/meter.ts), the replica serves its peers before it applies more. */
+const SLICE_WORK = 24_000;
 
 export class KvStateMachine implements StateMachine<KvResult> {
   /** How protocols look at the state. */
@@ -86,6 +77,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #heldChanges = new Set<ChangeHolder>();
   #sum = new HashSum();
   readonly #state: KvState;
+  readonly #commands: Commands;
   /** Commands beyond this revision are not executed. */
   #revisionMax = Number.POSITIVE_INFINITY;
   #onHandOver: (told: HandOver | undefined) => void = () => {};
@@ -110,6 +102,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       clusterTime: 0,
       wallTimeMs: 0,
     };
+    this.#commands = new Commands(this.#state);
     this.reader = new PresentState(this.#state, {
       capture: () => this.capture(),
       holdKeys: () => new HeldKeys(this.#executor, this.#captures),
@@ -137,23 +130,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** Returns by how much a command would increase `recordBytes` if it were applied now. */
   growthOf(command: Uint8Array): number {
-    const keys = this.#executor;
-    const decoded = decodeCommand(command);
-    switch (decoded.kind) {
-      case "put":
-      case "delete":
-        return growthOfOperation(keys, decoded);
-      case "operation":
-        return growthOfOperation(keys, decoded.operation);
-      case "transaction":
-        return growthOfTransaction(keys, decoded.transaction);
-      case "run":
-        return growthOfRun(keys, decoded.run);
-      case "nested":
-        return growthOfNested(keys, decoded.transaction);
-      default:
-        return 0;
-    }
+    return growthOfCommand(this.#executor, decodeCommand(command));
   }
 
   /** Whether a command notes who works on the entries of a stream. */
@@ -188,7 +165,30 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   apply(entries: readonly Entry[], answer: OnResult<KvResult>): void {
-    this.#executor.records.batch(() => this.#applyEntries(entries, answer));
+    this.#executor.records.batch(() => {
+      for (const entry of entries) this.#applyEntry(entry, answer);
+    });
+    this.#seeHistory();
+  }
+
+  /** See `ReplicatedMachine`. */
+  applyShort(entries: readonly Entry[], answer: OnResult<KvResult>): number {
+    let [count, work] = [0, 0];
+    this.#executor.records.batch(() => {
+      for (const entry of entries) {
+        if (work >= SLICE_WORK || this.isLong(entry)) return;
+        work += this.#applyEntry(entry, answer);
+        count += 1;
+      }
+    });
+    this.#seeHistory();
+    return count;
+  }
+
+  /** Whether applying this entry next is long work. */
+  isLong(entry: Entry): boolean {
+    if (!hasBudget(this.#state)) return false;
+    return this.#executor.lessor.isLargeDue(entry.time) || lastPartIn(entry) !== undefined;
   }
 
   /** Applies one entry, without the commands after the one that creates this revision. */
@@ -198,35 +198,40 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#revisionMax = Number.POSITIVE_INFINITY;
   }
 
-  #applyEntries(entries: readonly Entry[], answer: OnResult<KvResult>): void {
-    for (const entry of entries) {
-      this.#state.clusterTime = entry.time;
-      this.#state.wallTimeMs = Math.max(this.#state.wallTimeMs, wallClockOf(entry));
-      const isTimeAlone = bringsTimeAlone(entry);
-      this.#sessions.removeExpired(entry.time, isTimeAlone);
-      if (isTimeAlone) this.#keyedAnswers.removeDue(entry);
-      const { time, index } = entry;
-      this.#executor.begin({ time, wallMs: wallClockOf(entry), index, author: 0 });
-      switch (entry.type) {
-        case "command":
-          forEachCommand(entry.data, (command, ordinal) => {
-            if (this.revision >= this.#revisionMax) return;
-            answer(entry, ordinal, this.#applyCommand(command, entry));
-          });
-          break;
-        case "feature-level":
-          this.#raiseFeatureLevel(entry.level, entry.index);
-          break;
-        // Only the stamp of these entries matters here. The rest concerns raft/.
-        case "noop":
-        case "conf-change":
-        case "time":
-          break;
-        default:
-          unreachable(entry);
-      }
-      this.#executor.end();
+  /** Returns its work. */
+  #applyEntry(entry: Entry, answer: OnResult<KvResult>): number {
+    this.#state.clusterTime = entry.time;
+    this.#state.wallTimeMs = Math.max(this.#state.wallTimeMs, wallClockOf(entry));
+    const isTimeAlone = bringsTimeAlone(entry);
+    this.#sessions.removeExpired(entry.time, isTimeAlone);
+    if (isTimeAlone) this.#keyedAnswers.removeDue(entry);
+    const { time, index } = entry;
+    this.#executor.begin({ time, wallMs: wallClockOf(entry), index, author: 0 });
+    switch (entry.type) {
+      case "command":
+        forEachCommand(entry.data, (command, ordinal) => {
+          if (this.revision >= this.#revisionMax) return;
+          answer(entry, ordinal, this.#commands.apply(command, entry));
+        });
+        break;
+      case "feature-level":
+        this.#raiseFeatureLevel(entry.level, entry.index);
+        break;
+      case "noop":
+        if (hasBudget(this.#state)) dropStaged(this.#executor.collections);
+        break;
+      // Only the stamp of these entries matters here. The rest concerns raft/.
+      case "conf-change":
+      case "time":
+        break;
+      default:
+        unreachable(entry);
     }
+    this.#executor.end();
+    return this.#commands.endEntry();
+  }
+
+  #seeHistory(): void {
     this.#window.see(this.#state.clusterTime, this.revision, this.#system.setting(HISTORY_MS));
   }
 
@@ -406,78 +411,5 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#state.featureLevel = level;
     this.#sessions.atLevel(level);
     this.#executor.atLevel(level);
-  }
-
-  #applyCommand(data: Uint8Array, entry: CommandEntry): KvResult {
-    const command = decodeCommand(data);
-    if ("level" in command && command.level > this.#state.featureLevel) return MALFORMED;
-    if (this.#system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
-    if (!("requestKey" in command) || command.requestKey === undefined) {
-      return this.#execute(command, entry);
-    }
-    return command.kind === "settle"
-      ? this.#keyedAnswers.settle(command.requestKey, entry)
-      : this.#keyedAnswers.once(command, command.requestKey, entry, () =>
-          this.#execute(command, entry),
-        );
-  }
-
-  /**
-   * Whether the author still has a token. The node that accepted the command may not have known yet
-   * that the token was revoked, or that tokens are required now. Here the order of the log decides.
-   */
-  #isAuthorized(command: Command): boolean {
-    if (command.kind === "compact" || command.kind === "malformed") return true;
-    return this.#system.hasToken(command.author);
-  }
-
-  #execute(command: Command, entry: CommandEntry): KvResult {
-    switch (command.kind) {
-      case "put":
-      case "delete":
-      case "operation":
-      case "transaction":
-        return command.session === undefined
-          ? this.#executor.execute(command)
-          : executeOnce(this.#sessions, this.#executor, command, command.session, entry.time);
-      case "run":
-        // Redis connections have no sessions and hold no locks.
-        return command.session === undefined && command.lock === undefined
-          ? this.#executor.run(command.run, command.author)
-          : MALFORMED;
-      case "lease":
-        return this.#executor.requestLease(command.request, command.author);
-      case "nested":
-        return this.#executor.nested(command.transaction, command.author);
-      case "open-session":
-        return this.#openSession(command, entry);
-      case "compact":
-        return this.#executor.compact(command.revision);
-      case "compact-before":
-        return this.#executor.compactBefore(command.revision);
-      case "coordination":
-        return this.#executor.coordinate(command.request, command.author);
-      case "system":
-        return this.#executor.writeSystem(command.write, command.author);
-      case "close-session": {
-        const session = this.#sessions.find(command.id, command.principal, entry.time);
-        if (session === undefined) return SESSION_EXPIRED;
-        this.#sessions.remove(session);
-        return SESSION_CLOSED;
-      }
-      case "settle":
-      case "malformed":
-        return MALFORMED;
-      default:
-        return unreachable(command);
-    }
-  }
-
-  #openSession(command: Extract<Command, { kind: "open-session" }>, entry: CommandEntry): KvResult {
-    const { random, principal, source } = command;
-    const sessionsMax = this.#system.setting(SESSIONS_MAX);
-    if (!this.#sessions.makeRoomFor(source, entry.time, sessionsMax)) return SESSIONS_FULL;
-    const id = this.#sessions.open(entry.time, entry.index, random, principal, source);
-    return { kind: "session-opened", id, ttlMs: this.#sessionLimits.ttlMs };
   }
 }

@@ -7,12 +7,16 @@ import type { KeyedAnswers } from "./answers/keyed-answers.ts";
 import type { NestedDone } from "./answers/nested-result.ts";
 import type { Refused, RequestFate, TransactionDone } from "./answers/result.ts";
 import type { Sessions } from "./answers/sessions.ts";
+import { budgetIn, type CommandBudget } from "./budget/budget.ts";
+import { longNested } from "./budget/budgeted-commands.ts";
+import { Meter } from "./budget/meter.ts";
 import { keyReader } from "./collections/key-reader.ts";
 import type { HeldKeys } from "./collections/key-view.ts";
 import type { NestedTransaction } from "./command/nested-transaction.ts";
 import type { Transaction } from "./command/operation.ts";
 import { locksAfter, lockView } from "./coordination/views.ts";
 import { Draft } from "./draft/draft.ts";
+import { LEVEL_6 } from "./feature-level.ts";
 import { passingRangeOf, rangeOf } from "./store/byte-range.ts";
 import type { Expiring } from "./store/deadlines.ts";
 import { countKeys, countPage, listPage } from "./store/list-page.ts";
@@ -49,6 +53,10 @@ export interface KvState {
   clusterTime: number;
   /** The latest wall-clock time of a leader among the applied entries. */
   wallTimeMs: number;
+}
+
+export function hasBudget({ featureLevel }: Readonly<KvState>): boolean {
+  return featureLevel >= LEVEL_6;
 }
 
 /** What the machine does itself, because it limits the history. */
@@ -99,8 +107,14 @@ export class PresentState implements KvReader {
     return this.#state.clusterTime;
   }
 
-  draft(clusterTime: number, author: number, wallMs: number): Draft {
-    return new Draft(this.#state.executor, clusterTime, author, wallMs);
+  draft(clusterTime: number, author: number, wallMs: number, isLong = false): Draft {
+    const { budget } = this;
+    const meter = budget && new Meter(budget, isLong ? "script" : "short");
+    return new Draft(this.#state.executor, clusterTime, author, wallMs, meter);
+  }
+
+  get budget(): CommandBudget | undefined {
+    return hasBudget(this.#state) ? budgetIn(this.system) : undefined;
   }
 
   get wallTimeMs(): number {
@@ -148,8 +162,10 @@ export class PresentState implements KvReader {
     return this.#state.executor.evaluate(transaction);
   }
 
-  evaluateNested(transaction: NestedTransaction): NestedDone | Refused {
-    return this.#state.executor.evaluateNested(transaction);
+  evaluateNested(transaction: NestedTransaction, isLong = false): NestedDone | Refused {
+    const { budget } = this;
+    const evaluate = (): NestedDone | Refused => this.#state.executor.evaluateNested(transaction);
+    return isLong && budget !== undefined ? longNested(budget, evaluate) : evaluate();
   }
 
   pin(): PinnedReader {

@@ -12,6 +12,7 @@ import {
   isSupportedCommand,
   type KvResult,
   KvStateMachine,
+  LongRules,
   StateQuota,
 } from "../kv/index.ts";
 import { formatCluster } from "../platform/address.ts";
@@ -105,6 +106,7 @@ export function serveMachine(
     levelRisesAlone: config.autoUpgrade,
     quota,
     trials: machine === store ? new BlockTrials(store.reader, clocks) : undefined,
+    longRules: machine === store ? new LongRules(store.reader, keeper !== undefined) : undefined,
     calls: new ScriptHost({
       channels,
       reader: store.reader,

@@ -46,6 +46,12 @@ export class ModeGateway implements NodeGateway {
     this.#mode.replica.askMembers(question, done);
   }
 
+  doLongWork(work: () => void): void {
+    const { replica } = this.#mode;
+    if (replica.doLongWork === undefined) work();
+    else replica.doLongWork(work);
+  }
+
   get reader(): KvReader {
     return this.#mode.reader;
   }

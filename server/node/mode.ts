@@ -49,7 +49,8 @@ export interface NodeContext {
 export type Answering = Pick<
   Replica<KvResult>,
   "submit" | "read" | "askMembers" | "onAdvance" | "leader" | "isReady"
->;
+> &
+  Partial<Pick<Replica<KvResult>, "doLongWork">>;
 
 /** A mode, to which the gateway of the node passes requests. */
 export interface Mode extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "onHandOver"> {

@@ -10,6 +10,10 @@ const MIB = 1024 * KIB;
 export const VALUE_BYTES_CEILING = 4 * MIB;
 /** The size of a value with its key, session and principal, and the command's header. */
 export const COMMAND_BYTES_MAX = VALUE_BYTES_CEILING + 4 * KIB;
+/** From feature level 6 on: the size of a command that is staged in several entries. */
+export const LONG_COMMAND_BYTES_MAX = 128 * MIB;
+/** The size of the values in one reply. */
+export const REPLY_BYTES_MAX = 128 * MIB;
 /**
  * Small entries, commands and results share a frame up to this size; a larger one is sent alone.
  */
@@ -19,6 +23,9 @@ export const GATHERED_BYTES_MAX = 256 * KIB;
  * version 0.1.0 accepted: a follower must be able to get everything in a log.
  */
 export const FRAME_BYTES_MAX = 2 * VALUE_BYTES_CEILING;
+
+/** The frame of one forwarded long command, or of its result, with the data around each value. */
+export const LONG_FRAME_BYTES_MAX = 2 * REPLY_BYTES_MAX;
 
 /** Places for clients, where no setting says otherwise. */
 export const CONNECTIONS_MAX = 10_000;

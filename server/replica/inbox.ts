@@ -32,20 +32,22 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
 
   tick(): void {
     const { node, requests, changes, bootstrap, leaderDuties, stateGuard } = this.#parts;
-    const { acceptedCallers, commits, featureLevels, snapshotter, members } = this.#parts;
+    const { acceptedCallers, commits, featureLevels, snapshotter, members, longWork } = this.#parts;
     const nowMs = this.#clock.now();
     const { appliedIndex, isResting } = this.#loop;
     if (isResting) this.rested();
     this.#passTime(nowMs);
     acceptedCallers.tick(nowMs);
-    requests.tick(nowMs);
+    longWork.tick(nowMs);
+    const requestMs = longWork.requestClock.now();
+    requests.tick(requestMs);
     changes.tick(nowMs);
     members.tick(nowMs);
     bootstrap.tick(nowMs);
     leaderDuties.tick(nowMs, appliedIndex);
     featureLevels.tick(nowMs, appliedIndex);
     stateGuard.tick(nowMs, appliedIndex);
-    commits.tick(nowMs, node.commitIndex, node.lastIndex);
+    commits.tick(requestMs, node.commitIndex, node.lastIndex);
     snapshotter.tick();
     if (node.hasReady()) this.#begin(isResting);
   }
@@ -61,6 +63,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
 
   #passTime(nowMs: MonotonicMs): void {
     this.#tickedAtMs = nowMs;
+    this.#parts.longWork.excuse(nowMs);
     this.#parts.node.tick(nowMs);
     this.#tidy();
   }
@@ -96,7 +99,8 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
 
   /** Whether leadership is fresh, everything is applied, and nothing waits. */
   get isAtRest(): boolean {
-    const { node, requests, members } = this.#parts;
+    const { node, requests, members, longWork } = this.#parts;
+    if (!longWork.isAtRest) return false;
     if (node.leaderId === 0 || node.lastIndex !== this.#loop.appliedIndex) return false;
     const isAlone = node.configuration.members.length === 1;
     const quietMs = this.#clock.now() - this.#heardAtMs;
@@ -151,6 +155,12 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
       case "leader-answer":
         members.questions.answered(message, this.#clock.now());
         return;
+      case "busy":
+        if (!isGuest) this.#parts.longWork.announced(message);
+        return;
+      case "busy-noted":
+        this.#parts.longWork.noted(message);
+        return;
       case "repair-answer":
         // A late answer: this node asked before it became a replica again.
         return;
@@ -178,7 +188,12 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     const isFromLeader = envelope.from === node.leaderId;
     if (isFromLeader && this.#loop.isResting) this.rested();
     if (isFromLeader || node.role === "leader") this.#heardAtMs = nowMs;
+    this.#parts.longWork.heard(envelope.from, nowMs);
     node.step(envelope, nowMs);
+  }
+
+  isBusy(id: number): boolean {
+    return this.#parts.longWork.isBusy(id);
   }
 
   /** The envelope is handled at once, in its own turn, while the received file is available. */

@@ -12,17 +12,19 @@
  * Invariants: nothing outside replica/ calls the RaftNode. Entries are encoded before any message
  * with them is sent. messagesAfterSync are sent only when their persist sequence is durable.
  */
-import type {
-  Entry,
-  Envelope,
-  LogIndex,
-  LogRead,
-  MonotonicMs,
-  Ready,
-  Timer,
+import {
+  assert,
+  type Entry,
+  type Envelope,
+  type LogIndex,
+  type LogRead,
+  type MonotonicMs,
+  type OnResult,
+  type Ready,
+  type Timer,
 } from "../../raft/index.ts";
 import { entryChecksum, type ReceivedSnapshot } from "../../storage/index.ts";
-import { cutAtPoints } from "./health/state-guard.ts";
+import { CommittedEntries } from "./committed-entries.ts";
 import { Inbox } from "./inbox.ts";
 import { MemberLog } from "./members/member-log.ts";
 import type { MembershipView, ReplicaOptions } from "./options.ts";
@@ -48,6 +50,7 @@ export class Loop<Result> {
   readonly #explained: ExplainedWrites;
   readonly #now: () => MonotonicMs;
   readonly #chain: EntryChain;
+  readonly #committed: CommittedEntries;
   readonly #inbox: Inbox<Result>;
   readonly #ticker: Ticker;
   readonly #memberLog: MemberLog;
@@ -72,6 +75,11 @@ export class Loop<Result> {
     this.#appliedChecksum = restored.snapshot?.entryChecksum ?? 0;
     this.#announcedIndex = this.#appliedIndex;
     this.#chain = new EntryChain(restored);
+    const applier = {
+      isLong: (entry: Entry) => options.machine.isLong?.(entry) === true,
+      apply: (entries: readonly Entry[], isLong: boolean) => this.#apply(entries, isLong),
+    };
+    this.#committed = new CommittedEntries(applier, parts.longWork, () => this.askTurn());
     const configuration = restored.snapshot?.configuration ?? options.initialConfiguration;
     this.#memberLog = new MemberLog(options.log, configuration.members);
     this.#inbox = new Inbox(options, parts, this);
@@ -104,6 +112,7 @@ export class Loop<Result> {
     this.#isClosed = true;
     this.#ticker.cancel();
     this.#commitNotice?.cancel();
+    this.#parts.longWork.close();
   }
 
   onAdvance(listener: () => void): void {
@@ -119,9 +128,11 @@ export class Loop<Result> {
 
   turn(): void {
     if (this.#isClosed) return;
-    const { node, requests, acceptedCallers } = this.#parts;
+    const { node, requests, acceptedCallers, longWork } = this.#parts;
     requests.startTurn(this.transport);
     if (node.hasReady()) this.#handle(node.ready());
+    else this.#committed.applySome();
+    longWork.turn();
     if (acceptedCallers.haveChanged) this.transport.setMembers(acceptedCallers.members);
     requests.endTurn(this.transport);
     this.#saveState();
@@ -178,7 +189,8 @@ export class Loop<Result> {
     this.#send(ready.messages);
     if (ready.snapshot !== undefined) this.#install(ready.snapshot.index);
     this.#persist(ready);
-    for (const entries of cutAtPoints(ready.committedEntries)) this.#apply(entries);
+    this.#committed.add(ready.committedEntries);
+    this.#committed.applySome();
     for (const read of ready.logReads) this.#readBack(read);
     requests.reads.ready(ready);
     if (ready.becameWhole) this.#becomeWhole();
@@ -248,6 +260,7 @@ export class Loop<Result> {
     const received: ReceivedSnapshot = snapshotter.claim(index);
     const { metadata } = received.description;
     this.#chain.restart(metadata);
+    this.#committed.clear();
     this.#persists.push({
       start: (done) => snapshotter.install(received, done),
       barrier: true,
@@ -280,16 +293,20 @@ export class Loop<Result> {
     });
   }
 
-  #apply(entries: readonly Entry[]): void {
-    const last = entries[entries.length - 1];
-    if (last === undefined) return;
+  /** Returns how many entries were applied. */
+  #apply(offered: readonly Entry[], isLong: boolean): number {
     const { node, requests, snapshotter, changes, stateGuard, checkpoints } = this.#parts;
     const { machine } = this.#options;
     const revisionBefore = machine.revision;
-    this.#explained.committed(last.index, this.#now);
-    machine.apply(entries, (entry, ordinal, result) => {
+    this.#explained.committed(offered.at(-1)?.index ?? 0, this.#now);
+    const answer: OnResult<Result> = (entry, ordinal, result) => {
       requests.writes.commandApplied(entry, ordinal, result);
-    });
+    };
+    const count = isLong ? undefined : machine.applyShort?.(offered, answer);
+    if (count === undefined) machine.apply(offered, answer);
+    const entries = (count ?? Infinity) < offered.length ? offered.slice(0, count) : offered;
+    const last = entries[entries.length - 1];
+    assert(last !== undefined, "the first entry is applied");
     this.#appliedIndex = last.index;
     this.#appliedChecksum = entryChecksum(last);
     node.applied(last.index);
@@ -300,5 +317,6 @@ export class Loop<Result> {
     changes.applied(entries);
     this.#memberLog.applied(entries, requests.reads.isCaughtUp);
     stateGuard.applied(last.index, this.#options.clock.now());
+    return entries.length;
   }
 }

@@ -3,6 +3,8 @@ import type {
   Clock,
   ClusterTime,
   Configuration,
+  Entry,
+  OnResult,
   RaftConfig,
   Random,
   SnapshotMetadata,
@@ -14,6 +16,7 @@ import type { Divergence } from "./health/state-guard.ts";
 import type { CalledBack } from "./members/recall.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
 import type { CallRunner } from "./requests/calls.ts";
+import type { LongRules } from "./requests/long-commands.ts";
 import type { TrialRunner } from "./requests/trials.ts";
 
 /** A state machine that counts its changes and can be compared with those of other members. */
@@ -26,6 +29,10 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   readonly featureLevel: number;
   /** Returns the commands that the state machine needs at this time. Called on a leader. */
   wanted?(now: ClusterTime): readonly Uint8Array[];
+  /** Whether applying this entry next is long work (long-work.ts). */
+  isLong?(entry: Entry): boolean;
+  /** Applies entries for a few milliseconds, and stops before a long one. Returns how many. */
+  applyShort?(entries: readonly Entry[], answer: OnResult<Result>): number;
   /** Does a little background work. Called on each tick; does not change the state. */
   tidy?(): void;
 }
@@ -154,6 +161,8 @@ export interface ReplicaOptions<Result> {
   readonly calls?: CallRunner<Result> | undefined;
   /** Tries the commands that the log could execute only in part. */
   readonly trials?: TrialRunner | undefined;
+  /** Undefined for a state machine without long commands. */
+  readonly longRules?: LongRules<Result> | undefined;
   /** Undefined: the state may grow without limit. */
   readonly quota?: Quota | undefined;
   readonly openTransport: (

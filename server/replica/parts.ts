@@ -4,6 +4,7 @@ import { foundingIndexOf } from "../../storage/index.ts";
 import { CommitWatch } from "./health/commit-watch.ts";
 import { LeaderDuties } from "./health/leader-duties.ts";
 import { type Divergence, StateGuard } from "./health/state-guard.ts";
+import { LongWork } from "./long-work.ts";
 import { AcceptedCallers } from "./members/accepted-callers.ts";
 import { Bootstrap, type BootstrapParts } from "./members/bootstrap.ts";
 import { FeatureLevels } from "./members/feature-levels.ts";
@@ -25,6 +26,7 @@ const HAND_OVER_ELECTION_TIMEOUTS = 2;
 export interface Parts<Result> {
   readonly node: RaftNode;
   readonly requests: Requests<Result>;
+  readonly longWork: LongWork;
   readonly snapshotter: Snapshotter<Result>;
   readonly leaderDuties: LeaderDuties<Result>;
   readonly featureLevels: FeatureLevels<Result>;
@@ -47,6 +49,7 @@ export interface Parts<Result> {
 export interface Owner {
   readonly askTurn: () => void;
   readonly tell: (message: ReplicaMessage) => void;
+  readonly reaches: (id: NodeId) => boolean;
   /** Called when the majority has another state. */
   readonly fence: (divergence: Divergence) => void;
   /** Called when members of another cluster know this node. */
@@ -63,8 +66,9 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const now = (): MonotonicMs => options.clock.now();
   const startedAtMs = now();
   const node = new RaftNode(raftConfig(options, mayVote), restored, options.random, startedAtMs);
-  const requests = buildRequests(options, node, restored, askTurn);
   const linked = new Set<NodeId>();
+  const longWork = buildLongWork(options, owner, node, linked);
+  const requests = buildRequests(options, { node, restored, longWork }, askTurn);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
     requests.writes.submit(command, false, done);
@@ -87,6 +91,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   return {
     node,
     requests,
+    longWork,
     snapshotter: new Snapshotter({
       ...{ node, storage, machine, policy, log, now, askTurn },
       isKept: options.keeper !== undefined,
@@ -161,10 +166,20 @@ function restoreState<Result>({
   return restored;
 }
 
+function buildLongWork<Result>(
+  { storage, clock, timing, longRules }: ReplicaOptions<Result>,
+  { reaches, tell, askTurn }: Owner,
+  node: RaftNode,
+  linked: ReadonlySet<NodeId>,
+): LongWork {
+  const self = storage.identity.nodeId;
+  const busyMs = (): number => longRules?.busyMs ?? 0;
+  return new LongWork({ node, self, clock, timing, busyMs, linked, reaches, tell, askTurn });
+}
+
 function buildRequests<Result>(
   options: ReplicaOptions<Result>,
-  node: RaftNode,
-  restored: RestoredState,
+  { node, restored, longWork }: Pick<Parts<Result>, "node" | "restored" | "longWork">,
   askTurn: () => void,
 ): Requests<Result> {
   const { storage, machine, clock, wallClock, timing } = options;
@@ -183,6 +198,8 @@ function buildRequests<Result>(
     quota: options.quota,
     calls: options.calls,
     trials: options.trials,
+    longRules: options.longRules,
+    longWork,
     askTurn,
   });
 }

@@ -36,6 +36,7 @@ export class Replica<Result> implements MembershipView {
     this.#parts = buildParts(options, {
       askTurn: () => this.#loop.askTurn(),
       tell: (message) => this.#loop.transport.tell(message),
+      reaches: (id) => this.#loop.transport.reaches(id),
       fence: (divergence) => this.#ending.fence(divergence),
       callBack: (call) => this.#ending.callBack(call),
     });
@@ -62,6 +63,12 @@ export class Replica<Result> implements MembershipView {
     const { reads, service } = this.#parts.requests;
     if (this.#loop.isClosed) done(service.readRefusal(this.#endReason));
     else reads.read(request, done);
+  }
+
+  /** See Gateway. */
+  doLongWork(work: () => void): void {
+    if (this.#loop.isClosed) work();
+    else this.#parts.longWork.queue(work);
   }
 
   /** Nothing is answered after the last turn, so requests that come later are refused at once. */

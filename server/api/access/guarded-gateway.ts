@@ -14,9 +14,9 @@ import type { Member } from "../../../raft/index.ts";
 import {
   type Clocks,
   decodeCommand,
-  type Int64,
   isCall,
   type KvReader,
+  leaseEndedBy,
   withAuthor,
 } from "../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
@@ -101,6 +101,10 @@ export class GuardedGateway implements Gateway {
     else done({ kind: "refused", reason: "forbidden" });
   }
 
+  doLongWork(work: () => void): void {
+    this.#gateway.doLongWork(work);
+  }
+
   get reader(): KvReader {
     return this.#gateway.reader;
   }
@@ -116,12 +120,4 @@ export class GuardedGateway implements Gateway {
   leader(): Member | undefined {
     return this.#gateway.leader();
   }
-}
-
-function leaseEndedBy(command: ReturnType<typeof decodeCommand>): Int64 | undefined {
-  const isRequest = command.kind === "coordination" || command.kind === "lease";
-  if (!isRequest) return undefined;
-  const { request } = command;
-  const isEnd = request.kind === "lease-revoke" || request.kind === "revoke";
-  return isEnd ? request.lease : undefined;
 }

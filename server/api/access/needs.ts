@@ -46,6 +46,7 @@ export function unmetNeed(command: Command, isMet: Visit): Need | undefined {
       return first([{ right: "compact", start: "", end: undefined }], isMet);
     case "system":
     case "compact":
+    case "part":
       return first(["admin"], isMet);
     case "open-session":
     case "close-session":

@@ -3,7 +3,7 @@
  * them whether to call again, so each refusal of this store becomes the one of etcd that leads to
  * the right reaction.
  */
-import type { Refused } from "../../kv/index.ts";
+import { budgetText, type Refused } from "../../kv/index.ts";
 import type { ReadOutcome, Refusal, WriteOutcome } from "../../replica/outcome.ts";
 import type { Failure } from "../insight/index.ts";
 
@@ -224,6 +224,7 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   overflow: KEY_NOT_FOUND,
   "too-large": REQUEST_TOO_LARGE,
   "too-many-keys": TOO_MANY_KEYS,
+  "over-budget": TOO_MANY_KEYS,
   "lock-lost": PERMISSION_DENIED,
   "no-such-lease": LEASE_NOT_FOUND,
   compacted: COMPACTED,
@@ -240,6 +241,6 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
 };
 
 /** For a command that was refused when it was applied. */
-export function statusOfFailure({ reason }: Refused): Status {
-  return FAILURES[reason];
+export function statusOfFailure({ reason, excess }: Refused): Status {
+  return excess === undefined ? FAILURES[reason] : invalid(`raft-kv: ${budgetText(excess)}`);
 }

@@ -73,7 +73,8 @@ export function answerBlock(
   clocks: Gateway["clocks"],
 ): void {
   if (result.kind === "refused") {
-    reply.error(TOO_MUCH_IN_ONE);
+    const hasOwnText = result.reason === "over-budget" || result.reason === "over-quota";
+    reply.error(hasOwnText ? failureText(result) : TOO_MUCH_IN_ONE);
     return;
   }
   if (result.kind !== "block" || !result.succeeded) {

@@ -3,7 +3,7 @@
  * the first word: words after which they retry by themselves are only used if nothing was done.
  */
 
-import type { Refused } from "../../kv/index.ts";
+import { budgetText, type Refused } from "../../kv/index.ts";
 import type { ReadOutcome, Refusal } from "../../replica/outcome.ts";
 
 const DOWN = "CLUSTERDOWN no leader can be reached; nothing was done";
@@ -45,6 +45,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "too-many-keys":
     "ERR the command has too many keys or elements (the limits are in docs/redis.md); " +
     "nothing was done",
+  "over-budget": "ERR the command exceeds the budget; nothing was done",
   "lock-lost": "ERR the lock is lost",
   "no-such-lease": "ERR no such lease",
   "lease-exists": "ERR the lease exists",
@@ -60,6 +61,6 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   "over-quota": "OOM command not allowed: a quota is reached",
 };
 
-export function failureText({ reason }: Refused): string {
-  return FAILURES[reason];
+export function failureText({ reason, excess }: Refused): string {
+  return excess === undefined ? FAILURES[reason] : `ERR ${budgetText(excess)}`;
 }

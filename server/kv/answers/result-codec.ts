@@ -26,6 +26,7 @@ import type {
   KeyedAnswer,
   KvResult,
   OperationResult,
+  Refused,
   RequestFate,
   StepResult,
   TransactionDone,
@@ -111,7 +112,24 @@ const REASON = choice(
   "wrong-type",
   "out-of-range",
   "no-such-group",
+  "over-budget",
 );
+const LIMIT = choice("elements", "bytes", "examined", "reply");
+
+const REFUSED: PortableFormat<Refused> = {
+  write(writer, { reason, at, excess }) {
+    REASON.write(writer, reason);
+    writer.uint(at);
+    if (excess === undefined) return;
+    LIMIT.write(writer, excess.limit);
+    writer.uint(excess.most);
+  },
+  read(reader) {
+    const refused = { kind: "refused", reason: REASON.read(reader), at: reader.uint() } as const;
+    if (refused.reason !== "over-budget") return refused;
+    return { ...refused, excess: { limit: LIMIT.read(reader), most: reader.uint() } };
+  },
+};
 
 const OF_OPERATIONS = {
   put: [0, PUT],
@@ -119,7 +137,7 @@ const OF_OPERATIONS = {
   "condition-failed": [2, { revision: UINT, currentRevision: UINT, current: ANSWERED_RECORD }],
   record: [9, { record: ANSWERED_RECORD }],
   range: [10, { isMore: FLAG, items: ITEMS }],
-  refused: [12, { reason: REASON, at: UINT }],
+  refused: [12, REFUSED],
   number: [20, { value: UINT }],
   elements: [22, ELEMENTS],
   changed: [23, { length: UINT, created: UINT, changed: UINT }],
@@ -196,6 +214,7 @@ const RESULT: PortableFormat<KvResult> = union("kind", {
   "request-conflict": [18, {}],
   "requests-full": [19, {}],
   nested: [21, NESTED_DONE],
+  deferred: [25, { isLong: FLAG }],
 });
 
 export const writeResult = RESULT.write;

@@ -81,8 +81,16 @@ export type KvResult =
   | LockResult
   | RequestFate
   | Unexecuted
+  | Deferred
   /** The command is malformed; nothing changed. */
   | { readonly kind: "malformed" };
+
+/** Nothing changed, and the leader proposes the command again. No client gets this result. */
+export interface Deferred {
+  readonly kind: "deferred";
+  /** Whether the command needs a long entry, or only one with more room. */
+  readonly isLong: boolean;
+}
 
 export interface TransactionDone {
   readonly kind: "transaction";
@@ -147,6 +155,7 @@ export interface Refused {
     | "no-such-key"
     | "no-token"
     | "over-quota"
+    | "over-budget"
     | "future-revision"
     | "lease-exists"
     | "no-such-group"
@@ -154,6 +163,16 @@ export interface Refused {
     | "wrong-type";
   /** The position of the operation or condition, from 0. */
   readonly at: number;
+  /** For `over-budget`: the limit that the command exceeds. */
+  readonly excess?: Excess | undefined;
+}
+
+/** The limit that a command exceeds (budget/budget.ts). */
+export interface Excess {
+  readonly limit: "elements" | "bytes" | "examined" | "reply";
+  readonly most: number;
+  /** Unknown for a command that was stopped when it passed the limit. */
+  readonly amount?: number | undefined;
 }
 
 /** The result of a request for a lock. */

@@ -6,6 +6,7 @@
  *     1 | id 10 | 1 | name            an element of a hash or a set
  *     1 | id 10 | 2 | score 8 | name  the order of a sorted set
  *     1 | id 10 | 3 or 4 | …          the groups of a stream, and their work (stream-key.ts)
+ *     2 | offset 4                    a part of a long command (budget/staging.ts)
  *
  * An id is the revision that created the collection, and its number among those of this revision.
  * So no two collections ever have the same.
@@ -27,6 +28,7 @@ export type Order = keyof typeof ORDERS;
 
 const LEFTOVER = 0;
 const ELEMENT = 1;
+const PART = 2;
 const REVISION_BYTES = 6;
 const ID_BYTES = 10;
 const ORDER_AT = 1 + ID_BYTES;
@@ -48,6 +50,21 @@ export const LEFTOVERS: KeyRange = {
   start: wholeOf(Buffer.of(LEFTOVER)),
   end: wholeOf(Buffer.of(ELEMENT)),
 };
+
+export const STAGED: KeyRange = {
+  start: wholeOf(Buffer.of(PART)),
+  end: wholeOf(Buffer.of(PART + 1)),
+};
+
+export function stagedKey(offset: number): ByteRange {
+  const key = Buffer.of(PART, 0, 0, 0, 0);
+  key.writeUInt32BE(offset, 1);
+  return wholeOf(key);
+}
+
+export function isKeyByScore({ bytes, from }: ByteRange): boolean {
+  return bytes[from + ORDER_AT] === ORDERS.score;
+}
 
 /** The key that says that records whose keys begin like this one remain. */
 export function leftoverOf(beginning: ByteRange): ByteRange {
@@ -126,9 +143,9 @@ export function withId(key: ByteRange, id: CollectionId): ByteRange {
 }
 
 /** Returns the name as far as the key of an element has it. */
-export function nameInKey({ bytes, from, to }: ByteRange): ByteRange {
-  const isByScore = bytes[from + ORDER_AT] === ORDERS.score;
-  return { bytes, from: from + SCORE_AT + (isByScore ? SCORE_BYTES : 0), to };
+export function nameInKey(key: ByteRange): ByteRange {
+  const { bytes, from, to } = key;
+  return { bytes, from: from + SCORE_AT + (isKeyByScore(key) ? SCORE_BYTES : 0), to };
 }
 
 export function scoreInKey({ bytes, from }: ByteRange): number {

@@ -7,6 +7,7 @@ import type { EntryId, StreamChange } from "../command/stream-operation.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { Budget } from "../transaction/budget.ts";
+import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Element } from "./element.ts";
 import { keyBehind, rangeOfCollection } from "./element-key.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
@@ -119,7 +120,8 @@ export class GroupOperations {
 
   /** How many entries consumers may still get. */
   get #deliverable(): number {
-    return Math.max(1, Math.floor(this.#budget.elements / ELEMENTS_PER_DELIVERY));
+    const left = Math.floor(this.#budget.elements / ELEMENTS_PER_DELIVERY);
+    return Math.max(1, Math.min(left, COMMAND_LIMITS.deliveredMax));
   }
 
   #deliver(group: OpenGroup, { consumer, limit, isForgotten }: Change<"deliver">): Executed {

@@ -44,13 +44,18 @@ export function trimmingOf(
   { first, last }: Kept,
 ): Trimming | undefined {
   const { from, to, removed, isMovable } = remainderOf(head, { first, last });
-  const { elementsMax, writtenBytesMax } = COMMAND_LIMITS;
+  const { elementsMax } = COMMAND_LIMITS;
   if (isMovable) {
     const writtenBytes = bytesBetween(elements, head, from, to);
-    if (writtenBytes <= writtenBytesMax) return { from, to, removed, isMoving: true, writtenBytes };
+    if (writtenBytes <= movedBytesMax()) return { from, to, removed, isMoving: true, writtenBytes };
   }
   if (removed > elementsMax) return undefined;
   return { from, to, removed, isMoving: false, writtenBytes: 0 };
+}
+
+/** Items beyond this stay in their place, so that moving them does not exceed the budget. */
+function movedBytesMax(): number {
+  return Math.min(COMMAND_LIMITS.writtenBytesMax, 16 * 1024 * 1024);
 }
 
 /** Stops when it is too much. */
@@ -65,7 +70,7 @@ function bytesBetween(
   const pick = { by: "rank", first: from, last: to - 1, reverse: false } as const;
   visitPicked(elements, head, pick, true, (item) => {
     bytes += item?.value.length ?? 0;
-    return bytes <= COMMAND_LIMITS.writtenBytesMax;
+    return bytes <= movedBytesMax();
   });
   return bytes;
 }

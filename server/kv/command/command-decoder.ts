@@ -4,7 +4,9 @@
  *
  * Keys and values stay in the entry; code that keeps them must copy them.
  */
+
 import { LIMITS } from "../../../clients/contract.ts";
+import type { Int64 } from "../../../storage/index.ts";
 import { asBuffer, readUint64 } from "../bytes.ts";
 import { unsupportedCommand } from "../errors.ts";
 import type { ByteRange } from "../store/byte-range.ts";
@@ -77,6 +79,14 @@ export function isSupportedCommand(command: Uint8Array, featureLevel: number): b
   if (kind === undefined || flags === undefined) return false;
   if (command[0] === WIDE_VERSION) return isKnownWide(kind, flags, featureLevel);
   return command[0] === COMMAND_VERSION && isKnownKind(kind) && areKnownFlags(kind, flags);
+}
+
+export function leaseEndedBy(command: Command): Int64 | undefined {
+  const isRequest = command.kind === "coordination" || command.kind === "lease";
+  if (!isRequest) return undefined;
+  const { request } = command;
+  const isEnd = request.kind === "lease-revoke" || request.kind === "revoke";
+  return isEnd ? request.lease : undefined;
 }
 
 const MALFORMED: Command = { kind: "malformed" };

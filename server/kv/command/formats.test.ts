@@ -13,9 +13,9 @@ import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "7aed900afba1ad14" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "b8a123f2a5340f9c" }],
-  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "720631ad5a79aac5" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "1a4d360ee41246c0" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "439efc2c46a6191c" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "0a58c2c0a4b0f82f" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "4ca4c67f9b3906b9" }],
 ] as const;
 
 function decoded(command: Buffer): string {

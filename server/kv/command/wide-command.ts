@@ -11,6 +11,7 @@
  *        16  request key: length 1, key, source 4, milliseconds to remember the answer 4
  *        32  nothing: some operation is of feature level 5 (`LEVEL_FLAGS`)
  *        64  nothing: the same for level 6, or some key is in another database than 0
+ *        128 nothing: the leader has tried this run, which has the effects of scripts
  *        then the body of its kind (`BODIES`)
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
@@ -31,11 +32,12 @@ import {
   UINT,
   type Writable,
 } from "../format.ts";
+import type { ByteRange } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { SessionStamp } from "./command.ts";
 import { AUTHOR_BYTES, fingerprintOf } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
-import { KEY } from "./field-formats.ts";
+import { KEY, U32, VALUE } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
 import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
 import type { Bytes, LockGuard, Operation, Run, Transaction } from "./operation.ts";
@@ -55,8 +57,12 @@ const HAS_SESSION = 2;
 export const HAS_PRINCIPAL = 4;
 const HAS_LOCK = 8;
 const HAS_REQUEST_KEY = 16;
+const IS_TRIED = 128;
 const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
-const LEVELS = Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag }));
+const LEVELS = [
+  ...Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag })),
+  { level: LEVEL_6, flag: IS_TRIED },
+];
 const KNOWN_FLAGS = LEVELS.reduce((flags, { flag }) => flags | flag, FLAGS_OF_FIELDS);
 /** Nested transactions and requests for leases have neither sessions nor locks. */
 const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL;
@@ -99,9 +105,20 @@ interface Decoded {
   readonly fingerprint: number;
   /** The feature level that its flags demand; 0 for none. */
   readonly level: number;
+  /** Set for the effects of scripts. */
+  isTried?: true;
+}
+
+/** A piece of a long command, whose length and checksum it names (../budget/staging.ts). */
+export interface Part<Text = ByteRange> {
+  readonly length: number;
+  readonly checksum: number;
+  readonly offset: number;
+  readonly bytes: Text;
 }
 
 type Body =
+  | ({ readonly kind: "part" } & Part)
   | { readonly kind: "operation"; readonly operation: Operation }
   | { readonly kind: "transaction"; readonly transaction: Transaction }
   | { readonly kind: "coordination"; readonly request: Coordination }
@@ -133,6 +150,11 @@ const BODIES: {
   nested: { code: 8, level: NESTED_LEVEL, fields: { transaction: NESTED_TRANSACTION } },
   lease: { code: 9, level: QUIET_LEASES_LEVEL, fields: { request: LEASE_REQUEST } },
   "compact-before": { code: 10, level: COMPACTION_LEVEL, fields: { revision: UINT } },
+  part: {
+    code: 11,
+    level: LEVEL_6,
+    fields: { length: U32, checksum: U32, offset: U32, bytes: VALUE },
+  },
 };
 
 const KINDS = new CaseTable(
@@ -173,6 +195,28 @@ export function encodeLease(
 
 export function encodeRun(run: Run<Bytes>, context: WideContext): Buffer {
   return encode({ kind: "run", run }, context, inSteps(run));
+}
+
+/** Encodes the effects of scripts, which replicas execute without trying them again. */
+export function encodeTried(run: Run<Bytes>, context: WideContext): Buffer {
+  return encode({ kind: "run", run }, context, inSteps(run) | IS_TRIED);
+}
+
+export function encodePart(part: Part<Bytes>): Buffer {
+  return encode({ kind: "part", ...part }, {}, LEVEL_FLAGS[LEVEL_6]);
+}
+
+/** Returns undefined for any other command, without decoding it. */
+export function decodePart(command: Uint8Array): Part | undefined {
+  if (command[1] !== BODIES.part.code || command[0] !== WIDE_VERSION) return undefined;
+  const decoded = decodeWideCommand(command);
+  return decoded?.kind === "part" ? decoded : undefined;
+}
+
+/** Whether it is a command of a Redis or an etcd client, which has the budget at level 6. */
+export function isBudgeted(command: Uint8Array): boolean {
+  const isKind = command[1] === BODIES.run.code || command[1] === BODIES.nested.code;
+  return isKind && command[0] === WIDE_VERSION;
 }
 
 /** Returns the flags for the feature levels of all operations. */
@@ -303,6 +347,7 @@ function decode(command: Buffer): WideCommand | undefined {
     level: levelOfFlags(flags),
   };
   reader.isOfLevel6 = decoded.level >= LEVEL_6;
+  if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
   found.readInto(reader, decoded);
   reader.finish();
   return decoded as WideCommand;

@@ -55,10 +55,13 @@ export class Coordinator {
    */
   expire(moment: Moment, revision: number, budget: number): number {
     let left = budget;
+    const isLong = this.#lessor.isLargeDue(moment.time);
     for (; left > 0; left -= 1) {
       const nextLease = this.#lessor.table.nextDeadline ?? Number.POSITIVE_INFINITY;
       const nextLock = this.book.next ?? Number.POSITIVE_INFINITY;
       if (Math.min(nextLease, nextLock) > moment.time) break;
+      // A large lease is the first to end in the next entry, which replicas then know to be long.
+      if (nextLease <= nextLock && !isLong && this.#lessor.isLargeDue(moment.time)) break;
       if (nextLease <= nextLock) left -= this.#lessor.endFirstDue(moment, revision);
       else this.#expireLock(revision, moment);
     }

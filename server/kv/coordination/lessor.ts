@@ -2,10 +2,13 @@
 import { unreachable } from "../../../raft/index.ts";
 import type { Int64 } from "../../../storage/index.ts";
 import type { KvResult, Refused } from "../answers/result.ts";
+import { budgetIn } from "../budget/budget.ts";
 import type { Coordination } from "../command/coordination.ts";
 import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../command/lease-request.ts";
+import { LEVEL_6 } from "../feature-level.ts";
 import type { Deadlines } from "../store/deadlines.ts";
 import type { RecordStore } from "../store/record-store.ts";
+import type { SystemReader } from "../system/system-space.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { isLeaseId, type LeaseTable } from "./lease-table.ts";
@@ -21,14 +24,20 @@ const UNKNOWN: Refused = { kind: "refused", reason: "no-such-lease", at: 0 };
 const TAKEN: Refused = { kind: "refused", reason: "lease-exists", at: 0 };
 const FULL: Refused = { kind: "refused", reason: "no-room", at: 0 };
 
+/** No lease has more keys below feature level 6. */
+const LARGE_LEASE_KEYS = 5_000;
+
 export class Lessor {
   readonly table: LeaseTable;
   readonly #records: RecordStore;
   /** The leases of the records. */
   readonly #endings: Deadlines;
+  readonly #system: SystemReader;
   #isQuiet = false;
+  #hasBudget = false;
 
-  constructor(table: LeaseTable, records: RecordStore, endings: Deadlines) {
+  constructor(table: LeaseTable, records: RecordStore, endings: Deadlines, system: SystemReader) {
+    this.#system = system;
     this.table = table;
     this.#records = records;
     this.#endings = endings;
@@ -36,15 +45,30 @@ export class Lessor {
 
   atLevel(level: number): void {
     this.#isQuiet = level >= QUIET_LEASES_LEVEL;
+    this.#hasBudget = level >= LEVEL_6;
+  }
+
+  /** Whether deleting the keys of a lease is long work. */
+  isLarge(lease: Int64): boolean {
+    return this.#endings.countOf(lease) > LARGE_LEASE_KEYS;
+  }
+
+  /** Whether the lease that ends first is large, and ends by this time. */
+  isLargeDue(time: number): boolean {
+    if ((this.table.nextDeadline ?? Infinity) > time) return false;
+    const lease = this.table.firstDue(time);
+    return lease !== undefined && this.isLarge(lease);
   }
 
   /** Returns why this many more keys cannot be attached to a lease. */
   refusalOf(lease: Int64, more: number): Refused["reason"] | undefined {
     if (this.table.find(lease) === undefined) return "no-such-lease";
-    const keysMax = this.#isQuiet
-      ? COMMAND_LIMITS.nestedKeysMax
-      : COORDINATION_LIMITS.keysPerLeaseMax;
-    return this.#endings.countOf(lease) + more > keysMax ? "lease-full" : undefined;
+    return this.#endings.countOf(lease) + more > this.#keysMax ? "lease-full" : undefined;
+  }
+
+  get #keysMax(): number {
+    if (this.#hasBudget) return budgetIn(this.#system).elementsMax;
+    return this.#isQuiet ? COMMAND_LIMITS.nestedKeysMax : COORDINATION_LIMITS.keysPerLeaseMax;
   }
 
   /** Ends the first lease that is due. Returns how many keys were deleted with it. */

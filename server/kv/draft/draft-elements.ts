@@ -2,7 +2,8 @@
  * The elements of collections with changes that are only tried. They never expire, so the store
  * behind them can count, and find an element by its rank.
  */
-import { rangeOf } from "../store/byte-range.ts";
+import { type Meter, WORK } from "../budget/meter.ts";
+import { type ByteRange, rangeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
 import { type ChangeNode, findRank, growthOf, sumsIn } from "./change-tree.ts";
@@ -23,17 +24,19 @@ export class DraftElements extends DraftStore {
   /** Searches by rank pass the same changes again and again, and an engine counts slowly. */
   #counted: Map<ChangeNode, Counted> | undefined;
 
-  constructor(base: RecordStore) {
-    super(base, 0);
+  constructor(base: RecordStore, meter?: Meter) {
+    super(base, 0, undefined, meter);
     this.#base = base;
   }
 
   override count(range: KeyRange): number {
+    this.meter?.spend(WORK.rank);
     return this.#base.count(range) + growthOf(sumsIn(this.changeTree, textRangeOf(range)));
   }
 
   override nth(range: KeyRange, place: number): StoredRecord | undefined {
     if (place <= SCANNED_MAX) return super.nth(range, place);
+    this.meter?.spend(WORK.rank);
     const texts = textRangeOf(range);
     const { added, hidden } = sumsIn(this.changeTree, texts);
     if (added + hidden === 0) return this.#base.nth(range, place);
@@ -56,6 +59,10 @@ export class DraftElements extends DraftStore {
     const count = this.#base.count({ start: rangeOf(start), end: rangeOf(change.key) });
     this.#counted.set(change, { start, count });
     return count;
+  }
+
+  protected override meterChange(key: ByteRange, value: ByteRange | undefined): void {
+    this.meter?.elementChanged(key, value);
   }
 
   /** What changes an element also changes the head, so the log checks only that. */

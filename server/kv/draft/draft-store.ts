@@ -6,7 +6,8 @@
  * still the same. A record that is due counts as deleted: the log deletes it before anything else.
  */
 import type { ClusterTime } from "../../../raft/index.ts";
-import { type ByteRange, isWholeDatabase, rangeOf, textOf } from "../store/byte-range.ts";
+import { type Meter, WORK } from "../budget/meter.ts";
+import { type ByteRange, isWholeDatabase, lengthOf, rangeOf, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import {
   countByScan,
@@ -42,6 +43,7 @@ export class DraftStore implements LoadedStore {
   hasReadRanges = false;
   /** The revisions of the records that were looked at, before any change; 0 without a record. */
   readonly seen = new Map<ByteString, number>();
+  protected readonly meter: Meter | undefined;
   readonly #base: RecordStore;
   readonly #now: ClusterTime;
   readonly #count: Count | undefined;
@@ -50,7 +52,8 @@ export class DraftStore implements LoadedStore {
   #keptSize: number;
   #keptBytes: number;
 
-  constructor(base: RecordStore, now: ClusterTime, count?: Count) {
+  constructor(base: RecordStore, now: ClusterTime, count?: Count, meter?: Meter) {
+    this.meter = meter;
     this.#count = count;
     this.#base = base;
     this.#now = now;
@@ -79,6 +82,7 @@ export class DraftStore implements LoadedStore {
   }
 
   find(key: ByteRange): StoredRecord | undefined {
+    this.meter?.spend(WORK.find);
     const text = textOf(key);
     const change = this.#changed.find(text);
     if (change !== undefined) return change.record;
@@ -101,6 +105,7 @@ export class DraftStore implements LoadedStore {
   }
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
+    this.meterChange(key, value);
     const change = this.#changed.open(textOf(key));
     const before = this.#before(key, change);
     const numbers = numbersOfWrite(before && numbersOfRecord(before), written);
@@ -110,11 +115,21 @@ export class DraftStore implements LoadedStore {
   }
 
   remove(key: ByteRange): void {
+    this.meterChange(key, undefined);
     const change = this.#changed.open(textOf(key));
     this.#change(change, this.#before(key, change), undefined);
   }
 
+  protected meterChange(key: ByteRange, value: ByteRange | undefined): void {
+    this.meter?.keyChanged(value === undefined ? 0 : lengthOf(key) + lengthOf(value));
+  }
+
   scan(range: KeyRange, visit: Visit): void {
+    if (this.meter === undefined) this.#scan(range, visit);
+    else this.meter.scan((counting) => this.#scan(range, counting), visit);
+  }
+
+  #scan(range: KeyRange, visit: Visit): void {
     this.hasReadRanges = true;
     const visitStored: Visit = (stored) => this.#alive(stored) === undefined || visit(stored);
     if (this.#changed.isEmpty) {
@@ -212,6 +227,13 @@ export class DraftStore implements LoadedStore {
 
   protected get changeTree(): ChangeNode | undefined {
     return this.#changed.tree;
+  }
+}
+
+/** A head is written with each change of its elements, so its size does not count. */
+export class DraftHeads extends DraftStore {
+  protected override meterChange(): void {
+    this.meter?.keyChanged(0);
   }
 }
 

@@ -6,13 +6,15 @@
  */
 import type { ClusterTime } from "../../../raft/index.ts";
 import type { RunDone, StepResult } from "../answers/result.ts";
-import { Collections } from "../collections/collections.ts";
-import { bytesOfCollection } from "../collections/head.ts";
+import { REPLY_EXCESS } from "../budget/budget.ts";
+import type { Meter } from "../budget/meter.ts";
 import { keyReader } from "../collections/key-reader.ts";
 import { decodeCommand } from "../command/command-decoder.ts";
 import type { Bytes, Compare, Run, Step } from "../command/operation.ts";
 import type { StreamTime } from "../command/stream-operation.ts";
-import { encodeRun } from "../command/wide-command.ts";
+import { encodeRun, encodeTried } from "../command/wide-command.ts";
+import { BlockSize } from "../level-5/block-size.ts";
+import { runAtLevel5 } from "../level-5/runs.ts";
 import { passingRangeOf } from "../store/byte-range.ts";
 import { countKeys, countPage, listPage } from "../store/list-page.ts";
 import type {
@@ -24,19 +26,21 @@ import type {
   WalkQuery,
 } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
-import type { StoredRecord } from "../store/record-store.ts";
-import { type BytesOf, bytesOfRecord } from "../store/version.ts";
 import { Usage } from "../system/usage.ts";
-import { BlockSize } from "../transaction/block-size.ts";
 import type { Spent } from "../transaction/budget.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
-import { DraftElements } from "./draft-elements.ts";
-import { DraftStore } from "./draft-store.ts";
+import type { DraftStore } from "./draft-store.ts";
+import { Overlay } from "./overlay.ts";
 import { atTime } from "./step-time.ts";
 
 /** The number of steps, and of conditions, is stored in two bytes. */
 const COUNT_MAX = 60_000;
+/** With their conditions, these fit into one entry, and into what a leader leaves uncommitted. */
+const SHORT_EFFECTS_BYTES_MAX = 3 * 1024 * 1024;
+const EFFECTS_BYTES_MAX = 56 * 1024 * 1024;
+/** Nobody sees this result: the script ends, and `meter.stop` says why. */
+const STOPPED: StepResult = { kind: "refused", reason: "too-large", at: 0 };
 
 /** What has to happen in the log, and what is expected of it. */
 export interface Effects {
@@ -48,12 +52,13 @@ export interface Effects {
 export class Draft {
   /** See `KvReader`. */
   readonly withCollections: Omit<KeyReader, "changesAfter">;
+  /** Counts the steps since `keep` or `undo`. */
+  readonly meter: Meter | undefined;
+  readonly #overlay: Overlay;
   readonly #store: DraftStore;
   readonly #heads: DraftStore;
-  readonly #elements: DraftElements;
   readonly #executor: RecordExecutor;
-  /** The use of quotas with all steps, and with those that are kept. */
-  readonly #usage = new Usage();
+  /** The use of quotas with the steps that are kept. */
   readonly #keptUsage = new Usage();
   readonly #author: number;
   /** What streams use as the time, here and in the log. */
@@ -68,23 +73,18 @@ export class Draft {
   /** What they really used, which is more if they change what others of them added or moved. */
   #spent: Spent = { answerBytes: 0, writtenBytes: 0, elements: 0, compared: 0 };
 
-  constructor(executor: RecordExecutor, time: ClusterTime, author = 0, wallMs = 0) {
+  /** With a meter, steps are executed as from feature level 6 on. */
+  constructor(executor: RecordExecutor, time: ClusterTime, author = 0, wallMs = 0, meter?: Meter) {
     this.#now = { time, wallMs };
-    const { heads, elements, deadlines } = executor.collections;
-    const usage = this.#usage.copyFrom(executor.usage);
-    this.#keptUsage.copyFrom(usage);
-    const counting = (bytesOf: BytesOf) =>
-      usage.isLimited
-        ? (record: StoredRecord, sign: 1 | -1) => usage.count(record.key, bytesOf(record), sign)
-        : undefined;
-    this.#store = new DraftStore(executor.records, time, counting(bytesOfRecord));
-    this.#heads = new DraftStore(heads, time, counting(bytesOfCollection));
-    this.#elements = new DraftElements(elements);
+    const overlay = new Overlay(executor, { time, wallMs, index: 0, author }, time, meter);
+    this.#overlay = overlay;
+    this.meter = meter;
+    this.#store = overlay.values;
+    this.#heads = overlay.heads;
+    this.#executor = overlay.executor;
+    this.#keptUsage.copyFrom(overlay.usage);
     this.#author = author;
     this.#size = new BlockSize(executor, []);
-    const moment = { time, wallMs, index: 0, author };
-    const collections = new Collections(this.#heads, this.#elements, deadlines);
-    this.#executor = executor.draft({ records: this.#store, collections }, usage, moment);
     this.withCollections = this.#readerOfAllKeys();
   }
 
@@ -99,6 +99,7 @@ export class Draft {
 
   /** Whether it is more than one command of the log can do. */
   get isFull(): boolean {
+    if (this.meter !== undefined) return this.meter.stop !== undefined;
     const { answeredBytes, writtenBytes, elements, compared } = this.#size;
     const spent = this.#spent;
     return (
@@ -143,7 +144,7 @@ export class Draft {
 
   /** Whether the log cannot check that everything is still the same: a range, or a quota. */
   get needsAlone(): boolean {
-    return this.hasReadRanges || this.#usage.hasAllowedGrowth;
+    return this.hasReadRanges || this.#overlay.usage.hasAllowedGrowth;
   }
 
   #readerOfAllKeys(): Omit<KeyReader, "changesAfter"> {
@@ -187,7 +188,18 @@ export class Draft {
     const encoded = encodeRun([{ kind: "block", compares: [], steps: [step] }], {});
     const command = decodeCommand(encoded);
     if (command.kind !== "run") throw new Error("a step is encoded as it is decoded");
-    const [done] = this.#executor.run(command.run, this.#author).results;
+    const [block] = command.run;
+    if (this.meter !== undefined && block !== undefined) {
+      const done = this.#overlay.try(block, this.#author, this.meter);
+      const result = (done?.kind === "block" ? done.results[0] : undefined) ?? STOPPED;
+      if (done !== undefined && this.#changes > changes) {
+        this.#steps.push(step);
+        this.#results.push(result);
+        this.#countEffects(encoded.length, this.meter);
+      }
+      return result;
+    }
+    const [done] = runAtLevel5(this.#executor, command.run, this.#author).results;
     const result = done?.kind === "block" ? done.results[0] : this.#explained(done, command.run);
     if (result === undefined) throw new Error("a step has one result");
     if (this.#changes > changes) {
@@ -202,15 +214,26 @@ export class Draft {
     return result;
   }
 
+  /** The log executes all steps as one block, which must fit into its entries and its result. */
+  #countEffects(bytes: number, meter: Meter): void {
+    this.#bytes += bytes;
+    this.#countSpent();
+    const isShort = meter.extent === "short";
+    if (this.#bytes > (isShort ? SHORT_EFFECTS_BYTES_MAX : EFFECTS_BYTES_MAX)) {
+      meter.stop ??= isShort ? "long" : { limit: "bytes", most: EFFECTS_BYTES_MAX };
+    }
+    if (this.#spent.answerBytes >= REPLY_EXCESS.most) meter.stop ??= REPLY_EXCESS;
+  }
+
   /** Executes a whole command as the log would. It does not become a part of `effects`. */
   run(run: Run, author: number): RunDone {
-    const done = this.#executor.run(run, author);
+    const done = runAtLevel5(this.#executor, run, author);
     this.#countSpent();
     return done;
   }
 
   #countSpent(): void {
-    const { answerBytes, writtenBytes, elements, compared } = this.#executor.spent;
+    const { answerBytes, writtenBytes, elements, compared } = this.#executor.left.spent;
     this.#spent = {
       answerBytes: this.#spent.answerBytes + answerBytes,
       writtenBytes: this.#spent.writtenBytes + writtenBytes,
@@ -230,17 +253,19 @@ export class Draft {
 
   /** All steps until now belong together with the later ones. */
   keep(): void {
-    for (const store of [this.#store, this.#heads, this.#elements]) store.keep();
-    this.#keptUsage.copyFrom(this.#usage);
+    for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.keep();
+    this.#keptUsage.copyFrom(this.#overlay.usage);
     this.#kept = this.#steps.length;
+    this.meter?.restart();
   }
 
   /** Undoes the steps since `keep`. */
   undo(): void {
-    for (const store of [this.#store, this.#heads, this.#elements]) store.undo();
-    this.#usage.copyFrom(this.#keptUsage);
+    for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.undo();
+    this.#overlay.usage.copyFrom(this.#keptUsage);
     this.#steps.length = this.#kept;
     this.#results.length = this.#kept;
+    this.meter?.restart();
   }
 
   /**
@@ -259,7 +284,8 @@ export class Draft {
     }
     const block = { kind: "block", compares, steps: this.#steps } as const;
     const author = this.#author;
-    const command = encodeRun([block], author === 0 ? {} : { principal: author });
+    const encode = this.meter === undefined ? encodeRun : encodeTried;
+    const command = encode([block], author === 0 ? {} : { principal: author });
     return { command, results: this.#results };
   }
 }

@@ -8,11 +8,12 @@ import type { Operation, Step } from "../command/operation.ts";
 import { sampleWith } from "../command/testing/sample-commands.ts";
 import { sampleOperation } from "../command/testing/sample-operations.ts";
 import { decodeWideCommand, encodeOperation } from "../command/wide-command.ts";
+import { BlockSize } from "../level-5/block-size.ts";
+import { runAtLevel5 } from "../level-5/runs.ts";
 import { HashSum } from "../snapshot/hash-sum.ts";
 import { openMemoryStore } from "../store/memory/memory-store.ts";
 import { setCommandLimits } from "../testing/limits.ts";
 import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
-import { BlockSize } from "../transaction/block-size.ts";
 import { emptyRecords, RecordExecutor } from "../transaction/executor.ts";
 import { allLeft, refusalOf } from "../transaction/feasible.ts";
 import { grownBy } from "../transaction/growth.ts";
@@ -46,7 +47,7 @@ function predictionOf(executor: RecordExecutor, operations: readonly Operation[]
 
 function resultOf(executor: RecordExecutor, bytes: Buffer): unknown {
   const command = decodeWideCommand(bytes);
-  if (command?.kind === "run") return executor.run(command.run, 0);
+  if (command?.kind === "run") return runAtLevel5(executor, command.run, 0);
   assert.ok(command?.kind === "operation" || command?.kind === "transaction");
   return executor.execute(command);
 }
@@ -62,7 +63,7 @@ function digestsOf(seed: number) {
     predictions.push(outcomeOf(() => prediction));
     const command = sampleWith(samples, () => sampleOperation(samples), {});
     const result = resultOf(executor, command);
-    results.push(outcomeOf(() => [result, executor.spent]));
+    results.push(outcomeOf(() => [result, executor.left.spent]));
     executor.end();
   }
   return { predictions: digestOf(predictions), results: digestOf(results) };

@@ -9,8 +9,8 @@ import { BIGINT, KEY, LENIENT_FLAG, U32, VALUE } from "../command/field-formats.
 import type { CopyOperation, ValueOperation } from "../command/operation.ts";
 import { DELETE, DELETE_RANGE, PUT, READ_RANGE, SET_EXPIRY } from "../command/value-codec.ts";
 import { choice } from "../format.ts";
+import type { BlockSize } from "../level-5/block-size.ts";
 import { type ByteRange, lengthOf, textOf } from "../store/byte-range.ts";
-import type { BlockSize } from "../transaction/block-size.ts";
 import { addDecimals } from "../transaction/decimal.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import {

@@ -3,6 +3,7 @@ import type { StateCapture } from "../../../raft/index.ts";
 import type { Int64 } from "../../../storage/index.ts";
 import type { NestedDone } from "../answers/nested-result.ts";
 import type { Refused, RequestFate, TransactionDone } from "../answers/result.ts";
+import type { CommandBudget } from "../budget/budget.ts";
 import type { HeldKeys, KeyView } from "../collections/key-view.ts";
 import type { NestedTransaction } from "../command/nested-transaction.ts";
 import type { Transaction } from "../command/operation.ts";
@@ -163,7 +164,10 @@ export interface KvReader extends RevisionReader {
   readonly expiring: Expiring;
   /** Executes a transaction that only reads. */
   evaluate(transaction: Transaction): TransactionDone | Refused;
-  evaluateNested(transaction: NestedTransaction): NestedDone | Refused;
+  /** `isLong`: as long work (`Gateway.doLongWork`), which has the whole budget. */
+  evaluateNested(transaction: NestedTransaction, isLong?: boolean): NestedDone | Refused;
+  /** How much one command may do; undefined below feature level 6. */
+  readonly budget: CommandBudget | undefined;
   /** The feature level of the log. Newer features are refused until it has risen. */
   readonly featureLevel: number;
   /** The time of the newest log entry that was applied. Leases and locks expire by it. */
@@ -171,7 +175,7 @@ export interface KvReader extends RevisionReader {
   /** The latest time on the wall clocks of the leaders that this node has seen in the log. */
   readonly wallTimeMs: number;
   /** Tries commands on the newest state without changing it. Only valid during this turn. */
-  draft(clusterTime: number, author: number, wallMs: number): Draft;
+  draft(clusterTime: number, author: number, wallMs: number, isLong?: boolean): Draft;
   lease(id: Int64): LeaseView | undefined;
   lock(name: ByteString): LockView | undefined;
   /** Returns leases after this id, sorted; all of them after 0. */

@@ -1,7 +1,7 @@
 /** Makes the limits of one command a parameter of tests, so that a few elements exceed them. */
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import { COMMAND_LIMITS, type CommandLimits } from "../transaction/limits.ts";
 
-export type CommandLimits = Readonly<Record<keyof typeof COMMAND_LIMITS, number>>;
+export type { CommandLimits };
 
 const PRODUCTION_LIMITS: CommandLimits = { ...COMMAND_LIMITS };
 

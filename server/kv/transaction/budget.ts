@@ -27,9 +27,11 @@ export class Budget {
    * may cost as much again; beyond that, operations on elements are refused.
    */
   isWhole = false;
+  #limits = COMMAND_LIMITS;
 
   /** Begins a command. */
   begin(): void {
+    this.#limits = COMMAND_LIMITS;
     this.answerBytes = COMMAND_LIMITS.answerBytesMax;
     this.writtenBytes = COMMAND_LIMITS.writtenBytesMax;
     this.elements = COMMAND_LIMITS.elementsMax;
@@ -67,13 +69,18 @@ export class Budget {
     return Math.max(1, this.compared + (this.isWhole ? COMMAND_LIMITS.comparedMax : 0));
   }
 
+  get spentBytes(): number {
+    const { answerBytesMax, writtenBytesMax } = this.#limits;
+    return answerBytesMax - this.answerBytes + (writtenBytesMax - this.writtenBytes);
+  }
+
   /** What was used since the beginning. */
   get spent(): Spent {
     return {
-      answerBytes: COMMAND_LIMITS.answerBytesMax - this.answerBytes,
-      writtenBytes: COMMAND_LIMITS.writtenBytesMax - this.writtenBytes,
-      elements: COMMAND_LIMITS.elementsMax - this.elements,
-      compared: COMMAND_LIMITS.comparedMax - this.compared,
+      answerBytes: this.#limits.answerBytesMax - this.answerBytes,
+      writtenBytes: this.#limits.writtenBytesMax - this.writtenBytes,
+      elements: this.#limits.elementsMax - this.elements,
+      compared: this.#limits.comparedMax - this.compared,
     };
   }
 }

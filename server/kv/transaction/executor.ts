@@ -12,7 +12,6 @@ import type {
   KvResult,
   OperationResult,
   Refused,
-  RunDone,
   StepResult,
   TransactionDone,
 } from "../answers/result.ts";
@@ -25,14 +24,14 @@ import type { DeleteCommand, PutCommand } from "../command/command-decoder.ts";
 import type { Coordination } from "../command/coordination.ts";
 import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../command/lease-request.ts";
 import { type NestedTransaction, readsOnly } from "../command/nested-transaction.ts";
-import type { Block, Operation, Run, Step, Transaction } from "../command/operation.ts";
+import type { Block, Operation, Step, Transaction } from "../command/operation.ts";
 import type { SystemWrite } from "../command/system-write.ts";
 import type { WideCommand } from "../command/wide-command.ts";
 import { Book } from "../coordination/book.ts";
 import { Coordinator, type HandOver } from "../coordination/coordinator.ts";
 import { LeaseTable } from "../coordination/lease-table.ts";
 import { Lessor } from "../coordination/lessor.ts";
-import { rowOf } from "../operations/table.ts";
+import { LEVEL_6 } from "../feature-level.ts";
 import type { HashSum } from "../snapshot/hash-sum.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
 import type { Deadlines, Expiring } from "../store/deadlines.ts";
@@ -41,10 +40,10 @@ import type { LoadedStore, OpenStore } from "../store/record-store.ts";
 import { keptFrom } from "../store/version.ts";
 import { SystemSpace } from "../system/system-space.ts";
 import { ALL_QUOTAS, type Usage } from "../system/usage.ts";
-import { BlockSize } from "./block-size.ts";
-import type { Spent } from "./budget.ts";
+import type { Budget } from "./budget.ts";
 import { holds } from "./compare.ts";
 import { allLeft, refusalOf } from "./feasible.ts";
+import { PAGED_LIMITS, withLimits } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
@@ -62,6 +61,7 @@ export type ExecutableCommand =
           | "coordination"
           | "lease"
           | "nested"
+          | "part"
           | "run"
           | "settle"
           | "system";
@@ -116,6 +116,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
   #keepsHistory = false;
   #hasCollections = false;
+  #hasLargeValues = false;
 
   /** With `draftUsage`, the records are those of another executor, and changes are only tried. */
   constructor(state: RecordState, onHandOver: (told: HandOver) => void, draftUsage?: Usage) {
@@ -126,7 +127,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#deadlines = deadlines;
     this.usage = draftUsage ?? deadlines.usage;
     if (system.size > 0 && draftUsage === undefined) this.usage.restart(system, this);
-    this.#lessor = new Lessor(leases, records, deadlines);
+    this.#lessor = new Lessor(leases, records, deadlines, system);
     this.#coordinator = new Coordinator(book, this.#lessor, records, onHandOver);
     this.#operations = new Operations(this, this.#lessor);
     this.#nested = new NestedTransactions(this, this.#lessor, () => this.usage);
@@ -138,6 +139,10 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   get leases(): LeaseTable {
     return this.#lessor.table;
+  }
+
+  get lessor(): Pick<Lessor, "isLarge" | "isLargeDue"> {
+    return this.#lessor;
   }
 
   /** Locks. */
@@ -170,6 +175,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   atLevel(level: number): void {
     this.#keepsHistory = level >= HISTORY_LEVEL;
     this.#hasCollections = level >= COLLECTIONS_LEVEL;
+    this.#hasLargeValues = level >= LEVEL_6;
     this.#lessor.atLevel(level);
   }
 
@@ -259,6 +265,12 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   execute(command: ExecutableCommand): WriteResult {
+    return this.#hasLargeValues && command.kind !== "put"
+      ? withLimits(PAGED_LIMITS, () => this.#execute(command))
+      : this.#execute(command);
+  }
+
+  #execute(command: ExecutableCommand): WriteResult {
     this.#operations.begin(this.#momentOf(command.author));
     if (
       "lock" in command &&
@@ -289,44 +301,36 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#transaction(transaction);
   }
 
-  /**
-   * Executes the commands that one connection sent together. Each step is a separate transaction,
-   * so execution may stop before one that would exceed a limit, and the connection sends the rest
-   * again.
-   */
-  run(run: Run, author: number): RunDone {
+  /** Begins a command of steps and blocks. Returns what it may still do, which changes. */
+  beginCommand(author: number): Budget {
     this.#operations.begin(this.#momentOf(author));
-    const results: (StepResult | BlockDone)[] = [];
-    for (const step of run) {
-      if (results.length > 0 && this.#operations.isExhausted) break;
-      if (results.length > 0 && !this.#hasElementsFor(step)) break;
-      const isBlock = step.kind === "block";
-      if (isBlock && !this.#operations.hasRoomFor(new BlockSize(this, step.steps))) {
-        // The step may still be possible with the limits of a whole command.
-        if (results.length === 0) results.push({ kind: "refused", reason: "too-large", at: 0 });
-        break;
-      }
-      const result = isBlock ? this.#block(step) : this.#step(step, this.revision + 1);
-      results.push(result);
-      this.#forgetHistory(versionsIn(result));
-    }
-    return { kind: "run", results };
+    return this.#operations.left;
   }
 
-  /** What the last command used of its limits. */
-  get spent(): Spent {
-    return this.#operations.spent;
+  /** Executes one step or block of that command, without asking whether it fits the limits. */
+  executePart(part: Step | Block): StepResult | BlockDone {
+    const result = part.kind === "block" ? this.#block(part) : this.#step(part, this.revision + 1);
+    this.#forgetHistory(versionsIn(result));
+    return result;
   }
 
-  /** What does everything or nothing is sent again, if the steps before it did too much. */
-  #hasElementsFor(step: Run[number]): boolean {
-    if (step.kind === "operation") return !this.#operations.mustWait(step.operation);
-    if (step.kind === "block") return true;
-    const { whenMet, otherwise } = step.transaction;
-    const counts = [...whenMet, ...otherwise].map((operation) =>
-      rowOf(operation).elementCost.changed(this.collections, operation),
-    );
-    return this.#operations.canChange(counts.reduce((sum, count) => sum + count, 0));
+  /** The same as a command of its own. */
+  executeAlone(part: Step | Block, author: number): StepResult | BlockDone {
+    this.beginCommand(author);
+    return this.executePart(part);
+  }
+
+  get moment(): Moment {
+    return this.#moment;
+  }
+
+  /** What the last command has left of its limits. */
+  get left(): Budget {
+    return this.#operations.left;
+  }
+
+  get nestedKeys(): number {
+    return this.#nested.keys;
   }
 
   nested(transaction: NestedTransaction, author: number): NestedDone | Refused {

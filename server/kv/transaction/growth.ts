@@ -12,7 +12,25 @@ import { type Grown, grownByPut, grownByRemoval } from "../operations/grown.ts";
 import { rowOf } from "../operations/table.ts";
 import { lengthOf } from "../store/byte-range.ts";
 
-export function growthOfOperation(keys: KeyStores, operation: Operation): number {
+export function growthOfCommand(keys: KeyStores, command: Command): number {
+  switch (command.kind) {
+    case "put":
+    case "delete":
+      return growthOfOperation(keys, command);
+    case "operation":
+      return growthOfOperation(keys, command.operation);
+    case "transaction":
+      return growthOfTransaction(keys, command.transaction);
+    case "run":
+      return growthOfRun(keys, command.run);
+    case "nested":
+      return growthOfNested(keys, command.transaction);
+    default:
+      return 0;
+  }
+}
+
+function growthOfOperation(keys: KeyStores, operation: Operation): number {
   return grownBy(keys, operation).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
@@ -37,7 +55,7 @@ export function grownBy(keys: KeyStores, operation: Operation): readonly Grown[]
 }
 
 /** Uses the branch that grows more, since it is not known which one will be executed. */
-export function growthOfTransaction(keys: KeyStores, { whenMet, otherwise }: Transaction): number {
+function growthOfTransaction(keys: KeyStores, { whenMet, otherwise }: Transaction): number {
   const [first, second] = [whenMet, otherwise].map((operations) =>
     operations.reduce((sum, operation) => sum + growthOfOperation(keys, operation), 0),
   );
@@ -45,7 +63,7 @@ export function growthOfTransaction(keys: KeyStores, { whenMet, otherwise }: Tra
 }
 
 /** Uses the branch that grows more in each transaction, as above. */
-export function growthOfNested(keys: KeyStores, { whenMet, otherwise }: NestedTransaction): number {
+function growthOfNested(keys: KeyStores, { whenMet, otherwise }: NestedTransaction): number {
   const growthOf = (operation: NestedOperation): number => {
     switch (operation.kind) {
       case "put":
@@ -69,7 +87,7 @@ export function growthOfNested(keys: KeyStores, { whenMet, otherwise }: NestedTr
 }
 
 /** The steps may write a key twice, so space that one of them frees is not counted. */
-export function growthOfRun(keys: KeyStores, run: Run): number {
+function growthOfRun(keys: KeyStores, run: Run): number {
   let growth = 0;
   for (const part of run) {
     for (const step of part.kind === "block" ? part.steps : [part]) {

@@ -1,6 +1,6 @@
 /** Tells a step that a limit or a quota has stopped from one that fails in Redis, too. */
-import type { OperationResult, Refused, StepResult } from "../answers/result.ts";
-import type { Bytes, Operation, Step } from "../command/operation.ts";
+import type { BlockDone, OperationResult, Refused, StepResult } from "../answers/result.ts";
+import type { Block, Bytes, Operation, Step } from "../command/operation.ts";
 
 type Reason = Refused["reason"];
 
@@ -22,6 +22,20 @@ export function limitMetBy(step: Step<Bytes> | Step, result: StepResult): Reason
   for (const [at, one] of result.results.entries()) {
     const operation = operations[at];
     const reason = operation && limitMetBy({ kind: "operation", operation }, one);
+    if (reason !== undefined) return reason;
+  }
+  return undefined;
+}
+
+/** The same for a block of several steps. One step does everything or nothing by itself. */
+export function limitMetInBlock(
+  part: Step | Block,
+  done: StepResult | BlockDone,
+): Reason | undefined {
+  if (part.kind !== "block" || done.kind !== "block" || part.steps.length < 2) return undefined;
+  for (const [at, step] of part.steps.entries()) {
+    const result = done.results[at];
+    const reason = result && limitMetBy(step, result);
     if (reason !== undefined) return reason;
   }
   return undefined;

@@ -1,13 +1,17 @@
 /**
- * The limits of one command. All replicas execute it at the same time, and none of them answers a
- * heartbeat meanwhile. They affect the meaning of the log, so no setting changes them. Tests
- * make them tiny (testing/limits.ts), so no module keeps a copy of one.
+ * The limits within which operations are executed. They affect the meaning of the log.
+ *
+ * Up to feature level 5 they are low, since no replica answers a heartbeat while it applies an
+ * entry. They still hold for the calls of HTTP, which answer in pages. From level 6 on, the other
+ * commands have the budget instead (../budget/), and are executed with these limits lifted.
  */
 import { LIMITS } from "../../../clients/contract.ts";
+import { REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import type { CommandBudget } from "../budget/budget.ts";
 
 const MIB = 1024 * 1024;
 
-export const COMMAND_LIMITS = {
+const LEVEL_5_LIMITS = {
   /** The number of keys that its ranges may read or delete together. */
   keysMax: LIMITS.rangeKeysMax,
   /**
@@ -21,6 +25,8 @@ export const COMMAND_LIMITS = {
   fewElements: 100,
   /** How many elements it may draw at random. An engine visits a hundred elements for each. */
   drawnMax: 1_000,
+  /** How many entries of a stream it may deliver, if `elementsMax` allows it. */
+  deliveredMax: 1_000,
   /** How many items of lists it may compare with a value. This takes about 20 ms in memory. */
   comparedMax: 200_000,
   /** The total size of its writes, including copied values. */
@@ -29,4 +35,60 @@ export const COMMAND_LIMITS = {
   answerBytesMax: 4 * MIB,
   /** The size of a value after it grew. */
   valueBytesMax: LIMITS.valueBytesMax,
-} as const;
+};
+
+export type CommandLimits = Readonly<Record<keyof typeof LEVEL_5_LIMITS, number>>;
+
+/** The limits of the command that is being executed. No module may keep a copy of one. */
+export let COMMAND_LIMITS: CommandLimits = LEVEL_5_LIMITS;
+
+export function withLimits<Result>(limits: CommandLimits, execute: () => Result): Result {
+  const before = COMMAND_LIMITS;
+  COMMAND_LIMITS = limits;
+  try {
+    return execute();
+  } finally {
+    COMMAND_LIMITS = before;
+  }
+}
+
+/** Level 6 has larger values at every port. */
+export const PAGED_LIMITS: CommandLimits = {
+  ...LEVEL_5_LIMITS,
+  valueBytesMax: VALUE_BYTES_CEILING,
+};
+
+/** Finite, so that what was spent can be computed from what is left. */
+const LIFTED = 2 ** 50;
+let known: readonly [CommandBudget, CommandLimits, CommandLimits] | undefined;
+
+/**
+ * Returns the limits of level 6. Those that remain bound what an operation collects before it
+ * writes, which no meter sees. A command that meets one in an ordinary entry is deferred.
+ */
+export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits {
+  if (known?.[0].elementsMax !== budget.elementsMax) {
+    const { elementsMax } = budget;
+    const long: CommandLimits = {
+      ...PAGED_LIMITS,
+      keysMax: LIFTED,
+      elementsMax: LIFTED,
+      comparedMax: LIFTED,
+      writtenBytesMax: LIFTED,
+      nestedKeysMax: elementsMax,
+      // With one more, the meter stops it.
+      drawnMax: elementsMax + 1,
+      // A delivery writes two records. The consumer gets the other entries with its next call.
+      deliveredMax: Math.ceil(elementsMax / 3),
+      answerBytesMax: REPLY_BYTES_MAX,
+    };
+    const short: CommandLimits = {
+      ...long,
+      nestedKeysMax: Math.min(2_000, Math.ceil(elementsMax / 2)),
+      drawnMax: Math.min(1_000, elementsMax),
+      answerBytesMax: VALUE_BYTES_CEILING,
+    };
+    known = [budget, short, long];
+  }
+  return known[isLong ? 2 : 1];
+}

@@ -56,6 +56,8 @@ interface Left extends KeysLeft {
 }
 
 export class NestedTransactions {
+  /** The number of keys that the last transaction has examined, written or deleted. */
+  keys = 0;
   readonly #keys: KeyStores;
   readonly #records: RecordStore;
   readonly #whole: WholeKeys;
@@ -78,9 +80,12 @@ export class NestedTransactions {
       attached: new Map(),
     };
     const chosen = this.#choose(transaction, left);
-    if (left.keys < 0) return { kind: "refused", reason: "too-many-keys", at: 0 };
     const operations = plainIn(chosen);
-    const refusal = this.#refusalOf(operations, left);
+    const refusal: Refused | undefined =
+      left.keys < 0
+        ? { kind: "refused", reason: "too-many-keys", at: 0 }
+        : this.#refusalOf(operations, left);
+    this.keys = COMMAND_LIMITS.nestedKeysMax - left.keys + operations.length;
     if (refusal !== undefined) return refusal;
     return this.#execute(chosen, this.#records.revision + 1, moment);
   }

@@ -12,8 +12,7 @@ import { StreamOperations } from "../collections/stream-operations.ts";
 import { measuredBy } from "../collections/trimming.ts";
 import type { Operation } from "../command/operation.ts";
 import { rowOf } from "../operations/table.ts";
-import type { BlockSize } from "./block-size.ts";
-import { Budget, type Spent } from "./budget.ts";
+import { Budget } from "./budget.ts";
 import type { Moment } from "./moment.ts";
 import { ValueOperations } from "./value-operations.ts";
 
@@ -25,7 +24,8 @@ export interface Leases {
 
 export class Operations {
   readonly #keys: KeyStores;
-  readonly #left = new Budget();
+  /** What the current command may still do. */
+  readonly left = new Budget();
   readonly #values: ValueOperations;
   readonly #elements: CollectionOperations;
   readonly #lists: ListOperations;
@@ -34,57 +34,25 @@ export class Operations {
 
   constructor(keys: KeyStores, leases: Leases) {
     this.#keys = keys;
-    this.#values = new ValueOperations(keys, leases, this.#left);
-    this.#elements = new CollectionOperations(keys, this.#left);
-    this.#lists = new ListOperations(keys, this.#left);
-    this.#streams = new StreamOperations(keys, this.#left);
+    this.#values = new ValueOperations(keys, leases, this.left);
+    this.#elements = new CollectionOperations(keys, this.left);
+    this.#lists = new ListOperations(keys, this.left);
+    this.#streams = new StreamOperations(keys, this.left);
   }
 
   /** Begins a command. */
   begin(moment: Moment): void {
     this.#moment = moment;
     this.#values.begin(moment);
-    this.#left.begin();
-  }
-
-  /** Any further operation would exceed the limits of one command. */
-  get isExhausted(): boolean {
-    return this.#left.isExhausted;
-  }
-
-  /** What the current command used of its limits. */
-  get spent(): Spent {
-    return this.#left.spent;
-  }
-
-  /** Whether so many elements can still be written or removed. */
-  canChange(elements: number): boolean {
-    return elements === 0 || elements <= this.#left.elements;
-  }
-
-  /** Whether an operation that does everything or nothing would be refused only here. */
-  mustWait(operation: Operation): boolean {
-    const cost = rowOf(operation).elementCost;
-    const { collections } = this.#keys;
-    if (cost.compared(collections, operation) > this.#left.compared) return true;
-    const isPart = operation.kind === "take" && operation.isWhole !== true;
-    if (isPart || operation.kind === "remove-items") return false;
-    return !this.canChange(cost.changed(collections, operation));
-  }
-
-  /** Whether a whole block can still be executed and answered. */
-  hasRoomFor({ answeredBytes, writtenBytes, elements, compared }: BlockSize): boolean {
-    const left = this.#left;
-    const hasBytes = answeredBytes <= left.answerBytes && writtenBytes <= left.writtenBytes;
-    return hasBytes && elements <= left.elements && compared <= left.compared;
+    this.left.begin();
   }
 
   /** Executes operations that were checked together, and of which nobody repeats one. */
   asWhole<Result>(work: () => Result): Result {
-    const wasWhole = this.#left.isWhole;
-    this.#left.isWhole = true;
+    const wasWhole = this.left.isWhole;
+    this.left.isWhole = true;
     const result = work();
-    this.#left.isWhole = wasWhole;
+    this.left.isWhole = wasWhole;
     return result;
   }
 
@@ -96,7 +64,7 @@ export class Operations {
     const head = hasKey ? collections.open(operation.key) : undefined;
     // The items are measured in order to decide on the refusal, so a refused trim costs as much.
     if (head !== undefined && operation.kind === "trim") {
-      this.#left.compared -= measuredBy(head, operation);
+      this.left.compared -= measuredBy(head, operation);
     }
     const reason = row.refusal(this.#keys, operation, head);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
@@ -105,7 +73,7 @@ export class Operations {
       elements: this.#elements,
       lists: this.#lists,
       streams: this.#streams,
-      budget: this.#left,
+      budget: this.left,
       revision,
       moment: this.#moment,
       head,

@@ -58,7 +58,7 @@ export class LeaderDuties<Result> {
     const hasRoom = storage.hasRoom(0);
     if (hasRoom) this.#gaveWayIn = 0;
     if (node.role !== "leader") return;
-    if (!hasRoom || !isServing()) node.stopTime();
+    if (!hasRoom || !isServing()) node.stopTime(nowMs);
     if (hasRoom) {
       this.#carryTime(nowMs, appliedIndex);
       this.#submitWanted(nowMs);

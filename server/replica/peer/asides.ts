@@ -98,8 +98,8 @@ export class Asides implements AsideTalk {
     if (this.#links.has(id)) this.#listener?.heard(id, body);
   }
 
-  tick(): void {
-    for (const link of this.#links.values()) link.tick();
+  tick(isDue: (id: number) => boolean): void {
+    for (const [id, link] of this.#links) if (isDue(id)) link.tick();
   }
 
   close(): void {

@@ -5,6 +5,8 @@ export { STRANGERS_MAX } from "./inbound/strangers.ts";
 export type { Reported } from "./member-reports.ts";
 export { OTHER_DISK, OTHER_SECRET } from "./outbound/member-calls.ts";
 export type {
+  Busy,
+  BusyNoted,
   Forward,
   ForwardResults,
   HelperState,

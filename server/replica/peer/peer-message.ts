@@ -115,6 +115,27 @@ export interface LeaderAnswer {
   readonly text: string;
 }
 
+/** The announcement of long work (../long-work.ts). From feature level 6 on. */
+export interface Busy {
+  readonly kind: "busy";
+  readonly from: number;
+  readonly to: number;
+  /** Counts the announcements of this process from 1. */
+  readonly number: number;
+  /** 0 withdraws the announcement. */
+  readonly forMs: number;
+  /** The term in which the member leads; 0 if it does not. */
+  readonly leadsIn: number;
+}
+
+export interface BusyNoted {
+  readonly kind: "busy-noted";
+  readonly from: number;
+  readonly to: number;
+  /** The same as in the announcement. */
+  readonly number: number;
+}
+
 /** Messages between replicas that do not belong to Raft. Like an envelope, they may get lost. */
 export type ReplicaMessage =
   | RepairRequest
@@ -122,7 +143,9 @@ export type ReplicaMessage =
   | StateReport
   | StateVerdict
   | LeaderQuestion
-  | LeaderAnswer;
+  | LeaderAnswer
+  | Busy
+  | BusyNoted;
 
 export type PeerMessage<Result = KvResult> =
   | { readonly kind: "raft"; readonly envelope: Envelope }

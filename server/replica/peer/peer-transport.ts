@@ -280,9 +280,10 @@ export class PeerTransport implements Transport {
   };
 
   #tick(): void {
-    for (const link of this.#links.values()) link.tick();
-    for (const stream of this.#inbound) stream.tick();
-    this.asides.tick();
+    const isDue = (id: number): boolean => this.#options.events.isBusy?.(id) !== true;
+    for (const [id, link] of this.#links) if (isDue(id)) link.tick();
+    for (const stream of this.#inbound) if (isDue(stream.handshake.from)) stream.tick();
+    this.asides.tick(isDue);
     this.#receiver.tick();
   }
 

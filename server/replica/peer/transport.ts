@@ -49,6 +49,8 @@ export interface TransportEvents<Result = KvResult> {
   /** The outcome of `sendSnapshot`. */
   snapshotSent(to: number, ok: boolean): void;
   peerUp(info: PeerInfo): void;
+  /** Whether the member has announced long work, so that its silence closes no connection. */
+  isBusy?(id: number): boolean;
   /**
    * The member refuses this node, and has proven that it is a member: it has recorded the
    * incarnation of another disk, or knows no member with this id.

@@ -3,6 +3,11 @@ import { test } from "node:test";
 import { type CallRunner, Calls } from "./calls.ts";
 
 /** Calls that add to one number, which others may change. The result says what they saw. */
+const NOTHING_LONG = {
+  longWork: { attempt: () => assert.fail("no call is long") },
+  defer: () => assert.fail("no call is long"),
+};
+
 function setUp() {
   const state = { number: 0 };
   const answers: string[] = [];
@@ -17,14 +22,15 @@ function setUp() {
       };
     },
   };
-  const calls = new Calls<number>(
+  const calls = new Calls<number>({
+    ...NOTHING_LONG,
     runner,
-    (waiter, outcome) => {
+    answer: (waiter, outcome) => {
       const id = waiter.kind === "forwarded" ? waiter.id : 0;
       answers.push(`${id}: ${outcome.kind === "applied" ? outcome.result : outcome.kind}`);
     },
-    () => {},
-  );
+    askTurn: () => {},
+  });
   const add = (id: number): void => {
     const waiter = { kind: "forwarded", from: 1, incarnation: 1, id } as const;
     calls.add({ command: Uint8Array.of(0), waiter, patientUntilMs: 1_000 });
@@ -93,11 +99,12 @@ test("calls without effects that do not fit together run in turns of their own",
     run: () => ({ ran: [0], command: undefined, answers: () => [1] }),
   };
   let [answered, turns] = [0, 0];
-  const calls = new Calls(
+  const calls = new Calls({
+    ...NOTHING_LONG,
     runner,
-    () => answered++,
-    () => turns++,
-  );
+    answer: () => answered++,
+    askTurn: () => turns++,
+  });
   const waiter = { kind: "forwarded", from: 1, incarnation: 1, id: 1 } as const;
   for (const _ of [1, 2]) calls.add({ command: Uint8Array.of(0), waiter, patientUntilMs: 1_000 });
   turns = 0;

@@ -6,9 +6,12 @@
  *   effects of these are applied, so nothing is guessed.
  * - If something changed in between, nothing was done, and they run again. The second time, other
  *   writes wait until everything in the log is applied, so that nothing can change any more.
+ * - A call that needs more than a few milliseconds has done nothing, and joins the long commands
+ *   (long-commands.ts). In its turn it runs alone, as long work.
  * - Commands that need a trial (trials.ts) wait in the same queue, so that neither kind starves.
  */
 import { assert, type MonotonicMs } from "../../../raft/index.ts";
+import type { LongWork } from "../long-work.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Waiter } from "./pending-proposals.ts";
 
@@ -35,9 +38,14 @@ export interface CallRunner<Result> {
   isCall(command: Uint8Array): boolean;
   /**
    * Runs the first call, and others that can share a command with it. `isAlone`: everything before
-   * the effects is applied. If it is needed and missing, the result is "alone".
+   * the effects is applied. If it is needed and missing, the result is "alone". It is "long" if
+   * the first call has to run again with `isLong`.
    */
-  run(calls: readonly Call[], isAlone: boolean): CallsRun<Result> | "alone";
+  run(
+    calls: readonly Call[],
+    isAlone: boolean,
+    isLong?: boolean,
+  ): CallsRun<Result> | "alone" | "long";
 }
 
 export interface Waiting<Result> {
@@ -45,33 +53,38 @@ export interface Waiting<Result> {
   readonly waiter: Waiter<Result>;
   readonly patientUntilMs: MonotonicMs;
   readonly needsTrial?: boolean;
+  readonly isLong?: boolean;
 }
 
 /** The effects of some calls, to be appended, and what then happens. */
 export interface Effects<Result> {
   readonly command: Uint8Array;
+  readonly isLong: boolean;
   readonly settle: (outcome: WriteOutcome<Result>) => void;
 }
 
-type Answer<Result> = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
+interface Deps<Result> {
+  readonly runner: CallRunner<Result> | undefined;
+  readonly longWork: Pick<LongWork, "attempt">;
+  readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
+  /** Gets a call that is long work. */
+  readonly defer: (command: Uint8Array, waiter: Waiter<Result>) => void;
+  readonly askTurn: () => void;
+}
 
 /** More than this would not fit into one command. */
 const TOGETHER_MAX = 1_024;
 
 export class Calls<Result> {
-  readonly #runner: CallRunner<Result> | undefined;
-  readonly #answer: Answer<Result>;
-  readonly #askTurn: () => void;
+  readonly #deps: Deps<Result>;
   #waiting: Waiting<Result>[] = [];
-  /** The effects of the last calls are not applied yet. */
-  #isRunning = false;
+  /** The calls whose effects are not applied yet. */
+  #running: readonly Waiting<Result>[] | undefined;
   /** The next calls need the state after everything in the log. */
   #needsAlone = false;
 
-  constructor(runner: CallRunner<Result> | undefined, answer: Answer<Result>, askTurn: () => void) {
-    this.#runner = runner;
-    this.#answer = answer;
-    this.#askTurn = askTurn;
+  constructor(deps: Deps<Result>) {
+    this.#deps = deps;
   }
 
   get size(): number {
@@ -80,16 +93,26 @@ export class Calls<Result> {
 
   /** Other writes have to wait until the next calls have run. */
   get needsAlone(): boolean {
-    return this.#needsAlone && !this.#isRunning && this.#waiting.length > 0;
+    return this.#needsAlone && this.#running === undefined && this.#waiting.length > 0;
   }
 
   isCall(command: Uint8Array): boolean {
-    return this.#runner?.isCall(command) === true;
+    return this.#deps.runner?.isCall(command) === true;
   }
 
   add(call: Waiting<Result>): void {
     this.#waiting.push(call);
-    this.#askTurn();
+    this.#deps.askTurn();
+  }
+
+  /** The calls that wait now run before it. */
+  addLong(call: Waiting<Result>): void {
+    this.#waiting.push({ ...call, patientUntilMs: Infinity, isLong: true });
+    this.#deps.askTurn();
+  }
+
+  get hasLong(): boolean {
+    return this.#running?.[0]?.isLong === true || this.#waiting.some(({ isLong }) => isLong);
   }
 
   /**
@@ -99,23 +122,46 @@ export class Calls<Result> {
    */
   run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "trial" | undefined {
     const [next] = this.#waiting;
-    if (this.#isRunning || next === undefined) return undefined;
-    this.#needsAlone ||= next.needsTrial === true || !areQuotasKnown;
+    if (this.#running !== undefined || next === undefined) return undefined;
+    this.#needsAlone ||= next.needsTrial === true || next.isLong === true || !areQuotasKnown;
     if (this.#needsAlone && !isAlone) return undefined;
     if (next.needsTrial === true) return "trial";
-    assert(this.#runner !== undefined, "only a runner takes a command for a call");
-    const first = this.#waiting.filter((one) => one.needsTrial !== true).slice(0, TOGETHER_MAX);
-    const run = this.#runner.run(
+    if (next.isLong !== true) {
+      const short = this.#waiting.filter((one) => one.needsTrial !== true && one.isLong !== true);
+      return this.#run(short.slice(0, TOGETHER_MAX), isAlone, false);
+    }
+    let effects: Effects<Result> | undefined;
+    this.#deps.longWork.attempt(() => {
+      effects = this.#run([next], true, true);
+    });
+    return effects;
+  }
+
+  #run(
+    first: readonly Waiting<Result>[],
+    isAlone: boolean,
+    isLong: boolean,
+  ): Effects<Result> | undefined {
+    const { runner, defer, askTurn } = this.#deps;
+    assert(runner !== undefined, "only a runner takes a command for a call");
+    const run = runner.run(
       first.map(({ command, waiter }) => ({ command, isForwarded: waiter.kind === "forwarded" })),
       isAlone,
+      isLong,
     );
     this.#needsAlone = run === "alone";
     if (run === "alone") return undefined;
+    if (run === "long") {
+      const call = this.#waiting.shift();
+      if (call !== undefined) defer(call.command, call.waiter);
+      askTurn();
+      return undefined;
+    }
     const calls = run.ran.flatMap((at) => first[at] ?? []);
     const ran = new Set(calls);
     this.#waiting = this.#waiting.filter((call) => !ran.has(call));
     if (run.command !== undefined) return this.#effects(run.command, run, calls);
-    if (this.#waiting.length > 0) this.#askTurn();
+    if (this.#waiting.length > 0) this.#deps.askTurn();
     this.#settle(calls, run.answers(undefined) ?? []);
     return undefined;
   }
@@ -124,7 +170,7 @@ export class Calls<Result> {
   takeTrials(tries: (write: Waiting<Result>) => boolean): void {
     this.#needsAlone = false;
     this.#waiting = this.#waiting.filter((write) => write.needsTrial !== true || !tries(write));
-    if (this.#waiting.length > 0) this.#askTurn();
+    if (this.#waiting.length > 0) this.#deps.askTurn();
   }
 
   #effects(
@@ -132,12 +178,12 @@ export class Calls<Result> {
     run: CallsRun<Result>,
     calls: readonly Waiting<Result>[],
   ): Effects<Result> {
-    this.#isRunning = true;
+    this.#running = calls;
     const settle = (outcome: WriteOutcome<Result>): void => {
-      this.#isRunning = false;
-      if (this.#waiting.length > 0) this.#askTurn();
+      this.#running = undefined;
+      if (this.#waiting.length > 0) this.#deps.askTurn();
       if (outcome.kind !== "applied") {
-        for (const { waiter } of calls) this.#answer(waiter, outcome);
+        for (const { waiter } of calls) this.#deps.answer(waiter, outcome);
         return;
       }
       const results = run.answers(outcome.result);
@@ -145,16 +191,16 @@ export class Calls<Result> {
       if (results !== undefined) this.#settle(calls, results);
       else {
         this.#waiting = [...calls, ...this.#waiting];
-        this.#askTurn();
+        this.#deps.askTurn();
       }
     };
-    return { command, settle };
+    return { command, isLong: calls[0]?.isLong === true, settle };
   }
 
   #settle(calls: readonly Waiting<Result>[], results: readonly Result[]): void {
     for (const [at, { waiter }] of calls.entries()) {
       const result = results[at];
-      if (result !== undefined) this.#answer(waiter, { kind: "applied", result });
+      if (result !== undefined) this.#deps.answer(waiter, { kind: "applied", result });
     }
   }
 

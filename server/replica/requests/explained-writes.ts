@@ -4,6 +4,7 @@
  */
 import type { LogIndex, MonotonicMs } from "../../../raft/index.ts";
 import type { Milestones } from "../outcome.ts";
+import type { Waiter } from "./pending-proposals.ts";
 
 interface Explained {
   readonly index: LogIndex;
@@ -18,9 +19,12 @@ export class ExplainedWrites {
     return this.#waiting.length;
   }
 
-  proposed(index: LogIndex, milestones: Milestones, nowMs: MonotonicMs): void {
-    milestones.proposedMs = nowMs;
-    this.#waiting.push({ index, milestones });
+  proposed(index: LogIndex, waiters: readonly Waiter<never>[], nowMs: MonotonicMs): void {
+    for (const waiter of waiters) {
+      if (waiter.kind !== "local" || waiter.milestones === undefined) continue;
+      waiter.milestones.proposedMs = nowMs;
+      this.#waiting.push({ index, milestones: waiter.milestones });
+    }
   }
 
   /** Called when all entries up to `index` are on this node's disk. */

@@ -12,7 +12,7 @@ const NOT_TAKEN = { kind: "not-applied", reason: "no-leader", leader: undefined 
 function setUp(isCall = (_command: Uint8Array): boolean => false) {
   const log: string[] = [];
   const sent: Forward[] = [];
-  const origin = new ForwardOrigin<string>(SELF, 0, isCall);
+  const origin = new ForwardOrigin<string>(SELF, 0, { isCall, endedBy: () => undefined });
   let queued = 0;
   const queue = (name: string, deadlineMs = 100, patientUntilMs = 40) => {
     queued += 1;

@@ -23,7 +23,7 @@ import type { Entry, LogIndex, MonotonicMs, NodeId, Term } from "../../../raft/i
 import { GATHERED_BYTES_MAX } from "../../platform/limits.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults } from "../peer/index.ts";
-import { PassedEntries } from "./passed-entries.ts";
+import { type CommandRules, PassedEntries } from "./passed-entries.ts";
 import { SlidingWindow } from "./sliding-window.ts";
 
 /** The amount that a leader accepts before it has committed any of it. */
@@ -58,7 +58,7 @@ export class ForwardOrigin<Result> {
   readonly #outstanding = new SlidingWindow<ClientWrite<Result>>();
   readonly #self: { readonly id: NodeId; readonly incarnation: number };
   readonly #passed: PassedEntries;
-  readonly #isCall: (command: Uint8Array) => boolean;
+  readonly #rules: CommandRules;
   /** The size of all commands for which this node waits. */
   #bytes = 0;
   #nextPlace = 1;
@@ -75,11 +75,11 @@ export class ForwardOrigin<Result> {
   constructor(
     self: { readonly id: NodeId; readonly incarnation: number },
     appliedIndex: LogIndex = 0,
-    isCall: (command: Uint8Array) => boolean = () => false,
+    rules: CommandRules = { isCall: () => false, endedBy: () => undefined },
   ) {
     this.#self = self;
-    this.#isCall = isCall;
-    this.#passed = new PassedEntries(appliedIndex, isCall);
+    this.#rules = rules;
+    this.#passed = new PassedEntries(appliedIndex, rules);
   }
 
   get size(): number {
@@ -88,7 +88,7 @@ export class ForwardOrigin<Result> {
 
   /** Bounded, so that a slow or unreachable leader does not fill this node's memory. */
   hasRoomFor(command: Uint8Array): boolean {
-    return this.#bytes === 0 || this.#bytes + command.length <= FORWARDED_BYTES_MAX;
+    return this.#bytes === 0 || this.#bytes + sizeOf(command) <= FORWARDED_BYTES_MAX;
   }
 
   get hasWaiting(): boolean {
@@ -107,7 +107,7 @@ export class ForwardOrigin<Result> {
     done: (outcome: WriteOutcome<Result>) => void,
   ): void {
     const place = this.#nextPlace++;
-    this.#bytes += command.length;
+    this.#bytes += sizeOf(command);
     const unsent = { id: 0, to: 0, term: 0, sentAfter: 0, isCutOff: false };
     this.#waiting.push({ place, command, patientUntilMs, deadlineMs, done, ...unsent });
   }
@@ -191,7 +191,7 @@ export class ForwardOrigin<Result> {
     const refused: ClientWrite<Result>[] = [];
     for (const write of left) {
       if (mayBeDone.has(write)) this.#settle(write.id, LEADER_LOST);
-      else if (this.#isCall(write.command) && !write.isCutOff) {
+      else if (this.#rules.isCall(write.command) && !write.isCutOff) {
         write.deadlineMs = Math.min(write.deadlineMs, nowMs + LAST_ANSWER_MS);
       } else if (!this.#isPatient(write, nowMs)) this.#settle(write.id, NO_LEADER);
       else {
@@ -269,7 +269,7 @@ export class ForwardOrigin<Result> {
   /** Returns all waiting writes in order, because this node leads now. */
   takeWaiting(): readonly ClientWrite<Result>[] {
     const taken = this.#takeInOrder();
-    for (const { command } of taken) this.#bytes -= command.length;
+    for (const { command } of taken) this.#bytes -= sizeOf(command);
     return taken;
   }
 
@@ -303,17 +303,22 @@ export class ForwardOrigin<Result> {
   #settle(id: number, outcome: WriteOutcome<Result>): void {
     const write = this.#outstanding.take(id);
     if (write === undefined) return;
-    this.#bytes -= write.command.length;
+    this.#bytes -= sizeOf(write.command);
     if (outcome.kind !== "not-applied") this.#newestDone = Math.max(this.#newestDone, write.place);
     write.done(outcome);
   }
 
   #refuse(writes: readonly ClientWrite<Result>[], refusal: WriteOutcome<Result>): void {
     for (const { command, done } of writes) {
-      this.#bytes -= command.length;
+      this.#bytes -= sizeOf(command);
       done(refusal);
     }
   }
+}
+
+/** Four long commands of any size leave room for small writes. */
+function sizeOf(command: Uint8Array): number {
+  return Math.min(command.length, FORWARDED_BYTES_MAX / 4 - GATHERED_BYTES_MAX * 4);
 }
 
 /** Returns how many of them fit into `bytesMax`, at least one. */

@@ -5,7 +5,8 @@
  * and never will be.
  *
  * The log has the effects of a call (calls.ts) instead of its bytes. So each command of that leader
- * may be what became of a call. A call without an entry has had no effect.
+ * may be what became of a call. A call without an entry has had no effect. A long command is in the
+ * log in parts, of which the last one names it.
  *
  * For this purpose, the entries since the oldest unanswered write are kept.
  */
@@ -23,16 +24,28 @@ export interface Sent {
   readonly sentAfter: LogIndex;
 }
 
+export interface CommandIdentity {
+  readonly length: number;
+  readonly checksum: number;
+}
+
+/** Tells which commands the log does not have as they were sent. */
+export interface CommandRules {
+  isCall(command: Uint8Array): boolean;
+  /** Identifies the long command that an entry executes. */
+  endedBy(entry: Entry): CommandIdentity | undefined;
+}
+
 export class PassedEntries {
   #entries: Entry[] = [];
   #bytes = 0;
   #appliedIndex: LogIndex;
   /** All applied entries after this index are kept. */
   #keptAfter: LogIndex;
-  readonly #isCall: (command: Uint8Array) => boolean;
+  readonly #rules: CommandRules;
 
-  constructor(appliedIndex: LogIndex, isCall: (command: Uint8Array) => boolean) {
-    this.#isCall = isCall;
+  constructor(appliedIndex: LogIndex, rules: CommandRules) {
+    this.#rules = rules;
     this.#appliedIndex = appliedIndex;
     this.#keptAfter = appliedIndex;
   }
@@ -73,15 +86,17 @@ export class PassedEntries {
     for (const entry of this.#entries) {
       if (entry.type !== "command") continue;
       lastIndexOfTerm.set(entry.term, entry.index);
+      const ended = this.#rules.endedBy(entry);
+      if (ended !== undefined) logged.add(fingerprintOf(ended, entry.term));
       forEachCommand(entry.data, (command) => {
-        logged.add(fingerprintOf(command, entry.term));
+        logged.add(fingerprintOf(identityOf(command), entry.term));
       });
     }
     const mayBeDone = ({ command, term, sentAfter }: Write): boolean => {
       if (sentAfter < this.#keptAfter) return true;
-      const isCall = this.#isCall(command);
+      const isCall = this.#rules.isCall(command);
       if (isCall && sentAfter < (lastIndexOfTerm.get(term) ?? 0)) return true;
-      return logged.has(fingerprintOf(command, term));
+      return logged.has(fingerprintOf(identityOf(command), term));
     };
     return new Set(writes.filter(mayBeDone));
   }
@@ -99,8 +114,12 @@ export class PassedEntries {
 }
 
 /** If two commands have the same by chance, an outcome is unknown that could have been known. */
-function fingerprintOf(command: Uint8Array, term: Term): string {
-  return `${term} ${command.length} ${checksum(command)}`;
+function fingerprintOf({ length, checksum }: CommandIdentity, term: Term): string {
+  return `${term} ${length} ${checksum}`;
+}
+
+function identityOf(command: Uint8Array): CommandIdentity {
+  return { length: command.length, checksum: checksum(command) };
 }
 
 function bytesOf(entry: Entry): number {

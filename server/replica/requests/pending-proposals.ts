@@ -58,16 +58,22 @@ export class PendingProposals<Result> {
 
   /** Called when the command at this position of the entry was applied. */
   applied(index: LogIndex, term: Term, ordinal: number, result: Result): void {
+    const waiter = this.take(index, term, ordinal);
+    if (waiter !== undefined) this.#settle(waiter, { kind: "applied", result });
+  }
+
+  /** The same, but the caller answers the waiter. */
+  take(index: LogIndex, term: Term, ordinal: number): Waiter<Result> | undefined {
     const pending = this.#byIndex.get(index);
-    if (pending === undefined) return;
+    if (pending === undefined) return undefined;
     if (pending.term !== term) {
       this.#end(index, OVERWRITTEN);
-      return;
+      return undefined;
     }
     const waiter = pending.waiters[ordinal];
     assert(waiter !== undefined, "an entry carries the commands that were proposed with it");
     if (ordinal === pending.waiters.length - 1) this.#byIndex.take(index);
-    this.#settle(waiter, { kind: "applied", result });
+    return waiter;
   }
 
   /**

@@ -20,6 +20,8 @@ interface Deps {
   readonly node: RaftNode;
   readonly machine: { readonly revision: number };
   readonly clock: Clock;
+  /** For timeouts (../long-work.ts). */
+  readonly requestClock: Pick<Clock, "now">;
   readonly requestTimeoutMs: number;
   readonly hasLease: boolean;
   readonly appliedIndex: LogIndex;
@@ -94,8 +96,8 @@ export class Reads {
    */
   #confirm(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {
     const { consistency, minRevision, forward, awaitsWrites = consistency !== "past" } = request;
-    const { node, clock, requestTimeoutMs, hasLease, service, askTurn } = this.#deps;
-    const nowMs = clock.now();
+    const { node, requestClock, requestTimeoutMs, hasLease, service, askTurn } = this.#deps;
+    const nowMs = requestClock.now();
     const patientUntilMs = nowMs + service.patienceMs;
     const deadlineMs = nowMs + requestTimeoutMs;
     const writesUntilMs = awaitsWrites ? nowMs + WRITES_WAIT_MS : undefined;
@@ -169,8 +171,8 @@ export class Reads {
 
   /** Reads change nothing, so patient ones are simply repeated. */
   #leaderLost(context: number): void {
-    const { clock, service } = this.#deps;
-    this.#pending.leaderLost(context, clock.now(), service.readRefusal("no-leader"));
+    const { requestClock, service } = this.#deps;
+    this.#pending.leaderLost(context, requestClock.now(), service.readRefusal("no-leader"));
   }
 
   get #mustCatchUp(): boolean {
@@ -182,7 +184,7 @@ export class Reads {
    */
   #catchUp(): void {
     this.#isCatchingUp = true;
-    const nowMs = this.#deps.clock.now();
+    const nowMs = this.#deps.requestClock.now();
     this.#pending.gather({
       minRevision: 0,
       patientUntilMs: nowMs,

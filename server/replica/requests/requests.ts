@@ -5,9 +5,11 @@
 import type { Clock, Entry, LogIndex, Member, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
 import type { Trust } from "../health/state-guard.ts";
+import type { LongWork } from "../long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Transport } from "../peer/index.ts";
 import type { CallRunner } from "./calls.ts";
+import type { LongRules } from "./long-commands.ts";
 import { Reads } from "./reads.ts";
 import { Service } from "./service.ts";
 import type { TrialRunner } from "./trials.ts";
@@ -29,6 +31,8 @@ interface Deps<Result> {
   readonly quota: Quota | undefined;
   readonly calls: CallRunner<Result> | undefined;
   readonly trials: TrialRunner | undefined;
+  readonly longRules: LongRules<Result> | undefined;
+  readonly longWork: LongWork;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }
@@ -51,7 +55,7 @@ export class Requests<Result> {
 
   constructor(deps: Deps<Result>) {
     this.service = new Service(deps.node, deps.settings, deps.requestTimeoutMs);
-    const shared = { ...deps, service: this.service };
+    const shared = { ...deps, service: this.service, requestClock: deps.longWork.requestClock };
     this.writes = new Writes(shared);
     this.reads = new Reads(shared);
   }
@@ -64,6 +68,7 @@ export class Requests<Result> {
     };
   }
 
+  /** `nowMs` is a reading of the clock for requests, which stands still during long work. */
   tick(nowMs: MonotonicMs): void {
     this.writes.tick(nowMs);
     this.reads.tick(nowMs);

@@ -37,6 +37,8 @@ function setUp(featureLevel = 3) {
     storage: { hasRoom: () => true },
     machine: { featureLevel },
     clock: { now: () => 0 },
+    requestClock: { now: () => 0 },
+    longWork: { attempt: () => false, isRested: true },
     wallClock: () => 0,
     self: { id: 2, incarnation: 77 },
     requestTimeoutMs: 5_000,

@@ -9,12 +9,14 @@ import {
   type CommandEntry,
   type Entry,
   encodeCommands,
+  forEachCommand,
   type LogIndex,
   type MonotonicMs,
   type RaftNode,
 } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
-import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import { COMMAND_BYTES_MAX, LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import type { LongWork } from "../long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Milestones, Refusal, WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
@@ -23,6 +25,7 @@ import { CommandBatch, LIST_LEVEL } from "./command-batch.ts";
 import { ExplainedWrites } from "./explained-writes.ts";
 import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
 import { HeldWrites } from "./held-writes.ts";
+import { LongCommands, type LongRules } from "./long-commands.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
 import type { Service } from "./service.ts";
 import { type TrialRunner, Trials } from "./trials.ts";
@@ -43,6 +46,10 @@ interface Deps<Result> {
   readonly quota: Quota | undefined;
   readonly calls?: CallRunner<Result> | undefined;
   readonly trials?: TrialRunner | undefined;
+  readonly longRules?: LongRules<Result> | undefined;
+  readonly longWork: Pick<LongWork, "attempt" | "isRested">;
+  /** For timeouts (../long-work.ts). */
+  readonly requestClock: Pick<Clock, "now">;
   readonly service: Service;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
@@ -52,6 +59,7 @@ type Done<Result> = (outcome: WriteOutcome<Result>) => void;
 
 /** The additional size of a command in the log. */
 const RECORD_BYTES = 64;
+const LONG_PATIENCE_PART = 3 / 4;
 
 export class Writes<Result> {
   readonly #deps: Deps<Result>;
@@ -68,6 +76,7 @@ export class Writes<Result> {
   readonly #intake: ForwardIntake<Result>;
   readonly #calls: Calls<Result>;
   readonly #trials: Trials;
+  readonly #long: LongCommands<Result>;
   /** Writes that wait until the calls before them have run alone. */
   #behindCalls: Waiting<Result>[] = [];
   #appliedIndex: LogIndex;
@@ -79,17 +88,27 @@ export class Writes<Result> {
     this.#appliedIndex = deps.appliedIndex;
     const answer = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void =>
       this.#answer(waiter, outcome);
-    this.#calls = new Calls(deps.calls, answer, deps.askTurn);
+    const { longRules: rules, longWork, service, askTurn } = deps;
+    const defer = (command: Uint8Array, waiter: Waiter<Result>): void =>
+      this.#addLong(command, waiter);
+    this.#calls = new Calls({ runner: deps.calls, longWork, answer, defer, askTurn });
+    this.#long = new LongCommands({
+      ...{ rules, longWork, calls: this.#calls, service, answer, askTurn },
+      refusalOf: (command) => this.#refusalOf(command, LONG_COMMAND_BYTES_MAX),
+      propose: (part, done) => this.#proposeAlone(part, done),
+    });
     this.#trials = new Trials(deps.trials);
-    const isCall = (command: Uint8Array): boolean => this.#calls.isCall(command);
-    this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, isCall);
+    this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, {
+      isCall: (command) => this.#calls.isCall(command),
+      endedBy: (entry) => rules?.endedBy(entry),
+    });
     this.#intake = new ForwardIntake(deps.self.id);
     this.#proposals = new PendingProposals((waiter, outcome) => this.#answer(waiter, outcome));
   }
 
   /** The number of waiting entries and commands, here or at the leader. */
   get size(): number {
-    const calls = this.#calls.size + this.#behindCalls.length;
+    const calls = this.#calls.size + this.#behindCalls.length + this.#long.size;
     return calls + this.#batch.size + this.#held.size + this.#proposals.size + this.#origin.size;
   }
 
@@ -123,6 +142,7 @@ export class Writes<Result> {
     const { service, accepts, machine } = this.#deps;
     this.#giveBackStale();
     if (!accepts(command, machine.featureLevel)) done(service.writeRefusal("upgrading"));
+    else if (command.length > this.#bytesMaxOf(command)) done(service.writeRefusal("too-large"));
     else if (service.isStopping) done(this.#stoppingRefusal(forward));
     else if (service.distrust !== undefined) done(service.writeRefusal(service.distrust));
     else if (this.#mayPropose && !this.#isSettling) {
@@ -161,7 +181,7 @@ export class Writes<Result> {
 
   /** Holds a write that must not be forwarded while this node cannot propose it. */
   #holdOrRefuse(command: Uint8Array, done: Done<Result>, milestones?: Milestones): void {
-    const { node, clock, service, askTurn } = this.#deps;
+    const { node, requestClock: clock, service, askTurn } = this.#deps;
     if (!node.isLeaderChanging && !this.#isSettling) done(service.writeRefusal("not-leader"));
     else if (!this.#held.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
     else {
@@ -192,11 +212,11 @@ export class Writes<Result> {
   }
 
   results(message: ForwardResults<Result>): void {
-    this.#origin.results(message, this.#deps.clock.now());
+    this.#origin.results(message, this.#deps.requestClock.now());
   }
 
   linkLost(peer: number): void {
-    this.#origin.linkLost(peer, this.#deps.clock.now());
+    this.#origin.linkLost(peer, this.#deps.requestClock.now());
   }
 
   linkBack(peer: number): void {
@@ -207,14 +227,15 @@ export class Writes<Result> {
 
   tick(nowMs: MonotonicMs): void {
     this.#proposals.expire(nowMs);
-    this.explained.forgetBefore(nowMs - this.#deps.requestTimeoutMs);
+    this.explained.forgetBefore(this.#deps.clock.now() - this.#deps.requestTimeoutMs);
     this.#origin.tick(nowMs);
     const { node, service, askTurn } = this.#deps;
     for (const { done } of this.#held.expire(nowMs)) done(service.writeRefusal("no-leader"));
-    for (const { waiter } of this.#calls.take(nowMs)) {
+    for (const { waiter } of [...this.#calls.take(nowMs), ...this.#long.take(nowMs)]) {
       this.#answer(waiter, service.writeRefusal("overloaded"));
     }
     if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
+    if (this.#long.size > 0) askTurn();
     if (node.isLeaderChanging) return;
     if (this.#held.size > 0 || (this.#origin.hasWaiting && node.leaderId !== 0)) askTurn();
   }
@@ -226,6 +247,7 @@ export class Writes<Result> {
     if (this.#mayPropose) {
       if (!this.#isSettling) {
         this.#takeWaiting();
+        if (this.#long.size > 0) this.#long.advance();
         this.#runCalls();
       }
       this.#propose();
@@ -240,12 +262,24 @@ export class Writes<Result> {
   }
 
   commandApplied(entry: CommandEntry, ordinal: number, result: Result): void {
-    this.#proposals.applied(entry.index, entry.term, ordinal, result);
+    const deferral = this.#deps.longRules?.deferralOf(result);
+    if (deferral === undefined) {
+      this.#proposals.applied(entry.index, entry.term, ordinal, result);
+      return;
+    }
+    const waiter = this.#proposals.take(entry.index, entry.term, ordinal);
+    if (waiter === undefined) return;
+    forEachCommand(entry.data, (command, at) => {
+      if (at !== ordinal) return;
+      if (!this.#mayPropose || this.#deps.node.term !== entry.term) this.#return(command, waiter);
+      else if (deferral === "long") this.#addLong(command, waiter);
+      else this.#take(command, waiter);
+    });
   }
 
   entriesApplied(entries: readonly Entry[]): void {
     this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
-    this.#origin.applied(entries, this.#deps.clock.now());
+    this.#origin.applied(entries, this.#deps.requestClock.now());
     const isCallDue = this.#calls.needsAlone && this.#isAllApplied;
     if (this.#origin.hasWaiting || this.#held.size > 0 || isCallDue) this.#deps.askTurn();
     if (this.#proposals.size === 0) return;
@@ -278,8 +312,8 @@ export class Writes<Result> {
   // ---- Helpers ---------------------------------------------------------------------------------
 
   #queue(command: Uint8Array, done: Done<Result>): void {
-    const { clock, service, requestTimeoutMs, askTurn } = this.#deps;
-    const nowMs = clock.now();
+    const { requestClock, service, requestTimeoutMs, askTurn } = this.#deps;
+    const nowMs = requestClock.now();
     this.#origin.queue(command, nowMs + service.patienceMs, nowMs + requestTimeoutMs, done);
     askTurn();
   }
@@ -306,7 +340,7 @@ export class Writes<Result> {
 
   /** Returns commands that were accepted in another term to the front of the queue for a leader. */
   #giveBackStale(): void {
-    const hasCalls = this.#calls.size > 0 || this.#behindCalls.length > 0;
+    const hasCalls = this.#calls.size + this.#behindCalls.length + this.#long.size > 0;
     if (this.#batch.size === 0 && !(hasCalls && !this.#mayPropose)) return;
     if (!this.#mayPropose || this.#deps.node.term !== this.#batch.term) this.#giveBack();
   }
@@ -315,20 +349,38 @@ export class Writes<Result> {
     const { commands, waiters } = this.#batch.take();
     const behind = this.#behindCalls.splice(0);
     const left = commands.map((command, at) => ({ command, waiter: waiters[at] }));
-    for (const { command, waiter } of [...this.#calls.take(), ...left, ...behind]) {
-      if (waiter === undefined) continue;
-      if (waiter.kind === "forwarded") {
-        this.#answer(waiter, this.#deps.service.writeRefusal("no-leader"));
-      } else if (waiter.forward) this.#queue(command, waiter.done);
-      else this.#holdOrRefuse(command, waiter.done, waiter.milestones);
+    const earlier = [...this.#long.take(), ...this.#calls.take()];
+    for (const { command, waiter } of [...earlier, ...left, ...behind]) {
+      if (waiter !== undefined) this.#return(command, waiter);
     }
+  }
+
+  /** This node does not propose a command that it had accepted. */
+  #return(command: Uint8Array, waiter: Waiter<Result>): void {
+    if (waiter.kind === "forwarded") {
+      this.#answer(waiter, this.#deps.service.writeRefusal("no-leader"));
+    } else if (waiter.forward) this.#queue(command, waiter.done);
+    else this.#holdOrRefuse(command, waiter.done, waiter.milestones);
+  }
+
+  /** Refused before its origin gives up, so that the client knows that nothing was done. */
+  #addLong(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { requestClock, requestTimeoutMs } = this.#deps;
+    const patientUntilMs = requestClock.now() + LONG_PATIENCE_PART * requestTimeoutMs;
+    this.#long.add({ command, waiter, patientUntilMs });
+  }
+
+  #bytesMaxOf(command: Uint8Array): number {
+    const isLarge = this.#deps.longRules?.isLarge(command) === true;
+    return isLarge ? LONG_COMMAND_BYTES_MAX : COMMAND_BYTES_MAX;
   }
 
   /** Accepts a command on the leader, to be proposed with the others of this turn. */
   #take(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, clock, requestTimeoutMs, service } = this.#deps;
+    const { node, requestClock: clock, requestTimeoutMs, service, longRules } = this.#deps;
     const isCall = this.#calls.isCall(command);
-    if (isCall || this.#trials.isNeeded(command, node.term)) {
+    if (longRules?.isLarge(command) === true) this.#addLong(command, waiter);
+    else if (isCall || this.#trials.isNeeded(command, node.term)) {
       const patientUntilMs = clock.now() + requestTimeoutMs;
       this.#calls.add({ command, waiter, patientUntilMs, needsTrial: !isCall });
     } else if (this.#calls.needsAlone) {
@@ -345,6 +397,7 @@ export class Writes<Result> {
     if (isAlone) this.#trials.allApplied(term);
     const next = this.#calls.run(isAlone, this.#trials.areQuotasKnown(term));
     if (next === "trial") this.#runTrials();
+    else if (next?.isLong === true) this.#long.proposeEffects(next.command, next.settle);
     else if (next !== undefined) {
       this.#add(next.command, { kind: "local", forward: false, done: next.settle });
     }
@@ -401,10 +454,16 @@ export class Writes<Result> {
     askTurn();
   }
 
+  #proposeAlone(command: Uint8Array, done: Done<Result>): void {
+    this.#propose();
+    this.#add(command, { kind: "local", forward: false, done });
+    this.#propose();
+  }
+
   /** Proposes the accepted commands as one entry. */
   #propose(): void {
     if (this.#batch.size === 0) return;
-    const { node, machine, clock, wallClock, requestTimeoutMs, service } = this.#deps;
+    const { node, machine, clock, requestClock, wallClock, requestTimeoutMs, service } = this.#deps;
     const { commands, waiters } = this.#batch.take();
     const [only] = commands;
     const isOld = machine.featureLevel < LIST_LEVEL && only !== undefined;
@@ -414,26 +473,19 @@ export class Writes<Result> {
     if (proposed.kind === "appended") {
       const { index, term } = proposed.id;
       this.#lastProposed = proposed.id;
-      this.#proposals.add(index, term, waiters, nowMs + requestTimeoutMs);
-      if (this.#isExplained) this.#explain(index, waiters, nowMs);
+      this.#proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs);
+      if (this.#isExplained) this.explained.proposed(index, waiters, nowMs);
+      this.#isExplained = false;
       return;
     }
     const reason = proposed.kind === "overloaded" ? "overloaded" : "no-leader";
     for (const waiter of waiters) this.#answer(waiter, service.writeRefusal(reason));
   }
 
-  #explain(index: LogIndex, waiters: readonly Waiter<Result>[], nowMs: MonotonicMs): void {
-    this.#isExplained = false;
-    for (const waiter of waiters) {
-      if (waiter.kind !== "local" || waiter.milestones === undefined) continue;
-      this.explained.proposed(index, waiter.milestones, nowMs);
-    }
-  }
-
   /** Why a leader refuses a command before it appends it, since the log cannot refuse anything. */
-  #refusalOf(command: Uint8Array): Refusal | undefined {
+  #refusalOf(command: Uint8Array, bytesMax = COMMAND_BYTES_MAX): Refusal | undefined {
     const { node, storage, quota } = this.#deps;
-    if (command.length > COMMAND_BYTES_MAX) return "too-large";
+    if (command.length > bytesMax) return "too-large";
     if (!storage.hasRoom(this.#bytesOfTurn + command.length)) return "disk-full";
     return quota?.admits(command, node.uncommittedBytes + this.#batch.bytes) === false
       ? "over-quota"

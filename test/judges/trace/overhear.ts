@@ -65,6 +65,7 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   whole: same({ kind: "trusted" }),
   transferLeadership: other("hands over"),
   stopTime: other("stops the time"),
+  excuse: other("excuses a busy member"),
   applied: other("has applied"),
   tellCommit: other("tells what is committed"),
   startRound: other("starts a round"),

@@ -47,7 +47,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/draft/draft.ts",
-        find: "return this.hasReadRanges || this.#usage.hasAllowedGrowth;",
+        find: "return this.hasReadRanges || this.#overlay.usage.hasAllowedGrowth;",
         replace: "return this.hasReadRanges;",
       },
     ],

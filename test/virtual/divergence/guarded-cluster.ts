@@ -13,8 +13,10 @@ import {
   isSupportedCommand,
   type KvResult,
   KvStateMachine,
+  LongRules,
 } from "../../../server/kv/index.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
+import type { CallRunner } from "../../../server/replica/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import { Replica } from "../../../server/replica/replica.ts";
 import {
@@ -41,10 +43,13 @@ const WALL_CLOCK_MS = 1_700_000_000_000;
 class FallibleMachine extends KvStateMachine {
   /** The command to execute instead of the next one. */
   mistake: Uint8Array | undefined;
+  /** Lets virtual time pass for a long entry. */
+  onLongWork: () => void = () => {};
 
   override apply(entries: readonly Entry[], answer: OnResult<KvResult>): void {
     for (const entry of entries) {
       const { mistake } = this;
+      if (this.isLong(entry)) this.onLongWork();
       if (entry.type !== "command" || mistake === undefined) {
         super.apply([entry], answer);
       } else {
@@ -52,6 +57,12 @@ class FallibleMachine extends KvStateMachine {
         super.apply([{ ...entry, data: mistake }], answer);
       }
     }
+  }
+
+  override applyShort(entries: readonly Entry[], answer: OnResult<KvResult>): number {
+    if (this.mistake === undefined) return super.applyShort(entries, answer);
+    this.apply(entries, answer);
+    return entries.length;
   }
 }
 
@@ -162,6 +173,7 @@ export class GuardedNode {
     const storage = openStorage(options);
     this.#storage = storage;
     this.machine = new FallibleMachine();
+    this.machine.onLongWork = () => clock.work(this.#cluster.longWorkMs);
     const ports: Port[] = [];
     const replica = new Replica<KvResult>({
       initialConfiguration: { members: this.#founders },
@@ -191,13 +203,14 @@ export class GuardedNode {
       acceptsCommand: isSupportedCommand,
       calls: this.#scriptHost(clock),
       trials: new BlockTrials(this.machine.reader, this.clocks),
-      featureLevelMax: FEATURE_LEVEL_MAX,
+      longRules: new LongRules(this.machine.reader),
+      featureLevelMax: this.#cluster.featureLevel,
       openTransport: (events, member) => {
         const port: Port = {
           id: this.id,
           address: addressOf(this.id),
           incarnation: storage.identity.incarnation,
-          featureLevel: FEATURE_LEVEL_MAX,
+          featureLevel: this.#cluster.featureLevel,
           clock,
           events,
           member,
@@ -231,15 +244,29 @@ export class GuardedNode {
     return replica;
   }
 
-  /** Scripts take no time here, so only their other limits end them. */
-  #scriptHost(clock: SimulatedClock): ScriptHost {
-    return new ScriptHost({
+  /** Scripts do not see time pass here, so only their other limits end them. */
+  #scriptHost(clock: SimulatedClock): CallRunner<KvResult> {
+    const host = new ScriptHost({
       reader: this.machine.reader,
       channels: new Channels(clock),
       clocks: this.clocks,
       workClock: { now: () => 0, cpuMs: () => 0 },
       log: (text) => this.#note(text),
     });
+    return {
+      isCall: (command) => host.isCall(command),
+      run: (calls, isAlone, isLong) => {
+        if (isLong === true) clock.work(this.#cluster.longWorkMs);
+        return host.run(calls, isAlone, isLong);
+      },
+    };
+  }
+
+  /** Ends the process as kill -9 does: its connections are reset. */
+  kill(): void {
+    this.clock.end();
+    const port = this.#cluster.network.port(this.id);
+    if (port !== undefined) this.#cluster.network.closePort(port);
   }
 
   #note(message: string): void {
@@ -250,7 +277,11 @@ export class GuardedNode {
 
 export class GuardedCluster {
   readonly scheduler = new Scheduler();
+  /** How long each long entry and each long script holds its node. */
+  longWorkMs = 0;
   readonly network: SimulatedNetwork;
+  /** The highest level that the nodes support. */
+  readonly featureLevel: number;
   readonly members: readonly Member[];
   readonly nodes: readonly GuardedNode[];
   readonly #random: SeededRandom;
@@ -258,7 +289,8 @@ export class GuardedCluster {
   readonly lines: string[] = [];
   #written = 0;
 
-  constructor(seed: number, size = 3) {
+  constructor(seed: number, size = 3, featureLevel = FEATURE_LEVEL_MAX) {
+    this.featureLevel = featureLevel;
     const random = new SeededRandom(seed);
     this.#random = random;
     this.network = new SimulatedNetwork(this.scheduler, random, new Tally(), new Wire());

@@ -21,10 +21,10 @@ export class RedisCluster extends GuardedCluster {
     this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock)] as const),
   );
 
-  constructor(seed: number) {
-    super(seed);
-    this.until("all nodes have collections", () =>
-      this.nodes.every(({ machine }) => machine.featureLevel >= COLLECTIONS_LEVEL),
+  constructor(seed: number, featureLevel = COLLECTIONS_LEVEL) {
+    super(seed, 3, featureLevel);
+    this.until("all nodes have the feature level", () =>
+      this.nodes.every(({ machine }) => machine.featureLevel === featureLevel),
     );
     this.ask(this.leader, ["FLUSHALL"]);
     this.until("all nodes are empty", () => this.areEqual());
@@ -106,6 +106,7 @@ function gatewayOf(node: GuardedNode): NodeGateway {
     clocks: node.clocks,
     submit: (command, forward, done) => replica.submit(command, forward, done),
     read: (request, done) => replica.read(request, done),
+    doLongWork: (work) => replica.doLongWork(work),
     leader: () => replica.leader,
     isReady: () => replica.isReady,
     onAdvance: (listener) => replica.onAdvance(listener),

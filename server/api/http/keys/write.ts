@@ -96,12 +96,10 @@ function valueAnswer(result: KvResult, writer: Writer): Answer {
         after: `,"revision":${result.revision}}`,
       });
     }
-    case "session-opened":
-      return jsonAnswer(
-        JSON.stringify({ id: result.id, ttlMs: result.ttlMs }),
-        plainHeaders(),
-        201,
-      );
+    case "session-opened": {
+      const session = JSON.stringify({ id: result.id, ttlMs: result.ttlMs });
+      return jsonAnswer(session, plainHeaders(), 201);
+    }
     case "session-closed":
       return jsonAnswer('{"closed":true}');
     case "session-expired":
@@ -136,6 +134,7 @@ function valueAnswer(result: KvResult, writer: Writer): Answer {
     case "lock":
     case "nested":
     case "run":
+    case "deferred":
     case "malformed":
       return internalErrorResponse();
     default:

@@ -211,6 +211,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
     "A value would exceed its limit, or the transaction would write too much.",
   ],
   "too-many-keys": ["TOO_MANY_KEYS", "The ranges contain more keys than one call may read."],
+  "over-budget": ["WRITE_TOO_LARGE", "The call exceeds the budget of one command."],
   "lock-lost": ["LOCK_LOST", "The lock in If-Lock is not held under this token."],
   "no-such-lease": ["NO_SUCH_LEASE", "The lease is unknown, has expired or was revoked."],
   "lease-exists": ["NO_ROOM", "Another lease has this id."],

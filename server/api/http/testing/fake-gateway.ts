@@ -4,7 +4,7 @@
  */
 import type { Entry, Member } from "../../../../raft/index.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { type Clocks, type KvResult, KvStateMachine } from "../../../kv/index.ts";
+import { type Clocks, inOnePart, type KvResult, KvStateMachine } from "../../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../gateway.ts";
@@ -120,6 +120,10 @@ export class FakeGateway implements NodeGateway {
     else queueMicrotask(() => done(outcome));
   }
 
+  doLongWork(work: () => void): void {
+    queueMicrotask(work);
+  }
+
   status(): ReplicaStatus {
     return {
       nodeId: 1,
@@ -182,8 +186,10 @@ export class FakeGateway implements NodeGateway {
 
   /** As a leader does that has no other writes. */
   #call(command: Uint8Array, done: (outcome: WriteOutcome) => void): void {
-    const run = this.#calls.run([{ command, isForwarded: false }], true);
-    if (run === "alone") throw new Error("the call is alone");
+    const calls = [{ command, isForwarded: false }];
+    const short = this.#calls.run(calls, true);
+    const run = short === "long" ? this.#calls.run(calls, true, true) : short;
+    if (typeof run === "string") throw new Error("the call is alone, and may be long");
     const settle = (result: KvResult | undefined): void => {
       const [answer] = run.answers(result) ?? [];
       if (answer === undefined) this.#call(command, done);
@@ -207,9 +213,12 @@ export class FakeGateway implements NodeGateway {
       time: this.clocks.clusterTime,
       data,
     };
-    this.machine.apply([entry], (_entry, _ordinal, result: KvResult) =>
-      done({ kind: "applied", result }),
-    );
+    let isDeferred = false;
+    this.machine.apply([entry], (_entry, _ordinal, result: KvResult) => {
+      isDeferred = result.kind === "deferred";
+      if (!isDeferred) done({ kind: "applied", result });
+    });
+    if (isDeferred) this.#apply(inOnePart(data), done);
     for (const tell of this.#listeners) tell();
   }
 }

@@ -5,12 +5,14 @@
 import {
   answerToCall,
   type ByteString,
+  budgetText,
   type Clocks,
   type Draft,
   decodeCall,
   isCall,
   type KvReader,
   type KvResult,
+  REPLY_EXCESS,
   type StepResult,
 } from "../../../kv/index.ts";
 import type { Call, CallRunner, CallsRun } from "../../../replica/index.ts";
@@ -21,9 +23,17 @@ import { CommandTable } from "../command-table.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { type CallText, decodeCallText, NEEDS_SCRIPTS, type Unit } from "./call-text.ts";
 import { Interpreter } from "./interpreter.ts";
+import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
 import { ScriptTexts } from "./script-texts.ts";
 import { TOO_MUCH, UnitRun } from "./unit-run.ts";
-import { TOGETHER_MS_MAX, UNIT_MS_MAX, type WorkClock, WorkLimit } from "./work-limit.ts";
+import {
+  LEVEL_5_TIME,
+  LONG_TIME,
+  SHORT_TIME,
+  TOGETHER_TIME,
+  type WorkClock,
+  WorkLimit,
+} from "./work-limit.ts";
 
 export interface ScriptHostParts {
   readonly reader: KvReader;
@@ -43,7 +53,11 @@ const HALF_DONE =
   "-ERR outcome unknown: a command of the script was refused, and its others were applied\r\n";
 /** More than a reply needs besides its text in a message between nodes. */
 const REPLY_HEAD_BYTES = 80;
-const NO_AUTH = "-NOAUTH Authentication required.\r\n";
+const UNAUTHORIZED = { text: "-NOAUTH Authentication required.\r\n", isUndone: false };
+/** The effects of the scripts that came together are no long work. */
+const WORK_TOGETHER_MAX = 24_000;
+/** Sending a longer reply to another node is long work. */
+const SHORT_REPLY_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What one unit of a call did. */
 interface Answered {
@@ -63,14 +77,16 @@ export class ScriptHost implements CallRunner<KvResult> {
   readonly #limitTogether: WorkLimit;
   /** How much was done since the last turn. */
   #steps = 0;
+  /** The same as the meter of the draft counts it. */
+  #work = 0;
   /** In microseconds: every script gets a later time than the one before. */
   #lastTimeUs = 0;
 
   constructor(parts: ScriptHostParts) {
     this.#parts = parts;
     this.#keyring = new Keyring(parts);
-    this.#limit = new WorkLimit(parts.workClock, UNIT_MS_MAX);
-    this.#limitTogether = new WorkLimit(parts.workClock, TOGETHER_MS_MAX);
+    this.#limit = new WorkLimit(parts.workClock);
+    this.#limitTogether = new WorkLimit(parts.workClock);
     this.#table = new CommandTable(() => parts.reader.featureLevel);
     parts.channels.others.onScriptFlush(() => this.#scripts.clear());
   }
@@ -79,25 +95,30 @@ export class ScriptHost implements CallRunner<KvResult> {
     return isCall(command);
   }
 
-  run(calls: readonly Call[], isAlone: boolean): CallsRun<KvResult> | "alone" {
+  run(
+    calls: readonly Call[],
+    isAlone: boolean,
+    isLong = false,
+  ): CallsRun<KvResult> | "alone" | "long" {
     const { reader, clocks } = this.#parts;
     const decoded = calls.map(({ command }) => decodeCall(command));
     const author = decoded[0]?.author ?? 0;
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
-    const draft = reader.draft(clocks.clusterTime, author, wallMs);
+    const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong);
     const [ran, answers]: [number[], (readonly Answered[])[]] = [[], []];
     this.#steps = 0;
-    this.#limitTogether.begin();
+    this.#work = 0;
+    this.#limitTogether.begin(TOGETHER_TIME);
     for (const [at, call] of decoded.entries()) {
       // The log has one author for all effects.
       if (call !== undefined && call.author !== author) continue;
       if (ran.length > 0 && (this.#isMuch || draft.isFull)) break;
       const text = decodeCallText(call?.payload ?? "");
-      const isForwarded = calls[at]?.isForwarded === true;
-      const room = isForwarded ? RESP_LIMITS.forwardedReplyBytesMax : Number.POSITIVE_INFINITY;
+      const room = roomFor(draft, calls[at]?.isForwarded === true);
       const answered = this.#answer(text, draft, caller, ran.length === 0, room);
       if (draft.needsAlone && !isAlone) return "alone";
+      if (answered === undefined && ran.length === 0) return "long";
       if (answered === undefined) break;
       ran.push(at);
       answers.push(answered);
@@ -112,7 +133,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     };
   }
 
-  /** Undefined if nothing of it fits to what other calls did. The replies have `room` bytes. */
+  /** Undefined if it is long, or does not fit to the other calls. Replies have `room` bytes. */
   #answer(
     call: CallText,
     draft: Draft,
@@ -129,14 +150,19 @@ export class ScriptHost implements CallRunner<KvResult> {
     for (const unit of call.units) {
       if (answered.length > 0 && this.#isMuch) break;
       const outbox = new Outbox(this.#parts.channels);
-      let text = caller === undefined ? NO_AUTH : this.#runUnit(unit, call, draft, caller, outbox);
+      let { text, isUndone } =
+        caller === undefined ? UNAUTHORIZED : this.#runUnit(unit, call, draft, caller, outbox);
       replyBytes += text.length + REPLY_HEAD_BYTES;
-      if (draft.isFull || replyBytes > room) {
+      this.#work += draft.meter?.work ?? 0;
+      const problem = problemOf(draft, text, replyBytes > room);
+      if (problem !== undefined || isUndone) {
         draft.undo();
         outbox.clear();
+      }
+      if (problem !== undefined) {
         if (answered.length > 0) break;
-        if (!isFirst && draft.isFull) return undefined;
-        text = draft.isFull ? `-${TOO_MUCH}\r\n` : TOO_LONG_REPLY;
+        if (problem === "long" || (!isFirst && draft.isFull)) return undefined;
+        text = problem;
       }
       draft.keep();
       answered.push({ text, end: draft.stepCount, outbox });
@@ -146,7 +172,8 @@ export class ScriptHost implements CallRunner<KvResult> {
 
   /** Later scripts run another time, so that the node can do other work in between. */
   get #isMuch(): boolean {
-    return this.#steps > STEPS_TOGETHER_MAX || this.#limitTogether.isOver;
+    const isMuch = this.#steps > STEPS_TOGETHER_MAX || this.#work > WORK_TOGETHER_MAX;
+    return isMuch || this.#limitTogether.isOver;
   }
 
   #knowsScripts({ commands }: Unit): boolean {
@@ -161,12 +188,14 @@ export class ScriptHost implements CallRunner<KvResult> {
     draft: Draft,
     caller: Caller,
     outbox: Outbox,
-  ): ByteString {
+  ): { readonly text: ByteString; readonly isUndone: boolean } {
     const { reader, clocks, log } = this.#parts;
     const wallUs = Math.max(clocks.wallTimeMs, reader.wallTimeMs) * 1_000;
     this.#lastTimeUs = Math.max(this.#lastTimeUs + 1, wallUs);
     const limit = this.#limit;
+    const isLong = draft.meter?.extent === "script";
     const run = new UnitRun({
+      stepsMax: isLong ? Number.MAX_SAFE_INTEGER : STEPS_MAX,
       draft,
       caller,
       protocol,
@@ -185,7 +214,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     try {
       // A new leader does this for the first script, whose own time begins afterwards.
       if (hasScripts(unit)) this.#interpreter.load();
-      limit.begin();
+      limit.begin(draft.meter === undefined ? LEVEL_5_TIME : isLong ? LONG_TIME : SHORT_TIME);
       text = run.execute(unit);
     } catch (error) {
       // Only the draft is affected, so the node need not end.
@@ -194,12 +223,28 @@ export class ScriptHost implements CallRunner<KvResult> {
       text = BROKEN;
     }
     this.#steps += run.steps;
-    if (run.excess !== undefined) {
-      draft.undo();
-      outbox.clear();
-    }
-    return text;
+    return { text, isUndone: run.excess !== undefined };
   }
+}
+
+/** Returns the size that the replies to one call may have. */
+function roomFor({ meter }: Draft, isForwarded: boolean): number {
+  if (meter === undefined) return isForwarded ? RESP_LIMITS.forwardedReplyBytesMax : Infinity;
+  return meter.extent === "short" ? SHORT_REPLY_BYTES_MAX : REPLY_EXCESS.most;
+}
+
+/** Returns the error of a unit that did too much, or "long" if it may do that as long work. */
+function problemOf(draft: Draft, reply: ByteString, isTooLong: boolean): ByteString | undefined {
+  const { meter } = draft;
+  if (meter === undefined) {
+    return draft.isFull ? `-${TOO_MUCH}\r\n` : isTooLong ? TOO_LONG_REPLY : undefined;
+  }
+  const stop = meter.stop ?? (isTooLong ? REPLY_EXCESS : undefined);
+  if (meter.extent === "short") {
+    const isLate = reply.startsWith("-") && reply.includes(TOO_LONG);
+    return stop !== undefined || isLate ? "long" : undefined;
+  }
+  return typeof stop === "object" ? `-ERR ${budgetText(stop)}\r\n` : undefined;
 }
 
 function hasScripts({ commands }: Unit): boolean {

@@ -9,7 +9,7 @@ import { type Protocol, Reply } from "../reply.ts";
 import type { Unit } from "./call-text.ts";
 import { Dispatcher, type DispatchOptions } from "./dispatch.ts";
 import type { Interpreter } from "./interpreter.ts";
-import { STEPS_MAX, STEPS_PER_CALL, TOO_LONG } from "./lua/budget.ts";
+import { STEPS_PER_CALL, TOO_LONG } from "./lua/budget.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 import { shebangOf } from "./shebang.ts";
 import type { WorkLimit } from "./work-limit.ts";
@@ -26,6 +26,8 @@ interface UnitRunParts {
   readonly flushScripts: () => void;
   readonly outbox: Outbox;
   readonly limit: WorkLimit;
+  /** The limit on the steps of Lua. */
+  readonly stepsMax: number;
   readonly log: (text: ByteString) => void;
   /** The time that scripts see, in microseconds since 1970. */
   readonly timeUs: number;
@@ -136,7 +138,7 @@ export class UnitRun {
             ? timeReply(timeUs)
             : this.#carryOut(words, { protocol: version, isReadOnly, isScript: true }),
       },
-      STEPS_MAX - this.steps,
+      this.#parts.stepsMax - this.steps,
     );
     this.steps += interpreter.steps;
     if (ended.kind === "excess") this.excess = ended.text;

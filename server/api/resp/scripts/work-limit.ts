@@ -9,43 +9,47 @@ export interface WorkClock extends Pick<Clock, "now"> {
   readonly cpuMs: () => number;
 }
 
-/**
- * Meanwhile the node does nothing else, and followers wait for 250 ms. BullMQ needs that long on a
- * slow machine: it removes a thousand jobs in one script, and adds a flow in one transaction.
- */
-export const UNIT_MS_MAX = 200;
+/** Checked after each command of a script, and within Lua, where the steps end most scripts. */
+export interface TimeLimit {
+  readonly mostMs: number;
+  readonly farMs: number;
+}
+
+/** Below feature level 6, followers wait for 250 ms. BullMQ needs that long on a slow machine. */
+export const LEVEL_5_TIME: TimeLimit = { mostMs: 200, farMs: 300 };
+/** A script that needs more than this runs again as long work. */
+export const SHORT_TIME: TimeLimit = { mostMs: 50, farMs: 50 };
+export const LONG_TIME: TimeLimit = { mostMs: 5_000, farMs: 5_000 };
 /** After this, the scripts that came together go on in another turn. */
-export const TOGETHER_MS_MAX = 100;
-const FAR_MS_MAX = 300;
+export const TOGETHER_TIME: TimeLimit = { mostMs: 100, farMs: 100 };
 /** Reading the CPU time is a call of the system, so short scripts share one reading. */
 const FRESH_MS = 2;
 
 export class WorkLimit {
   readonly #clock: WorkClock;
-  readonly #mostMs: number;
+  #limit: TimeLimit = TOGETHER_TIME;
   #sinceMs = 0;
   #sinceCpuMs = 0;
   #readAtMs = Number.NEGATIVE_INFINITY;
   #readCpuMs = 0;
 
-  constructor(clock: WorkClock, mostMs: number) {
-    this.#mostMs = mostMs;
+  constructor(clock: WorkClock) {
     this.#clock = clock;
-    this.begin();
   }
 
-  begin(): void {
+  begin(limit: TimeLimit): void {
+    this.#limit = limit;
     this.#sinceMs = this.#clock.now();
     this.#sinceCpuMs = this.#cpuMsAt(this.#sinceMs);
   }
 
   get isOver(): boolean {
-    return this.#hasTaken(this.#mostMs);
+    return this.#hasTaken(this.#limit.mostMs);
   }
 
   /** The number of steps ends a script earlier, unless some of them take long. */
   get isFarOver(): boolean {
-    return this.#hasTaken(FAR_MS_MAX);
+    return this.#hasTaken(this.#limit.farMs);
   }
 
   #hasTaken(ms: number): boolean {

@@ -8,6 +8,7 @@ import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../../api/
 import {
   type Clocks,
   FEATURE_LEVEL_MAX,
+  inOnePart,
   type KvReader,
   KvStateMachine,
   StateQuota,
@@ -88,7 +89,15 @@ export class MemoryGateway implements NodeGateway {
       const at = { proposedMs: takenMs, durableMs: takenMs, committedMs: takenMs };
       Object.assign(milestones, { ...at, endedMs: takenMs });
     }
-    this.#propose([command], done);
+    this.#propose([command], (outcome) => {
+      if (outcome.kind === "applied" && outcome.result.kind === "deferred") {
+        this.#propose([inOnePart(command)], done);
+      } else done(outcome);
+    });
+  }
+
+  doLongWork(work: () => void): void {
+    work();
   }
 
   read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {

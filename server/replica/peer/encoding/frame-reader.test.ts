@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
-import { FRAME_BYTES_MAX } from "../../../platform/limits.ts";
+import { FRAME_BYTES_MAX, LONG_FRAME_BYTES_MAX } from "../../../platform/limits.ts";
 import { PeerProtocolError } from "../errors.ts";
 import { beginFrame, endFrame, FRAME_KINDS, FRAMES } from "./frame.ts";
 import { FrameReader } from "./frame-reader.ts";
@@ -60,7 +60,7 @@ test("a frame inside one chunk is not copied", () => {
 
 test("a length beyond the limit is refused at once, and nothing is allocated for it", () => {
   const bytes = Buffer.alloc(8);
-  bytes.writeUInt32LE(FRAME_BYTES_MAX, 0);
+  bytes.writeUInt32LE(LONG_FRAME_BYTES_MAX, 0);
   const reader = new FrameReader(FRAMES);
   reader.push(bytes);
   assert.throws(() => reader.next(), PeerProtocolError);

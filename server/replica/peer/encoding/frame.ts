@@ -12,7 +12,7 @@
 
 import type { Message } from "../../../../raft/index.ts";
 import type { ByteWriter } from "../../../../storage/index.ts";
-import { FRAME_BYTES_MAX } from "../../../platform/limits.ts";
+import { FRAME_BYTES_MAX, LONG_FRAME_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Framing } from "./frame-reader.ts";
 
 export const FRAME_FORMAT_VERSION = 2;
@@ -23,7 +23,7 @@ export const FRAMES: Framing = {
   prefixBytes: LENGTH_BYTES,
   /** Version and kind. */
   bodyBytesMin: 2,
-  bodyBytesMax: FRAME_BYTES_MAX - LENGTH_BYTES,
+  bodyBytesMax: LONG_FRAME_BYTES_MAX - LENGTH_BYTES,
   open: (frame) => frame.subarray(LENGTH_BYTES),
 };
 
@@ -51,6 +51,8 @@ export const FRAME_KINDS = {
   "leader-answer": 19,
   /** Only on the channel for asides (asides.ts). */
   aside: 20,
+  busy: 21,
+  "busy-noted": 22,
 } as const satisfies Record<Message["kind"], number> & Record<string, number>;
 
 export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];
@@ -65,9 +67,9 @@ export function beginFrame(writer: ByteWriter, kind: FrameKind): number {
 }
 
 /** Returns false, and removes the frame again, when it is too large. */
-export function endFrame(writer: ByteWriter, start: number): boolean {
+export function endFrame(writer: ByteWriter, start: number, bytesMax = FRAME_BYTES_MAX): boolean {
   const frameBytes = writer.length - start;
-  if (frameBytes > FRAME_BYTES_MAX) {
+  if (frameBytes > bytesMax) {
     writer.truncate(start);
     return false;
   }

@@ -3,7 +3,7 @@
  * only when the whole body was checked.
  */
 import type { IncomingMessage } from "node:http";
-import { FRAME_BYTES_MAX } from "../../../platform/limits.ts";
+import { LONG_FRAME_BYTES_MAX } from "../../../platform/limits.ts";
 import { PeerProtocolError } from "../errors.ts";
 import { checkMessage } from "../inbound/inbound-stream.ts";
 import type { AcceptedCall } from "../inbound/peer-door.ts";
@@ -15,7 +15,7 @@ import { decodeFrame } from "./peer-codec.ts";
 
 /** The number of bytes that may wait for one peer. The frame that fills an outbox may exceed it. */
 export const OUTBOX_BYTES_MAX = 16 * 1024 * 1024;
-const BODY_BYTES_MAX = OUTBOX_BYTES_MAX + FRAME_BYTES_MAX;
+const BODY_BYTES_MAX = OUTBOX_BYTES_MAX + LONG_FRAME_BYTES_MAX;
 
 export type MessagesBody =
   | { readonly kind: "messages"; readonly messages: readonly PeerMessage[] }

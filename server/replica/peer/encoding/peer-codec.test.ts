@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
-import { FRAME_BYTES_MAX } from "../../../platform/limits.ts";
+import { LONG_FRAME_BYTES_MAX } from "../../../platform/limits.ts";
 import { PeerProtocolError } from "../errors.ts";
 import type { ForwardResults, PeerMessage } from "../peer-message.ts";
 import { encodeForwardResults } from "../testing/all-results.ts";
@@ -130,7 +130,7 @@ test("what does not fit a frame is refused and leaves the output as it was", () 
   const writer = new ByteWriter();
   encodeKeepAlive(writer);
   const before = writer.length;
-  const command = Buffer.alloc(FRAME_BYTES_MAX);
+  const command = Buffer.alloc(LONG_FRAME_BYTES_MAX);
   const sent = encodeForward(writer, {
     kind: "forward",
     from: 1,

@@ -9,7 +9,11 @@
 
 import { assert, type Envelope, type Message, unreachable } from "../../../../raft/index.ts";
 import { ByteReader, type ByteWriter } from "../../../../storage/index.ts";
-import { FRAME_BYTES_MAX, GATHERED_BYTES_MAX } from "../../../platform/limits.ts";
+import {
+  FRAME_BYTES_MAX,
+  GATHERED_BYTES_MAX,
+  LONG_FRAME_BYTES_MAX,
+} from "../../../platform/limits.ts";
 import { PeerProtocolError, RECEIVED } from "../errors.ts";
 import type { Forward, ForwardResults, PeerMessage } from "../peer-message.ts";
 import { readSnapshotMetadata, writeSnapshotMetadata } from "./configuration-codec.ts";
@@ -17,6 +21,7 @@ import { readEntries, writeEntries } from "./entries-codec.ts";
 import { beginFrame, endFrame, FRAME_FORMAT_VERSION, FRAME_KINDS, ownedBody } from "./frame.ts";
 import { readOutcome, writeOutcome } from "./outcome-codec.ts";
 import {
+  readBusy,
   readLeaderTalk,
   readRepairAnswer,
   readRepairRequest,
@@ -55,7 +60,7 @@ export function encodeForward(writer: ByteWriter, forward: Forward): boolean {
     writer.uint(request.id);
     writer.bytes(request.command);
   }
-  return endFrame(writer, start);
+  return endFrame(writer, start, LONG_FRAME_BYTES_MAX);
 }
 
 /**
@@ -87,7 +92,7 @@ export function encodeResultsFrame(
     next += 1;
   }
   writer.patchU32(countAt, next - first);
-  endFrame(writer, start);
+  endFrame(writer, start, LONG_FRAME_BYTES_MAX);
   return next;
 }
 
@@ -140,6 +145,10 @@ function readPeerMessage(reader: ByteReader, kind: number | undefined): PeerMess
       return readLeaderTalk(reader, "leader-question");
     case FRAME_KINDS["leader-answer"]:
       return readLeaderTalk(reader, "leader-answer");
+    case FRAME_KINDS.busy:
+      return readBusy(reader);
+    case FRAME_KINDS["busy-noted"]:
+      return { kind: "busy-noted", from: reader.uint(), to: reader.uint(), number: reader.uint() };
     default: {
       const group = reader.uint();
       const from = reader.uint();

@@ -6,6 +6,7 @@
 import { unreachable } from "../../../../raft/index.ts";
 import type { ByteReader, ByteWriter } from "../../../../storage/index.ts";
 import type {
+  Busy,
   HelperState,
   LeaderAnswer,
   LeaderQuestion,
@@ -53,6 +54,14 @@ export function encodeReplicaMessage(writer: ByteWriter, message: ReplicaMessage
       writer.uint(message.id);
       writer.text(message.text);
       break;
+    case "busy":
+      writer.uint(message.number);
+      writer.uint(message.forMs);
+      writer.uint(message.leadsIn);
+      break;
+    case "busy-noted":
+      writer.uint(message.number);
+      break;
     default:
       unreachable(message);
   }
@@ -88,6 +97,11 @@ export function readStateHash(
   const version = reader.u32();
   const value = reader.latin1();
   return { kind, from, to, index, hash: { version, value } };
+}
+
+export function readBusy(reader: ByteReader): Busy {
+  const [from, to, number] = [reader.uint(), reader.uint(), reader.uint()];
+  return { kind: "busy", from, to, number, forMs: reader.uint(), leadsIn: reader.uint() };
 }
 
 export function readLeaderTalk(

@@ -69,9 +69,10 @@ export class PeerLink {
     return this.#entries.forwardResults(message);
   }
 
-  /** These messages may carry entries, so they must not delay a heartbeat. */
+  /** Most of these messages may carry entries, so they must not delay a heartbeat. */
   tell(message: ReplicaMessage): boolean {
-    return this.#entries.tell(message);
+    const isUrgent = message.kind === "busy" || message.kind === "busy-noted";
+    return (isUrgent ? this.#control : this.#entries).tell(message);
   }
 
   /** Returns false if another snapshot is already being sent. */

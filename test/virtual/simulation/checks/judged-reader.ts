@@ -63,8 +63,12 @@ export class JudgedReader implements KvReader {
     return this.#reader.wallTimeMs;
   }
 
-  draft(clusterTime: number, author: number, wallMs: number): Draft {
-    return this.#reader.draft(clusterTime, author, wallMs);
+  draft(clusterTime: number, author: number, wallMs: number, isLong?: boolean): Draft {
+    return this.#reader.draft(clusterTime, author, wallMs, isLong);
+  }
+
+  get budget(): KvReader["budget"] {
+    return this.#reader.budget;
   }
 
   get keyCount(): number {
@@ -94,8 +98,11 @@ export class JudgedReader implements KvReader {
     return this.#reader.evaluate(transaction);
   }
 
-  evaluateNested(transaction: NestedTransaction): ReturnType<KvReader["evaluateNested"]> {
-    return this.#reader.evaluateNested(transaction);
+  evaluateNested(
+    transaction: NestedTransaction,
+    isLong?: boolean,
+  ): ReturnType<KvReader["evaluateNested"]> {
+    return this.#reader.evaluateNested(transaction, isLong);
   }
 
   holdKeys(): ReturnType<KvReader["holdKeys"]> {

@@ -51,6 +51,10 @@ export class ProcessGateway implements NodeGateway {
     this.#process.clock.deliver(() => this.#read(request, done));
   }
 
+  doLongWork(work: () => void): void {
+    this.#process.clock.deliver(() => this.#process.replica.doLongWork(work));
+  }
+
   #write(sent: Uint8Array, forward: boolean, done: (outcome: WriteOutcome) => void): void {
     const { ledger, scheduler, trace } = this.#cluster;
     const intent = intentOf(decodeCommand(sent));

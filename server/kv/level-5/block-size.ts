@@ -10,7 +10,7 @@ import type { Operation, Step } from "../command/operation.ts";
 import { rowOf } from "../operations/table.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
-import { COMMAND_LIMITS } from "./limits.ts";
+import { COMMAND_LIMITS } from "../transaction/limits.ts";
 
 export class BlockSize {
   /** The size of the values that it may return. */

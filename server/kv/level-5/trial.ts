@@ -1,5 +1,5 @@
 /**
- * Lets the leader try a block (`MULTI`) on a draft before it appends it.
+ * Below feature level 6, lets the leader try a block (`MULTI`) on a draft before it appends it.
  *
  * The log only predicts the size of a block, from the state before its first step. A step may still
  * meet a limit or a quota, and the log then goes on with the next one: the read of a list fails,
@@ -14,7 +14,7 @@ import { beginsWithBlock, isSystemWrite } from "../command/wide-command.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { KvReader } from "../store/reader.ts";
 import type { Clocks } from "../text/value.ts";
-import { limitMetBy } from "../transaction/limit-met.ts";
+import { limitMetInBlock } from "../transaction/limit-met.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 
 type Refusal = "over-quota" | "too-large";
@@ -34,7 +34,7 @@ export class BlockTrials {
 
   /** Redis connections put a block first in its run, so that other runs are not decoded here. */
   isNeeded(command: Uint8Array, areQuotasKnown: boolean): boolean {
-    if (!beginsWithBlock(command)) return false;
+    if (!beginsWithBlock(command) || this.#reader.budget !== undefined) return false;
     const isPredictable = areQuotasKnown && this.#reader.quotas.length === 0;
     return runIn(command).run.some(
       (part) => part.kind === "block" && hasSeveralSteps(part) && !(isPredictable && isFixed(part)),
@@ -69,12 +69,8 @@ function runIn(command: Uint8Array): { readonly run: Run; readonly author: numbe
 function limitInBlocks(run: Run, { results }: RunDone): Refused["reason"] | undefined {
   for (const [at, done] of results.entries()) {
     const part = run[at];
-    if (part?.kind !== "block" || done.kind !== "block" || !hasSeveralSteps(part)) continue;
-    for (const [place, step] of part.steps.entries()) {
-      const result = done.results[place];
-      const reason = result && limitMetBy(step, result);
-      if (reason !== undefined) return reason;
-    }
+    const reason = part && limitMetInBlock(part, done);
+    if (reason !== undefined) return reason;
   }
   return undefined;
 }

@@ -1,0 +1,187 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { test } from "node:test";
+import { SeededRandom } from "../../../raft/index.ts";
+import { pick } from "../../../raft/testing/dice.ts";
+import type { KvResult } from "../answers/result.ts";
+import { drawOnList } from "../collections/testing/list-draws.ts";
+import { ModelledCollections } from "../collections/testing/model.ts";
+import { drawOnStream } from "../collections/testing/stream-draws.ts";
+import type { Operation, Step } from "../command/operation.ts";
+import {
+  encodeLease,
+  encodeNested,
+  encodeRun,
+  encodeSystemWrite,
+} from "../command/wide-command.ts";
+import { SkipListEngine } from "../engines/index.ts";
+import { LEVEL_6 } from "../feature-level.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
+import { EngineStore } from "../store/engine/engine-store.ts";
+import { openMemoryStore } from "../store/memory/memory-store.ts";
+import type { OpenStore } from "../store/record-store.ts";
+import { captureChunks, commandEntry, LogWriter, restoreFrom } from "../testing/entries.ts";
+import { BUDGET_RECORDS } from "./budget.ts";
+import { inOnePart, partsOf } from "./staging.ts";
+
+const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
+
+function open(elementsMax = 200_000, store: OpenStore = openMemoryStore): LogWriter {
+  const log = new LogWriter(new KvStateMachine(undefined, undefined, undefined, store));
+  log.raiseLevel(LEVEL_6);
+  const changes = [{ name: BUDGET_RECORDS.elementsMax, value: `${elementsMax}`, ttlMs: 0 }];
+  log.apply(encodeSystemWrite({ compares: [], changes }));
+  return log;
+}
+
+/** Applies a command as a leader would: again in a long entry if it is deferred. */
+function settle(log: LogWriter, command: Uint8Array): KvResult {
+  const result = log.apply(command);
+  return result.kind === "deferred" ? log.apply(inOnePart(command)) : result;
+}
+
+function push(key: string, count: number, value = "x"): Operation<string> {
+  const values = Array<string>(count).fill(value);
+  return { kind: "push", key, end: "last", values, onlyExisting: false };
+}
+
+function stepOf(operation: Operation<string>): Step<string> {
+  return { kind: "operation", operation };
+}
+
+function blockOf(...operations: readonly Operation<string>[]): Buffer {
+  return encodeRun([{ kind: "block", compares: [], steps: operations.map(stepOf) }], {});
+}
+
+function excessOf(result: KvResult): string | undefined {
+  const last = result.kind === "run" ? result.results.at(-1) : result;
+  return last?.kind === "refused" && last.excess !== undefined
+    ? `${last.excess.limit} ${last.excess.most}`
+    : undefined;
+}
+
+test("a block is done as with any larger budget, or does nothing, on both engines", () => {
+  const digest = createHash("sha256");
+  const seen = new Map<string, number>();
+  for (let seed = 1; seed <= 4; seed += 1) {
+    const random = new SeededRandom(seed);
+    const model = new ModelledCollections(random);
+    const [memory, engine, roomy] = [open(4), open(4, openEngineStore), open()];
+    const draws = [() => drawOnList(random), () => drawOnStream(random), () => model.draw()];
+    for (let step = 0; step < 150; step += 1) {
+      const what = `seed ${seed}, step ${step}`;
+      const operations = Array.from({ length: 1 + random.below(5) }, () => pick(random, draws)());
+      // A delivery takes what the budget allows, so its result depends on the budget.
+      if (operations.some((one) => "change" in one && "limit" in one.change)) continue;
+      const command = blockOf(...operations);
+      const { revision } = memory.machine;
+      const first = memory.apply(command);
+      assert.deepEqual(engine.apply(command), first, what);
+      const isLong = first.kind === "deferred";
+      if (isLong) assert.equal(memory.machine.revision, revision, what);
+      const result = isLong ? memory.apply(inOnePart(command)) : first;
+      if (isLong) assert.deepEqual(engine.apply(inOnePart(command)), result, what);
+      assert.equal(engine.machine.hash.value, memory.machine.hash.value, what);
+      const isRefused = excessOf(result) !== undefined;
+      if (isRefused) assert.equal(memory.machine.revision, revision, what);
+      else assert.deepEqual(result, settle(roomy, command), what);
+      assert.ok(memory.machine.revision <= revision + 1, what);
+      const kind = isRefused ? "refused" : isLong ? "long" : "short";
+      seen.set(kind, (seen.get(kind) ?? 0) + 1);
+      digest.update(kind);
+    }
+  }
+  for (const kind of ["short", "long", "refused"]) assert.ok((seen.get(kind) ?? 0) > 20, kind);
+  // What the meter counts is the meaning of the log.
+  assert.equal(digest.digest("hex").slice(0, 16), "724139888f1452b6");
+});
+
+test("the budget counts what earlier steps of a block have added", () => {
+  const log = open(10_000);
+  const copy = { kind: "copy", key: "a", to: "b", isReplacing: false } as const;
+  const { revision } = log.machine;
+  assert.equal(excessOf(settle(log, blockOf(push("a", 5_001), copy))), "elements 10000");
+  assert.equal(log.machine.revision, revision);
+  assert.equal(excessOf(settle(log, blockOf(push("a", 5_000), copy))), undefined);
+  assert.equal(log.machine.revision, revision + 1);
+});
+
+test("a command that writes more bytes than the budget is refused", () => {
+  const log = open();
+  const grow = (key: number): Operation<string> => ({
+    ...{ kind: "set-range", key: `${key}`, offset: 4_000_000, value: "x" },
+  });
+  const result = settle(log, blockOf(...Array.from({ length: 9 }, (_, key) => grow(key))));
+  assert.equal(excessOf(result), `bytes ${32 * 1024 * 1024}`);
+  assert.equal(log.machine.reader.keyCount, 0);
+});
+
+test("a run ends before a long step, and an entry defers what it has no room for", () => {
+  const log = open();
+  const steps = [push("a", 1), push("a", 5_000), push("a", 1)].map(stepOf);
+  const result = log.apply(encodeRun(steps, {}));
+  assert.equal(result.kind === "run" && result.results.length, 1);
+  const results = log.applyTogether(Array<Buffer>(6).fill(blockOf(push("b", 1_500))));
+  assert.deepEqual(
+    results.map((one) => (one.kind === "deferred" ? one.isLong : one.kind)),
+    ["run", "run", "run", false, false, false],
+  );
+});
+
+for (const [name, store] of [
+  ["memory", openMemoryStore],
+  ["an engine", openEngineStore],
+] as const) {
+  test(`staged parts survive a snapshot and use no revision, in ${name}`, () => {
+    const log = open(200_000, store);
+    const parts = [...partsOf(blockOf(push("a", 100)), 100)];
+    const [last, { revision }] = [parts.pop(), log.machine];
+    assert(last !== undefined && parts.length > 3);
+    for (const part of parts) log.apply(part);
+    assert.equal(log.machine.revision, revision);
+    const restored = new KvStateMachine(undefined, undefined, undefined, store);
+    restoreFrom(restored, captureChunks(log.machine));
+    const again = new LogWriter(restored, log.time, log.index);
+    assert.deepEqual(again.apply(last), log.apply(last));
+    assert.equal(restored.reader.withCollections.get("a")?.collection?.length, 100);
+    assert.equal(restored.hash.value, log.machine.hash.value);
+    assert.equal(restored.revision, revision + 1);
+  });
+}
+
+test("the first entry of a later leader drops an incomplete command", () => {
+  const log = open();
+  const [first, last] = partsOf(blockOf(push("a", 30)), 100);
+  assert(first !== undefined && last !== undefined);
+  const { recordBytes } = log.machine;
+  log.apply(first);
+  assert.ok(log.machine.recordBytes > recordBytes);
+  const noop = { type: "noop", group: 0, term: 2, index: log.index + 1, time: log.time } as const;
+  log.machine.apply([noop], () => {});
+  assert.equal(log.machine.recordBytes, recordBytes);
+  assert.equal(new LogWriter(log.machine, log.time, noop.index).apply(last).kind, "malformed");
+});
+
+test("a lease has as many keys as the budget allows, and its end is long work", () => {
+  const log = open(6_000);
+  const putKeys = (lease: number, count: number): KvResult => {
+    const whenMet = Array.from({ length: count }, (_, at) => {
+      const key = `${lease}/${at}`;
+      return { kind: "put", key, value: "", type: "text", lease, wantPrevious: false } as const;
+    });
+    return settle(log, encodeNested({ compares: [], whenMet, otherwise: [] }));
+  };
+  for (const lease of [1, 2, 3]) log.apply(encodeLease({ kind: "grant", lease, ttlMs: lease }));
+  assert.deepEqual(putKeys(2, 6_001), { kind: "refused", reason: "lease-full", at: 0 });
+  for (const lease of [2, 3]) assert.equal(putKeys(lease, 6_000).kind, "nested");
+  const revoke = encodeLease({ kind: "revoke", lease: 3 });
+  assert.deepEqual(log.apply(revoke), { kind: "deferred", isLong: true });
+  assert.equal(log.apply(inOnePart(revoke)).kind, "deleted");
+  log.wait(10);
+  const isNextLong = (): boolean => log.machine.isLong(commandEntry(0, log.time, revoke));
+  assert.equal(isNextLong(), false);
+  log.tick();
+  assert.deepEqual([log.machine.leaseCount, isNextLong()], [1, true]);
+  log.tick();
+  assert.equal(log.machine.reader.keyCount, 0);
+});

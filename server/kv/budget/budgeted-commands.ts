@@ -1,0 +1,132 @@
+/**
+ * Executes the commands of Redis and etcd clients from feature level 6 on: each step, block and
+ * nested transaction is done whole, or refused whole.
+ *
+ * A step is first executed on an overlay, whose meter stops it at the budget. If it gets through,
+ * it is executed again on the stores, where no limit can stop it half-way. Small steps skip the
+ * overlay (bounds.ts).
+ *
+ * An ordinary entry only does a few milliseconds of work. A command that needs more is deferred: it
+ * does nothing, and the leader proposes it again (server/replica/requests/long-commands.ts).
+ */
+import type { NestedDone } from "../answers/nested-result.ts";
+import type { BlockDone, Deferred, Refused, RunDone, StepResult } from "../answers/result.ts";
+import { type Command, leaseEndedBy } from "../command/command-decoder.ts";
+import type { NestedTransaction } from "../command/nested-transaction.ts";
+import type { Block, Run, Step } from "../command/operation.ts";
+import { Overlay } from "../draft/overlay.ts";
+import type { RecordExecutor } from "../transaction/executor.ts";
+import { limitMetInBlock } from "../transaction/limit-met.ts";
+import { limitsOf, withLimits } from "../transaction/limits.ts";
+import { boundOf } from "./bounds.ts";
+import { budgetIn, type CommandBudget, overBudget, REPLY_EXCESS } from "./budget.ts";
+import { BYTES_PER_WORK, Meter, shortWorkOf, WORK } from "./meter.ts";
+
+export const NEEDS_LONG_ENTRY: Deferred = { kind: "deferred", isLong: true };
+const NEEDS_NEXT_ENTRY: Deferred = { kind: "deferred", isLong: false };
+
+export class BudgetedCommands {
+  /** The work of the current entry so far. */
+  work = 0;
+  /** Whether the current entry is a long one, for which peers wait. */
+  isLong = false;
+  readonly #state: { readonly executor: RecordExecutor };
+
+  constructor(state: { readonly executor: RecordExecutor }) {
+    this.#state = state;
+  }
+
+  /** Whether the command ends a lease with many keys, and is not in a long entry. */
+  mustDefer(command: Command): boolean {
+    const lease = leaseEndedBy(command);
+    return lease !== undefined && !this.isLong && this.#state.executor.lessor.isLarge(lease);
+  }
+
+  /** Executes the steps while the entry has room. The connection sends the others again. */
+  run({ run, author, isTried }: Extract<Command, { readonly kind: "run" }>): RunDone | Deferred {
+    const budget = budgetIn(this.#state.executor.system);
+    if (isTried === true) return this.#tried(run, author, budget);
+    if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
+    const results: (StepResult | BlockDone)[] = [];
+    for (const part of run) {
+      if (this.#isFull(budget)) break;
+      const refusal = this.#try(part, author, budget);
+      if (refusal === "long") {
+        if (results.length === 0) return NEEDS_LONG_ENTRY;
+        break;
+      }
+      results.push(refusal ?? this.#execute(part, author, budget));
+      // The connection may repeat the step in parts, before those behind it.
+      if (refusal?.reason === "over-budget") break;
+    }
+    return { kind: "run", results };
+  }
+
+  /** Executes the effects of scripts, which the leader has tried. */
+  #tried(run: Run, author: number, budget: CommandBudget): RunDone {
+    const results = run.map((part) => {
+      if (part.kind === "block") this.work += part.steps.length * 2 * WORK.change;
+      return this.#execute(part, author, budget);
+    });
+    return { kind: "run", results };
+  }
+
+  /** A nested transaction counts before its first change, so it needs no overlay. */
+  nested(transaction: NestedTransaction, author: number): NestedDone | Refused | Deferred {
+    const { executor } = this.#state;
+    const budget = budgetIn(executor.system);
+    if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
+    const execute = (): NestedDone | Refused => executor.nested(transaction, author);
+    if (this.isLong) return longNested(budget, execute);
+    const result = withLimits(limitsOf(budget, false), execute);
+    this.work += executor.nestedKeys * WORK.change;
+    return isBeyondLimits(result) ? NEEDS_LONG_ENTRY : result;
+  }
+
+  #isFull(budget: CommandBudget): boolean {
+    return this.work >= 2 * shortWorkOf(budget);
+  }
+
+  #execute(part: Step | Block, author: number, budget: CommandBudget): StepResult | BlockDone {
+    const { executor } = this.#state;
+    const result = withLimits(limitsOf(budget, true), () => executor.executeAlone(part, author));
+    this.work += Math.floor(executor.left.spentBytes / BYTES_PER_WORK);
+    return result;
+  }
+
+  /** Returns why the step or block cannot be executed in this entry. */
+  #try(part: Step | Block, author: number, budget: CommandBudget): Refused | "long" | undefined {
+    const { executor } = this.#state;
+    // A quota could refuse one step of a block. The values in a long entry could be too large.
+    const mayBeSmall = !this.isLong && !(part.kind === "block" && executor.usage.isLimited);
+    const bound = mayBeSmall ? boundOf(part) : Infinity;
+    if (bound <= shortWorkOf(budget)) {
+      this.work += bound;
+      return undefined;
+    }
+    const meter = new Meter(budget, this.isLong ? "long" : "short");
+    const result = new Overlay(executor, executor.moment, 0, meter).try(part, author, meter);
+    this.work += meter.work;
+    if (result === undefined)
+      return typeof meter.stop === "object" ? overBudget(meter.stop) : "long";
+    if (result.kind === "refused") return result;
+    const reason = limitMetInBlock(part, result);
+    return reason && { kind: "refused", reason, at: 0 };
+  }
+}
+
+/** Executes a nested transaction as long work, with the whole budget. */
+export function longNested(
+  budget: CommandBudget,
+  execute: () => NestedDone | Refused,
+): NestedDone | Refused {
+  const result = withLimits(limitsOf(budget, true), execute);
+  if (!isBeyondLimits(result)) return result;
+  const isMany = result.reason === "too-many-keys";
+  return overBudget(isMany ? { limit: "elements", most: budget.elementsMax } : REPLY_EXCESS);
+}
+
+function isBeyondLimits(result: NestedDone | Refused): result is Refused {
+  if (result.kind !== "refused") return false;
+  return result.reason === "too-many-keys" || result.reason === "too-large";
+}

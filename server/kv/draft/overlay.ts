@@ -1,0 +1,64 @@
+/** An executor whose changes are only tried: its stores lie over those of the state. */
+import type { BlockDone, StepResult } from "../answers/result.ts";
+import { REPLY_EXCESS } from "../budget/budget.ts";
+import { BYTES_PER_WORK, type Meter } from "../budget/meter.ts";
+import { Collections } from "../collections/collections.ts";
+import { bytesOfCollection } from "../collections/head.ts";
+import type { Block, Step } from "../command/operation.ts";
+import type { StoredRecord } from "../store/record-store.ts";
+import { type BytesOf, bytesOfRecord } from "../store/version.ts";
+import { Usage } from "../system/usage.ts";
+import type { RecordExecutor } from "../transaction/executor.ts";
+import { limitMetBy, limitMetInBlock } from "../transaction/limit-met.ts";
+import { limitsOf, withLimits } from "../transaction/limits.ts";
+import type { Moment } from "../transaction/moment.ts";
+import { DraftElements } from "./draft-elements.ts";
+import { DraftHeads, DraftStore } from "./draft-store.ts";
+
+export class Overlay {
+  readonly values: DraftStore;
+  readonly heads: DraftStore;
+  readonly elements: DraftElements;
+  /** The use of quotas with all changes. */
+  readonly usage: Usage;
+  readonly executor: RecordExecutor;
+
+  /** Records that expire by `dueBy` count as deleted. */
+  constructor(base: RecordExecutor, moment: Moment, dueBy: number, meter: Meter | undefined) {
+    const { heads, elements, deadlines } = base.collections;
+    const usage = new Usage().copyFrom(base.usage);
+    const counting = (bytesOf: BytesOf) =>
+      usage.isLimited
+        ? (record: StoredRecord, sign: 1 | -1) => usage.count(record.key, bytesOf(record), sign)
+        : undefined;
+    this.usage = usage;
+    this.values = new DraftStore(base.records, dueBy, counting(bytesOfRecord), meter);
+    this.heads = new DraftHeads(heads, dueBy, counting(bytesOfCollection), meter);
+    this.elements = new DraftElements(elements, meter);
+    const collections = new Collections(this.heads, this.elements, deadlines);
+    this.executor = base.draft({ records: this.values, collections }, usage, moment);
+  }
+
+  /** Executes a step as feature level 6 does. Returns undefined if the meter has stopped it. */
+  try(part: Step | Block, author: number, meter: Meter): StepResult | BlockDone | undefined {
+    const { executor } = this;
+    const limits = limitsOf(meter.budget, meter.extent !== "short");
+    const done = meter.guard(() => withLimits(limits, () => executor.executeAlone(part, author)));
+    if (done === undefined) return undefined;
+    meter.spend(Math.floor(executor.left.spentBytes / BYTES_PER_WORK));
+    // A delivery ends with the entry that fills the reply, and lacks nothing.
+    const beyond = executor.left.spent.answerBytes - limits.answerBytesMax;
+    if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || isCut(part, done))) {
+      meter.stop ??= REPLY_EXCESS;
+    }
+    return meter.stop === undefined ? done : undefined;
+  }
+}
+
+function isCut(part: Step | Block, done: StepResult | BlockDone): boolean {
+  const [step] = part.kind === "block" ? part.steps : [part];
+  const [result] = done.kind === "block" ? done.results : [done];
+  return (
+    (limitMetInBlock(part, done) ?? (step && result && limitMetBy(step, result))) !== undefined
+  );
+}

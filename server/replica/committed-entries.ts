@@ -1,0 +1,54 @@
+/**
+ * The committed entries that are not applied yet. A turn applies a few milliseconds of them. A long
+ * entry waits until the peers know of it (long-work.ts), and is applied alone.
+ */
+import type { Entry } from "../../raft/index.ts";
+import { cutAtPoints } from "./health/state-guard.ts";
+import type { LongWork } from "./long-work.ts";
+
+export interface Applier {
+  isLong(entry: Entry): boolean;
+  /** Applies the first entries, and returns how many. `isLong`: the only one is a long entry. */
+  apply(entries: readonly Entry[], isLong: boolean): number;
+}
+
+export class CommittedEntries {
+  readonly #applier: Applier;
+  readonly #longWork: LongWork;
+  readonly #askTurn: () => void;
+  /** Each piece ends where the hash of the state is due, at the latest. */
+  #pieces: (readonly Entry[])[] = [];
+
+  constructor(applier: Applier, longWork: LongWork, askTurn: () => void) {
+    this.#applier = applier;
+    this.#longWork = longWork;
+    this.#askTurn = askTurn;
+  }
+
+  add(entries: readonly Entry[]): void {
+    if (entries.length > 0) this.#pieces.push(...cutAtPoints(entries));
+  }
+
+  /** A snapshot replaces them. */
+  clear(): void {
+    this.#pieces = [];
+  }
+
+  applySome(): void {
+    const [piece] = this.#pieces;
+    const [first] = piece ?? [];
+    if (piece === undefined || first === undefined) return;
+    let count = 1;
+    if (!this.#applier.isLong(first)) count = this.#applier.apply(piece, false);
+    else {
+      const isApplied = this.#longWork.attempt(() => {
+        this.#longWork.expectFollowers();
+        this.#applier.apply([first], true);
+      });
+      if (!isApplied) return;
+    }
+    if (count < piece.length) this.#pieces[0] = piece.slice(count);
+    else this.#pieces.shift();
+    if (this.#pieces.length > 0) this.#askTurn();
+  }
+}

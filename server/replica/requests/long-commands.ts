@@ -1,0 +1,148 @@
+/**
+ * The leader's queue of commands that are long work (../long-work.ts): those that are too large for
+ * one entry, those that the state machine has deferred, and scripts that need more time.
+ *
+ * One of them runs at a time, and other writes get their turn before the next one. So a small write
+ * waits for one long command at most. A command is staged in parts, each after the one before is
+ * applied, so that it takes neither the room of small writes nor more than the followers can store.
+ */
+import type { Entry, MonotonicMs } from "../../../raft/index.ts";
+import type { LongWork } from "../long-work.ts";
+import type { Refusal, WriteOutcome } from "../outcome.ts";
+import type { Calls, Waiting } from "./calls.ts";
+import type { CommandIdentity } from "./passed-entries.ts";
+import type { Waiter } from "./pending-proposals.ts";
+import type { Service } from "./service.ts";
+
+/** What the state machine says about long commands. */
+export interface LongRules<Result> {
+  /** How long the longest work may take; 0 while some member may not know long work. */
+  readonly busyMs: number;
+  /** Whether the size alone makes a command a long one. */
+  isLarge(command: Uint8Array): boolean;
+  /** Whether a command did nothing, because it needs a long entry, or merely the next one. */
+  deferralOf(result: Result): "long" | "next" | undefined;
+  /** Returns the commands to propose, each in its own entry. The last one executes the command. */
+  partsOf(command: Uint8Array): readonly Uint8Array[];
+  /** Identifies the long command that an entry executes. */
+  endedBy(entry: Entry): CommandIdentity | undefined;
+}
+
+type Done<Result> = (outcome: WriteOutcome<Result>) => void;
+
+interface Deps<Result> {
+  readonly rules: LongRules<Result> | undefined;
+  readonly longWork: Pick<LongWork, "attempt" | "isRested">;
+  readonly calls: Pick<Calls<Result>, "isCall" | "addLong" | "hasLong">;
+  readonly service: Pick<Service, "writeRefusal">;
+  /** Why the leader does not append a long command. */
+  readonly refusalOf: (command: Uint8Array) => Refusal | undefined;
+  /** Appends an entry with this part alone. */
+  readonly propose: (part: Uint8Array, done: Done<Result>) => void;
+  readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
+  readonly askTurn: () => void;
+}
+
+interface Staging<Result> {
+  readonly write: Waiting<Result>;
+  /** The parts that are not proposed yet. */
+  readonly parts: Uint8Array[];
+  isWaiting: boolean;
+}
+
+const WAITING_BYTES_MAX = 256 * 1024 * 1024;
+
+export class LongCommands<Result> {
+  readonly #deps: Deps<Result>;
+  #waiting: Waiting<Result>[] = [];
+  #current: Staging<Result> | undefined;
+
+  constructor(deps: Deps<Result>) {
+    this.#deps = deps;
+  }
+
+  get size(): number {
+    return this.#waiting.length + (this.#current === undefined ? 0 : 1);
+  }
+
+  add(write: Waiting<Result>): void {
+    const { answer, service, askTurn } = this.#deps;
+    const bytes = this.#waiting.reduce((sum, { command }) => sum + command.length, 0);
+    if (bytes + write.command.length > WAITING_BYTES_MAX) {
+      answer(write.waiter, service.writeRefusal("overloaded"));
+      return;
+    }
+    this.#waiting.push(write);
+    askTurn();
+  }
+
+  /** Called in each turn of a leader. */
+  advance(): void {
+    const { calls, longWork } = this.#deps;
+    const [next] = this.#waiting;
+    if (this.#current === undefined && next !== undefined && !calls.hasLong && longWork.isRested) {
+      if (calls.isCall(next.command)) calls.addLong(this.#waiting.shift() ?? next);
+      else if (this.#deps.rules?.isLarge(next.command) !== true) this.#begin(next);
+      else longWork.attempt(() => this.#begin(next));
+    }
+    if (this.#current?.isWaiting === false) this.#proposeNext(this.#current);
+  }
+
+  /**
+   * Proposes the effects of a long script. Its parts follow each other at once, since no other
+   * write may come between the state that the script saw and its effects.
+   */
+  proposeEffects(command: Uint8Array, done: Done<Result>): void {
+    const { rules, refusalOf, service, propose } = this.#deps;
+    const refusal = refusalOf(command);
+    let failure: WriteOutcome<Result> | undefined = refusal && service.writeRefusal(refusal);
+    const parts = [...(rules?.partsOf(command) ?? [])];
+    const last = parts.pop() ?? command;
+    for (const part of parts) {
+      if (failure !== undefined) break;
+      propose(part, (outcome) => {
+        if (outcome.kind === "not-applied") failure = outcome;
+      });
+    }
+    if (failure === undefined) propose(last, done);
+    else done(failure);
+  }
+
+  /** Returns the commands that waited too long; without a time, all that can still do nothing. */
+  take(nowMs: MonotonicMs = Number.POSITIVE_INFINITY): readonly Waiting<Result>[] {
+    const late = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs <= nowMs);
+    if (late.length > 0) this.#waiting = this.#waiting.filter((write) => !late.includes(write));
+    const current = this.#current;
+    if (Number.isFinite(nowMs) || current === undefined || current.parts.length === 0) return late;
+    this.#current = undefined;
+    return [current.write, ...late];
+  }
+
+  #begin(write: Waiting<Result>): void {
+    const { rules, refusalOf, answer, service } = this.#deps;
+    this.#waiting.shift();
+    const refusal = refusalOf(write.command);
+    if (refusal !== undefined) answer(write.waiter, service.writeRefusal(refusal));
+    else {
+      const parts = [...(rules?.partsOf(write.command) ?? [])];
+      this.#current = { write, parts, isWaiting: false };
+    }
+  }
+
+  #proposeNext(staging: Staging<Result>): void {
+    const { propose, answer, service, askTurn } = this.#deps;
+    const part = staging.parts.shift() ?? staging.write.command;
+    const isLast = staging.parts.length === 0;
+    staging.isWaiting = true;
+    propose(part, (outcome) => {
+      if (this.#current !== staging) return;
+      staging.isWaiting = false;
+      askTurn();
+      if (!isLast && outcome.kind === "applied") return;
+      this.#current = undefined;
+      // Without its last part, the command has done nothing, whatever became of this one.
+      const isKnown = isLast || outcome.kind === "not-applied";
+      answer(staging.write.waiter, isKnown ? outcome : service.writeRefusal("no-leader"));
+    });
+  }
+}
