@@ -112,10 +112,13 @@ export class Admin {
   async setQuota(
     prefix: string,
     limits: QuotaLimits | undefined,
-    options: CallOptions = {},
+    { db, ...options }: CallOptions & { readonly db?: number | undefined } = {},
   ): Promise<void> {
     CALL.check(options);
-    const path = withQuery(QUOTAS, [["prefix", prefix]]);
+    const path = withQuery(QUOTAS, [
+      ["db", db?.toString()],
+      ["prefix", prefix],
+    ]);
     const method = limits === undefined ? "DELETE" : "PUT";
     await this.#caller.call({ method, path, body: JSON.stringify(limits ?? {}) }, options);
   }

@@ -52,6 +52,7 @@ export const OPTIONS = {
   keep: { type: "string", value: "N" },
   journal: { type: "string", value: "TIME" },
   time: { type: "string", value: "TIME" },
+  db: { type: "string", value: "N" },
   admin: { type: "boolean" },
   allow: { type: "string", multiple: true, value: "RIGHTS:PREFIX" },
   role: { type: "string", multiple: true, value: "NAME" },
@@ -115,7 +116,7 @@ const CONDITIONS = {
 } as const satisfies OptionTexts;
 
 const ALLOW =
-  "rights for all keys and locks with a prefix: read, write and lock, separated by commas; repeat for several prefixes";
+  "rights for all keys and locks with a prefix: read, write and lock, separated by commas, as in read,write:shop/, or read,write@1: for database 1; repeat for several prefixes";
 const DRY_RUN = "only show the result; change nothing";
 
 export const COMMANDS = {
@@ -367,6 +368,7 @@ export const COMMANDS = {
       "max-keys": "refuse writes beyond this many keys",
       "warn-bytes": "report it in `doctor` beyond this many bytes",
       "warn-keys": "report it in `doctor` beyond this many keys",
+      db: "the database of the keys (default: 0)",
       off: "remove the quota",
     },
     examples: ["quota shop/ --max-keys 1000", "quota", "quota shop/ --off"],

@@ -64,15 +64,18 @@ export async function quota(
     bytesWarn: wholeNumber("warn-bytes", values["warn-bytes"]),
     keysWarn: wholeNumber("warn-keys", values["warn-keys"]),
   };
+  const db = wholeNumber("db", values.db);
   const hasLimits = Object.values(limits).some((each) => each !== undefined);
   if (hasLimits && values.off) throw new UsageError("give either limits or --off");
   if (hasLimits || values.off) {
     if (prefix === undefined) throw new UsageError("give a PREFIX; '' stands for all keys");
-    await client.admin.setQuota(prefix, hasLimits ? limits : undefined);
+    await client.admin.setQuota(prefix, hasLimits ? limits : undefined, { db });
     return EXIT.ok;
   }
   const quotas = await client.admin.quotas();
-  const wanted = quotas.filter((each) => prefix === undefined || each.prefix === prefix);
+  const wanted = quotas
+    .filter((each) => prefix === undefined || each.prefix === prefix)
+    .filter((each) => db === undefined || (each.db ?? 0) === db);
   const lines = wanted.map((each) => `${isJson ? jsonLine(each) : quotaLine(each)}\n`);
   await write(io.stdout, lines.join(""));
   return EXIT.ok;
@@ -80,7 +83,8 @@ export async function quota(
 
 function quotaLine(quota: QuotaInfo): string {
   const { prefix, bytes, keys, bytesMax, keysMax, bytesWarn, keysWarn, warned } = quota;
-  const name = prefix === "" ? "(all)" : shown(prefix);
+  const where = quota.db === undefined ? "" : ` in database ${quota.db}`;
+  const name = (prefix === "" ? "(all)" : shown(prefix)) + where;
   const warns = [
     ...(bytesWarn === undefined ? [] : [`${bytesWarn} bytes`]),
     ...(keysWarn === undefined ? [] : [`${keysWarn} keys`]),

@@ -95,17 +95,23 @@ async function tellOfMissingRoles({ client, io }: Context, names: readonly strin
   }
 }
 
-/** Parses `read,write:users/`: the rights, and a prefix. */
+/** Parses `read,write:users/`: the rights, and a prefix. `read@1:` is for database 1. */
 function roleOf(text: string): TokenRole {
   const colon = text.indexOf(":");
-  const words = (colon === -1 ? text : text.slice(0, colon)).split(",");
+  const [rights = "", db] = (colon === -1 ? text : text.slice(0, colon)).split(/@(?=\d+$)/u);
+  const words = rights.split(",");
   const may = RIGHTS.filter((right) => words.includes(right));
   if (may.length !== new Set(words).size) {
     throw new UsageError(
       `rights must be ${RIGHTS.join(", ")}, as in read,write:users/; not ${text}`,
     );
   }
-  return { prefix: colon === -1 ? "" : text.slice(colon + 1), may };
+  const role = { prefix: colon === -1 ? "" : text.slice(colon + 1), may };
+  return db === undefined ? role : { db: Number(db), ...role };
+}
+
+function roleText({ db, may, prefix }: TokenRole): string {
+  return `${may}${db === undefined ? "" : `@${db}`}:${prefix}`;
 }
 
 async function list({ client, io, isJson }: Context): Promise<number> {
@@ -151,12 +157,12 @@ export async function role(
 }
 
 function rightsText(roles: readonly TokenRole[]): string {
-  return roles.map(({ may, prefix }) => shown(`${may}:${prefix}`)).join(" ");
+  return roles.map((role) => shown(roleText(role))).join(" ");
 }
 
 function tokenLine(token: TokenInfo): string {
   const { id, name, admin, roles = [], roleNames = [], limits, expiresAt } = token;
-  const own = roles.map(({ may, prefix }) => `${may}:${prefix}`);
+  const own = roles.map(roleText);
   const allowed = admin === true ? ["admin"] : [...roleNames, ...own];
   const until = expiresAt === undefined ? "" : `\tuntil ${new Date(expiresAt).toISOString()}`;
   const most = limits === undefined ? "" : limitsText(limits);

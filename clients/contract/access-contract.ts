@@ -15,6 +15,8 @@ import {
 export const RIGHTS = ["read", "write", "lock", "compact"] as const;
 
 const tokenRoleFields = {
+  /** The database of the keys; by default 0, which also has locks and channels. */
+  db: optional(whole),
   /** Applies to all keys and locks with this prefix. An empty one stands for all. */
   prefix: text,
   may: listOf(wordLike(...RIGHTS)),
@@ -138,6 +140,8 @@ const quotaLimitFields = {
 export interface QuotaLimits extends Infer<typeof quotaLimitFields> {}
 
 const quotaFields = {
+  /** The database of its keys; absent for 0. */
+  db: optional(whole),
   /** The prefix of its keys; an empty one stands for all. */
   prefix: text,
   ...quotaLimitFields,

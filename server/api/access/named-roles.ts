@@ -6,7 +6,7 @@
  */
 import * as z from "zod";
 import { RIGHTS, type TokenRole } from "../../../clients/contract.ts";
-import type { SystemReader } from "../../kv/index.ts";
+import { keyIn, type SystemReader } from "../../kv/index.ts";
 import { bytesOf, textOf } from "../../kv/utf8.ts";
 import type { Gateway } from "../gateway.ts";
 import type { Role } from "./principal.ts";
@@ -16,7 +16,9 @@ const ROLES = "role/";
 const ROLES_MAX = 1_000;
 const NOTHING: readonly Role[] = [];
 
-const rights = z.array(z.strictObject({ prefix: z.string(), may: z.array(z.enum(RIGHTS)) }));
+export const storedRights = z.array(
+  z.strictObject({ db: z.int().optional(), prefix: z.string(), may: z.array(z.enum(RIGHTS)) }),
+);
 
 interface Known {
   readonly revision: number;
@@ -52,7 +54,7 @@ export class NamedRoles {
 
 /** Converts prefixes to byte strings, as the gateway compares keys. */
 export function rolesOf(given: readonly TokenRole[]): readonly Role[] {
-  return given.map(({ prefix, may }) => ({ prefix: Buffer.from(prefix).toString("latin1"), may }));
+  return given.map(({ db = 0, prefix, may }) => ({ prefix: keyIn(db, bytesOf(prefix)), may }));
 }
 
 export interface NamedRole {
@@ -87,5 +89,5 @@ function recordOf(name: string): string {
 }
 
 function rightsIn(value: string): readonly TokenRole[] {
-  return rights.parse(JSON.parse(textOf(value)));
+  return storedRights.parse(JSON.parse(textOf(value)));
 }

@@ -4,9 +4,8 @@
  */
 import { createHash, randomBytes } from "node:crypto";
 import * as z from "zod";
-import { RIGHTS } from "../../../clients/contract.ts";
 import type { SystemRecord } from "../../kv/index.ts";
-import { type NamedRoles, rolesOf } from "./named-roles.ts";
+import { type NamedRoles, rolesOf, storedRights } from "./named-roles.ts";
 import type { Principal } from "./principal.ts";
 
 const BEGINNING = "rkv_";
@@ -29,7 +28,7 @@ export function hashOf(token: string): string {
 const grant = z.strictObject({
   name: z.string(),
   admin: z.literal(true).optional(),
-  roles: z.array(z.strictObject({ prefix: z.string(), may: z.array(z.enum(RIGHTS)) })).optional(),
+  roles: storedRights.optional(),
   roleNames: z.array(z.string()).optional(),
 });
 

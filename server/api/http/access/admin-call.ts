@@ -1,7 +1,7 @@
 /** Common parts of all admin calls: the check of the caller, and changes of the system space. */
 import type * as z from "zod";
 import type { TokenRole } from "../../../../clients/contract.ts";
-import { COMPACTION_LEVEL } from "../../../kv/index.ts";
+import { COMPACTION_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
 import { type Changed, changeSystem, type Decide } from "../../access/system-change.ts";
 import type { TokenRefusal } from "../../access/tokens.ts";
 import type { Gateway } from "../../gateway.ts";
@@ -36,13 +36,15 @@ export function readByAdmin(gateway: Gateway, request: RequestView, show: () => 
  * Returns the refusal of a right or a setting that older nodes could not read, if there may still
  * be some.
  */
-export function refuseOnOlder({ reader }: Gateway, isNew: boolean): Answer | undefined {
-  if (!isNew || reader.featureLevel >= COMPACTION_LEVEL) return undefined;
+export function refuseOnOlder({ reader }: Gateway, level: number): Answer | undefined {
+  if (reader.featureLevel >= level) return undefined;
   return writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined });
 }
 
-export function mayCompact(roles: readonly TokenRole[] = []): boolean {
-  return roles.some(({ may }) => may.includes("compact"));
+/** Returns the feature level from which on all nodes can read these rights. */
+export function levelOfRights(roles: readonly TokenRole[] = []): number {
+  if (roles.some(({ db }) => db !== undefined)) return LEVEL_6;
+  return roles.some(({ may }) => may.includes("compact")) ? COMPACTION_LEVEL : 0;
 }
 
 type Change = (decide: Decide<AdminRefusal>, answer: (revision: number) => Answer) => void;

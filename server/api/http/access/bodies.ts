@@ -1,8 +1,10 @@
 /**
  * The bodies of the admin calls. These schemas check them and describe them in the API document.
  */
+
 import * as z from "zod";
 import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
+import { DATABASE_COUNT } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 
 const NAME = "is a string of 1 to 128 characters";
@@ -12,8 +14,18 @@ const MAY = `is a list of ${RIGHTS.join(", ")}`;
 const NAMES = "is a list of 1 to 100 names";
 const ROLES = "is a list of 1 to 100 roles";
 
+const DB = `is a whole number from 0 to ${DATABASE_COUNT - 1}`;
+
+export const databaseNumber = z
+  .int({ error: DB })
+  .min(0, { error: DB })
+  .max(DATABASE_COUNT - 1, { error: DB });
+
 const role = z
   .strictObject({
+    db: databaseNumber
+      .optional()
+      .describe("The database of the keys; by default 0, which also has locks and channels."),
     prefix: z
       .string({ error: PREFIX })
       .refine((prefix) => Buffer.byteLength(prefix) <= LIMITS.keyBytesMax, { error: PREFIX })

@@ -7,7 +7,7 @@ import type { RequestView } from "../request/request-view.ts";
 import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
-import { byAdmin, mayCompact, readByAdmin, refuseOnOlder } from "./admin-call.ts";
+import { byAdmin, levelOfRights, readByAdmin, refuseOnOlder } from "./admin-call.ts";
 import { roleName, roleWanted } from "./bodies.ts";
 
 export function listRoles(gateway: Gateway, request: RequestView): Answering {
@@ -22,7 +22,7 @@ export function putRole(gateway: Gateway, request: RequestView): Answering {
     ({ roles }, change, query) => {
       const name = nameIn(query);
       if (name instanceof RequestRefusal) return refuse(request, name);
-      const early = refuseOnOlder(gateway, mayCompact(roles));
+      const early = refuseOnOlder(gateway, levelOfRights(roles));
       if (early === undefined) change(setRole(name, roles), done);
       return early;
     },

@@ -1,4 +1,5 @@
 /** Tokens and settings, for admins. A token is shown only when it is created. */
+import { COMPACTION_LEVEL } from "../../../kv/index.ts";
 import { setLimits } from "../../access/limits.ts";
 import { changeSettings, settingsIn } from "../../access/settings.ts";
 import { newToken } from "../../access/token.ts";
@@ -11,7 +12,7 @@ import { restOfPath, TOKEN_PATH } from "../request/target.ts";
 import { type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
 import { badRequest } from "../response/refusal.ts";
-import { byAdmin, mayCompact, readByAdmin, refuseOnOlder } from "./admin-call.ts";
+import { byAdmin, levelOfRights, readByAdmin, refuseOnOlder } from "./admin-call.ts";
 import { limitsWanted, settingsWanted, tokenWanted } from "./bodies.ts";
 
 export function createToken(gateway: Gateway, request: RequestView): Answering {
@@ -20,7 +21,7 @@ export function createToken(gateway: Gateway, request: RequestView): Answering {
     if ((grant.admin === true) === hasRoles) {
       return refuse(request, badRequest("Give either admin, or roles or roleNames."));
     }
-    const early = refuseOnOlder(gateway, mayCompact(grant.roles));
+    const early = refuseOnOlder(gateway, levelOfRights(grant.roles));
     if (early !== undefined) return early;
     const token = newToken();
     let number = 0;
@@ -82,7 +83,7 @@ export function patchSettings(gateway: Gateway, request: RequestView): Answering
     if (given.length === 0) {
       return refuse(request, badRequest("The body changes nothing."));
     }
-    const early = refuseOnOlder(gateway, wanted.historyKept === true);
+    const early = refuseOnOlder(gateway, wanted.historyKept === true ? COMPACTION_LEVEL : 0);
     if (early !== undefined) return early;
     change(changeSettings(wanted), (revision) => {
       // This node may not have applied the change yet.

@@ -1,6 +1,8 @@
 /** The parameters and headers of the HTTP API, each described once. */
+
 import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
+import { databaseNumber } from "../access/bodies.ts";
 
 export interface Parameter {
   readonly name: string;
@@ -98,6 +100,7 @@ export const QUERY = {
   lease: query("lease", z.int().min(1), "Delete the key with this lease."),
   prefix: query("prefix", keyPart, "All keys with this prefix."),
   roleName: { ...query("name", z.string(), "The name of the role."), isRequired: true },
+  quotaDatabase: query("db", databaseNumber, "The database of the keys; by default 0."),
   quotaPrefix: query("prefix", keyPart, "The prefix of the keys; omit it for all keys."),
   backupPlace: {
     ...query("place", z.string().min(1).max(1_000), "The place of the backups."),
