@@ -4,7 +4,7 @@
  * queued, and run on the gateway of their caller.
  */
 import type { Clock } from "../../../raft/index.ts";
-import { type ByteString, type Operation, prefixEnd } from "../../kv/index.ts";
+import { type ByteString, databaseOf, type Operation, prefixEnd } from "../../kv/index.ts";
 import type { Places } from "../../platform/places.ts";
 import { type Allowance, LATE_MS } from "../access/allowances.ts";
 import { GuardedGateway } from "../access/guarded-gateway.ts";
@@ -16,7 +16,7 @@ import { isToken } from "../access/token.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
 import { type Action, type Bytes, fail, type Write } from "./action.ts";
 import { channelNeeds, SUBSCRIBING } from "./channels/rights.ts";
-import { type Command, lastKeyOf } from "./commands/command.ts";
+import { type Command, isKeyAt, lastKeyOf } from "./commands/command.ts";
 import { literalPrefix } from "./glob.ts";
 import { type LargeReadParts, LargeReads } from "./large-reads.ts";
 import { Outage, PatientStore } from "./patience.ts";
@@ -133,6 +133,15 @@ export class Account {
 
   get isKnown(): boolean {
     return this.#caller !== undefined;
+  }
+
+  sees(database: number): boolean {
+    return this.#caller !== undefined && sees(this.#caller, database);
+  }
+
+  mayRead(key: ByteString): boolean {
+    const caller = this.#caller;
+    return caller === EVERYBODY || (caller !== undefined && may(caller, { right: "read", key }));
   }
 
   /** The name in the format of ACL WHOAMI. */
@@ -271,6 +280,12 @@ export class Account {
   }
 }
 
+/** A token sees database 0, and those that its roles name. */
+export function sees(caller: Caller, database: number): boolean {
+  if (database === 0 || caller === EVERYBODY || caller.isAdmin) return true;
+  return caller.roles.some(({ prefix }) => databaseOf(prefix) === database);
+}
+
 /** Whether all reads and writes are allowed. */
 export function mayDo(
   caller: Principal,
@@ -323,12 +338,10 @@ function areReadable(caller: Principal, operations: readonly Operation<Bytes>[])
 }
 
 function mayReadKeys(caller: Principal, words: readonly ByteString[], command: Command): boolean {
-  const [first, , step] = command.keys;
-  const end = lastKeyOf(words, command);
-  return words.every((key, at) => {
-    const isKey = at >= first && at <= end && (at - first) % step === 0;
-    return !isKey || may(caller, { right: "read", key });
-  });
+  const last = lastKeyOf(words, command);
+  return words.every(
+    (key, at) => !isKeyAt(at, last, command) || may(caller, { right: "read", key }),
+  );
 }
 
 function readsFrom(start: ByteString): Need {

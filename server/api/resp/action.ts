@@ -24,7 +24,7 @@ export type Bytes = ByteString | Uint8Array;
 
 /** What can be read of all records at once. */
 export interface Looked extends Pick<KvReader, "revision"> {
-  readonly withCollections: Pick<KvReader["withCollections"], "keyCount" | "list">;
+  readonly withCollections: Pick<KvReader["withCollections"], "countKeys" | "list">;
 }
 
 /** The records in the order of the requested keys. */
@@ -66,7 +66,7 @@ export type Action =
   /** Reads all records. Must be fast. */
   | {
       readonly kind: "look";
-      /** Only keys that match this pattern are returned. */
+      /** Only keys that match this pattern are returned. It carries their database. */
       readonly keysLike?: ByteString;
       readonly look: (reader: Looked, reply: Reply) => void;
     }
@@ -203,6 +203,7 @@ export interface Exec {
 
 export interface Call {
   readonly kind: "call";
+  readonly database: number;
   /** The scripts that clients of this node have sent. */
   readonly texts: ScriptTexts;
   /** The script that came with this command, which SCRIPT FLUSH must not take from it. */
@@ -215,6 +216,11 @@ export interface Call {
 
 export interface CallTransaction {
   readonly kind: "call-transaction";
+  /** The database in which it begins. */
+  readonly database: number;
+  /** It leaves the connection in another database, so later commands wait for `onExecuted`. */
+  readonly isLast?: boolean;
+  readonly onExecuted?: () => void;
   readonly texts: ScriptTexts | undefined;
   readonly sent: Call["sent"];
   readonly commands: readonly (readonly ByteString[])[];

@@ -8,6 +8,7 @@ import { COLLECTION_COMMANDS } from "./commands/collections.ts";
 import { type Command, type Commands, lastKeyOf, refusalOfKey } from "./commands/command.ts";
 import { CONNECTION_COMMANDS } from "./commands/connection.ts";
 import { COUNTER_COMMANDS } from "./commands/counters.ts";
+import { DATABASE_COMMANDS } from "./commands/databases.ts";
 import { KEY_COMMANDS } from "./commands/keys.ts";
 import { LCS_COMMANDS } from "./commands/lcs.ts";
 import { NEWER_COMMANDS } from "./commands/newer.ts";
@@ -20,12 +21,10 @@ import { STRING_COMMANDS } from "./commands/strings.ts";
 import { SUBSCRIPTION_COMMANDS } from "./commands/subscriptions.ts";
 import { transactionCommands } from "./commands/transactions.ts";
 import { RESP_LIMITS } from "./limits.ts";
+import { STARTING } from "./refusals.ts";
 import { ScriptTexts } from "./scripts/script-texts.ts";
 
 const SHOWN_WORDS_BYTES_MAX = 128;
-const STARTING =
-  "TRYAGAIN not all nodes of this new cluster have connected yet (see: raft-kv status); " +
-  "nothing was done";
 const UPGRADING =
   "TRYAGAIN this command needs the newest release on all nodes, and then 'raft-kv upgrade " +
   "finish'; nothing was done";
@@ -58,6 +57,7 @@ export class CommandTable {
       ...LCS_COMMANDS,
       ...NEWER_COMMANDS,
       ...KEY_COMMANDS,
+      ...DATABASE_COMMANDS,
       ...scanCommands(),
       ...CONNECTION_COMMANDS,
       ...transactionCommands(),
@@ -107,8 +107,9 @@ export class CommandTable {
   }
 
   /** Whether the command may have to wait until the cluster has its first feature level. */
-  needsLevel([name = ""]: readonly ByteString[]): boolean {
+  needsLevel([name = "", word]: readonly ByteString[]): boolean {
     if (this.featureLevel > 0) return false;
+    if (name.toLowerCase() === "select") return word !== "0";
     return this.earlyText(name) !== undefined || this.named(name)?.group === "scripting";
   }
 

@@ -6,8 +6,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { COLLECTIONS_LEVEL } from "../../kv/index.ts";
-import { ADVICE } from "./chosen-database.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6, textOf } from "../../kv/index.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
 /** The replies that are different on purpose. docs/redis.md explains why. */
@@ -25,8 +24,6 @@ const OTHERWISE: ReadonlyMap<string, string> = new Map([
       ">4\r\n$8\r\npmessage\r\n$2\r\nn*\r\n$4\r\nnews\r\n$3\r\nown\r\n",
   ],
   ['["SPUBLISH","shop","own"]', ":1\r\n>3\r\n$8\r\nsmessage\r\n$4\r\nshop\r\n$3\r\nown\r\n"],
-  // The error also says what to do instead.
-  ['["SELECT","99"]', `-ERR DB index is out of range: ${ADVICE}\r\n`],
 ]);
 
 interface Transcript {
@@ -46,19 +43,28 @@ async function differencesIn(
   protocol: string,
   lines: readonly string[],
   featureLevel: number,
+  database = 0,
 ): Promise<readonly string[]> {
   const talker = new Talker();
   talker.gateway.raiseLevel(featureLevel);
   if (protocol === "RESP3") await talker.command("HELLO", "3");
   const differences: string[] = [];
+  if (database !== 0) await talker.command("SELECT", String(database));
   for (let at = 0; at + 1 < lines.length; at += 2) {
     const words: unknown = JSON.parse(lines[at] ?? "");
     assert.ok(Array.isArray(words));
     const reply = await talker.say(encode(words.map(String)));
+    if (database !== 0 && /^(?:select|reset)$/iu.test(String(words[0]))) {
+      await talker.command("SELECT", String(database));
+    }
     const expected: unknown = OTHERWISE.get(lines[at] ?? "") ?? JSON.parse(lines[at + 1] ?? "");
     if (reply !== expected) {
       differences.push(`${lines[at]}: ${JSON.stringify(reply)}, Redis: ${lines[at + 1]}`);
     }
+  }
+  if (database !== 0) {
+    const { withCollections } = talker.gateway.reader;
+    withCollections.changesAfter(0, ({ key }) => differences.push(`in 0: ${textOf(key)}`) > 0);
   }
   return differences;
 }
@@ -69,6 +75,10 @@ for (const { name, featureLevel } of TRANSCRIPTS) {
     const [protocol = "", ...lines] = part.split("\n");
     test(`replies are those of Redis, byte for byte: ${protocol}, ${name}`, async () => {
       assert.deepEqual(await differencesIn(protocol, lines, featureLevel), []);
+    });
+    if (protocol !== "RESP2") continue;
+    test(`the replies are the same in database 9, and 0 stays empty: ${name}`, async () => {
+      assert.deepEqual(await differencesIn(protocol, lines, LEVEL_6, 9), []);
     });
   }
 }

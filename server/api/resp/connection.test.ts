@@ -288,12 +288,12 @@ test("keys do not share a cursor", () => {
 test("after a refused SELECT nothing is done before one that works", async () => {
   const talker = start();
   await talker.command("SET", "a", "of database 0");
-  const refused = /^-ERR nothing is executed after a refused SELECT: there is only database 0/u;
+  const refused = /^-ERR nothing is executed after a refused SELECT; select a database again/u;
   // The commands are sent together, as `redis-cli -n 3` and ioredis with `db: 3` do.
   const lines = ["SELECT 3", "SET a 3", "FLUSHDB", "PING", "MULTI", "DEL a", "EXEC", "GET a"];
   const replies = await talker.say(lines.map((line) => encode(line.split(" "))).join(""));
   const [first = "", ...others] = replies.trimEnd().split("\r\n");
-  assert.match(first, /^-ERR DB index is out of range: there is only database 0/u);
+  assert.match(first, /^-ERR DB index is out of range: .*'raft-kv upgrade finish'/u);
   assert.equal(others.length, lines.length - 1);
   for (const reply of others) assert.match(reply, refused);
   for (const words of [["HELLO", "3"], ["CLIENT", "SETNAME", "x"], ["INFO"], ["HELLO", "2"]]) {

@@ -7,12 +7,14 @@
  * after they have written a whole pipeline. So when their input piles up, it is executed, and the
  * replies wait instead (output.ts).
  */
+
 import type { ByteString } from "../../kv/index.ts";
 import { Account, type Accounts } from "./accounts.ts";
 import { type Action, fail, weightOf } from "./action.ts";
 import { type AllUnread, Unread } from "./channels/unread.ts";
 import { ChosenDatabase } from "./chosen-database.ts";
 import type { CommandTable } from "./command-table.ts";
+import { withKeysIn } from "./commands/command.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { Opening } from "./opening.ts";
@@ -20,7 +22,13 @@ import { Output, type Port } from "./output.ts";
 import { CommandParser, type Parsed } from "./parser.ts";
 import { Reply } from "./reply.ts";
 import { isShort, isSlow, type Short, type Slow, type Way, wayOf } from "./runs.ts";
-import type { ClientInfo, NodeView, ReplyMode, Session } from "./session.ts";
+import {
+  type ClientInfo,
+  databaseOfSession,
+  type NodeView,
+  type ReplyMode,
+  type Session,
+} from "./session.ts";
 import { type SubscriptionSources, Subscriptions } from "./subscriptions.ts";
 import { TransactionState } from "./transaction.ts";
 
@@ -115,9 +123,10 @@ export class Connection {
     this.#account = new Account(parts.accounts, address, () => this.stop());
     const account = this.#account;
     const transaction = new TransactionState();
-    const database = new ChosenDatabase();
+    const database = new ChosenDatabase(client, (number) => account.sees(number));
     const subscriptions = new Subscriptions(
       parts,
+      account,
       this.#reply,
       (text) => this.#tell(text),
       () => this.#replies !== "on",
@@ -135,7 +144,7 @@ export class Connection {
       quit: () => this.#end(),
       reset: () => {
         transaction.reset();
-        database.reset();
+        database.select(0);
         subscriptions.clear();
         account.leave();
         this.#reply.protocol = 2;
@@ -410,20 +419,22 @@ export class Connection {
     const command = this.#parts.table.find(words);
     if ("kind" in command) return transaction.refuse(command);
     const name = (words[0] ?? "").toLowerCase();
-    const elsewhere = database.refusalOf(words, transaction.isOpen);
+    const elsewhere = database.refusalOf(name, words, transaction.isOpen);
     if (this.#onlyListens && !WHILE_LISTENING.has(name)) return fail(listeningText(name));
+    const keyed = withKeysIn(databaseOfSession(session), words, command);
     const refusal =
-      this.#account.refusalOf(words, command) ?? this.#account.refusalOfMore(words) ?? elsewhere;
+      this.#account.refusalOf(keyed, command) ?? this.#account.refusalOfMore(words) ?? elsewhere;
     if (refusal !== undefined) return transaction.refuse(refusal);
-    const action = command.compile(words.slice(1), session);
-    const denial = this.#account.refusalOfAction(action, words, command);
+    const action = command.compile(keyed.slice(1), session);
+    const denial = this.#account.refusalOfAction(action, keyed, command);
     if (denial !== undefined) return transaction.refuse(denial);
     if (action.kind === "now" && (action.isUnknown === true || action.isBeyondLimit === true)) {
       return transaction.refuse(action);
     }
     if (transaction.isOpen && !NOT_QUEUED.has(name)) return transaction.queue(action, bytes, words);
-    const isCall = action.kind === "derived" && action.isAtLeader === true;
-    return isCall ? { kind: "call", texts: this.#parts.table.scripts, sent: [], words } : action;
+    if (action.kind !== "derived" || action.isAtLeader !== true) return action;
+    const { scripts: texts } = this.#parts.table;
+    return { kind: "call", database: database.number, texts, sent: [], words };
   }
 
   /** In RESP2, replies cannot be distinguished from messages of a subscription. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LEVEL_6 } from "../../kv/index.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { Meter } from "../insight/meters.ts";
 import { infoText } from "./info.ts";
@@ -33,10 +34,19 @@ test("tools find what they look for, whichever node they ask", async () => {
   gateway.raiseLevel(3);
   const commands = ["SET a 1", "SET b 1 EX 100", "SET c 1 EX 100", "PERSIST c"];
   await talker.say(commands.map((command) => encode(command.split(" "))).join(""));
-  const info = tableOf(infoText(gateway, FACTS, []));
+  const info = tableOf(infoText(gateway, FACTS, [], () => true));
   assert.equal(info.get("role"), "master");
   assert.equal(info.get("raft_role"), "follower");
   assert.equal(info.get("db0"), "keys=3,expires=1,avg_ttl=0");
   assert.equal(info.get("total_connections_received"), "7");
   assert.equal(info.get("total_commands_processed"), "9");
+});
+
+test("the keyspace has a line for each visible database with keys", async () => {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(LEVEL_6);
+  const commands = ["SELECT 1", "SET a 1", "SADD b 1", "EXPIRE b 9", "SELECT 2", "SET a 1"];
+  await talker.say(commands.map((command) => encode(command.split(" "))).join(""));
+  const info = infoText(talker.gateway, FACTS, ["keyspace"], (database) => database < 2);
+  assert.equal(info, "# Keyspace\r\ndb1:keys=2,expires=1,avg_ttl=0\r\n");
 });

@@ -1,4 +1,5 @@
 /** The reply to INFO: the fields that tools expect, as far as they are true for this node. */
+import { DATABASES, keyIn } from "../../kv/index.ts";
 import type { Gateway } from "../gateway.ts";
 import type { Meter } from "../insight/index.ts";
 import { REDIS_VERSION } from "./version.ts";
@@ -23,11 +24,17 @@ const SOFTWARE = { redis_version: REDIS_VERSION, server_name: "raft-kv", redis_m
 const ALL = new Set(["", "all", "default", "everything"]);
 
 /** `wanted` are names of sections in lower case; all sections if it is empty. */
-export function infoText(gateway: Gateway, facts: ServerFacts, wanted: readonly string[]): string {
+export function infoText(
+  gateway: Gateway,
+  facts: ServerFacts,
+  wanted: readonly string[],
+  isVisible: (database: number) => boolean,
+): string {
+  const keyspace = keyspaceOf(gateway, DATABASES.filter(isVisible));
   // As in Redis, this long section is not among the default ones.
   const isAsked = wanted.some((name) => ["all", "everything", "commandstats"].includes(name));
   const more = isAsked ? { commandstats: Object.fromEntries(facts.meters.map(statsOf)) } : {};
-  return textOf({ ...sectionsOf(gateway, facts), ...more }, wanted);
+  return textOf({ ...sectionsOf(gateway, facts), ...more, keyspace }, wanted);
 }
 
 /** A script runs on the leader, whichever node was asked, so it learns what holds for all nodes. */
@@ -82,10 +89,6 @@ function statsOf({ command, count, seconds, errors, failures }: Meter): readonly
 
 function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<string, Section>> {
   const status = gateway.status();
-  const { keyCount, expiring } = gateway.reader.withCollections;
-  // Tools pass over a line that says only how many keys there are, but zero would be wrong.
-  const count = expiring.countIn(0);
-  const expires = count === undefined ? "" : `,expires=${count},avg_ttl=0`;
   const isLeader = status.role === "leader";
   return {
     server: {
@@ -121,6 +124,19 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
       applied_index: status.lastApplied,
       revision: status.revision,
     },
-    keyspace: keyCount === 0 ? {} : { db0: `keys=${keyCount}${expires}` },
   };
+}
+
+function keyspaceOf(
+  { reader: { withCollections } }: Gateway,
+  databases: readonly number[],
+): Section {
+  const lines = databases.flatMap((database) => {
+    const keys = withCollections.countKeys(keyIn(database, ""), undefined);
+    const count = withCollections.expiring.countIn(database);
+    // Tools pass over a line that says only how many keys there are, but zero would be wrong.
+    const expires = count === undefined ? "" : `,expires=${count},avg_ttl=0`;
+    return keys === 0 ? [] : [[`db${database}`, `keys=${keys}${expires}`]];
+  });
+  return Object.fromEntries(lines);
 }

@@ -6,40 +6,68 @@
  * /v1/watch` is for clients that must not miss any.
  */
 
-import type { ByteString, KvRecord, RecordChange } from "../../kv/index.ts";
-import { HISTORY_LEVEL, textOf } from "../../kv/index.ts";
+import type { ByteString, KvRecord, RecordChange, VisitChange } from "../../kv/index.ts";
+import {
+  DATABASE_COUNT,
+  DATABASES,
+  databaseOf,
+  HISTORY_LEVEL,
+  keyIn,
+  nameOf,
+  textOf,
+} from "../../kv/index.ts";
 import type { NodeGateway } from "../gateway.ts";
 import type { NameKind } from "./channels/names.ts";
 import { Push, type Subscriber } from "./channels/push.ts";
 import { literalPrefix, matches } from "./glob.ts";
 
-const KEYSPACE = "__keyspace@0__:";
-const KEYEVENT = "__keyevent@0__:";
+/** The beginnings of the channels, by database. */
+const KEYSPACE = DATABASES.map((database) => `__keyspace@${database}__:`);
+const KEYEVENT = DATABASES.map((database) => `__keyevent@${database}__:`);
+const BEGINNINGS = [...KEYSPACE, ...KEYEVENT];
 /** A pattern that is meant for events, and does not merely match their channels. */
 const NAMES_EVENTS = /__|keyspace|keyevent/u;
 /** The number of changes that are examined in one step. */
 const SLICE_CHANGES = 500;
 const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
 
+export interface EventSubscriber extends Subscriber {
+  /** A pattern may match the channels of any database, so these events are checked one by one. */
+  mayRead(key: ByteString): boolean;
+}
+
+interface Event {
+  readonly key: ByteString;
+  readonly name: string;
+  readonly revision: number;
+}
+
 /** Whether the channel, or one that matches the pattern, has keyspace events. */
 export function mayHaveEvents(name: ByteString, kind: NameKind): boolean {
   if (kind === "shard") return false;
-  if (name.startsWith(KEYSPACE) || name.startsWith(KEYEVENT)) return true;
+  if (BEGINNINGS.some((beginning) => name.startsWith(beginning))) return true;
   const start = literalPrefix(name);
-  return kind === "pattern" && (KEYSPACE.startsWith(start) || KEYEVENT.startsWith(start));
+  return kind === "pattern" && BEGINNINGS.some((beginning) => beginning.startsWith(start));
 }
 
-/** Returns the common beginning of all keys whose events a subscription with this name can have. */
+/**
+ * Returns the common beginning of all keys whose events a subscription with this name can have. If
+ * it names no database, these are all keys of database 0.
+ */
 export function prefixOfEvents(name: ByteString): ByteString {
-  return name.startsWith(KEYSPACE) ? literalPrefix(name.slice(KEYSPACE.length)) : "";
+  const at = BEGINNINGS.findIndex((beginning) => name.startsWith(beginning));
+  if (at === -1) return "";
+  const beginning = KEYSPACE[at];
+  const prefix = beginning === undefined ? "" : literalPrefix(name.slice(beginning.length));
+  return keyIn(at % DATABASE_COUNT, prefix);
 }
 
 export class Notifications {
   readonly #gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">;
   readonly #work: (step: () => boolean) => void;
   /** Each with the revision behind which it is told. */
-  readonly #channels = new Map<ByteString, Map<Subscriber, number>>();
-  readonly #patterns = new Map<ByteString, Map<Subscriber, number>>();
+  readonly #channels = new Map<ByteString, Map<EventSubscriber, number>>();
+  readonly #patterns = new Map<ByteString, Map<EventSubscriber, number>>();
   /** Changes up to this revision were reported. */
   #revision = 0;
   #isWorking = false;
@@ -56,11 +84,11 @@ export class Notifications {
   }
 
   /** Tells of what comes behind the present revision. */
-  subscribe(name: ByteString, listener: Subscriber, isPatterned: boolean): void {
+  subscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
     const { revision } = this.#gateway.reader;
     if (this.#channels.size + this.#patterns.size === 0) this.#revision = revision;
     const names = isPatterned ? this.#patterns : this.#channels;
-    const listeners = names.get(name) ?? new Map<Subscriber, number>();
+    const listeners = names.get(name) ?? new Map<EventSubscriber, number>();
     if (!listeners.has(listener)) listeners.set(listener, revision);
     names.set(name, listeners);
     if (this.#isHooked) return;
@@ -68,7 +96,7 @@ export class Notifications {
     this.#gateway.onAdvance(() => this.#wake());
   }
 
-  unsubscribe(name: ByteString, listener: Subscriber, isPatterned: boolean): void {
+  unsubscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
     const names = isPatterned ? this.#patterns : this.#channels;
     const listeners = names.get(name);
     listeners?.delete(listener);
@@ -97,44 +125,55 @@ export class Notifications {
   #tellSome(): boolean {
     const { reader } = this.#gateway;
     if (reader.featureLevel < HISTORY_LEVEL) return false;
-    let left = SLICE_CHANGES;
-    let isMore = false;
     const from = Math.max(this.#revision, reader.compactedRevision);
-    reader.withCollections.changesAfter(from, (change) => {
-      isMore = left <= 0 && change.revision !== this.#revision;
-      if (isMore) return false;
-      left -= 1;
-      this.#revision = change.revision;
-      this.#tell(change);
-      return true;
-    });
-    if (!isMore) this.#revision = reader.revision;
-    return isMore;
-  }
-
-  #tell(change: RecordChange): void {
-    const key = textOf(change.key);
-    for (const event of eventsOf(change)) {
-      this.#publish(`${KEYSPACE}${key}`, event, change.revision);
-      this.#publish(`${KEYEVENT}${event}`, key, change.revision);
+    const events: Event[] = [];
+    let last = reader.revision;
+    for (const database of DATABASES) {
+      let [left, revision] = [SLICE_CHANGES, from];
+      const visit: VisitChange = (change) => {
+        if (left <= 0 && change.revision !== revision) last = revision;
+        if (change.revision > last) return false;
+        left -= 1;
+        revision = change.revision;
+        const key = textOf(change.key);
+        for (const name of eventsOf(change)) events.push({ key, name, revision });
+        return true;
+      };
+      reader.withCollections.changesAfter(from, visit, database);
     }
+    events.sort((a, b) => a.revision - b.revision);
+    for (const event of events) if (event.revision <= last) this.#tell(event);
+    this.#revision = last;
+    return last < reader.revision;
   }
 
-  #publish(channel: ByteString, message: ByteString, revision: number): void {
+  #tell(event: Event): void {
+    const [database, key] = [databaseOf(event.key), nameOf(event.key)];
+    this.#publish(`${KEYSPACE[database]}${key}`, event.name, event);
+    this.#publish(`${KEYEVENT[database]}${event.name}`, key, event);
+  }
+
+  #publish(channel: ByteString, message: ByteString, event: Event): void {
     const listeners = this.#channels.get(channel);
     if (listeners !== undefined) {
-      tellSince(revision, listeners, new Push("channel", channel, channel, message));
+      tellAll(event, listeners, new Push("channel", channel, channel, message));
     }
     const isForAll = this.setting.includes(channel.startsWith("__keyspace") ? "K" : "E");
     for (const [pattern, those] of this.#patterns) {
       if (!(isForAll || NAMES_EVENTS.test(pattern)) || !matches(pattern, channel)) continue;
-      tellSince(revision, those, new Push("pattern", pattern, channel, message));
+      tellAll(event, those, new Push("pattern", pattern, channel, message));
     }
   }
 }
 
-function tellSince(revision: number, listeners: ReadonlyMap<Subscriber, number>, push: Push): void {
-  for (const [listener, since] of listeners) if (revision > since) listener.tell(push);
+function tellAll(
+  { key, revision }: Event,
+  listeners: ReadonlyMap<EventSubscriber, number>,
+  push: Push,
+): void {
+  for (const [listener, since] of listeners) {
+    if (revision > since && (databaseOf(key) === 0 || listener.mayRead(key))) listener.tell(push);
+  }
 }
 
 /** The events of collections: more elements, fewer, or as many as before. */

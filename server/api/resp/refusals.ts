@@ -64,3 +64,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
 export function failureText({ reason, excess }: Refused): string {
   return excess === undefined ? FAILURES[reason] : `ERR ${budgetText(excess)}`;
 }
+
+export const STARTING =
+  "TRYAGAIN not all nodes of this new cluster have connected yet (see: raft-kv status); " +
+  "nothing was done";

@@ -132,7 +132,7 @@ export class RespServer {
         return gateway.status().holdings?.stateBytesMax;
       },
       advertised: options.advertised,
-      info: (sections) => infoText(gateway, this.#facts, sections),
+      info: (sections, isVisible) => infoText(gateway, this.#facts, sections, isVisible),
     };
   }
 

@@ -16,6 +16,8 @@ export interface ClientInfo {
   readonly localAddress: string;
   readonly sinceMs: number;
   name: string;
+  /** Absent until the first SELECT. */
+  database?: number;
   library: string;
   libraryVersion: string;
 }
@@ -27,7 +29,7 @@ export interface NodeView {
   readonly clocks: Clocks;
   readonly clockOffset: ClockOffset;
   /** Returns the text of `INFO` for these sections. */
-  info(sections: readonly string[]): string;
+  info(sections: readonly string[], isVisible: (database: number) => boolean): string;
   readonly clients: readonly ClientInfo[];
   /** Closes a connection at once. Returns false if there is none with this id. */
   kill(id: number): boolean;
@@ -61,4 +63,9 @@ export interface Session {
   /** Closes the connection after all replies were sent. */
   quit(): void;
   reset(): void;
+}
+
+/** Returns the database of the next command. */
+export function databaseOfSession({ transaction, database }: Session): number {
+  return transaction.selected ?? database.number;
 }

@@ -2,14 +2,16 @@
  * The subscriptions of one connection: to channels of clients (channels/), and to the keyspace
  * events of this node (notifications.ts).
  */
+
 import { LIMITS } from "../../../clients/contract.ts";
 import type { ByteString } from "../../kv/index.ts";
+import type { Account } from "./accounts.ts";
 import { type Action, beyondLimit } from "./action.ts";
 import type { Channels } from "./channels/channels.ts";
 import { NAME_KINDS, type NameKind } from "./channels/names.ts";
-import type { Push, Subscriber } from "./channels/push.ts";
+import type { Push } from "./channels/push.ts";
 import { RESP_LIMITS } from "./limits.ts";
-import { mayHaveEvents, type Notifications } from "./notifications.ts";
+import { type EventSubscriber, mayHaveEvents, type Notifications } from "./notifications.ts";
 import { Reply } from "./reply.ts";
 
 export const LONG_CHANNEL = beyondLimit(
@@ -33,7 +35,8 @@ export interface SubscriptionSources {
   readonly notifications: Notifications;
 }
 
-export class Subscriptions implements Subscriber {
+export class Subscriptions implements EventSubscriber {
+  readonly #account: Pick<Account, "mayRead">;
   readonly #sources: SubscriptionSources;
   readonly #send: (text: ByteString) => void;
   readonly #reply: Reply;
@@ -52,11 +55,13 @@ export class Subscriptions implements Subscriber {
    */
   constructor(
     sources: SubscriptionSources,
+    account: Pick<Account, "mayRead">,
     reply: Reply,
     send: (text: ByteString) => void,
     isSilent: () => boolean,
   ) {
     this.#isSilent = isSilent;
+    this.#account = account;
     this.#sources = sources;
     this.#reply = reply;
     this.#send = send;
@@ -143,6 +148,10 @@ export class Subscriptions implements Subscriber {
   close(): void {
     this.#isClosed = true;
     this.clear();
+  }
+
+  mayRead(key: ByteString): boolean {
+    return this.#account.mayRead(key);
   }
 
   tell(push: Push): void {

@@ -1,4 +1,5 @@
 /** MULTI and WATCH: the commands and keys that a connection collects until EXEC. */
+
 import type { ByteString } from "../../kv/index.ts";
 import {
   type Action,
@@ -10,6 +11,7 @@ import {
   UNSEEN,
   weightOf,
 } from "./action.ts";
+import type { ChosenDatabase } from "./chosen-database.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { ScriptTexts } from "./scripts/script-texts.ts";
 import { nowOf } from "./streams/reading.ts";
@@ -18,6 +20,8 @@ const QUEUED = now((reply) => reply.simple("QUEUED"));
 const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
 
 export class TransactionState {
+  /** The database of a queued SELECT, which counts for the connection only if it is executed. */
+  selected: number | undefined;
   #queued: Queueable[] | undefined;
   /** The words of the queued commands. */
   #commands: (readonly ByteString[])[] = [];
@@ -36,6 +40,7 @@ export class TransactionState {
 
   reset(): void {
     this.#queued = undefined;
+    this.selected = undefined;
     this.#commands = [];
     this.#scripts = undefined;
     this.#sent = [];
@@ -89,19 +94,25 @@ export class TransactionState {
     return refusal;
   }
 
-  exec(): Action {
+  exec(chosen: ChosenDatabase): Action {
     const actions = this.#queued;
     if (actions === undefined) return fail("ERR EXEC without MULTI");
     const [isBroken, watched, commands] = [this.#isBroken, this.#watched, this.#commands];
     const [texts, sent] = [this.#scripts, this.#sent];
+    const { number: database } = chosen;
+    const { selected = database } = this;
     this.reset();
     if (isBroken) return ABORTED;
+    const call = { kind: "call-transaction", database, texts, sent, commands, watched } as const;
+    if (selected !== database) {
+      return { ...call, isLast: true, onExecuted: () => chosen.select(selected) };
+    }
     // The leader has to execute the whole transaction if a command has no action here, or would
     // need a step of the log that reads all keys.
     const has = (kind: Queueable["kind"]): boolean => actions.some((one) => one.kind === kind);
     return actions.length === commands.length && !(has("look") && has("write"))
       ? { kind: "exec", actions, watched }
-      : { kind: "call-transaction", texts, sent, commands, watched };
+      : call;
   }
 
   watch(keys: readonly ByteString[]): Action {

@@ -8,7 +8,13 @@
  * element, so two nodes that disagree about the order do not lose or double any.
  */
 import type { Clock, Timer } from "../../../raft/index.ts";
-import { type ByteString, type CollectionKind, textOf } from "../../kv/index.ts";
+import {
+  type ByteString,
+  type CollectionKind,
+  databaseOf,
+  textOf,
+  type VisitChange,
+} from "../../kv/index.ts";
 import type { NodeGateway } from "../gateway.ts";
 import type { OtherNodes } from "./channels/other-nodes.ts";
 import { isWaited, type Wait } from "./channels/waits.ts";
@@ -62,6 +68,8 @@ export class Waiting {
   readonly #others: WaitingParts["others"];
   readonly #places = new Map<ByteString, Set<Place>>();
   readonly #all = new Set<Place>();
+  /** Those in which somebody has waited. */
+  readonly #databases = new Set<number>();
   /** Keys whose elements are left to other nodes for a moment. */
   readonly #left = new Map<ByteString, Timer>();
   /** Changes up to this revision have woken their waiters. */
@@ -147,6 +155,7 @@ export class Waiting {
     for (const key of waiter.keys) {
       const places = this.#places.get(key) ?? new Set<Place>();
       places.add(place);
+      this.#databases.add(databaseOf(key));
       this.#places.set(key, places);
     }
     this.#begun.push(place);
@@ -210,11 +219,14 @@ export class Waiting {
     if (from < reader.compactedRevision || from > reader.revision) {
       return new Set(this.#places.keys());
     }
-    reader.withCollections.changesAfter(from, (change) => {
+    const visit: VisitChange = (change) => {
       const key = textOf(change.key);
       if (this.#places.has(key)) changed.add(key);
       return true;
-    });
+    };
+    for (const database of this.#databases) {
+      reader.withCollections.changesAfter(from, visit, database);
+    }
     return changed;
   }
 

@@ -2,6 +2,7 @@
  * Reads one state of all keys and their elements, in as many turns as that takes. Until its first
  * pause it reads the present stores, so a small read holds nothing.
  */
+import { DATABASES, databaseOf, keyIn, nameOf } from "../store/database.ts";
 import type { Refused } from "../answers/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { describe } from "../collections/described.ts";
@@ -11,7 +12,7 @@ import { MergedKeys } from "../collections/merged-keys.ts";
 import type { Operation } from "../command/operation.ts";
 import { type ByteRange, compareRanges, passingRangeOf, textOf } from "../store/byte-range.ts";
 import { KeyRanks } from "../store/engine/key-ranks.ts";
-import { listPage } from "../store/list-page.ts";
+import { listPage, countKeys } from "../store/list-page.ts";
 import type { ListPage, ListQuery } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { HeldView, KeyRange, RecordView, Visit } from "../store/record-store.ts";
@@ -31,7 +32,8 @@ type Views<View> = Readonly<Record<"elements" | "heads" | "records", View>>;
 
 interface Held extends Views<HeldView> {
   readonly stores: KeyStores;
-  readonly keyCount: number;
+  /** By database. A held store would count by a scan. */
+  readonly keyCounts: readonly number[];
   readonly historyBytes: number;
   /** Of the collections that have changed since, by their keys. */
   readonly ranks: Map<ByteString, Ranks>;
@@ -52,9 +54,10 @@ export class PausableReader {
   hold(): void {
     const stores = this.#present();
     const { heads, elements } = stores.collections;
-    const { revision, keyCount } = this;
+    const { revision } = this;
+    const keyCounts = DATABASES.map((database) => this.countKeys(keyIn(database, ""), undefined));
     this.#held = {
-      ...{ stores, keyCount, historyBytes: historyBytesOf(stores), ranks: new Map() },
+      ...{ stores, keyCounts, historyBytes: historyBytesOf(stores), ranks: new Map() },
       records: stores.records.hold(revision),
       heads: heads.hold(revision),
       elements: elements.hold(elements.revision),
@@ -80,9 +83,10 @@ export class PausableReader {
     return this.#views.records.revision;
   }
 
-  get keyCount(): number {
-    const { records, collections } = this.#present();
-    return this.#held?.keyCount ?? records.size + collections.size;
+  countKeys(start: ByteString, end: ByteString | undefined): number {
+    const isWhole = nameOf(start) === "" && end === undefined;
+    const held = isWhole ? this.#held?.keyCounts[databaseOf(start)] : undefined;
+    return held ?? countKeys(this.#keys, start, end);
   }
 
   get(key: ByteString): KvRecord | undefined {

@@ -52,8 +52,8 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/resp/chosen-database.ts",
-        find: 'words[1] !== "0") this.#isOther = true;',
-        replace: 'words[1] !== "0") this.#isOther = false;',
+        find: "this.#isRefused ||= words[1] !== String(this.number);",
+        replace: "this.#isRefused = false;",
       },
     ],
     finders: [testFile("server/api/resp/connection.test.ts")],

@@ -2,9 +2,11 @@
  * Random commands, transactions and scripts for the comparison at tiny limits. Their arguments are
  * valid, and their replies depend on neither a clock nor the size of a page.
  */
+
 import type { SeededRandom } from "../../../raft/index.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
+import { ChosenDatabase } from "../../../server/api/resp/chosen-database.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { scriptSession } from "../../../server/api/resp/scripts/script-session.ts";
 import { COLLECTIONS_LEVEL } from "../../../server/kv/index.ts";
@@ -49,6 +51,7 @@ const SESSION = scriptSession(
   { clusterTime: 0, wallTimeMs: 0 },
   COLLECTIONS_LEVEL,
   new Outbox(new Channels(new ManualClock())),
+  new ChosenDatabase({}, () => true),
 );
 
 /** The commands that a client sends for a unit. The last reply is that of the unit. */

@@ -4,7 +4,7 @@
  * ones keep their format.
  */
 import { ByteReader, type ByteRules, ByteWriter } from "../../../../storage/index.ts";
-import type { ByteString } from "../../../kv/index.ts";
+import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import { NAME_KINDS, type NameKind } from "./names.ts";
 import { WAITED_KINDS, type Wait } from "./waits.ts";
 
@@ -34,6 +34,7 @@ export interface Count {
 const TALK_KINDS: readonly Talk["kind"][] = [
   ...(["message", "counts", "question", "answer", "waits", "script-flush"] as const),
 ];
+const WAITED_IN = DATABASES.flatMap((database) => WAITED_KINDS.map((of) => ({ of, database })));
 /** Kind, number and length of a name. */
 const COUNT_BYTES_MIN = 9;
 /** Kind, id, time and number of keys. */
@@ -71,11 +72,12 @@ export function encodeTalk(talk: Talk): Uint8Array {
     case "waits":
       writer.u32(talk.begun.length);
       for (const { id, of, since, keys } of talk.begun) {
-        writer.u8(WAITED_KINDS.indexOf(of));
+        // All keys of a command are in one database.
+        writer.u8(WAITED_KINDS.indexOf(of) + WAITED_KINDS.length * databaseOf(keys[0] ?? ""));
         writer.uint(id);
         writer.uint(since);
         writer.u32(keys.length);
-        for (const key of keys) writer.latin1(key);
+        for (const key of keys) writer.latin1(nameOf(key));
       }
       writer.u32(talk.ended.length);
       for (const id of talk.ended) writer.uint(id);
@@ -130,9 +132,11 @@ function readTalk(reader: ByteReader): Talk {
 }
 
 function readWait(reader: ByteReader): Wait {
-  const of = reader.choice(WAITED_KINDS);
+  const { of, database } = reader.choice(WAITED_IN);
   const [id, since] = [reader.uint(), reader.uint()];
   const keys: ByteString[] = [];
-  for (let left = reader.count(KEY_BYTES_MIN); left > 0; left -= 1) keys.push(reader.latin1());
+  for (let left = reader.count(KEY_BYTES_MIN); left > 0; left -= 1) {
+    keys.push(keyIn(database, reader.latin1()));
+  }
   return { id, of, since, keys };
 }

@@ -1,6 +1,6 @@
 /** The description of a command, which `COMMAND` returns to clients. */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type { ByteString } from "../../../kv/index.ts";
+import { type ByteString, keyIn, nameOf } from "../../../kv/index.ts";
 import { type Action, beyondLimit } from "../action.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Session } from "../session.ts";
@@ -42,7 +42,11 @@ export interface Command {
     | "pubsub"
     | "scripting";
   readonly summary: string;
-  /** `words` are the arguments after the name. Their number matches `arity`. */
+  /**
+   * `words` are the arguments after the name. Their number matches `arity`. Those that `keys`
+   * and `storesAt` name carry their database, so a reply shows only their `nameOf`. Any other
+   * word that is a key needs `keyIn`.
+   */
   readonly compile: (words: readonly ByteString[], session: Session) => Action;
 }
 
@@ -54,7 +58,25 @@ export function lastKeyOf(words: readonly ByteString[], { keys, keyCountAt }: Co
   return Math.min(end, first + ((safeInteger(words[keyCountAt]) ?? 0) - 1) * step);
 }
 
-export function refusalOfKey({ length }: ByteString): Action | undefined {
+export function isKeyAt(at: number, last: number, { keys: [first, , step] }: Command): boolean {
+  return first > 0 && at >= first && at <= last && (at - first) % step === 0;
+}
+
+/** Returns the words with their keys in a database. Scripts get the names, as their commands do. */
+export function withKeysIn(
+  database: number,
+  words: readonly ByteString[],
+  command: Command,
+): readonly ByteString[] {
+  if (database === 0 || command.group === "scripting") return words;
+  const last = lastKeyOf(words, command);
+  return words.map((word, at) =>
+    at === command.storesAt || isKeyAt(at, last, command) ? keyIn(database, word) : word,
+  );
+}
+
+export function refusalOfKey(key: ByteString): Action | undefined {
+  const { length } = nameOf(key);
   if (length === 0) return beyondLimit("ERR a key has at least 1 byte");
   if (length <= LIMITS.keyBytesMax) return undefined;
   return beyondLimit(`ERR a key has at most ${LIMITS.keyBytesMax} bytes`);

@@ -107,9 +107,9 @@ function acl([what = ""]: readonly ByteString[], { account }: Session): Action {
 
 function describe(client: ClientInfo, nowMs: number): string {
   const age = Math.floor((nowMs - client.sinceMs) / 1_000);
-  const { id, address, localAddress, name, library, libraryVersion } = client;
+  const { id, address, localAddress, name, library, libraryVersion, database = 0 } = client;
   return (
-    `id=${id} addr=${address} laddr=${localAddress} name=${name} age=${age} db=0 ` +
+    `id=${id} addr=${address} laddr=${localAddress} name=${name} age=${age} db=${database} ` +
     `lib-name=${library} lib-ver=${libraryVersion}`
   );
 }

@@ -8,6 +8,7 @@ import {
   type ByteString,
   type CollectionKind,
   type Compare,
+  nameOf,
   type Operation,
   type OperationResult,
   prefixEnd,
@@ -21,7 +22,8 @@ export function rangeOfOne(key: ByteString): {
   readonly start: ByteString;
   readonly end: ByteString | undefined;
 } {
-  return { start: key, end: key.length < LIMITS.keyBytesMax ? `${key}\0` : prefixEnd(key) };
+  const isShort = nameOf(key).length < LIMITS.keyBytesMax;
+  return { start: key, end: isShort ? `${key}\0` : prefixEnd(key) };
 }
 
 /** Conditions that none of the keys was written after the revision. */

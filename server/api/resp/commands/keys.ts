@@ -1,23 +1,7 @@
 /** Commands for keys, independent of their values. */
-import {
-  type ByteString,
-  COLLECTIONS_LEVEL,
-  COMMAND_LIMITS,
-  type Expiry,
-  type KvRecord,
-  type StepResult,
-} from "../../../kv/index.ts";
-import {
-  type Action,
-  type Bytes,
-  fail,
-  type Looked,
-  now,
-  SYNTAX_ERROR,
-  unknownPart,
-} from "../action.ts";
+import type { ByteString, Expiry, KvRecord, StepResult } from "../../../kv/index.ts";
+import { type Action, type Bytes, fail, unknownPart } from "../action.ts";
 import { expiryFrom, MILLISECONDS, SECONDS, UNIX_MILLISECONDS, UNIX_SECONDS } from "../expiry.ts";
-import { inParts } from "../parts.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import type { Commands } from "./command.ts";
@@ -143,26 +127,6 @@ function rename(isReplacing: boolean) {
   };
 }
 
-function copy([key = "", to = "", ...options]: readonly ByteString[]): Action {
-  let isReplacing = false;
-  for (let at = 0; at < options.length; at += 1) {
-    const name = options[at]?.toUpperCase();
-    if (name === "REPLACE") isReplacing = true;
-    else if (name === "DB" && at + 1 < options.length) {
-      at += 1;
-      if (options[at] !== "0") return fail("ERR DB index is out of range");
-    } else return SYNTAX_ERROR;
-  }
-  if (key === to) return fail("ERR source and destination objects are the same");
-  const operation = { kind: "copy", key, to, isReplacing } as const;
-  return {
-    kind: "write",
-    step: { kind: "operation", operation },
-    refusals: { "no-such-key": (reply) => reply.integer(0) },
-    answer: (result, reply) => reply.flag(result.kind === "put"),
-  };
-}
-
 const EMBEDDED_BYTES_MAX = 44;
 const PACKED_MAX = 128;
 const EQUAL = { list: "quicklist", set: "hashtable", stream: "stream" };
@@ -210,27 +174,9 @@ function typeName([record]: readonly (KvRecord | undefined)[], reply: Reply): vo
   reply.simple(record === undefined ? "none" : typeOf(record));
 }
 
-function flush([mode]: readonly ByteString[], { node }: Session): Action {
-  if (mode !== undefined && !/^(?:async|sync)$/iu.test(mode)) return SYNTAX_ERROR;
-  const isWhole = node.featureLevel >= COLLECTIONS_LEVEL;
-  const withCollections = isWhole ? { withCollections: true } : undefined;
-  const limit = COMMAND_LIMITS.keysMax;
-  const range = { start: "", end: undefined, limit, ...withCollections } as const;
-  return inParts({
-    kind: "write",
-    step: { kind: "operation", operation: { kind: "delete-range", ...range } },
-    answer: (_result, reply) => reply.ok(),
-  });
-}
-
-function countKeys({ withCollections }: Looked, reply: Reply): void {
-  reply.integer(withCollections.keyCount);
-}
-
 const generic = { group: "generic", keys: [1, 1, 1] } as const;
 const ending1 = { ...generic, arity: 2, flags: ["readonly", "fast"] } as const;
 const expiring = { ...generic, arity: -3, flags: ["write", "fast"] } as const;
-const whole = { group: "server", keys: [0, 0, 0] } as const;
 
 export const KEY_COMMANDS: Commands = {
   del: {
@@ -333,14 +279,6 @@ export const KEY_COMMANDS: Commands = {
     summary: "Renames a key if the new name does not exist.",
     compile: rename(false),
   },
-  copy: {
-    ...generic,
-    keys: [1, 2, 1],
-    arity: -3,
-    flags: ["write", "denyoom"],
-    summary: "Copies a value to another key.",
-    compile: copy,
-  },
   object: {
     ...generic,
     keys: [2, 2, 1],
@@ -348,35 +286,5 @@ export const KEY_COMMANDS: Commands = {
     flags: ["readonly"],
     summary: "Returns details of a value that some tools need.",
     compile: object,
-  },
-  dbsize: {
-    ...whole,
-    arity: 1,
-    flags: ["readonly", "fast"],
-    summary: "Counts all keys.",
-    compile: () => ({ kind: "look", look: countKeys }),
-  },
-  flushdb: {
-    ...whole,
-    arity: -1,
-    flags: ["write"],
-    summary: "Deletes all keys, a few thousand at a time.",
-    compile: flush,
-  },
-  flushall: {
-    ...whole,
-    arity: -1,
-    flags: ["write"],
-    summary: "Deletes all keys, a few thousand at a time.",
-    compile: flush,
-  },
-  select: {
-    group: "connection",
-    keys: [0, 0, 0],
-    arity: 2,
-    flags: ["loading", "stale", "fast"],
-    summary: "Selects the database; only 0 exists.",
-    compile: ([database = ""], session) =>
-      session.database.select(database) ?? now((reply) => reply.ok()),
   },
 };

@@ -1,6 +1,7 @@
 /** Commands that visit keys: KEYS, SCAN, RANDOMKEY. */
+
 import type { ByteString, KvReader } from "../../../kv/index.ts";
-import { prefixEnd } from "../../../kv/index.ts";
+import { keyIn, nameOf, prefixEnd } from "../../../kv/index.ts";
 import {
   type Action,
   fail,
@@ -15,6 +16,7 @@ import { integer, safeInteger } from "../numbers.ts";
 import { drawKey } from "../random-key.ts";
 import type { Reply } from "../reply.ts";
 import { cursorOf, ScanCursors } from "../scan-cursors.ts";
+import { databaseOfSession } from "../session.ts";
 import type { Commands } from "./command.ts";
 import { typeOf } from "./keys.ts";
 
@@ -27,6 +29,22 @@ const COUNT_MAX = 1_000;
 
 type Range = { readonly start: ByteString; readonly end: ByteString | undefined };
 type Listing = Pick<KvReader, "list">;
+
+/** Shows the keys of one database by their names, so that no cursor leads into another one. */
+function namesIn(database: number, reader: Listing): Listing {
+  if (database === 0) return reader;
+  return {
+    list: ({ start, end, ...query }) => {
+      const range = {
+        start: keyIn(database, start),
+        end: end === undefined ? end : keyIn(database, end),
+      };
+      const { items, groups, next } = reader.list({ ...query, ...range });
+      const named = items.map(({ key, record }) => ({ key: nameOf(key), record }));
+      return { items: named, groups, next: next && nameOf(next) };
+    },
+  };
+}
 
 function keysIn(reader: Listing, { start, end }: Range, limit: number) {
   const page = reader.list({
@@ -45,23 +63,24 @@ function keysFor({ length }: ByteString, keys: number): number {
 }
 
 /** Visits the same state twice, because clients need the number before the first key. */
-function listKeys(pattern: ByteString): Action {
+function listKeys(pattern: ByteString, database: number): Action {
   return {
     kind: "long",
-    keysLike: pattern,
+    keysLike: keyIn(database, pattern),
     start: ({ reader, work }, done) => {
       const prefix = literalPrefix(pattern);
       const range = { start: prefix, end: prefixEnd(prefix) };
       const pinned = reader.pin();
+      const names = namesIn(database, pinned);
       let count = 0;
       let next: ByteString | undefined = range.start;
       work(() => {
         const rest = { start: next ?? "", end: range.end };
-        const slice = keysIn(pinned, rest, keysFor(pattern, SLICE_KEYS));
+        const slice = keysIn(names, rest, keysFor(pattern, SLICE_KEYS));
         for (const key of slice.keys) if (matches(pattern, key)) count += 1;
         next = slice.next;
         if (next !== undefined) return false;
-        done(releasing(pinned, matching(pinned, range, pattern, count)));
+        done(releasing(pinned, matching(names, range, pattern, count)));
         return true;
       });
     },
@@ -143,16 +162,16 @@ type Answer = Pick<Reply, "list" | "bulk" | "bulks">;
 class Scans {
   readonly #cursors = new ScanCursors();
 
-  scan([text, ...rest]: readonly ByteString[]): Action {
+  scan([text, ...rest]: readonly ByteString[], database: number): Action {
     const cursor = integer(text);
     if (cursor === undefined || cursor < 0n) return fail("ERR invalid cursor");
     const options = parseScan(rest);
     if (!("pattern" in options)) return options;
     const start = cursor === 0n ? "" : this.#cursors.find(Number(cursor));
-    if (start === undefined) return this.#search(Number(cursor), options);
+    if (start === undefined) return this.#search(Number(cursor), options, database);
     const look = ({ withCollections }: Looked, reply: Reply): void =>
-      this.#answer(withCollections, start, options, reply);
-    return { kind: "look", keysLike: options.pattern, look };
+      this.#answer(namesIn(database, withCollections), start, options, reply);
+    return { kind: "look", keysLike: keyIn(database, options.pattern), look };
   }
 
   #answer(reader: Listing, start: ByteString, options: ScanOptions, reply: Answer): void {
@@ -165,29 +184,32 @@ class Scans {
   }
 
   /** The cursor is old or from another node, so its key must be found. */
-  #search(cursor: number, options: ScanOptions): Action {
+  #search(cursor: number, options: ScanOptions, database: number): Action {
     const start = ({ reader, work, newReply }: LongSurroundings, done: LongDone): void => {
       const pinned = reader.pin();
+      const names = namesIn(database, pinned);
       let next: ByteString | undefined = "";
       work(() => {
-        const slice = keysIn(pinned, { start: next ?? "", end: undefined }, SLICE_KEYS);
+        const slice = keysIn(names, { start: next ?? "", end: undefined }, SLICE_KEYS);
         const found = slice.keys.find((key) => cursorOf(key) === cursor);
         next = slice.next;
         if (found === undefined && next !== undefined) return false;
         const reply = newReply();
         // Its key was deleted meanwhile. A scan may give keys twice, and must not leave any out.
-        this.#answer(pinned, found ?? "", options, reply);
+        this.#answer(names, found ?? "", options, reply);
         pinned.release();
         done([reply.take()].values());
         return true;
       });
     };
-    return { kind: "long", keysLike: options.pattern, start };
+    return { kind: "long", keysLike: keyIn(database, options.pattern), start };
   }
 }
 
-function randomKey({ withCollections }: Looked, reply: Reply): void {
-  reply.bulkOrNone(drawKey(withCollections, Math.random));
+function randomKey(database: number): Action {
+  const look = ({ withCollections }: Looked, reply: Reply): void =>
+    reply.bulkOrNone(drawKey(namesIn(database, withCollections), Math.random));
+  return { kind: "look", keysLike: keyIn(database, "*"), look };
 }
 
 export function scanCommands(): Commands {
@@ -198,19 +220,19 @@ export function scanCommands(): Commands {
       ...generic,
       arity: 2,
       summary: "Returns all keys that match a pattern.",
-      compile: ([pattern = ""]) => listKeys(pattern),
+      compile: ([pattern = ""], session) => listKeys(pattern, databaseOfSession(session)),
     },
     scan: {
       ...generic,
       arity: -2,
       summary: "Returns all keys in several calls. The cursor is valid on every node.",
-      compile: (words) => scans.scan(words),
+      compile: (words, session) => scans.scan(words, databaseOfSession(session)),
     },
     randomkey: {
       ...generic,
       arity: 1,
       summary: "Some key.",
-      compile: () => ({ kind: "look", look: randomKey }),
+      compile: (_words, session) => randomKey(databaseOfSession(session)),
     },
   };
 }

@@ -1,13 +1,15 @@
 /** EVAL and similar commands. The leader executes them (scripts/script-host.ts). */
+
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Call, fail, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
 import { safeInteger } from "../numbers.ts";
 import type { ScriptTexts } from "../scripts/script-texts.ts";
+import { databaseOfSession, type Session } from "../session.ts";
 import type { Commands } from "./command.ts";
 
 /** The same for a script by its text and by its hash. */
 function evaluate(texts: ScriptTexts, name: "evalsha" | "evalsha_ro", isText: boolean) {
-  return (words: readonly ByteString[]): Action => {
+  return (words: readonly ByteString[], session: Session): Action => {
     const [script = "", count, ...rest] = words;
     const keyCount = safeInteger(count);
     if (keyCount === undefined) return NOT_AN_INTEGER;
@@ -17,14 +19,21 @@ function evaluate(texts: ScriptTexts, name: "evalsha" | "evalsha_ro", isText: bo
     }
     const sha = isText ? texts.add(script) : script.toLowerCase();
     const sent = isText ? [script] : [];
-    return { kind: "call", texts, sent, words: [name, sha, String(keyCount), ...rest] };
+    const database = databaseOfSession(session);
+    return { kind: "call", database, texts, sent, words: [name, sha, String(keyCount), ...rest] };
   };
 }
 
 function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[]): Action {
   const name = what.toLowerCase();
   const wrong = fail(`ERR wrong number of arguments for 'script|${name}' command`);
-  const call = (...words: ByteString[]): Call => ({ kind: "call", texts, sent: [], words });
+  const call = (...words: ByteString[]): Call => ({
+    kind: "call",
+    database: 0,
+    texts,
+    sent: [],
+    words,
+  });
   switch (name) {
     case "load": {
       const [text] = rest;

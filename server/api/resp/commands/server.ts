@@ -1,5 +1,5 @@
 /** Commands for the node, and for the commands themselves. */
-import { type ByteString, recordBytes } from "../../../kv/index.ts";
+import { type ByteString, DATABASE_COUNT, nameOf, recordBytes } from "../../../kv/index.ts";
 import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
 import { matches } from "../glob.ts";
 import { safeInteger } from "../numbers.ts";
@@ -11,7 +11,7 @@ import { type Command, type Commands, lastKeyOf } from "./command.ts";
 const SETTINGS: Readonly<Record<string, string>> = {
   appendfsync: "always",
   appendonly: "yes",
-  databases: "1",
+  databases: String(DATABASE_COUNT),
   maxmemory: "0",
   "maxmemory-policy": "noeviction",
   "notify-keyspace-events": "AKE",
@@ -157,7 +157,10 @@ function memory([what = "", key = "", ...options]: readonly ByteString[]): Actio
     collections: "shown",
     answer: ([record], reply) => {
       if (record === undefined) reply.none();
-      else reply.integer(record.collection?.bytes ?? recordBytes(key.length, record.value.length));
+      else
+        reply.integer(
+          record.collection?.bytes ?? recordBytes(nameOf(key).length, record.value.length),
+        );
     },
   };
 }
@@ -182,8 +185,15 @@ export function serverCommands(all: AllCommands): Commands {
       ...server,
       arity: -1,
       summary: "Returns information about the node.",
-      compile: (sections, { node }) =>
-        now((reply) => reply.verbatim(node.info(sections.map((name) => name.toLowerCase())))),
+      compile: (sections, { node, database }) =>
+        now((reply) =>
+          reply.verbatim(
+            node.info(
+              sections.map((name) => name.toLowerCase()),
+              database.isVisible,
+            ),
+          ),
+        ),
     },
     memory: {
       ...server,

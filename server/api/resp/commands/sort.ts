@@ -1,6 +1,5 @@
 /** SORT: the elements of a list, a set or a sorted set, ordered by themselves or by other keys. */
-
-import type { ByteString, CollectionKind, Steps } from "../../../kv/index.ts";
+import { type ByteString, type CollectionKind, databaseOf, keyIn, type Steps } from "../../../kv/index.ts";
 import {
   type Action,
   type Derivation,
@@ -29,6 +28,8 @@ interface Pattern {
 type Source = Pattern | "element" | "nothing";
 
 interface Options {
+  /** That of the sorted key, and so of all others. */
+  readonly database: number;
   by: Source;
   readonly gets: Source[];
   isDescending: boolean;
@@ -42,18 +43,23 @@ const NO_NUMBER = "ERR One or more scores can't be converted into double";
 /** What a part of the result counts besides its text. */
 const PART_BYTES = 16;
 
-function patternOf(text: ByteString): Pattern | "nothing" {
+function patternOf(text: ByteString, database: number): Pattern | "nothing" {
   const star = text.indexOf("*");
   if (star === -1) return "nothing";
-  const [prefix, rest] = [text.slice(0, star), text.slice(star + 1)];
+  const [prefix, rest] = [keyIn(database, text.slice(0, star)), text.slice(star + 1)];
   const arrow = rest.indexOf("->");
   return arrow === -1 || arrow + 2 === rest.length
     ? { prefix, suffix: rest, field: undefined }
     : { prefix, suffix: rest.slice(0, arrow), field: rest.slice(arrow + 2) };
 }
 
-function optionsOf(words: readonly ByteString[], mayStore: boolean): Options | Action {
+function optionsOf(
+  words: readonly ByteString[],
+  mayStore: boolean,
+  database: number,
+): Options | Action {
   const options: Options = {
+    database,
     ...{ by: "element", gets: [], isDescending: false, isAlpha: false },
     ...{ offset: 0, count: Number.POSITIVE_INFINITY, to: undefined },
   };
@@ -75,10 +81,12 @@ function optionsOf(words: readonly ByteString[], mayStore: boolean): Options | A
 
 /** Returns false if there is no such option with one argument. */
 function takeArgument(options: Options, name = "", word: ByteString, mayStore: boolean): boolean {
-  if (name === "GET") options.gets.push(word === "#" ? "element" : patternOf(word));
+  if (name === "GET")
+    options.gets.push(word === "#" ? "element" : patternOf(word, options.database));
   // A BY without a `*` prevents the sorting, whatever follows.
-  else if (name === "BY") options.by = options.by === "nothing" ? "nothing" : patternOf(word);
-  else if (name === "STORE" && mayStore) options.to = word;
+  else if (name === "BY")
+    options.by = options.by === "nothing" ? "nothing" : patternOf(word, options.database);
+  else if (name === "STORE" && mayStore) options.to = keyIn(options.database, word);
   else return false;
   return true;
 }
@@ -214,7 +222,7 @@ function finish(
 
 function sort(mayStore: boolean) {
   return ([key = "", ...words]: readonly ByteString[]): Action => {
-    const options = optionsOf(words, mayStore);
+    const options = optionsOf(words, mayStore, databaseOf(key));
     if ("kind" in options) return options;
     const { by, gets, to } = options;
     return {

@@ -2,7 +2,7 @@
  * LMPOP and ZMPOP, which take elements from the first key that has any, and BLPOP and the other
  * commands that wait for some.
  */
-import type { ByteString, CollectionKind } from "../../../kv/index.ts";
+import { type ByteString, type CollectionKind, nameOf } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, SYNTAX_ERROR, type Take } from "../action.ts";
 import { double } from "../doubles.ts";
 import { placeIn, safeInteger } from "../numbers.ts";
@@ -58,12 +58,12 @@ function take({ of, keys, pick, waitMs, answer }: Taking): Action {
 }
 
 function answerItem(key: ByteString, { items: [item] }: Elements, reply: Reply): void {
-  reply.bulks([key, item?.value ?? ""]);
+  reply.bulks([nameOf(key), item?.value ?? ""]);
 }
 
 function answerMember(key: ByteString, { items: [item] }: Elements, reply: Reply): void {
   reply.list(3);
-  reply.bulk(key);
+  reply.bulk(nameOf(key));
   reply.bulk(item?.name ?? "");
   reply.double(item?.score ?? 0);
 }
@@ -91,7 +91,7 @@ const LISTS: Several = {
   },
   answer: (key, taken, reply) => {
     reply.list(2);
-    reply.bulk(key);
+    reply.bulk(nameOf(key));
     reply.bulks(presentIn(taken).map(({ value }) => value));
   },
 };
@@ -106,7 +106,7 @@ const SORTED_SETS: Several = {
   answer: (key, taken, reply) => {
     const present = presentIn(taken);
     reply.list(2);
-    reply.bulk(key);
+    reply.bulk(nameOf(key));
     reply.list(present.length);
     for (const { name, score } of present) {
       reply.list(2);

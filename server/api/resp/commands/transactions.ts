@@ -16,7 +16,7 @@ export function transactionCommands(): Commands {
       ...transactions,
       arity: 1,
       summary: "Executes the waiting commands, as one revision.",
-      compile: (_words, { transaction }) => transaction.exec(),
+      compile: (_words, { transaction, database }) => transaction.exec(database),
     },
     discard: {
       ...transactions,

@@ -1,6 +1,5 @@
 /** GEOSEARCH, and its older forms GEORADIUS and GEORADIUSBYMEMBER. */
-
-import type { ByteString, Steps } from "../../../kv/index.ts";
+import { type ByteString, databaseOf, keyIn, nameOf, type Steps } from "../../../kv/index.ts";
 import {
   type Action,
   type Derivation,
@@ -213,7 +212,7 @@ function actionOf(key: ByteString, options: Options, command: string): Action {
     const elements = found.map(({ name, score, distance }) => ({
       ...{ name, value: "", score: flags.has("STOREDIST") ? distance : score },
     }));
-    return store({ of, to, elements, keys: [key], revision });
+    return store({ of, to: keyIn(databaseOf(key), nameOf(to)), elements, keys: [key], revision });
   };
   return { kind: "derived", reads: [{ kind: "elements", of, key, pick, shows: "all" }], then };
 }

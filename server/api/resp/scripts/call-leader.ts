@@ -10,6 +10,8 @@ import { encodeCallText, NEEDS_SCRIPTS, type Unit } from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 
 const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
+/** The reply to EXEC is a list only if its commands were executed. */
+const EXECUTED = /^\*\d/u;
 
 export function isCalling(action: Action): action is Call | CallTransaction {
   return action.kind === "call" || action.kind === "call-transaction";
@@ -45,9 +47,10 @@ export function callLeader(
 }
 
 function unitOf(action: Call | CallTransaction): Unit {
+  const { database } = action;
   return action.kind === "call"
-    ? { commands: [action.words], watched: undefined }
-    : { commands: action.commands, watched: action.watched };
+    ? { database, commands: [action.words], watched: undefined }
+    : { database, commands: action.commands, watched: action.watched };
 }
 
 /** The scripts that the units name, as far as this node knows them. */
@@ -96,6 +99,7 @@ function answerAll(
     else {
       const answer = typeof answers === "string" ? answers : answers[at];
       if (answer === undefined) return answered;
+      if (action.kind === "call-transaction" && EXECUTED.test(answer)) action.onExecuted?.();
       reply.whole(answer);
       at += 1;
     }

@@ -2,11 +2,12 @@
  * The text of a call: scripts, or transactions that contain some, on their way from the node that a
  * client uses to the leader.
  */
-import type { ByteString } from "../../../kv/index.ts";
+import { type ByteString, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import type { Protocol } from "../reply.ts";
 
 /** What runs as a whole: one script, or the commands of a transaction. */
 export interface Unit {
+  readonly database: number;
   /** The words of each command. Scripts are named by their hash. */
   readonly commands: readonly (readonly ByteString[])[];
   /** The watched keys of a transaction, with their revisions. Undefined for a single script. */
@@ -29,9 +30,11 @@ export const NEEDS_SCRIPTS = "";
 export function encodeCallText({ protocol, isLastTry, scripts, units }: CallText): ByteString {
   const words: ByteString[] = [String(protocol), isLastTry ? "1" : "0", String(scripts.length)];
   words.push(...scripts, String(units.length));
-  for (const { commands, watched } of units) {
-    words.push(watched === undefined ? "-" : String(watched.size));
-    for (const [key, revision] of watched ?? []) words.push(key, String(revision));
+  for (const { database, commands, watched } of units) {
+    words.push(withDatabase(watched?.size ?? "-", database));
+    for (const [key, revision] of watched ?? []) {
+      words.push(nameOf(key), withDatabase(revision, databaseOf(key)));
+    }
     words.push(String(commands.length));
     for (const command of commands) {
       words.push(String(command.length));
@@ -41,6 +44,11 @@ export function encodeCallText({ protocol, isLastTry, scripts, units }: CallText
   let lengths = "";
   for (const { length } of words) lengths += `${length},`;
   return `${lengths};${words.join("")}`;
+}
+
+/** Database 0 is left out, as by releases without others. */
+function withDatabase(word: number | string, database: number): ByteString {
+  return database === 0 ? String(word) : `${word}@${database}`;
 }
 
 export function decodeCallText(text: ByteString): CallText {
@@ -62,12 +70,17 @@ export function decodeCallText(text: ByteString): CallText {
   const isLastTry = word() === "1";
   const scripts = list(Number(word()), word);
   const units = list(Number(word()), (): Unit => {
-    const watches = word();
+    const [watches, database = 0] = word().split("@");
     const watched = list(watches === "-" ? 0 : Number(watches), () => {
-      return [word(), Number(word())] as const;
+      const [name, [revision, within = 0]] = [word(), word().split("@")];
+      return [keyIn(Number(within), name), Number(revision)] as const;
     });
     const commands = list(Number(word()), () => list(Number(word()), word));
-    return { commands, watched: watches === "-" ? undefined : new Map(watched) };
+    return {
+      database: Number(database),
+      commands,
+      watched: watches === "-" ? undefined : new Map(watched),
+    };
   });
   return { protocol, isLastTry, scripts, units };
 }

@@ -3,6 +3,7 @@
  * command of the table can be called unless it concerns a connection, since it consists of the same
  * actions as elsewhere.
  */
+
 import { unreachable } from "../../../../raft/index.ts";
 import {
   type ByteString,
@@ -16,7 +17,7 @@ import {
 } from "../../../kv/index.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
-import { mayDo, mayWrite, NO_CHANNEL, NO_KEYS, NO_KEYS_TEXT } from "../accounts.ts";
+import { mayDo, mayWrite, NO_CHANNEL, NO_KEYS, NO_KEYS_TEXT, sees } from "../accounts.ts";
 import {
   type Action,
   type Ask,
@@ -29,8 +30,9 @@ import {
 import { answerWrite } from "../blocks.ts";
 import type { Outbox } from "../channels/outbox.ts";
 import { channelNeeds } from "../channels/rights.ts";
+import { ChosenDatabase } from "../chosen-database.ts";
 import { badKeyOf, type CommandTable, hasCount } from "../command-table.ts";
-import type { Command } from "../commands/command.ts";
+import { type Command, withKeysIn } from "../commands/command.ts";
 import { type Asking, nextOf } from "../deriving.ts";
 import { answerAsked, shownOf } from "../found.ts";
 import { RESP_LIMITS } from "../limits.ts";
@@ -89,7 +91,17 @@ export class Dispatcher {
     this.#draft = draft;
     this.#caller = caller;
     this.#clocks = clocks;
-    this.#session = scriptSession(clocks, table.featureLevel, outbox);
+    const database = new ChosenDatabase({}, (number) => sees(caller, number));
+    this.#session = scriptSession(clocks, table.featureLevel, outbox, database);
+  }
+
+  /** A SELECT within `work` has no effect afterwards. */
+  within<Result>(work: () => Result, database = this.#session.database.number): Result {
+    const before = this.#session.database.number;
+    this.#session.database.select(database);
+    const result = work();
+    this.#session.database.select(before);
+    return result;
   }
 
   /** Returns the complete reply. */
@@ -115,17 +127,18 @@ export class Dispatcher {
     if (command === undefined) return undefined;
     const options = { protocol: 2, isReadOnly: false, isScript: true } as const;
     if (refusalOf(words, command, options) !== undefined) return false;
-    const action = this.#compile(words, command);
+    const action = this.within(() => this.#compile(words, command));
     return action !== NO_KEYS && action !== NO_CHANNEL;
   }
 
   #compile(words: readonly ByteString[], command: Command): Action {
-    const action = command.compile(words.slice(1), this.#session);
+    const keyed = withKeysIn(this.#session.database.number, words, command);
+    const action = command.compile(keyed.slice(1), this.#session);
     const caller = this.#caller;
     if (caller === EVERYBODY || caller.isAdmin) return action;
     const channels = command.group === "pubsub" ? channelNeeds(nameOf(words), words) : [];
     if (!channels.every((need) => may(caller, need))) return NO_CHANNEL;
-    return mayDo(caller, action, words, command) ? action : NO_KEYS;
+    return mayDo(caller, action, keyed, command) ? action : NO_KEYS;
   }
 
   #act(action: Action, reply: Reply): void {

@@ -1,7 +1,7 @@
 /** What commands find instead of a connection when a script calls them. */
 import type { Clocks } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
-import { ChosenDatabase } from "../chosen-database.ts";
+import type { ChosenDatabase } from "../chosen-database.ts";
 import { ClockOffset } from "../expiry.ts";
 import { scriptInfoText } from "../info.ts";
 import { Reply } from "../reply.ts";
@@ -19,11 +19,12 @@ export function scriptSession(
   clocks: Clocks,
   featureLevel: number,
   channels: PublishChannels,
+  database: ChosenDatabase,
 ): Session {
   return {
     reply: new Reply(),
     transaction: new TransactionState(),
-    database: new ChosenDatabase(),
+    database,
     node: {
       clocks,
       clockOffset: new ClockOffset(),

@@ -53,7 +53,11 @@ export class UnitRun {
   }
 
   /** Returns its complete reply. */
-  execute({ commands, watched }: Unit): ByteString {
+  execute(unit: Unit): ByteString {
+    return this.#dispatcher.within(() => this.#execute(unit), unit.database);
+  }
+
+  #execute({ commands, watched }: Unit): ByteString {
     const [only = []] = commands;
     if (watched === undefined) return this.#one(only);
     const reply = new Reply();
@@ -93,9 +97,9 @@ export class UnitRun {
     const { protocol } = this.#parts;
     switch (words[0]) {
       case "evalsha":
-        return this.#script(words, false);
+        return this.#dispatcher.within(() => this.#script(words, false));
       case "evalsha_ro":
-        return this.#script(words, true);
+        return this.#dispatcher.within(() => this.#script(words, true));
       case "script":
         return this.#manage(words);
       default:

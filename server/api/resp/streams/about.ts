@@ -7,6 +7,7 @@ import {
   deliveryIn,
   groupIn,
   lagOf,
+  nameOf,
   type Operation,
   type ReadResult,
   rangeOf,
@@ -256,7 +257,7 @@ function aboutGroups(key: ByteString): Action {
 }
 
 function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): Action {
-  const error = `NOGROUP No such consumer group '${group}' for key name '${key}'`;
+  const error = `NOGROUP No such consumer group '${group}' for key name '${nameOf(key)}'`;
   return {
     kind: "ask",
     operations: [{ kind: "read-stream", key, part: { part: "consumers", group } }],

@@ -6,6 +6,7 @@ import {
   DELIVERY_BYTES,
   deliveryIn,
   groupIn,
+  nameOf,
   type Operation,
   type ReadResult,
   rangeOf,
@@ -41,13 +42,15 @@ const NO_KEY =
 function refusalsOf(key: ByteString, group: ByteString): Refusals {
   return {
     "no-such-key": errorOf(NO_KEY),
-    "no-such-group": errorOf(`NOGROUP No such consumer group '${group}' for key name '${key}'`),
+    "no-such-group": errorOf(
+      `NOGROUP No such consumer group '${group}' for key name '${nameOf(key)}'`,
+    ),
   };
 }
 
 /** For the commands that do not distinguish them. */
 export function neitherOf(key: ByteString, group: ByteString): Refusals {
-  const error = errorOf(`NOGROUP No such key '${key}' or consumer group '${group}'`);
+  const error = errorOf(`NOGROUP No such key '${nameOf(key)}' or consumer group '${group}'`);
   return { "no-such-key": error, "no-such-group": error };
 }
 

@@ -3,6 +3,8 @@
 import {
   type ByteString,
   groupIn,
+  keyIn,
+  nameOf,
   type Operation,
   type ReadResult,
   rangeOf,
@@ -19,6 +21,7 @@ import {
 import { type Commands, refusalOfKey } from "../commands/command.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
+import { databaseOfSession, type Session } from "../session.ts";
 import { finish, type Items, type Rest, sizeOf } from "../steps.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
 import { INVALID_ID, idFrom, LAST_ID, ZERO_ID } from "./ids.ts";
@@ -39,7 +42,11 @@ interface Options {
 
 const ONLY_GROUP = " option is only supported by XREADGROUP. You called XREAD instead.";
 
-function parse(words: readonly ByteString[], isGrouped: boolean): Options | Action {
+function parse(
+  words: readonly ByteString[],
+  isGrouped: boolean,
+  session: Session,
+): Options | Action {
   let limit = ENTRIES_MAX;
   let waitMs: number | undefined;
   let group: Options["group"];
@@ -67,8 +74,9 @@ function parse(words: readonly ByteString[], isGrouped: boolean): Options | Acti
     } else if (name === "STREAMS" && left > 0) {
       if (left % 2 === 1) return UNBALANCED;
       if (isGrouped && group === undefined) return fail("ERR Missing GROUP option for XREADGROUP");
-      const [keys, ids] = [words.slice(at + 1, at + 1 + left / 2), words.slice(at + 1 + left / 2)];
-      const refusal = keys.map(refusalOfKey).find((one) => one !== undefined);
+      const [names, ids] = [words.slice(at + 1, at + 1 + left / 2), words.slice(at + 1 + left / 2)];
+      const keys = names.map((one) => keyIn(databaseOfSession(session), one));
+      const refusal = names.map(refusalOfKey).find((one) => one !== undefined);
       return refusal ?? { limit, waitMs, group, isForgotten, keys, ids };
     } else return SYNTAX_ERROR;
   }
@@ -100,7 +108,7 @@ function answerOf(served: readonly Served[]): ((reply: Reply) => Rest) | undefin
     else reply.list(served.length);
     for (const { key, entries } of served) {
       if (!isMap) reply.list(2);
-      reply.bulk(key);
+      reply.bulk(nameOf(key));
       yield* answerEntries(entries, reply) ?? [];
     }
   };
@@ -150,8 +158,8 @@ function answerNone(reply: Reply): void {
 
 // ---- XREAD -------------------------------------------------------------------------------------
 
-function read(words: readonly ByteString[]): Action {
-  const options = parse(words, false);
+function read(words: readonly ByteString[], session: Session): Action {
+  const options = parse(words, false, session);
   if (!("ids" in options)) return options;
   const { keys, limit, waitMs } = options;
   // `$` stands for the last id when the command begins.
@@ -206,8 +214,8 @@ const NOT_IN_GROUPS =
   "consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just " +
   "return an empty result set.";
 
-function readGroup(words: readonly ByteString[]): Action {
-  const options = parse(words, true);
+function readGroup(words: readonly ByteString[], session: Session): Action {
+  const options = parse(words, true, session);
   if (!("ids" in options)) return options;
   const { keys, limit, waitMs, isForgotten } = options;
   const [group, consumer] = options.group ?? ["", ""];
@@ -232,7 +240,8 @@ function readGroup(words: readonly ByteString[]): Action {
     return answerOf(served.filter(({ entries, id }) => id !== undefined || sizeOf(entries) > 0));
   };
   const refusal = (at: number): string =>
-    `NOGROUP No such key '${keys[at]}' or consumer group '${group}' in XREADGROUP with GROUP option`;
+    `NOGROUP No such key '${nameOf(keys[at] ?? "")}' or consumer group '${group}' in XREADGROUP ` +
+    "with GROUP option";
   return actionOf({
     ...{ kind: "follow", keys, group, waitMs, answerNone },
     attempt: () => ({ isWriting: true, operations, understand, refusal }),
