@@ -72,6 +72,7 @@ export const LIMITS = {
   /** The maximum number of jobs in one call, and how long a claim can wait for one. */
   jobsMax: 100,
   claimWaitMsMax: 60_000,
+  databases: 16,
   /** A hundred years. */
   ttlMsMax: 100 * 365 * 24 * 60 * 60 * 1000,
   /** The limit for one call. A client that asks again at once keeps its place. */

@@ -14,6 +14,7 @@ export type {
   ElementsChanged,
   ElementTypes,
   KeyDescription,
+  KeyDescriptions,
   PendingEntry,
 } from "./calls/elements.ts";
 export type { ExportedLines } from "./calls/export-lines.ts";

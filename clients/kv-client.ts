@@ -28,13 +28,14 @@ import { Admin } from "./calls/admin.ts";
 import { downloadBackup, downloadJournal } from "./calls/backup.ts";
 import { Collection } from "./calls/collection.ts";
 import { Counter } from "./calls/counter.ts";
+import { Databases } from "./calls/databases.ts";
 import {
   changeElements,
   describeKeys,
   type ElementChange,
   type ElementPage,
   type ElementsChanged,
-  type KeyDescription,
+  type KeyDescriptions,
   readElements,
 } from "./calls/elements.ts";
 import type { ExportedLines } from "./calls/export-lines.ts";
@@ -121,6 +122,7 @@ type JsonOptions = Omit<PutOptions, "type">;
 export class KvClient {
   readonly #caller: ClusterCaller;
   readonly #holding: Holding;
+  #databases: Databases<KvClient>;
 
   constructor(options: KvClientOptions) {
     const wanted = Check.CLIENT.take(options);
@@ -129,6 +131,14 @@ export class KvClient {
     // Who brings dice wants each run to be the same.
     const place = wanted.random === undefined ? `${whereabouts()} ` : "";
     this.#holding = { caller: this.#caller, clock, random, place };
+    this.#databases = new Databases<KvClient>(wanted, this);
+  }
+
+  /** Returns a client for one of the databases 0 to 15. Closing either client closes both. */
+  database(db: number): KvClient {
+    const client = this.#databases.get(db, (options) => new KvClient(options));
+    client.#databases = this.#databases;
+    return client;
   }
 
   /** Tokens, settings and backups of the cluster. */
@@ -264,7 +274,7 @@ export class KvClient {
   }
 
   /** Returns one page of the keys of all types, with their size and expiry. */
-  describeKeys(options: DescribeOptions = {}): Promise<Page<KeyDescription>> {
+  describeKeys(options: DescribeOptions = {}): Promise<KeyDescriptions> {
     return describeKeys(this.#caller, options);
   }
 
@@ -467,7 +477,7 @@ export class KvClient {
    * Further calls wait for the same end.
    */
   close(): Promise<void> {
-    return this.#caller.close();
+    return this.#databases.close((client) => client.#caller.close());
   }
 
   /** Supports `await using kv = new KvClient(...)`. */

@@ -28,6 +28,11 @@ export interface KeyDescription extends Omit<JsonDescription, "key" | "keyEncodi
   readonly key: Key;
 }
 
+export interface KeyDescriptions extends Page<KeyDescription> {
+  /** The databases that have keys, and that this client may read. */
+  readonly databases: readonly number[];
+}
+
 /** The elements of each type. In answers, a `Value` is a string if it is valid UTF-8. */
 export interface ElementTypes {
   readonly hash: { readonly name: Value; readonly value: Value };
@@ -112,12 +117,12 @@ export interface ElementsChanged {
 export async function describeKeys(
   caller: ClusterCaller,
   options: DescribeOptions,
-): Promise<Page<KeyDescription>> {
+): Promise<KeyDescriptions> {
   const wanted = LIST.take(options);
   const path = withQuery(`${API_PREFIX}/keys`, listParameters(wanted));
   const answer = await caller.read({ path, isList: true }, wanted);
-  const { items, prefixes = [], revision, cursor } = decode(descriptionPageSchema, answer?.body);
-  return { items: items.map(described), prefixes: prefixes.map(decodeKey), revision, cursor };
+  const { items, prefixes = [], cursor, ...page } = decode(descriptionPageSchema, answer?.body);
+  return { ...page, items: items.map(described), prefixes: prefixes.map(decodeKey), cursor };
 }
 
 function described({ keyEncoding, ...rest }: JsonDescription): KeyDescription {

@@ -17,6 +17,7 @@ import {
   STRINGS_ALONE,
 } from "../import/record.ts";
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
+import { tellOfDatabases } from "./collections.ts";
 import { type ClientIo, type Context, complain, EXIT } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
 import { OutputError, write } from "./output.ts";
@@ -53,6 +54,7 @@ export async function exportKeys(
         ...["raft-kv export", ...(typed === "" ? [] : [quoted(typed)])],
         ...["--after", quoted(shown(last.lastKey))],
         ...(isGone ? [] : ["--revision", String(last.revision)]),
+        ...(values.db === undefined ? [] : ["--db", values.db]),
         ...(stringsOnly ? ["--strings-only"] : []),
       ];
       const now = isGone ? ", as of now" : "";
@@ -65,6 +67,7 @@ export async function exportKeys(
   // A word behind the command is no file, as it is with others.
   const none = keys === 0 && typed !== "" ? ` begin with ${typed}; into a file: export > FILE` : "";
   await progress.end(`${counted(keys)}${at}${none}`, { keys, revision });
+  if (typed === "" && values.db === undefined) await tellOfDatabases(context);
   return EXIT.ok;
 }
 

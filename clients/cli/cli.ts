@@ -7,7 +7,7 @@ import { keepingJsonText } from "../encoding/json-text.ts";
 import { InvalidArgumentError, KvClientError } from "../errors.ts";
 import { KvClient } from "../kv-client.ts";
 import { parseEndpoints } from "../transport/endpoint.ts";
-import { checkUsage, parse, UsageError, type Values } from "./arguments.ts";
+import { checkUsage, parse, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { backup, rewind, verify } from "./backup.ts";
 import { exportKeys, importKeys } from "./bulk.ts";
 import { fetchWithCertificates } from "./certificates.ts";
@@ -121,9 +121,11 @@ async function openContext(
     throw new UsageError(`--output must be text or json, not ${output}`);
   }
   const isJson = values.output === undefined && shell ? shell.isJson : output === "json";
+  const db = wholeNumber("db", values.db);
+  const inDatabase = (client: KvClient) => (db === undefined ? client : client.database(db));
   const isSame = CONNECTING.every((option) => values[option] === undefined);
   if (shell !== undefined && isSame) {
-    return { ...shell, io, isJson };
+    return { ...shell, client: inDatabase(shell.client), io, isJson };
   }
   const timeout = values.timeout ?? (io.env["RAFT_KV_TIMEOUT_MS"] || undefined);
   const timeoutMs = timeMs("timeout", timeout);
@@ -150,7 +152,15 @@ async function openContext(
   const client = connect(
     shell && !values.endpoint ? shell.client.endpoints : endpointsOf(values, io),
   );
-  return { client, connect, ports, io, isJson, timeoutMs, signal: shell?.signal };
+  return {
+    client: inDatabase(client),
+    connect,
+    ports,
+    io,
+    isJson,
+    timeoutMs,
+    signal: shell?.signal,
+  };
 }
 
 /** Returns the named endpoints, else the cluster that runs here, else the default ports. */

@@ -38,6 +38,20 @@ export async function tellOfCollections(
   await say(context.io, `${keys} ${A_COLLECTION}: see redis-cli --scan`);
 }
 
+/** An export of database 0 would otherwise look like one of the whole store. */
+export async function tellOfDatabases({ client, io, isJson, signal }: Context): Promise<void> {
+  if (isJson) return;
+  try {
+    const { databases } = await client.describeKeys({ limit: 1, signal });
+    const others = databases.filter((db) => db !== 0);
+    if (others.length > 0)
+      await say(io, `other databases have keys, too: --db ${others.join(", --db ")}`);
+  } catch (error) {
+    // The export is complete, and nodes of earlier releases have neither this call nor databases.
+    if (!(error instanceof KvClientError)) throw error;
+  }
+}
+
 /** A failure is left to the calls that do the work of the command. */
 async function counted(
   { client, signal }: Context,

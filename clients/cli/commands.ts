@@ -69,6 +69,7 @@ export const OPTIONS = {
   fast: { type: "boolean" },
   "strings-only": { type: "boolean" },
   database: { type: "string", value: "N" },
+  db: { type: "string", value: "N" },
 } as const satisfies Record<string, OptionSpelling>;
 
 export type OptionName = keyof typeof OPTIONS;
@@ -106,6 +107,8 @@ const READING = {
   revision: "read the state at revision N",
 } as const satisfies OptionTexts;
 
+const DATABASE = { db: "the database of the keys (default: 0)" } as const satisfies OptionTexts;
+
 const GUARD = {
   lock: "write only if the lock is held under this token (RAFT_KV_LOCK)",
 } as const satisfies OptionTexts;
@@ -129,6 +132,7 @@ export const COMMANDS = {
       raw: "print exactly the bytes of the value, without a newline",
       history: "print the earlier versions, newest first: revision, time and value",
       ...READING,
+      ...DATABASE,
     },
     examples: ["get color", "get color --history", "get color -o json"],
   },
@@ -143,6 +147,7 @@ export const COMMANDS = {
       ...GUARD,
       ...CONDITIONS,
       "if-absent": "only if the key does not exist",
+      ...DATABASE,
     },
     examples: [
       "put color blue",
@@ -160,6 +165,7 @@ export const COMMANDS = {
       prefix: "delete all keys that begin with KEY, 2,000 at a time",
       ...GUARD,
       ...CONDITIONS,
+      ...DATABASE,
     },
     examples: ["del color", "del users/ --prefix"],
   },
@@ -175,6 +181,7 @@ export const COMMANDS = {
       limit: "print at most N",
       "strings-only": "leave out hashes, lists, sets and streams",
       ...READING,
+      ...DATABASE,
     },
     examples: ["list", "list users/ --keys", "list --reverse --limit 3"],
   },
@@ -183,7 +190,7 @@ export const COMMANDS = {
     summary: "execute several operations atomically",
     about:
       'Takes the JSON of POST /v1/txn as an argument or from standard input, and prints the answer. Exit code 1 if a condition did not hold and "else" was executed.',
-    options: GUARD,
+    options: { ...GUARD, ...DATABASE },
     examples: [
       'txn \'{"then":[{"op":"put","key":"a","value":"1"},{"op":"add","key":"n","by":1}]}\'',
     ],
@@ -221,6 +228,7 @@ export const COMMANDS = {
       revision: "export the state at revision N, which has only values",
       after: "begin after this key",
       "strings-only": "leave out hashes, lists, sets and streams",
+      ...DATABASE,
     },
     examples: ["export users/ > users.ndjson"],
   },
@@ -237,6 +245,7 @@ export const COMMANDS = {
       from: "begin with line N, or with record N of an array",
       "dry-run": "write nothing: check all records, and show the first three",
       ...GUARD,
+      ...DATABASE,
     },
     examples: ["import --existing skip < users.ndjson", "import --dry-run < consul.json"],
   },

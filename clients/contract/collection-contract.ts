@@ -67,12 +67,15 @@ const descriptionFields = {
 export interface JsonDescription extends Infer<typeof descriptionFields> {}
 export const descriptionSchema: Schema<JsonDescription> = object(descriptionFields);
 
-export const descriptionPageSchema = object({
+const descriptionPageFields = {
+  databases: listOf(whole),
   items: listOf(descriptionSchema),
   prefixes: optional(listOf(object({ key: text, keyEncoding: descriptionFields.keyEncoding }))),
   revision: whole,
   cursor: optional(text),
-});
+} as const;
+export interface DescriptionPage extends Infer<typeof descriptionPageFields> {}
+export const descriptionPageSchema: Schema<DescriptionPage> = object(descriptionPageFields);
 
 export const streamStateSchema = object({ lastId: text, deletedId: text, added: whole });
 export const groupSchema = object({

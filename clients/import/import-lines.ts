@@ -7,7 +7,6 @@
  * long as the batch took.
  */
 
-import { countCollections } from "../calls/strings-only.ts";
 import type { KeyCalls } from "../calls/update.ts";
 import { transactionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
@@ -48,6 +47,7 @@ export interface ImportProgress {
 /** The functions of the client that an import needs. */
 export interface ImportPorts extends CollectionPorts, Pick<KeyCalls, "put"> {
   now(): number;
+  database(db: number): ImportPorts;
   pause(delayMs: number, options: CallOptions): Promise<void>;
   transact(json: string, options: GuardedOptions): Promise<{ readonly succeeded: boolean }>;
   listKeys(options: ListOptions): Promise<Page<Key>>;
@@ -56,11 +56,14 @@ export interface ImportPorts extends CollectionPorts, Pick<KeyCalls, "put"> {
 
 interface Client extends Pick<ImportPorts, "changeElements" | "delete" | "listKeys" | "put"> {
   txnJson(json: string, options: GuardedOptions): Promise<string>;
+  database(db: number): Client;
+  readonly admin: Pick<ImportPorts, "countCollections">;
 }
 
 export function portsOf(kv: Client, caller: ClusterCaller, random: () => number): ImportPorts {
   return {
     random,
+    database: (db) => portsOf(kv.database(db), caller, random),
     now: () => caller.clock.now(),
     pause: caller.pause.bind(caller),
     transact: async (json, options) =>
@@ -69,7 +72,7 @@ export function portsOf(kv: Client, caller: ClusterCaller, random: () => number)
     delete: kv.delete.bind(kv),
     changeElements: kv.changeElements.bind(kv),
     listKeys: kv.listKeys.bind(kv),
-    countCollections: (range) => countCollections(caller, range),
+    countCollections: (range) => kv.admin.countCollections(range),
   };
 }
 
@@ -132,7 +135,10 @@ export async function* importLines(
 
 class Import {
   readonly done: { -readonly [Name in keyof ImportProgress]: ImportProgress[Name] };
-  readonly #ports: ImportPorts;
+  readonly #ownPorts: ImportPorts;
+  /** The database that the lines of the batch name, and its ports. */
+  #db: number | undefined;
+  #ports: ImportPorts;
   readonly #existing: Existing;
   readonly #isFast: boolean;
   readonly #call: GuardedOptions;
@@ -148,6 +154,7 @@ class Import {
     call: GuardedOptions,
     done: ImportProgress,
   ) {
+    this.#ownPorts = ports;
     this.#ports = ports;
     this.#existing = existing;
     this.#isFast = isFast;
@@ -157,6 +164,11 @@ class Import {
 
   async *add(line: Line): Progress {
     const { number } = line.place;
+    if (line.db !== this.#db) {
+      if (this.#batch.lines.length > 0) yield* this.flush(number - 1);
+      this.#db = line.db;
+      this.#ports = line.db === undefined ? this.#ownPorts : this.#ownPorts.database(line.db);
+    }
     if ("members" in line || (line.more !== true && this.#large === undefined)) {
       if (!this.#batch.hasRoomFor(line)) yield* this.flush(number - 1);
       this.#batch.add(line);

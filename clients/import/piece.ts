@@ -12,6 +12,8 @@ import { InvalidArgumentError } from "../errors.ts";
  */
 export type CollectionPiece = Contents & {
   readonly key: Key;
+  /** The database, if the file names one; otherwise it is that of the client. */
+  readonly db?: number | undefined;
   /** The remaining time. That of the last piece counts. */
   readonly ttlMs?: number | undefined;
   /** More pieces of this key follow. */

@@ -30,6 +30,8 @@ export interface Given {
   readonly value: Value;
   readonly type: "text" | "json" | "binary";
   readonly ttlMs?: number | undefined;
+  /** The database, if the file names one; otherwise it is that of the client. */
+  readonly db?: number | undefined;
 }
 
 /** A record to write. */
@@ -108,13 +110,13 @@ export function typedValue(bytes: Uint8Array): Pick<Given, "value" | "type"> {
 }
 
 export function toRecord(place: Place, given: Given): ImportedRecord {
-  const { key, value, type, ttlMs } = given;
+  const { key, value, type, ttlMs, db } = given;
   const order = orderOf(key);
   const leftMs = someTime(ttlMs);
   const ending = leftMs === undefined ? "" : `,"ttlMs":${leftMs}`;
   const keyJson = keyMember(key);
   const members = `${keyJson},${valueMembers(value, type)}${ending}`;
-  return { place, key, order, value, type, ttlMs: leftMs, keyJson, members };
+  return { place, key, db, order, value, type, ttlMs: leftMs, keyJson, members };
 }
 
 export function toPiece(place: Place, piece: CollectionPiece): ImportedPiece {

@@ -5,7 +5,7 @@ import type { ElementChange, ImportOptions } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL, encodeLease, encodeNested } from "../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, encodeLease, encodeNested, LEVEL_6 } from "../../server/kv/index.ts";
 
 interface Store extends Fixture {
   readonly kv: KvClient;
@@ -288,6 +288,50 @@ describe("an export of all types", () => {
     const text = await exported(store);
     assert.match(text, /"leaseId":"7587869753155394567"/u);
     assert.deepEqual(await imported(await open(), text), { written: 0, skipped: 0 });
+  });
+});
+
+describe("a database", () => {
+  test("has its own keys in every call", async () => {
+    const { kv, gateway } = store;
+    gateway.raiseLevel(LEVEL_6);
+    const other = kv.database(15);
+    await kv.put("a/1", "zero");
+    await other.batch([
+      ["a/1", "x"],
+      ["a/2", "y"],
+      ["b", "z"],
+    ]);
+    await other.changeElements("c", { type: "set", add: [{ name: "m" }] });
+    await other.changeElements("d", { type: "set", moveFrom: "c" });
+    const claimed = other.queue("q").claim({ wait: "30s" });
+    await other.queue("q").add(1);
+    assert.equal((await claimed)?.value, 1);
+    const keys = [];
+    for await (const key of other.keys({ pageLimit: 1, reverse: true })) keys.push(key);
+    assert.deepEqual(keys, ["b", "a/2", "a/1"]);
+    const page = await other.describeKeys({ delimiter: "/", limit: 2 });
+    assert.deepEqual([page.prefixes, page.databases], [["a/"], [0, 15]]);
+    assert.deepEqual(
+      (await other.describeKeys({ cursor: page.cursor })).items.map(({ key }) => key),
+      ["d", "q"],
+    );
+    await assert.rejects(kv.database(1).describeKeys({ cursor: page.cursor }), /another list/u);
+    const { results } = await other.txn().range({ end: "b" }).commit();
+    assert.equal(JSON.stringify(results).match(/"a\/\d"/gu)?.length, 2);
+    const text = await exported({ ...store, kv: other });
+    assert.deepEqual(await imported({ ...store, kv: other.database(2) }, text), {
+      written: 5,
+      skipped: 0,
+    });
+    assert.equal((await kv.database(2).history("b")).versions.length, 1);
+    await assert.rejects(other.watch("a").next(), /Unknown parameter db/u);
+    await assert.rejects(other.deleteRange(""), /all=true/u);
+    assert.equal((await other.deleteRange({ all: true })).deleted, 3);
+    assert.deepEqual(
+      (await kv.describeKeys()).items.map(({ key, bytes }) => [key, bytes]),
+      [["a/1", 4]],
+    );
   });
 });
 

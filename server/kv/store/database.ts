@@ -3,9 +3,10 @@
  * Any other begins with a mark that is no byte, so no client can name it, and keys sort by database
  * first. The mark is never stored: a `ByteRange` has the number beside the bytes of the name.
  */
+import { LIMITS } from "../../../clients/contract.ts";
 import type { ByteString } from "./record.ts";
 
-export const DATABASE_COUNT = 16;
+export const DATABASE_COUNT: number = LIMITS.databases;
 export const DATABASES: readonly number[] = [...Array(DATABASE_COUNT).keys()];
 
 /** Marks are unpaired surrogates, with which no valid text begins, either. */

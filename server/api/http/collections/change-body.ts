@@ -13,7 +13,9 @@ import {
 } from "../../../../clients/contract.ts";
 import {
   type ByteString,
+  databaseOf,
   idFrom,
+  keyIn,
   type Operation,
   packFields,
   type StreamChange,
@@ -124,7 +126,8 @@ class Converter {
     if (from.length === 0 || from.length > LIMITS.keyBytesMax) {
       this.parts.refuse(badKey(`moveFrom has 1 to ${LIMITS.keyBytesMax} bytes`));
     }
-    return [this.#typeCheck(from), { kind: "rename", key: from, to: this.#key, isReplacing: true }];
+    const key = keyIn(databaseOf(this.#key), from);
+    return [this.#typeCheck(key), { kind: "rename", key, to: this.#key, isReplacing: true }];
   }
 
   #entries(): readonly StreamChange<ByteString>[] {

@@ -21,7 +21,14 @@ import { NO_REPEATS, parseRepeats } from "../sessions/repeats.ts";
 import { parseChange } from "./change-body.ts";
 import { parseCollectionKey } from "./read-routes.ts";
 
-const PARAMETERS: ReadonlySet<string> = new Set(["key", "ttl", "ttlMs", "forward", "explain"]);
+const PARAMETERS: ReadonlySet<string> = new Set([
+  "key",
+  "db",
+  "ttl",
+  "ttlMs",
+  "forward",
+  "explain",
+]);
 const TTL_BOUNDS = { absent: 0, min: 1, max: LIMITS.ttlMsMax } as const;
 
 export function changeCollection(deps: KvDeps, request: RequestView): Answering {

@@ -36,7 +36,13 @@ import {
   jsonStreamState,
 } from "./collection-json.ts";
 
-const PARAMETERS: ReadonlySet<string> = new Set(["prefix", "start", "end", ...READ_PARAMETERS]);
+const PARAMETERS: ReadonlySet<string> = new Set([
+  "db",
+  "prefix",
+  "start",
+  "end",
+  ...READ_PARAMETERS,
+]);
 const SLICE_KEYS = 250;
 
 export function exportKeys({ gateway, answers }: KvDeps, request: RequestView): Answering {

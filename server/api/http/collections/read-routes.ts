@@ -3,7 +3,15 @@
  * shows the present.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type { ByteString, Clocks, CollectionKind, KeyView, PageQuery } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  type Clocks,
+  type CollectionKind,
+  DATABASES,
+  type KeyView,
+  keyIn,
+  type PageQuery,
+} from "../../../kv/index.ts";
 import { type KvDeps, parseKey } from "../keys/kv-routes.ts";
 import { pageEnd } from "../keys/list-page.ts";
 import { EVERYTHING, parseRest } from "../keys/list-request.ts";
@@ -36,7 +44,7 @@ import {
   jsonStreamState,
 } from "./collection-json.ts";
 
-const PAGE_PARAMETERS = ["limit", "cursor", "reverse", ...READ_PARAMETERS];
+const PAGE_PARAMETERS = ["db", "limit", "cursor", "reverse", ...READ_PARAMETERS];
 const LIST_PARAMETERS: ReadonlySet<string> = new Set([
   "prefix",
   "start",
@@ -68,7 +76,14 @@ export function listAllKeys({ gateway, answers }: KvDeps, request: RequestView):
     const items = page.items.map(({ key, record }) =>
       descriptionToJson(key, record, gateway.clocks),
     );
-    const json = `{"items":[${items.join()}${pageEnd({ ...page, revision }, listing)}`;
+    const databases = DATABASES.filter((database) => {
+      const all = { right: "read", start: keyIn(database, ""), end: undefined } as const;
+      return (
+        gateway.guard?.missing(all) === undefined &&
+        withCollections.countKeys(all.start, undefined) > 0
+      );
+    });
+    const json = `{"databases":[${databases.join()}],"items":[${items.join()}${pageEnd({ ...page, revision }, listing)}`;
     return sized(answers, request, json, readHeaders(revision, used));
   });
 }

@@ -5,10 +5,11 @@
  *   base64url( version 1 | has end 0/1 | length of start, 2 bytes | start | end )
  *   base64url( "2", the order and the numbers as text | delimiter | start | end )
  *
+ * Outside of database 0, `d` and the database as a hexadecimal digit come first.
  * Version 1 is used if it is sufficient, because the next node may not know the other.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type { ByteString, Grouping } from "../../../kv/index.ts";
+import { type ByteString, databaseOf, type Grouping, keyIn, nameOf } from "../../../kv/index.ts";
 
 export interface Range {
   readonly start: ByteString;
@@ -37,12 +38,25 @@ const CURSOR_BYTES_MAX = NUMBERS_BYTES_MAX + DELIMITER_BYTES_MAX + 2 * BOUND_BYT
 const CURSOR_CHARS_MAX = Math.ceil((CURSOR_BYTES_MAX * 4) / 3);
 
 export function encodeCursor(rest: Listing): string {
+  const database = databaseOf(rest.start);
+  if (database !== 0) return `d${database.toString(16)}${encodeCursor(withKeys(rest, nameOf))}`;
   const isPlain = !rest.reverse && rest.grouping === undefined && rest.revision === 0;
   return Buffer.from(isPlain ? plainBytes(rest) : allBytes(rest), "latin1").toString("base64url");
 }
 
 /** Returns undefined for anything that `encodeCursor` did not write. */
 export function decodeCursor(text: string): Listing | undefined {
+  const [, digit = "0", rest = text] = /^d([1-9a-f])(.*)$/.exec(text) ?? [];
+  const listing = decodeNames(rest);
+  return listing && withKeys(listing, (name) => keyIn(Number.parseInt(digit, 16), name));
+}
+
+function withKeys(listing: Listing, convert: (key: ByteString) => ByteString): Listing {
+  const { start, end } = listing;
+  return { ...listing, start: convert(start), end: end === undefined ? end : convert(end) };
+}
+
+function decodeNames(text: string): Listing | undefined {
   if (text.length > CURSOR_CHARS_MAX || !/^[\w-]+$/.test(text)) return undefined;
   const bytes = Buffer.from(text, "base64url").toString("latin1");
   const listing = bytes.startsWith("\x01") ? fromPlainBytes(bytes) : fromAllBytes(bytes);

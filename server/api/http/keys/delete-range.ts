@@ -4,7 +4,7 @@
  */
 
 import { LIMITS } from "../../../../clients/contract.ts";
-import { encodeOperation, type LockGuard, rangeOf } from "../../../kv/index.ts";
+import { encodeOperation, type LockGuard, nameOf, rangeOf } from "../../../kv/index.ts";
 import { booleanParameter, integerParameter, NO_QUERY, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import type { Answering } from "../response/answer.ts";
@@ -18,7 +18,7 @@ import { parseRange } from "./list-request.ts";
 import { runWrite } from "./write.ts";
 
 const PARAMETERS: ReadonlySet<string> = new Set([
-  ...["prefix", "start", "end", "limit", "all", "forward", "explain"],
+  ...["prefix", "start", "end", "db", "limit", "all", "collections", "forward", "explain"],
 ]);
 const LIMIT_BOUNDS = { absent: LIMITS.rangeKeysMax, min: 1, max: LIMITS.rangeKeysMax } as const;
 const EVERYTHING: Range = { start: "", end: undefined };
@@ -26,6 +26,7 @@ const EVERYTHING: Range = { start: "", end: undefined };
 interface RangeDeletion extends Repeats {
   readonly range: Range;
   readonly limit: number;
+  readonly withCollections: boolean;
   readonly lock: LockGuard | undefined;
   readonly forward: boolean;
   readonly explain: boolean;
@@ -34,14 +35,14 @@ interface RangeDeletion extends Repeats {
 export function deleteRange(deps: KvDeps, request: RequestView): Answering {
   const asked = parseDeletion(request, deps.repeats);
   if (asked instanceof RequestRefusal) return refuse(request, asked);
-  const { range, limit, session, requestKey, lock, forward, explain } = asked;
+  const { range, limit, withCollections, session, requestKey, lock, forward, explain } = asked;
   const start = rangeOf(range.start);
   const end = range.end === undefined ? undefined : rangeOf(range.end);
   return new Promise((resolve) => {
     // The whole request must be checked before it has any effect.
     request.body(deps.valueBytesMax(), (body) => {
       if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      const deletion = { kind: "delete-range", start, end, limit } as const;
+      const deletion = { kind: "delete-range", start, end, limit, withCollections } as const;
       const command = encodeOperation(deletion, { session, requestKey, lock });
       runWrite(
         deps.gateway,
@@ -61,7 +62,7 @@ function parseDeletion(
   const parts = new Parts();
   const query = parts.take(parseQuery(request.target, PARAMETERS), NO_QUERY);
   const range = parts.take(parseRange(query), EVERYTHING);
-  const isAll = range.start === "" && range.end === undefined;
+  const isAll = nameOf(range.start) === "" && range.end === undefined;
   // An empty prefix is more likely a missing value than the intention to delete everything.
   if (isAll && parts.take(booleanParameter(query, "all", false), false) === false) {
     parts.refuse(badRequest("Give a key, a prefix, or start and end; all=true deletes all keys."));
@@ -73,6 +74,7 @@ function parseDeletion(
   }
   return parts.finish({
     range,
+    withCollections: parts.take(booleanParameter(query, "collections", false), false),
     limit: parts.take(integerParameter(query, "limit", LIMIT_BOUNDS), LIMIT_BOUNDS.absent),
     ...parts.take(parseRepeats(request, repeats), NO_REPEATS),
     lock: parts.take(parseLock(request), undefined),

@@ -15,6 +15,7 @@ import {
   encodePut,
   type KvReader,
   keyFromUrl,
+  keyIn,
   type LockGuard,
   type PlainCondition,
   recordToJson,
@@ -27,6 +28,7 @@ import type { Gateway } from "../../gateway.ts";
 import { checkJson } from "../request/json-body.ts";
 import {
   booleanParameter,
+  databaseParameter,
   integerParameter,
   NO_QUERY,
   parseQuery,
@@ -68,12 +70,13 @@ export interface KvDeps {
 
 const GET_PARAMETERS: ReadonlySet<string> = new Set([
   "key",
+  "db",
   "raw",
   "history",
   "limit",
   ...PAST_READ_PARAMETERS,
 ]);
-const WRITE_PARAMETERS: ReadonlySet<string> = new Set(["key", "prev", "forward", "explain"]);
+const WRITE_PARAMETERS: ReadonlySet<string> = new Set(["key", "db", "prev", "forward", "explain"]);
 const PUT_PARAMETERS: ReadonlySet<string> = new Set([
   ...WRITE_PARAMETERS,
   ...["ttl", "ttlMs", "lease"],
@@ -298,6 +301,17 @@ export function parseKey(
   query: Query,
   path = KEY_PATH,
 ): ByteString | RequestRefusal {
+  const name = parseName(target, query, path);
+  return name instanceof RequestRefusal ? name : inDatabase(name, query);
+}
+
+/** Returns the key with this name in the database of the query. */
+export function inDatabase(name: ByteString, query: Query): ByteString | RequestRefusal {
+  const database = databaseParameter(query);
+  return database instanceof RequestRefusal ? database : keyIn(database, name);
+}
+
+function parseName(target: string, query: Query, path: string): ByteString | RequestRefusal {
   const given = query.get("key");
   if (target.startsWith(path)) {
     if (given !== undefined) return badRequest("Give the key in the path or as ?key=, not both.");

@@ -2,17 +2,18 @@
  * Parses the query of a listing: its range, its order, what it shows, and the position in a cursor.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
-import { type Grouping, prefixEnd } from "../../../kv/index.ts";
+import { databaseOf, type Grouping, keyIn, prefixEnd } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import {
   booleanParameter,
+  databaseParameter,
   integerParameter,
   NO_QUERY,
   parseQuery,
   type Query,
 } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { badKey, badRequest, Parts, type RequestRefusal } from "../response/refusal.ts";
+import { badKey, badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
 import { DELIMITER_BYTES_MAX, decodeCursor, type Listing, type Range } from "./cursor.ts";
 import { DEFAULT_READ, PAST_READ_PARAMETERS, parseRead, parseRevision } from "./read.ts";
 
@@ -34,6 +35,7 @@ export interface ListRequest {
 const LISTING_PARAMETERS = ["prefix", "start", "end", "reverse", "delimiter", "revision"] as const;
 const LIST_PARAMETERS: ReadonlySet<string> = new Set([
   ...LISTING_PARAMETERS,
+  "db",
   "limit",
   "cursor",
   "keys",
@@ -94,7 +96,9 @@ export function parseRest(query: Query): Listing | RequestRefusal {
   const rest = decodeCursor(cursor);
   if (rest === undefined) return badRequest("This is not a valid cursor.");
   const isBare = LISTING_PARAMETERS.every((name) => !query.has(name));
-  if (!isBare && !isRestOf(rest, asked)) {
+  const isElsewhere =
+    (query.has("db") || !isBare) && databaseOf(rest.start) !== databaseOf(asked.start);
+  if (isElsewhere || (!isBare && !isRestOf(rest, asked))) {
     parts.refuse(badRequest("This cursor belongs to another list."));
   }
   return parts.finish(rest);
@@ -120,18 +124,18 @@ function parseListing(query: Query): Listing | RequestRefusal {
     start: range.start,
     end: range.end,
     reverse: parts.take(booleanParameter(query, "reverse", false), false),
-    grouping: parts.take(parseGrouping(query), undefined),
+    grouping: parts.take(parseGrouping(query, databaseOf(range.start)), undefined),
     revision: parts.take(parseRevision(query), 0),
   });
 }
 
-function parseGrouping(query: Query): Grouping | RequestRefusal | undefined {
+function parseGrouping(query: Query, database: number): Grouping | RequestRefusal | undefined {
   const delimiter = query.get("delimiter");
   if (delimiter === undefined) return undefined;
   if (delimiter === "" || delimiter.length > DELIMITER_BYTES_MAX) {
     return badRequest(`The parameter delimiter must have 1 to ${DELIMITER_BYTES_MAX} bytes.`);
   }
-  return { delimiter, sharedLength: query.get("prefix")?.length ?? 0 };
+  return { delimiter, sharedLength: keyIn(database, query.get("prefix") ?? "").length };
 }
 
 export function parseRange(query: Query): Range | RequestRefusal {
@@ -143,9 +147,13 @@ export function parseRange(query: Query): Range | RequestRefusal {
       return badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`);
     }
   }
-  if (prefix === undefined) return { start, end };
+  const database = databaseParameter(query);
+  if (database instanceof RequestRefusal) return database;
+  if (prefix === undefined) {
+    return { start: keyIn(database, start), end: end === undefined ? end : keyIn(database, end) };
+  }
   if (query.has("start") || query.has("end")) {
     return badRequest("Give either prefix, or start and end.");
   }
-  return { start: prefix, end: prefixEnd(prefix) };
+  return { start: keyIn(database, prefix), end: prefixEnd(keyIn(database, prefix)) };
 }

@@ -21,7 +21,7 @@ const ALWAYS: readonly ErrorCode[] = [
   ...(["UNSUPPORTED_TRANSFER_CODING", "TOO_MANY_CONNECTIONS", "OVERLOADED"] as const),
   ...(["UNAUTHENTICATED", "LIMIT_REACHED"] as const),
 ];
-const WRITE_OPTIONS = [QUERY.forward, QUERY.explain, ...GUARDS];
+const WRITE_OPTIONS = [QUERY.db, QUERY.forward, QUERY.explain, ...GUARDS];
 const CONDITIONS = [HEADER.ifMatch, HEADER.ifNoneMatch];
 const RANGE = [QUERY.prefix, QUERY.start, QUERY.end];
 const PUT_OPTIONS = [
@@ -53,7 +53,15 @@ const KEYS: readonly Call[] = [
     id: "getKey",
     group: "Keys",
     summary: "Read a key or its history",
-    parameters: [PATH.key, QUERY.raw, QUERY.history, QUERY.versions, HEADER.known, ...PAST_READ],
+    parameters: [
+      PATH.key,
+      QUERY.raw,
+      QUERY.history,
+      QUERY.versions,
+      HEADER.known,
+      QUERY.db,
+      ...PAST_READ,
+    ],
     answers: [
       {
         status: 200,
@@ -104,7 +112,7 @@ const KEYS: readonly Call[] = [
     summary: "List keys and values in order",
     parameters: [
       ...[...RANGE, QUERY.key, QUERY.limit, QUERY.cursor, QUERY.reverse, QUERY.keys, QUERY.count],
-      ...[QUERY.delimiter, HEADER.known, ...PAST_READ],
+      ...[QUERY.delimiter, HEADER.known, QUERY.db, ...PAST_READ],
     ],
     answers: [
       {
@@ -125,7 +133,14 @@ const KEYS: readonly Call[] = [
     id: "deleteRange",
     group: "Keys",
     summary: "Delete a range of keys",
-    parameters: [...RANGE, QUERY.key, QUERY.rangeLimit, QUERY.all, ...WRITE_OPTIONS],
+    parameters: [
+      ...RANGE,
+      QUERY.key,
+      QUERY.rangeLimit,
+      QUERY.all,
+      QUERY.withCollections,
+      ...WRITE_OPTIONS,
+    ],
     answers: [json(answers.deleted, "Repeat the call while there are more.")],
     errors: ["BAD_KEY", "TOO_MANY_KEYS", ...GUARDED],
   },
@@ -135,7 +150,7 @@ const KEYS: readonly Call[] = [
     id: "transact",
     group: "Transactions",
     summary: "Execute several operations atomically",
-    parameters: [...READ, ...GUARDS],
+    parameters: [QUERY.db, ...READ, ...GUARDS],
     body: transaction,
     answers: [json(answers.transactionDone, "All operations of then or of else were executed.")],
     errors: [

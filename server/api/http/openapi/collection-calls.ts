@@ -68,7 +68,7 @@ const limit = query(
   z.int().min(1).max(LIMITS.elementsMax),
   "The maximum number of items (default 100).",
 );
-const PAGE = [limit, QUERY.cursor, QUERY.reverse, ...READ];
+const PAGE = [QUERY.db, limit, QUERY.cursor, QUERY.reverse, ...READ];
 const RANGE = [QUERY.prefix, QUERY.start, QUERY.end];
 const key = {
   ...PATH.key,
@@ -87,7 +87,7 @@ const ids: Parameter = {
 function ofJobs(action: string, id: string, summary: string): Call {
   return {
     ...{ method: "post", path: `/v1/queues/{name}/${action}`, id, group: "Queues", summary },
-    parameters: [name, ids, QUERY.forward],
+    parameters: [name, ids, QUERY.db, QUERY.forward],
     answers: [json(counted, "The number of these jobs that the queue had.")],
     errors: ["BAD_KEY", "BAD_JSON", "NOT_FOUND", "WRONG_TYPE", ...WRITING],
   };
@@ -105,7 +105,14 @@ export const COLLECTIONS: readonly Call[] = [
       { ...QUERY.delimiter, description: "Group the keys that continue after any of these bytes." },
       ...PAGE,
     ],
-    answers: [json(described(descriptionPageSchema, "A page of keys."), "A page, as of now.")],
+    answers: [
+      json(
+        described(descriptionPageSchema, "A page of keys.", {
+          databases: "The databases that have keys, and that the caller may read.",
+        }),
+        "A page, as of now.",
+      ),
+    ],
     errors: ["BAD_KEY", ...READING],
   },
   {
@@ -136,6 +143,7 @@ export const COLLECTIONS: readonly Call[] = [
     summary: "Add and remove elements",
     parameters: [
       key,
+      QUERY.db,
       QUERY.ttl,
       QUERY.ttlMs,
       HEADER.ifMatch,
@@ -157,7 +165,7 @@ export const COLLECTIONS: readonly Call[] = [
     id: "exportKeys",
     group: "Collections",
     summary: "Read the keys of all types with their contents, at one moment",
-    parameters: [...RANGE, ...READ],
+    parameters: [...RANGE, QUERY.db, ...READ],
     answers: [
       {
         status: 200,
@@ -173,7 +181,7 @@ export const COLLECTIONS: readonly Call[] = [
     id: "addJob",
     group: "Queues",
     summary: "Add a job",
-    parameters: [name, QUERY.forward, ...GUARDS],
+    parameters: [name, QUERY.db, QUERY.forward, ...GUARDS],
     body: "bytes",
     answers: [json(described(jobAddedSchema, "The new job."), "The job is durable on a majority.")],
     errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "WRITE_TOO_LARGE", ...GUARDED],
@@ -193,6 +201,7 @@ export const COLLECTIONS: readonly Call[] = [
       ),
       query("visibilityMs", QUERY.ttlMs.schema, "The same in milliseconds."),
       query("limit", z.int().min(1).max(LIMITS.jobsMax), "The maximum number of jobs (default 1)."),
+      QUERY.db,
       QUERY.forward,
     ],
     answers: [

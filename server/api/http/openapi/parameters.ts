@@ -131,6 +131,15 @@ export const QUERY = {
     z.string().min(1).max(16),
     "Group the keys that continue after the next one of these.",
   ),
+  db: query(
+    "db",
+    z
+      .int()
+      .min(0)
+      .max(LIMITS.databases - 1),
+    "The database (default 0).",
+  ),
+  withCollections: query("collections", flag, "Also delete hashes, lists, sets and streams."),
   all: query("all", flag, "Delete all keys."),
   watchedKeys: { ...query("key", key, "A key to watch."), isList: true },
   watchedPrefixes: { ...query("prefix", keyPart, "A prefix to watch."), isList: true },

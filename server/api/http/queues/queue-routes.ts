@@ -18,7 +18,7 @@ import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { nothing } from "../coordination/bodies.ts";
 import { parseForward, withFields } from "../coordination/call.ts";
 import { hasCondition, parseLock } from "../keys/conditions.ts";
-import type { KvDeps } from "../keys/kv-routes.ts";
+import { inDatabase, type KvDeps } from "../keys/kv-routes.ts";
 import { runWrite } from "../keys/write.ts";
 import { checkJson } from "../request/json-body.ts";
 import {
@@ -26,6 +26,7 @@ import {
   integerParameter,
   NO_QUERY,
   parseQuery,
+  type Query,
   timeParameter,
 } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
@@ -43,8 +44,8 @@ import { type Claim, claimOf, jobsAnswer, tryClaim } from "./claim.ts";
 import { entryOf, WORKERS } from "./jobs.ts";
 import type { QueueWaits } from "./queue-waits.ts";
 
-const CLAIM_PARAMETERS = ["wait", "waitMs", "visibility", "visibilityMs", "limit"];
-const ID_PARAMETERS: ReadonlySet<string> = new Set(["id", "forward"]);
+const CLAIM_PARAMETERS = ["db", "wait", "waitMs", "visibility", "visibilityMs", "limit"];
+const ID_PARAMETERS: ReadonlySet<string> = new Set(["id", "db", "forward"]);
 const WAIT_BOUNDS = { absent: 0, min: 0, max: LIMITS.claimWaitMsMax } as const;
 const VISIBILITY_BOUNDS = { absent: 30_000, min: 1, max: LIMITS.ttlMsMax } as const;
 const LIMIT_BOUNDS = { absent: 1, min: 1, max: LIMITS.jobsMax } as const;
@@ -53,14 +54,14 @@ const NO_CALL = { forward: true, query: NO_QUERY } as const;
 export function addJob(deps: KvDeps, request: RequestView): Answering {
   const parts = new Parts();
   if (hasCondition(request)) parts.refuse(badRequest("A new job cannot have a condition."));
+  const { forward, query } = parts.take(parseForward(request, ["db"]), NO_CALL);
   const call = parts.finish({
-    forward: parts.take(parseForward(request), NO_CALL).forward,
-    key: parts.take(parseName(restOfPath(request.target, QUEUE_PATH)), ""),
+    key: parts.take(parseName(restOfPath(request.target, QUEUE_PATH), query), ""),
     repeats: parts.take(parseRepeats(request, deps.repeats), NO_REPEATS),
     lock: parts.take(parseLock(request), undefined),
   });
   if (call instanceof RequestRefusal) return refuse(request, call);
-  const { key, repeats, lock, forward } = call;
+  const { key, repeats, lock } = call;
   return new Promise((resolve) => {
     request.body(deps.valueBytesMax(), (body) => {
       if (body instanceof RequestRefusal) return resolve(refuse(request, body));
@@ -111,7 +112,7 @@ export function claimJobs({ gateway }: KvDeps, waits: QueueWaits, request: Reque
   const { forward, query } = parts.take(parseForward(request, CLAIM_PARAMETERS), NO_CALL);
   const waitMs = parts.take(timeParameter(query, "wait", WAIT_BOUNDS), 0);
   const claim = parts.finish<Claim>({
-    key: parts.take(parseName(subjectOf(request.target, QUEUE_PATH, CLAIM)), ""),
+    key: parts.take(parseName(subjectOf(request.target, QUEUE_PATH, CLAIM), query), ""),
     limit: parts.take(integerParameter(query, "limit", LIMIT_BOUNDS), 1),
     visibilityMs: parts.take(timeParameter(query, "visibility", VISIBILITY_BOUNDS), 1),
     forward,
@@ -191,7 +192,9 @@ function changeJobs(
       badRequest(`Give the ids of 1 to ${LIMITS.jobsMax} jobs, each like ?id=1700000000000-0.`),
     );
   }
-  const key = parts.finish(parts.take(parseName(subjectOf(request.target, QUEUE_PATH, call)), ""));
+  const key = parts.finish(
+    parts.take(parseName(subjectOf(request.target, QUEUE_PATH, call), query), ""),
+  );
   if (key instanceof RequestRefusal) return refuse(request, key);
   const whenMet = changesOf(ids).map((change) => ({ kind: "change-stream", key, change }) as const);
   return withFields(request, nothing, (_fields, respond) => {
@@ -212,7 +215,7 @@ function changeJobs(
   });
 }
 
-function parseName(text: string): ByteString | RequestRefusal {
+function parseName(text: string, query: Query): ByteString | RequestRefusal {
   const name = keyFromUrl(text);
-  return typeof name === "string" ? name : badKey(name.message);
+  return typeof name === "string" ? inDatabase(name, query) : badKey(name.message);
 }

@@ -4,7 +4,7 @@
  * job, so nodes need not agree on an order.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
-import { type ByteString, textOf } from "../../../kv/index.ts";
+import { type ByteRange, type ByteString, databaseOf, textOf } from "../../../kv/index.ts";
 import type { NodeGateway } from "../../gateway.ts";
 
 /**
@@ -36,6 +36,8 @@ export class QueueWaits {
   readonly #gateway: NodeGateway;
   readonly #clock: Pick<Clock, "after">;
   readonly #lines = new Map<ByteString, Line>();
+  /** Those in which a worker has ever waited. */
+  readonly #databases = new Set<number>();
   /** Changes up to this revision have woken their workers. */
   #revision = 0;
 
@@ -81,6 +83,7 @@ export class QueueWaits {
       });
     const line: Line = { workers: new Set(), timer: tick(), trying: undefined, reason: undefined };
     this.#lines.set(key, line);
+    this.#databases.add(databaseOf(key));
     return line;
   }
 
@@ -97,10 +100,10 @@ export class QueueWaits {
   #advance(): void {
     const { revision, compactedRevision, withCollections } = this.#gateway.reader;
     const changed = new Set<ByteString>();
-    withCollections.changesAfter(Math.max(this.#revision, compactedRevision), ({ key }) => {
-      changed.add(textOf(key));
-      return true;
-    });
+    const visit = ({ key }: { readonly key: ByteRange }) => changed.add(textOf(key)).size > 0;
+    for (const database of this.#databases) {
+      withCollections.changesAfter(Math.max(this.#revision, compactedRevision), visit, database);
+    }
     this.#revision = revision;
     for (const key of changed) {
       const line = this.#lines.get(key);

@@ -6,7 +6,7 @@
  * interpreted as UTF-8, so that `?key=` can contain any key.
  */
 import { A_DURATION, durationMs, durationText } from "../../../../clients/contract.ts";
-import type { ByteString } from "../../../kv/index.ts";
+import { type ByteString, DATABASE_COUNT } from "../../../kv/index.ts";
 import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 
 export type Query = ReadonlyMap<string, ByteString>;
@@ -121,6 +121,12 @@ export function integerParameter(
     );
   }
   return value;
+}
+
+const DATABASE_BOUNDS = { absent: 0, min: 0, max: DATABASE_COUNT - 1 } as const;
+
+export function databaseParameter(query: Query): number | RequestRefusal {
+  return integerParameter(query, "db", DATABASE_BOUNDS);
 }
 
 /** Parses `ttl=30s`, or `ttlMs=30000`. A number without a unit is only allowed in the latter. */

@@ -11,6 +11,7 @@ import {
   type JsonReader,
   kindOf,
   prefixEnd,
+  rangeIn,
   rangeOf,
   textOf,
   type ValueType,
@@ -46,13 +47,15 @@ const SAFE_NAME = /^\w{1,32}$/;
 export class Fields {
   readonly #reader: JsonReader;
   readonly #valueBytesMax: number;
+  readonly #database: number;
   /** The unread fields: one bit for each name, by its position in the list. */
   #given = 0;
   /** The positions of the values, in the same order. */
   readonly #spans: ByteRange[] = NAMES.map(() => EMPTY);
   #refusal: RequestRefusal | undefined;
 
-  constructor(reader: JsonReader, valueBytesMax: number) {
+  constructor(reader: JsonReader, valueBytesMax: number, database: number) {
+    this.#database = database;
     this.#reader = reader;
     this.#valueBytesMax = valueBytesMax;
   }
@@ -153,7 +156,9 @@ export class Fields {
       if (!this.has("start") && !this.has("end")) {
         this.refuse("It needs a key, a prefix, or start and end.");
       }
-      const start = this.has("start") ? this.#keyBytes("start", isEncoded) : EMPTY;
+      const start = this.has("start")
+        ? this.#keyBytes("start", isEncoded)
+        : rangeIn(this.#database, EMPTY);
       return { start, end: this.has("end") ? this.#keyBytes("end", isEncoded) : undefined };
     }
     const start = this.#keyBytes("prefix", isEncoded);
@@ -187,7 +192,7 @@ export class Fields {
       return EMPTY;
     }
     const key = this.#bytes(span, isEncoded);
-    if (key.to - key.from <= LIMITS.keyBytesMax) return key;
+    if (key.to - key.from <= LIMITS.keyBytesMax) return rangeIn(this.#database, key);
     this.refuse(badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`));
     return EMPTY;
   }

@@ -19,9 +19,10 @@ const PORTION_BYTES = 32 * 1024;
 export function* parseTransaction(
   body: Buffer,
   valueBytesMax: number,
+  database = 0,
 ): Generator<undefined, Transaction | RequestRefusal> {
   const reader = new JsonReader(body);
-  const fields = new Fields(reader, valueBytesMax);
+  const fields = new Fields(reader, valueBytesMax, database);
   const compares: Compare[] = [];
   const whenMet: Operation[] = [];
   const otherwise: Operation[] = [];

@@ -12,7 +12,7 @@ import type { KvDeps } from "../keys/kv-routes.ts";
 import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
 import { runWrite } from "../keys/write.ts";
 import { checkJson } from "../request/json-body.ts";
-import { NO_QUERY, parseQuery } from "../request/query.ts";
+import { databaseParameter, NO_QUERY, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, type Answering, readHeaders } from "../response/answer.ts";
 import { commandRefusedResponse, forbidden, refuse } from "../response/error-response.ts";
@@ -21,7 +21,7 @@ import { NO_REPEATS, parseRepeats, type RepeatOptions, type Repeats } from "../s
 import { shownKeys, transactionAnswer } from "./answer.ts";
 import { parseTransaction } from "./parse.ts";
 
-const PARAMETERS: ReadonlySet<string> = new Set(READ_PARAMETERS);
+const PARAMETERS: ReadonlySet<string> = new Set(["db", ...READ_PARAMETERS]);
 
 export function transact(deps: KvDeps, request: RequestView): Answering {
   const call = parseCall(request, deps.repeats);
@@ -31,7 +31,7 @@ export function transact(deps: KvDeps, request: RequestView): Answering {
       if (body instanceof RequestRefusal) return resolve(refuse(request, body));
       checkJson(deps.work, body, (json) => {
         if (json instanceof RequestRefusal) return resolve(refuse(request, json));
-        const parsing = parseTransaction(json, deps.valueBytesMax());
+        const parsing = parseTransaction(json, deps.valueBytesMax(), call.database);
         runInSlices(deps.work, parsing, (parsed) => {
           if (parsed instanceof RequestRefusal) return resolve(refuse(request, parsed));
           noteKeys(request, parsed);
@@ -51,6 +51,7 @@ function noteKeys({ record }: RequestView, transaction: Transaction): void {
 }
 
 interface Call {
+  readonly database: number;
   readonly read: ReadRequest;
   readonly repeats: Repeats;
   readonly lock: LockGuard | undefined;
@@ -63,6 +64,7 @@ function parseCall(request: RequestView, options: RepeatOptions): Call | Request
     parts.refuse(badRequest("Put the conditions of a transaction into its field compare."));
   }
   return parts.finish({
+    database: parts.take(databaseParameter(query), 0),
     read: parts.take(parseRead(query), DEFAULT_READ),
     repeats: parts.take(parseRepeats(request, options), NO_REPEATS),
     lock: parts.take(parseLock(request), undefined),
