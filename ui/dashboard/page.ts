@@ -15,7 +15,7 @@ import { locksView } from "./locks.ts";
 import { membersView } from "./members/view.ts";
 import type { World } from "./model.ts";
 import { otherNodes, overview } from "./overview.ts";
-import { keysHash, type Route, routeOf, watchHash } from "./route.ts";
+import { keysHash, type Route, routeOf, shownDatabase, watchHash } from "./route.ts";
 import { plainKey } from "./shortcut.ts";
 import { signIn } from "./sign-in.ts";
 import { isLed, type Verdict, verdictOf } from "./verdict.ts";
@@ -24,7 +24,7 @@ import { watchView } from "./watch.ts";
 const THEME = "theme";
 const VIEWS = [
   ["overview", "Overview", "#/", "o"],
-  ["keys", "Keys", keysHash(""), "k"],
+  ["keys", "Keys", keysHash("", undefined, 0), "k"],
   ["watch", "Watch", watchHash(""), "w"],
   ["locks", "Leases and locks", "#/locks", "l"],
   ["clients", "Clients", "#/clients", "c"],
@@ -157,12 +157,21 @@ function navigation({ view }: Route, { tone, word }: Verdict, { cluster }: World
     h(
       "p",
       { class: "note" },
-      cluster && `Seen from node ${cluster.nodeId} · `,
+      cluster && `At node ${cluster.nodeId} · `,
       h("a", { href: "docs" }, "API"),
       " · ",
       h("a", { href: "playground" }, "Playground"),
     ),
-    h("button", { type: "button", onClick: changeTheme }, "Light or dark"),
+    h(
+      "button",
+      {
+        type: "button",
+        onClick: changeTheme,
+        "aria-label": "Light or dark",
+        title: "Light or dark",
+      },
+      "◐",
+    ),
     hasToken() && h("button", { type: "button", onClick: signOut }, "Sign out"),
   );
 }
@@ -183,7 +192,7 @@ function trouble({ view }: Route, world: World, verdict: Verdict): ComponentChil
 function viewOf(route: Route, world: World, verdict: Verdict, look: () => void): ComponentChild {
   switch (route.view) {
     case "keys":
-      return h(keysView, { prefix: route.prefix, target: route.key });
+      return h(keysView, { prefix: route.prefix, target: route.key, key: shownDatabase() });
     case "watch":
       return h(watchView, { prefix: route.prefix });
     case "locks":

@@ -10,7 +10,8 @@ export type Route =
   | { readonly view: "watch"; readonly prefix: ByteString };
 
 export function routeOf(hash: string): Route {
-  const [, view = "", first = "", second] = hash.split("/");
+  const [, place = "", first = "", second] = hash.split("/");
+  const [view] = place.split("@");
   const prefix = unescaped(first) ?? "";
   switch (view) {
     case "keys":
@@ -28,9 +29,21 @@ export function routeOf(hash: string): Route {
   }
 }
 
+/** The database is part of the address, as in `#/keys@1/`. */
+export function shownDatabase(): number {
+  // Tests of this file run without a page.
+  const hash = String(Reflect.get(globalThis, "location")?.hash);
+  return Number(/^#\/keys@(\d+)/u.exec(hash)?.[1] ?? 0);
+}
+
+/** Adds the shown database to a path with a query. */
+export function inDatabase(path: string): string {
+  return shownDatabase() === 0 ? path : `${path}&db=${shownDatabase()}`;
+}
+
 /** The address of the list below a prefix, and optionally of one of its keys. */
-export function keysHash(prefix: ByteString, key?: ByteString): string {
-  const path = `#/keys/${escaped(prefix)}`;
+export function keysHash(prefix: ByteString, key?: ByteString, db = shownDatabase()): string {
+  const path = `#/keys${db === 0 ? "" : `@${db}`}/${escaped(prefix)}`;
   return key === undefined ? path : `${path}/${escaped(key)}`;
 }
 

@@ -135,7 +135,7 @@ test("keys are shown, changed and taken back as they are, whatever is in them", 
     assert.equal((await client.get(strange))?.value, "<script>alert(2)</script>");
     await assertAccessible(page);
 
-    await page.getByRole("option", { name: "..", exact: true }).click();
+    await page.getByRole("option", { name: /^\.\. text/u }).click();
     await page.getByText("dots").waitFor();
     await page.getByRole("option", { name: "create" }).click();
     await page.getByRole("button", { name: "Edit" }).click();

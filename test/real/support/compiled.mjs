@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const SERVER = join(ROOT, "dist", "bin", "raft-kv.cjs");
 const BUILD = join(ROOT, "scripts", "build.mjs");
-const COMPILED = ["raft", "storage", "server", "clients"];
+const COMPILED = ["raft", "storage", "server", "clients", "ui"];
 
 let isFresh = false;
 
@@ -32,7 +32,7 @@ function newestMs(directory) {
   const times = readdirSync(directory, { withFileTypes: true }).map((entry) => {
     const path = join(directory, entry.name);
     if (entry.isDirectory()) return newestMs(path);
-    return /(?<!\.test)\.(?:ts|js)$/u.test(entry.name) ? statSync(path).mtimeMs : 0;
+    return /(?<!\.test)\.(?:ts|js|css|html)$/u.test(entry.name) ? statSync(path).mtimeMs : 0;
   });
   return Math.max(0, ...times);
 }

@@ -3,16 +3,9 @@ import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Refused } from "../api.ts";
 import { type ByteString, shown, typed } from "../bytes.ts";
-import { keysHash } from "../route.ts";
+import { keysHash, shownDatabase } from "../route.ts";
 import { grouped } from "../words.ts";
-import {
-  type Asked,
-  type Counted,
-  countOf,
-  type Listed,
-  NOTHING_LISTED,
-  nextPage,
-} from "./pages.ts";
+import { type Asked, countOf, type Listed, NOTHING_LISTED, nextPage } from "./pages.ts";
 import { rangeDeletion } from "./range-deletion.ts";
 import { rows } from "./rows.ts";
 
@@ -33,10 +26,11 @@ export function keyList({ prefix, selected, version }: ListProps): ComponentChil
   return h(
     "section",
     { class: "card keys", "aria-label": "Keys" },
+    databaseLinks(listed),
     crumbs(prefix),
     h(jump, { prefix, key: `jump ${prefix}` }),
     refused && h("p", { class: "banner", role: "alert" }, refused.message),
-    isLoaded && isEmpty && h(noKeys, { prefix, key: `none ${prefix} ${listed.revision}` }),
+    isLoaded && isEmpty && h("p", { class: "empty" }, "No keys here."),
     h(rows, { listed, prefix, selected, loadMore, key: `rows ${isReverse} ${prefix}` }),
     h(foot, {
       ...{ prefix, listed, isReverse, key: `foot ${prefix}` },
@@ -46,21 +40,20 @@ export function keyList({ prefix, selected, version }: ListProps): ComponentChil
   );
 }
 
-/** Redis clients may have filled keys that this page cannot show. */
-function noKeys({ prefix }: { readonly prefix: ByteString }): ComponentChild {
-  const [others, setOthers] = useState("");
-  useEffect(() => {
-    void countOf(prefix).then((found) => {
-      if ("count" in found && found.collections > 0)
-        setOthers(` But there are ${othersText(found)}.`);
-    });
-  }, [prefix]);
-  return h("p", { class: "empty" }, `No keys here.${others}`);
-}
-
-function othersText({ collections }: Counted): string {
-  const keys = collections === 1 ? "1 key" : `${grouped(collections)} keys`;
-  return `${keys} with hashes, lists, sets or streams of Redis clients`;
+/** Empty while only database 0 has keys. */
+function databaseLinks({ databases }: Listed): ComponentChild {
+  const all = [...new Set([0, shownDatabase(), ...databases])].sort((one, other) => one - other);
+  const links = all.map((db) => {
+    const current = db === shownDatabase() ? "true" : undefined;
+    return h(
+      "li",
+      {},
+      h("a", { href: keysHash("", undefined, db), "aria-current": current }, `Database ${db}`),
+    );
+  });
+  return (
+    all.length > 1 && h("nav", { class: "crumbs", "aria-label": "Databases" }, h("ol", {}, links))
+  );
 }
 
 /** Loads one page at a time. Pages for an earlier list are ignored. */
@@ -98,7 +91,7 @@ function usePages({ prefix, isReverse }: Asked, version: number) {
 }
 
 function crumbs(prefix: ByteString): ComponentChild {
-  const parts = prefix.split(/(?<=\/)/u).filter((part) => part !== "");
+  const parts = prefix.split(/(?<=[/:])/u).filter((part) => part !== "");
   const links = parts.map((part, at) => {
     const path = parts.slice(0, at + 1).join("");
     return h("li", {}, h("a", { href: keysHash(path) }, shown(part)));
@@ -134,9 +127,7 @@ function foot({ prefix, isReverse, listed, turn, changed }: FootProps): Componen
   const ask = (): void => {
     setCount("Counting…");
     void countOf(prefix).then((found) => {
-      if ("message" in found) return setCount(found.message);
-      const others = found.collections === 0 ? "" : `, and ${othersText(found)}`;
-      setCount(`${grouped(found.count)} keys in all${others}`);
+      setCount(typeof found === "string" ? `${found} in all` : found.message);
     });
   };
   const more = listed.cursor === undefined ? "" : "; more load as you scroll";

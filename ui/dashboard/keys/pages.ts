@@ -1,22 +1,26 @@
 /**
- * Loads a list of keys page by page at one revision, with folders between the keys. Values are not
- * loaded, so large ones do not matter.
+ * Loads a list of keys of all types page by page, with folders between the keys. Values and
+ * elements are not loaded, so large ones do not matter.
  */
-import type { KeyPage } from "../../../clients/contract.ts";
+import type { DescriptionPage, JsonDescription } from "../../../clients/contract.ts";
 import { call, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
+import { inDatabase } from "../route.ts";
+import { grouped } from "../words.ts";
 
 const PAGE_ITEMS = 500;
 
 export interface Row {
   readonly key: ByteString;
-  /** A folder stands for all keys with this prefix. */
-  readonly isFolder: boolean;
+  /** Undefined for a folder, which stands for all keys with this prefix. */
+  readonly about: JsonDescription | undefined;
 }
 
 export interface Listed {
   readonly rows: readonly Row[];
   readonly revision: number;
+  /** The databases that have keys. */
+  readonly databases: readonly number[];
   /** True without a leader: then this is the node's own data. */
   readonly isStale: boolean;
   /** Undefined if the list is complete. */
@@ -26,6 +30,7 @@ export interface Listed {
 export const NOTHING_LISTED: Listed = {
   rows: [],
   revision: 0,
+  databases: [],
   isStale: false,
   cursor: undefined,
 };
@@ -44,18 +49,19 @@ export async function nextPage(
 ): Promise<Listed | Refused> {
   const place =
     cursor === undefined
-      ? `prefix=${escaped(prefix)}&delimiter=/&reverse=${isReverse}`
+      ? `prefix=${escaped(prefix)}&delimiter=/:&reverse=${isReverse}`
       : `cursor=${encodeURIComponent(cursor)}`;
-  const answer = await look(`v1/kv?${place}&keys=true&limit=${PAGE_ITEMS}`, { signal });
+  const answer = await look(inDatabase(`v1/keys?${place}&limit=${PAGE_ITEMS}`), { signal });
   if (answer.kind === "refused") return answer;
   const { isStale } = answer;
-  const page: KeyPage = await answer.response.json();
-  const keys = page.items.map((item) => ({ key: keyOf(item), isFolder: false }));
-  const folders = (page.prefixes ?? []).map((item) => ({ key: keyOf(item), isFolder: true }));
+  const page: DescriptionPage = await answer.response.json();
+  const keys = page.items.map((item) => ({ key: keyOf(item), about: item }));
+  const folders = (page.prefixes ?? []).map((item) => ({ key: keyOf(item), about: undefined }));
   const sorted = [...keys, ...folders].sort((one, other) =>
     one.key < other.key === isReverse ? 1 : -1,
   );
-  return { rows: rows.concat(sorted), revision: page.revision, cursor: page.cursor, isStale };
+  const { revision, databases } = page;
+  return { rows: rows.concat(sorted), revision, databases, cursor: page.cursor, isStale };
 }
 
 /**
@@ -67,7 +73,9 @@ export async function deleteAll(
 ): Promise<Refused | undefined> {
   let deleted = 0;
   for (;;) {
-    const answer = await call(`v1/kv?prefix=${escaped(prefix)}`, { method: "DELETE" });
+    const answer = await call(inDatabase(`v1/kv?prefix=${escaped(prefix)}&collections=true`), {
+      method: "DELETE",
+    });
     if (answer.kind === "refused") return answer;
     const step: { readonly deleted: number; readonly more: boolean } = await answer.response.json();
     deleted += step.deleted;
@@ -76,17 +84,19 @@ export async function deleteAll(
   }
 }
 
-export interface Counted {
-  readonly count: number;
-  /** Other keys, with a hash, a list, a set or a stream of Redis clients; up to 2,000. */
-  readonly collections: number;
+/** A node stops counting collections at this number. */
+const COLLECTIONS_COUNTED_MAX = 2_000;
+
+/** Returns the number of keys with this prefix, including those in folders, in words. */
+export async function countOf(prefix: ByteString): Promise<string | Refused> {
+  const answer = await look(inDatabase(`v1/kv?prefix=${escaped(prefix)}&count=true`));
+  if (answer.kind === "refused") return answer;
+  const { count, collections = 0 }: { count: number; collections?: number } =
+    await answer.response.json();
+  return `${collections < COLLECTIONS_COUNTED_MAX ? "" : "At least "}${grouped(count + collections)} keys`;
 }
 
-/** Counts the keys with this prefix, including those in folders. */
-export async function countOf(prefix: ByteString): Promise<Counted | Refused> {
-  const answer = await look(`v1/kv?prefix=${escaped(prefix)}&count=true`);
-  if (answer.kind === "refused") return answer;
-  const { count, collections = 0 }: Partial<Counted> & { readonly count: number } =
-    await answer.response.json();
-  return { count, collections };
+/** Returns the folder of a key or a prefix: everything up to its last `/` or `:`. */
+export function folderOf(key: ByteString): ByteString {
+  return key.replace(/[^/:]*$/u, "");
 }

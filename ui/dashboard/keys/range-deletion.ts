@@ -18,7 +18,7 @@ export function rangeDeletion({ prefix, changed }: RangeProps): ComponentChild {
   const begin = (): void => {
     setSaid("Counting…");
     void countOf(prefix).then((found) => {
-      setSaid("count" in found ? `${grouped(found.count)} keys have this prefix.` : found.message);
+      setSaid(typeof found === "string" ? `${found} have this prefix.` : found.message);
     });
   };
   if (said === undefined) {

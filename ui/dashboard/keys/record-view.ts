@@ -1,5 +1,5 @@
 /** Shows a key with its history, and lets the user change it. */
-import { type ComponentChild, h } from "preact";
+import { type ComponentChild, h, type RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { outcomeText, type Refused } from "../api.ts";
 import { type ByteString, shown } from "../bytes.ts";
@@ -27,13 +27,7 @@ export function recordView({ target, changed }: RecordProps): ComponentChild {
   const [value, setValue] = useState<Value | Refused>();
   const [tab, setTab] = useState<(typeof TABS)[number]>("Value");
   const [version, setVersion] = useState(0);
-  const card = useRef<HTMLElement>(null);
-  const isRead = value !== undefined;
-  // On a phone it is below the list, and would be out of sight.
-  useEffect(() => {
-    const top = card.current?.getBoundingClientRect().top ?? 0;
-    if (isRead && top > innerHeight / 3) card.current?.scrollIntoView();
-  }, [isRead]);
+  const card = useInSight(value !== undefined);
   useEffect(() => {
     let isWanted = true;
     void readValue(target).then((found) => {
@@ -76,6 +70,16 @@ export function recordView({ target, changed }: RecordProps): ComponentChild {
   }
 }
 
+/** On a phone, the card of a key is below the list, and would be out of sight. */
+export function useInSight(isRead: boolean): RefObject<HTMLElement | null> {
+  const card = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const top = card.current?.getBoundingClientRect().top ?? 0;
+    if (isRead && top > innerHeight / 3) card.current?.scrollIntoView();
+  }, [isRead]);
+  return card;
+}
+
 function facts(
   target: ByteString,
   { revision, type, isStale }: Value,
@@ -98,7 +102,7 @@ interface DeletionProps {
 }
 
 /** Asks for a confirmation in place. */
-function deletion({ target, revision, again }: DeletionProps): ComponentChild {
+export function deletion({ target, revision, again }: DeletionProps): ComponentChild {
   const [isAsked, setAsked] = useState(false);
   const [refused, setRefused] = useState<Refused>();
   const act = async (): Promise<void> => {

@@ -4,6 +4,7 @@
  */
 import { call, idempotencyKey, look, type Refused } from "../api.ts";
 import { asText, type ByteString, escaped } from "../bytes.ts";
+import { inDatabase } from "../route.ts";
 
 export interface Value {
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -73,5 +74,5 @@ export async function historyOf(key: ByteString): Promise<readonly Version[] | R
 
 /** The key is in the query, because a browser would resolve `..` in a path. */
 function pathOf(key: ByteString): string {
-  return `v1/kv?key=${escaped(key)}`;
+  return inDatabase(`v1/kv?key=${escaped(key)}`);
 }

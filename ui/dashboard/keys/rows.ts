@@ -6,7 +6,8 @@ import { type ComponentChild, h } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type ByteString, shown } from "../bytes.ts";
 import { keysHash } from "../route.ts";
-import type { Listed, Row } from "./pages.ts";
+import { factsText } from "./facts.ts";
+import { folderOf, type Listed, type Row } from "./pages.ts";
 
 const ROW_PX = 34;
 const AHEAD = 30;
@@ -46,7 +47,7 @@ export function rows({ listed, prefix, selected, loadMore }: RowsProps): Compone
     End: () => move(all.length - 1),
     Enter: () => open(all[active]),
     Backspace: () => {
-      location.hash = keysHash(prefix.replace(/[^/]*\/?$/u, ""));
+      location.hash = keysHash(folderOf(prefix.slice(0, -1)));
     },
   };
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -60,14 +61,14 @@ export function rows({ listed, prefix, selected, loadMore }: RowsProps): Compone
     const attributes = {
       ...{ id: `row-${place}`, role: "option", "aria-selected": row.key === selected },
       ...{ "aria-posinset": place + 1, "aria-setsize": listed.cursor ? -1 : all.length },
-      class: `${row.isFolder ? "folder" : "key"}${place === active ? " active" : ""}`,
+      class: `${row.about === undefined ? "folder" : "key"}${place === active ? " active" : ""}`,
       style: { top: `${place * ROW_PX}px` },
     } as const;
     const onClick = (): void => {
       setActive(place);
       open(row);
     };
-    return h("div", { ...attributes, key: row.key, onClick }, nameIn(prefix, row.key));
+    return h("div", { ...attributes, key: row.key, onClick }, nameAndFacts(prefix, row));
   };
   const height = {
     class: "height",
@@ -92,12 +93,14 @@ function scrollTo(box: HTMLElement, row: number): void {
   else if (box.scrollTop < last) box.scrollTop = last;
 }
 
-/** Returns the name without the folder, which is the same for all rows. */
-function nameIn(prefix: ByteString, key: ByteString): string {
-  const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
-  return shown(key.slice(folder.length)) || shown(key);
+/** The name lacks the folder, which is the same for all rows. */
+function nameAndFacts(prefix: ByteString, { key, about }: Row): ComponentChild {
+  return [
+    h("span", {}, shown(key.slice(folderOf(prefix).length)) || shown(key)),
+    h("small", {}, about && factsText(about)),
+  ];
 }
 
-function hashOf(prefix: ByteString, { key, isFolder }: Row): string {
-  return isFolder ? keysHash(key) : keysHash(prefix, key);
+function hashOf(prefix: ByteString, { key, about }: Row): string {
+  return about === undefined ? keysHash(key) : keysHash(prefix, key);
 }

@@ -1,9 +1,11 @@
 /** Shows keys in folders, and next to them the selected key. */
 import { type ComponentChild, h } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { type ByteString, shown, typed } from "../bytes.ts";
-import { keysHash, watchHash } from "../route.ts";
+import { keysHash, shownDatabase, watchHash } from "../route.ts";
+import { collectionView } from "./collection-view.ts";
 import { editor } from "./editor.ts";
+import { describe } from "./elements.ts";
 import { keyList } from "./key-list.ts";
 import { recordView } from "./record-view.ts";
 
@@ -23,7 +25,7 @@ export function keysView({ prefix, target }: KeysProps): ComponentChild {
       "header",
       { class: "heading" },
       h("h1", {}, "Keys"),
-      h("a", { href: watchHash(prefix) }, "Watch these"),
+      shownDatabase() === 0 && h("a", { href: watchHash(prefix) }, "Watch these"),
       h("button", { type: "button", class: "main", onClick: () => setNew(!isNew) }, "New key"),
     ),
     h(
@@ -43,10 +45,22 @@ export function keysView({ prefix, target }: KeysProps): ComponentChild {
       };
       return h(newKey, { prefix, made });
     }
-    if (target !== undefined) return h(recordView, { target, changed, key: target });
+    if (target !== undefined) return h(keyView, { target, changed, key: target });
     const words = "Choose a key to see what it holds, to change it, or to see what it was.";
     return h("p", { class: "card empty" }, words);
   }
+}
+
+/** A key that does not exist may have a history, which the view of a value shows. */
+function keyView(props: {
+  readonly target: ByteString;
+  readonly changed: () => void;
+}): ComponentChild {
+  const [isCollection, setCollection] = useState<boolean>();
+  useEffect(() => {
+    void describe(props.target).then((about) => setCollection(about?.length !== undefined));
+  }, [props.target]);
+  return isCollection !== undefined && h(isCollection ? collectionView : recordView, props);
 }
 
 interface NewProps {

@@ -1,0 +1,245 @@
+/** Shows a hash, a list, a set, a sorted set or a stream, and lets the user remove elements. */
+import { type ComponentChild, h } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type {
+  CollectionPage,
+  CollectionType,
+  JsonBytes,
+  JsonElement,
+} from "../../../clients/contract.ts";
+import { outcomeText, type Refused } from "../api.ts";
+import { type ByteString, shown } from "../bytes.ts";
+import { sure } from "../sure.ts";
+import { bytesText, duration, grouped } from "../words.ts";
+import { bytesOf, readPage, removeElement, type Wanted } from "./elements.ts";
+import { countText, expiryText, typeText } from "./facts.ts";
+import { deletion, useInSight } from "./record-view.ts";
+
+const SHOWN_CHARACTERS = 400;
+
+const COLUMNS: Readonly<Record<CollectionType, readonly string[]>> = {
+  hash: ["Field", "Value"],
+  list: ["Item"],
+  set: ["Member"],
+  "sorted-set": ["Member", "Score"],
+  stream: ["Id", "Fields"],
+};
+
+interface CollectionProps {
+  readonly target: ByteString;
+  /** Called after a write, so that lists are loaded again. */
+  readonly changed: () => void;
+}
+
+export function collectionView({ target, changed }: CollectionProps): ComponentChild {
+  const [isReverse, setReverse] = useState(false);
+  const [version, setVersion] = useState(0);
+  const [failure, setFailure] = useState<Refused>();
+  const { pages, refused, more } = usePages(target, { isReverse }, version);
+  const [first] = pages;
+  const card = useInSight(first !== undefined);
+  const again = (): void => {
+    setVersion(version + 1);
+    changed();
+  };
+  const remove = async (type: CollectionType, element: JsonElement): Promise<void> => {
+    setFailure(await removeElement(target, type, element));
+    again();
+  };
+  const turn = {
+    type: "button",
+    "aria-pressed": isReverse,
+    onClick: () => setReverse(!isReverse),
+  } as const;
+  return h(
+    "section",
+    { class: "card record", "aria-labelledby": "record", ref: card },
+    h("header", {}, h("h2", { id: "record", class: "mono" }, shown(target))),
+    refused && h("p", { class: "banner", role: "alert" }, refused.message),
+    failure && h("p", { class: "banner", role: "alert" }, outcomeText(failure)),
+    first && [
+      facts(target, first, again),
+      h(
+        "div",
+        { class: "tabs" },
+        h("button", { type: "button", onClick: again }, "Reload"),
+        h("button", turn, "Last first"),
+      ),
+      first.groups !== undefined && h(groups, { target, page: first, version }),
+      elementTable(
+        first,
+        pages.flatMap(({ elements = [] }) => elements),
+        remove,
+      ),
+      more,
+    ],
+  );
+}
+
+/** Returns the pages so far, and a button if there is another. Late pages are ignored. */
+function usePages(target: ByteString, { group, isReverse }: Wanted, version: number) {
+  const [pages, setPages] = useState<readonly CollectionPage[]>([]);
+  const [refused, setRefused] = useState<Refused>();
+  const [next, setNext] = useState<{ readonly cursor?: string | undefined }>();
+  useEffect(() => setNext({}), [target, isReverse, version]);
+  useEffect(() => {
+    if (next === undefined) return undefined;
+    let isWanted = true;
+    void readPage(target, { group, isReverse, ...next }).then((page) => {
+      if (!isWanted) return;
+      setRefused("kind" in page ? page : undefined);
+      setPages([...(next.cursor === undefined ? [] : pages), ...("kind" in page ? [] : [page])]);
+    });
+    return () => {
+      isWanted = false;
+    };
+  }, [next]);
+  const cursor = pages.at(-1)?.cursor;
+  const button = h("button", { type: "button", onClick: () => setNext({ cursor }) }, "Show more");
+  return { pages, refused, more: cursor !== undefined && h("footer", {}, button) };
+}
+
+function facts(target: ByteString, page: CollectionPage, again: () => void): ComponentChild {
+  const { revision, bytes } = page;
+  const texts = [
+    typeText(page),
+    countText(page),
+    bytesText(bytes),
+    expiryText(page),
+    `Revision ${grouped(revision)}`,
+  ];
+  return h(
+    "div",
+    { class: "meta" },
+    texts.map((text) => text !== "" && h("span", {}, text)),
+    h(deletion, { target, revision, again, key: revision }),
+  );
+}
+
+function elementTable(
+  { type }: CollectionPage,
+  elements: readonly JsonElement[],
+  remove: (type: CollectionType, element: JsonElement) => Promise<void>,
+): ComponentChild {
+  if (type === "json" || type === "text" || type === "binary") return false;
+  const rows = elements.map((element) => {
+    const { id, name, value, score, fields } = element;
+    const pairs = fields?.map(([field = "", text = ""]) =>
+      h("div", {}, h("b", {}, cell(field)), " ", cell(text)),
+    );
+    const cells = [id, name, value].flatMap((part) => (part === undefined ? [] : [cell(part)]));
+    const label = shown(bytesOf(id ?? name ?? value ?? "")).slice(0, 80);
+    // The key resets a confirmation if another element moves into the row.
+    const button = h(sure, {
+      text: "Remove",
+      name: label,
+      act: () => remove(type, element),
+      key: label,
+    });
+    return [
+      ...cells,
+      ...(score === undefined ? [] : [String(score)]),
+      ...(pairs ? [pairs] : []),
+      button,
+    ];
+  });
+  const hint = "Of equal items, the first one is removed.";
+  return [
+    table("Elements", [...COLUMNS[type], "Remove"], rows),
+    type === "list" && h("p", { class: "hint last" }, hint),
+  ];
+}
+
+function cell(bytes: JsonBytes): ComponentChild {
+  const all = bytesOf(bytes);
+  if (all.length <= SHOWN_CHARACTERS) return shown(all);
+  return h(longText, { all, key: all });
+}
+
+function longText({ all }: { readonly all: ByteString }): ComponentChild {
+  const [isWhole, setWhole] = useState(false);
+  if (isWhole) return shown(all);
+  const button = h(
+    "button",
+    { type: "button", onClick: () => setWhole(true) },
+    `Show all ${bytesText(all.length)}`,
+  );
+  // A cut within a character would make all of the text look like bytes.
+  const start = all.slice(0, SHOWN_CHARACTERS).replace(/[\xC0-\xFF][\x80-\xBF]*$/u, "");
+  return [`${shown(start)}… `, button];
+}
+
+function table(
+  name: string,
+  columns: readonly string[],
+  rows: readonly (readonly ComponentChild[])[],
+): ComponentChild {
+  const heads = columns.map((text) =>
+    h("th", { scope: "col" }, h("span", { class: text === "Remove" ? "spoken" : "" }, text)),
+  );
+  const body = rows.map((cells) =>
+    h(
+      "tr",
+      {},
+      cells.map((content) => h("td", {}, content)),
+    ),
+  );
+  return h(
+    "table",
+    { class: "elements", "aria-label": name },
+    h("thead", {}, h("tr", {}, heads)),
+    h("tbody", {}, body),
+  );
+}
+
+interface GroupsProps {
+  readonly target: ByteString;
+  readonly page: CollectionPage;
+  readonly version: number;
+}
+
+function groups({ target, page: { groups: all = [] }, version }: GroupsProps): ComponentChild {
+  const [chosen, setChosen] = useState<JsonBytes>();
+  const rows = all.map(({ name, lastId, lag = 0, pending = 0, consumers = 0 }) => {
+    const isChosen = chosen !== undefined && bytesOf(chosen) === bytesOf(name);
+    const choose = {
+      type: "button",
+      "aria-pressed": isChosen,
+      onClick: () => setChosen(isChosen ? undefined : name),
+    } as const;
+    return [
+      cell(name),
+      lastId,
+      grouped(lag),
+      grouped(consumers),
+      h("button", choose, `${grouped(pending)} pending`),
+    ];
+  });
+  return [
+    all.length > 0 &&
+      table("Groups", ["Group", "Delivered up to", "Lag", "Consumers", "Pending"], rows),
+    chosen !== undefined &&
+      h(pendingEntries, { target, group: chosen, version, key: bytesOf(chosen) }),
+  ];
+}
+
+function pendingEntries({
+  target,
+  group,
+  version,
+}: Omit<GroupsProps, "page"> & { readonly group: JsonBytes }): ComponentChild {
+  const { pages, refused, more } = usePages(target, { group }, version);
+  const rows = pages
+    .flatMap(({ pending = [] }) => pending)
+    .map(({ id, consumer, idleMs, deliveries }) => [
+      id,
+      cell(consumer),
+      duration(idleMs),
+      grouped(deliveries),
+    ]);
+  return [
+    refused && h("p", { class: "banner", role: "alert" }, refused.message),
+    table("Pending entries", ["Pending entry", "Consumer", "Idle for", "Deliveries"], rows),
+    more,
+  ];
+}
