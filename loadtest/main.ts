@@ -15,6 +15,7 @@ const LOADTEST = comparison(
 const BENCH = comparison(
   COMPARED,
   "npm run bench -- goals measures the main figures in ten minutes, and judges them.\n\n" +
+    "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- million measures a million keys under writes, also beside another build.\n\n" +
     "npm run bench -- --micro [--save] measures parser, commands, log and state beside a loop that " +
     "never changes. It ends with code 1 when one takes 15 % more than was saved.",
@@ -24,6 +25,7 @@ type Load = () => Promise<{ readonly RUN: Startable }>;
 
 const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   goals: ["the main figures, beside their goals", () => import("./goals.ts")],
+  large: ["scripts, large commands and BullMQ, as ratios", () => import("./large.ts")],
   million: ["a million keys under writes: memory, log, starts", () => import("./million.ts")],
   memory: ["what a key weighs, and how long a restart takes", () => import("./memory.ts")],
   "--batches": ["transactions of 1,000 writes beside parsing them", () => import("./batches.ts")],
@@ -51,7 +53,7 @@ async function main(args: readonly string[]): Promise<number | undefined> {
     }
     case "bench":
       if (rest.includes("--micro")) return runMicro(rest.filter((each) => each !== "--micro"));
-      if (rest[0] === "million" || rest[0] === "goals") return await main(rest);
+      if (["goals", "large", "million"].includes(rest[0] ?? "")) return await main(rest);
       return await BENCH.start(
         { command: "npm run bench --", about: "this store beside others" },
         rest,

@@ -48,19 +48,26 @@ function required(name: string, place?: string): string {
   return file;
 }
 
-export async function startRedis(): Promise<System> {
+export async function startRedis({ hasReplica = false } = {}): Promise<System> {
   const directory = newDirectory();
-  const [port = 0] = await freePorts(1);
-  const program = new Program({
-    file: required("redis-server"),
-    args: [
-      ...["--port", String(port), "--bind", HOST, "--dir", directory, "--save", ""],
-      ...["--appendonly", "yes", "--appendfsync", "always"],
-    ],
-    directory,
+  const ports = await freePorts(hasReplica ? 2 : 1);
+  const programs = ports.map((port, at) => {
+    const own = join(directory, String(port));
+    mkdirSync(own);
+    return new Program({
+      file: required("redis-server"),
+      args: [
+        ...["--port", String(port), "--bind", HOST, "--dir", own, "--save", ""],
+        ...["--appendonly", "yes", "--appendfsync", "always"],
+        // The primary takes no write until its replica is there, so `answers` waits for that.
+        ...["--min-replicas-to-write", String(ports.length - 1), "--repl-diskless-sync-delay", "0"],
+        ...(at === 0 ? [] : ["--replicaof", HOST, String(ports[0])]),
+      ],
+      directory,
+    });
   });
-  const address = `${HOST}:${port}`;
-  const started = common({ directory, programs: [program] });
+  const address = `${HOST}:${ports[0]}`;
+  const started = common({ directory, programs });
   await answers("redis", address, started.assertAlive);
   return {
     ...started,

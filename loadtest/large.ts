@@ -1,0 +1,180 @@
+/**
+ * Measures scripts and large commands as ratios within one run: scripts and BullMQ against
+ * redis-server, and each large command against the same one with a tenth of the elements.
+ */
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { ROOT } from "./bench.ts";
+import { cpuMicrosOf } from "./cpu-time.ts";
+import { spreadOf, spreadText } from "./figures.ts";
+import { LARGE_COMMANDS, type LargeCase, SCRIPTS } from "./large-cases.ts";
+import { machineLine } from "./machine.ts";
+import { count, program, text, UsageError, unknown } from "./options.ts";
+import { startRedis } from "./peers.ts";
+import { outputOf } from "./program.ts";
+import { encoded, RedisLine } from "./redis-line.ts";
+import { type System, startSystem } from "./systems.ts";
+
+const PARTS = ["scripts", "growth", "bullmq"];
+const [SMALL, LARGE] = [10_000, 100_000];
+/** CPU time is counted in hundredths of a second, so a sample has several small commands. */
+const SMALL_REPEATS = 4;
+const QUIET_MS = 40;
+const QUEUE_SECONDS_MAX = 600;
+
+/** `cpuMs` is that of the busiest process: the leader, or the primary. */
+interface Cost {
+  readonly ms: number;
+  readonly cpuMs: number;
+}
+
+type Measure = () => Promise<Cost>;
+
+export const RUN = program({
+  details:
+    "scripts: 10,000 calls against redis-server with AOF always\n" +
+    "growth: 100,000 elements against 10,000\n" +
+    "bullmq: against redis-server with a replica; needs test/real/libraries/install.sh\n\n" +
+    "A ratio is the median of the rounds, with the least and the most. CPU time is the leader's.",
+  words: "[PART ...]",
+  options: {
+    rounds: count("rounds by turns, after one that warms up", 5),
+    nodes: count("nodes of the cluster", 3),
+    jobs: count("jobs for BullMQ", 20_000),
+    only: text("TEXT", "only the scripts and commands whose name contains this"),
+  },
+  run: async ({ rounds, nodes, jobs, only = "" }, parts) => {
+    const wrong = parts.find((part) => !PARTS.includes(part));
+    if (wrong !== undefined) throw new UsageError(unknown("part", wrong, PARTS));
+    const has = (part: string): boolean => parts.length === 0 || parts.includes(part);
+    const isChosen = ({ name }: LargeCase): boolean => name.includes(only);
+    console.log(machineLine());
+    const places = { etcd: undefined, store: undefined, build: undefined };
+    await using(startSystem({ kind: "ours", nodes }, places), async (ours) => {
+      if (has("scripts")) await compareScripts(ours, SCRIPTS.filter(isChosen), rounds);
+      if (has("growth")) await compareSizes(ours, LARGE_COMMANDS.filter(isChosen), rounds);
+      if (has("bullmq")) await compareQueues(ours, jobs, rounds);
+    });
+    return 0;
+  },
+});
+
+async function using(starting: Promise<System>, use: (system: System) => Promise<void>) {
+  const system = await starting;
+  try {
+    await use(system);
+  } finally {
+    system.end();
+  }
+}
+
+async function compareScripts(ours: System, cases: readonly LargeCase[], rounds: number) {
+  printHeading("10,000 calls; goal: 8 times", "raft-kv", "redis");
+  await using(startRedis(), async (redis) => {
+    for (const one of cases) {
+      const [own, other] = [measureOf(ours, one, SMALL), measureOf(redis, one, SMALL)];
+      await compare(one.name, own, other, rounds);
+    }
+  });
+}
+
+async function compareSizes(ours: System, cases: readonly LargeCase[], rounds: number) {
+  printHeading("elements; goal: 12 times", "100,000", "10,000");
+  for (const one of cases) {
+    const small = measureOf(ours, one, SMALL);
+    await compare(one.name, measureOf(ours, one, LARGE), small, rounds, [small]);
+  }
+}
+
+async function compareQueues(ours: System, jobs: number, rounds: number) {
+  printHeading("BullMQ; goal: 1.4 times", "raft-kv", "redis");
+  await using(startRedis({ hasReplica: true }), async (redis) => {
+    const name = `${jobs.toLocaleString("en-US")} jobs`;
+    const warmUps = [ours, redis].map((system) => queueOf(system, Math.ceil(jobs / 4)));
+    await compare(name, queueOf(ours, jobs), queueOf(redis, jobs), rounds, warmUps);
+  });
+}
+
+function printHeading(title: string, first: string, second: string): void {
+  console.log("");
+  printLine(title, `${first} ms`, `${second} ms`, "times the time", "times the CPU");
+}
+
+function printLine(name: string, ...cells: readonly string[]): void {
+  const padded = cells.map((cell, at) => cell.padStart(at < 2 ? 12 : 25));
+  console.log(name.padEnd(28) + padded.join(""));
+}
+
+async function compare(
+  name: string,
+  first: Measure,
+  second: Measure,
+  rounds: number,
+  warmUps = [first, second],
+): Promise<void> {
+  for (const warmUp of warmUps) await warmUp();
+  const costs: (readonly [Cost, Cost])[] = [];
+  while (costs.length < rounds) costs.push([await first(), await second()]);
+  const medianMs = (side: 0 | 1): string =>
+    spreadOf(costs.map((pair) => pair[side].ms))?.median.toFixed(0) ?? "-";
+  const ratio = (of: keyof Cost): string => {
+    const spread = spreadOf(costs.map(([a, b]) => (b[of] > 0 ? a[of] / b[of] : undefined)));
+    return spread === undefined ? "-" : spreadText(spread);
+  };
+  printLine(name, medianMs(0), medianMs(1), ratio("ms"), ratio("cpuMs"));
+}
+
+function measureOf(system: System, { before, commands }: LargeCase, n: number): Measure {
+  const preparation = encoded([["FLUSHALL"], ...(before?.(n) ?? [])]);
+  const request = encoded(commands(n));
+  const repeats = n === SMALL ? SMALL_REPEATS : 1;
+  return async () => {
+    const line = await RedisLine.open(await system.address("redis"));
+    let [ms, cpuMs] = [0, 0];
+    try {
+      for (let left = repeats; left > 0; left -= 1) {
+        await line.send(preparation);
+        const cost = await costOf(system, () => line.send(request));
+        ms += cost.ms / repeats;
+        cpuMs += cost.cpuMs / repeats;
+      }
+    } finally {
+      line.close();
+    }
+    return { ms, cpuMs };
+  };
+}
+
+function queueOf(system: System, jobs: number): Measure {
+  return async () => {
+    const [, port = ""] = (await system.address("redis")).split(":");
+    const directory = join(ROOT, "test", "real", "libraries");
+    const command = {
+      file: process.execPath,
+      args: ["bullmq-time.mjs", port, `${jobs}`],
+      directory,
+    };
+    let output = "";
+    const { cpuMs } = await costOf(system, async () => {
+      output = await outputOf(command, QUEUE_SECONDS_MAX);
+    });
+    const ms = /^(\d+) ms$/mu.exec(output)?.[1];
+    if (ms === undefined) throw new Error(`BullMQ has printed no time:\n${output}`);
+    return { ms: Number(ms), cpuMs };
+  };
+}
+
+/** Begins when the system is idle: followers, and the removal of deleted elements, lag behind. */
+async function costOf(system: System, work: () => Promise<unknown>): Promise<Cost> {
+  const cpuMs = (): readonly number[] =>
+    system.pids().map((pid) => (cpuMicrosOf([pid]) ?? 0) / 1_000);
+  let before: readonly number[] = [];
+  do {
+    before = cpuMs();
+    await sleep(QUIET_MS);
+  } while (cpuMs().some((ms, at) => ms !== before[at]));
+  const startedMs = performance.now();
+  await work();
+  const ms = performance.now() - startedMs;
+  return { ms, cpuMs: Math.max(...cpuMs().map((after, at) => after - (before[at] ?? 0))) };
+}

@@ -1,0 +1,39 @@
+/**
+ * Adds jobs to a queue of BullMQ while two workers do them, and prints how long that took. The
+ * arguments are the Redis port and the number of jobs. `npm run bench -- large` starts it.
+ */
+import { Queue, Worker } from "bullmq";
+
+// An error of ioredis contains the whole script, behind which nobody would find its message.
+process.on("uncaughtException", (error) => {
+  console.error(error.message);
+  process.exit(1);
+});
+
+const CONCURRENCY = 50;
+const [port, jobs] = process.argv.slice(2).map(Number);
+const options = { connection: { host: "127.0.0.1", port } };
+const queue = new Queue("jobs", options);
+const workers = [1, 2].map(
+  () => new Worker("jobs", async () => {}, { ...options, concurrency: CONCURRENCY }),
+);
+await Promise.all([queue, ...workers].map((one) => one.waitUntilReady()));
+
+const startedMs = performance.now();
+let [added, completed] = [0, 0];
+for (const worker of workers) {
+  worker.on("completed", () => {
+    completed += 1;
+    if (completed < jobs) return;
+    process.stdout.write(`${Math.round(performance.now() - startedMs)} ms\n`, () => process.exit());
+  });
+}
+
+async function addJobs() {
+  while (added < jobs) {
+    added += 1;
+    await queue.add("mail", { to: "somebody@example.com" }, { removeOnComplete: true });
+  }
+}
+
+await Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
