@@ -174,13 +174,14 @@ export function writeScore(target: Buffer, at: number, score: number): void {
   }
 }
 
+const SCORE = Buffer.alloc(SCORE_BYTES);
+
 export function scoreAt(source: Buffer, at: number): number {
-  const bytes = Buffer.from(source.subarray(at, at + SCORE_BYTES));
-  const flipped = ((bytes[0] ?? 0) & 0x80) === 0 ? 0xff : 0;
+  const flipped = ((source[at] ?? 0) & 0x80) === 0 ? 0xff : 0;
   for (let next = 0; next < SCORE_BYTES; next += 1) {
-    bytes[next] = (bytes[next] ?? 0) ^ (next === 0 ? flipped | 0x80 : flipped);
+    SCORE[next] = (source[at + next] ?? 0) ^ (next === 0 ? flipped | 0x80 : flipped);
   }
-  return bytes.readDoubleBE(0);
+  return SCORE.readDoubleBE(0);
 }
 
 function begun(kind: number, { revision, ordinal }: CollectionId, length: number): Buffer {

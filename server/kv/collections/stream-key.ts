@@ -10,7 +10,7 @@
  */
 import { LIMITS } from "../../../clients/contract.ts";
 import type { EntryId } from "../command/stream-operation.ts";
-import { type ByteRange, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, rangeOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordView } from "../store/record-store.ts";
 import {
   type CollectionId,
@@ -31,7 +31,7 @@ type Part = keyof typeof PARTS;
 export const STREAM_NAME_BYTES_MAX = LIMITS.groupBytesMax;
 
 export function entryKey(id: CollectionId, entry: EntryId): ByteRange {
-  return keyByName(id, wholeOf(Buffer.from(entry, "latin1")));
+  return keyByName(id, rangeOf(entry));
 }
 
 /**

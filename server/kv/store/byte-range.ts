@@ -19,12 +19,20 @@ export interface ByteRange {
 const SHORT_BYTES = 96;
 /** Up to this length, copying word by word is faster. */
 const SHORT_COPY_BYTES = 512;
+/** Up to this length, a loop turns a string into bytes faster. */
+const SHORT_TEXT_BYTES = 48;
 
 /** Returns the bytes of a string in a new buffer. */
 export function rangeOf(text: ByteString): ByteRange {
-  const bytes = Buffer.from(text, "latin1");
+  const bytes = text.length > SHORT_TEXT_BYTES ? Buffer.from(text, "latin1") : shortBytesOf(text);
   const database = databaseOf(text);
   return database === 0 ? wholeOf(bytes) : { bytes, from: 1, to: bytes.length, database };
+}
+
+function shortBytesOf(text: ByteString): Buffer {
+  const bytes = Buffer.allocUnsafe(text.length);
+  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
+  return bytes;
 }
 
 /** Returns the key with the same name in this database. */

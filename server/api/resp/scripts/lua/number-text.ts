@@ -4,8 +4,9 @@
 export function numberText(value: number, digits: number): string {
   if (Number.isNaN(value)) return "nan";
   if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
-  if (Number.isInteger(value) && Math.abs(value) < 10 ** Math.min(digits, 15)) {
-    return Object.is(value, -0) ? "-0" : String(value);
+  if (Number.isSafeInteger(value)) {
+    const text = Object.is(value, -0) ? "-0" : String(value);
+    if (text.length <= digits || value === 0) return text;
   }
   const [mantissa, exponent] = scientific(value, digits - 1);
   if (exponent < -4 || exponent >= digits) return withoutZeros(mantissa) + exponentText(exponent);
