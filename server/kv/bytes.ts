@@ -137,6 +137,17 @@ export class ByteWriter {
     this.#view.setUint32(this.#start + offset, value, true);
   }
 
+  /** Returns the bytes from this offset on, without a copy. */
+  since(offset: number): ByteRange {
+    return { bytes: this.#buffer, from: this.#start + offset, to: this.#end };
+  }
+
+  /** Keeps only the first `count` bytes. */
+  cut(count: number): void {
+    assert(count <= this.length, "no more is kept than was written");
+    this.#end = this.#start + count;
+  }
+
   /** Removes the first `count` bytes and returns a copy of them. */
   take(count: number): Buffer {
     assert(count <= this.length, "no more is taken than was written");

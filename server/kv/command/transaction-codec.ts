@@ -1,8 +1,10 @@
 /** The formats of conditions, transactions and runs. */
+import type { ByteWriter } from "../bytes.ts";
+import type { ByteRange } from "../store/byte-range.ts";
 import { unsupportedCommand } from "../errors.ts";
 import { type CaseOf, choice, type Format, list, openUnion, struct, UINT } from "../format.ts";
 import { COUNT, KEY, LENIENT_FLAG, RANGE, VALUE } from "./field-formats.ts";
-import type { Block, Compare, Run, Step, Transaction } from "./operation.ts";
+import type { Block, Bytes, Compare, Run, Step, Transaction } from "./operation.ts";
 import { OPERATION } from "./operation-codec.ts";
 
 const OPERATOR = choice("=", "!=", "<", ">", "<=", ">=");
@@ -28,8 +30,10 @@ const COMPARE: Format<Compare> = openUnion("kind", unknown("compare"), {
   "unchanged-since": [6, UNCHANGED_SINCE],
 });
 
+const COMPARES = list(COUNT, COMPARE);
+
 export const TRANSACTION: Format<Transaction> = struct({
-  compares: list(COUNT, COMPARE),
+  compares: COMPARES,
   whenMet: list(COUNT, OPERATION),
   otherwise: list(COUNT, OPERATION),
 });
@@ -39,16 +43,37 @@ const STEPS = {
   transaction: [2, { transaction: TRANSACTION }],
 } as const;
 
-const STEP: Format<Step> = openUnion("kind", unknown("step"), STEPS);
+export const STEP: Format<Step> = openUnion("kind", unknown("step"), STEPS);
 
 export const BLOCK_CODE = 3;
 
 const STEP_OR_BLOCK: Format<Step | Block> = openUnion("kind", unknown("step"), {
   ...STEPS,
-  block: [BLOCK_CODE, { compares: list(COUNT, COMPARE), steps: list(COUNT, STEP) }],
+  block: [BLOCK_CODE, { compares: COMPARES, steps: list(COUNT, STEP) }],
 });
 
 export const RUN: Format<Run> = list(COUNT, STEP_OR_BLOCK);
+
+/** Steps that were written with `STEP`, one after the other. */
+export interface EncodedSteps {
+  readonly count: number;
+  readonly bytes: ByteRange;
+  /** The `LEVEL_FLAGS` that a command with these steps needs. */
+  readonly levelFlags: number;
+}
+
+/** Writes a run of one block. */
+export function writeBlock(
+  writer: ByteWriter,
+  compares: readonly Compare<Bytes>[],
+  steps: EncodedSteps,
+): void {
+  COUNT.write(writer, 1);
+  writer.u8(BLOCK_CODE);
+  COMPARES.write(writer, compares);
+  COUNT.write(writer, steps.count);
+  writer.range(steps.bytes);
+}
 
 function unknown(what: string): (code: number) => Error {
   return (code) => unsupportedCommand(what, code);

@@ -40,10 +40,10 @@ import { COORDINATION, type Coordination } from "./coordination.ts";
 import { KEY, U32, VALUE } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
 import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
-import type { Bytes, LockGuard, Operation, Run, Transaction } from "./operation.ts";
+import type { Bytes, Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";
 import { LEVEL_FLAGS, levelFlagOf, OPERATION } from "./operation-codec.ts";
 import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
-import { BLOCK_CODE, RUN, TRANSACTION } from "./transaction-codec.ts";
+import { BLOCK_CODE, type EncodedSteps, RUN, TRANSACTION, writeBlock } from "./transaction-codec.ts";
 
 export const WIDE_VERSION = 3;
 /** The feature level from which on the log may contain most of these commands. */
@@ -197,9 +197,16 @@ export function encodeRun(run: Run<Bytes>, context: WideContext): Buffer {
   return encode({ kind: "run", run }, context, inSteps(run));
 }
 
-/** Encodes the effects of scripts, which replicas execute without trying them again. */
-export function encodeTried(run: Run<Bytes>, context: WideContext): Buffer {
-  return encode({ kind: "run", run }, context, inSteps(run) | IS_TRIED);
+/** Encodes the effects of scripts. With `isTried`, replicas do not try them again. */
+export function encodeEffects(
+  compares: readonly Compare<Bytes>[],
+  steps: EncodedSteps,
+  context: WideContext,
+  isTried: boolean,
+): Buffer {
+  const writer = begin(BODIES.run.code, context, steps.levelFlags | (isTried ? IS_TRIED : 0));
+  writeBlock(writer, compares, steps);
+  return end(writer);
 }
 
 export function encodePart(part: Part<Bytes>): Buffer {
@@ -222,11 +229,13 @@ export function isBudgeted(command: Uint8Array): boolean {
 /** Returns the flags for the feature levels of all operations. */
 function inSteps(steps: Run<Bytes>): number {
   let flags = 0;
-  for (const step of steps) {
-    if (step.kind === "operation") flags |= levelFlagOf(step.operation);
-    else flags |= step.kind === "block" ? inSteps(step.steps) : inTransaction(step.transaction);
-  }
+  for (const step of steps) flags |= levelFlagsOf(step);
   return flags;
+}
+
+export function levelFlagsOf(step: Run<Bytes>[number]): number {
+  if (step.kind === "operation") return levelFlagOf(step.operation);
+  return step.kind === "block" ? inSteps(step.steps) : inTransaction(step.transaction);
 }
 
 function inTransaction({ whenMet, otherwise }: Transaction<Bytes>): number {
@@ -261,12 +270,19 @@ export function encodeCompactBefore(
   return encode({ kind: "compact-before", revision }, { requestId });
 }
 
-function encode(
-  body: Writable<Body>,
-  { requestId, session, principal, lock, requestKey }: WideContext,
-  levelFlags = 0,
-): Buffer {
+function encode(body: Writable<Body>, context: WideContext, levelFlags = 0): Buffer {
   const { code, write } = KINDS.named(body.kind);
+  const writer = begin(code, context, levelFlags);
+  write(writer, body);
+  return end(writer);
+}
+
+/** Returns the writer with the header of a command. */
+function begin(
+  code: number,
+  { requestId, session, principal, lock, requestKey }: WideContext,
+  levelFlags: number,
+): ByteWriter {
   const writer = scratch;
   assert(writer.length === 0, "one command is encoded at a time");
   writer.isOfLevel6 = false;
@@ -295,7 +311,10 @@ function encode(
     writer.u32(requestKey.source);
     writer.u32(requestKey.keepMs);
   }
-  write(writer, body);
+  return writer;
+}
+
+function end(writer: ByteWriter): Buffer {
   const { length } = writer;
   const command = writer.take(length);
   if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];

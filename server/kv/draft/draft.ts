@@ -9,10 +9,9 @@ import type { RunDone, StepResult } from "../answers/result.ts";
 import { REPLY_EXCESS } from "../budget/budget.ts";
 import type { Meter } from "../budget/meter.ts";
 import { keyReader } from "../collections/key-reader.ts";
-import { decodeCommand } from "../command/command-decoder.ts";
-import type { Bytes, Compare, Run, Step } from "../command/operation.ts";
+import type { Block, Bytes, Compare, Run, Step } from "../command/operation.ts";
 import type { StreamTime } from "../command/stream-operation.ts";
-import { encodeRun, encodeTried } from "../command/wide-command.ts";
+import { encodeEffects } from "../command/wide-command.ts";
 import { BlockSize } from "../level-5/block-size.ts";
 import { runAtLevel5 } from "../level-5/runs.ts";
 import { passingRangeOf } from "../store/byte-range.ts";
@@ -30,6 +29,7 @@ import { Usage } from "../system/usage.ts";
 import type { Spent } from "../transaction/budget.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import { DraftSteps } from "./draft-steps.ts";
 import type { DraftStore } from "./draft-store.ts";
 import { Overlay } from "./overlay.ts";
 import { atTime } from "./step-time.ts";
@@ -63,9 +63,8 @@ export class Draft {
   readonly #author: number;
   /** What streams use as the time, here and in the log. */
   readonly #now: StreamTime;
-  readonly #steps: Step<Bytes>[] = [];
+  readonly #steps = new DraftSteps();
   readonly #results: StepResult[] = [];
-  #kept = 0;
   /** The most that the log may have to answer and to write for all steps. */
   readonly #size: BlockSize;
   /** The length of the encoded steps. */
@@ -113,7 +112,7 @@ export class Draft {
       answeredBytes > COMMAND_LIMITS.answerBytesMax ||
       writtenBytes > COMMAND_LIMITS.writtenBytesMax ||
       this.#bytes > COMMAND_LIMITS.writtenBytesMax ||
-      Math.max(this.#steps.length, this.#store.seen.size + this.#heads.seen.size) > COUNT_MAX
+      Math.max(this.#steps.count, this.#store.seen.size + this.#heads.seen.size) > COUNT_MAX
     );
   }
 
@@ -135,7 +134,7 @@ export class Draft {
 
   /** The number of steps that changed something. */
   get stepCount(): number {
-    return this.#steps.length;
+    return this.#steps.count;
   }
 
   get hasReadRanges(): boolean {
@@ -161,7 +160,7 @@ export class Draft {
     };
   }
 
-  get #changes(): number {
+  #changes(): number {
     return this.#store.changes + this.#heads.changes;
   }
 
@@ -182,42 +181,35 @@ export class Draft {
   }
 
   do(wanted: Step<Bytes>): StepResult {
-    const step = atTime(wanted, this.#now);
-    const changes = this.#changes;
+    const { meter } = this;
+    const step = this.#steps.read(atTime(wanted, this.#now));
+    const changes = this.#changes();
     // As the log does it: everything, or nothing.
-    const encoded = encodeRun([{ kind: "block", compares: [], steps: [step] }], {});
-    const command = decodeCommand(encoded);
-    if (command.kind !== "run") throw new Error("a step is encoded as it is decoded");
-    const [block] = command.run;
-    if (this.meter !== undefined && block !== undefined) {
-      const done = this.#overlay.try(block, this.#author, this.meter);
-      const result = (done?.kind === "block" ? done.results[0] : undefined) ?? STOPPED;
-      if (done !== undefined && this.#changes > changes) {
-        this.#steps.push(step);
-        this.#results.push(result);
-        this.#countEffects(encoded.length, this.meter);
-      }
-      return result;
-    }
-    const [done] = runAtLevel5(this.#executor, command.run, this.#author).results;
-    const result = done?.kind === "block" ? done.results[0] : this.#explained(done, command.run);
+    const block: Block = { kind: "block", compares: [], steps: [step] };
+    const result = meter === undefined ? this.#doAtLevel5(block) : this.#try(block, meter);
+    if (result === STOPPED || this.#changes() === changes) return result;
+    this.#bytes += this.#steps.add(step);
+    this.#results.push(result);
+    this.#countSpent();
+    if (meter === undefined) this.#size.add(step);
+    else this.#limitEffects(meter);
+    return result;
+  }
+
+  #try(block: Block, meter: Meter): StepResult {
+    const done = this.#overlay.try(block, this.#author, meter);
+    return (done?.kind === "block" ? done.results[0] : undefined) ?? STOPPED;
+  }
+
+  #doAtLevel5(block: Block): StepResult {
+    const [done] = runAtLevel5(this.#executor, [block], this.#author).results;
+    const result = done?.kind === "block" ? done.results[0] : this.#explained(done, block);
     if (result === undefined) throw new Error("a step has one result");
-    if (this.#changes > changes) {
-      this.#steps.push(step);
-      this.#bytes += encoded.length;
-      this.#countSpent();
-      for (const one of command.run) {
-        if (one.kind === "block") for (const each of one.steps) this.#size.add(each);
-      }
-      this.#results.push(result);
-    }
     return result;
   }
 
   /** The log executes all steps as one block, which must fit into its entries and its result. */
-  #countEffects(bytes: number, meter: Meter): void {
-    this.#bytes += bytes;
-    this.#countSpent();
+  #limitEffects(meter: Meter): void {
     const isShort = meter.extent === "short";
     if (this.#bytes > (isShort ? SHORT_EFFECTS_BYTES_MAX : EFFECTS_BYTES_MAX)) {
       meter.stop ??= isShort ? "long" : { limit: "bytes", most: EFFECTS_BYTES_MAX };
@@ -243,9 +235,8 @@ export class Draft {
   }
 
   /** The log gives one reason for all blocks that would do too much, but a step has its own. */
-  #explained(result: StepResult | undefined, run: Run): StepResult | undefined {
+  #explained(result: StepResult | undefined, { steps }: Block): StepResult | undefined {
     if (result?.kind !== "refused" || result.reason !== "too-large") return result;
-    const steps = run.flatMap((part) => (part.kind === "block" ? part.steps : []));
     const { elements, compared } = new BlockSize(this.#executor, steps);
     const isMany = elements > COMMAND_LIMITS.elementsMax || compared > COMMAND_LIMITS.comparedMax;
     return isMany ? { ...result, reason: "too-many-keys" } : result;
@@ -255,7 +246,7 @@ export class Draft {
   keep(): void {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.keep();
     this.#keptUsage.copyFrom(this.#overlay.usage);
-    this.#kept = this.#steps.length;
+    this.#steps.keep();
     this.meter?.restart();
   }
 
@@ -263,8 +254,8 @@ export class Draft {
   undo(): void {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.undo();
     this.#overlay.usage.copyFrom(this.#keptUsage);
-    this.#steps.length = this.#kept;
-    this.#results.length = this.#kept;
+    this.#steps.undo();
+    this.#results.length = this.#steps.count;
     this.meter?.restart();
   }
 
@@ -275,17 +266,15 @@ export class Draft {
   effects(isNeeded = false): Effects | undefined {
     const seen = new Set([...this.#store.seen.keys(), ...this.#heads.seen.keys()]);
     const hasRead = seen.size > 0 || this.hasReadRanges;
-    if (!hasRead && this.#steps.length === 0 && !isNeeded) return undefined;
+    if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
     for (const key of seen) {
       // What changes an element also changes the head.
       const operand = this.#store.revisionOf(key) || this.#heads.revisionOf(key);
       compares.push({ kind: "revision", key, operator: "=", operand });
     }
-    const block = { kind: "block", compares, steps: this.#steps } as const;
-    const author = this.#author;
-    const encode = this.meter === undefined ? encodeRun : encodeTried;
-    const command = encode([block], author === 0 ? {} : { principal: author });
+    const context = this.#author === 0 ? {} : { principal: this.#author };
+    const command = encodeEffects(compares, this.#steps, context, this.meter !== undefined);
     return { command, results: this.#results };
   }
 }

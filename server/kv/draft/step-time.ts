@@ -7,10 +7,10 @@ import type { StreamTime } from "../command/stream-operation.ts";
 
 export function atTime(step: Step<Bytes>, at: StreamTime): Step<Bytes> {
   if (step.kind === "operation") {
-    return isTimed(step.operation) ? { ...step, operation: timed(step.operation, at) } : step;
+    return isTimed(step.operation) ? { kind: "operation", operation: timed(step.operation, at) } : step;
   }
   const { whenMet, otherwise } = step.transaction;
-  if (![...whenMet, ...otherwise].some(isTimed)) return step;
+  if (!whenMet.some(isTimed) && !otherwise.some(isTimed)) return step;
   const transaction = {
     ...step.transaction,
     whenMet: whenMet.map((operation) => timed(operation, at)),
@@ -24,5 +24,7 @@ function isTimed({ kind }: Operation<Bytes>): boolean {
 }
 
 function timed(operation: Operation<Bytes>, at: StreamTime): Operation<Bytes> {
-  return operation.kind === "change-stream" ? { ...operation, at } : operation;
+  if (operation.kind !== "change-stream") return operation;
+  const { kind, key, change } = operation;
+  return { kind, key, change, at };
 }

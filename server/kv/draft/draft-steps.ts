@@ -1,0 +1,63 @@
+/**
+ * The steps of a draft as the log will have them. Each is encoded once, and the draft executes what
+ * it reads back from these bytes, so that it cannot do anything else than the replicas.
+ */
+import { ByteReader, ByteWriter } from "../bytes.ts";
+import type { Bytes, Step } from "../command/operation.ts";
+import { LEVEL_FLAGS } from "../command/operation-codec.ts";
+import { type EncodedSteps, STEP } from "../command/transaction-codec.ts";
+import { levelFlagsOf } from "../command/wide-command.ts";
+import { LEVEL_6 } from "../feature-level.ts";
+import type { ByteRange } from "../store/byte-range.ts";
+
+const FIRST_CAPACITY = 1_024;
+
+export class DraftSteps implements EncodedSteps {
+  count = 0;
+  levelFlags = 0;
+  readonly #writer = new ByteWriter(FIRST_CAPACITY);
+  readonly #reader = new ByteReader();
+  /** The size of the steps. The one that was read last may follow them. */
+  #length = 0;
+  #kept = { count: 0, levelFlags: 0, length: 0 };
+
+  constructor() {
+    this.#reader.isOfLevel6 = true;
+  }
+
+  get bytes(): ByteRange {
+    this.#writer.cut(this.#length);
+    return this.#writer.since(0);
+  }
+
+  /** Returns the step as replicas would read it. Its bytes are valid until the next call. */
+  read(step: Step<Bytes>): Step {
+    const writer = this.#writer;
+    writer.cut(this.#length);
+    writer.isOfLevel6 = false;
+    STEP.write(writer, step);
+    const { bytes, from, to } = writer.since(this.#length);
+    this.#reader.reset(bytes, from, to);
+    return STEP.read(this.#reader);
+  }
+
+  /** Adds the step that was read last. Returns its size. */
+  add(step: Step): number {
+    const { length, isOfLevel6 } = this.#writer;
+    const size = length - this.#length;
+    this.#length = length;
+    this.count += 1;
+    this.levelFlags |= levelFlagsOf(step) | (isOfLevel6 ? LEVEL_FLAGS[LEVEL_6] : 0);
+    return size;
+  }
+
+  keep(): void {
+    this.#kept = { count: this.count, levelFlags: this.levelFlags, length: this.#length };
+  }
+
+  undo(): void {
+    this.count = this.#kept.count;
+    this.levelFlags = this.#kept.levelFlags;
+    this.#length = this.#kept.length;
+  }
+}
