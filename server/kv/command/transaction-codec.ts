@@ -1,8 +1,8 @@
 /** The formats of conditions, transactions and runs. */
 import type { ByteWriter } from "../bytes.ts";
-import type { ByteRange } from "../store/byte-range.ts";
 import { unsupportedCommand } from "../errors.ts";
 import { type CaseOf, choice, type Format, list, openUnion, struct, UINT } from "../format.ts";
+import type { ByteRange } from "../store/byte-range.ts";
 import { COUNT, KEY, LENIENT_FLAG, RANGE, VALUE } from "./field-formats.ts";
 import type { Block, Bytes, Compare, Run, Step, Transaction } from "./operation.ts";
 import { OPERATION } from "./operation-codec.ts";

@@ -43,7 +43,13 @@ import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nest
 import type { Bytes, Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";
 import { LEVEL_FLAGS, levelFlagOf, OPERATION } from "./operation-codec.ts";
 import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
-import { BLOCK_CODE, type EncodedSteps, RUN, TRANSACTION, writeBlock } from "./transaction-codec.ts";
+import {
+  BLOCK_CODE,
+  type EncodedSteps,
+  RUN,
+  TRANSACTION,
+  writeBlock,
+} from "./transaction-codec.ts";
 
 export const WIDE_VERSION = 3;
 /** The feature level from which on the log may contain most of these commands. */

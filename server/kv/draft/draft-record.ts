@@ -1,5 +1,5 @@
 /** A record that is only tried: it has its own copy of key and value. */
-import { type ByteRange, copyOf, copyRange, textOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, copyRange, rangeIn, textOf } from "../store/byte-range.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../store/record-store.ts";
 
@@ -17,7 +17,7 @@ function sharedCopyOf(range: ByteRange): ByteRange {
   }
   copyRange(range, shared, used);
   used += length;
-  return { bytes: shared, from: used - length, to: used };
+  return rangeIn(range.database ?? 0, { bytes: shared, from: used - length, to: used });
 }
 
 export class DraftRecord implements StoredRecord {

@@ -7,7 +7,9 @@ import type { StreamTime } from "../command/stream-operation.ts";
 
 export function atTime(step: Step<Bytes>, at: StreamTime): Step<Bytes> {
   if (step.kind === "operation") {
-    return isTimed(step.operation) ? { kind: "operation", operation: timed(step.operation, at) } : step;
+    return isTimed(step.operation)
+      ? { kind: "operation", operation: timed(step.operation, at) }
+      : step;
   }
   const { whenMet, otherwise } = step.transaction;
   if (!whenMet.some(isTimed) && !otherwise.some(isTimed)) return step;

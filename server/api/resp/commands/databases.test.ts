@@ -112,6 +112,16 @@ test("a script begins in the database of its connection, and its select ends wit
   assert.equal(talker.gateway.reader.withCollections.keyCount, 0);
 });
 
+test("a script that flushes its database removes its own keys there", async () => {
+  const talker = new Talker(cluster());
+  await ask(talker, "SET z 0; SELECT 1");
+  const script = [
+    "redis.call('set','z',1)redis.call('flushdb')",
+    "return{redis.call('exists','z'),redis.call('select',0),redis.call('exists','z')}",
+  ].join("");
+  assert.equal(await ask(talker, `EVAL ${script} 0`), ":0 +OK :1");
+});
+
 test("a blocked command is woken only by its database", async () => {
   const gateway = cluster();
   const [pusher, popper, reader] = [new Talker(gateway), new Talker(gateway), new Talker(gateway)];
