@@ -69,7 +69,6 @@ export const OPTIONS = {
   fast: { type: "boolean" },
   "strings-only": { type: "boolean" },
   database: { type: "string", value: "N" },
-  db: { type: "string", value: "N" },
 } as const satisfies Record<string, OptionSpelling>;
 
 export type OptionName = keyof typeof OPTIONS;
@@ -377,7 +376,7 @@ export const COMMANDS = {
       "max-keys": "refuse writes beyond this many keys",
       "warn-bytes": "report it in `doctor` beyond this many bytes",
       "warn-keys": "report it in `doctor` beyond this many keys",
-      db: "the database of the keys (default: 0)",
+      ...DATABASE,
       off: "remove the quota",
     },
     examples: ["quota shop/ --max-keys 1000", "quota", "quota shop/ --off"],
