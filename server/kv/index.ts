@@ -42,6 +42,7 @@ export {
   streamStateAt,
   unpackFields,
 } from "./collections/stream-records.ts";
+export { isExact } from "./collections/stream-sizes.ts";
 export { withAuthor } from "./command/author.ts";
 export {
   answerToCall,

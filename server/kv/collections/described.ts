@@ -9,5 +9,5 @@ export function describe(record: StoredRecord, head: StoredRecord | undefined): 
   const numbers = { type, revision, createRevision, version, lease, expiresAt, time, principal };
   if (head === undefined) return { value: "", ...numbers };
   const { kind, length } = headIn(head.valueBytes);
-  return { value: "", ...numbers, collection: { kind, length } };
+  return { value: "", collection: { kind, length }, ...numbers };
 }

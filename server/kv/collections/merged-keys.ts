@@ -138,13 +138,13 @@ function shownChange(change: RecordChange): RecordChange {
 function shownHead(head: StoredRecord): StoredRecord {
   const key = copyOf(head.key);
   const plain = describe(head, head);
-  const collection = plain.collection && { ...plain.collection, bytes: bytesOfCollection(head) };
+  const collection = plain.collection && { bytes: bytesOfCollection(head), ...plain.collection };
   const record = { ...plain, collection };
   return {
-    ...record,
     key,
     valueBytes: NOTHING,
     copy: () => record,
     copyWithKey: () => ({ key: textOf(key), record }),
+    ...record,
   };
 }

@@ -20,7 +20,7 @@ export function visitEqual(
 ): number {
   let compared = 0;
   if (head.length === 0) return compared;
-  const range = { ...rangeOfCollection(head.id, "name"), reverse };
+  const range = { reverse, ...rangeOfCollection(head.id, "name") };
   elements.scan(range, (item) => {
     compared += 1;
     // An engine only decodes the keys that are read.

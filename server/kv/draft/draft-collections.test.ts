@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ZERO_ID } from "../collections/stream-id.ts";
 import { packFields } from "../collections/stream-records.ts";
+import { decodeCommand } from "../command/command-decoder.ts";
 import type { Operation, Step } from "../command/operation.ts";
 import type { StreamChange } from "../command/stream-operation.ts";
 import { encodeRun } from "../command/wide-command.ts";
@@ -73,6 +74,22 @@ test("what a draft did to a collection happens in the log, if nobody changed it"
   const again = log.apply(effects.command);
   assert(again.kind === "run" && again.results[0]?.kind === "block");
   assert.ok(!again.results[0].succeeded, "the set has changed since");
+});
+
+test("the effects are a run of the kept steps that changed something", () => {
+  const log = opened();
+  const draft = log.machine.reader.draft(log.time, 0, log.time);
+  const kept = [step(scored("d".repeat(5_000), 9)), step(scored("e", 0))] as const;
+  draft.do(kept[0]);
+  draft.keep();
+  draft.do(step(scored("f", 1)));
+  draft.undo();
+  draft.do(kept[1]);
+  draft.do(step(scored("e", 0)));
+  const command = decodeCommand(draft.effects()?.command ?? Buffer.alloc(0));
+  assert(command.kind === "run" && command.run[0]?.kind === "block");
+  const block = { kind: "block", compares: command.run[0].compares, steps: kept } as const;
+  assert.deepEqual(draft.effects()?.command, encodeRun([block], {}));
 });
 
 test("a draft is full when the log would have to answer too much of a stream", () => {

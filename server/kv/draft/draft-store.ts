@@ -49,6 +49,7 @@ export class DraftStore implements LoadedStore {
   readonly #count: Count | undefined;
   readonly #changed = new DraftChanges();
   #merged: MergedScan | undefined;
+  #lastKey: ByteString = "";
   #keptSize: number;
   #keptBytes: number;
 
@@ -83,9 +84,10 @@ export class DraftStore implements LoadedStore {
 
   find(key: ByteRange): StoredRecord | undefined {
     this.meter?.spend(WORK.find);
-    const text = textOf(key);
+    const text = this.#textOf(key);
     const change = this.#changed.find(text);
     if (change !== undefined) return change.record;
+    if (this.seen.get(text) === 0) return undefined;
     const found = this.#alive(this.#base.find(key));
     this.see(text, found);
     return found;
@@ -106,7 +108,7 @@ export class DraftStore implements LoadedStore {
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
     this.meterChange(key, value);
-    const change = this.#changed.open(textOf(key));
+    const change = this.#changed.open(this.#textOf(key));
     const before = this.#before(key, change);
     const numbers = numbersOfWrite(before && numbersOfRecord(before), written);
     const record = new DraftRecord(key, value, numbers);
@@ -116,7 +118,7 @@ export class DraftStore implements LoadedStore {
 
   remove(key: ByteRange): void {
     this.meterChange(key, undefined);
-    const change = this.#changed.open(textOf(key));
+    const change = this.#changed.open(this.#textOf(key));
     this.#change(change, this.#before(key, change), undefined);
   }
 
@@ -209,7 +211,14 @@ export class DraftStore implements LoadedStore {
 
   /** Does not count as a look: an unconditional write does not depend on the previous record. */
   #before(key: ByteRange, change: DraftChange): StoredRecord | undefined {
-    return change.isUndone ? this.#alive(this.#base.find(key)) : change.record;
+    if (!change.isUndone) return change.record;
+    return this.seen.get(change.key) === 0 ? undefined : this.#alive(this.#base.find(key));
+  }
+
+  /** An operation uses its key several times, and comparing it is cheaper than a new string. */
+  #textOf(key: ByteRange): ByteString {
+    if (!hasText(key, this.#lastKey)) this.#lastKey = textOf(key);
+    return this.#lastKey;
   }
 
   #change(
@@ -235,6 +244,15 @@ export class DraftHeads extends DraftStore {
   protected override meterChange(): void {
     this.meter?.keyChanged(0);
   }
+}
+
+function hasText({ bytes, from, to, database }: ByteRange, text: ByteString): boolean {
+  if (to - from !== text.length || database !== undefined) return false;
+  // Keys mostly differ at their end.
+  for (let at = text.length - 1; at >= 0; at -= 1) {
+    if (bytes[from + at] !== text.charCodeAt(at)) return false;
+  }
+  return true;
 }
 
 function numbersOfRecord({ revision, createRevision, version }: StoredRecord) {

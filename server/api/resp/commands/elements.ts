@@ -95,7 +95,7 @@ export function takeOrAdd(
   const isInParts = isEndless(operation);
   const write: Write = {
     kind: "write",
-    step: stepOf(operation.kind === "take" ? { ...operation, isWhole: !isInParts } : operation),
+    step: stepOf(operation.kind === "take" ? { isWhole: !isInParts, ...operation } : operation),
     refusals,
     answer: (result, reply) => {
       if (result.kind === "elements") answer(result, reply);

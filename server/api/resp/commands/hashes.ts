@@ -62,7 +62,7 @@ function answerSum({ items: [item] }: Elements, reply: Reply): void {
 function add([key = "", name = "", by]: readonly ByteString[]): Action {
   const amount = integer(by);
   if (amount === undefined) return NOT_AN_INTEGER;
-  return takeOrAdd({ ...ADDED, key, name, by: { kind: "integer", amount } }, answerSum, {
+  return takeOrAdd({ key, name, by: { kind: "integer", amount }, ...ADDED }, answerSum, {
     "not-a-number": (reply) => reply.error("ERR hash value is not an integer"),
   });
 }

@@ -38,7 +38,7 @@ function pop(end: End, command: string) {
     if (more.length > 0) return fail(`ERR wrong number of arguments for '${command}' command`);
     const taking = { kind: "take", of, key, shows: "all" } as const;
     if (amount === undefined) {
-      return takeOrAdd({ ...taking, pick: itemsAt(end, 1) }, ({ items: [item] }, reply) =>
+      return takeOrAdd({ pick: itemsAt(end, 1), ...taking }, ({ items: [item] }, reply) =>
         reply.bulkOrNone(item?.value),
       );
     }

@@ -37,7 +37,7 @@ function pop([key = "", amount, ...more]: readonly ByteString[]): Action {
   const taking = { kind: "take", of, key, shows: "names" } as const;
   const random = { by: "random", seed: randomSeed(), isDistinct: true } as const;
   if (amount === undefined) {
-    return takeOrAdd({ ...taking, pick: { ...random, count: 1 } }, ({ items: [item] }, reply) =>
+    return takeOrAdd({ pick: { count: 1, ...random }, ...taking }, ({ items: [item] }, reply) =>
       reply.bulkOrNone(item?.name),
     );
   }

@@ -130,7 +130,7 @@ function pop(reverse: boolean) {
     if (more.length > 0) return SYNTAX_ERROR;
     const taking = { kind: "take", of, key, shows: "all" } as const;
     if (amount === undefined) {
-      return takeOrAdd({ ...taking, pick: membersAt(reverse, 1) }, (taken, reply) => {
+      return takeOrAdd({ pick: membersAt(reverse, 1), ...taking }, (taken, reply) => {
         const present = presentIn(taken);
         reply.list(2 * present.length);
         for (const { name, score } of present) {

@@ -108,7 +108,7 @@ export class Dispatcher {
   carryOut(words: readonly ByteString[], options: DispatchOptions): ByteString {
     const reply = new Reply();
     reply.protocol = options.protocol;
-    const name = nameOf(words);
+    const name = words[0] ?? "";
     const command = this.#table.named(name);
     const refusal = this.#table.earlyText(name) ?? refusalOf(words, command, options);
     if (refusal !== undefined || command === undefined) reply.error(refusal ?? "");
@@ -324,17 +324,20 @@ function refusalOf(
       : `ERR wrong number of arguments for '${nameOf(words)}' command`;
   }
   const { flags, group } = command;
-  const name = nameOf(words);
-  // Within a transaction, UNWATCH has no effect.
-  const isInside = INSIDE.has(name) || (name === "unwatch" && !isScript);
-  const isSubscribing = group === "pubsub" && flags.includes("noscript");
-  const isOutside = isSubscribing || (OUTSIDE.has(group) && !isInside);
-  if (isOutside || (isScript && flags.includes("noscript") && !OUTSIDE.has(group))) {
+  const isOutside = OUTSIDE.has(group)
+    ? !isInside(nameOf(words), isScript)
+    : flags.includes("noscript") && (isScript || group === "pubsub");
+  if (isOutside) {
     return isScript
       ? "ERR This Redis command is not allowed from script"
       : "ERR this command cannot be part of a transaction with scripts";
   }
-  return isReadOnly && (flags.includes("write") || PUBLISHING.has(name))
+  return isReadOnly && (flags.includes("write") || PUBLISHING.has(nameOf(words)))
     ? "ERR Write commands are not allowed from read-only scripts."
     : undefined;
+}
+
+/** Within a transaction, UNWATCH has no effect. */
+function isInside(name: string, isScript: boolean): boolean {
+  return INSIDE.has(name) || (name === "unwatch" && !isScript);
 }

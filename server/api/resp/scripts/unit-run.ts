@@ -47,9 +47,9 @@ export class UnitRun {
 
   constructor(parts: UnitRunParts) {
     this.#parts = parts;
-    const { clusterTime, timeUs } = parts;
+    const { table, draft, caller, outbox, clusterTime, timeUs } = parts;
     const clocks: Clocks = { clusterTime, wallTimeMs: Math.floor(timeUs / 1_000) };
-    this.#dispatcher = new Dispatcher({ ...parts, clocks });
+    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox });
   }
 
   /** Returns its complete reply. */
@@ -138,7 +138,7 @@ export class UnitRun {
         isLate: () => limit.isFarOver,
         allows: (words) => this.#dispatcher.allows(words),
         call: (words, version) =>
-          words[0]?.toLowerCase() === "time" && words.length === 1
+          words.length === 1 && words[0]?.toLowerCase() === "time"
             ? timeReply(timeUs)
             : this.#carryOut(words, { protocol: version, isReadOnly, isScript: true }),
       },

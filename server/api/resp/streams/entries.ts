@@ -2,6 +2,7 @@
 
 import {
   type ByteString,
+  isExact,
   packFields,
   type StepResult,
   type StreamChange,
@@ -154,7 +155,8 @@ function add([key = "", ...words]: readonly ByteString[]): Action {
       "too-many-keys": errorOf(TOO_LARGE),
     },
   );
-  return trim === undefined
+  // What an approximate trim leaves is removed by the next entries.
+  return trim === undefined || !isExact(trim)
     ? write
     : trimmingAfter(write, changeStream(key, { does: "trim", trim }, answerCount));
 }
