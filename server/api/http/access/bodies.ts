@@ -4,7 +4,6 @@
 
 import * as z from "zod";
 import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
-import { DATABASE_COUNT } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 
 const NAME = "is a string of 1 to 128 characters";
@@ -14,12 +13,12 @@ const MAY = `is a list of ${RIGHTS.join(", ")}`;
 const NAMES = "is a list of 1 to 100 names";
 const ROLES = "is a list of 1 to 100 roles";
 
-const DB = `is a whole number from 0 to ${DATABASE_COUNT - 1}`;
+const DB = `is a whole number from 0 to ${LIMITS.databases - 1}`;
 
 export const databaseNumber = z
   .int({ error: DB })
   .min(0, { error: DB })
-  .max(DATABASE_COUNT - 1, { error: DB });
+  .max(LIMITS.databases - 1, { error: DB });
 
 const role = z
   .strictObject({

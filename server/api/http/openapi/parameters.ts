@@ -100,7 +100,7 @@ export const QUERY = {
   lease: query("lease", z.int().min(1), "Delete the key with this lease."),
   prefix: query("prefix", keyPart, "All keys with this prefix."),
   roleName: { ...query("name", z.string(), "The name of the role."), isRequired: true },
-  quotaDatabase: query("db", databaseNumber, "The database of the keys; by default 0."),
+  db: query("db", databaseNumber, "The database of the keys; by default 0."),
   quotaPrefix: query("prefix", keyPart, "The prefix of the keys; omit it for all keys."),
   backupPlace: {
     ...query("place", z.string().min(1).max(1_000), "The place of the backups."),
@@ -130,14 +130,6 @@ export const QUERY = {
     "delimiter",
     z.string().min(1).max(16),
     "Group the keys that continue after the next one of these.",
-  ),
-  db: query(
-    "db",
-    z
-      .int()
-      .min(0)
-      .max(LIMITS.databases - 1),
-    "The database (default 0).",
   ),
   withCollections: query("collections", flag, "Also delete hashes, lists, sets and streams."),
   all: query("all", flag, "Delete all keys."),
