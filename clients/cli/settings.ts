@@ -26,12 +26,14 @@ const WRONG =
   "a setting must be like tokens=on, history=1h, answers=10m, value=2MiB or sessions=5000, or NAME=off; not";
 
 function changeOf(word: string): SettingsChange {
-  const [, name = "", value = ""] = /^(\w+)=(\w+)$/u.exec(word) ?? [];
+  const [, name = "", value = ""] = /^([\w-]+)=(\w+)$/u.exec(word) ?? [];
   const ms = () => (value === "off" ? null : intervalMs(value));
-  if (name === "value") return { valueBytesMax: value === "off" ? null : byteCount(value) };
-  if (name === "sessions") {
-    return { sessionsMax: value === "off" ? null : (wholeNumber(name, value) ?? null) };
-  }
+  const bytes = () => (value === "off" ? null : byteCount(value));
+  const count = () => (value === "off" ? null : (wholeNumber(name, value) ?? null));
+  if (name === "value") return { valueBytesMax: bytes() };
+  if (name === "sessions") return { sessionsMax: count() };
+  if (name === "command-elements") return { commandElementsMax: count() };
+  if (name === "command-bytes") return { commandBytesMax: bytes() };
   if (name === "tokens" && /^(?:on|off)$/u.test(value)) return { tokensRequired: value === "on" };
   if (name === "history") return value === "kept" ? { historyKept: true } : { historyMs: ms() };
   if (name === "answers") return { answersKeptMs: ms() };
@@ -41,6 +43,7 @@ function changeOf(word: string): SettingsChange {
 function linesOf(settings: ClusterSettings): readonly string[] {
   const { historyKept, tokensRequired, historyMs, answersKeptMs, valueBytesMax, sessionsMax } =
     settings;
+  const { commandElementsMax, commandBytesMax } = settings;
   return [
     `tokens=${tokensRequired ? "on" : "off"}`,
     ...(historyKept === true ? ["history=kept"] : []),
@@ -48,6 +51,8 @@ function linesOf(settings: ClusterSettings): readonly string[] {
     ...(answersKeptMs === undefined ? [] : [`answers=${durationText(answersKeptMs)}`]),
     ...(valueBytesMax === undefined ? [] : [`value=${byteText(valueBytesMax)}`]),
     ...(sessionsMax === undefined ? [] : [`sessions=${sessionsMax}`]),
+    ...(commandElementsMax === undefined ? [] : [`command-elements=${commandElementsMax}`]),
+    ...(commandBytesMax === undefined ? [] : [`command-bytes=${byteText(commandBytesMax)}`]),
   ];
 }
 

@@ -81,6 +81,10 @@ const settingsFields = {
   valueBytesMax: optional(whole),
   /** The maximum number of sessions; 100,000 by default. */
   sessionsMax: optional(whole),
+  /** How many keys or elements one Redis or etcd command may change; 200,000 by default. */
+  commandElementsMax: optional(whole),
+  /** How many bytes one such command may write; 32 MiB by default. */
+  commandBytesMax: optional(whole),
 } as const;
 export interface ClusterSettings extends Infer<typeof settingsFields> {}
 export const clusterSettingsSchema: Schema<ClusterSettings> = object(settingsFields);
@@ -94,6 +98,8 @@ export interface SettingsChange {
   readonly answersKeptMs?: number | null | undefined;
   readonly valueBytesMax?: number | null | undefined;
   readonly sessionsMax?: number | null | undefined;
+  readonly commandElementsMax?: number | null | undefined;
+  readonly commandBytesMax?: number | null | undefined;
 }
 
 const keptBackupFields = {

@@ -152,7 +152,7 @@ describe("databases", () => {
     const found: string[] = [];
     const { reader } = log.machine;
     reader.changesAfter(0, ({ key }) => found.push(textOf(key)) > 0);
-    reader.changesAfter(0, ({ key }) => found.push(textOf(key)) > 0, 2);
+    reader.changesAfter(0, ({ key }) => found.push(textOf(key)) > 0, { database: 2 });
     assert.deepEqual(found, ["a", keyIn(2, "a")]);
     assert.equal(reader.isUnchanged("", undefined, 1), true);
     assert.equal(reader.isUnchanged(keyIn(1, ""), undefined, 1), false);

@@ -17,12 +17,15 @@ export type {
 export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
 export { shownKey } from "./answers/shown-keys.ts";
 export {
+  BUDGET_CEILING,
+  BUDGET_FLOOR,
   BUDGET_RECORDS,
   budgetText,
   type CommandBudget,
   DEFAULT_BUDGET,
   REPLY_EXCESS,
 } from "./budget/budget.ts";
+export { isBeyondLimits } from "./budget/budgeted-commands.ts";
 export { LongRules } from "./budget/long-rules.ts";
 export { inOnePart } from "./budget/staging.ts";
 export { writeBytes } from "./bytes.ts";
@@ -122,6 +125,7 @@ export { decodeSummary } from "./snapshot/snapshot-format.ts";
 export type { StateHash } from "./snapshot/state-hash.ts";
 export {
   type ByteRange,
+  copyOf,
   rangeIn,
   rangeOf,
   textOf,

@@ -78,6 +78,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   #sum = new HashSum();
   readonly #state: KvState;
   readonly #commands: Commands;
+  /** The most history that one long entry has added, as far as it may still be kept. */
+  #longBytes = 0;
   /** Commands beyond this revision are not executed. */
   #revisionMax = Number.POSITIVE_INFINITY;
   #onHandOver: (told: HandOver | undefined) => void = () => {};
@@ -165,9 +167,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   apply(entries: readonly Entry[], answer: OnResult<KvResult>): void {
-    this.#executor.records.batch(() => {
+    const { records } = this.#executor;
+    const [before, isLong] = [records.historyBytes, entries.some((entry) => this.isLong(entry))];
+    records.batch(() => {
       for (const entry of entries) this.#applyEntry(entry, answer);
     });
+    if (isLong) this.#longBytes = Math.max(this.#longBytes, records.historyBytes - before);
     this.#seeHistory();
   }
 
@@ -253,7 +258,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     });
     records.tick?.();
     if (this.#captures.size + this.#heldChanges.size === 0) return;
-    const isOverrun = this.#isOverrun(historyOf(this.#executor));
+    // One revision may be larger than all the history, and its readers still get it.
+    const history = historyOf(this.#executor);
+    this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
+    const historyBytes = history.historyBytes - this.#longBytes;
+    const isOverrun = this.#isOverrun({ ...history, historyBytes });
     for (const held of this.#heldChanges) {
       if (isOverrun && held.heldRevision < this.#compactedRevision) held.release();
     }

@@ -36,7 +36,7 @@ import type {
   WalkQuery,
 } from "./store/reader.ts";
 import type { ByteString, KvRecord } from "./store/record.ts";
-import type { VisitChange } from "./store/record-store.ts";
+import type { ChangeScope, VisitChange } from "./store/record-store.ts";
 import { pinnedReader, revisionReader } from "./store/revision-reader.ts";
 import { isKnownUnchanged } from "./store/unchanged.ts";
 import { keptFrom } from "./store/version.ts";
@@ -178,8 +178,8 @@ export class PresentState implements KvReader {
     return revisionReader(this.#state.executor.records, revision);
   }
 
-  changesAfter(revision: number, visit: VisitChange, database = 0): void {
-    this.#state.executor.records.changesAfter(revision, visit, database);
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void {
+    this.#state.executor.records.changesAfter(revision, visit, scope);
   }
 
   versionsOf(key: ByteString, revision: number, visit: VisitChange): void {

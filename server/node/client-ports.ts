@@ -5,7 +5,7 @@
 
 import type { MemberView, Protocol } from "../../clients/contract.ts";
 import type { Keyring } from "../api/access/keyring.ts";
-import { settingOr } from "../api/access/settings.ts";
+import { valueLimit } from "../api/access/settings.ts";
 import { type EtcdMember, EtcdServer } from "../api/etcd/index.ts";
 import { createApp, createHttpServer, type HttpServer, NodeHeaders } from "../api/http/index.ts";
 import type { Insight } from "../api/insight/index.ts";
@@ -164,7 +164,7 @@ export class ClientPorts {
       ownHost: parseHostPort(config.own.client)?.host,
       allowedHosts: config.allowedHosts,
       allowedOrigins: config.allowedOrigins,
-      bodyBytesMax: settingOr(gateway, "valueBytesMax", valueBytesMax),
+      bodyBytesMax: valueLimit(gateway, valueBytesMax),
       ...this.#limitsOf("http"),
       watchesMax: this.#shares.watches,
       certificate: this.#certificate,
@@ -186,7 +186,7 @@ export class ClientPorts {
       ...this.#limitsOf("redis"),
       activity: insight.activity,
       advertised: (reached) => redisAddressOf(config, this.#certificate, reached),
-      valueBytesMax: settingOr(gateway, "valueBytesMax", config.valueBytesMax),
+      valueBytesMax: valueLimit(gateway, config.valueBytesMax),
       certificate: this.#certificate,
     });
   }

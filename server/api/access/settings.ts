@@ -2,8 +2,15 @@
  * The settings of the whole cluster, as records of the system space. Without such a record, each
  * node uses its own option.
  */
-import type { ClusterSettings, SettingsChange } from "../../../clients/contract.ts";
-import { HISTORY_MS, SESSIONS_MAX, type SystemReader } from "../../kv/index.ts";
+import { type ClusterSettings, LIMITS, type SettingsChange } from "../../../clients/contract.ts";
+import {
+  BUDGET_RECORDS,
+  HISTORY_MS,
+  type KvReader,
+  SESSIONS_MAX,
+  type SystemReader,
+} from "../../kv/index.ts";
+import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
 import type { Decide } from "./system-change.ts";
 import { requireTokens, type TokenRefusal } from "./tokens.ts";
 
@@ -12,8 +19,10 @@ const RECORDS = {
   answersKeptMs: "setting/answers-kept-ms",
   valueBytesMax: "setting/value-bytes-max",
   sessionsMax: SESSIONS_MAX,
+  commandElementsMax: BUDGET_RECORDS.elementsMax,
+  commandBytesMax: BUDGET_RECORDS.bytesMax,
 } as const;
-const NAMES = ["historyMs", "answersKeptMs", "valueBytesMax", "sessionsMax"] as const;
+const NAMES = Object.keys(RECORDS) as readonly (keyof typeof RECORDS)[];
 
 export function settingsIn(system: SystemReader): ClusterSettings {
   const numbers = NAMES.flatMap((name) => {
@@ -31,6 +40,18 @@ export function settingOr(
   own: number,
 ): () => number {
   return () => gateway.reader.system.setting(RECORDS[name]) ?? own;
+}
+
+/** Without a setting or an option, values have 4 MiB once all nodes take them. */
+export function valueLimit(
+  gateway: { readonly reader: Pick<KvReader, "system" | "budget"> },
+  own: number | undefined,
+): () => number {
+  return () => {
+    const { system, budget } = gateway.reader;
+    const byDefault = budget === undefined ? LIMITS.valueBytesMax : VALUE_BYTES_CEILING;
+    return system.setting(RECORDS.valueBytesMax) ?? own ?? byDefault;
+  };
 }
 
 /** Changes all given settings atomically. */

@@ -12,7 +12,7 @@ import type { Clock } from "../../../raft/index.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import { type Caller, Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
-import { settingOr } from "../access/settings.ts";
+import { settingOr, valueLimit } from "../access/settings.ts";
 import { Tickets } from "../access/tickets.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
 import type { Insight } from "../insight/index.ts";
@@ -87,11 +87,7 @@ export function createApp(options: AppOptions): App {
   const work = new SlicedWork(clock);
   const kv: KvDeps = {
     gateway,
-    valueBytesMax: settingOr(
-      gateway,
-      "valueBytesMax",
-      options.valueBytesMax ?? LIMITS.valueBytesMax,
-    ),
+    valueBytesMax: valueLimit(gateway, options.valueBytesMax),
     work,
     answers: new LargeAnswers(clock, work, options.largeAnswers),
     repeats: {

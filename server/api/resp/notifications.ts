@@ -139,7 +139,7 @@ export class Notifications {
         for (const name of eventsOf(change)) events.push({ key, name, revision });
         return true;
       };
-      reader.withCollections.changesAfter(from, visit, database);
+      reader.withCollections.changesAfter(from, visit, { database });
     }
     events.sort((a, b) => a.revision - b.revision);
     for (const event of events) if (event.revision <= last) this.#tell(event);

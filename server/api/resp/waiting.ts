@@ -225,7 +225,7 @@ export class Waiting {
       return true;
     };
     for (const database of this.#databases) {
-      reader.withCollections.changesAfter(from, visit, database);
+      reader.withCollections.changesAfter(from, visit, { database });
     }
     return changed;
   }

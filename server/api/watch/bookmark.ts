@@ -6,7 +6,7 @@ import type { HeldChanges, KvReader } from "../../kv/index.ts";
 import { type HistoryVisitor, type Place, readOn } from "./history.ts";
 
 export class Bookmark {
-  #place: Place = { revision: 0, taken: 0 };
+  #place: Place = { revision: 0 };
   #held: HeldChanges | undefined;
   /** The state to which the held changes belong. */
   #reader: KvReader | undefined;
@@ -18,12 +18,12 @@ export class Bookmark {
 
   /** Whether the next change is within a revision of which others were read. */
   get isWithinRevision(): boolean {
-    return this.#place.taken > 0;
+    return this.#place.behind !== undefined;
   }
 
   /** Leaves out everything up to the present. */
   moveToEnd(reader: KvReader): void {
-    this.#place = { revision: reader.revision, taken: 0 };
+    this.#place = { revision: reader.revision };
     this.#hold(reader);
   }
 
@@ -41,8 +41,8 @@ export class Bookmark {
     const source = isCompacted ? this.#heldIn(reader) : reader;
     if (source === undefined) throw new Error("a place that was lost is not read on from");
     const { revision } = reader;
-    const changesAfter: KvReader["changesAfter"] = (after, visit) =>
-      source.changesAfter(after, visit);
+    const changesAfter: KvReader["changesAfter"] = (after, visit, scope) =>
+      source.changesAfter(after, visit, scope);
     this.#place = readOn({ revision, changesAfter }, this.#place, visitor);
     if (this.#place.revision === revision) this.#hold(reader);
   }

@@ -1,14 +1,14 @@
 /**
  * Reads the history in portions. A portion may end within a revision, because a transaction can
- * change thousands of keys.
+ * change a million keys.
  */
-import type { KvReader, RecordChange } from "../../kv/index.ts";
+import { type ByteRange, copyOf, type KvReader, type RecordChange } from "../../kv/index.ts";
 
 export interface Place {
   /** All changes up to this revision have been read. */
   readonly revision: number;
-  /** The number of changes that were read of the next revision. */
-  readonly taken: number;
+  /** The key of the last change that was read of the next revision, if any. */
+  readonly behind?: ByteRange | undefined;
 }
 
 export interface HistoryVisitor {
@@ -31,31 +31,26 @@ export function readOn(
   from: Place,
   visitor: HistoryVisitor,
 ): Place {
-  let { revision, taken } = from;
-  let current: number | undefined;
-  let ordinal = 0;
+  let current = from.behind === undefined ? undefined : from.revision + 1;
+  let last: ByteRange | undefined;
+  let next: Place | undefined;
   let changesLeft = CHANGES_PER_PORTION;
   let lengthLeft = LENGTH_PER_PORTION;
-  const isFull = (): boolean => changesLeft <= 0 || lengthLeft <= 0;
-  reader.changesAfter(from.revision, (change) => {
-    if (change.revision !== current) {
-      if (current !== undefined) {
-        visitor.endRevision(current);
-        revision = current;
-        taken = 0;
-      }
-      current = change.revision;
-      ordinal = 0;
+  const visit = (change: RecordChange): boolean => {
+    const isWithin = change.revision === current;
+    if (!isWithin && current !== undefined) visitor.endRevision(current);
+    if (last !== undefined) {
+      next = { revision: change.revision - 1, behind: isWithin ? last : undefined };
+      return false;
     }
-    if (isFull()) return false;
-    ordinal += 1;
-    if (ordinal <= taken) return true;
-    taken = ordinal;
+    current = change.revision;
     changesLeft -= 1;
     lengthLeft -= visitor.change(change);
+    if (changesLeft <= 0 || lengthLeft <= 0) last = copyOf(change.key);
     return true;
-  });
-  if (isFull()) return { revision, taken };
+  };
+  reader.changesAfter(from.revision, visit, { behind: from.behind });
+  if (next !== undefined) return next;
   if (current !== undefined) visitor.endRevision(current);
-  return { revision: reader.revision, taken: 0 };
+  return { revision: reader.revision };
 }

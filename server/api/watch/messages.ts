@@ -23,7 +23,7 @@ export class Messages {
   #length = 0;
   /** The number of completed parts of this revision. */
   #parts = 0;
-  #finished: string[] = [];
+  #finished: Buffer[] = [];
 
   constructor(format: Format) {
     this.#format = format;
@@ -51,7 +51,8 @@ export class Messages {
   /** Returns the completed messages; undefined if there are none. */
   take(): Buffer | undefined {
     if (this.#finished.length === 0) return undefined;
-    const bytes = Buffer.from(this.#finished.join(""));
+    const bytes =
+      (this.#finished.length === 1 && this.#finished[0]) || Buffer.concat(this.#finished);
     this.#finished = [];
     return bytes;
   }
@@ -62,7 +63,9 @@ export class Messages {
     const part = isWhole ? "" : `,"part":${this.#parts},"last":${isLast}`;
     const head = `"revision":${this.#revision},"time":${this.#time}${part}`;
     const json = `{${head},"changes":[${this.#changes.join(",")}]}`;
-    this.#finished.push(this.#format.message(json, isLast ? this.#revision : undefined));
+    this.#finished.push(
+      Buffer.from(this.#format.message(json, isLast ? this.#revision : undefined)),
+    );
     this.#changes = [];
     this.#length = 0;
   }

@@ -144,7 +144,7 @@ export class Watcher {
     const { wanted } = this.feed;
     this.#reading ??= {
       kind: "history",
-      place: { revision: this.#revision, taken: 0 },
+      place: { revision: this.#revision },
       messages: new Messages(wanted.format),
     };
     const reading = this.#reading;
@@ -160,9 +160,9 @@ export class Watcher {
       },
       endRevision: () => messages.endRevision(),
     });
-    const { revision, taken } = reading.place;
+    const { revision, behind } = reading.place;
     this.#revision = revision;
-    if (taken === 0 && revision === reader.revision) this.#reading = undefined;
+    if (behind === undefined && revision === reader.revision) this.#reading = undefined;
     const bytes = messages.take();
     if (bytes !== undefined) {
       const complete = messages.isWithinRevision ? undefined : revision;

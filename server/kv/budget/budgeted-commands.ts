@@ -126,7 +126,7 @@ export function longNested(
   return overBudget(isMany ? { limit: "elements", most: budget.elementsMax } : REPLY_EXCESS);
 }
 
-function isBeyondLimits(result: NestedDone | Refused): result is Refused {
+export function isBeyondLimits(result: NestedDone | Refused): result is Refused {
   if (result.kind !== "refused") return false;
   return result.reason === "too-many-keys" || result.reason === "too-large";
 }

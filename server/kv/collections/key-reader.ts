@@ -52,7 +52,7 @@ export function keyReader(present: () => Present): KeyReader {
       return count;
     },
     pin: () => pinned(present()),
-    changesAfter: (revision, visit, database = 0) =>
+    changesAfter: (revision, visit, { database = 0 } = {}) =>
       visitAllChanges(present(), revision, visit, database),
     pausable: (limits) => new PausableReader(present, limits),
     view: () => {

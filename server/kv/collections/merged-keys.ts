@@ -84,7 +84,7 @@ export function visitAllChanges(
     goesOn &&= visit(one);
     return goesOn;
   };
-  records.changesAfter(revision, visitValue, database);
+  records.changesAfter(revision, visitValue, { database });
   while (goesOn && !change.done) {
     goesOn = visit(change.value);
     change = changes.next();
@@ -118,7 +118,7 @@ function* headChanges(
   };
   do {
     page = [];
-    heads.changesAfter(last, visit, database);
+    heads.changesAfter(last, visit, { database });
     yield* page;
     last = page.at(-1)?.revision ?? last;
   } while (page.length >= PAGE_HEADS);

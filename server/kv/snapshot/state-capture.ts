@@ -10,7 +10,7 @@ import { Session, type SessionState } from "../answers/session.ts";
 import { writeSessionItem } from "../answers/session-item.ts";
 import type { PinnedSessions } from "../answers/sessions.ts";
 import { ByteWriter } from "../bytes.ts";
-import { type ByteRange, rangeIn, rangeOf, textOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, rangeIn, rangeOf, textOf } from "../store/byte-range.ts";
 import { DATABASES } from "../store/database.ts";
 import type { HeldState } from "../store/reader.ts";
 import type { ByteString } from "../store/record.ts";
@@ -343,34 +343,37 @@ function* historySection(
 ): IterableIterator<Uint8Array> {
   writeSectionHeader(writer, type, HISTORY_VERSION, 0);
   const { database } = partsOfSection(type);
-  let done = records.revision;
-  while (done < last) {
-    done = writeChanges(writer, sum, records, { after: done, last, database });
+  let next: Place | undefined = { after: records.revision, behind: undefined };
+  while (next !== undefined && next.after < last) {
+    next = writeChanges(writer, sum, records, { ...next, last, database });
     while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
   }
   writer.u32(0);
 }
 
-/** Writes whole revisions until a chunk is full, and returns the last one. */
+/** A place in the history, which may be within the revision that follows `after`. */
+interface Place {
+  readonly after: number;
+  readonly behind: ByteRange | undefined;
+}
+
+/** Writes changes until a chunk is full. Returns where to continue; undefined at the end. */
 function writeChanges(
   writer: ByteWriter,
   sum: HashSum,
   records: HeldView,
-  { after, last, database }: Readonly<Record<"after" | "last" | "database", number>>,
-): number {
-  let done = after;
-  let isFull = false;
+  { after, behind, last, database }: Place & Readonly<Record<"last" | "database", number>>,
+): Place | undefined {
+  let next: Place | undefined;
   const visit: VisitHeldChange = (change, isFinal) => {
-    const { revision } = change;
-    isFull = revision > done && writer.length >= CHUNK_BYTES;
-    if (isFull) return false;
-    done = revision;
     writeItem(writer, () => writeChange(writer, change));
     hashChange(sum, change, records.revision, isFinal);
-    return true;
+    if (writer.length >= CHUNK_BYTES)
+      next = { after: change.revision - 1, behind: copyOf(change.key) };
+    return next === undefined;
   };
-  records.changesBetween(after, last, visit, database);
-  return isFull ? done : last;
+  records.changesBetween(after, last, visit, { database, behind });
+  return next;
 }
 
 /** With its length before it. */

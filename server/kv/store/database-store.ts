@@ -10,6 +10,7 @@ import { type ByteRange, isWholeDatabase, rangeIn } from "./byte-range.ts";
 import { DATABASE_COUNT } from "./database.ts";
 import { changeIn, DatabaseView, namesOf, recordIn } from "./database-view.ts";
 import type {
+  ChangeScope,
   EndingRecords,
   HeldView,
   KeyRange,
@@ -114,8 +115,9 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     return new HeldDatabases([this.zero.hold(revision), ...others]);
   }
 
-  changesAfter(revision: number, visit: VisitChange, database = 0): void {
-    this.views[database]?.changesAfter(revision, visitIn(database, visit));
+  changesAfter(revision: number, visit: VisitChange, scope: ChangeScope = {}): void {
+    const { database = 0 } = scope;
+    this.views[database]?.changesAfter(revision, visitIn(database, visit), scope);
   }
 
   versionsOf(key: ByteRange, revision: number, visit: VisitChange): void {
@@ -182,10 +184,16 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
 }
 
 class HeldDatabases extends DatabaseView<HeldView> implements HeldView {
-  changesBetween(after: number, last: number, visit: VisitHeldChange, database = 0): void {
+  changesBetween(
+    after: number,
+    last: number,
+    visit: VisitHeldChange,
+    scope: ChangeScope = {},
+  ): void {
+    const { database = 0 } = scope;
     const inDatabase: VisitHeldChange = (change, isFinal) =>
       visit(changeIn(database, change), isFinal);
-    this.views[database]?.changesBetween(after, last, database === 0 ? visit : inDatabase);
+    this.views[database]?.changesBetween(after, last, database === 0 ? visit : inDatabase, scope);
   }
 
   release(): void {

@@ -3,7 +3,7 @@
  * they are compacted, until there is too much history.
  */
 import type { HeldChanges } from "./reader.ts";
-import type { HeldView, RecordStore, VisitChange } from "./record-store.ts";
+import type { ChangeScope, HeldView, RecordStore, VisitChange } from "./record-store.ts";
 
 /** Above all revisions. Engines cannot encode infinity. */
 const LAST_REVISION = Number.MAX_SAFE_INTEGER;
@@ -24,8 +24,8 @@ export class ChangeHolder implements HeldChanges {
     return this.#view !== undefined;
   }
 
-  changesAfter(revision: number, visit: VisitChange): void {
-    this.#view?.changesBetween(revision, LAST_REVISION, visit);
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void {
+    this.#view?.changesBetween(revision, LAST_REVISION, visit, scope);
   }
 
   release(): void {

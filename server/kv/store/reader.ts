@@ -13,7 +13,7 @@ import type { SystemReader } from "../system/system-space.ts";
 import type { Used } from "../system/usage.ts";
 import type { Expiring } from "./deadlines.ts";
 import type { ByteString, KvRecord } from "./record.ts";
-import type { VisitChange } from "./record-store.ts";
+import type { ChangeScope, VisitChange } from "./record-store.ts";
 
 /** The keys to read, and their order. */
 export interface WalkQuery {
@@ -85,7 +85,7 @@ export interface HeldChanges {
   /** False once a snapshot has replaced the state, or if there was too much history to hold. */
   readonly isReadable: boolean;
   /** See `KvReader`; `revision` must not be below the one at which the changes were held. */
-  changesAfter(revision: number, visit: VisitChange): void;
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
   release(): void;
 }
 
@@ -196,7 +196,7 @@ export interface KvReader extends RevisionReader {
    * Visits the changes after `revision`, which must not be below the compacted one, in order. All
    * changes of one revision follow each other. They are those of one database, by default 0.
    */
-  changesAfter(revision: number, visit: VisitChange, database?: number): void;
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
   /** Holds the changes after the present revision for somebody who reads them soon. */
   holdChanges(): HeldChanges;
   /** Visits the kept versions of a key up to `revision`, newest first. */

@@ -95,10 +95,17 @@ export function nthByScan(
   return found;
 }
 
+export interface ChangeScope {
+  /** Only a `DatabaseStore` has other databases than 0. */
+  readonly database?: number | undefined;
+  /** Continues within the first revision, behind its change of this key. */
+  readonly behind?: ByteRange | undefined;
+}
+
 /** Does not change when others write, until it is released. */
 export interface HeldView extends RecordView {
   /** Visits the changes after `after`, which must not be below the held revision, up to `last`. */
-  changesBetween(after: number, last: number, visit: VisitHeldChange, database?: number): void;
+  changesBetween(after: number, last: number, visit: VisitHeldChange, scope?: ChangeScope): void;
   release(): void;
 }
 
@@ -165,11 +172,8 @@ export interface RecordStore extends RecordView {
   at(revision: number): RecordView;
   /** Like `at`, but keeps the versions until it is released. */
   hold(revision: number): HeldView;
-  /**
-   * Visits the changes after `revision`, which must not be below the compacted one, in order. Only
-   * a `DatabaseStore` has other databases than 0.
-   */
-  changesAfter(revision: number, visit: VisitChange, database?: number): void;
+  /** Visits the changes after `revision`, which must not be below the compacted one, in order. */
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
   /** Visits the kept versions of a key up to `revision`, newest first. */
   versionsOf(key: ByteRange, revision: number, visit: VisitChange): void;
 

@@ -18,7 +18,7 @@ export function isKnownUnchanged(records: RecordStore, range: KeyRange, revision
     isChanged = isWithin(key, range);
     return !isChanged && changesLeft > 0;
   };
-  records.changesAfter(revision, visit, range.start.database);
+  records.changesAfter(revision, visit, { database: range.start.database });
   if (isChanged || changesLeft > 0) return !isChanged;
   return records.isUnchanged(range, revision, { keys: KEYS_MAX }) === true;
 }

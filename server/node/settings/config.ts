@@ -226,9 +226,9 @@ export const serverSchema = z.strictObject({
   segmentBytes: byteCount(64 * KIB, GIB)
     .default(8 * MIB)
     .meta({ title: "BYTES", description: "The size of a log file." }),
-  valueBytesMax: byteCount(1, VALUE_BYTES_ASKED).default(MIB).meta({
+  valueBytesMax: byteCount(1, VALUE_BYTES_ASKED).optional().meta({
     title: "BYTES",
-    description: "The largest value, up to 4MiB; use the same for all nodes.",
+    description: "The largest value; use the same for all nodes. Default: 4MiB, which is the most.",
   }),
   answersKeptMs: milliseconds(1_000, LIMITS.answersKeptMsMax)
     .default(LIMITS.answersKeptMsDefault)
@@ -387,7 +387,7 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
 }
 
 /** Larger ones could be written to the log, and then not be sent to a follower. */
-function reducedValues({ valueBytesMax }: ServerOptions): readonly string[] {
+function reducedValues({ valueBytesMax = 0 }: ServerOptions): readonly string[] {
   if (valueBytesMax <= VALUE_BYTES_CEILING) return [];
   return [`--value-bytes-max: the largest possible value has ${VALUE_BYTES_CEILING} bytes`];
 }
@@ -429,7 +429,7 @@ function settle(
     },
     peerEncryption: options.peerEncryption ?? (isLoopback(peerListen.host) ? "off" : "on"),
     certificate: certificateFiles(options),
-    valueBytesMax: Math.min(options.valueBytesMax, VALUE_BYTES_CEILING),
+    valueBytesMax: options.valueBytesMax && Math.min(options.valueBytesMax, VALUE_BYTES_CEILING),
   };
 }
 

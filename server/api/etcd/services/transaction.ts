@@ -1,12 +1,15 @@
 /** Txn: comparisons, and the operations of one of two branches as one revision. */
 import {
   encodeNested,
+  isBeyondLimits,
   type NestedDone,
+  type NestedTransaction,
   type Refused,
   readsOnly,
   writesTwice,
 } from "../../../kv/index.ts";
 import { missingForNested } from "../../access/needs.ts";
+import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import type { Answer } from "../method.ts";
@@ -71,6 +74,17 @@ export function transact(
   const minRevision = consistency === "stale" ? identity.revision : 0;
   gateway.read({ consistency, minRevision, forward: true }, (outcome) => {
     if (outcome.kind === "refused") done(statusOfRefusal(outcome.reason));
-    else done(gateway.reader.evaluateNested(transaction));
+    else evaluate(gateway, transaction, done);
   });
+}
+
+/** A transaction that reads much is long work. By then, the state is only newer. */
+function evaluate(
+  gateway: Gateway,
+  transaction: NestedTransaction,
+  done: (result: NestedDone | Refused) => void,
+): void {
+  const result = gateway.reader.evaluateNested(transaction);
+  if (!isBeyondLimits(result) || gateway.reader.budget === undefined) done(result);
+  else gateway.doLongWork(() => done(gateway.reader.evaluateNested(transaction, true)));
 }

@@ -18,7 +18,7 @@ import type { Watch } from "./watch.ts";
 import type { WatchStream } from "./watch-stream.ts";
 
 export interface WatchHubParts {
-  readonly gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">;
+  readonly gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance" | "doLongWork">;
   readonly clock: Pick<Clock, "every" | "after">;
   /** Calls a step repeatedly, between other work, until it returns true. */
   readonly work: { add(step: () => boolean): void };
@@ -45,7 +45,10 @@ export class WatchHub {
   readonly #touched = new Set<Watch>();
   readonly #waitingForProgress = new Map<WatchStream, number>();
   readonly #place = new Bookmark();
+  /** Watches that have collected a part of a large revision. */
+  readonly #large = new Set<Watch>();
   #isWorking = false;
+  #awaitsLongWork = false;
   #timer: Timer | undefined;
 
   constructor(parts: WatchHubParts) {
@@ -75,6 +78,7 @@ export class WatchHub {
     this.#level.remove(watch.wishes.interest, watch);
     this.#reading.delete(watch);
     this.#touched.delete(watch);
+    this.#large.delete(watch);
     watch.stream.behind.delete(watch);
     if (this.#watches.size > 0) return;
     this.#timer?.cancel();
@@ -124,8 +128,34 @@ export class WatchHub {
     });
   };
 
-  /** Returns true if there is more work. */
+  /**
+   * Returns true if there is more work. A revision is one message, whose encoding cannot pause. So
+   * the rest of a large one is long work.
+   */
   #step(): boolean {
+    if (this.#awaitsLongWork) return false;
+    if (!this.#hasLarge) return this.#stepOnce();
+    this.#awaitsLongWork = true;
+    this.#parts.gateway.doLongWork(() => {
+      while (this.#stepOnce() && this.#hasLarge);
+      this.#awaitsLongWork = false;
+      this.#wake();
+    });
+    return !this.#awaitsLongWork;
+  }
+
+  get #hasLarge(): boolean {
+    for (const watch of this.#large) if (!watch.isLarge) this.#large.delete(watch);
+    return this.#large.size > 0;
+  }
+
+  #add(watch: Watch, change: Change): number {
+    const bytes = watch.add(change);
+    if (watch.isLarge) this.#large.add(watch);
+    return bytes;
+  }
+
+  #stepOnce(): boolean {
     const { gateway, clock } = this.#parts;
     let hasMore = false;
     gateway.read(HERE, (outcome) => {
@@ -155,7 +185,7 @@ export class WatchHub {
         const change = new Change(changed);
         let bytes = 0;
         this.#level.match(change.key, (watch) => {
-          bytes += watch.add(change);
+          bytes += this.#add(watch, change);
           this.#touched.add(watch);
         });
         return bytes;
@@ -204,7 +234,7 @@ export class WatchHub {
 
   #readFrom(watch: Watch): void {
     if (watch.stream.isFull || this.#reading.has(watch)) return;
-    this.#reading.set(watch, { revision: watch.next - 1, taken: 0 });
+    this.#reading.set(watch, { revision: watch.next - 1 });
   }
 
   /** Returns true if there is more to read. */
@@ -228,13 +258,13 @@ export class WatchHub {
     const place = readOn(reader, from, {
       change: (changed) => {
         const change = new Change(changed);
-        return isOfInterest(interest, change.key) ? watch.add(change) : 0;
+        return isOfInterest(interest, change.key) ? this.#add(watch, change) : 0;
       },
       endRevision: () => watch.endRevision(),
     });
     if (watch.hasEvents) watch.stream.tell(watch, watch.take(), reader.revision);
     watch.next = Math.max(watch.next, place.revision + 1);
-    if (place.taken > 0 || place.revision < reader.revision) {
+    if (place.behind !== undefined || place.revision < reader.revision) {
       if (watch.stream.isFull) watch.drop();
       else this.#reading.set(watch, place);
       return;

@@ -200,7 +200,7 @@ export class WatchStream implements Inlet {
     let from = 0;
     let bytes = 0;
     for (const [at, event] of events.entries()) {
-      const more = (event.kv?.value?.length ?? 0) + (event.prev_kv?.value?.length ?? 0);
+      const more = sizeOf(event.kv) + sizeOf(event.prev_kv);
       if (at > from && bytes + more > ETCD_LIMITS.requestBytesMax) {
         this.#send({ ...response, events: events.slice(from, at), fragment: true });
         from = at;
@@ -217,4 +217,12 @@ export class WatchStream implements Inlet {
     visitor.spend(message.length);
     if (!outlet.send(message)) this.#isFull = true;
   }
+}
+
+/** The numbers of a record take up to so many bytes in a message. */
+const NUMBERS_BYTES = 48;
+
+function sizeOf(record: Event["kv"]): number {
+  if (record === undefined) return 0;
+  return NUMBERS_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0);
 }

@@ -19,6 +19,10 @@ export interface Wishes {
 /** Shared by all watches without events, so nothing is added to it. */
 const NONE: Event[] = [];
 
+/** Encoding an event takes about as long as encoding so many bytes of values. */
+const EVENT_BYTES = 1_000;
+const LARGE_BYTES = 8 * 1024 * 1024;
+
 export class Watch {
   readonly id: number;
   readonly stream: WatchStream;
@@ -31,6 +35,8 @@ export class Watch {
   #events = NONE;
   /** Events of a revision of which there may be more. */
   #open = NONE;
+  /** About the size of those. */
+  #openBytes = 0;
   /** The first revision among all of them. */
   #first = 0;
 
@@ -45,6 +51,11 @@ export class Watch {
     return this.#events.length > 0;
   }
 
+  /** Whether encoding the open revision is long work. */
+  get isLarge(): boolean {
+    return this.#open.length > 0 && this.#openBytes > LARGE_BYTES;
+  }
+
   /** Returns the size of the event; 0 if it is not wanted. */
   add(change: Change): number {
     const { puts, deletions, previous } = this.wishes;
@@ -52,6 +63,8 @@ export class Watch {
     if (!isWanted || change.revision < this.next) return 0;
     if (this.#events.length + this.#open.length === 0) this.#first = change.revision;
     const event = previous ? change.withPrevious : change.plain;
+    if (this.#open.length === 0) this.#openBytes = 0;
+    this.#openBytes += EVENT_BYTES + change.bytes + (event.prev_kv?.value?.length ?? 0);
     // Thousands of watches may get the only event of a revision, so the array has no more room.
     if (this.#open.length === 0) this.#open = [event];
     else this.#open.push(event);
@@ -60,7 +73,7 @@ export class Watch {
 
   endRevision(): void {
     if (this.#events.length === 0) this.#events = this.#open;
-    else this.#events.push(...this.#open);
+    else for (const event of this.#open) this.#events.push(event);
     this.#open = NONE;
   }
 

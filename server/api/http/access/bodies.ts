@@ -4,6 +4,7 @@
 
 import * as z from "zod";
 import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
+import { BUDGET_CEILING, BUDGET_FLOOR } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 
 const NAME = "is a string of 1 to 128 characters";
@@ -185,6 +186,12 @@ export const settingsWanted = z
     valueBytesMax: setting(1, VALUE_BYTES_CEILING).describe("The maximum size of a value."),
     sessionsMax: setting(1, SESSIONS_MAX).describe(
       "The maximum number of sessions; existing ones stay open.",
+    ),
+    commandElementsMax: setting(BUDGET_FLOOR.elementsMax, BUDGET_CEILING.elementsMax).describe(
+      "How many keys or elements one command of a Redis or etcd client may change.",
+    ),
+    commandBytesMax: setting(BUDGET_FLOOR.bytesMax, BUDGET_CEILING.bytesMax).describe(
+      "How many bytes one such command may write.",
     ),
   })
   .describe("The settings to change; omitted ones stay as they are.");

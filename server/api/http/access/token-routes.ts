@@ -1,5 +1,5 @@
 /** Tokens and settings, for admins. A token is shown only when it is created. */
-import { COMPACTION_LEVEL } from "../../../kv/index.ts";
+import { COMPACTION_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
 import { setLimits } from "../../access/limits.ts";
 import { changeSettings, settingsIn } from "../../access/settings.ts";
 import { newToken } from "../../access/token.ts";
@@ -83,7 +83,9 @@ export function patchSettings(gateway: Gateway, request: RequestView): Answering
     if (given.length === 0) {
       return refuse(request, badRequest("The body changes nothing."));
     }
-    const early = refuseOnOlder(gateway, wanted.historyKept === true ? COMPACTION_LEVEL : 0);
+    const isOfBudget = given.some(([name]) => name.startsWith("command"));
+    const level = isOfBudget ? LEVEL_6 : wanted.historyKept === true ? COMPACTION_LEVEL : 0;
+    const early = refuseOnOlder(gateway, level);
     if (early !== undefined) return early;
     change(changeSettings(wanted), (revision) => {
       // This node may not have applied the change yet.

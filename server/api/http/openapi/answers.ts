@@ -266,6 +266,8 @@ export const settings = described(clusterSettingsSchema, "The settings of the wh
   answersKeptMs: "Set by each node if omitted.",
   valueBytesMax: "Set by each node if omitted.",
   sessionsMax: "100,000 if omitted.",
+  commandElementsMax: "200,000 if omitted.",
+  commandBytesMax: "32 MiB if omitted.",
 });
 
 described(quorumSchema, "The number of voters, and how many are needed.", {

@@ -3,9 +3,8 @@
  * correct.
  */
 import { connect, type Socket } from "node:net";
-import { LIMITS } from "../../../../clients/contract.ts";
 import { SystemClock } from "../../../platform/clock.ts";
-import { settingOr } from "../../access/settings.ts";
+import { valueLimit } from "../../access/settings.ts";
 import type { Gateway } from "../../gateway.ts";
 import {
   type AppOptions,
@@ -60,7 +59,7 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
     logger,
     node: nodeHeadersOf(gateway),
     bindAddress: "127.0.0.1",
-    bodyBytesMax: settingOr(gateway, "valueBytesMax", valueBytesMax ?? LIMITS.valueBytesMax),
+    bodyBytesMax: valueLimit(gateway, valueBytesMax),
     ...serverOptions,
   });
   await new Promise<void>((resolve, reject) => {

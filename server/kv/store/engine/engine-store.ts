@@ -18,6 +18,7 @@ import { type ByteRange, rangeOf, textOf, wholeOf } from "../byte-range.ts";
 import { Holds } from "../holds.ts";
 import { deletionCode, valueTypeCode } from "../record-codec.ts";
 import {
+  type ChangeScope,
   countByScan,
   type EndingRecords,
   type HeldView,
@@ -223,8 +224,8 @@ export class EngineStore implements LoadedStore {
     this.#holds.add(revision);
     return {
       ...this.#viewAt(revision),
-      changesBetween: (after, last, visit) =>
-        this.#visitChanges(after, (change) => {
+      changesBetween: (after, last, visit, { behind } = {}) =>
+        this.#visitChanges(after, behind, (change) => {
           const { key, revision } = change;
           if (revision > last) return false;
           return visit(change, this.#versions.at(key, last)?.revision === revision);
@@ -236,9 +237,9 @@ export class EngineStore implements LoadedStore {
     };
   }
 
-  changesAfter(revision: number, visit: VisitChange): void {
+  changesAfter(revision: number, visit: VisitChange, { behind }: ChangeScope = {}): void {
     assert(revision >= this.#compactedRevision, "changes are known from the compacted revision on");
-    this.#visitChanges(revision, visit);
+    this.#visitChanges(revision, behind, visit);
   }
 
   versionsOf(key: ByteRange, revision: number, visit: VisitChange): void {
@@ -357,8 +358,9 @@ export class EngineStore implements LoadedStore {
     return view;
   }
 
-  #visitChanges(revision: number, visit: VisitChange): void {
-    scanChanges(this.#engine, changeKey(revision + 1, 0), (change) => {
+  #visitChanges(revision: number, behind: ByteRange | undefined, visit: VisitChange): void {
+    const last = behind && this.#versions.exactly(behind, revision + 1);
+    scanChanges(this.#engine, changeKey(revision + 1, (last?.place ?? -1) + 1), (change) => {
       const version = this.#versions.exactly(change.key, change.revision);
       assert(version !== undefined, "a change has a version");
       const previous = this.#versions.before(version);

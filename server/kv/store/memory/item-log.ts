@@ -94,6 +94,21 @@ export class ItemLog implements ItemSpace {
     return chunk;
   }
 
+  /** Visits the items behind one that is not trimmed, in the same way as `scanAfter`. */
+  scanBehind(last: Item, visit: (item: Item) => boolean): void {
+    const first = this.#log.lastIndexOf(last.chunk);
+    assert(first !== -1, "a change that can be read is in the log");
+    let offset = last.offset + last.byteCount;
+    for (const chunk of this.#log.slice(first)) {
+      while (offset < chunk.used) {
+        const item = new Item(chunk, offset);
+        if (!visit(item)) return;
+        offset += item.byteCount;
+      }
+      offset = 0;
+    }
+  }
+
   /** Visits the items after `revision`, including dead ones, until the visitor returns false. */
   scanAfter(revision: number, visit: (item: Item) => boolean): void {
     let first = this.#log.findLastIndex((chunk) => new Item(chunk, 0).revision <= revision);

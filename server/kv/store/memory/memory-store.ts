@@ -24,6 +24,7 @@ import { type ByteRange, compareRanges, wholeOf } from "../byte-range.ts";
 import { Holds } from "../holds.ts";
 import { deletionCode, valueTypeCode } from "../record-codec.ts";
 import type {
+  ChangeScope,
   EndingRecords,
   HeldView,
   KeyRange,
@@ -216,8 +217,8 @@ export class MemoryStore implements LoadedStore {
       find: (key) => past.find(key),
       scan: (range, visit, passOver) => past.scan(range, visit, passOver),
       count: (range) => past.count(range),
-      changesBetween: (after, last, visit) =>
-        this.#visitChanges(after, (change, item) => {
+      changesBetween: (after, last, visit, { behind } = {}) =>
+        this.#visitChanges(after, behind, (change, item) => {
           if (change.revision > last) return false;
           const isFinal = item.next === 0 || this.#items.at(item.next).revision > last;
           return visit(change, isFinal);
@@ -226,18 +227,26 @@ export class MemoryStore implements LoadedStore {
     };
   }
 
-  changesAfter(revision: number, visit: VisitChange): void {
+  changesAfter(revision: number, visit: VisitChange, { behind }: ChangeScope = {}): void {
     assert(revision >= this.#compactedRevision, "changes are known from the compacted revision on");
-    this.#visitChanges(revision, visit);
+    this.#visitChanges(revision, behind, visit);
   }
 
-  #visitChanges(revision: number, visit: (change: RecordChange, item: Item) => boolean): void {
-    this.#log.scanAfter(revision, (item) => {
+  #visitChanges(
+    revision: number,
+    behind: ByteRange | undefined,
+    visit: (change: RecordChange, item: Item) => boolean,
+  ): void {
+    const visitItem = (item: Item): boolean => {
       // The record was replaced within the same revision.
       if (item.isDead) return true;
       const previous = this.#items.previousOf(item);
       return isUnseen(item, previous) || visit(changeOf(item, previous), item);
-    });
+    };
+    const slot = behind === undefined ? 0 : this.#keys.find(behind);
+    const last = slot === 0 ? undefined : this.#items.itemAt(slot, revision + 1);
+    if (last?.revision !== revision + 1) this.#log.scanAfter(revision, visitItem);
+    else this.#log.scanBehind(last, visitItem);
   }
 
   versionsOf(key: ByteRange, revision: number, visit: VisitChange): void {

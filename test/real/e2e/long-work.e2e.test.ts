@@ -1,0 +1,102 @@
+/**
+ * Long work on real nodes, over the two kinds of connections that send nothing while the event loop
+ * is held: with TLS, and with POSTs.
+ */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect, createServer, type Server } from "node:net";
+import { type TestContext, test } from "node:test";
+import Redis from "ioredis";
+import {
+  type Cluster,
+  type TestClusterOptions,
+  until,
+  withCluster,
+} from "../support/cluster-process.ts";
+
+/** Long enough for a busy machine. The endless script takes more than four times as long. */
+const TIMING = ["--election-timeout-ms", "1000"];
+/** Less than the time for which a node announces its work. */
+const REPLACED_MS = 10_000;
+const ENDLESS = "while true do end";
+
+function connectTo(context: TestContext, cluster: Cluster, id: number): Redis.Redis {
+  const redis = new Redis.Redis(`redis://${cluster.node(id).redis}`, { retryStrategy: () => null });
+  redis.on("error", () => {});
+  context.after(() => redis.disconnect());
+  return redis;
+}
+
+/** A proxy that refuses upgrades, so that peers send their messages in POSTs. */
+function refusingUpgrades(context: TestContext): Pick<TestClusterOptions, "standBefore"> {
+  return {
+    standBefore: async (_id, peerListen, port) => {
+      const [host = "", target] = peerListen.split(":");
+      const proxy: Server = createServer((caller) => {
+        const callee = connect(Number(target), host);
+        for (const [one, other] of [
+          [caller, callee],
+          [callee, caller],
+        ] as const) {
+          one
+            .setNoDelay()
+            .on("error", () => {})
+            .on("close", () => other.destroy());
+        }
+        callee.pipe(caller);
+        caller.on("data", (bytes) => {
+          const isUpgrade = /^GET .*\r\nupgrade:/isu.test(bytes.toString("latin1", 0, 2_000));
+          if (isUpgrade) caller.end("HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n");
+          else callee.write(bytes);
+        });
+      });
+      context.after(() => proxy.close());
+      await once(proxy.listen(port, host), "listening");
+      return `${host}:${port}`;
+    },
+  };
+}
+
+for (const how of ["encrypted connections", "POSTs"]) {
+  test(`long work costs no election and no connection, over ${how}`, (context) => {
+    const lost: string[] = [];
+    const options =
+      how === "POSTs"
+        ? { flags: TIMING, ...refusingUpgrades(context) }
+        : { flags: [...TIMING, "--peer-encryption", "on"] };
+    const onLine = (_id: number, line: string): void => {
+      if (line.includes("lost the connection to a member")) lost.push(line);
+    };
+    return withCluster({ nodes: 3, onLine, ...options }, async (cluster) => {
+      const { nodeId: leaderId, term } = await cluster.leader();
+      const followerId = (leaderId % 3) + 1;
+      const redis = connectTo(context, cluster, followerId);
+      const other = connectTo(context, cluster, followerId);
+      await until({ what: "databases exist", limitMs: REPLACED_MS }, () =>
+        redis.select(1).catch(() => undefined),
+      );
+      lost.length = 0;
+      const endless = assert.rejects(redis.eval(ENDLESS, 0), /runs too long; nothing was done/u);
+      for (let times = 0; times < 20; times += 1) assert.equal(await other.incr("n"), times + 1);
+      await endless;
+      const items = Array.from({ length: 30_000 }, (_, at) => `${at}`.padEnd(300, "."));
+      assert.equal(await redis.rpush("list", ...items), items.length);
+      const moving =
+        "for i = 1, 30000 do redis.call('LMOVE', 'list', 'moved', 'LEFT', 'RIGHT') end";
+      await redis.eval(moving, 0);
+      assert.deepEqual(await redis.lpop("moved", items.length), items);
+      for (const { id } of cluster.nodes)
+        assert.equal((await cluster.status(id))?.term ?? term, term);
+      assert.deepEqual(lost, []);
+
+      const last = connectTo(context, cluster, leaderId).eval(ENDLESS, 0);
+      const broken = assert.rejects(last);
+      await until({ what: "the leader is busy", limitMs: REPLACED_MS }, async () =>
+        (await cluster.status(leaderId)) === undefined ? true : undefined,
+      );
+      await cluster.end(leaderId, "SIGKILL");
+      assert.notEqual((await cluster.leader(REPLACED_MS)).nodeId, leaderId);
+      await broken;
+    });
+  });
+}
