@@ -25,6 +25,8 @@ export interface Command {
   readonly keyCountAt?: number;
   /** The position of a key before this number, which the command writes. */
   readonly storesAt?: number;
+  /** Returns the keys that have no fixed position, for COMMAND GETKEYS. */
+  readonly movableKeys?: (words: readonly ByteString[]) => readonly ByteString[];
   readonly group:
     | "string"
     | "bitmap"
@@ -56,6 +58,14 @@ export function lastKeyOf(words: readonly ByteString[], { keys, keyCountAt }: Co
   const end = last < 0 ? words.length + last : last;
   if (keyCountAt === undefined) return end;
   return Math.min(end, first + ((safeInteger(words[keyCountAt]) ?? 0) - 1) * step);
+}
+
+/** Returns the word behind the last STORE or STOREDIST, if there is one from this position on. */
+export function storedKeyFrom(first: number): NonNullable<Command["movableKeys"]> {
+  return (words) => {
+    const isStored = (at: number): boolean => /^store(?:dist)?$/iu.test(words[at - 1] ?? "");
+    return words.filter((_word, at) => at > first && isStored(at)).slice(-1);
+  };
 }
 
 export function isKeyAt(at: number, last: number, { keys: [first, , step] }: Command): boolean {

@@ -5,7 +5,7 @@ import { matches } from "../glob.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { type Command, type Commands, lastKeyOf } from "./command.ts";
+import { type Command, type Commands, isKeyAt, lastKeyOf } from "./command.ts";
 
 /** Settings that tools read before they measure or connect. The values are always correct. */
 const SETTINGS: Readonly<Record<string, string>> = {
@@ -79,10 +79,9 @@ function documentCommand(name: string, command: Command, reply: Reply): void {
 }
 
 function keysOf(words: readonly ByteString[], command: Command): readonly ByteString[] {
-  const [first, , step] = command.keys;
-  if (first === 0) return [];
-  const end = lastKeyOf(words, command);
-  return words.filter((_word, at) => at >= first && at <= end && (at - first) % step === 0);
+  const last = lastKeyOf(words, command);
+  const fixed = words.filter((_word, at) => at === command.storesAt || isKeyAt(at, last, command));
+  return [...fixed, ...(command.movableKeys?.(words.slice(1)) ?? [])];
 }
 
 /** Returns the whole table, which includes these commands. */

@@ -1,5 +1,11 @@
 /** SORT: the elements of a list, a set or a sorted set, ordered by themselves or by other keys. */
-import { type ByteString, type CollectionKind, databaseOf, keyIn, type Steps } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  type CollectionKind,
+  databaseOf,
+  keyIn,
+  type Steps,
+} from "../../../kv/index.ts";
 import {
   type Action,
   type Derivation,
@@ -13,7 +19,7 @@ import { RESP_LIMITS } from "../limits.ts";
 import { placeIn } from "../numbers.ts";
 import { WRONG_TYPE } from "../refusals.ts";
 import { eachOf, keepSome, sorted } from "../steps.ts";
-import { type Commands, refusalOfKey } from "./command.ts";
+import { type Commands, refusalOfKey, storedKeyFrom } from "./command.ts";
 import { deletionOf, valuesIn, writeIf } from "./derived.ts";
 import { ALL, named, type Picked } from "./elements.ts";
 
@@ -257,6 +263,7 @@ export const SORT_COMMANDS: Commands = {
     ...sorting,
     flags: ["write", "denyoom", "movablekeys"],
     summary: "Sorts the elements of a list, a set or a sorted set, and returns or stores them.",
+    movableKeys: storedKeyFrom(1),
     compile: sort(true),
   },
   sort_ro: {

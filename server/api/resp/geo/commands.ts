@@ -2,7 +2,7 @@
 
 import type { ByteString, Steps } from "../../../kv/index.ts";
 import { type Action, SYNTAX_ERROR } from "../action.ts";
-import type { Commands } from "../commands/command.ts";
+import { type Commands, storedKeyFrom } from "../commands/command.ts";
 import { ask, named } from "../commands/elements.ts";
 import { addMembers } from "../commands/sorted-sets.ts";
 import type { Reply } from "../reply.ts";
@@ -89,6 +89,7 @@ export const GEO_COMMANDS: Commands = {
     ...mayStore,
     arity: -6,
     summary: "Returns or stores the members within a radius of a position.",
+    movableKeys: storedKeyFrom(5),
     compile: searchRadius("position", true),
   },
   georadius_ro: {
@@ -101,6 +102,7 @@ export const GEO_COMMANDS: Commands = {
     ...mayStore,
     arity: -5,
     summary: "Returns or stores the members within a radius of a member.",
+    movableKeys: storedKeyFrom(4),
     compile: searchRadius("member", true),
   },
   georadiusbymember_ro: {
