@@ -46,6 +46,12 @@ async function timeOf(piece: Piece): Promise<number> {
   return performance.now() - startedAtMs;
 }
 
+async function shortestOf(piece: Piece): Promise<number> {
+  let shortest = Number.POSITIVE_INFINITY;
+  for (let turn = 0; turn < TURNS; turn += 1) shortest = Math.min(shortest, await timeOf(piece));
+  return shortest;
+}
+
 /** Returns the ratio between the shortest times of a part and of the reference. */
 async function ratioOf(piece: Piece, reference: Piece): Promise<number> {
   let [shortest, referenceShortest] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
@@ -72,14 +78,15 @@ async function measure(directory: string, before: Readonly<Record<string, number
       if (was === undefined || ratio <= was * SLOWER_MAX) break;
       ratio = Math.min(ratio, await ratioOf(piece, beside));
     }
+    const referenceMs = await shortestOf(beside);
     ratios[name] = Number(ratio.toFixed(3));
     const change = was === undefined ? undefined : ratio / was;
     const isOver = change !== undefined && change > SLOWER_MAX;
     isSlower ||= isOver;
     const told = change === undefined ? "nothing to compare with" : `${change.toFixed(2)} x`;
-    console.log(
-      `${name.padEnd(9)}${ratio.toFixed(3).padStart(7)}  ${told}${isOver ? " SLOWER" : ""}`,
-    );
+    const tookMs = (ratio * referenceMs).toFixed(2);
+    const figures = `${ratio.toFixed(3).padStart(7)}${tookMs.padStart(8)} ms`;
+    console.log(`${name.padEnd(12)}${figures}  ${told}${isOver ? " SLOWER" : ""}`);
   }
   return { ratios, isSlower };
 }

@@ -15,6 +15,7 @@ import {
   recordToJson,
 } from "../../server/kv/index.ts";
 import { NodeFileSystem, openStorage } from "../../storage/index.ts";
+import { httpActivity, redisActivity } from "./activity.ts";
 
 /** The number of repetitions in a call. */
 const TIMES = 2_000;
@@ -176,5 +177,8 @@ export function pieces(directory: string): ReadonlyMap<string, Piece> {
     ["append", append(directory)],
     ["apply", apply()],
     ["read", read()],
+    ["count-http", httpActivity(TIMES)],
+    ["count-redis", redisActivity(TIMES, 1)],
+    ["count-piped", redisActivity(TIMES, COMMANDS_AT_ONCE)],
   ]);
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Protocol } from "../../../clients/contract.ts";
+import { LEVEL_6 } from "../../kv/index.ts";
 import { newToken } from "../access/token.ts";
 import { encode } from "../resp/testing/talker.ts";
 import {
@@ -184,6 +185,25 @@ test("each error of a Redis pipeline is that of its own command, and EXEC stands
       ...["set a ok", "get  invalid", "unknown  invalid", "incr a invalid", "mset c,d ok"],
       ...["exec e,a invalid", "get h invalid"],
     ],
+  );
+});
+
+test("a Redis write is audited with its database", async (context) => {
+  const ports = await opened(context);
+  ports.gateway.raiseLevel(LEVEL_6);
+  await pipeline(ports, [
+    "SET a 1",
+    "SELECT 3",
+    "SET b 1",
+    "MULTI",
+    "SELECT 4",
+    "SET c 1",
+    "SELECT 5",
+    "EXEC",
+  ]);
+  assert.deepEqual(
+    ports.audited.map(({ database, keys }) => `${database} ${keys}`),
+    ["0 a", "3 b", "4 c"],
   );
 });
 

@@ -9,7 +9,7 @@ import { isUtf8 } from "node:buffer";
 import type { Socket } from "node:net";
 import type { NodeActivity, Protocol, SlowRequest } from "../../../clients/contract.ts";
 import type { Clock } from "../../../raft/index.ts";
-import type { ByteString, Keys } from "../../kv/index.ts";
+import { type ByteString, type Keys, nameOf } from "../../kv/index.ts";
 import { formatHostPort } from "../../platform/address.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import { SLOW_MS } from "../../platform/limits.ts";
@@ -59,7 +59,7 @@ export interface Finished {
   /** Only for HTTP: the status, and the client that a trusted proxy has named. */
   readonly status?: number | undefined;
   readonly forwardedFor?: string | undefined;
-  /** Only for Redis. */
+  /** Undefined if the request names none. */
   readonly database?: number | undefined;
   keys(): readonly Keys<ByteString>[];
 }
@@ -196,7 +196,7 @@ function shortened(keys: Keys<ByteString>): string {
 
 /** No two keys are shown alike: a backslash is doubled, and bytes that are no text become \xHH. */
 function shown(key: ByteString): string {
-  const plain = key.replaceAll("\\", "\\\\");
+  const plain = nameOf(key).replaceAll("\\", "\\\\");
   const bytes = Buffer.from(plain, "latin1");
   if (isUtf8(bytes)) return bytes.toString();
   return plain.replace(/[\x80-\xff]/gu, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`);

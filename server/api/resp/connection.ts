@@ -408,7 +408,7 @@ export class Connection {
   }
 
   #keep(action: Action, bytes: number, words: Sent["words"]): Waiting {
-    const next = { action, bytes, words };
+    const next = { action, bytes, words, database: databaseOfSession(this.#session) };
     this.#waiting.push(next);
     return next;
   }

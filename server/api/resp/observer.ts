@@ -3,7 +3,7 @@
  * a run begin and end together, so the clock is read twice for all of them. Their replies are one
  * text, which is only divided if it may contain an error.
  */
-import { type ByteString, type Keys, nameOf } from "../../kv/index.ts";
+import type { ByteString, Keys } from "../../kv/index.ts";
 import type { Activity, Client, Failure, Finished, Meter } from "../insight/index.ts";
 import type { Action } from "./action.ts";
 import type { CommandTable } from "./command-table.ts";
@@ -13,6 +13,7 @@ import { type Command, lastKeyOf } from "./commands/command.ts";
 export interface Sent {
   readonly words: readonly ByteString[];
   readonly action: Action;
+  readonly database: number;
 }
 
 interface Metered {
@@ -126,6 +127,11 @@ export class Observer implements Finished {
     this.isWrite = isExec && queued.length > 0;
   }
 
+  get database(): number | undefined {
+    return (this.meter.command === "exec" ? (this.#queued?.[0] ?? this.#sent) : this.#sent)
+      ?.database;
+  }
+
   keys(): readonly Keys<ByteString>[] {
     const all = this.meter.command === "exec" ? this.#queued : this.#sent && [this.#sent];
     const keys = (all ?? []).flatMap((sent) => keysOf(sent, this.#meters.of(sent.words[0])));
@@ -134,7 +140,7 @@ export class Observer implements Finished {
 }
 
 function keysOf({ words, action }: Sent, { command }: Metered): readonly ByteString[] {
-  if (action.kind === "follow") return action.keys.map(nameOf);
+  if (action.kind === "follow") return action.keys;
   if (command === undefined) return [];
   const [first, , step] = command.keys;
   const last = first === 0 ? -1 : lastKeyOf(words, command);

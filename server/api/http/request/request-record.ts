@@ -86,6 +86,11 @@ export class RequestRecord implements Finished {
     return this.#activity.keysMax;
   }
 
+  get database(): number | undefined {
+    const [, number] = /\?(?:.*&)?db=(\d{1,2})(?:&|$)/u.exec(this.#target) ?? [];
+    return number === undefined ? undefined : Number(number);
+  }
+
   answered(status: number): void {
     const first = Math.trunc(status / 100);
     this.meter.byClass[first] = (this.meter.byClass[first] ?? 0) + 1;
