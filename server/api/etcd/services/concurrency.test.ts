@@ -125,6 +125,7 @@ test("observers of an election see each leader and its values", async () => {
     const won = await campaign(11, "first");
     assert.ok("leader" in won);
     const { leader } = won;
+    assert.deepEqual([leader?.name, leader?.key, leader?.lease], ["e", "e/b", 11]);
     assert.equal(await seen(), "first");
     const proclaim = () =>
       client.call(`${ELECTION}/Proclaim`, [PROCLAIM_REQUEST, HEADER_ONLY], {

@@ -69,7 +69,7 @@ export function electionMethods(parts: WatchParts): Record<string, Method> {
       contend(parts, visitor, caller, asked, (own) => {
         if (own instanceof Status) return answer(own);
         const { key, create_revision: rev, lease } = own;
-        answer({ header: identity.header(), leader: { name: `${asked.name}/`, key, rev, lease } });
+        answer({ header: identity.header(), leader: { name: asked.name, key, rev, lease } });
       });
     }),
     Proclaim: unary(PROCLAIM_REQUEST, HEADER_ONLY, (visitor, { leader, value }, answer) => {
