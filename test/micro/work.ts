@@ -51,8 +51,8 @@ export function reference(): Piece {
 }
 
 function parser(): Piece {
-  const limits = { argumentsMax: 1_024, bulkBytesMax: () => 65_536, commandBytesMax: 1_048_576 };
-  const commands = new CommandParser(limits);
+  const limits = { argumentsMax: 1_024, bulkBytesMax: 65_536, commandBytesMax: 1_048_576 };
+  const commands = new CommandParser(() => limits);
   const texts = Array.from({ length: 16 }, (_, at) => {
     return `*3\r\n$3\r\nSET\r\n$16\r\n${keyAt(at)}\r\n$${VALUE.length}\r\n${VALUE}\r\n`;
   });

@@ -65,6 +65,7 @@ const LONG = [
  * one to ten seconds of CPU time, which is too little for a process of their own.
  */
 const SLOW = [
+  "server/api/resp/large-reads.test.ts",
   "clients/import/read-import.test.ts",
   "clients/transport/call-slots.test.ts",
   "clients/transport/exactly-once.test.ts",

@@ -2,6 +2,7 @@
  * The actions of commands: an immediate reply, a read of the records, or a step of the log.
  * Commands are compiled to these without knowing the connection; runs.ts executes them.
  */
+
 import type {
   ByteString,
   Clocks,
@@ -16,6 +17,7 @@ import type {
   StepResult,
   Steps,
 } from "../../kv/index.ts";
+import type { Parts } from "./parts/in-parts.ts";
 import type { Reply } from "./reply.ts";
 import type { ScriptTexts } from "./scripts/script-texts.ts";
 import type { Rest } from "./steps.ts";
@@ -81,17 +83,8 @@ export type Action =
       readonly answer: (result: StepResult, reply: Reply) => void;
       /** Special replies for some refusals. refusals.ts has the default ones. */
       readonly refusals?: Refusals;
-      /**
-       * Returns false if the same action must be repeated, because one command could not do all of
-       * it.
-       */
-      readonly isOver?: (result: StepResult) => boolean;
-      /** It may be repeated although others follow it: the log then stops behind it. */
-      readonly stopsRun?: boolean;
-      /** Answers instead of this error, which is untrue if a part was done (parts.ts). */
-      readonly failed?: ((text: string, reply: Reply) => void) | undefined;
-      /** Is called instead of the step if that may compare more items than one command can. */
-      readonly whenTooLong?: (() => void) | undefined;
+      /** It may take several commands of the log. */
+      readonly parts?: Parts;
     }
   /** EXEC: executes everything atomically, unless a watched key has changed. */
   | Exec
@@ -112,6 +105,7 @@ export interface Ask {
 
 /** `at` is the position of the refused operation. */
 type Refusals = Readonly<Partial<Record<Refused["reason"], (reply: Reply, at: number) => void>>>;
+export type Now = Extract<Action, { kind: "now" }>;
 export type Write = Extract<Action, { kind: "write" }>;
 
 /**
@@ -128,6 +122,8 @@ export interface Derived {
    * for keys that many clients write at once, and for writes that depend on very many keys.
    */
   readonly isAtLeader?: boolean;
+  /** From feature level 6 on, this takes the place of a second attempt. */
+  readonly call?: Call;
   /** Returns the write, or the reply if there is nothing to write. */
   readonly then: (
     results: readonly ReadResult[],
@@ -273,7 +269,7 @@ export function fail(text: string): Action {
   return { kind: "now", answer: (reply) => reply.error(text) };
 }
 
-export function beyondLimit(text: string): Action {
+export function beyondLimit(text: string): Now {
   return { kind: "now", isBeyondLimit: true, answer: (reply) => reply.error(text) };
 }
 

@@ -120,9 +120,9 @@ export function answerWrite(write: Write, result: StepResult, reply: Reply): voi
   else own(reply, result.at);
 }
 
-export function answerFailure({ failed }: Write, text: string, reply: Reply): void {
-  if (failed === undefined) reply.error(text);
-  else failed(text, reply);
+export function answerFailure({ parts }: Write, text: string, reply: Reply): void {
+  if (parts === undefined) reply.error(text);
+  else parts.failed(text, reply);
 }
 
 function answerRead(

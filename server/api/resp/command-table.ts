@@ -1,6 +1,6 @@
 /** All commands by name in lower case, and the checks that apply to each. */
 
-import { type ByteString, COLLECTIONS_LEVEL, FEATURE_LEVEL_MAX } from "../../kv/index.ts";
+import { type ByteString, COLLECTIONS_LEVEL, FEATURE_LEVEL_MAX, LEVEL_6 } from "../../kv/index.ts";
 import { type Action, beyondLimit, fail } from "./action.ts";
 import { BITFIELD_COMMANDS } from "./commands/bitfields.ts";
 import { BIT_COMMANDS } from "./commands/bits.ts";
@@ -20,7 +20,7 @@ import { SLOWLOG_COMMANDS } from "./commands/slowlog.ts";
 import { STRING_COMMANDS } from "./commands/strings.ts";
 import { SUBSCRIPTION_COMMANDS } from "./commands/subscriptions.ts";
 import { transactionCommands } from "./commands/transactions.ts";
-import { RESP_LIMITS } from "./limits.ts";
+import { LEVEL_5_REQUESTS } from "./limits.ts";
 import { STARTING } from "./refusals.ts";
 import { ScriptTexts } from "./scripts/script-texts.ts";
 
@@ -122,7 +122,7 @@ export class CommandTable {
     if (early !== undefined) return fail(early);
     if (!hasCount(words, command))
       return fail(`ERR wrong number of arguments for '${name}' command`);
-    return badKeyOf(words, command) ?? command;
+    return badKeyOf(words, command, this.featureLevel) ?? command;
   }
 }
 
@@ -135,7 +135,16 @@ export function hasCount({ length }: readonly ByteString[], { arity }: Command):
   return arity >= 0 ? length === arity : length >= -arity;
 }
 
-export function badKeyOf(words: readonly ByteString[], command: Command): Action | undefined {
+export function badKeyOf(
+  words: readonly ByteString[],
+  command: Command,
+  featureLevel: number,
+): Action | undefined {
+  const isLimited = featureLevel < LEVEL_6 && !command.flags.includes("readonly");
+  const { argumentsMax, keysMax } = LEVEL_5_REQUESTS;
+  if (isLimited && words.length > argumentsMax) {
+    return beyondLimit(`ERR a command can have at most ${argumentsMax} arguments`);
+  }
   const [first, , step] = command.keys;
   const stored = command.storesAt === undefined ? undefined : (words[command.storesAt] ?? "");
   if (stored !== undefined) {
@@ -144,8 +153,8 @@ export function badKeyOf(words: readonly ByteString[], command: Command): Action
   }
   if (first === 0) return undefined;
   const end = lastKeyOf(words, command);
-  if ((end - first) / step >= RESP_LIMITS.keysPerCommandMax) {
-    return beyondLimit(`ERR a command can have at most ${RESP_LIMITS.keysPerCommandMax} keys`);
+  if (isLimited && (end - first) / step >= keysMax) {
+    return beyondLimit(`ERR a command can have at most ${keysMax} keys`);
   }
   // A script need not use its KEYS as keys. Those that it uses are checked then.
   if (command.group === "scripting") return undefined;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RESP_LIMITS } from "./limits.ts";
+import { LEVEL_5_REQUESTS } from "./limits.ts";
 import { cursorOf } from "./scan-cursors.ts";
 import { useRespLimits } from "./testing/limits.ts";
 import { encode, Talker } from "./testing/talker.ts";
@@ -206,15 +206,15 @@ test("EXEC does nothing behind a refused WATCH of a key that never was", async (
 
 test("a transaction has a bounded number of keys, and does nothing beyond it", async () => {
   const talker = start();
-  const { keysPerCommandMax } = RESP_LIMITS;
+  const { keysMax } = LEVEL_5_REQUESTS;
   const inMulti = async (count: number): Promise<string> => {
     const queued = await talker.say(encode(["MULTI"]) + encode(["INCR", "n"]).repeat(count));
-    assert.equal(queued.match(/QUEUED/gu)?.length, Math.min(count, keysPerCommandMax));
+    assert.equal(queued.match(/QUEUED/gu)?.length, Math.min(count, keysMax));
     return talker.command("EXEC");
   };
-  assert.match(await inMulti(keysPerCommandMax + 1), /^-EXECABORT/u);
+  assert.match(await inMulti(keysMax + 1), /^-EXECABORT/u);
   assert.equal(await talker.command("GET", "n"), "$-1\r\n");
-  assert.match(await inMulti(keysPerCommandMax), /^\*2000\r\n:1\r\n/u);
+  assert.match(await inMulti(keysMax), /^\*2000\r\n:1\r\n/u);
 });
 
 test("a transaction that could not tell all that it deletes is not done", async () => {

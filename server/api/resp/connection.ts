@@ -10,17 +10,19 @@
 
 import type { ByteString } from "../../kv/index.ts";
 import { Account, type Accounts } from "./accounts.ts";
-import { type Action, fail, weightOf } from "./action.ts";
+import { type Action, weightOf } from "./action.ts";
 import { type AllUnread, Unread } from "./channels/unread.ts";
 import { ChosenDatabase } from "./chosen-database.ts";
 import type { CommandTable } from "./command-table.ts";
-import { withKeysIn } from "./commands/command.ts";
+import { compile } from "./compile.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { Opening } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
-import { CommandParser, type Parsed } from "./parser.ts";
+import { CommandParser, memoryOf, type Parsed, type ParserLimits } from "./parser.ts";
+import { isRepeatedAlone } from "./parts/sending.ts";
 import { Reply } from "./reply.ts";
+import { type Budget, parserLimits, type Requests, refusalOfDropped } from "./request-size.ts";
 import { isShort, isSlow, type Short, type Slow, type Way, wayOf } from "./runs.ts";
 import {
   type ClientInfo,
@@ -34,6 +36,8 @@ import { TransactionState } from "./transaction.ts";
 
 interface Waiting extends Sent {
   readonly bytes: number;
+  /** The memory that it uses, for an EXEC with its transaction. */
+  readonly heldBytes: number;
 }
 
 type Understood = Extract<Parsed, { kind: "command" }>;
@@ -51,27 +55,8 @@ export interface ConnectionParts extends SubscriptionSources {
   readonly valueBytesMax: () => number;
 }
 
-/** Commands that are executed within a transaction instead of being queued. */
-const NOT_QUEUED: ReadonlySet<string> = new Set([
-  ...["multi", "exec", "discard", "watch", "quit", "reset"],
-]);
-
-const WHILE_LISTENING: ReadonlySet<string> = new Set([
-  ...["subscribe", "psubscribe", "ssubscribe", "ping", "quit", "reset"],
-  ...["unsubscribe", "punsubscribe", "sunsubscribe"],
-]);
-
-/** Whether it takes more than one command of the log. */
-function isRepeated(action: Short): boolean {
-  return action.kind === "write" && action.isOver !== undefined && action.stopsRun !== true;
-}
-
-function listeningText(name: string): string {
-  return (
-    `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET ` +
-    "are allowed in this context"
-  );
-}
+/** Long values take so many times less time than their size in short arguments. */
+const LONG_VALUES = 4;
 
 export class Connection {
   readonly #parts: ConnectionParts;
@@ -81,8 +66,10 @@ export class Connection {
   readonly #account: Account;
   /** Parsed commands that were not executed yet, in their order. */
   #waiting: Waiting[] = [];
-  /** This one is too early: the cluster has just started. */
+  #heldBytes = 0;
+  /** This one is too early: the cluster has just started, or long work is not announced yet. */
   #early: Understood | undefined;
+  #isAnnounced = false;
   #isBusy = false;
   /** The rest of a long reply. It may pin a revision, so it does not wait for the client. */
   #pieces: Iterator<ByteString> | undefined;
@@ -95,6 +82,7 @@ export class Connection {
   /** The messages of subscriptions. Those of one callback are written together. */
   readonly #unread: Unread;
   readonly #continue = (): void => this.#advance();
+  readonly #budget = (): Budget => this.#gateway.reader.budget;
   #hasToldSome = false;
   /** The mode of CLIENT REPLY. Unwanted replies are created but not sent. */
   #replies: ReplyMode = "on";
@@ -108,12 +96,8 @@ export class Connection {
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
-    const { client, node, valueBytesMax } = parts;
-    this.#parser = new CommandParser({
-      argumentsMax: RESP_LIMITS.argumentsMax,
-      bulkBytesMax: valueBytesMax,
-      commandBytesMax: RESP_LIMITS.commandBytesMax,
-    });
+    const { client, node } = parts;
+    this.#parser = new CommandParser(() => this.#parserLimits);
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
     this.#unread = new Unread(parts.allUnread);
     const { port } = parts;
@@ -122,7 +106,7 @@ export class Connection {
     this.#output = new Output({ port, clock, all, retry });
     this.#account = new Account(parts.accounts, address, () => this.stop());
     const account = this.#account;
-    const transaction = new TransactionState();
+    const transaction = new TransactionState(this.#budget);
     const database = new ChosenDatabase(client, (number) => account.sees(number));
     const subscriptions = new Subscriptions(
       parts,
@@ -154,9 +138,28 @@ export class Connection {
     };
   }
 
-  /** The size of the input that was not executed yet. */
+  /** The size of the input that waits behind other commands. */
   get pendingBytes(): number {
-    return this.#parser.pendingBytes;
+    return this.#mayStart ? 0 : this.#parser.pendingBytes;
+  }
+
+  get requests(): Requests {
+    const { transaction } = this.#session;
+    const refusableBytes = this.#parser.unfinishedBytes + transaction.heldBytes;
+    const refuse = (): void => {
+      this.#parser.drop();
+      transaction.drop();
+      this.#advance();
+    };
+    return { bytes: this.#heldBytes + refusableBytes, refusableBytes, refuse };
+  }
+
+  get #gateway(): Accounts["parts"]["gateway"] {
+    return this.#parts.accounts.parts.gateway;
+  }
+
+  get #parserLimits(): ParserLimits {
+    return parserLimits(this.#budget(), this.#parts.valueBytesMax());
   }
 
   receive(chunk: Buffer): void {
@@ -294,7 +297,7 @@ export class Connection {
 
   #done(answered: number): void {
     this.#parts.observer?.finished(this.#waiting, answered, this.#account.tokenName);
-    this.#waiting.splice(0, answered);
+    for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#heldBytes -= heldBytes;
     this.#isBusy = false;
     if (this.#replies === "skip" && answered > 0) {
       this.#skipsLeft -= 1;
@@ -355,8 +358,8 @@ export class Connection {
       const { action } = next;
       bytes += next.bytes;
       keys += weightOf(action);
-      const isMuch = bytes > RESP_LIMITS.runBytesMax || keys > RESP_LIMITS.keysPerCommandMax;
-      const isAlone = !isShort(action) || isRepeated(action);
+      const isMuch = bytes > RESP_LIMITS.runBytesMax || keys > RESP_LIMITS.runKeysMax;
+      const isAlone = !isShort(action) || isRepeatedAlone(action);
       if (run.length > 0 && (isAlone || isMuch)) return run;
       if (action.kind !== "now") {
         if (way !== undefined && way !== wayOf(action)) return run;
@@ -386,6 +389,11 @@ export class Connection {
           };
           return this.#keep({ kind: "now", isLast: true, answer }, 0, []);
         }
+        case "dropped": {
+          this.#account.spend(parsed.bytes);
+          const refusal = refusalOfDropped(parsed, this.#parserLimits);
+          return this.#keep(this.#session.transaction.refuse(refusal), 0, []);
+        }
         case "command":
           if (this.#isEarly(parsed)) return undefined;
           // An empty line is not a command.
@@ -394,52 +402,53 @@ export class Connection {
     }
   }
 
-  /** Whether it has to wait until the cluster has a feature level. */
+  /** Whether it has to wait for a feature level, or for an announcement. */
   #isEarly(command: Understood): boolean {
     const { table, opening } = this.#parts;
-    const isEarly = table.needsLevel(command.words) && opening.wait(this.#continue);
+    const isLong = !this.#isAnnounced && this.#isLongWork(command);
+    this.#isAnnounced = false;
+    const isEarly = isLong || (table.needsLevel(command.words) && opening.wait(this.#continue));
     this.#early = isEarly ? command : undefined;
+    if (isLong && this.#waiting.length === 0) this.#announce();
     return isEarly;
   }
 
-  #understood({ words, bytes }: Understood) {
-    this.#account.spend(bytes);
-    return this.#keep(this.#compile(words, bytes), bytes, words);
+  /** Whether to compile and encode it takes so long that the other nodes must know. */
+  #isLongWork({ words, bytes }: Understood): boolean {
+    const { transaction } = this.#session;
+    const isExec = words.length === 1 && words[0]?.toLowerCase() === "exec";
+    const size = isExec ? transaction.heldBytes : memoryOf(words.length, bytes / LONG_VALUES);
+    return size > memoryOf(RESP_LIMITS.longWorkArguments, 0) && this.#account.isKnown;
   }
 
-  #keep(action: Action, bytes: number, words: Sent["words"]): Waiting {
-    const next = { action, bytes, words, database: databaseOfSession(this.#session) };
+  #announce(): void {
+    this.#isBusy = true;
+    this.#parts.accounts.parts.work(() => {
+      this.#gateway.doLongWork(() => {
+        [this.#isAnnounced, this.#usedMs] = [true, 0];
+        this.#done(0);
+        this.#isAnnounced = false;
+      });
+      return true;
+    });
+  }
+
+  #understood(command: Understood): Waiting {
+    const { words, bytes } = command;
+    const { transaction } = this.#session;
+    this.#account.spend(bytes);
+    const queuedBytes = transaction.heldBytes;
+    const action = compile(command, this.#session, this.#parts.table, this.#budget);
+    const released = queuedBytes - transaction.heldBytes;
+    const heldBytes = released < 0 ? 0 : released + memoryOf(words.length, bytes);
+    return this.#keep(action, bytes, words, heldBytes);
+  }
+
+  #keep(action: Action, bytes: number, words: Sent["words"], heldBytes = 0): Waiting {
+    const next = { action, bytes, words, heldBytes, database: databaseOfSession(this.#session) };
+    this.#heldBytes += heldBytes;
     this.#waiting.push(next);
     return next;
-  }
-
-  #compile(words: readonly ByteString[], bytes: number): Action {
-    const session = this.#session;
-    const { transaction, database } = session;
-    const command = this.#parts.table.find(words);
-    if ("kind" in command) return transaction.refuse(command);
-    const name = (words[0] ?? "").toLowerCase();
-    const elsewhere = database.refusalOf(name, words, transaction.isOpen);
-    if (this.#onlyListens && !WHILE_LISTENING.has(name)) return fail(listeningText(name));
-    const keyed = withKeysIn(databaseOfSession(session), words, command);
-    const refusal =
-      this.#account.refusalOf(keyed, command) ?? this.#account.refusalOfMore(words) ?? elsewhere;
-    if (refusal !== undefined) return transaction.refuse(refusal);
-    const action = command.compile(keyed.slice(1), session);
-    const denial = this.#account.refusalOfAction(action, keyed, command);
-    if (denial !== undefined) return transaction.refuse(denial);
-    if (action.kind === "now" && (action.isUnknown === true || action.isBeyondLimit === true)) {
-      return transaction.refuse(action);
-    }
-    if (transaction.isOpen && !NOT_QUEUED.has(name)) return transaction.queue(action, bytes, words);
-    if (action.kind !== "derived" || action.isAtLeader !== true) return action;
-    const { scripts: texts } = this.#parts.table;
-    return { kind: "call", database: database.number, texts, sent: [], words };
-  }
-
-  /** In RESP2, replies cannot be distinguished from messages of a subscription. */
-  get #onlyListens(): boolean {
-    return this.#reply.protocol === 2 && this.#session.subscriptions.size > 0;
   }
 
   #sendReplies(): void {

@@ -6,7 +6,13 @@ import {
   type Refused,
   type Steps,
 } from "../../kv/index.ts";
-import { type Derivation, type Derived, type ReadMore, TOO_MUCH_TO_READ } from "./action.ts";
+import {
+  type Derivation,
+  type Derived,
+  type ReadMore,
+  TOO_MUCH_TO_READ,
+  type Write,
+} from "./action.ts";
 import { answerWrite } from "./blocks.ts";
 import { evaluate, pausable } from "./found.ts";
 import type { LargeReads } from "./large-reads.ts";
@@ -14,6 +20,7 @@ import { RESP_LIMITS } from "./limits.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import { Reply } from "./reply.ts";
+import { isLongToEncode, refusalOfStep } from "./request-size.ts";
 import type { WorkClock } from "./scripts/work-limit.ts";
 import { type Rest, stepsOf } from "./steps.ts";
 
@@ -74,25 +81,33 @@ function bytesOf(result: ReadResult | undefined): number {
   return bytes;
 }
 
+/** Calls `done` without an answer if the action's call has to be sent instead. */
 export function derive(
   parts: DerivingParts,
   action: Derived,
-  done: (answer: Answer) => void,
+  done: (answer: Answer | undefined) => void,
   timesLeft = TIMES_MAX,
 ): void {
+  const { store } = parts;
   const fail = (text: string): void => done(errorOf(text));
-  read(parts, action, (next) => {
-    if (typeof next === "function") return done(next);
-    parts.store.submit(encodeRun([next.step], {}), true, (written) => {
+  const submit = (write: Write): void =>
+    store.submit(encodeRun([write.step], {}), true, (written) => {
       if (written.kind === "unknown") return fail(UNKNOWN);
       if (written.kind === "not-applied") return fail(refusalText(written.reason));
       const [result] = written.result.kind === "run" ? written.result.results : [];
       if (result === undefined || result.kind === "block") return fail(UNKNOWN);
       const isStale = result.kind === "transaction" && !result.succeeded;
-      if (!isStale) return done((reply) => answerWrite(next, result, reply));
+      if (!isStale) return done((reply) => answerWrite(write, result, reply));
+      if (action.call !== undefined) return done(undefined);
       if (timesLeft === 0) return fail(CONTENDED);
       derive(parts, action, done, timesLeft - 1);
     });
+  read(parts, action, (next) => {
+    if (typeof next === "function") return done(next);
+    const refusal = refusalOfStep(next.step, () => store.reader.budget);
+    if (refusal !== undefined) done(refusal.answer);
+    else if (isLongToEncode(next.step)) store.doLongWork(() => submit(next));
+    else submit(next);
   });
 }
 

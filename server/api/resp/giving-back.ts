@@ -7,6 +7,7 @@
  */
 import {
   type ByteString,
+  encodeRun,
   encodeTransaction,
   type Operation,
   type Transaction,
@@ -29,11 +30,13 @@ interface Back {
   readonly operation: Operation<Bytes>;
   /** When the collection would have expired, in cluster time; 0 for never. */
   readonly expiresAt: number;
+  /** Too much for a command with a name. It is repeated only if it certainly was not done. */
+  readonly isLarge: boolean;
 }
 
 export function giveBack(parts: TakeParts, back: Back): void {
   const { store, clock, waiting } = parts;
-  const { key, operation, expiresAt } = back;
+  const { key, operation, expiresAt, isLarge } = back;
   const requestKey = { name: `given-back-${waiting.newName()}`, source: 0, keepMs: KEPT_MS };
   const ttlMs = Math.max(0, expiresAt - store.clocks.clusterTime);
   const expiring = {
@@ -50,14 +53,19 @@ export function giveBack(parts: TakeParts, back: Back): void {
   };
   const give = (timesLeft: number): void => {
     // The gateway owns the bytes.
-    const command = encodeTransaction(transaction, { requestKey });
+    const command = isLarge
+      ? encodeRun([{ kind: "transaction", transaction }], {})
+      : encodeTransaction(transaction, { requestKey });
     const { length } = command;
     store.submit(command, true, (outcome) => {
       if (hasNoRoom(outcome)) {
         waitForRoom(parts, back, length);
         return;
       }
-      const isDone = outcome.kind === "applied" && outcome.result.kind !== "requests-full";
+      const isDone =
+        outcome.kind === "applied"
+          ? outcome.result.kind !== "requests-full"
+          : isLarge && outcome.kind === "unknown";
       // A node that stops must not wait for this.
       const isLast = outcome.kind === "not-applied" && outcome.reason === "stopping";
       if (!isDone && !isLast && timesLeft > 0) clock.after(AGAIN_MS, () => give(timesLeft - 1));
@@ -70,8 +78,9 @@ export function giveBack(parts: TakeParts, back: Back): void {
 function hasNoRoom(outcome: WriteOutcome): boolean {
   if (outcome.kind !== "applied") return false;
   const { result } = outcome;
-  const answer = result.kind === "keyed" ? result.answer : result;
-  return answer.kind === "refused" && answer.reason === "over-quota";
+  const answer =
+    result.kind === "keyed" ? result.answer : result.kind === "run" ? result.results[0] : result;
+  return answer?.kind === "refused" && answer.reason === "over-quota";
 }
 
 function waitForRoom(parts: TakeParts, back: Back, bytes: number): void {

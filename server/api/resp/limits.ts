@@ -5,13 +5,22 @@ import { FRAME_BYTES_MAX, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
+/** Below feature level 6, these hold for a command that writes, and for a transaction with one. */
+export const LEVEL_5_REQUESTS = {
+  argumentsMax: 64 * KIB,
+  keysMax: COMMAND_LIMITS.keysMax,
+  bytesMax: VALUE_BYTES_CEILING,
+} as const;
+
 export const RESP_LIMITS = {
   /** The number of commands that are executed together. */
   runCommandsMax: 1_024,
   runBytesMax: 64 * KIB,
-  argumentsMax: 64 * KIB,
-  /** The size of all arguments of one command, which must fit into an entry of the log. */
-  commandBytesMax: VALUE_BYTES_CEILING,
+  runKeysMax: 2_000,
+  /** To compile and encode more arguments than these may take more than 50 ms. */
+  longWorkArguments: 40_000,
+  /** The memory for the commands of all connections that are parsed, besides the largest one. */
+  allRequestBytesMax: 256 * MIB,
   /** The size of waiting commands during a run. Further ones stay in the client. */
   waitingBytesMax: 256 * KIB,
   /** The size of the commands that wait on all connections. */
@@ -34,8 +43,6 @@ export const RESP_LIMITS = {
   channelBytesMax: 4 * MIB,
   /** The same for patterns, with which each message is compared. */
   patternBytesMax: 256 * KIB,
-  /** The limit for one command, for all in one run, and for all in one transaction. */
-  keysPerCommandMax: COMMAND_LIMITS.keysMax,
   /** The size of the elements that one step of a read copies, and the steps of one slice. */
   pageBytes: 64 * KIB,
   sliceStepsMax: 256,
@@ -43,7 +50,7 @@ export const RESP_LIMITS = {
   cursorPageBytes: 4 * MIB,
   /** The size of what one read keeps besides its reply, such as the members of a union. */
   keptBytesMax: 256 * MIB,
-  /** The same for the keys that SORT and the like look up in a script, which cannot pause. */
+  /** The same for the keys that SORT and the like look up in a script below level 6. */
   draftReadBytesMax: 16 * MIB,
   /** How long a read may hold its state, and the size of the changes that are kept for that. */
   heldMsMax: 60_000,

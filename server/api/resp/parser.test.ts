@@ -4,16 +4,16 @@ import { SeededRandom } from "../../../raft/index.ts";
 import { CommandParser, type Parsed } from "./parser.ts";
 import { encode } from "./testing/talker.ts";
 
-const LIMITS = { argumentsMax: 100, bulkBytesMax: () => 70_000, commandBytesMax: 100_000 };
+const LIMITS = { argumentsMax: 100, bulkBytesMax: 70_000, commandBytesMax: 100_000 };
 
 function parse(...chunks: readonly (string | Buffer)[]): Parsed[] {
-  const parser = new CommandParser(LIMITS);
+  const parser = new CommandParser(() => LIMITS);
   const found: Parsed[] = [];
   for (const chunk of chunks) {
     parser.push(typeof chunk === "string" ? Buffer.from(chunk, "latin1") : chunk);
     for (let parsed = parser.next(); parsed.kind !== "more"; parsed = parser.next()) {
       found.push(parsed);
-      if (parsed.kind !== "command") return found;
+      if (parsed.kind !== "command" && parsed.kind !== "dropped") return found;
     }
   }
   return found;
@@ -23,7 +23,7 @@ function wordsOf(parsed: readonly Parsed[]): readonly unknown[] {
   return parsed.map((one) => (one.kind === "command" ? one.words : one.kind));
 }
 
-test("commands are the same wherever the bytes are cut", () => {
+test("commands are the same wherever the bytes are cut, also behind one that is too large", () => {
   const random = new SeededRandom(11);
   const commands = Array.from({ length: 40 }, () =>
     Array.from({ length: 1 + random.below(5) }, () =>
@@ -31,7 +31,11 @@ test("commands are the same wherever the bytes are cut", () => {
         random.below(10) === 0 ? 60_000 : random.below(9),
       ),
     ),
-  ).filter((words) => words.join("").length < LIMITS.commandBytesMax);
+  );
+  commands.splice(20, 0, Array(101).fill("a"), Array(3).fill("x".repeat(60_000)));
+  const isKept = (words: readonly string[]): boolean =>
+    words.length <= LIMITS.argumentsMax && words.join("").length <= LIMITS.commandBytesMax;
+  const expected = commands.map((words) => (isKept(words) ? words : "dropped"));
   const bytes = Buffer.from(commands.map(encode).join(""), "latin1");
   for (let round = 0; round < 20; round += 1) {
     const chunks: Buffer[] = [];
@@ -40,8 +44,21 @@ test("commands are the same wherever the bytes are cut", () => {
       chunks.push(bytes.subarray(at, at + length));
       at += length;
     }
-    assert.deepEqual(wordsOf(parse(...chunks)), commands);
+    assert.deepEqual(wordsOf(parse(...chunks)), expected);
   }
+});
+
+test("the arguments that have come are not kept as input, and can be dropped", () => {
+  const parser = new CommandParser(() => LIMITS);
+  const bytes = Buffer.from(encode(Array(50).fill("x".repeat(1_000))) + encode(["PING"]));
+  parser.push(bytes.subarray(0, 40_000));
+  assert.equal(parser.next().kind, "more");
+  assert.ok(parser.pendingBytes < 1_010 && parser.unfinishedBytes > 39_000);
+  parser.drop();
+  assert.equal(parser.unfinishedBytes, 0);
+  parser.push(bytes.subarray(40_000));
+  assert.deepEqual(parser.next(), { kind: "dropped", count: 50, bytes: 50_000 });
+  assert.deepEqual(parser.next(), { kind: "command", words: ["PING"], bytes: 4 });
 });
 
 test("lines typed by hand are commands, too", () => {
@@ -56,16 +73,12 @@ test("what breaks the protocol is named, and nothing behind it is read", () => {
   const cases = [
     ["*1\r\n+OK\r\n", "expected '$', got '+'"],
     ["*x\r\n", "invalid multibulk length"],
-    ["*101\r\n", "invalid multibulk length"],
+    ["*2147483648\r\n", "invalid multibulk length"],
     ["*1\r\n$70001\r\n", "invalid bulk length: 70001 bytes, and a value has at most 70000 here"],
     ["*1\r\n$-1\r\n", "invalid bulk length"],
     ["*01\r\n", "invalid multibulk length"],
     ["*1\r\n$03\r\nGET\r\n", "invalid bulk length"],
     [`*${"1".repeat(40)}`, "invalid multibulk length"],
-    [
-      `*2\r\n$60000\r\n${"x".repeat(60_000)}\r\n$60000\r\n`,
-      "too big command: its arguments have at most 100000 bytes",
-    ],
     ['get "a\r\n', "unbalanced quotes in request"],
     ["x".repeat(70_000), "too big inline request"],
   ] as const;

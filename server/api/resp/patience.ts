@@ -50,7 +50,10 @@ export class Outage {
 }
 
 /** What the commands of a connection need. */
-export type Store = Pick<Gateway, "clocks" | "read" | "reader" | "status" | "submit">;
+export type Store = Pick<
+  Gateway,
+  "clocks" | "doLongWork" | "read" | "reader" | "status" | "submit"
+>;
 
 export class PatientStore implements Store {
   /** Answers as soon as the replica does. */
@@ -71,6 +74,10 @@ export class PatientStore implements Store {
 
   get reader(): Gateway["reader"] {
     return this.hasty.reader;
+  }
+
+  doLongWork(work: () => void): void {
+    this.hasty.doLongWork(work);
   }
 
   status(): ReturnType<Gateway["status"]> {

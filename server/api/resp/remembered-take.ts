@@ -7,6 +7,7 @@
  * elements, because they were too large or too many.
  */
 import {
+  encodeRun,
   encodeSettle,
   encodeTransaction,
   type KvResult,
@@ -32,9 +33,27 @@ const FULL_MS = 1_000;
 
 /** "undone": it was lost on its way, and can be tried again. */
 export type TakeOutcome = WriteOutcome | { readonly kind: "undone" };
-type Done = (outcome: TakeOutcome) => void;
+/** `isLarge`: it took more than a command with a name can. */
+type Done = (outcome: TakeOutcome, isLarge?: boolean) => void;
 
+/** A command with a name has the limits of level 5, so a larger pop is sent again without one. */
 export function submitTake(parts: TakeParts, transaction: Transaction<Bytes>, done: Done): void {
+  const { store } = parts;
+  submitNamed(parts, transaction, (named) => {
+    const reason =
+      named.kind === "applied" && named.result.kind === "refused" && named.result.reason;
+    const isLarge = reason === "too-many-keys" || reason === "too-large";
+    if (!isLarge || store.reader.budget === undefined) return done(named);
+    store.submit(encodeRun([{ kind: "transaction", transaction }], {}), true, (outcome) => {
+      if (outcome.kind !== "applied" || outcome.result.kind !== "run") return done(outcome);
+      const [result] = outcome.result.results;
+      const isStep = result !== undefined && result.kind !== "block";
+      done(isStep ? { kind: "applied", result } : { kind: "undone" }, true);
+    });
+  });
+}
+
+function submitNamed(parts: TakeParts, transaction: Transaction<Bytes>, done: Done): void {
   const { store, clock, waiting } = parts;
   const { unnamed } = waiting;
   const { clusterTime } = store.clocks;

@@ -30,6 +30,7 @@ import { Notifications } from "./notifications.ts";
 import { CommandMeters, Observer } from "./observer.ts";
 import { Opening } from "./opening.ts";
 import type { Port } from "./output.ts";
+import { keepRequestsWithinMemory } from "./request-size.ts";
 import type { ClientInfo, NodeView } from "./session.ts";
 import { REDIS_VERSION } from "./version.ts";
 import { Waiting } from "./waiting.ts";
@@ -244,6 +245,10 @@ export class RespServer {
     socket.on("data", (chunk) => {
       connection.receive(chunk);
       if (connection.pendingBytes > RESP_LIMITS.runBytesMax) this.#keepWithinMemory();
+      if (connection.requests.refusableBytes <= RESP_LIMITS.runBytesMax) return;
+      keepRequestsWithinMemory(
+        [...this.#connections.values()].map((one) => one.connection.requests),
+      );
     });
     socket.on("drain", () => connection.drained());
     socket.on("close", () => {

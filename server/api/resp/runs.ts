@@ -132,7 +132,11 @@ export class Runs {
       if (steps === undefined || this.#begin(reader, steps, reply, untilMs, () => done(1))) done(1);
     };
     if (action.kind === "derived") {
-      derive(this.#parts, action, end);
+      const { call } = action;
+      derive(this.#parts, action, (answer) => {
+        if (answer !== undefined) end(answer);
+        else if (call !== undefined) callLeader(this.#store, [call], reply, done);
+      });
       return () => false;
     }
     const call =

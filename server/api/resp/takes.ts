@@ -119,7 +119,7 @@ export class TakeCall {
     const earlier = keys.slice(0, at);
     const compares = unchanged(earlier, store.reader.revision);
     const transaction = { compares, whenMet: [operation(key)], otherwise: [] };
-    submitTake(this.#parts, transaction, (outcome) => {
+    submitTake(this.#parts, transaction, (outcome, isLarge) => {
       if (outcome.kind === "undone") return this.#look(after);
       if (outcome.kind === "not-applied") return this.#refused(outcome.reason, true, after);
       if (outcome.kind === "unknown") {
@@ -134,7 +134,7 @@ export class TakeCall {
       const [taken] =
         result.kind === "transaction" && result.results !== "omitted" ? result.results : [];
       if (taken?.kind !== "elements" || taken.items.length === 0) return this.#look(after);
-      if (this.#pending.isOver) this.#giveBack(key, taken, expiresAt);
+      if (this.#pending.isOver) this.#giveBack(key, taken, expiresAt, isLarge);
       this.#pending.answer((reply) => answer(key, taken, reply));
       after();
     });
@@ -157,8 +157,8 @@ export class TakeCall {
     }
   }
 
-  #giveBack(key: ByteString, taken: Elements, expiresAt: number): void {
+  #giveBack(key: ByteString, taken: Elements, expiresAt: number, isLarge = false): void {
     const operation = this.#action.giveBack?.(key, taken);
-    if (operation !== undefined) giveBack(this.#parts, { key, operation, expiresAt });
+    if (operation !== undefined) giveBack(this.#parts, { key, operation, expiresAt, isLarge });
   }
 }

@@ -12,12 +12,21 @@ import {
   weightOf,
 } from "./action.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
-import { RESP_LIMITS } from "./limits.ts";
+import { LEVEL_5_REQUESTS } from "./limits.ts";
+import { memoryOf } from "./parser.ts";
+import { isRepeatedAlone } from "./parts/sending.ts";
+import { type Budget, NO_MEMORY, overBudget, requestBudget } from "./request-size.ts";
 import type { ScriptTexts } from "./scripts/script-texts.ts";
 import { nowOf } from "./streams/reading.ts";
 
 const QUEUED = now((reply) => reply.simple("QUEUED"));
 const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
+const READING: ReadonlySet<Action["kind"]> = new Set(["now", "read", "ask", "look"]);
+const DROPPED = fail(`EXECABORT Transaction discarded: ${NO_MEMORY.replace("TRYAGAIN ", "")}`);
+/** What a queued command uses besides its arguments, as a number of them. */
+const COMMAND_ARGUMENTS = 4;
+/** Limits the memory of a transaction whose arguments are many and short. */
+const ARGUMENTS_PER_ELEMENT = 16;
 
 export class TransactionState {
   /** The database of a queued SELECT, which counts for the connection only if it is executed. */
@@ -28,11 +37,35 @@ export class TransactionState {
   /** Set if it has scripts. */
   #scripts: ScriptTexts | undefined;
   #sent: ByteString[] = [];
-  /** One of its commands was refused when it arrived. */
-  #isBroken = false;
+  /** The reply to EXEC if one of its commands was refused when it arrived, or all were dropped. */
+  #abortion: Action | undefined;
+  #hasWrites = false;
+  #queuedBytes = 0;
+  #watchedBytes = 0;
+  readonly #budget: () => Budget;
   #bytes = 0;
   #keys = 0;
+  #arguments = 0;
   #watched = new Map<ByteString, number>();
+
+  constructor(budget: () => Budget) {
+    this.#budget = budget;
+  }
+
+  /** About how much memory the queued commands and the watched keys use. */
+  get heldBytes(): number {
+    return this.#queuedBytes + this.#watchedBytes;
+  }
+
+  /** Frees that memory. The next EXEC does nothing. */
+  drop(): void {
+    const [{ isOpen }, [watchedKey]] = [this, this.#watched.keys()];
+    this.reset();
+    if (watchedKey !== undefined) this.#watched.set(watchedKey, UNSEEN);
+    if (!isOpen) return;
+    this.#queued = [];
+    this.#abortion = DROPPED;
+  }
 
   get isOpen(): boolean {
     return this.#queued !== undefined;
@@ -44,9 +77,13 @@ export class TransactionState {
     this.#commands = [];
     this.#scripts = undefined;
     this.#sent = [];
-    this.#isBroken = false;
+    this.#abortion = undefined;
+    this.#hasWrites = false;
+    this.#queuedBytes = 0;
+    this.#watchedBytes = 0;
     this.#bytes = 0;
     this.#keys = 0;
+    this.#arguments = 0;
     this.#watched = new Map();
   }
 
@@ -65,14 +102,13 @@ export class TransactionState {
   /** The command is valid. EXEC returns its reply. */
   queue(action: Action, bytes: number, words: readonly ByteString[]): Action {
     this.#bytes += bytes;
-    if (this.#bytes > RESP_LIMITS.commandBytesMax) {
-      return this.refuse(fail("ERR the transaction is too large"));
-    }
     this.#keys += weightOf(action);
-    if (this.#keys > RESP_LIMITS.keysPerCommandMax) {
-      const most = `ERR a transaction can have at most ${RESP_LIMITS.keysPerCommandMax} keys`;
-      return this.refuse(fail(most));
-    }
+    this.#arguments += words.length;
+    this.#hasWrites ||= !READING.has(action.kind);
+    const excess = this.#excess();
+    if (excess !== undefined) return this.refuse(excess);
+    if (this.#abortion === DROPPED) return QUEUED;
+    this.#queuedBytes += memoryOf(words.length + COMMAND_ARGUMENTS, bytes);
     if (action.kind === "call") {
       this.#scripts = action.texts;
       this.#sent.push(...action.sent);
@@ -88,21 +124,37 @@ export class TransactionState {
     return QUEUED;
   }
 
+  #excess(): Action | undefined {
+    const [budget, keys, bytes] = [this.#budget(), this.#keys, this.#bytes];
+    if (budget === undefined && this.#hasWrites) {
+      const { keysMax, bytesMax } = LEVEL_5_REQUESTS;
+      if (bytes > bytesMax) return fail("ERR the transaction is too large");
+      if (keys > keysMax) return fail(`ERR a transaction can have at most ${keysMax} keys`);
+    }
+    const { elementsMax, bytesMax } = requestBudget(budget);
+    if (bytes > bytesMax) return overBudget({ limit: "bytes", amount: bytes, most: bytesMax });
+    if (this.#arguments > ARGUMENTS_PER_ELEMENT * elementsMax) {
+      return overBudget({ limit: "elements", most: elementsMax });
+    }
+    if (keys <= elementsMax) return undefined;
+    return overBudget({ limit: "elements", amount: keys, most: elementsMax });
+  }
+
   /** An unknown command cancels the whole transaction. */
   refuse(refusal: Action): Action {
-    if (this.isOpen) this.#isBroken = true;
+    if (this.isOpen) this.#abortion ??= ABORTED;
     return refusal;
   }
 
   exec(chosen: ChosenDatabase): Action {
     const actions = this.#queued;
     if (actions === undefined) return fail("ERR EXEC without MULTI");
-    const [isBroken, watched, commands] = [this.#isBroken, this.#watched, this.#commands];
+    const [abortion, watched, commands] = [this.#abortion, this.#watched, this.#commands];
     const [texts, sent] = [this.#scripts, this.#sent];
     const { number: database } = chosen;
     const { selected = database } = this;
     this.reset();
-    if (isBroken) return ABORTED;
+    if (abortion !== undefined) return abortion;
     const call = { kind: "call-transaction", database, texts, sent, commands, watched } as const;
     if (selected !== database) {
       return { ...call, isLast: true, onExecuted: () => chosen.select(selected) };
@@ -118,10 +170,18 @@ export class TransactionState {
   watch(keys: readonly ByteString[]): Action {
     if (this.isOpen) return fail("ERR WATCH inside MULTI is not allowed");
     const watched = this.#watched;
-    if (watched.size + keys.length > RESP_LIMITS.keysPerCommandMax) {
-      return fail(`ERR a connection can watch at most ${RESP_LIMITS.keysPerCommandMax} keys`);
+    const [budget, amount] = [this.#budget(), watched.size + keys.length];
+    const most =
+      budget === undefined ? LEVEL_5_REQUESTS.keysMax : requestBudget(budget).elementsMax;
+    if (amount > most) {
+      if (budget !== undefined) return overBudget({ limit: "elements", amount, most });
+      return fail(`ERR a connection can watch at most ${most} keys`);
     }
-    for (const key of keys) if (!watched.has(key)) watched.set(key, UNSEEN);
+    for (const key of keys) {
+      if (watched.has(key)) continue;
+      watched.set(key, UNSEEN);
+      this.#watchedBytes += memoryOf(1, key.length);
+    }
     return {
       kind: "look",
       look: (reader, reply) => {
@@ -134,7 +194,7 @@ export class TransactionState {
   }
 
   unwatch(): Action {
-    if (!this.isOpen) this.#watched = new Map();
+    if (!this.isOpen) this.reset();
     return now((reply) => reply.ok());
   }
 }
@@ -153,7 +213,7 @@ function queueableOf(action: Exclude<Action, Call>): Queueable | "at-leader" | "
     case "follow":
       return nowOf(action);
     case "write":
-      return action.isOver === undefined || action.stopsRun === true ? action : "never";
+      return isRepeatedAlone(action) ? "never" : action;
     default:
       return action;
   }

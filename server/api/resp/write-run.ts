@@ -1,19 +1,15 @@
 /** Sends the writes of a run as one command of the log, and answers those that it executed. */
+
 import { encodePut, encodeRun, type Run, type RunDone } from "../../kv/index.ts";
 import type { WriteOutcome } from "../../replica/outcome.ts";
 import type { Gateway } from "../gateway.ts";
 import { type Bytes, TOO_MUCH_IN_ONE } from "./action.ts";
 import { answerBlock, answerFailure, answerWrite, blockOf } from "./blocks.ts";
+import { goesOn, sendingOf } from "./parts/sending.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import type { Reply } from "./reply.ts";
 import type { Done, Short } from "./runs.ts";
-
-/** The log stops before a step that may compare too much, but only if another step is before it. */
-const NO_STEP = {
-  kind: "transaction",
-  transaction: { compares: [], whenMet: [], otherwise: [] },
-} as const;
 
 /**
  * The leader refuses a whole command for one of its blocks, and does not say which. Each of them
@@ -29,14 +25,12 @@ export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, 
   const end = first?.kind === "exec" && suspects.has(first) ? firstAt + 1 : blockAt;
   const run = end === -1 ? waiting : waiting.slice(0, end);
   const steps = run.flatMap((action) => stepOf(action, store.reader.featureLevel));
-  const whenTooLong = first?.kind === "write" ? first.whenTooLong : undefined;
-  const command = encodeSteps(whenTooLong === undefined ? steps : [NO_STEP, ...steps]);
-  store.submit(command, true, (outcome) => {
+  const hasBudget = store.reader.budget !== undefined;
+  const sending = first?.kind === "write" ? sendingOf(first, steps, hasBudget) : undefined;
+  store.submit(sending?.command ?? encodeSteps(steps), true, (outcome) => {
     const results = resultsOf(outcome);
     if (typeof results !== "string") {
-      if (results.length === 1) whenTooLong?.();
-      const ofRun = whenTooLong === undefined ? results : results.slice(1);
-      done(answerWrites(run, ofRun, reply, store));
+      done(answerWrites(run, sending?.ofSteps(results) ?? results, reply, store));
       return;
     }
     const refusal = first?.kind === "exec" ? refusalByTrial(outcome) : undefined;
@@ -87,10 +81,14 @@ function encodeSteps(steps: Run<Bytes>): Buffer {
 /** Returns the results, or one reply for all commands. */
 function resultsOf(outcome: WriteOutcome): RunDone["results"] | string {
   switch (outcome.kind) {
-    case "applied":
-      if (outcome.result.kind === "run") return outcome.result.results;
-      if (outcome.result.kind === "refused") return failureText(outcome.result);
-      return outcome.result.kind === "put" ? [outcome.result] : UNKNOWN;
+    case "applied": {
+      const { result } = outcome;
+      if (result.kind === "run") return result.results;
+      if (result.kind === "refused") return failureText(result);
+      const isOfStep =
+        result.kind === "put" || result.kind === "deleted" || result.kind === "elements";
+      return isOfStep ? [result] : UNKNOWN;
+    }
     case "not-applied":
       return refusalText(outcome.reason);
     case "unknown":
@@ -116,7 +114,7 @@ function answerWrites(
       if (action.kind === "exec") answerBlock(action, result, reply, clocks);
       else if (action.kind === "write" && result.kind !== "block") {
         // The next run repeats the action, until nothing is left to do.
-        if (action.isOver?.(result) === false) return answered;
+        if (goesOn(action, result)) return answered;
         answerWrite(action, result, reply);
       }
     }

@@ -126,28 +126,24 @@ function deliverableBy(
   return collections.elements.count({ ...rangeOfCollection(id, "name"), start });
 }
 
-/** A search for entries that were not touched for long examines so many. */
-const PENDING_EXAMINED_MAX = 50_000;
 /** As long as it takes to examine one, so many items of lists are compared. */
 const COMPARED_PER_PENDING = 4;
 /** For one consumer, each delivery is looked up. */
-const OWNED_EXAMINED_MAX = 10_000;
 const COMPARED_PER_OWNED = 20;
 
 type Pending = Extract<StreamPart<ByteRange>, { readonly part: "pending" }>;
 
 /** Returns how many pending entries a search examines at most. */
 export function examinedMax({ consumer }: Pick<Pending, "consumer">): number {
-  return consumer === undefined ? PENDING_EXAMINED_MAX : OWNED_EXAMINED_MAX;
+  return consumer === undefined ? COMMAND_LIMITS.pendingMax : COMMAND_LIMITS.lookedUpMax;
 }
 /** A claim also looks whether the entry still exists. */
 const COMPARED_PER_CLAIM = 20;
-const CLAIM_EXAMINED_MAX = 10_000;
 const EXAMINED_PER_CLAIM = 10;
 
 /** Returns how many pending entries are examined to find so many that can be claimed. */
 export function examinedForClaims(limit: number): number {
-  return Math.min(limit * EXAMINED_PER_CLAIM, CLAIM_EXAMINED_MAX);
+  return Math.min(limit * EXAMINED_PER_CLAIM, COMMAND_LIMITS.lookedUpMax);
 }
 
 /**

@@ -48,17 +48,21 @@ export class Overlay {
     meter.spend(Math.floor(executor.left.spentBytes / BYTES_PER_WORK));
     // A delivery ends with the entry that fills the reply, and lacks nothing.
     const beyond = executor.left.spent.answerBytes - limits.answerBytesMax;
-    if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || isCut(part, done))) {
+    const met = limitMet(part, done);
+    if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || met !== undefined)) {
       meter.stop ??= REPLY_EXCESS;
+    }
+    // SPOP and XCLAIM compare their count with a limit before they change anything.
+    if (met === "too-many-keys") {
+      const most = meter.budget.elementsMax;
+      meter.stop ??= meter.extent === "short" ? "long" : { limit: "elements", most };
     }
     return meter.stop === undefined ? done : undefined;
   }
 }
 
-function isCut(part: Step | Block, done: StepResult | BlockDone): boolean {
+function limitMet(part: Step | Block, done: StepResult | BlockDone): ReturnType<typeof limitMetBy> {
   const [step] = part.kind === "block" ? part.steps : [part];
   const [result] = done.kind === "block" ? done.results : [done];
-  return (
-    (limitMetInBlock(part, done) ?? (step && result && limitMetBy(step, result))) !== undefined
-  );
+  return limitMetInBlock(part, done) ?? (step && result && limitMetBy(step, result));
 }

@@ -1,5 +1,5 @@
 /** Makes the limits of one command a parameter of tests, so that a few elements exceed them. */
-import { COMMAND_LIMITS, type CommandLimits } from "../transaction/limits.ts";
+import { COMMAND_LIMITS, type CommandLimits, PAGED_LIMITS } from "../transaction/limits.ts";
 
 export type { CommandLimits };
 
@@ -11,4 +11,6 @@ const PRODUCTION_LIMITS: CommandLimits = { ...COMMAND_LIMITS };
  */
 export function setCommandLimits(limits: Partial<CommandLimits> = {}): void {
   Object.assign(COMMAND_LIMITS, PRODUCTION_LIMITS, limits);
+  const { keysMax, elementsMax, comparedMax, answerBytesMax } = COMMAND_LIMITS;
+  Object.assign(PAGED_LIMITS, { keysMax, elementsMax, comparedMax, answerBytesMax });
 }

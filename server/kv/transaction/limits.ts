@@ -27,6 +27,9 @@ const LEVEL_5_LIMITS = {
   drawnMax: 1_000,
   /** How many entries of a stream it may deliver, if `elementsMax` allows it. */
   deliveredMax: 1_000,
+  /** How many pending entries of a stream it may examine, and how many if it looks each one up. */
+  pendingMax: 50_000,
+  lookedUpMax: 10_000,
   /** How many items of lists it may compare with a value. This takes about 20 ms in memory. */
   comparedMax: 200_000,
   /** The total size of its writes, including copied values. */
@@ -74,6 +77,8 @@ export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits 
       keysMax: LIFTED,
       elementsMax: LIFTED,
       comparedMax: LIFTED,
+      pendingMax: LIFTED,
+      lookedUpMax: LIFTED,
       writtenBytesMax: LIFTED,
       nestedKeysMax: elementsMax,
       // With one more, the meter stops it.

@@ -1,5 +1,6 @@
 /** Sends random commands to a redis-server and to this store, and compares the answers. */
 import { count, one, oneOf, onOff, program } from "../../../loadtest/options.ts";
+import { LEVEL_6 } from "../../../server/kv/index.ts";
 import { compareAtLimits } from "../../virtual/limits/compare-at-limits.ts";
 import { compareReplies, type Difference } from "../support/redis/compare.ts";
 import { FAMILIES } from "../support/redis/random-collections.ts";
@@ -16,13 +17,14 @@ export const RUN = program({
     scripts: onOff("the commands are called from scripts"),
     type: one("TYPE", "most commands are for this type (strings)", oneOf(FAMILIES)),
     limits: onOff("all types in a cluster with tiny limits and quotas; the data is compared, too"),
+    level: count("the feature level of that cluster; from 6 on it has a tiny budget", LEVEL_6),
   },
-  run: async ({ from, seeds, commands, together, scripts, type, limits }) => {
+  run: async ({ from, seeds, commands, together, scripts, type, limits, level }) => {
     const redis = await RedisServer.start();
     let [differing, sent, refused] = [0, 0, 0];
     for (let seed = from; seed < from + seeds; seed += 1) {
       if (limits) {
-        const compared = await compareAtLimits(redis, seed, commands);
+        const compared = await compareAtLimits(redis, seed, commands, level);
         sent += compared.commands;
         refused += compared.refused;
         if (compared.difference === undefined) continue;

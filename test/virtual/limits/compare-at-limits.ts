@@ -1,8 +1,8 @@
 /**
- * Sends random commands to a cluster whose limits are a few elements and bytes, through its leader
- * and its followers, while quotas come and go and leaders are lost. The rule: the reply and the
- * data equal those of a server without limits, or the command was refused for a limit and the data
- * is unchanged.
+ * Sends random commands to a cluster whose limits, or whose budget, are a few elements and bytes,
+ * through its leader and its followers, while quotas come and go and leaders are lost. The rule:
+ * the reply and the data equal those of a server without limits, or the command was refused for a
+ * limit and the data is unchanged.
  *
  * The other server only gets the commands that were not refused, so equal data proves both cases.
  */
@@ -16,6 +16,7 @@ import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { UNKNOWN } from "../../../server/api/resp/refusals.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
 import { type RespLimits, setRespLimits } from "../../../server/api/resp/testing/limits.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/index.ts";
 import { setCommandLimits } from "../../../server/kv/testing/limits.ts";
 import { type Difference, isSameReply } from "../../real/support/redis/compare.ts";
 import { FAMILIES } from "../../real/support/redis/random-collections.ts";
@@ -40,7 +41,7 @@ export interface Compared {
 }
 
 const REFUSAL =
-  /-(?:OOM |EXECABORT .* more than|ERR [^,]*(?:too (?:much|many|large|long)|exceeds max))/u;
+  /-(?:OOM |EXECABORT .* more than|ERR [^,]*(?:too (?:much|many|large|long)|exceeds max)|ERR .*raise the limit)/u;
 
 interface Limits {
   readonly command: Parameters<typeof setCommandLimits>[0];
@@ -75,11 +76,18 @@ export async function compareAtLimits(
   reference: Reference,
   seed: number,
   count: number,
+  level = COLLECTIONS_LEVEL,
 ): Promise<Compared> {
   const random = new SeededRandom(seed);
   const family = [...FAMILIES, undefined][seed % (FAMILIES.length + 1)];
   const limits = drawLimits(random);
-  const cluster = new RedisCluster(seed);
+  const cluster = new RedisCluster(seed, level);
+  if (level >= LEVEL_6) {
+    cluster.setBudget({
+      elementsMax: pick(random, [3, 6, 15]),
+      bytesMax: pick(random, [60, 4_000]),
+    });
+  }
   const clients = [false, true].map((isSecond) => new RandomClient(random, family, isSecond));
   await reference.askAll([["FLUSHALL"]]);
   let [commands, refused] = [0, 0];
@@ -162,8 +170,12 @@ function play(
 function withReplies(units: readonly Unit[], replies: readonly Parsed[]): readonly Answered[] {
   let at = 0;
   return units.map((unit) => {
-    at += commandsOf(unit).length;
-    return { unit, reply: replies[at - 1] ?? "" };
+    const own = replies.slice(at, at + commandsOf(unit).length);
+    at += own.length;
+    // A command that is refused instead of being queued ends its transaction.
+    const refusal = own.slice(0, -1).find((reply) => REFUSAL.test(String(reply)));
+    const isAborted = String(own.at(-1)).startsWith("-EXECABORT ");
+    return { unit, reply: (isAborted ? refusal : undefined) ?? own.at(-1) ?? "" };
   });
 }
 
@@ -238,7 +250,7 @@ async function differenceInData(
   reference: Reference,
   { machine, clocks, clock }: GuardedNode,
 ): Promise<Difference | undefined> {
-  const draft = machine.reader.draft(clocks.clusterTime, 0, clocks.wallTimeMs);
+  const draft = machine.reader.draft(clocks.clusterTime, 0, clocks.wallTimeMs, true);
   const outbox = new Outbox(new Channels(clock));
   const dispatcher = new Dispatcher({ table: TABLE, draft, caller: EVERYBODY, clocks, outbox });
   const read = (words: Words): Parsed => {

@@ -4,24 +4,27 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/index.ts";
 import { compareAtLimits, type Reference } from "./compare-at-limits.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const SEEDS = 12;
 const COMMANDS = 400;
 
-test("a command does all that it says, or is refused and does nothing", async (context) => {
-  const unlimited = new RedisCluster(1);
-  const reference: Reference = {
-    askAll: async (commands) => unlimited.askAll(unlimited.leader, commands),
-  };
-  let [sent, refused] = [0, 0];
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const compared = await compareAtLimits(reference, seed, COMMANDS);
-    assert.deepEqual(compared.difference, undefined, `seed ${seed}`);
-    sent += compared.commands;
-    refused += compared.refused;
-  }
-  context.diagnostic(`${refused} of ${sent} commands were refused for a limit`);
-  assert.ok(refused > sent / 10 && refused < sent / 2, "the limits are met, and not always");
-});
+for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
+  test(`at level ${level}, a command does all that it says, or is refused and does nothing`, async (context) => {
+    const unlimited = new RedisCluster(1);
+    const reference: Reference = {
+      askAll: async (commands) => unlimited.askAll(unlimited.leader, commands),
+    };
+    let [sent, refused] = [0, 0];
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
+      const compared = await compareAtLimits(reference, seed, COMMANDS, level);
+      assert.deepEqual(compared.difference, undefined, `seed ${seed}`);
+      sent += compared.commands;
+      refused += compared.refused;
+    }
+    context.diagnostic(`${refused} of ${sent} commands were refused for a limit`);
+    assert.ok(refused > sent / 10 && refused < sent / 2, "the limits are met, and not always");
+  });
+}

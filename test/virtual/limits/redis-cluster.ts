@@ -2,7 +2,9 @@
 import type { NodeGateway } from "../../../server/api/gateway.ts";
 import { encode } from "../../../server/api/resp/testing/talker.ts";
 import {
+  BUDGET_RECORDS,
   COLLECTIONS_LEVEL,
+  type CommandBudget,
   encodeSystemWrite,
   QUOTAS,
   quotaToValue,
@@ -84,6 +86,20 @@ export class RedisCluster extends GuardedCluster {
     );
     this.switchLinks(former, "mend");
     this.run(SETTLE_MS);
+  }
+
+  setBudget({ elementsMax, bytesMax }: CommandBudget): void {
+    const changes = [
+      { name: BUDGET_RECORDS.elementsMax, value: String(elementsMax), ttlMs: 0 },
+      { name: BUDGET_RECORDS.bytesMax, value: String(bytesMax), ttlMs: 0 },
+    ];
+    const { clock, replica } = this.leader;
+    clock.deliver(() =>
+      replica.submit(encodeSystemWrite({ compares: [], changes }), true, () => {}),
+    );
+    this.until("all nodes have the budget", () =>
+      this.nodes.every(({ machine }) => machine.reader.budget?.elementsMax === elementsMax),
+    );
   }
 
   /** Hands a quota to the leader, or its removal, and does not wait for the log. */

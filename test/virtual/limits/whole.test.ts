@@ -87,7 +87,6 @@ test("a pipeline of refused transactions is tried twice, and not once for each",
 const BEYOND_A_LIMIT: readonly Words[] = [
   ["XREAD", "STREAMS", "stream", "0"],
   ["XREAD", "STREAMS", "k".repeat(1_025), "0"],
-  ["SET", "target", "v", "EX", "99999999999999"],
   ["BITFIELD", "target", "SET", "u8", "40000000", "1"],
   ["SRANDMEMBER", "set", "-1001"],
   ["PUBLISH", "c".repeat(1_025), "v"],

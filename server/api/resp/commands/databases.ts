@@ -1,6 +1,8 @@
 /** Commands for whole databases, and for keys that change their database. */
+
 import {
   ALL_DATABASES,
+  BUDGET_CEILING,
   type ByteString,
   COLLECTIONS_LEVEL,
   COMMAND_LIMITS,
@@ -12,7 +14,8 @@ import {
 } from "../../../kv/index.ts";
 import { type Action, fail, now, SYNTAX_ERROR } from "../action.ts";
 import { databaseFrom } from "../chosen-database.ts";
-import { inParts } from "../parts.ts";
+import { inParts } from "../parts/in-parts.ts";
+import type { Reply } from "../reply.ts";
 import { databaseOfSession, type Session } from "../session.ts";
 import type { Commands } from "./command.ts";
 
@@ -42,12 +45,18 @@ function flush(
   if (mode !== undefined && !/^(?:async|sync)$/iu.test(mode)) return SYNTAX_ERROR;
   const isWhole = node.featureLevel >= COLLECTIONS_LEVEL;
   const withCollections = isWhole ? { withCollections: true } : undefined;
-  const range = { ...keys, limit: COMMAND_LIMITS.keysMax, ...withCollections } as const;
-  return inParts({
-    kind: "write",
-    step: { kind: "operation", operation: { kind: "delete-range", ...range } },
-    answer: (_result, reply) => reply.ok(),
-  });
+  const part = {
+    kind: "delete-range",
+    ...keys,
+    limit: COMMAND_LIMITS.keysMax,
+    ...withCollections,
+  } as const;
+  // With a budget, the log deletes all keys or refuses.
+  const hasBudget = node.featureLevel >= LEVEL_6;
+  const operation = hasBudget ? { ...part, limit: BUDGET_CEILING.elementsMax + 1 } : part;
+  const answer = (_result: unknown, reply: Reply): void => reply.ok();
+  const write = { kind: "write", step: { kind: "operation", operation }, answer } as const;
+  return inParts(write, { rest: () => part, stopsRun: hasBudget });
 }
 
 function flushOne(words: readonly ByteString[], session: Session): Action {
@@ -119,14 +128,14 @@ export const DATABASE_COMMANDS: Commands = {
     ...whole,
     arity: -1,
     flags: ["write"],
-    summary: "Deletes the keys of the selected database, a few thousand at a time.",
+    summary: "Deletes the keys of the selected database.",
     compile: flushOne,
   },
   flushall: {
     ...whole,
     arity: -1,
     flags: ["write"],
-    summary: "Deletes the keys of all databases, a few thousand at a time.",
+    summary: "Deletes the keys of all databases.",
     compile: flushAll,
   },
   copy: {

@@ -61,9 +61,6 @@ export function valuesIn(
   return values;
 }
 
-/** The most elements that one operation writes. */
-const WRITTEN_MAX = 5_000;
-
 interface Stored {
   readonly of: CollectionKind;
   readonly to: ByteString;
@@ -81,18 +78,14 @@ export function store({
   keys,
   revision,
 }: Stored): Extract<Action, { kind: "write" }> {
-  const whenMet = [];
-  for (let at = 0; at === 0 || at < elements.length; at += WRITTEN_MAX) {
-    const part = elements.slice(at, at + WRITTEN_MAX);
-    whenMet.push({
-      ...({ kind: "set-elements", of, key: to, elements: part, replaces: at === 0 } as const),
-      ...({ when: "always", than: "any" } as const),
-    });
-  }
-  const transaction = { compares: unchanged(keys, revision), whenMet, otherwise: [] };
-  return {
-    kind: "write",
-    step: { kind: "transaction", transaction },
-    answer: (_result, reply) => reply.integer(elements.length),
-  };
+  const always = { when: "always", than: "any" } as const;
+  const operation = {
+    kind: "set-elements",
+    of,
+    key: to,
+    elements,
+    replaces: true,
+    ...always,
+  } as const;
+  return writeIf(unchanged(keys, revision), [operation], (reply) => reply.integer(elements.length));
 }

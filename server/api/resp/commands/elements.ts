@@ -14,7 +14,7 @@ import type {
   Refused,
 } from "../../../kv/index.ts";
 import { type Action, type Bytes, type Elements, TOO_MUCH_TO_READ, type Write } from "../action.ts";
-import { inParts } from "../parts.ts";
+import { takeInParts } from "../parts/in-parts.ts";
 import type { Reply } from "../reply.ts";
 import type { Rest } from "../steps.ts";
 
@@ -80,45 +80,28 @@ export function setAll(
   return change({ kind: "set-elements", of, key, elements, when: "always", than: "any" }, answer);
 }
 
-/** Whether it can remove more than it names, and does not show what it removes. */
-function isEndless(operation: Writing): boolean {
-  if (operation.kind === "remove-items") return operation.count === 0;
-  return operation.kind === "take" && operation.shows === "count" && operation.pick.by !== "name";
-}
-
 /** Changes elements, and shows them. */
 export function takeOrAdd(
   operation: Exclude<Writing, { kind: "insert-item" | "push" | "set-elements" | "set-item" }>,
   answer: (done: Elements, reply: Reply) => void,
   refusals: Refusals = {},
 ): Write {
-  const isInParts = isEndless(operation);
+  // It can remove more than it names, and does not show what it removes.
+  const isEndless =
+    operation.kind === "take" && operation.shows === "count" && operation.pick.by !== "name";
   const write: Write = {
     kind: "write",
-    step: stepOf(operation.kind === "take" ? { isWhole: !isInParts, ...operation } : operation),
+    step: {
+      kind: "operation",
+      operation: operation.kind === "take" ? { isWhole: !isEndless, ...operation } : operation,
+    },
     refusals,
     answer: (result, reply) => {
       if (result.kind === "elements") answer(result, reply);
       else reply.error(TOO_MUCH_TO_READ);
     },
   };
-  if (!isInParts) return write;
-  return inParts({ ...write, stopsRun: true }, (removed) => stepOf(restOf(operation, removed)));
-}
-
-function stepOf(operation: Writing): Write["step"] {
-  return { kind: "operation", operation };
-}
-
-/** The parts remove from the lowest rank on, so the ranks that count across that gap change. */
-function restOf(operation: Writing, removed: number): Writing {
-  if (operation.kind !== "take" || operation.pick.by !== "rank") return operation;
-  const { first, last } = operation.pick;
-  const ranks = {
-    first: first < 0 ? first + removed : first,
-    last: last < 0 ? last : last - removed,
-  };
-  return { ...operation, pick: { ...operation.pick, ...ranks } };
+  return isEndless ? takeInParts(write, operation) : write;
 }
 
 export function answerLength({ length }: Elements, reply: Reply): void {

@@ -3,12 +3,12 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { placeIn } from "../numbers.ts";
+import { removeAllEqual } from "../parts/remove-equal.ts";
 import type { Reply } from "../reply.ts";
 import { eachElement, type Rest, sizeOf } from "../steps.ts";
 import type { Commands } from "./command.ts";
 import { ALL, answerCount, answerLength, ask, change, type Picked, takeOrAdd } from "./elements.ts";
 import { findPlaces } from "./list-places.ts";
-import { removeAllEqual } from "./remove-equal.ts";
 
 const of = "list";
 /** The ends of a list: its first item is on the left. */

@@ -10,6 +10,7 @@ import {
   type Clocks,
   type Draft,
   type KvRecord,
+  LEVEL_6,
   limitMetBy,
   type Refused,
   type StepResult,
@@ -113,7 +114,8 @@ export class Dispatcher {
     const refusal = this.#table.earlyText(name) ?? refusalOf(words, command, options);
     if (refusal !== undefined || command === undefined) reply.error(refusal ?? "");
     else {
-      const action = badKeyOf(words, command) ?? this.#compile(words, command);
+      const action =
+        badKeyOf(words, command, this.#table.featureLevel) ?? this.#compile(words, command);
       const isUnknown = action.kind === "now" && action.isUnknown === true && options.isScript;
       if (isUnknown) reply.error(UNKNOWN_COMMAND);
       else this.#act(action, reply);
@@ -220,7 +222,9 @@ export class Dispatcher {
           ? TOO_MUCH
           : found.results;
     };
-    const next = finish(nextOf(action, ask, this.#draft.revision, RESP_LIMITS.draftReadBytesMax));
+    const { keptBytesMax, draftReadBytesMax } = RESP_LIMITS;
+    const bytesMax = this.#table.featureLevel < LEVEL_6 ? draftReadBytesMax : keptBytesMax;
+    const next = finish(nextOf(action, ask, this.#draft.revision, bytesMax));
     if (next === "too-much") {
       this.limitsMet += 1;
       reply.error(TOO_MUCH_TO_READ);
@@ -261,7 +265,7 @@ export class Dispatcher {
   #write(action: Write, reply: Reply): void {
     for (let left = REPEATS_MAX; left > 0; left -= 1) {
       const result = this.#do(action.step);
-      if (action.isOver?.(result) === false) continue;
+      if (action.parts?.isOver(result) === false) continue;
       answerWrite(action, result, reply);
       return;
     }

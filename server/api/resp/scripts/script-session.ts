@@ -23,7 +23,7 @@ export function scriptSession(
 ): Session {
   return {
     reply: new Reply(),
-    transaction: new TransactionState(),
+    transaction: new TransactionState(absent),
     database,
     node: {
       clocks,

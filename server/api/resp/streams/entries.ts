@@ -27,7 +27,7 @@ import {
   type Picked,
 } from "../commands/elements.ts";
 import { safeInteger } from "../numbers.ts";
-import { inParts } from "../parts.ts";
+import { inParts, trimmingAfter } from "../parts/in-parts.ts";
 import type { Reply } from "../reply.ts";
 import { eachElement, type Items, type Rest, sizeOf } from "../steps.ts";
 import {
@@ -66,32 +66,6 @@ export function changeStream(
 
 export function errorOf(text: string): (reply: Reply) => void {
   return (reply) => reply.error(text);
-}
-
-/** For a change that one command of the log may only begin. */
-export function untilDone(write: Write): Write {
-  return inParts({ ...write, stopsRun: true });
-}
-
-/** The client gets the id of its entry even if the trim is interrupted: the next one goes on. */
-function trimmingAfter(add: Write, trim: Write): Write {
-  let added: StepResult | undefined;
-  const failed: Write["failed"] = (text, reply) =>
-    added === undefined ? reply.error(text) : add.answer(added, reply);
-  return {
-    ...add,
-    get step() {
-      return added === undefined ? add.step : trim.step;
-    },
-    isOver: (result) => {
-      const isMore = result.kind === "elements" && result.isMore;
-      if (isMore) added ??= result;
-      return !isMore;
-    },
-    stopsRun: true,
-    answer: (result, reply) => add.answer(added ?? result, reply),
-    failed,
-  };
 }
 
 // ---- Replies -----------------------------------------------------------------------------------
@@ -224,7 +198,7 @@ function trimStream([key = "", ...words]: readonly ByteString[]): Action {
   if (!("trim" in parsed)) return parsed;
   const { trim } = parsed;
   if (trim === undefined) return SYNTAX_ERROR;
-  return untilDone(changeStream(key, { does: "trim", trim }, answerCount));
+  return inParts(changeStream(key, { does: "trim", trim }, answerCount));
 }
 
 const LOWER_LAST = "ERR The ID specified in XSETID is smaller than the target stream top item";

@@ -27,10 +27,11 @@ import {
 import type { Commands } from "../commands/command.ts";
 import { answerCount, type Element } from "../commands/elements.ts";
 import { safeInteger } from "../numbers.ts";
+import { inParts } from "../parts/in-parts.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { collect, eachOf, type Items } from "../steps.ts";
-import { changeStream, ENTRIES_MAX, errorOf, idsFrom, untilDone } from "./entries.ts";
+import { changeStream, ENTRIES_MAX, errorOf, idsFrom } from "./entries.ts";
 import { bulkId, endFrom, INVALID_ID, idFrom, idRangeFrom, LAST_ID, ZERO_ID } from "./ids.ts";
 
 type Refusals = NonNullable<Write["refusals"]>;
@@ -86,7 +87,7 @@ function group([what = "", ...words]: readonly ByteString[]): Action {
     }
     default: {
       const change = { does: "delete-consumer", group: own, consumer: third } as const;
-      return untilDone(changeStream(key, change, answerCount, refusals));
+      return inParts(changeStream(key, change, answerCount, refusals));
     }
   }
 }

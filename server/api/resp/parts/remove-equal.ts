@@ -3,15 +3,22 @@
  * beginning again, so on a very long list a late part would be refused. Such a list is read first,
  * and the command is refused before it has removed anything.
  */
-import { type ByteString, COMMAND_LIMITS, type StepResult } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  COMMAND_LIMITS,
+  type Refused,
+  type StepResult,
+} from "../../../kv/index.ts";
 import type { Write } from "../action.ts";
+import { answerCount, presentIn, takeOrAdd } from "../commands/elements.ts";
 import { failureText } from "../refusals.ts";
-import { answerCount, presentIn, takeOrAdd } from "./elements.ts";
+import { inParts, type Parts } from "./in-parts.ts";
 
-const TOO_LONG = failureText({ kind: "refused", reason: "too-many-keys", at: 0 });
+const TOO_LONG: Refused = { kind: "refused", reason: "too-many-keys", at: 0 };
 
 export function removeAllEqual(key: ByteString, value: ByteString): Write {
-  const removal = takeOrAdd({ kind: "remove-items", key, value, count: 0 }, answerCount);
+  const removal = inParts(takeOrAdd({ kind: "remove-items", key, value, count: 0 }, answerCount));
+  let overBudget: Refused | undefined;
   let phase: "untried" | "reading" | "removing" | "refused" = "untried";
   /** The items that were read, those among them that one part compares, and its equal ones. */
   let [read, compared, equal] = [0, 0, 0];
@@ -35,16 +42,16 @@ export function removeAllEqual(key: ByteString, value: ByteString): Write {
     return page.isMore ? "reading" : "removing";
   }
 
-  return {
-    kind: "write",
-    get step() {
-      if (phase !== "reading") return removal.step;
-      const pick = { by: "rank", first: read, last: -1, reverse: false } as const;
-      const operation = { kind: "elements", of: "list", key, pick, shows: "all" } as const;
-      return { kind: "operation", operation } as const;
-    },
+  const parts: Parts = {
     get stopsRun() {
       return phase !== "reading";
+    },
+    get isCut() {
+      return overBudget !== undefined;
+    },
+    cut: (refusal) => {
+      overBudget = refusal;
+      beginReading();
     },
     get whenTooLong() {
       return phase === "untried" ? beginReading : undefined;
@@ -55,12 +62,22 @@ export function removeAllEqual(key: ByteString, value: ByteString): Write {
         return phase === "refused";
       }
       phase = "removing";
-      return removal.isOver?.(result) !== false;
+      return removal.parts.isOver(result);
+    },
+    failed: removal.parts.failed,
+  };
+  return {
+    kind: "write",
+    parts,
+    get step() {
+      if (phase !== "reading") return removal.step;
+      const pick = { by: "rank", first: read, last: -1, reverse: false } as const;
+      const operation = { kind: "elements", of: "list", key, pick, shows: "all" } as const;
+      return { kind: "operation", operation } as const;
     },
     answer: (result, reply) => {
-      if (phase === "refused") reply.error(TOO_LONG);
+      if (phase === "refused") reply.error(failureText(overBudget ?? TOO_LONG));
       else removal.answer(result, reply);
     },
-    failed: removal.failed,
   };
 }

@@ -1,0 +1,124 @@
+/**
+ * Commands that are cut into parts, between which other clients can write: FLUSHALL, XTRIM,
+ * ZREMRANGEBY… and others. Below feature level 6 that happens beyond a few thousand elements. From
+ * then on it happens only beyond the budget, where these commands worked before it, too.
+ *
+ * Once a part is done, no reply says that nothing was.
+ */
+import type { Operation, Refused, StepResult } from "../../../kv/index.ts";
+import type { Bytes, Write } from "../action.ts";
+import { UNKNOWN } from "../refusals.ts";
+import type { Reply } from "../reply.ts";
+
+export interface Parts {
+  /** Whether later commands may share its run: the log stops behind a part that leaves some. */
+  readonly stopsRun: boolean;
+  /** The budget has refused the whole. So each part is a command with the limits of level 5. */
+  readonly isCut: boolean;
+  cut(refusal: Refused): void;
+  /** Returns false if the step of the action, which may be another one now, must be sent again. */
+  isOver(result: StepResult): boolean;
+  /** Answers instead of this error, which is untrue if a part was done. */
+  failed(text: string, reply: Reply): void;
+  /** Is called instead of the step if that may compare more items than a command of level 5 can. */
+  readonly whenTooLong?: (() => void) | undefined;
+}
+
+export type InParts = Write & { readonly parts: Parts };
+
+interface Cutting {
+  /** Returns the part that goes on where the earlier ones have ended; by default, the same. */
+  readonly rest?: (removed: number) => Operation<Bytes>;
+  readonly stopsRun?: boolean;
+}
+
+/** The reply gets the count of all parts. */
+export function inParts(write: Write, { rest, stopsRun = true }: Cutting = {}): InParts {
+  let first: StepResult | undefined;
+  let removed = 0;
+  const parts = {
+    stopsRun,
+    isCut: false,
+    cut: () => {
+      parts.isCut = true;
+    },
+    isOver: (result: StepResult) => {
+      if (!("isMore" in result) || result.isMore !== true) return true;
+      first ??= result;
+      removed += countOf(result);
+      return false;
+    },
+    failed: (text: string, reply: Reply) => {
+      const [cause] = text.replace(/^ERR /u, "").split(";");
+      const partly = `ERR the command is only partly done: it removed ${removed}, and then: ${cause}`;
+      reply.error(first === undefined || text === UNKNOWN ? text : partly);
+    },
+  };
+  return {
+    kind: "write",
+    parts,
+    get step(): Write["step"] {
+      const isFirst = first === undefined && !parts.isCut;
+      return isFirst || rest === undefined
+        ? write.step
+        : { kind: "operation", operation: rest(removed) };
+    },
+    answer: (result, reply) => {
+      const begun = first ?? result;
+      const count = removed + countOf(result);
+      write.answer(begun.kind === "elements" ? { ...begun, count } : begun, reply);
+    },
+    get refusals() {
+      return first === undefined ? (write.refusals ?? {}) : {};
+    },
+  };
+}
+
+function countOf(result: StepResult): number {
+  if (result.kind === "deleted") return result.deleted;
+  return result.kind === "elements" ? result.count : 0;
+}
+
+type Taking = Extract<Operation<Bytes>, { kind: "take" }>;
+
+/** The parts remove from the lowest rank on, so the ranks that count across that gap change. */
+export function takeInParts(write: Write, operation: Taking): Write {
+  const { pick } = operation;
+  if (pick.by !== "rank") return inParts(write);
+  const { first, last } = pick;
+  const rest = (removed: number): Taking => {
+    const ranks = {
+      first: first < 0 ? first + removed : first,
+      last: last < 0 ? last : last - removed,
+    };
+    return { ...operation, pick: { ...pick, ...ranks } };
+  };
+  return inParts(write, { rest });
+}
+
+/** XADD gets the id of its entry even if its trim is interrupted: the next one goes on. */
+export function trimmingAfter(add: Write, trim: Write): Write {
+  let added: StepResult | undefined;
+  const parts = {
+    stopsRun: true,
+    isCut: false,
+    cut: () => {
+      parts.isCut = true;
+    },
+    isOver: (result: StepResult) => {
+      const isMore = result.kind === "elements" && result.isMore;
+      if (isMore) added ??= result;
+      return !isMore;
+    },
+    failed: (text: string, reply: Reply) =>
+      added === undefined ? reply.error(text) : add.answer(added, reply),
+  };
+  return {
+    ...add,
+    parts,
+    get step() {
+      return added === undefined ? add.step : trim.step;
+    },
+    answer: (result, reply) => add.answer(added ?? result, reply),
+  };
+}

@@ -1,0 +1,114 @@
+/**
+ * How large a command or a transaction may be before the log sees it. From feature level 6 on, this
+ * follows the budget of the cluster. Below it, writes have lower limits (`LEVEL_5_REQUESTS`).
+ */
+import {
+  budgetText,
+  type CommandBudget,
+  DEFAULT_BUDGET,
+  type Excess,
+  type Operation,
+  type Step,
+} from "../../kv/index.ts";
+import { type Action, type Bytes, beyondLimit, type Now } from "./action.ts";
+import { LEVEL_5_REQUESTS, RESP_LIMITS } from "./limits.ts";
+import type { Parsed, ParserLimits } from "./parser.ts";
+
+/** Undefined below level 6. */
+export type Budget = CommandBudget | undefined;
+
+/** GEOADD has three for each element. */
+const ARGUMENTS_PER_ELEMENT = 3;
+/** The name of a command, its key and its options. */
+const OTHER_ARGUMENTS = 16;
+
+export const NO_MEMORY =
+  "TRYAGAIN other large commands fill the memory of this node; nothing was done";
+
+/** A lower budget does not refuse here what level 5 accepts, such as a long script. */
+export function requestBudget(budget: Budget): CommandBudget {
+  const { elementsMax, bytesMax } = budget ?? DEFAULT_BUDGET;
+  return {
+    elementsMax: Math.max(elementsMax, LEVEL_5_REQUESTS.keysMax),
+    bytesMax: Math.max(bytesMax, LEVEL_5_REQUESTS.bytesMax),
+  };
+}
+
+export function parserLimits(budget: Budget, bulkBytesMax: number): ParserLimits {
+  const { elementsMax, bytesMax } = requestBudget(budget);
+  const count = ARGUMENTS_PER_ELEMENT * elementsMax + OTHER_ARGUMENTS;
+  const argumentsMax = Math.max(count, LEVEL_5_REQUESTS.argumentsMax);
+  return { argumentsMax, bulkBytesMax, commandBytesMax: bytesMax };
+}
+
+export function overBudget(excess: Excess): Now {
+  return beyondLimit(`ERR ${budgetText(excess)}`);
+}
+
+export function refusalOfDropped(
+  { count, bytes }: Extract<Parsed, { kind: "dropped" }>,
+  { argumentsMax, commandBytesMax }: ParserLimits,
+): Action {
+  if (count > argumentsMax) {
+    const beyond = `the command has ${count} arguments, and the limit is ${argumentsMax}`;
+    const advice = "Split it, or raise the limit: raft-kv settings command-elements=N";
+    return beyondLimit(`ERR ${beyond}; nothing was done. ${advice}`);
+  }
+  if (bytes <= commandBytesMax) return beyondLimit(NO_MEMORY);
+  return overBudget({ limit: "bytes", amount: bytes, most: commandBytesMax });
+}
+
+/** Refuses a step that names too many keys or elements, which the log would first have to try. */
+export function refusalOfStep(step: Step<Bytes>, budgetOf: () => Budget): Now | undefined {
+  const amount = namedIn(step);
+  const budget = amount > 1 ? budgetOf() : undefined;
+  if (budget === undefined || amount <= budget.elementsMax) return undefined;
+  return overBudget({ limit: "elements", amount, most: budget.elementsMax });
+}
+
+/** Whether to encode the step takes so long that the other nodes must know. */
+export function isLongToEncode(step: Step<Bytes>): boolean {
+  return namedIn(step) > RESP_LIMITS.longWorkArguments;
+}
+
+function namedIn(step: Step<Bytes>): number {
+  if (step.kind === "operation") return namedBy(step.operation);
+  return step.transaction.whenMet.reduce((sum, operation) => sum + namedBy(operation), 0);
+}
+
+function namedBy(operation: Operation<Bytes>): number {
+  switch (operation.kind) {
+    case "set-elements":
+      return operation.elements.length;
+    case "push":
+      return operation.values.length;
+    case "take":
+      return operation.pick.by === "name" ? operation.pick.names.length : 1;
+    default:
+      return 1;
+  }
+}
+
+/** The memory of the commands that a connection has received and not answered. */
+export interface Requests {
+  readonly bytes: number;
+  /** The part of that in an unfinished command, a transaction, and watched keys. */
+  readonly refusableBytes: number;
+  refuse(): void;
+}
+
+/**
+ * If the requests of all connections use too much memory, refuses the largest one that is not being
+ * executed. One request alone always fits.
+ */
+export function keepRequestsWithinMemory(connections: Iterable<Requests>): void {
+  let all = 0;
+  let most: Requests | undefined;
+  for (const requests of connections) {
+    all += requests.bytes;
+    if (requests.refusableBytes > (most?.refusableBytes ?? RESP_LIMITS.runBytesMax)) {
+      most = requests;
+    }
+  }
+  if (most !== undefined && all - most.bytes > RESP_LIMITS.allRequestBytesMax) most.refuse();
+}
