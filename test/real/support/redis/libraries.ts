@@ -38,6 +38,11 @@ export function inPython(file: string, ...libraries: readonly string[]): Library
   return { command: [PYTHON, join(LIBRARIES, file)], skip };
 }
 
+export function inRuby(file: string, library: string): LibraryProgram {
+  const skip = canRun("ruby", "-e", `require "${library}"`) ? false : `needs Ruby and ${library}`;
+  return { command: ["ruby", join(LIBRARIES, file)], skip };
+}
+
 export function inGo(...words: readonly string[]): LibraryProgram {
   const skip = existsSync(GO) ? false : `needs Go and ${INSTALL}`;
   return { command: [GO, ...words], skip };

@@ -1,0 +1,19 @@
+/** A small version of `npm run long -- large`, with more elements than level 5 allows. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+import { electionsDuring } from "../support/redis/large-cluster.ts";
+import { compareLarge } from "../support/redis/large-commands.ts";
+import { RedisServer } from "../support/redis/redis-server.ts";
+
+const skip = spawnSync("redis-server", ["--version"]).status === 0 ? false : "needs redis-server";
+
+test("large commands through a follower have the replies of Redis", { skip }, async (context) => {
+  const redis = await RedisServer.start();
+  context.after(() => redis.stop());
+  await electionsDuring("memory", async (port) => {
+    for await (const { title, difference } of compareLarge({ path: redis.path }, { port }, 5_100)) {
+      assert.equal(difference, undefined, `${title}\n${difference}`);
+    }
+  });
+});
