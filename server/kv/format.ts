@@ -237,7 +237,7 @@ export function formatOfCase<Value, R, W>(
  * Generates the code that one would write by hand, because a loop over the names of the fields
  * takes three times as long. Only the names in descriptions become code, never data.
  */
-function formatOf<Value, R, W>(fields: object, tags: Named): Format<Value, R, W> {
+export function formatOf<Value, R, W>(fields: object, tags: Named): Format<Value, R, W> {
   const quoted = (text: unknown): string => JSON.stringify(text);
   const names = Object.keys(fields).map(quoted);
   const constants = Object.entries(tags).map((pair) => pair.map(quoted).join(": "));

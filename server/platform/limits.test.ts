@@ -4,7 +4,7 @@ import { LIMITS } from "../../clients/contract.ts";
 import type { Entry } from "../../raft/index.ts";
 import { ByteWriter, encodeEntry } from "../../storage/index.ts";
 import { encodePut } from "../kv/index.ts";
-import { encodeEnvelope, encodeForward } from "../replica/peer/encoding/peer-codec.ts";
+import { encodeEnvelope, encodeMessage } from "../replica/peer/encoding/peer-codec.ts";
 import { encodeForwardResults } from "../replica/peer/testing/all-results.ts";
 import { COMMAND_BYTES_MAX, GATHERED_BYTES_MAX, VALUE_BYTES_CEILING } from "./limits.ts";
 
@@ -68,7 +68,7 @@ test("it fits the frames of forwarded writes and of their answers", () => {
   const ends = { from: 1, to: 2, originIncarnation: 1 };
   const requests = [{ id: 1, command: largestPut() }];
   const forward = { kind: "forward", ...ends, leaderTerm: 1, sequence: 1, requests } as const;
-  assert.ok(encodeForward(new ByteWriter(), forward));
+  assert.ok(encodeMessage(new ByteWriter(), forward));
   const results = [answer(1, "v".repeat(GATHERED_BYTES_MAX - 1_000)), answer(2, value)];
   const message = { kind: "forward-results", ...ends, results } as const;
   assert.ok(encodeForwardResults(new ByteWriter(), message));

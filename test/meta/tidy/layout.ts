@@ -44,8 +44,9 @@ const ROOMS: readonly (readonly [name: string, packages: readonly string[]])[] =
 const ROOM_DOORS: readonly string[] = [
   "server/kv/index.ts",
   "server/kv/utf8.ts",
-  // The bundle of `raft-kv/peer` needs this codec, and would get the whole store with index.ts.
+  // The bundle of `raft-kv/peer` needs these, and would get the whole store with index.ts.
   "server/kv/answers/result-codec.ts",
+  "server/kv/format.ts",
   "server/replica/index.ts",
   "server/replica/outcome.ts",
   "server/replica/peer/index.ts",

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
@@ -10,8 +11,7 @@ import { commandEntry, envelope } from "../testing/loopback.ts";
 import { PEER_MESSAGES } from "../testing/sample-messages.ts";
 import { FRAME_FORMAT_VERSION, FRAMES } from "./frame.ts";
 import { FrameReader } from "./frame-reader.ts";
-import { decodeFrame, encodeEnvelope, encodeForward, encodeKeepAlive } from "./peer-codec.ts";
-import { encodeReplicaMessage } from "./replica-message-codec.ts";
+import { decodeFrame, encodeEnvelope, encodeKeepAlive, encodeMessage } from "./peer-codec.ts";
 
 const PREFIX_BYTES = FRAMES.prefixBytes;
 
@@ -25,12 +25,10 @@ function encodeInto(writer: ByteWriter, message: PeerMessage): boolean {
   switch (message.kind) {
     case "raft":
       return encodeEnvelope(writer, message.envelope);
-    case "forward":
-      return encodeForward(writer, message);
     case "forward-results":
       return encodeForwardResults(writer, message);
     default:
-      return encodeReplicaMessage(writer, message);
+      return encodeMessage(writer, message);
   }
 }
 
@@ -50,6 +48,12 @@ for (const [at, message] of PEER_MESSAGES.entries()) {
     assert.deepEqual(plain(decodeAll(encode(message))), plain([message]));
   });
 }
+
+test("the messages that releases know keep their bytes", () => {
+  const known = PEER_MESSAGES.filter(({ kind }) => !kind.startsWith("busy"));
+  const digest = createHash("sha256").update(Buffer.concat(known.map(encode)));
+  assert.equal(digest.digest("hex").slice(0, 16), "3b6324a1b960e1e3");
+});
 
 /** Returns a value in which buffers and byte arrays are compared by content. */
 function plain(value: unknown): unknown {
@@ -131,7 +135,7 @@ test("what does not fit a frame is refused and leaves the output as it was", () 
   encodeKeepAlive(writer);
   const before = writer.length;
   const command = Buffer.alloc(LONG_FRAME_BYTES_MAX);
-  const sent = encodeForward(writer, {
+  const sent = encodeMessage(writer, {
     kind: "forward",
     from: 1,
     to: 2,

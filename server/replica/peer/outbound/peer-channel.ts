@@ -17,8 +17,7 @@
  */
 import type { Clock, Envelope, Member, Random, Timer } from "../../../../raft/index.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
-import { encodeEnvelope, encodeForward, encodeResultsFrame } from "../encoding/peer-codec.ts";
-import { encodeReplicaMessage } from "../encoding/replica-message-codec.ts";
+import { encodeEnvelope, encodeMessage, encodeResultsFrame } from "../encoding/peer-codec.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "../peer-message.ts";
 import type { ChannelName } from "../security/handshake.ts";
 import type { PeerInfo } from "../transport.ts";
@@ -115,7 +114,7 @@ export class PeerChannel {
   }
 
   forward(message: Forward): boolean {
-    return this.#hasRoom() && this.#filled(encodeForward(this.#outbox, message));
+    return this.#hasRoom() && this.#filled(encodeMessage(this.#outbox, message));
   }
 
   forwardResults(message: ForwardResults): boolean {
@@ -126,7 +125,7 @@ export class PeerChannel {
   }
 
   tell(message: ReplicaMessage): boolean {
-    return this.#hasRoom() && this.#filled(encodeReplicaMessage(this.#outbox, message));
+    return this.#hasRoom() && this.#filled(encodeMessage(this.#outbox, message));
   }
 
   flush(): void {

@@ -7,9 +7,8 @@ import { FrameReader } from "../../../../server/replica/peer/encoding/frame-read
 import {
   decodeFrame,
   encodeEnvelope,
-  encodeForward,
+  encodeMessage,
 } from "../../../../server/replica/peer/encoding/peer-codec.ts";
-import { encodeReplicaMessage } from "../../../../server/replica/peer/encoding/replica-message-codec.ts";
 import type { PeerMessage } from "../../../../server/replica/peer/index.ts";
 import { encodeForwardResults } from "../../../../server/replica/peer/testing/all-results.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
@@ -47,11 +46,9 @@ function encode(writer: ByteWriter, message: PeerMessage): boolean {
   switch (message.kind) {
     case "raft":
       return encodeEnvelope(writer, message.envelope);
-    case "forward":
-      return encodeForward(writer, message);
     case "forward-results":
       return encodeForwardResults(writer, message);
     default:
-      return encodeReplicaMessage(writer, message);
+      return encodeMessage(writer, message);
   }
 }
