@@ -17,8 +17,6 @@ export type {
 export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
 export { shownKey } from "./answers/shown-keys.ts";
 export {
-  BUDGET_CEILING,
-  BUDGET_FLOOR,
   BUDGET_RECORDS,
   budgetText,
   type CommandBudget,

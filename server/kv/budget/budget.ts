@@ -20,8 +20,6 @@ export const BUDGET_RECORDS = {
   bytesMax: "setting/command-bytes-max",
 } as const;
 export const DEFAULT_BUDGET: CommandBudget = { elementsMax: 200_000, bytesMax: 32 * MIB };
-export const BUDGET_FLOOR: CommandBudget = { elementsMax: 10_000, bytesMax: 8 * MIB };
-export const BUDGET_CEILING: CommandBudget = { elementsMax: 1_000_000, bytesMax: 64 * MIB };
 
 export function budgetIn(system: Pick<SystemReader, "setting">): CommandBudget {
   const elementsMax = system.setting(BUDGET_RECORDS.elementsMax);

@@ -4,8 +4,7 @@
 
 import * as z from "zod";
 import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
-import { BUDGET_CEILING, BUDGET_FLOOR } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { BUDGET_CEILING, BUDGET_FLOOR, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 
 const NAME = "is a string of 1 to 128 characters";
 const PREFIX_BYTES_MAX = LIMITS.keyBytesMax;
