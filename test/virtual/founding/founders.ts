@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { Ledger } from "../simulation/checks/ledger.ts";
 import { MembershipLedger } from "../simulation/checks/membership-ledger.ts";
 import { fork } from "../simulation/environment/chance.ts";
+import { LongSteps } from "../simulation/environment/long-steps.ts";
 import { Scheduler } from "../simulation/environment/scheduler.ts";
 import { SimulatedNetwork } from "../simulation/environment/simulated-network.ts";
 import { SimulatedNode } from "../simulation/node/node.ts";
@@ -47,6 +48,7 @@ export class Founders {
       network: new SimulatedNetwork(this.scheduler, fork(seed, "network"), tally, undefined),
       ledger: new Ledger(sessionLimits),
       membership: new MembershipLedger(initialConfiguration),
+      longSteps: new LongSteps(0, fork(seed, "long steps"), tally),
       trace: this.trace,
       tally,
     };

@@ -14,6 +14,7 @@ import { Ledger } from "./checks/ledger.ts";
 import { MembershipLedger } from "./checks/membership-ledger.ts";
 import { require } from "./checks/violation.ts";
 import { between, fork } from "./environment/chance.ts";
+import { LongSteps } from "./environment/long-steps.ts";
 import { Scheduler } from "./environment/scheduler.ts";
 import { SimulatedNetwork } from "./environment/simulated-network.ts";
 import { Wire } from "./environment/wire.ts";
@@ -34,6 +35,7 @@ export class Cluster {
   readonly trace: Trace;
   readonly ledger: Ledger;
   readonly network: SimulatedNetwork;
+  readonly longSteps: LongSteps;
   /** The requests and answers of the clients, for the checker. */
   readonly history = new HistoryRecorder(() => this.scheduler.nowMs);
   /** The results of appends to lists. */
@@ -70,6 +72,7 @@ export class Cluster {
     this.trace.nowMs = () => this.scheduler.nowMs;
     this.ledger = new Ledger(shape.sessionLimits);
     this.#random = fork(seed, "cluster");
+    this.longSteps = new LongSteps(shape.long?.workMs ?? 0, fork(seed, "long steps"), this.tally);
     const wire = shape.usesWire ? new Wire() : undefined;
     this.network = new SimulatedNetwork(this.scheduler, fork(seed, "network"), this.tally, wire);
     this.network.pieceMs = shape.pieceMs;
@@ -268,8 +271,16 @@ export class Cluster {
   }
 
   #node(id: number, settings: NodeSettings, name = `node ${id}`): SimulatedNode {
-    const { scheduler, network, ledger, membership, trace, tally } = this;
-    const around: NodeSurroundings = { scheduler, network, ledger, membership, trace, tally };
+    const { scheduler, network, ledger, membership, longSteps, trace, tally } = this;
+    const around: NodeSurroundings = {
+      scheduler,
+      network,
+      ledger,
+      membership,
+      longSteps,
+      trace,
+      tally,
+    };
     return new SimulatedNode(id, settings, around, fork(this.seed, name), (_node, process) => {
       for (const lose of this.#owed.get(process) ?? []) this.scheduler.after(0, lose);
       this.#owed.delete(process);
@@ -304,7 +315,7 @@ function settingsOf(shape: Shape, ids: readonly number[]): NodeSettings {
     })),
   };
   const { timing, flow, snapshots, sessionLimits, history, storage, diskMsMax } = shape;
-  const { mixesEngines, promotesLearners } = shape;
+  const { mixesEngines, promotesLearners, long } = shape;
   const limits = { flow, sessionLimits, history, diskMsMax, mixesEngines, promotesLearners };
-  return { initialConfiguration, timing, snapshots, storage, ...limits };
+  return { initialConfiguration, timing, snapshots, storage, long, ...limits };
 }

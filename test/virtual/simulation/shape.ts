@@ -44,6 +44,16 @@ export interface Shape {
    * connection.
    */
   readonly pipedKeys: number;
+  /** Undefined means the budget and the parts of production, which no client reaches. */
+  readonly long?: LongShape | undefined;
+}
+
+export interface LongShape {
+  /** A larger command is staged without being tried in an ordinary entry. */
+  readonly largeBytes: number;
+  readonly partBytes: number;
+  /** The least duration of a long entry or script. */
+  readonly workMs: number;
 }
 
 const KIB = 1024;
@@ -60,6 +70,16 @@ const TIGHT: FlowLimits = {
   inflightBytesMax: 8 * KIB,
   uncommittedBytesMax: 16 * KIB,
 };
+
+export function drawLongShape(seed: number): LongShape {
+  const random = fork(seed, "long commands");
+  return {
+    largeBytes: pick(random, [KIB, 4 * KIB]),
+    partBytes: pick(random, [200, KIB]),
+    // The longest is beyond every election timeout, and the shorter timeout of requests.
+    workMs: pick(random, [5, 300, 1_000]),
+  };
+}
 
 export function drawShape(seed: number): Shape {
   const random = fork(seed, "shape");

@@ -15,7 +15,7 @@ import { promised, require, Violation, type ViolationKind } from "./checks/viola
 import { Cluster } from "./cluster.ts";
 import { fork } from "./environment/chance.ts";
 import { drawFaults, drawManners, type FaultKind, Faults } from "./faults/faults.ts";
-import { drawShape } from "./shape.ts";
+import { drawLongShape, drawShape } from "./shape.ts";
 import type { Tally } from "./tally.ts";
 import {
   type Clientele,
@@ -75,7 +75,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const mixesEngines = drawn.mixesEngines || faults.includes("engine-rot");
   // Only a node that began alone can found its cluster again.
   const nodes = options.nodes ?? (faults.includes("wiped-founder") ? 1 : drawn.nodes);
-  const shape = { ...drawn, nodes, mixesEngines };
+  const hasLong = faults.includes("long-commands") || faults.includes("interrupted-work");
+  const shape = { ...drawn, nodes, mixesEngines, long: hasLong ? drawLongShape(seed) : undefined };
   const plainClients = options.plainClients ?? false;
   const clientele = plainClients
     ? plainClientele(shape.clients)

@@ -93,7 +93,7 @@ function heaviestSnapshot({ ledger, shape }: Cluster): number {
   const { sessionsMax, windowMax } = shape.sessionLimits;
   const sessions = sessionsMax * (SESSION_BYTES_MAX + windowMax * ANSWER_BYTES_MAX);
   const records = heaviestBytes + keyCount * RECORD_BYTES_MAX + collectionBytes;
-  return DESCRIPTION_BYTES_MAX + records + sessions + history;
+  return DESCRIPTION_BYTES_MAX + records + sessions + history + ledger.staging.heaviestBytes;
 }
 
 /** Returns requests that a member keeps although no client waits for their answer. */

@@ -15,7 +15,11 @@ import {
   wallClockOf,
 } from "../../../../raft/index.ts";
 import { decodeCommand } from "../../../../server/kv/command/command-decoder.ts";
-import { requestIdOf, WIDE_VERSION } from "../../../../server/kv/command/wide-command.ts";
+import {
+  decodePart,
+  requestIdOf,
+  WIDE_VERSION,
+} from "../../../../server/kv/command/wide-command.ts";
 import {
   type KvRecord,
   type KvResult,
@@ -26,6 +30,7 @@ import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { entryChecksum } from "../../../../storage/index.ts";
 import { isSamePage, isSameResult, isWhollySame } from "../specification/same.ts";
 import { type Moment, Specification } from "../specification/specification.ts";
+import { PlainStaging } from "../specification/staging.ts";
 import type { Page, PageRequest, ShownPage, ShownRecord } from "../specification/versions.ts";
 import { type Attempt, type Intent, jsonOf } from "../workload/operation.ts";
 import { BANK, requireBalance } from "../workload/store-wishes.ts";
@@ -54,6 +59,7 @@ const CLUSTER_TIME_SLACK_MS = 2;
 
 export class Ledger {
   readonly specification: Specification;
+  readonly staging = new PlainStaging();
   readonly #limits: SessionLimits;
   readonly #attempts = new Map<number, Attempt>();
   readonly #lines: Line[] = [];
@@ -179,6 +185,18 @@ export class Ledger {
     }
     require(ordinal === line.results.length, () => `a command of ${entry.index} is left out`);
     const command = commandAt(entry, ordinal);
+    const part = decodePart(command);
+    const whole = part === undefined ? command : this.staging.add(part);
+    if (whole !== undefined) {
+      require(part === undefined || result.kind !== "deferred", () =>
+        `the long entry ${entry.index} is deferred again`);
+      this.#execute(nodeId, entry, whole, result);
+    }
+    line.results.push(result);
+    this.#mark(line);
+  }
+
+  #execute(nodeId: number, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
     const compaction = compactionIn(command);
     const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
     if (compaction !== undefined) this.specification.compact(compaction);
@@ -193,13 +211,11 @@ export class Ledger {
           `a leader closes a session at ${entry.index}: ${show(result)}, right is ${show(expected)}`,
       );
     }
-    line.results.push(result);
-    this.#mark(line);
   }
 
   /**
    * Checks a command when the first node executes it. It must have been sent, and be in the log
-   * only once.
+   * only once, apart from earlier copies that were deferred and did nothing.
    */
   #judge(nodeId: number, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
     const attempt = this.#attempts.get(attemptIdOf(command));
@@ -209,6 +225,7 @@ export class Ledger {
       attempt.index === 0,
       () => `attempt ${attempt.id} stands in the log twice: ${attempt.index} and ${entry.index}`,
     );
+    if (result.kind === "deferred") return;
     promised(
       "not-linearizable",
       attempt.outcome !== "not-applied",
@@ -245,6 +262,7 @@ export class Ledger {
     while (this.#told < index) {
       this.#told += 1;
       const line = this.#lineAt(this.#told);
+      if (line.entry.type === "noop") this.staging.drop();
       this.#expired += this.specification.begin(this.#momentOf(line.entry));
       this.#mark(line);
     }

@@ -5,6 +5,7 @@
  */
 
 import type { Cluster } from "../cluster.ts";
+import { BUSY_MS } from "../environment/long-steps.ts";
 import { ELECTION_TIMEOUT_MS_MAX } from "../shape.ts";
 import type { Client } from "../workload/clientele.ts";
 import { whatIsTooMuch, whatWaits } from "./growth.ts";
@@ -26,8 +27,9 @@ const REPAIR_MS_MAX = 10_000;
 export async function healAndAgree(cluster: Cluster, clients: readonly Client[]): Promise<void> {
   for (const client of clients) client.stop();
   await waitFor(cluster, REPAIR_MS_MAX, () => whoIsDown(cluster));
-  // Late heartbeats of a former leader delay the election of a new one.
-  await waitFor(cluster, LEADER_MS_MAX + cluster.network.lateMsMax, () =>
+  // Late heartbeats of a former leader delay the election of a new one, and so do announcements.
+  const lateMs = cluster.network.lateMsMax + (cluster.shape.long === undefined ? 0 : BUSY_MS);
+  await waitFor(cluster, LEADER_MS_MAX + lateMs, () =>
     cluster.leader === undefined ? "no leader" : undefined,
   );
   await waitFor(cluster, REPAIR_MS_MAX, () => whoIsHurt(cluster));

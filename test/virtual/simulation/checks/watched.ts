@@ -29,6 +29,7 @@ import type {
   SnapshotSource,
   Storage,
 } from "../../../../storage/index.ts";
+import type { LongSteps } from "../environment/long-steps.ts";
 import type { SimulatedClock } from "../environment/simulated-clock.ts";
 import * as cost from "../environment/work.ts";
 import type { DurableLog } from "./durable-log.ts";
@@ -39,6 +40,7 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
   readonly #nodeId: number;
   readonly #machine: KvStateMachine;
   readonly #ledger: Ledger;
+  readonly #longSteps: LongSteps;
   readonly #clock: SimulatedClock;
   readonly #onApplied: (entries: readonly Entry[]) => void;
   #appliedIndex = 0;
@@ -48,13 +50,14 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
   constructor(
     nodeId: number,
     machine: KvStateMachine,
-    ledger: Ledger,
+    { ledger, longSteps }: { readonly ledger: Ledger; readonly longSteps: LongSteps },
     clock: SimulatedClock,
     onApplied: (entries: readonly Entry[]) => void,
   ) {
     this.#nodeId = nodeId;
     this.#machine = machine;
     this.#ledger = ledger;
+    this.#longSteps = longSteps;
     this.#clock = clock;
     this.#onApplied = onApplied;
   }
@@ -99,27 +102,61 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     return this.#appliedIndex;
   }
 
+  isLong(entry: Entry): boolean {
+    return this.#machine.isLong(entry);
+  }
+
   apply(entries: readonly Entry[], answer: OnResult<KvResult>): void {
     for (const entry of entries) {
-      promised(
-        "lost-write",
-        entry.index === this.#appliedIndex + 1,
-        () =>
-          `node ${this.#nodeId} is to apply ${this.#appliedIndex + 1}, was given ${entry.index}`,
-      );
-      this.#ledger.admit(this.#nodeId, entry);
-      this.#appliedIndex = entry.index;
+      if (this.isLong(entry)) this.#longSteps.work("entry", this.#nodeId, this.#clock);
     }
+    this.#watch(entries, answer, (onResult) => {
+      this.#machine.apply(entries, onResult);
+      return entries.length;
+    });
+  }
+
+  applyShort(entries: readonly Entry[], answer: OnResult<KvResult>): number {
+    return this.#watch(entries, answer, (onResult) => this.#machine.applyShort(entries, onResult));
+  }
+
+  /** `apply` returns how many of the offered entries it has applied. */
+  #watch(
+    offered: readonly Entry[],
+    answer: OnResult<KvResult>,
+    apply: (onResult: OnResult<KvResult>) => number,
+  ): number {
+    let admitted = 0;
+    const admitFirst = (count: number): void => {
+      for (const entry of offered.slice(admitted, count)) this.#admit(entry);
+      admitted = count;
+    };
     const sessions = this.#machine.sessionCount;
-    this.#machine.apply(entries, (entry, ordinal, result) => {
+    const count = apply((entry, ordinal, result) => {
+      admitFirst(offered.indexOf(entry) + 1);
       this.#ledger.executed(this.#nodeId, entry, ordinal, result);
+      if (result.kind === "run" && result.results.length === 0)
+        this.#longSteps.staged(this.#nodeId);
       answer(entry, ordinal, result);
     });
+    admitFirst(count);
+    const entries = offered.slice(0, count);
     const expired = Math.max(0, sessions - this.#machine.sessionCount);
     this.#clock.work(cost.applying(entries) + cost.expiring(expired));
     this.#ledger.applied(entries);
     this.#onApplied(entries);
     this.#reached();
+    return count;
+  }
+
+  #admit(entry: Entry): void {
+    promised(
+      "lost-write",
+      entry.index === this.#appliedIndex + 1,
+      () => `node ${this.#nodeId} is to apply ${this.#appliedIndex + 1}, was given ${entry.index}`,
+    );
+    this.#ledger.admit(this.#nodeId, entry);
+    this.#appliedIndex = entry.index;
   }
 
   nextDeadline(): number | undefined {

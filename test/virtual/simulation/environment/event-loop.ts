@@ -39,6 +39,8 @@ export class EventLoop {
   #isRunning = false;
   #isAsked = false;
   #hasEnded = false;
+  #endedAtMs = Number.POSITIVE_INFINITY;
+  #longWorkMs = 0;
 
   constructor(scheduler: Scheduler, guard: (step: Step) => void) {
     this.#scheduler = scheduler;
@@ -62,6 +64,16 @@ export class EventLoop {
     return this.#workMs;
   }
 
+  /** The part of it that is announced long work. */
+  get longWorkMs(): number {
+    return this.#longWorkMs;
+  }
+
+  /** Infinity while the process lives. */
+  get endedAtMs(): number {
+    return this.#endedAtMs;
+  }
+
   timer(step: Step): void {
     this.#enter(TIMERS, step);
   }
@@ -80,6 +92,11 @@ export class EventLoop {
     this.#workMs += durationMs;
   }
 
+  workLong(durationMs: number): void {
+    this.#workMs += durationMs;
+    this.#longWorkMs += durationMs;
+  }
+
   /** Starts no step before `untilMs`. A new round begins then, as after SIGSTOP and SIGCONT. */
   pause(untilMs: number): void {
     this.#phase = SOON;
@@ -89,6 +106,7 @@ export class EventLoop {
   /** Starts no further steps. */
   end(): void {
     this.#hasEnded = true;
+    this.#endedAtMs = this.nowMs;
   }
 
   #enter(phase: Phase, step: Step): void {
@@ -110,6 +128,7 @@ export class EventLoop {
   #run(step: Step): void {
     this.#isRunning = true;
     this.#workMs = STEP_MS;
+    this.#longWorkMs = 0;
     this.#guard(step);
     this.#isRunning = false;
     this.#waitUntil(this.#scheduler.nowMs + this.#workMs);

@@ -48,9 +48,14 @@ export class SimulatedClock implements Clock {
     return this.#loop.nowMs;
   }
 
-  /** The duration of the current callback so far, or of the last one. */
+  /** The duration of the current callback so far, or of the last one, without its long work. */
   get workMs(): number {
-    return this.#loop.workMs;
+    return this.#loop.workMs - this.#loop.longWorkMs;
+  }
+
+  /** The virtual time at which the process ended; Infinity while it lives. */
+  get endedAtMs(): number {
+    return this.#loop.endedAtMs;
   }
 
   /** The number of timers that may still fire. */
@@ -77,6 +82,11 @@ export class SimulatedClock implements Clock {
   /** Adds to the duration of the current callback. */
   work(durationMs: number): void {
     this.#loop.work(durationMs);
+  }
+
+  /** The same for work that the process has announced, which may take any time. */
+  workLong(durationMs: number): void {
+    this.#loop.workLong(durationMs);
   }
 
   /** Changes the rate from now on. Running timers keep their time on this clock. */

@@ -25,7 +25,7 @@ import { between, chance, exponential } from "./chance.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { SimulatedClock } from "./simulated-clock.ts";
 import type { Wire } from "./wire.ts";
-import { messaging } from "./work.ts";
+import { messaging, STEP_MS_MAX } from "./work.ts";
 
 /** The faults of all links. Probabilities are from 0 to 1. */
 export interface LinkFaults {
@@ -173,6 +173,8 @@ export class SimulatedNetwork {
   closePort(port: Port): void {
     port.isOpen = false;
     for (const other of this.#ports.values()) {
+      // The next process does not wait behind messages that never left this one.
+      if (port.clock.isStalled) this.#lastArrivalMs.delete(linkOf(port.id, other.id));
       if (!other.isOpen) continue;
       this.scheduler.after(this.#latencyMs(), () => this.#disconnect(other, port.id));
     }
@@ -249,17 +251,21 @@ export class SimulatedNetwork {
   #meet(fate: Fate, from: Port, to: number, arrive: (port: Port) => void): void {
     const atMs = from.clock.virtualMs + this.#latencyMs() + fate.delayMs;
     if (fate.isLost) this.#tally.count("drop");
-    else this.#arriveAt(atMs, from.id, to, arrive);
+    else this.#arriveAt(atMs, from, to, arrive);
   }
 
   #arriveLater(from: Port, to: number, lateMs: number, arrive: (port: Port) => void): void {
-    this.#arriveAt(this.#arrivalMs(from, to) + lateMs, from.id, to, arrive);
+    this.#arriveAt(this.#arrivalMs(from, to) + lateMs, from, to, arrive);
   }
 
-  #arriveAt(atMs: number, from: number, to: number, arrive: (port: Port) => void): void {
+  #arriveAt(atMs: number, sender: Port, to: number, arrive: (port: Port) => void): void {
+    const { id: from, clock } = sender;
+    const leavesAtMs = clock.virtualMs;
     const link = linkOf(from, to);
     const talk = this.#talks.get(link);
     this.scheduler.at(atMs, () => {
+      // The process died in the long work before this message.
+      if (leavesAtMs > clock.endedAtMs + STEP_MS_MAX) return;
       if (this.isCut(from, to)) {
         this.#tally.count("lost in a cut");
         return;

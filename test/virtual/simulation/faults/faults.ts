@@ -12,6 +12,7 @@ import type { Manners } from "../workload/bare-client.ts";
 import type { Client } from "../workload/clientele.ts";
 import { damageStrikes } from "./damage-faults.ts";
 import { DAMAGE_KINDS } from "./disk-damage.ts";
+import { interruptedWork } from "./interrupted-work.ts";
 import { linkStrikes } from "./link-faults.ts";
 import { MEMBERSHIP_KINDS, membershipStrikes } from "./membership-faults.ts";
 import { movedMember } from "./moved-member.ts";
@@ -61,6 +62,9 @@ export const FAULT_KINDS = [
   "wiped-founder",
   "most-disks",
   "moved-member",
+  // A tiny budget, large commands and long work. The second aims other faults at them, too.
+  "long-commands",
+  "interrupted-work",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];
@@ -97,6 +101,12 @@ export const FAULT_EFFECTS = [
   "a second cluster ends: recalled",
   "a wiped founder is back",
   "the best copy leads",
+  "part staged",
+  "long entry",
+  "long script",
+  "large command over budget",
+  "staging interrupted",
+  "long work interrupted",
 ] as const;
 
 /** Applies a fault to one node immediately. */
@@ -184,6 +194,7 @@ export class Faults {
       ["wiped-disk", wipedDisk(cluster)],
       ["wiped-founder", wipedFounder(striking)],
       ["moved-member", movedMember(cluster)],
+      ["interrupted-work", interruptedWork(striking, (kind) => this.#strikes.get(kind))],
     ]);
     for (const kind of kinds) {
       if (isAllowed(kind, cluster.shape)) this.#install(kind, fork(cluster.seed, `fault ${kind}`));
@@ -195,6 +206,7 @@ export class Faults {
     this.#isOver = true;
     const { network, nodes, scheduler } = this.#cluster;
     network.calm();
+    this.#cluster.longSteps.workMs = 0;
     for (const node of nodes) {
       for (const other of nodes) {
         while (network.isCut(node.id, other.id)) network.mend(node.id, other.id);
@@ -225,6 +237,9 @@ export class Faults {
           this.#cluster.tally.count(kind);
           node.wallClockErrorMs = Math.floor(between(random, -TEN_YEARS_MS, TEN_YEARS_MS));
         });
+        return;
+      case "long-commands":
+        this.#cluster.tally.count(kind);
         return;
       case "duplicate-request":
       case "bad-sequence":

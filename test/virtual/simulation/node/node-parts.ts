@@ -11,9 +11,11 @@ import type { Storage, StorageOptions } from "../../../../storage/index.ts";
 import type { Ledger } from "../checks/ledger.ts";
 import type { MembershipLedger } from "../checks/membership-ledger.ts";
 import type { WatchedMachine } from "../checks/watched.ts";
+import type { LongSteps } from "../environment/long-steps.ts";
 import type { Scheduler } from "../environment/scheduler.ts";
 import type { SimulatedClock } from "../environment/simulated-clock.ts";
 import type { Port, SimulatedNetwork } from "../environment/simulated-network.ts";
+import type { LongShape } from "../shape.ts";
 import type { Tally } from "../tally.ts";
 import type { Trace } from "../trace.ts";
 
@@ -23,6 +25,7 @@ export interface NodeSurroundings {
   readonly network: SimulatedNetwork;
   readonly ledger: Ledger;
   readonly membership: MembershipLedger;
+  readonly longSteps: LongSteps;
   readonly trace: Trace;
   readonly tally: Tally;
 }
@@ -45,6 +48,7 @@ export interface NodeSettings {
   readonly snapshots: SnapshotPolicy;
   readonly sessionLimits: SessionLimits;
   readonly history: HistoryLimits;
+  readonly long?: LongShape | undefined;
   readonly mixesEngines: boolean;
   readonly promotesLearners: boolean;
   readonly storage: Pick<StorageOptions, "segmentBytes" | "batchBytesMax">;

@@ -51,6 +51,7 @@ import { SimulatedTransport } from "../environment/simulated-transport.ts";
 import { STEP_MS_MAX } from "../environment/work.ts";
 import { DiskFaults } from "../faults/disk-faults.ts";
 import { type LastingStore, lastingStoreOf } from "./lasting-store.ts";
+import { longRulesOf, scriptRunner } from "./long-parts.ts";
 import {
   CLUSTER_ID,
   type NodeSettings,
@@ -290,8 +291,8 @@ export class SimulatedNode {
 
   #serve(clock: SimulatedClock, storage: Storage, lasting: LastingStore | undefined): Process {
     this.#enter(storage.identity.clusterId);
-    const { ledger, network, trace } = this.#around;
-    const { timing, flow, snapshots, sessionLimits, history, founding } = this.settings;
+    const { ledger, network, longSteps } = this.#around;
+    const { timing, flow, snapshots, sessionLimits, history, founding, long } = this.settings;
     this.durable.recovered(storage);
     this.#watch.configurations.recovered(storage.restored);
     this.faults.served(storage.isRecovering);
@@ -299,26 +300,12 @@ export class SimulatedNode {
     const machine = new WatchedMachine(
       this.id,
       new KvStateMachine(sessionLimits, this.featureLevelMax, history, openStore),
-      ledger,
+      { ledger, longSteps },
       clock,
       (entries) => this.#watch.applied(entries),
     );
     machine.restoring(storage.restored.snapshot?.index ?? 0);
-    const watched = new WatchedStorage(storage, {
-      nodeId: this.id,
-      clock,
-      log: this.durable,
-      ledger,
-      onAppending: (entries) => this.#watch.appending(entries),
-      onDurable: () => trace.mix(2, this.id, this.durable.lastIndex, this.durable.term),
-      onReadBack: () => this.#around.tally.count("entries read back"),
-      onSaved: (index) => this.#watch.snapshot("saved", index),
-      onInstalling: (metadata) => {
-        machine.restoring(metadata.index);
-        this.#watch.configurations.installed(metadata);
-      },
-      onInstalled: (index) => this.#watch.snapshot("installed", index),
-    });
+    const watched = this.#watchStorage(storage, machine, clock);
     const opened: { port?: Port } = {};
     const replica: Replica<KvResult> = new Replica<KvResult>({
       initialConfiguration: this.#initialConfiguration,
@@ -342,6 +329,8 @@ export class SimulatedNode {
         },
         wallTimeMs: WALL_CLOCK_MS,
       }),
+      longRules: longRulesOf(machine.reader, long),
+      calls: long && scriptRunner(() => longSteps.work("script", this.id, clock)),
       featureLevelMax: this.featureLevelMax,
       promotesLearners: this.settings.promotesLearners,
       openTransport: (events, member) => {
@@ -362,6 +351,25 @@ export class SimulatedNode {
     network.open(port);
     this.#watch.started(replica.raft);
     return { incarnation: this.#starts, clock, machine, storage: watched, replica, port };
+  }
+
+  #watchStorage(storage: Storage, machine: WatchedMachine, clock: SimulatedClock): Storage {
+    const { ledger, trace } = this.#around;
+    return new WatchedStorage(storage, {
+      nodeId: this.id,
+      clock,
+      log: this.durable,
+      ledger,
+      onAppending: (entries) => this.#watch.appending(entries),
+      onDurable: () => trace.mix(2, this.id, this.durable.lastIndex, this.durable.term),
+      onReadBack: () => this.#around.tally.count("entries read back"),
+      onSaved: (index) => this.#watch.snapshot("saved", index),
+      onInstalling: (metadata) => {
+        machine.restoring(metadata.index);
+        this.#watch.configurations.installed(metadata);
+      },
+      onInstalled: (index) => this.#watch.snapshot("installed", index),
+    });
   }
 
   /** Discards a state that the majority outvoted, as production does (server/node/modes.ts). */

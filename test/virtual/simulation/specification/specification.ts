@@ -5,6 +5,7 @@
  * specification/.
  */
 import { unreachable } from "../../../../raft/index.ts";
+import type { Run } from "../../../../server/kv/command/operation.ts";
 import type {
   KvRecord,
   KvResult,
@@ -221,12 +222,11 @@ export class Specification {
       case "lease":
         return this.#coordinator.executeQuietly(intent.request, moment.time);
       case "nested":
-        return this.#nested.execute(intent.transaction, moment);
-      case "run": {
-        const result = this.#executor.run(intent.run, moment);
-        this.#forget(moment.level);
-        return result;
-      }
+        return this.#isOverBudget(answered)
+          ? answered
+          : this.#nested.execute(intent.transaction, moment);
+      case "run":
+        return this.#run(intent.run, moment, answered);
       case "put":
       case "delete":
       case "operation":
@@ -241,6 +241,23 @@ export class Specification {
       default:
         return unreachable(intent);
     }
+  }
+
+  /**
+   * Production counts the work, so it decides where a run ends under a tiny budget. The steps up to
+   * there are whole, and neither a refused step nor any behind it does anything.
+   */
+  #run(run: Run<string>, moment: Moment, answered: KvResult): KvResult {
+    const told = this.#system.hasTinyBudget && answered.kind === "run" ? answered.results : [];
+    const refused = told.slice(-1).filter((last) => this.#isOverBudget(last));
+    const count = told.length === 0 ? run.length : told.length - refused.length;
+    const { results } = this.#executor.run(run.slice(0, count), moment);
+    this.#forget(moment.level);
+    return { kind: "run", results: [...results, ...refused] };
+  }
+
+  #isOverBudget(result: { readonly kind: string; readonly reason?: string }): boolean {
+    return this.#system.hasTinyBudget && result.reason === "over-budget";
   }
 
   #forget(level: number): void {

@@ -26,6 +26,11 @@ export class PlainSystem {
     return note === undefined ? undefined : Number(note.value);
   }
 
+  /** Whether the cluster has a budget of its own. No simulated client reaches the default one. */
+  get hasTinyBudget(): boolean {
+    return this.#notes.has("setting/command-elements-max");
+  }
+
   mayWrite(author: number): boolean {
     if (!this.#notes.has("setting/tokens")) return true;
     return [...this.#notes.keys()].some((name) => name.startsWith(`token/${author}/`));

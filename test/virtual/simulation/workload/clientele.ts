@@ -9,6 +9,7 @@ import { chance, fork, pick } from "../environment/chance.ts";
 import { HttpFront } from "../node/http-front.ts";
 import { WatchHubs } from "../node/watch-hubs.ts";
 import { BareClient, type Habits, type Manners } from "./bare-client.ts";
+import { LargeClient } from "./large-client.ts";
 import { LibraryClient } from "./library-client.ts";
 import { Onlooker } from "./onlooker.ts";
 import { PipeClient } from "./pipe-client.ts";
@@ -50,6 +51,7 @@ export interface Clientele {
 /** About every second seed has one such client. More of them would make runs noticeably slower. */
 const LIBRARY_CHANCE = 1 / 6;
 const TOKENS_CHANCE = 0.15;
+const LARGE_CLIENTS = 2;
 /** On average values are half as long, so that 2,000 of them make a snapshot of five chunks. */
 const PIPED_BYTES_MAX = 1024;
 
@@ -129,5 +131,9 @@ export function createClients(
   const writers = [...others, ...contenders].map(({ id }) => id);
   const officeId = firstId + redisClients + rivals;
   const offices = usesTokens ? [new TokenOffice(officeId, cluster, writers)] : [];
-  return [...others, ...pipes, ...watching, ...redis, ...contenders, ...offices, ...workers];
+  const large = Array.from(
+    { length: usesTokens || cluster.shape.long === undefined ? 0 : LARGE_CLIENTS },
+    (_, at) => new LargeClient(officeId + 1 + redisWorkers + at, cluster),
+  );
+  return [others, pipes, watching, redis, contenders, offices, workers, large].flat();
 }
