@@ -2,7 +2,6 @@
 
 import {
   ALL_DATABASES,
-  BUDGET_CEILING,
   type ByteString,
   COLLECTIONS_LEVEL,
   COMMAND_LIMITS,
@@ -12,6 +11,7 @@ import {
   LEVEL_6,
   nameOf,
 } from "../../../kv/index.ts";
+import { BUDGET_CEILING } from "../../../platform/limits.ts";
 import { type Action, fail, now, SYNTAX_ERROR } from "../action.ts";
 import { databaseFrom } from "../chosen-database.ts";
 import { inParts } from "../parts/in-parts.ts";
