@@ -209,3 +209,18 @@ test("every request carries the token, from a file or from the environment", asy
 function authorization({ headers }: { readonly headers: ReadonlyMap<string, string> }) {
   return headers.get("authorization");
 }
+
+test("rights and quotas can name a database", async () => {
+  const { run, cluster } = commandLine();
+  const roles = [{ db: 1, prefix: "a@2:", may: ["read", "write"] }];
+  const quotas = [{ db: 1, prefix: "", keysMax: 6, bytes: 0, keys: 0 }];
+  const made = { token: "rkv_x", id: 3, name: "cache", roles };
+  cluster.fault = () => ({ status: 200, body: { ...made, tokens: [made], quotas, revision: 7 } });
+  await run("token create cache --allow read,write@1:a@2:");
+  await run("quota a --db 1 --max-keys 6");
+  const [token, quota] = cluster.seen;
+  assert.deepEqual(JSON.parse(String(token?.body)), { name: "cache", roles });
+  assert.match(String(quota?.path), /^\/v1\/quotas\?db=1&prefix=a&/u);
+  assert.equal((await run("token list"))[1], "3\tcache\tread,write@1:a@2:\n");
+  assert.equal((await run("quota"))[1], "(all) in database 1\t0/- bytes\t0/6 keys\n");
+});

@@ -4,8 +4,8 @@ from celery import Celery, chord
 
 first, second = sys.argv[1:3]
 is_worker = len(sys.argv) > 3
-address = f"redis://127.0.0.1:{second if is_worker else first}/0"
-app = Celery("mail", broker=address, backend=address)
+address = f"redis://127.0.0.1:{second if is_worker else first}"
+app = Celery("mail", broker=f"{address}/0", backend=f"{address}/1")
 
 @app.task(name="double", bind=True, max_retries=1)
 def double(self, number):

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { LEVEL_6 } from "../../../kv/index.ts";
 import { CALLS } from "../openapi/calls.ts";
 import {
   errorCode,
@@ -363,6 +364,23 @@ test("settings count for all nodes, and null takes one away", async () => {
   assert.deepEqual(JSON.parse(away.body), { tokensRequired: true });
   assert.equal((await patch('{"historyMs":5}')).status, 400);
   assert.equal((await patch("{}")).status, 400);
+});
+
+test("rights and quotas for another database need level 6, and leave database 0 alone", async () => {
+  const roles = (db: number) => [{ db, prefix: "", may: ["read", "write"] }];
+  const token = (db: number) =>
+    ask("POST /v1/tokens", "root", JSON.stringify({ name: "cache", roles: roles(db) }));
+  const quota = (db: number) => ask(`PUT /v1/quotas?db=${db}`, "root", '{"keysMax":1}');
+  assert.deepEqual([(await token(1)).status, (await quota(1)).status], [503, 503]);
+  fixture.gateway.raiseLevel(LEVEL_6);
+  assert.deepEqual([(await token(16)).status, (await quota(16)).status], [400, 400]);
+  await create("cache", { roles: roles(1) }, "root");
+  assert.equal((await ask("GET /v1/kv/shop/a", "cache")).status, 403);
+  assert.equal((await quota(1)).status, 200);
+  assert.equal((await ask("PUT /v1/kv/more", "root", "1")).status, 200);
+  const { quotas } = JSON.parse((await ask("GET /v1/quotas", "root")).body);
+  assert.deepEqual(quotas.at(-1), { db: 1, prefix: "", keysMax: 1, bytes: 0, keys: 0 });
+  assert.equal((await ask("DELETE /v1/quotas?db=1", "root")).status, 200);
 });
 
 test("the last admin stays while tokens are needed, and goes when they are not", async () => {

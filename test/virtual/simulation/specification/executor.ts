@@ -18,7 +18,7 @@ import type {
 import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
-import type { Span, Versions } from "./versions.ts";
+import { named, type Span, type Versions } from "./versions.ts";
 
 type Done = Extract<KvResult, { readonly kind: "transaction" }>;
 type OperationResult = Exclude<Done["results"], "omitted">[number];
@@ -189,7 +189,7 @@ export class PlainExecutor {
         return { kind: "record", record: versions.find(operation.key) };
       case "range": {
         const { keys, isMore } = this.#first(operation, operation.limit);
-        return { kind: "range", items: keys, isMore };
+        return { kind: "range", items: keys.map(named), isMore };
       }
       case "add":
       case "append":

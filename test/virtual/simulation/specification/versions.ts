@@ -5,7 +5,7 @@
  *   one version.
  * - A record expires with the first entry whose stamp has reached its deadline.
  */
-import type { KvRecord } from "../../../../server/kv/index.ts";
+import { databaseOf, type KvRecord, nameOf } from "../../../../server/kv/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 
 type Cause = "write" | "expired" | "lease";
@@ -57,7 +57,7 @@ export interface PageRequest {
 
 /**
  * The keys from `start` up to, but not including, `end`. Without `end`, the span includes the last
- * key.
+ * key of its database.
  */
 export interface Span {
   readonly start: string;
@@ -129,9 +129,9 @@ export class Versions {
     return undefined;
   }
 
-  /** Returns all changes at a revision, even if later ones have replaced them. */
+  /** Returns the changes of database 0 at a revision, even if later ones have replaced them. */
   changesAt(revision: number): readonly Change[] {
-    const keys = [...(this.#touched.get(revision) ?? [])];
+    const keys = [...(this.#touched.get(revision) ?? [])].filter((key) => databaseOf(key) === 0);
     return keys.flatMap((key) => {
       const version = this.#versions.get(key)?.findLast((one) => one.revision <= revision);
       return version?.revision === revision ? [{ key, ...version }] : [];
@@ -148,7 +148,7 @@ export class Versions {
     const items: ShownItem<KvRecord>[] = [];
     for (let at = this.#placeOf(start); at < this.#keys.length && items.length < limit; at += 1) {
       const key = this.#keys[at];
-      if (key === undefined || (end !== undefined && key >= end)) break;
+      if (key === undefined || isBehind(key, { start, end })) break;
       const record = this.find(key);
       if (record !== undefined) items.push({ key, record });
     }
@@ -163,7 +163,7 @@ export class Versions {
     let records = 0;
     for (let at = this.#placeOf(start); at < this.#keys.length; at += 1) {
       const key = this.#keys[at];
-      if (key === undefined || (end !== undefined && key >= end)) break;
+      if (key === undefined || isBehind(key, { start, end })) break;
       const newest = this.#versions.get(key)?.at(-1);
       if (newest !== undefined && newest.revision > revision)
         return { isUnchanged: false, records };
@@ -177,7 +177,7 @@ export class Versions {
     const first = start > prefix ? start : prefix;
     for (let at = this.#placeOf(first); at < this.#keys.length; at += 1) {
       const key = this.#keys[at];
-      if (key === undefined || !key.startsWith(prefix)) break;
+      if (key === undefined || !hasPrefix(key, prefix)) break;
       const record = this.recordAt(key, revision);
       if (record === undefined) continue;
       if (items.length === limit) return { items, isLast: false, next: key };
@@ -220,9 +220,9 @@ export class Versions {
   sizeOf(prefix: string): { readonly bytes: number; readonly keys: number } {
     let [bytes, keys] = [0, 0];
     for (const key of this.#keys) {
-      const record = key.startsWith(prefix) ? this.find(key) : undefined;
+      const record = hasPrefix(key, prefix) ? this.find(key) : undefined;
       if (record === undefined) continue;
-      bytes += key.length + record.value.length + RECORD_BYTES;
+      bytes += nameOf(key).length + record.value.length + RECORD_BYTES;
       keys += 1;
     }
     return { bytes, keys };
@@ -317,4 +317,17 @@ export class Versions {
     }
     return from;
   }
+}
+
+function isBehind(key: string, { start, end }: Span): boolean {
+  return end === undefined ? databaseOf(key) > databaseOf(start) : key >= end;
+}
+
+function hasPrefix(key: string, prefix: string): boolean {
+  return databaseOf(key) === databaseOf(prefix) && key.startsWith(prefix);
+}
+
+/** Results show keys without their database. */
+export function named({ key, record }: ShownItem<KvRecord>): ShownItem<KvRecord> {
+  return { key: nameOf(key), record };
 }

@@ -9,6 +9,7 @@ import type { SeededRandom } from "../../../../raft/index.ts";
 import {
   COLLECTIONS_LEVEL,
   type KvResult,
+  LEVEL_6,
   type PlainCondition,
   type SessionStamp,
 } from "../../../../server/kv/index.ts";
@@ -223,7 +224,7 @@ export class BareClient implements Client {
 
   /** Most requests use the client's session, if it has one. Leases and locks need none. */
   #askStore(): void {
-    const wish = this.#storeWishes.draw();
+    const wish = this.#storeWishes.draw(this.#cluster.ledger.featureLevel >= LEVEL_6);
     const { appends } = this.#cluster;
     const added = additionOf(wish);
     const append = added === undefined ? undefined : appends.begin(added.list, added.element);

@@ -7,7 +7,9 @@
  * - It shares other keys with all such clients. If it watches a key, reads it and writes it in a
  *   transaction, the key still has the value that it read, or the transaction does nothing.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
+import { LEVEL_6 } from "../../../../server/kv/index.ts";
 import { OwnKeys } from "../../../judges/redis/own-keys.ts";
 import { isRefusal, isUnknown, type Reply, type Words } from "../../../judges/redis/reply.ts";
 import { promised } from "../checks/violation.ts";
@@ -109,6 +111,13 @@ export class RedisClient implements Client {
     this.#cluster.tally.count("redis: connected");
     const line = new Line(this.#cluster, this.#random, process, () => this.#hangUp(line));
     this.#line = line;
+    if (this.#cluster.ledger.featureLevel < LEVEL_6 || this.#generation % 2 === 0) return;
+    // A node that is behind does not know yet that the cluster has databases.
+    const judge = (reply: Reply): void => {
+      if (reply === "+OK") this.#cluster.tally.count("redis: database selected");
+      else this.#hangUp(line);
+    };
+    line.send([{ words: ["SELECT", "1"], judge }]);
   }
 
   #next(): void {

@@ -10,6 +10,7 @@
  * It also requests leases and locks, and uses them after they have expired, like a client that was
  * stopped for a while.
  */
+
 import { type SeededRandom, unreachable } from "../../../../raft/index.ts";
 import type { Coordination } from "../../../../server/kv/command/coordination.ts";
 import type {
@@ -28,6 +29,7 @@ import type { AppendHistory, AppendOperation } from "../../../judges/appends/app
 import { promised } from "../checks/violation.ts";
 import { chance, pick } from "../environment/chance.ts";
 import { drawEtcdWish, type EtcdWish } from "./etcd-wishes.ts";
+import { drawKeyIn } from "./wishes.ts";
 
 export const BANK = "bank ";
 export const LIST = "list ";
@@ -52,6 +54,8 @@ type Common = Extract<
   Operation<string>,
   { kind: "put" | "add" | "append" | "get" | "delete" | "range" | "delete-range" }
 >;
+
+type Deleted = { readonly key: string; readonly before: number };
 
 interface Seen {
   readonly value: string;
@@ -81,10 +85,11 @@ export class StoreWishes {
   #lease = 1;
   #lastKeyed: Extract<StoreWish, { readonly kind: "operation" }> | undefined;
   /** The key that the client deleted last, with the revision before that. */
-  #deleted: { readonly key: string; readonly before: number } | undefined;
+  #deleted: Deleted | undefined;
   /** The revision of the last note that the client wrote. */
   #noted = 0;
   #values = 0;
+  #hasDatabases = false;
   #seenRevision = 0;
 
   constructor(client: number, random: SeededRandom) {
@@ -92,7 +97,8 @@ export class StoreWishes {
     this.#random = random;
   }
 
-  draw(): StoreWish {
+  draw(hasDatabases: boolean): StoreWish {
+    this.#hasDatabases = hasDatabases;
     if (this.#deleted !== undefined && chance(this.#random, 0.5))
       return this.#lookBack(this.#deleted);
     const dice = this.#random.next();
@@ -314,13 +320,7 @@ export class StoreWishes {
    * Asks whether a key that the client has just deleted has changed since the revision before. It
    * has, because of the deletion.
    */
-  #lookBack({
-    key,
-    before: revision,
-  }: {
-    readonly key: string;
-    readonly before: number;
-  }): StoreWish {
+  #lookBack({ key, before: revision }: Deleted): StoreWish {
     this.#deleted = undefined;
     const compare = { kind: "unchanged-since", start: key, end: `${key}\0`, revision } as const;
     const get = { kind: "get", key } as const;
@@ -388,7 +388,8 @@ export class StoreWishes {
   }
 
   #freeKey(): string {
-    return `${FREE}${this.#random.below(FREE_KEYS)}`;
+    const name = `${FREE}${this.#random.below(FREE_KEYS)}`;
+    return drawKeyIn(this.#random, this.#hasDatabases, name);
   }
 
   /** Returns a value that is often a number, and sometimes one that is almost too large. */

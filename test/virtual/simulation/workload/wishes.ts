@@ -1,6 +1,6 @@
 /** Requests that all kinds of clients use. */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { PlainCondition } from "../../../../server/kv/index.ts";
+import { keyIn, type PlainCondition } from "../../../../server/kv/index.ts";
 import { pick } from "../environment/chance.ts";
 
 export const NO_CONDITION: PlainCondition = { kind: "none" };
@@ -26,4 +26,9 @@ export function drawValue(
   bytesMax: number,
 ): string {
   return `${client}/${count} `.padEnd(random.below(bytesMax + 1), ".");
+}
+
+/** Most keys stay in database 0, where more kinds of requests meet. */
+export function drawKeyIn(random: SeededRandom, hasDatabases: boolean, name: string): string {
+  return keyIn(hasDatabases ? pick(random, [0, 0, 0, 0, 1, 15]) : 0, name);
 }
