@@ -250,21 +250,25 @@ function patientNode(context: TestContext): readonly string[] {
 test("nearly no open files left", async (context) => {
   const hosts = {
     address: () => "127.0.0.1",
-    enter: () => ["sh", "-c", 'ulimit -n 2000 && exec "$@"', "sh"],
+    enter: () => ["sh", "-c", 'ulimit -n 3000 && exec "$@"', "sh"],
   };
   const flags = ["--max-connections", "4000"];
   const nodeFlags = patientNode(context);
   await withCluster({ nodes: 1, hosts, flags, nodeFlags }, async (cluster) => {
     const calm = await scrapeAll(cluster);
-    const [host = "", port] = cluster.node(1).client.split(":");
+    const { client, redis } = cluster.node(1);
+    const dial = (address: string): Socket =>
+      connect(Number(address.split(":")[1]), "127.0.0.1").on("error", () => {});
     const callers: Socket[] = [];
     try {
       // Linux drops connections that the node has not accepted when its queue of them is full, and
       // the caller still takes them for open. A node accepts in order: when it answers on a new
       // connection, the queue is empty.
-      while (callers.length < 1_815) {
-        for (let count = 0; count < 121; count += 1) {
-          callers.push(connect(Number(port), host).on("error", () => {}));
+      while (callers.length < 2_720) {
+        // The two ports share the files. A request that has begun has the longer timeouts.
+        for (let count = 0; count < 136; count += 1) {
+          callers.push(dial(redis), dial(client));
+          callers.at(-1)?.write("GET /");
         }
         await ask(cluster, 1, "/livez", { headers: { connection: "close" } });
       }
