@@ -272,6 +272,13 @@ export class RaftNode {
     return role.kind === "leader" && role.peers.some((peer) => peer.awaitsCommit(log.commitIndex));
   }
 
+  /** Whether the entry was sent to this follower, but not yet that it is committed. */
+  awaitsCommit(id: NodeId, index: LogIndex): boolean {
+    const { role } = this.#state;
+    const peer = role.kind === "leader" ? peerOf(role, id) : undefined;
+    return peer !== undefined && peer.nextIndex > index && peer.awaitsCommit(index);
+  }
+
   /**
    * Tells it to the followers to which no append is on its way. A tick does it, too, but a host may
    * do it earlier, because clients of a follower wait for its state to change.

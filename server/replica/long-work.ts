@@ -12,7 +12,7 @@
  * Invariant: announcements only delay elections (raft/busy.ts). One that is lost, late or wrong
  * costs time or an election, and never safety.
  */
-import type { Clock, MonotonicMs, NodeId, RaftNode, Term } from "../../raft/index.ts";
+import type { Clock, LogIndex, MonotonicMs, NodeId, RaftNode, Term } from "../../raft/index.ts";
 import type { ReplicaTiming } from "./options.ts";
 import type { Busy, BusyNoted, ReplicaMessage } from "./peer/index.ts";
 
@@ -20,15 +20,13 @@ import type { Busy, BusyNoted, ReplicaMessage } from "./peer/index.ts";
 const LINGER_ELECTION_TIMEOUTS = 2;
 /** Idle followers answer every second heartbeat. */
 const SILENT_HEARTBEATS = 3;
-/** After long work, other requests get this part of its time, up to two heartbeat intervals. */
+/** After long work, other requests get this part of its time. */
 const REST_PART = 1 / 4;
 const BUSY_MS_MAX = 600_000;
 
 interface Deps {
-  readonly node: Pick<
-    RaftNode,
-    "role" | "term" | "leaderId" | "configuration" | "excuse" | "stopTime" | "tellCommit"
-  >;
+  readonly node: Pick<RaftNode, "role" | "term" | "leaderId" | "commitIndex" | "configuration"> &
+    Pick<RaftNode, "awaitsCommit" | "excuse" | "stopTime" | "tellCommit">;
   readonly self: NodeId;
   readonly clock: Pick<Clock, "now">;
   readonly timing: ReplicaTiming;
@@ -49,7 +47,12 @@ interface BusyPeer {
 
 type Announcement =
   | { readonly kind: "none" }
-  | { readonly kind: "sent"; readonly awaited: Set<NodeId>; readonly untilMs: MonotonicMs }
+  | {
+      readonly kind: "sent";
+      readonly awaited: Set<NodeId>;
+      readonly untilMs: MonotonicMs;
+      readonly commitIndex: LogIndex;
+    }
   /** `noted`: work may begin. `used`: the next work needs another announcement. */
   | { readonly kind: "noted" | "used"; ticksLeft: number };
 
@@ -68,6 +71,8 @@ export class LongWork {
   #tickedMs: MonotonicMs = 0;
   #restsUntilMs: MonotonicMs = 0;
   #last = { endedMs: 0, tookMs: 0 };
+  /** The commit index, and the tick that first saw it. */
+  #committed = { index: 0, atMs: 0 };
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -141,9 +146,10 @@ export class LongWork {
     const forMs = busyMs();
     const awaited = new Set(forMs === 0 ? [] : linked);
     this.#number += 1;
-    this.#announcement = { kind: "sent", awaited, untilMs: clock.now() + timing.heartbeatMs };
+    const untilMs = clock.now() + timing.heartbeatMs;
+    this.#announcement = { kind: "sent", awaited, untilMs, commitIndex: node.commitIndex };
     if (awaited.size === 0) this.#begin();
-    else this.#tellAll(forMs);
+    else this.#tell(linked, forMs);
   }
 
   #begin(): void {
@@ -151,15 +157,23 @@ export class LongWork {
     this.#deps.askTurn();
   }
 
-  #tellAll(forMs: number): void {
-    const { node, self: from, linked, tell } = this.#deps;
+  #tell(peers: Iterable<NodeId>, forMs: number): void {
+    const { node, self: from, tell } = this.#deps;
     const leadsIn = node.role === "leader" ? node.term : 0;
-    for (const to of linked) tell({ kind: "busy", from, to, number: this.#number, forMs, leadsIn });
+    for (const to of peers) tell({ kind: "busy", from, to, number: this.#number, forMs, leadsIn });
   }
 
   noted({ from, number }: BusyNoted): void {
     const announcement = this.#announcement;
     if (announcement.kind !== "sent" || number !== this.#number) return;
+    const { node, busyMs, askTurn } = this.#deps;
+    // A follower that is still flushing the entry would otherwise begin when its leader has ended.
+    if (node.awaitsCommit(from, announcement.commitIndex)) {
+      node.tellCommit();
+      askTurn();
+      this.#tell([from], busyMs());
+      return;
+    }
     announcement.awaited.delete(from);
     if (announcement.awaited.size === 0) this.#begin();
   }
@@ -170,8 +184,10 @@ export class LongWork {
   }
 
   #rest(nowMs: MonotonicMs): void {
-    const restMs = Math.min(REST_PART * this.#last.tookMs, 2 * this.#deps.timing.heartbeatMs);
-    this.#restsUntilMs = nowMs + restMs;
+    const { heartbeatMs, tickMs } = this.#deps.timing;
+    // Just long enough to find that a slower follower is still working.
+    const restMsMax = SILENT_HEARTBEATS * heartbeatMs + tickMs;
+    this.#restsUntilMs = nowMs + Math.min(REST_PART * this.#last.tookMs, restMsMax);
   }
 
   // ---- The work of peers -----------------------------------------------------------------------
@@ -214,38 +230,51 @@ export class LongWork {
       if (announcement.ticksLeft <= 0) this.#withdraw();
     }
     if (this.#queued.length > 0) this.#deps.askTurn();
-    if (this.#peers.size > 0 && this.#waitsForPeers(nowMs)) {
-      this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
-      this.#deps.node.stopTime(nowMs);
-    }
+    const { commitIndex: index } = this.#deps.node;
+    if (index !== this.#committed.index) this.#committed = { index, atMs: nowMs };
+    if (this.#peers.size > 0) this.#waitForPeers(nowMs);
     this.#tickedMs = nowMs;
   }
 
   #withdraw(): void {
     this.#announcement = { kind: "none" };
-    if (this.#deps.busyMs() > 0) this.#tellAll(0);
+    if (this.#deps.busyMs() > 0) this.#tell(this.#deps.linked, 0);
   }
 
-  /** Whether the leader, or so many followers that nothing commits, are in their long work now. */
-  #waitsForPeers(nowMs: MonotonicMs): boolean {
+  /** Stops the clocks for as long as requests wait for the long work of peers. */
+  #waitForPeers(nowMs: MonotonicMs): void {
+    const { node, self, linked } = this.#deps;
+    const voters = node.configuration.members.filter(({ role }) => role === "voter");
+    const working = new Set([...this.#peers.keys()].filter((id) => this.#isWorking(id, nowMs)));
+    const answering = voters.filter(
+      ({ id }) => id === self || (linked.has(id) && !working.has(id)),
+    );
+    const isStuck =
+      working.has(node.leaderId) ||
+      (voters.some(({ id }) => working.has(id)) && 2 * answering.length <= voters.length);
+    // Unless a slower follower is far behind, its clients keep their leases and get their turn.
+    const isAwaited = working.size > 0 && nowMs - this.#last.endedMs < this.#last.tookMs;
+    if (isAwaited && node.role === "leader") this.#rest(nowMs);
+    if (isStuck || isAwaited) node.stopTime(nowMs);
+    if (isStuck) this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
+    if (working.has(node.leaderId)) this.#askLeader(nowMs);
+  }
+
+  /** Followers hear nothing from each other, so they look at whether entries are committed. */
+  #isWorking(id: NodeId, nowMs: MonotonicMs): boolean {
+    const { node, timing } = this.#deps;
+    const heardMs = this.#peers.get(id)?.heardMs ?? nowMs;
+    const isHeard = node.role === "leader" || id === node.leaderId;
+    const sinceMs = isHeard ? heardMs : Math.max(heardMs, this.#committed.atMs);
+    return nowMs - sinceMs >= SILENT_HEARTBEATS * timing.heartbeatMs;
+  }
+
+  /** Only a POST that fails shows that the leader's process has ended. */
+  #askLeader(nowMs: MonotonicMs): void {
     const { node, self, timing, tell } = this.#deps;
-    const silentMs = SILENT_HEARTBEATS * timing.heartbeatMs;
-    const isWorking = (id: NodeId): boolean =>
-      nowMs - (this.#peers.get(id)?.heardMs ?? nowMs) >= silentMs;
-    if (node.role === "leader") {
-      const voters = node.configuration.members.filter(({ role }) => role === "voter");
-      const working = voters.filter(({ id }) => isWorking(id)).length;
-      // The clients of a slower follower get their turn, too, unless it is far behind.
-      if (working > 0 && nowMs - this.#last.endedMs < this.#last.tookMs) this.#rest(nowMs);
-      return working > 0 && 2 * (voters.length - working) <= voters.length;
-    }
     const leader = this.#peers.get(node.leaderId);
-    if (leader === undefined || !isWorking(node.leaderId)) return false;
-    // Only a POST that fails shows that the leader's process has ended.
-    if (nowMs - leader.askedMs >= timing.heartbeatMs) {
-      leader.askedMs = nowMs;
-      tell({ kind: "busy-noted", from: self, to: node.leaderId, number: 0 });
-    }
-    return true;
+    if (leader === undefined || nowMs - leader.askedMs < timing.heartbeatMs) return;
+    leader.askedMs = nowMs;
+    tell({ kind: "busy-noted", from: self, to: node.leaderId, number: 0 });
   }
 }

@@ -113,6 +113,7 @@ const SLOW = [
   "test/virtual/simulation/collections.test.ts",
   "test/virtual/simulation/faults/disputes.test.ts",
   "test/virtual/simulation/full-disks.test.ts",
+  "test/virtual/simulation/long-commands.test.ts",
   "test/virtual/simulation/membership.test.ts",
   "test/virtual/simulation/snapshots.test.ts",
   "test/virtual/turns.test.ts",

@@ -19,7 +19,7 @@ const PART_BYTES = 1024 * 1024;
 export function partsOf(command: Uint8Array, partBytes = PART_BYTES): readonly Uint8Array[] {
   const whole = { length: command.length, checksum: checksum(command) };
   const parts: Uint8Array[] = [];
-  for (let offset = 0; offset < command.length; offset += partBytes) {
+  for (let offset = 0; offset === 0 || offset < command.length; offset += partBytes) {
     parts.push(
       encodePart({ ...whole, offset, bytes: command.subarray(offset, offset + partBytes) }),
     );
@@ -29,7 +29,7 @@ export function partsOf(command: Uint8Array, partBytes = PART_BYTES): readonly U
 
 /** For a store without a log, whose entries may have any size. */
 export function inOnePart(command: Uint8Array): Uint8Array {
-  return partsOf(command, command.length)[0] ?? command;
+  return partsOf(command, command.length + 1)[0] ?? command;
 }
 
 export function isLastPart({ offset, bytes, length }: Part): boolean {

@@ -56,6 +56,8 @@ export class LongCommands<Result> {
   readonly #deps: Deps<Result>;
   #waiting: Waiting<Result>[] = [];
   #current: Staging<Result> | undefined;
+  /** Whether the state may have parts of a command that was given up. They count as its data. */
+  #hasLeftovers = false;
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
@@ -63,6 +65,10 @@ export class LongCommands<Result> {
 
   get size(): number {
     return this.#waiting.length + (this.#current === undefined ? 0 : 1);
+  }
+
+  get hasWork(): boolean {
+    return this.size > 0 || this.#hasLeftovers;
   }
 
   add(write: Waiting<Result>): void {
@@ -80,6 +86,7 @@ export class LongCommands<Result> {
   advance(): void {
     const { calls, longWork } = this.#deps;
     const [next] = this.#waiting;
+    if (this.#hasLeftovers && this.#current === undefined) this.#dropLeftovers();
     if (this.#current === undefined && next !== undefined && !calls.hasLong && longWork.isRested) {
       if (calls.isCall(next.command)) calls.addLong(this.#waiting.shift() ?? next);
       else if (this.#deps.rules?.isLarge(next.command) !== true) this.#begin(next);
@@ -104,8 +111,12 @@ export class LongCommands<Result> {
         if (outcome.kind === "not-applied") failure = outcome;
       });
     }
-    if (failure === undefined) propose(last, done);
-    else done(failure);
+    const ended: Done<Result> = (outcome) => {
+      this.#hasLeftovers ||= outcome.kind !== "applied" && parts.length > 0;
+      done(outcome);
+    };
+    if (failure === undefined) propose(last, ended);
+    else ended(failure);
   }
 
   /** Returns the commands that waited too long; without a time, all that can still do nothing. */
@@ -115,7 +126,18 @@ export class LongCommands<Result> {
     const current = this.#current;
     if (Number.isFinite(nowMs) || current === undefined || current.parts.length === 0) return late;
     this.#current = undefined;
+    this.#hasLeftovers = true;
     return [current.write, ...late];
+  }
+
+  /** An empty command does nothing, but its first part drops all earlier ones. */
+  #dropLeftovers(): void {
+    this.#hasLeftovers = false;
+    for (const part of this.#deps.rules?.partsOf(new Uint8Array()) ?? []) {
+      this.#deps.propose(part, ({ kind }) => {
+        this.#hasLeftovers ||= kind !== "applied";
+      });
+    }
   }
 
   #begin(write: Waiting<Result>): void {
@@ -140,6 +162,7 @@ export class LongCommands<Result> {
       askTurn();
       if (!isLast && outcome.kind === "applied") return;
       this.#current = undefined;
+      this.#hasLeftovers ||= outcome.kind !== "applied";
       // Without its last part, the command has done nothing, whatever became of this one.
       const isKnown = isLast || outcome.kind === "not-applied";
       answer(staging.write.waiter, isKnown ? outcome : service.writeRefusal("no-leader"));

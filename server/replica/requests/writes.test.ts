@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands, forEachCommand, type RaftNode } from "../../../raft/index.ts";
 import type { Forward } from "../peer/index.ts";
+import type { LongRules } from "./long-commands.ts";
 import { Service } from "./service.ts";
 import { Writes } from "./writes.ts";
 
@@ -14,7 +15,8 @@ type Node = Pick<
  * Node 2, a follower of node 1 in term 4 until the test says something else. `proposed` has the
  * commands of each entry.
  */
-function setUp(featureLevel = 3) {
+function setUp(featureLevel = 3, longRules?: LongRules<string>) {
+  const service = new Service({ leaderId: 0, configuration: { members: [] } }, [], 5_000);
   const proposed: number[][] = [];
   const sent: Forward[] = [];
   const log: string[] = [];
@@ -38,20 +40,27 @@ function setUp(featureLevel = 3) {
     machine: { featureLevel },
     clock: { now: () => 0 },
     requestClock: { now: () => 0 },
-    longWork: { attempt: () => false, isRested: true },
+    longWork: {
+      attempt: (work) => {
+        work();
+        return true;
+      },
+      isRested: true,
+    },
     wallClock: () => 0,
     self: { id: 2, incarnation: 77 },
     requestTimeoutMs: 5_000,
     appliedIndex: 0,
     accepts: ([name = 0], level) => level >= 3 || name < 100,
     quota: undefined,
-    service: new Service({ leaderId: 0, configuration: { members: [] } }, [], 5_000),
+    service,
+    longRules,
     askTurn: () => {},
   });
   const submit = (name: number) =>
     writes.submit(Uint8Array.of(name), true, ({ kind }) => log.push(`${name}: ${kind}`));
   const turn = () => writes.startTurn({ forward: (message) => sent.push(message) > 0 });
-  return { node, writes, proposed, sent, log, submit, turn };
+  return { node, service, writes, proposed, sent, log, submit, turn };
 }
 
 test("a write that comes back is done before those that waited until this node led", () => {
@@ -212,4 +221,19 @@ test("a follower's write is proposed in the term it was meant for, or not", () =
   turn();
   assert.deepEqual(proposed, []);
   assert.equal(writes.size, 0);
+});
+
+test("a long command that waited is refused once the states of the members differ", () => {
+  const { node, service, proposed, log, submit, turn } = setUp(6, {
+    busyMs: 1_000,
+    isLarge: () => true,
+    deferralOf: () => undefined,
+    partsOf: (command) => [command],
+    endedBy: () => undefined,
+  });
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  submit(1);
+  service.trustChanged("disputed");
+  turn();
+  assert.deepEqual([proposed, log], [[], ["1: not-applied"]]);
 });

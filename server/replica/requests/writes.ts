@@ -94,7 +94,7 @@ export class Writes<Result> {
     this.#calls = new Calls({ runner: deps.calls, longWork, answer, defer, askTurn });
     this.#long = new LongCommands({
       ...{ rules, longWork, calls: this.#calls, service, answer, askTurn },
-      refusalOf: (command) => this.#refusalOf(command, LONG_COMMAND_BYTES_MAX),
+      refusalOf: (command) => service.distrust ?? this.#refusalOf(command, LONG_COMMAND_BYTES_MAX),
       propose: (part, done) => this.#proposeAlone(part, done),
     });
     this.#trials = new Trials(deps.trials);
@@ -235,7 +235,7 @@ export class Writes<Result> {
       this.#answer(waiter, service.writeRefusal("overloaded"));
     }
     if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
-    if (this.#long.size > 0) askTurn();
+    if (this.#long.hasWork && node.role === "leader") askTurn();
     if (node.isLeaderChanging) return;
     if (this.#held.size > 0 || (this.#origin.hasWaiting && node.leaderId !== 0)) askTurn();
   }
@@ -247,7 +247,7 @@ export class Writes<Result> {
     if (this.#mayPropose) {
       if (!this.#isSettling) {
         this.#takeWaiting();
-        if (this.#long.size > 0) this.#long.advance();
+        if (this.#long.hasWork) this.#long.advance();
         this.#runCalls();
       }
       this.#propose();

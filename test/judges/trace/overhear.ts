@@ -33,7 +33,7 @@ type Method = Exclude<keyof RaftNode, Getter>;
 type Getter =
   | ("term" | "role" | "leaderId" | "isLeaderChanging" | "commitIndex" | "lastIndex")
   | ("uncommittedBytes" | "isRecovering" | "isInStep" | "neededFrom" | "configuration")
-  | ("configurationIndex" | "isCommitUntold")
+  | ("configurationIndex" | "isCommitUntold" | "awaitsCommit")
   | ("committedConfiguration" | "entry" | "confChangeRefusal" | "hasReady" | "clusterTime")
   | ("lastTime" | "snapshotMetadata" | "status");
 type InputOf = (args: readonly unknown[], result: unknown) => Input;

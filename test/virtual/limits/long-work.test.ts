@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeLease, encodeRun, type KvResult, LEVEL_6 } from "../../../server/kv/index.ts";
 import type { WriteOutcome } from "../../../server/replica/outcome.ts";
-import type { GuardedNode } from "../divergence/guarded-cluster.ts";
+import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const WORK_MS = 4_000;
-const MANY = 2_500;
+const MANY = 3_500;
 const PUSH_MANY = ["RPUSH", "list", ...Array<string>(MANY).fill("x")];
 const LONG_SCRIPT = ["EVAL", "for i = 1, 1500 do redis.call('INCR', 'n') end return 1", "0"];
 
@@ -27,7 +27,7 @@ function submit(node: GuardedNode, command: Uint8Array): readonly WriteOutcome[]
   return outcomes;
 }
 
-function resultOf(cluster: RedisCluster, node: GuardedNode, command: Uint8Array): KvResult {
+function resultOf(cluster: GuardedCluster, node: GuardedNode, command: Uint8Array): KvResult {
   const outcomes = submit(node, command);
   cluster.until("the command is answered", () => outcomes.length > 0);
   const [outcome] = outcomes;
@@ -37,7 +37,10 @@ function resultOf(cluster: RedisCluster, node: GuardedNode, command: Uint8Array)
 
 /** Pushes five megabytes, which are more than one entry holds. */
 function largeCommand(): Uint8Array {
-  const values = Array<string>(5).fill("v".repeat(1_000_000));
+  return pushOf(Array<string>(5).fill("v".repeat(1_000_000)));
+}
+
+function pushOf(values: readonly string[]): Uint8Array {
   const operation = {
     kind: "push",
     key: "large",
@@ -115,6 +118,74 @@ test("a lease does not end because its renewal waits behind long work", () => {
   }
   cluster.run(WORK_MS + 2_000);
   assert.equal(cluster.leader.machine.leaseCount, 0);
+});
+
+/** Returns a cluster whose last followers need nearly twice as long as the other nodes. */
+function withSlowFollowers(nodes: number, slow: number): GuardedCluster {
+  const cluster = new GuardedCluster(1, nodes);
+  cluster.longWorkMs = WORK_MS;
+  cluster.until("all nodes have level 6", () =>
+    cluster.nodes.every(({ machine }) => machine.featureLevel === LEVEL_6),
+  );
+  for (const { machine, clock } of cluster.followers.slice(-slow)) {
+    machine.onLongWork = () => clock.work(1.8 * WORK_MS);
+  }
+  return cluster;
+}
+
+function beginLongEntry(cluster: GuardedCluster): void {
+  submit(cluster.leader, pushOf(Array<string>(MANY).fill("x")));
+  cluster.run(300);
+  assert.ok(cluster.leader.clock.isStalled);
+}
+
+test("a follower that acknowledges after the majority applies a long entry with the others", () => {
+  const cluster = withSlowFollowers(3, 1);
+  const [, late = assert.fail()] = cluster.followers;
+  cluster.network.conduct = (message) =>
+    message.kind === "raft" && message.envelope.from === late.id
+      ? { isLost: false, delayMs: 10 }
+      : undefined;
+  beginLongEntry(cluster);
+  assert.ok(late.clock.isStalled);
+});
+
+test("a lease does not end because its renewal waits at a slower follower", () => {
+  const cluster = withSlowFollowers(3, 1);
+  const [, slow = assert.fail()] = cluster.followers;
+  resultOf(cluster, slow, encodeLease({ kind: "grant", lease: 7, ttlMs: 1_000 }));
+  beginLongEntry(cluster);
+  assert.equal(resultOf(cluster, slow, encodeLease({ kind: "renew", lease: 7 })).kind, "lease");
+});
+
+test("a client of a slower follower waits for one long command, and not for the next", () => {
+  const cluster = withSlowFollowers(3, 1);
+  const [, slow = assert.fail()] = cluster.followers;
+  // The leader gets the follower's announcement only after its own work.
+  cluster.network.conduct = (message) =>
+    message.kind === "busy" && message.from === slow.id
+      ? { isLost: false, delayMs: 20 }
+      : undefined;
+  submit(cluster.leader, pushOf(Array<string>(MANY).fill("x")));
+  beginLongEntry(cluster);
+  const fromMs = cluster.scheduler.nowMs;
+  resultOf(cluster, slow, pushOf(["x"]));
+  assert.ok(cluster.scheduler.nowMs - fromMs < 1.8 * WORK_MS);
+});
+
+test("a write waits for a slower follower that is needed because the other one is down", () => {
+  const cluster = withSlowFollowers(3, 1);
+  const { leader, followers } = cluster;
+  followers[0]?.kill();
+  beginLongEntry(cluster);
+  assert.equal(resultOf(cluster, leader, pushOf(["x"])).kind, "run");
+});
+
+test("a write through a fast follower waits for a majority of slower ones", () => {
+  const cluster = withSlowFollowers(5, 3);
+  const [fast = assert.fail()] = cluster.followers;
+  beginLongEntry(cluster);
+  assert.equal(resultOf(cluster, fast, pushOf(["x"])).kind, "run");
 });
 
 test("a leader that is killed in long work is replaced as fast as any other", () => {

@@ -187,7 +187,8 @@ export class Ledger {
     const command = commandAt(entry, ordinal);
     const part = decodePart(command);
     const whole = part === undefined ? command : this.staging.add(part);
-    if (whole !== undefined) {
+    // A leader drops the parts of a command that it gave up with an empty one.
+    if (whole !== undefined && whole.length > 0) {
       require(part === undefined || result.kind !== "deferred", () =>
         `the long entry ${entry.index} is deferred again`);
       this.#execute(nodeId, entry, whole, result);

@@ -40,7 +40,9 @@ export async function healAndAgree(cluster: Cluster, clients: readonly Client[])
   });
   await waitFor(cluster, CONVERGENCE_MS_MAX, () => whatDiffers(cluster));
   agree(cluster);
-  await waitFor(cluster, patience(cluster), () => whatWaits(cluster), "growth");
+  const isLeft = (): string | undefined =>
+    cluster.ledger.staging.hasParts ? "parts of a long command are left" : whatWaits(cluster);
+  await waitFor(cluster, patience(cluster), isLeft, "growth");
   await losePower(cluster);
 }
 

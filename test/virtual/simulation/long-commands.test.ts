@@ -1,0 +1,112 @@
+/** Long commands without other faults, and with the one fault that each test is about. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LEVEL_6 } from "../../../server/kv/index.ts";
+import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
+import { fork } from "./environment/chance.ts";
+import type { SimulatedNode } from "./node/node.ts";
+import { Scene } from "./scene.ts";
+import { drawShape, type Shape } from "./shape.ts";
+import { LargeClient } from "./workload/large-client.ts";
+import type { Intent } from "./workload/operation.ts";
+import { encode } from "./workload/translation.ts";
+
+const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
+/** Longer than the timeout of requests, and than the lease. */
+const WORK_MS = 1_500;
+const TTL_MS = 1_000;
+
+function longScene(seed: number, changes: Partial<Shape> = {}): Scene {
+  const { timing } = drawShape(seed);
+  const scene = new Scene(seed, {
+    timing: { ...timing, tickMs: 25, requestTimeoutMs: 800, leaseDriftBound: undefined },
+    long: { largeBytes: 4_096, partBytes: 1_024, workMs: WORK_MS },
+    ...changes,
+  });
+  scene.until("all nodes have level 6", () =>
+    scene.cluster.nodes.every(({ process }) => process?.machine.featureLevel === LEVEL_6),
+  );
+  return scene;
+}
+
+function write(scene: Scene, node: SimulatedNode, intent: Intent): string {
+  const { cluster } = scene;
+  const attempt = cluster.ledger.begin(intent, cluster.ledger.seen);
+  const outcomes: WriteOutcome[] = [];
+  const command = encode(intent, attempt.id, fork(cluster.seed, "writes"));
+  cluster.submit(node, command, true, (outcome) => outcomes.push(outcome));
+  scene.until("the write is answered", () => outcomes.length > 0);
+  const [outcome = assert.fail()] = outcomes;
+  cluster.ledger.told(attempt, outcome);
+  return outcome.kind === "applied" ? outcome.result.kind : outcome.reason;
+}
+
+function read({ cluster }: Scene, node: SimulatedNode): readonly ReadOutcome[] {
+  const outcomes: ReadOutcome[] = [];
+  cluster.read(node, READ, (outcome) => outcomes.push(outcome));
+  return outcomes;
+}
+
+for (const [seed, nodes] of [
+  [1, 1],
+  [2, 3],
+  [3, 5],
+] as const) {
+  test(`long work on ${nodes} nodes costs no election, timeout or lease (seed ${seed})`, () => {
+    const scene = longScene(seed, { nodes });
+    const { cluster, leader } = scene;
+    const { tally, ledger } = cluster;
+    const { terms } = ledger;
+    const node = cluster.nodes.find((other) => other !== leader) ?? leader;
+    const grant = { kind: "grant", lease: 7, ttlMs: TTL_MS } as const;
+    write(scene, node, { kind: "lease", request: grant });
+    const client = new LargeClient(1, cluster);
+    const reads: (readonly ReadOutcome[])[] = [];
+    while (tally.of("long entry") < 12 * nodes || tally.of("long script") < 2) {
+      reads.push(read(scene, node));
+      const renewal = write(scene, node, { kind: "lease", request: { kind: "renew", lease: 7 } });
+      assert.equal(renewal, "lease");
+      scene.run(TTL_MS / 4);
+    }
+    client.stop();
+    scene.until("all reads are answered", () => reads.every(({ length }) => length > 0));
+    assert.deepEqual([...new Set(reads.flat().map(({ kind }) => kind))], ["granted"]);
+    assert.doesNotMatch(tally.report(), /large command unknown/);
+    assert.equal(ledger.terms, terms);
+  });
+}
+
+for (const leaseDriftBound of [undefined, 0.1]) {
+  const what = leaseDriftBound === undefined ? "confirms no read" : "extends no leader's lease";
+  test(`an announcement keeps a leader in office, but ${what}`, () => {
+    const scene = longScene(4, { timing: { ...drawShape(4).timing, leaseDriftBound } });
+    const { cluster, leader } = scene;
+    const client = new LargeClient(1, cluster);
+    cluster.longSteps.workMs = 0;
+    scene.until("a long entry is applied", () => cluster.tally.of("long entry") === 3);
+    client.stop();
+    // The followers never withdraw their announcements.
+    cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });
+    scene.run(1_000);
+    const outcomes = read(scene, leader);
+    scene.run(500);
+    assert.ok(leader.isLeader);
+    assert.deepEqual(outcomes, []);
+  });
+}
+
+test("the parts of a command that the leader gives up do not stay in the state", () => {
+  const flow = { appendBytesMax: 4_096, inflightMessagesMax: 2, inflightBytesMax: 8_192 };
+  const scene = longScene(5, {
+    flow: { ...flow, uncommittedBytesMax: 2_048 },
+    long: { largeBytes: 4_096, partBytes: 1_024, workMs: 0 },
+  });
+  const { tally, ledger } = scene.cluster;
+  const { terms } = ledger;
+  const client = new LargeClient(1, scene.cluster);
+  while (tally.of("large command not-applied: overloaded") === 0) scene.run(1);
+  client.stop();
+  scene.until("parts are staged", () => ledger.staging.hasParts);
+  scene.until("the parts are dropped", () => !ledger.staging.hasParts);
+  assert.equal(ledger.terms, terms);
+});
