@@ -13,6 +13,7 @@ import { FIRST_RELEASE_BUGS } from "./first-release-bugs.ts";
 import { HISTORY_BUGS } from "./history-bugs.ts";
 import { LIMIT_BUGS } from "./limit-bugs.ts";
 import { LOCK_BUGS } from "./lock-bugs.ts";
+import { LONG_BUGS } from "./long-bugs.ts";
 import { MEMBERSHIP_BUGS } from "./membership-bugs.ts";
 import type { PlantedBug } from "./planted-bug.ts";
 import { READ_BUGS } from "./read-bugs.ts";
@@ -53,4 +54,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...ETCD_BUGS,
   ...STREAM_BUGS,
   ...LIMIT_BUGS,
+  ...LONG_BUGS,
 ].toSorted((a, b) => a.number - b.number);
