@@ -6,6 +6,7 @@ import { KvClient } from "../../clients/kv-client.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
 import { COLLECTIONS_LEVEL, encodeLease, encodeNested, LEVEL_6 } from "../../server/kv/index.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
 
 interface Store extends Fixture {
   readonly kv: KvClient;
@@ -333,6 +334,42 @@ describe("a database", () => {
       [["a/1", 4]],
     );
   });
+});
+
+test("a token reaches only the collections and queues of its prefix and database", async () => {
+  let token = "";
+  const kv = openKv(":memory:", { client: { token: () => token } });
+  const set = { type: "set", add: [{ name: "m" }] } as const;
+  for (const key of ["own/s", "seen/s", "other"]) await kv.changeElements(key, set);
+  await kv.database(1).changeElements("own/s", set);
+  await kv.admin.createToken({ name: "root", admin: true });
+  const roles = [
+    { prefix: "own/", may: ["read", "write"] },
+    { prefix: "seen/", may: ["read"] },
+  ] as const;
+  const shop = await kv.admin.createToken({ name: "shop", roles });
+  await kv.admin.changeSettings({ tokensRequired: true });
+  ({ token } = shop);
+  assert.equal((await kv.elements("seen/s"))?.length, 1);
+  assert.deepEqual((await kv.describeKeys({ prefix: "own/" })).databases, []);
+  assert.equal((await kv.exportLines({ prefix: "own/" }).next()).value?.count, 1);
+  await kv.queue("own/q").add(1);
+  assert.equal((await kv.queue("own/q").claim())?.value, 1);
+  for (const call of [
+    () => kv.elements("other"),
+    () => kv.database(1).elements("own/s"),
+    () => kv.describeKeys(),
+    () => kv.changeElements("seen/s", set),
+    () => kv.changeElements("own/t", { type: "set", moveFrom: "seen/s" }),
+    () => kv.queue("seen/q").add(1),
+    () => kv.queue("seen/q").claim(),
+    () => kv.queue("seen/q").acknowledge("1-1"),
+  ]) {
+    await assert.rejects(call, { code: "FORBIDDEN" }, String(call));
+  }
+  const headers = { authorization: `Bearer ${token}` };
+  assert.equal((await kv.fetch("http://localhost/v1/export", { headers })).status, 403);
+  await kv.close();
 });
 
 describe("a queue", () => {
