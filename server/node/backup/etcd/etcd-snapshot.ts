@@ -39,8 +39,8 @@ const HASHED_BYTES = 1024 * 1024;
 const CHANGES_PER_BATCH = 1_000;
 const NAMED_MAX = 10;
 const SHOWN_CHARACTERS = 100;
-/** The position and cluster time at which the leases begin. */
-const FOUNDING = { group: 0, index: 1, term: 0, time: 1 } as const;
+/** Where the log begins. Its time is any fixed one that leaves room for idle times before it. */
+const FOUNDING = { group: 0, index: 1, term: 0, time: 1_700_000_000_000 } as const;
 
 export interface EtcdSnapshot extends Archive {
   /** The etcd asked its clients for a user. Users and roles are not restored. */
