@@ -286,8 +286,15 @@ export interface ImportOptions extends GuardedOptions {
   readonly fromLine?: number | undefined;
   /** Skips hashes, lists and other types in a snapshot of Redis, which are refused otherwise. */
   readonly stringsOnly?: boolean | undefined;
-  /** Imports only this database of a snapshot of Redis. Several are refused otherwise. */
+  /** Imports only this database of a snapshot of Redis, into that of the client. */
   readonly database?: number | undefined;
+  /** Leaves out the keys of such a snapshot that cannot be stored. Otherwise it is refused. */
+  readonly skipUnsupported?: boolean | undefined;
+  /**
+   * The snapshot is known to be intact, so its keys are written as they are read. Otherwise it is
+   * held in memory until its checksum has come.
+   */
+  readonly checked?: boolean | undefined;
 }
 
 /** Each page shows the present. Every byte of `delimiter` is a delimiter: "/:". */

@@ -11,14 +11,14 @@ import {
   type ImportedPiece,
   type ImportedRecord,
   KeyExistsError,
-  ONE_DATABASE,
   OWN_FORM,
   type SnapshotSelection,
   STRINGS_ALONE,
+  UNSUPPORTED,
 } from "../import/record.ts";
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { tellOfDatabases } from "./collections.ts";
-import { type ClientIo, type Context, complain, EXIT } from "./context.ts";
+import { type Context, complain, EXIT } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
 import { OutputError, write } from "./output.ts";
 import { Progress } from "./progress.ts";
@@ -81,7 +81,7 @@ function quoted(word: string): string {
 }
 
 const STRINGS_ADVICE = "--strings-only leaves out all other types, and counts them";
-const DATABASE_ADVICE = "--database N imports only database N";
+const UNSUPPORTED_ADVICE = "--skip-unsupported leaves out such keys, and names each";
 const EXISTING_ADVICE = "--existing skip keeps such keys, and --existing overwrite replaces them";
 const EXISTING = ["refuse", "skip", "overwrite"] as const;
 
@@ -107,8 +107,14 @@ export async function importKeys(
     return `${counted(written)} written up to ${unit} ${line}${others}${leftOut(done)}${as}`;
   };
   try {
-    const input = await checkedInput(io, fromLine, options);
-    for await (done of client.importLines(input, options)) await progress.tell(told());
+    // A pipe can be read only once.
+    const again = io.stdinAgain?.();
+    if (again !== undefined) await checkInput(context, progress, fromLine, options);
+    const checked = again !== undefined;
+    for await (done of client.importLines(again ?? io.stdin, { ...options, checked })) {
+      if (done.leftOut === undefined) await progress.tell(told());
+      else await progress.end(`left out: ${shown(done.leftOut)}`, { leftOut: done.leftOut });
+    }
   } catch (error) {
     const isRefused = error instanceof InvalidArgumentError;
     if (isRefused && done.form === "") return await refuseFile(context, error);
@@ -138,25 +144,36 @@ function isEmpty(form: string): boolean {
 
 function selectionOf(values: Values): SnapshotSelection {
   const database = wholeNumber("database", values.database);
-  return { stringsOnly: values["strings-only"], database };
+  return {
+    stringsOnly: values["strings-only"],
+    database,
+    skipUnsupported: values["skip-unsupported"],
+  };
 }
 
-function leftOut(counts: Pick<ImportProgress, "leased" | "others" | "expired">): string {
-  const { leased, others = 0, expired = 0 } = counts;
+function leftOut(
+  counts: Pick<ImportProgress, "leased" | "others" | "expired" | "unsupported">,
+): string {
+  const { leased, others = 0, expired = 0, unsupported = 0 } = counts;
   const told = (count: number, which: string) => (count > 0 ? `, ${count} ${which} left out` : "");
-  return told(leased, "with a lease") + told(others, "of other types") + told(expired, "expired");
+  return (
+    told(leased, "with a lease") +
+    told(others, "of other types") +
+    told(expired, "expired") +
+    told(unsupported, "unsupported")
+  );
 }
 
-/** Checks all records of a file first. A pipe can be read only once, so it is returned as it is. */
-async function checkedInput(
-  io: ClientIo,
+/** Reads all records without writing one, so no snapshot has to be held in memory meanwhile. */
+async function checkInput(
+  { io }: Context,
+  progress: Progress,
   fromLine: number,
   selection: SnapshotSelection,
-): Promise<ClientIo["stdin"]> {
-  const again = io.stdinAgain?.();
-  if (again === undefined) return io.stdin;
-  for await (const _item of readImport(io.stdin, fromLine, selection));
-  return again;
+): Promise<void> {
+  for await (const { place } of readImport(io.stdin, fromLine, { ...selection, checked: true })) {
+    await progress.tell(`checked up to ${place.name}`);
+  }
 }
 
 async function refuseFile(context: Context, error: InvalidArgumentError) {
@@ -164,7 +181,7 @@ async function refuseFile(context: Context, error: InvalidArgumentError) {
   const hints = [
     ...(error instanceof KeyExistsError ? [EXISTING_ADVICE] : []),
     ...(message.endsWith(STRINGS_ALONE) ? [STRINGS_ADVICE] : []),
-    ...(message.endsWith(ONE_DATABASE) ? [DATABASE_ADVICE] : []),
+    ...(message.endsWith(UNSUPPORTED) ? [UNSUPPORTED_ADVICE] : []),
   ];
   const advice = hints.length > 0 ? { advice: hints } : {};
   await complain(context, { code: "BAD_LINE", message, outcome, ...advice });
@@ -177,13 +194,22 @@ const SHOWN_RECORDS = 3;
 /** Reads all of a file, and shows what would be written first. */
 async function showImport(context: Context, fromLine: number, values: Values): Promise<number> {
   const { io, isJson } = context;
-  let [form, keys, leased, others, expired] = ["", 0, 0, 0, 0];
+  const progress = new Progress(context);
+  let [form, keys, leased, others, expired, unsupported] = ["", 0, 0, 0, 0, 0];
   try {
-    for await (const item of readImport(io.stdin, fromLine, selectionOf(values))) {
+    for await (const item of readImport(io.stdin, fromLine, {
+      ...selectionOf(values),
+      checked: true,
+    })) {
       ({ form } = item);
       if (item.record === "leased") leased += 1;
       if (item.record === "other") others += 1;
       if (item.record === "expired") expired += 1;
+      if (item.unsupported !== undefined) {
+        unsupported += 1;
+        await progress.end(`left out: ${shown(item.unsupported)}`, { leftOut: item.unsupported });
+      }
+      await progress.tell(`checked up to ${item.place.name}`);
       if (item.record === undefined || typeof item.record === "string") continue;
       if ("elements" in item.record && item.record.more) continue;
       if ("elements" in item.record && values["strings-only"]) others += 1;
@@ -194,10 +220,15 @@ async function showImport(context: Context, fromLine: number, values: Values): P
     if (error instanceof InvalidArgumentError) return await refuseFile(context, error);
     throw error;
   }
-  const left = { leased, ...(others > 0 ? { others } : {}), ...(expired > 0 ? { expired } : {}) };
+  const left = {
+    leased,
+    ...(others > 0 ? { others } : {}),
+    ...(expired > 0 ? { expired } : {}),
+    ...(unsupported > 0 ? { unsupported } : {}),
+  };
   const found = isEmpty(form) ? NO_KEYS : `${form}: ${counted(keys)}${leftOut(left)}`;
   const text = `${found}; nothing was written`;
-  await new Progress(context).end(text, { form, keys, ...left });
+  await progress.end(text, { form, keys, ...left });
   return EXIT.ok;
 }
 

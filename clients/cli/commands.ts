@@ -69,6 +69,7 @@ export const OPTIONS = {
   fast: { type: "boolean" },
   "strings-only": { type: "boolean" },
   database: { type: "string", value: "N" },
+  "skip-unsupported": { type: "boolean" },
 } as const satisfies Record<string, OptionSpelling>;
 
 export type OptionName = keyof typeof OPTIONS;
@@ -241,6 +242,8 @@ export const COMMANDS = {
       fast: "do not pause for other clients: for a cluster that nobody else uses",
       "strings-only": "leave out hashes, lists and other collections, and count them",
       database: "import only database N of a Redis snapshot",
+      "skip-unsupported":
+        "leave out the keys of a Redis snapshot that cannot be stored, and name them",
       from: "begin with line N, or with record N of an array",
       "dry-run": "write nothing: check all records, and show the first three",
       ...GUARD,

@@ -231,6 +231,8 @@ export const IMPORT = new OptionCheck<ImportOptions>({
   fromLine: whole,
   stringsOnly: flag,
   database: whole,
+  skipUnsupported: flag,
+  checked: flag,
 });
 export const BACKUP = new OptionCheck<BackupOptions>({
   ...call,

@@ -40,6 +40,10 @@ export interface ImportProgress {
   readonly others?: number;
   /** The number of skipped records whose time has ended since the export, if there are any. */
   readonly expired?: number;
+  /** With `skipUnsupported`: the number of skipped keys, if there are any. */
+  readonly unsupported?: number;
+  /** Reported once for each such key: its name, and why it cannot be stored. */
+  readonly leftOut?: string | undefined;
   /** Reported before an error if some keys after `line` may have been written. */
   readonly isAhead?: true;
 }
@@ -104,8 +108,11 @@ export async function* importLines(
     fast = false,
     stringsOnly,
     database,
+    skipUnsupported,
+    checked,
     ...call
   } = options;
+  const selection = { stringsOnly, database, skipUnsupported, checked };
   const run = new Import(ports, existing, fast, call, {
     ...noProgress(fromLine),
     ...(stringsOnly ? { others: 0 } : {}),
@@ -113,16 +120,21 @@ export async function* importLines(
   const { done } = run;
   let number = done.line;
   try {
-    for await (const { place, form, record } of readImport(source, fromLine, {
-      stringsOnly,
-      database,
-    })) {
+    for await (const { place, form, record, unsupported } of readImport(
+      source,
+      fromLine,
+      selection,
+    )) {
       done.form = form;
       done.unit = place.unit;
       if (record === "leased") done.leased += 1;
       else if (record === "other") done.others = (done.others ?? 0) + 1;
       else if (record === "expired") done.expired = (done.expired ?? 0) + 1;
-      else if (stringsOnly && record !== undefined && "elements" in record) {
+      else if (record === "unsupported") {
+        await run.end();
+        done.unsupported = (done.unsupported ?? 0) + 1;
+        yield { ...done, leftOut: unsupported };
+      } else if (stringsOnly && record !== undefined && "elements" in record) {
         if (record.more !== true) done.others = (done.others ?? 0) + 1;
       } else if (record !== undefined) yield* run.add(record);
       ({ number } = place);
@@ -211,6 +223,7 @@ class Import {
   /** Removes the beginning of a collection whose end has not come. */
   async end(): Promise<void> {
     if (typeof this.#large === "object") await this.#large.discard();
+    this.#large = undefined;
   }
 
   async #wanted(lines: readonly Line[]): Promise<readonly Line[]> {

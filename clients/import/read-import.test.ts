@@ -179,7 +179,7 @@ const SNAPSHOT =
   "aW4C/wAABWNvbG9yBGJsdWUABGxvbmfDFEOEA2FiY2Hg/wLh/wfh/wfhXQcBYmMABHNpemXACgADbmVnwpDu/v//" +
   "ipUmKKd/aws=";
 
-test("the strings of a snapshot of Redis are read, and nothing else is passed over", async () => {
+test("the strings of a snapshot of Redis are read", async () => {
   const file = Uint8Array.from(Buffer.from(SNAPSHOT, "base64"));
   const { form, records } = await read(file);
   assert.equal(form, "a snapshot of Redis");
@@ -193,10 +193,6 @@ test("the strings of a snapshot of Redis are read, and nothing else is passed ov
     ["neg", "-70000"],
   ]);
   await assert.rejects(read(file.subarray(0, 200)), { message: "the snapshot is incomplete" });
-  const color = Buffer.from(file).indexOf("\u0005color", 0, "latin1");
-  const list = file.with(color - 1, 18);
-  const message = "color is a list, but only strings can be imported";
-  await assert.rejects(read(list), { message });
 });
 
 /** Returns the refusal of a snapshot, which must come before its first record. */
@@ -297,9 +293,6 @@ test("the strings are read from among other types when only they are wanted", as
     ["before", "1"],
     ["after", "2"],
   ]);
-  await assert.rejects(read(file), {
-    message: /^\w+ is a [a-z ]+, but only strings can be imported$/u,
-  });
 });
 
 /** Databases 0, 1 and 3, as Redis 7.0.15 saves them. Database 1 also has a hash. */
@@ -327,9 +320,6 @@ test("one database of a snapshot is read if it is named", async () => {
   assert.deepEqual(await keysIn({ database: 1, stringsOnly: true }), ["other", "b=one", "a=one"]);
   assert.deepEqual(await keysIn({ database: 3 }), ["c=three"]);
   await assert.rejects(keysIn({ database: 5 }), { message: "it has no keys in database 5" });
-  await assert.rejects(keysIn({ database: 1 }), { message: /^h is a hash, / });
-  const message = "it has keys of the databases 0 and 1, but raft-kv has only one";
-  await assert.rejects(keysIn({}), { message });
 });
 
 const OWN = [

@@ -2,6 +2,7 @@
  * Recognizes the format of a file, by its beginning and the fields of its first record, and returns
  * its records. Unknown formats are refused.
  */
+import { isSnapshot } from "../rdb/file.ts";
 import { findHeader } from "./csv.ts";
 import { arrayItems, lineItems } from "./json-records.ts";
 import { FORMS, invalid, type ReadItems, type SnapshotSelection, TAKE_SNAPSHOT } from "./record.ts";
@@ -56,7 +57,7 @@ export async function* readImport(
   if (other !== undefined) invalid(`this is ${other[2]}`);
   const [opening = ""] = ARRAY.exec(head) ?? ETCD_ANSWER.exec(head) ?? [];
   const header = findHeader(head, ["key", "value"]);
-  if (first.startsWith("REDIS0")) return yield* snapshotItems(all, from, selection);
+  if (isSnapshot(first)) return yield* snapshotItems(all, from, selection);
   if (EMPTY_ANSWER.test(head)) return;
   if (opening !== "") yield* arrayItems(all, opening, from);
   else if (/^\s*(?:\{|$)/u.test(head)) yield* lineItems(all, from);

@@ -48,10 +48,10 @@ export interface ImportedRecord extends Given {
 export type ImportedPiece = CollectionPiece & Pick<ImportedRecord, "place" | "order">;
 
 /**
- * Why a record is left out: it has a lease, it is a value of Redis that is no string, or its time
- * has ended since the file was written.
+ * Why a record is left out: it has a lease, it is a value of Redis that is no string, its time has
+ * ended since the file was written, or the store cannot hold it.
  */
-export type LeftOut = "leased" | "other" | "expired";
+export type LeftOut = "leased" | "other" | "expired" | "unsupported";
 
 /** The content of the file at one place. */
 export interface ReadItem {
@@ -60,6 +60,8 @@ export interface ReadItem {
   readonly form: string;
   /** Undefined if there is no record at this place. */
   readonly record: ImportedRecord | ImportedPiece | LeftOut | undefined;
+  /** Names a key that is left out as unsupported, and says why. */
+  readonly unsupported?: string;
 }
 
 export type ReadItems = AsyncGenerator<ReadItem, void, undefined>;
@@ -84,10 +86,13 @@ export class KeyExistsError extends InvalidArgumentError {}
 
 export const STRINGS_ALONE = "but only strings can be imported";
 export const TAKE_SNAPSHOT = "take a snapshot of the server: redis-cli --rdb FILE";
-export const ONE_DATABASE = "but raft-kv has only one";
+export const UNSUPPORTED = "which raft-kv cannot store";
 
 /** Which records of a Redis snapshot are imported. Undefined: all, or none if some cannot be. */
-export type SnapshotSelection = Pick<ImportOptions, "stringsOnly" | "database">;
+export type SnapshotSelection = Pick<
+  ImportOptions,
+  "stringsOnly" | "database" | "skipUnsupported" | "checked"
+>;
 
 export function invalid(why: string): never {
   throw new InvalidArgumentError(why);

@@ -1,51 +1,219 @@
-/** Reads the records of a Redis snapshot. */
-import { InvalidArgumentError } from "../errors.ts";
-import { type RedisString, stringsIn } from "./rdb.ts";
+/**
+ * Reads the records of a snapshot of Redis, one key at a time, and a large collection in pieces.
+ *
+ * - Keys that cannot be stored are errors, because skipped ones might not be noticed in time,
+ *   unless the caller asks to skip them.
+ * - A key ends at its wall-clock time, as in a Redis that loads the file.
+ * - Damage may show only at the end, and must be found before the first record is written.
+ */
+import { wallTimeMs } from "../clock.ts";
+import { LIMITS } from "../contract.ts";
+import { AppendOnlyError, fileParts, type KeyPart } from "../rdb/file.ts";
+import { ValueCheck } from "../rdb/limits.ts";
+import type { Part } from "../rdb/part.ts";
+import { MORE, RdbError, Source, textOf } from "../rdb/source.ts";
 import {
-  badPlace,
+  invalid,
   type LeftOut,
+  type Place,
   type ReadItem,
   type ReadItems,
   type SnapshotSelection,
+  TAKE_SNAPSHOT,
   textOrBytes,
+  toPiece,
   toRecord,
   typedValue,
+  UNSUPPORTED,
 } from "./record.ts";
+import { Piece } from "./redis-pieces.ts";
 import type { Bytes } from "./text.ts";
 
 const FORM = "a snapshot of Redis";
+/** Redis has no longer string. */
+const STRING_BYTES_MAX = 512 * 1024 * 1024;
+/** No setting of a cluster allows a longer value. */
+const VALUE_BYTES_CEILING = 4 * LIMITS.valueBytesMax;
+const DATABASE_COUNT = 16;
+const NAMED_MAX = 10;
+const SHOWN_KEY_BYTES = 100;
+/** `redis-cli --rdb -` leaves the mark that ended the transfer. Other tools add padding. */
+const HARMLESS_END = /^(?:[0-9a-f]{40})?[\s\0]*$/u;
+const REST_BYTES_MAX = 1024 * 1024;
 
-/** The whole snapshot is in memory, as it was in the server that wrote it. */
 export async function* snapshotItems(
   bytes: Bytes,
   from: number,
   selection: SnapshotSelection,
 ): ReadItems {
+  if (selection.checked === true) return yield* itemsIn(bytes, from, selection);
   const chunks: Uint8Array[] = [];
   for await (const chunk of bytes) chunks.push(chunk);
-  const file = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    file.set(chunk, at);
-    at += chunk.length;
+  for await (const _item of itemsIn(chunks, from, selection));
+  yield* itemsIn(chunks, from, selection);
+}
+
+async function* itemsIn(
+  chunks: Bytes | Iterable<Uint8Array>,
+  from: number,
+  selection: SnapshotSelection,
+): ReadItems {
+  const source = new Source(STRING_BYTES_MAX);
+  const keys = new Keys(from, selection);
+  const parts = fileParts(source);
+  let rest: string | undefined;
+  try {
+    for await (const chunk of chunks) {
+      if (rest !== undefined) rest += textOf(chunk);
+      else {
+        source.add(chunk);
+        let part = parts.next().value;
+        for (; part !== undefined && part !== MORE; part = parts.next().value) {
+          const item = keys.take(part);
+          if (item !== undefined) yield item;
+        }
+        if (part === undefined) rest = textOf(source.unread);
+      }
+      if (rest !== undefined && rest.length > REST_BYTES_MAX) break;
+    }
+    checkRest(rest ?? invalid("the snapshot is incomplete"));
+  } catch (error) {
+    if (!(error instanceof RdbError)) throw error;
+    const isLog = error instanceof AppendOnlyError;
+    invalid(
+      isLog
+        ? `${error.message}, so the snapshot in it has old values; ${TAKE_SNAPSHOT}`
+        : error.message,
+    );
   }
-  // Damage may show only at the end, and must be found before the first record is written.
-  for (const _record of stringsIn(file, selection));
-  let number = 0;
-  for (const record of stringsIn(file, selection)) {
-    number += 1;
-    if (number >= from) yield read(number, record);
+  keys.end();
+}
+
+function checkRest(rest: string): void {
+  if (/^(?:\*\d|#TS:)/u.test(rest))
+    throw new AppendOnlyError("this is an append-only log of Redis");
+  if (rest.length > REST_BYTES_MAX || !HARMLESS_END.test(rest)) {
+    invalid("there is other data after the end of the snapshot; import one file at a time");
   }
 }
 
-function read(number: number, found: RedisString | LeftOut): ReadItem {
-  const place = { unit: "record", number, name: `record ${number}` } as const;
-  if (typeof found === "string") return { place, form: FORM, record: found };
-  const { key, value, ttlMs } = found;
-  try {
-    const record = toRecord(place, { key: textOrBytes(key), ...typedValue(value), ttlMs });
-    return { place, form: FORM, record };
-  } catch (error) {
-    throw error instanceof InvalidArgumentError ? badPlace(place, error.message) : error;
+/** Numbers the selected keys, and collects those that cannot be stored. */
+class Keys {
+  readonly #from: number;
+  readonly #selection: SnapshotSelection;
+  #number = 0;
+  /** Undefined while a key is passed over. */
+  #open: OpenKey | undefined;
+  #refused = 0;
+  readonly #named: string[] = [];
+
+  constructor(from: number, selection: SnapshotSelection) {
+    this.#from = from;
+    this.#selection = selection;
+  }
+
+  take(part: KeyPart | Part | "end"): ReadItem | undefined {
+    const item = part !== "end" && part.part === "key" ? this.#begin(part) : this.#open?.take(part);
+    if (typeof item?.record === "string") this.#open = undefined;
+    if (item?.unsupported !== undefined && this.#selection.skipUnsupported !== true) {
+      this.#refused += 1;
+      if (this.#named.length < NAMED_MAX) this.#named.push(item.unsupported);
+    }
+    // The rest of the file is only read to name the other keys.
+    return this.#refused > 0 ? undefined : item;
+  }
+
+  end(): void {
+    const { database } = this.#selection;
+    if (database !== undefined && this.#number === 0)
+      invalid(`it has no keys in database ${database}`);
+    if (this.#refused === 0) return;
+    const others = this.#refused - this.#named.length;
+    invalid(
+      `${this.#named.join("; ")}${others > 0 ? `; and ${others} more keys` : ""}, ${UNSUPPORTED}`,
+    );
+  }
+
+  #begin(key: KeyPart): ReadItem | undefined {
+    const { database, stringsOnly } = this.#selection;
+    this.#open = undefined;
+    if (database !== undefined && key.database !== database) return undefined;
+    this.#number += 1;
+    if (this.#number < this.#from) return undefined;
+    const place = { unit: "record", number: this.#number, name: `record ${this.#number}` } as const;
+    const open = new OpenKey(
+      place,
+      key,
+      database === undefined && key.database > 0 ? key.database : undefined,
+    );
+    this.#open = open;
+    if (key.endsAtMs !== undefined && key.endsAtMs <= wallTimeMs()) return open.leftOut("expired");
+    return stringsOnly === true && key.kind !== "string" ? open.leftOut("other") : open.begin();
+  }
+}
+
+/** Makes the items of one key from the parts of its value. */
+class OpenKey {
+  readonly #place: Place;
+  readonly #key: KeyPart;
+  /** The database that gets the key; undefined for that of the client. */
+  readonly #db: number | undefined;
+  readonly #check = new ValueCheck(VALUE_BYTES_CEILING);
+  #piece: Piece | undefined;
+
+  constructor(place: Place, key: KeyPart, db: number | undefined) {
+    this.#place = place;
+    this.#key = key;
+    this.#db = db;
+  }
+
+  /** Returns an item if the key cannot be stored, whatever its value is. */
+  begin(): ReadItem | undefined {
+    const { length } = this.#key.key;
+    if (length === 0 || length > LIMITS.keyBytesMax) {
+      return this.#unsupported(`a key of ${length} bytes, not of 1 to ${LIMITS.keyBytesMax}`);
+    }
+    if ((this.#db ?? 0) >= DATABASE_COUNT)
+      return this.#unsupported(`beyond database ${DATABASE_COUNT - 1}`);
+    const isFar = (this.#about().ttlMs ?? 0) > LIMITS.ttlMsMax;
+    return isFar ? this.#unsupported("a key that expires in more than a hundred years") : undefined;
+  }
+
+  take(part: Part | "end"): ReadItem | undefined {
+    const [place, piece, { kind }] = [this.#place, this.#piece, this.#key];
+    if (part === "end") return piece && this.#item(toPiece(place, piece.finish(this.#about())));
+    const what = this.#check.unsupported(part);
+    if (what !== undefined) return this.#unsupported(what);
+    if (part.part === "string")
+      return this.#item(toRecord(place, { ...this.#about(), ...typedValue(part.value) }));
+    if (part.part === "unsupported" || kind === undefined || kind === "string") return undefined;
+    this.#piece = piece === undefined || piece.isFull ? new Piece(kind) : piece;
+    this.#piece.add(part);
+    if (piece === undefined || piece === this.#piece) return undefined;
+    return this.#item(toPiece(place, piece.finish({ ...this.#about(), more: true })));
+  }
+
+  leftOut(why: LeftOut): ReadItem {
+    return this.#item(why);
+  }
+
+  #about() {
+    const { key, endsAtMs } = this.#key;
+    return {
+      key: textOrBytes(key),
+      db: this.#db,
+      ttlMs: endsAtMs === undefined ? undefined : endsAtMs - wallTimeMs(),
+    };
+  }
+
+  #item(record: ReadItem["record"]): ReadItem {
+    return { place: this.#place, form: FORM, record };
+  }
+
+  #unsupported(what: string): ReadItem {
+    const { key, database } = this.#key;
+    const name = JSON.stringify(new TextDecoder().decode(key.subarray(0, SHOWN_KEY_BYTES)));
+    const where = database === 0 ? "" : ` in database ${database}`;
+    return { ...this.#item("unsupported"), unsupported: `${name}${where} is ${what}` };
   }
 }

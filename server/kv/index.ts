@@ -29,7 +29,7 @@ export { inOnePart } from "./budget/staging.ts";
 export { writeBytes } from "./bytes.ts";
 export type { Element } from "./collections/element.ts";
 export type { HeldKeys, KeyView, Paged, PageQuery, PendingEntry } from "./collections/key-view.ts";
-export { idFrom, idOf, LAST_ID, textOfId, ZERO_ID } from "./collections/stream-id.ts";
+export { idBehind, idFrom, idOf, LAST_ID, textOfId, ZERO_ID } from "./collections/stream-id.ts";
 export { lagOf } from "./collections/stream-progress.ts";
 export {
   CURSOR,

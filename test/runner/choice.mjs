@@ -67,10 +67,12 @@ const LONG = [
 const SLOW = [
   "server/api/resp/large-reads.test.ts",
   "clients/import/read-import.test.ts",
+  "clients/import/redis-records.test.ts",
   "clients/transport/call-slots.test.ts",
   "clients/transport/exactly-once.test.ts",
   "loadtest/bench.test.ts",
   "server/api/etcd/connections.test.ts",
+  "server/api/resp/dump/dump.test.ts",
   "server/api/etcd/damaged-requests.test.ts",
   "server/api/etcd/extreme-requests.test.ts",
   "server/api/http/direct/both-ways.test.ts",

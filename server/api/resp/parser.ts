@@ -147,7 +147,7 @@ export class CommandParser {
       const length = this.#length(buffer, Number.MAX_SAFE_INTEGER, "bulk");
       if (typeof length !== "number") return length;
       const most = limits.bulkBytesMax;
-      if (length > most) {
+      if (length > most && !isPayloadNext(command.words)) {
         return broken(`invalid bulk length: ${length} bytes, and a value has at most ${most} here`);
       }
       if (command.bytes + length > limits.commandBytesMax) command.words = undefined;
@@ -215,6 +215,11 @@ export class CommandParser {
 /** About how much memory so many arguments use, with what is compiled from them. */
 export function memoryOf(count: number, bytes: number): number {
   return bytes + count * ARGUMENT_BYTES;
+}
+
+/** The payload of RESTORE has a whole collection, so only the limit of a command applies to it. */
+function isPayloadNext(words: readonly ByteString[] | undefined): boolean {
+  return words?.length === 3 && words[0]?.toUpperCase() === "RESTORE";
 }
 
 /** `GET key` is a command, `GET / HTTP/1.1` is not. */

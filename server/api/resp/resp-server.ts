@@ -122,6 +122,9 @@ export class RespServer {
       get featureLevel() {
         return gateway.reader.featureLevel;
       },
+      get valueBytesMax() {
+        return options.valueBytesMax();
+      },
       get hasLeader() {
         return gateway.leader() !== undefined;
       },

@@ -38,6 +38,8 @@ export interface NodeView {
   readonly version: string;
   /** The feature level of the log. */
   readonly featureLevel: number;
+  /** The limit for a value that a client sends. */
+  readonly valueBytesMax: number;
   /** Without one it can carry out nothing. */
   readonly hasLeader: boolean;
   /** 40 characters, which stay the same while the node is a member. */

@@ -114,6 +114,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   readonly #lessor: Lessor;
   readonly #coordinator: Coordinator;
   #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
+  #canRebuild = false;
   #keepsHistory = false;
   #hasCollections = false;
   #hasLargeValues = false;
@@ -173,6 +174,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** The state has this feature level. */
   atLevel(level: number): void {
+    this.#canRebuild = level >= LEVEL_6;
     this.#keepsHistory = level >= HISTORY_LEVEL;
     this.#hasCollections = level >= COLLECTIONS_LEVEL;
     this.#hasLargeValues = level >= LEVEL_6;
@@ -215,6 +217,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const state = { ...stores, deadlines: this.#deadlines, leases, book, system };
     const draft = new RecordExecutor(state, () => {}, usage);
     draft.#moment = moment;
+    draft.#canRebuild = this.#canRebuild;
     draft.#keepsHistory = true;
     return draft;
   }
@@ -429,7 +432,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
       succeeded &&= answer;
     }
     const operations = succeeded ? whenMet : otherwise;
-    const refusal = refusalOf(this, this.#lessor, operations, left);
+    const refusal = refusalOf(this, this.#lessor, operations, left, this.#canRebuild);
     if (refusal !== undefined) return refusal;
     if (this.usage.refuses(operations, this)) return OVER_QUOTA;
     const results = this.#operations.asWhole(() =>

@@ -3,7 +3,9 @@
  * undone.
  *
  * Each operation is checked against the records before all of them. That is sufficient, since such
- * a transaction writes no key twice.
+ * a transaction writes no key twice. There is one exception from feature level 6 on: a transaction
+ * that begins by deleting a key may build a list or a stream there. Its author must know that these
+ * operations are possible, as RESTORE does.
  */
 import type { Int64 } from "../../../storage/index.ts";
 import type { Refused } from "../answers/result.ts";
@@ -11,6 +13,7 @@ import type { KeyStores } from "../collections/collections.ts";
 import type { Operation } from "../command/operation.ts";
 import { type Reason, wouldWrite } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
+import { type ByteRange, compareRanges } from "../store/byte-range.ts";
 import type { KeysLeft } from "../store/record-store.ts";
 import { COMMAND_LIMITS } from "./limits.ts";
 import type { Leases } from "./operations.ts";
@@ -45,18 +48,27 @@ export function refusalOf(
   leases: Leases,
   operations: readonly Operation[],
   left: Left,
+  canRebuild = false,
 ): Refused | undefined {
+  const [first] = operations;
+  const deleted = canRebuild && first?.kind === "delete" ? first.key : undefined;
   const check = { records: keys.records, leases, left };
   for (const [at, operation] of operations.entries()) {
     const row = rowOf(operation);
     const head = "key" in operation ? keys.collections.headOf(operation.key) : undefined;
     const reason =
-      row.refusal(keys, operation, head) ??
+      (builds(operation, deleted) ? undefined : row.refusal(keys, operation, head)) ??
       wouldChange(keys, operation, left) ??
       row.valueCost.inTransaction(check, operation);
     if (reason !== undefined) return { kind: "refused", reason, at };
   }
   return undefined;
+}
+
+function builds(operation: Operation, key: ByteRange | undefined): boolean {
+  if (key === undefined || (operation.kind !== "push" && operation.kind !== "change-stream"))
+    return false;
+  return compareRanges(operation.key, key) === 0;
 }
 
 /** All replicas are busy with a transaction until its end, so it is limited as a whole. */

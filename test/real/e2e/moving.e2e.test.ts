@@ -3,10 +3,13 @@ import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { PATIENCE_MS, ROOT, withCluster } from "../support/cluster-process.ts";
+import { Redis } from "ioredis";
+import { PATIENCE_MS, serverScript, withCluster } from "../support/cluster-process.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
-import { snippetsOf } from "../support/snippets.ts";
+import { compare, DATABASES, eachPage, fill } from "../support/redis/whole-data.ts";
 import { typePage } from "../support/typed-page.ts";
+
+const KEYS = 1_500;
 
 /** The output of the other stores' programs: etcdctl 3.4, consul 1.7 and redis-cli 7.0. */
 const ETCD =
@@ -41,51 +44,48 @@ test("whoever types docs/moving.md has the data of the other stores here", () =>
     "redis-cli": `echo '${REDIS}' | base64 -d > "$2"`,
   }));
 
-const COMMANDS = [
-  "SET string \xff\x00 PX 100000",
-  "HSET hash \xfe 1 b 2",
-  `SADD set ${Array.from({ length: 700 }, (_, n) => `member${n}`).join(" ")}`,
-  "ZADD zset 1.5 ann -inf \xfd",
-  `RPUSH list ${Array.from({ length: 250 }, (_, n) => n).join(" ")}`,
-  "XADD stream 5-1 a 1 b 2",
-  "XADD stream 5-2 a 3",
-];
-const READS = [
-  ...["GET string", "HLEN hash", "HMGET hash \xfe b", "SCARD set", "SISMEMBER set member699"],
-  ...["ZRANGE zset 0 -1 WITHSCORES", "LRANGE list 0 -1", "XRANGE stream - +", "DBSIZE"],
-];
-
-test("the program in docs/moving.md copies every type from Redis", {
+test("a Redis moves here by an import and by MIGRATE, and back by DUMP", {
   skip: spawnSync("redis-server", ["--version"]).error !== undefined && "redis-server is missing",
 }, async () => {
-  const program = snippetsOf("docs/moving.md").find(({ language }) => language === "js")?.text;
-  assert(program !== undefined);
-  const redis = await RedisServer.start();
+  const servers = [await RedisServer.start(), await RedisServer.start()] as const;
+  const [old, next] = [new Redis(servers[0].path), new Redis(servers[1].path)];
   try {
     await withCluster({ nodes: 1 }, async (cluster) => {
-      const port = cluster.node(1).redis.split(":")[1] ?? "";
-      for (const command of COMMANDS) await redis.ask(command.split(" "));
-      const addressed = program
-        .replace('{ host: "127.0.0.1", port: 6379 }', JSON.stringify({ path: redis.path }))
-        .replace("63791", port);
-      const asked = `${READS.map((read) => `await show(${JSON.stringify(read)});`).join("\n")}`;
-      const show = `const show = async (text) => {
-        const [name, ...words] = text.split(" ");
-        const [one, other] = [await from.callBuffer(name, words), await to.callBuffer(name, words)];
-        if (!isDeepStrictEqual(one, other)) console.log("differs:", text, one, other);
-      };`;
-      const checked = addressed.replace("from.disconnect();", `${show}\n${asked}\n$&`);
-      const start = 'import { isDeepStrictEqual } from "node:util";\n';
-      const words = ["--input-type=module", "-e", start + checked];
-      // Twice, because it may be repeated.
-      for (let run = 0; run < 2; run += 1) {
-        const { stdout } = await promisify(execFile)(process.execPath, words, {
-          ...{ cwd: ROOT, timeout: PATIENCE_MS },
+      const address = cluster.node(1).redis;
+      const [host = "", port = ""] = address.split(":");
+      const here = new Redis(address);
+      try {
+        await fill(old, 0, KEYS);
+        const lines = `redis-cli -s ${servers[0].path} --rdb - | "$0" "$1" import --fast`;
+        const env = { ...process.env, RAFT_KV_ENDPOINTS: cluster.urlOf(1) };
+        await old.config("SET", "repl-diskless-sync-delay", "0");
+        await promisify(execFile)("sh", ["-c", lines, process.execPath, serverScript()], { env });
+        assert.equal(await compare(old, here), KEYS);
+
+        // Redis then examines each listpack completely.
+        await next.config("SET", "sanitize-dump-payload", "yes");
+        await eachPage(here, next, async (keys) => {
+          const copy = async (key: Buffer) => {
+            const [payload, leftMs] = await Promise.all([here.dumpBuffer(key), here.pttl(key)]);
+            await next.restore(key, Math.max(0, leftMs), payload);
+          };
+          await Promise.all(keys.map(copy));
         });
-        assert.equal(stdout, "6 keys copied\n");
+        assert.equal(await compare(old, next), KEYS);
+
+        await here.flushall();
+        for (const database of DATABASES) {
+          await old.select(database);
+          const keys = await old.keysBuffer("*");
+          await old.call("MIGRATE", host, port, "", database, PATIENCE_MS, "COPY", "KEYS", ...keys);
+        }
+        assert.equal(await compare(old, here), KEYS);
+      } finally {
+        here.disconnect();
       }
     });
   } finally {
-    redis.stop();
+    for (const client of [old, next]) client.disconnect();
+    for (const server of servers) server.stop();
   }
 });

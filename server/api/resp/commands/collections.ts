@@ -1,5 +1,6 @@
 /** All commands that need the feature level of collections. */
 
+import { DUMP_COMMANDS } from "../dump/commands.ts";
 import { GEO_COMMANDS } from "../geo/commands.ts";
 import { HYPERLOGLOG_COMMANDS } from "../hyperloglog/commands.ts";
 import { STREAM_COMMANDS } from "../streams/commands.ts";
@@ -23,6 +24,7 @@ export const COLLECTION_COMMANDS: Commands = {
   ...TAKING_COMMANDS,
   ...STREAM_COMMANDS,
   ...SORT_COMMANDS,
+  ...DUMP_COMMANDS,
   ...GEO_COMMANDS,
   ...HYPERLOGLOG_COMMANDS,
 };

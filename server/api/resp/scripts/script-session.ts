@@ -1,4 +1,5 @@
 /** What commands find instead of a connection when a script calls them. */
+import { LIMITS } from "../../../../clients/contract.ts";
 import type { Clocks } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { ChosenDatabase } from "../chosen-database.ts";
@@ -30,6 +31,7 @@ export function scriptSession(
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
       featureLevel,
+      valueBytesMax: LIMITS.valueBytesMax,
       clients: [],
       replicas: 0,
       hasLeader: true,

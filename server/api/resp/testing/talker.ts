@@ -93,6 +93,7 @@ export class Talker {
         clients: this.clients,
         kill: (id) => this.killed.push(id) > 0,
         replicas: 2,
+        valueBytesMax: 1024 * 1024,
         version: "7.0.15",
         get featureLevel() {
           return gateway.reader.featureLevel;

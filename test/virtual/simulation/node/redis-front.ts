@@ -76,6 +76,7 @@ export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
       clients: [],
       kill: () => false,
       replicas: 0,
+      valueBytesMax: 1024 * 1024,
       version: "simulated",
       get featureLevel() {
         return gateway.reader.featureLevel;

@@ -12,9 +12,10 @@ const REMAINDERS = Array.from({ length: 256 }, (_, byte) => {
 const HIGH = Int32Array.from(REMAINDERS, (rest) => Number(rest >> 32n));
 const LOW = Int32Array.from(REMAINDERS, (rest) => Number(BigInt.asUintN(32, rest)));
 
-export function crc64(bytes: Uint8Array): bigint {
-  let high = 0;
-  let low = 0;
+/** `before` is the checksum of the bytes that came before these. */
+export function crc64(bytes: Uint8Array, before = 0n): bigint {
+  let high = Number(before >> 32n) | 0;
+  let low = Number(BigInt.asIntN(32, before));
   for (let at = 0; at < bytes.length; at += 1) {
     const index = (low ^ (bytes[at] ?? 0)) & 0xff;
     low = ((low >>> 8) | (high << 24)) ^ (LOW[index] ?? 0);

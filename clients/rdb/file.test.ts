@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { fileParts } from "./file.ts";
+import { MORE, RdbError, Source, textOf } from "./source.ts";
+
+/** testing/save.sh has made these files with real servers. Redis 5 has the format of 6.2. */
+const SERVERS = [
+  "redis-6.2",
+  "redis-6.2-large",
+  "redis-7.0",
+  "redis-8.8",
+  "redis-8.8-large",
+  "valkey-9.1",
+];
+const LAST = "18446744073709551615-18446744073709551614";
+
+function saved(name: string): Buffer {
+  return gunzipSync(readFileSync(`clients/rdb/testing/${name}.rdb.gz`));
+}
+
+/** Returns each key of a database as lines. */
+function decode(file: Uint8Array, database: number, chunkBytes = file.length) {
+  const source = new Source(1_000_000);
+  const keys: Record<string, string[]> = {};
+  let [lines, at, isSorted]: [string[], number, boolean] = [[], 0, false];
+  for (const part of fileParts(source)) {
+    if (part === MORE) {
+      if (at >= file.length) throw new RdbError("incomplete");
+      source.add(file.subarray(at, at + chunkBytes));
+      at += chunkBytes;
+    } else if (part === "end") {
+      if (isSorted) lines.sort((one, other) => (one < other ? -1 : 1));
+    } else if (part.part === "key") {
+      lines = part.endsAtMs === undefined ? [] : [`until ${part.endsAtMs}`];
+      isSorted = part.kind !== "list" && part.kind !== "stream" && part.kind !== "string";
+      if (part.database === database) keys[`${part.kind} ${textOf(part.key)}`] = lines;
+    } else if (part.part === "string") lines.push(textOf(part.value));
+    else if (part.part === "element") lines.push(`${part.name}|${part.value}|${part.score}`);
+    else lines.push(Object.values(part).join(" "));
+  }
+  return keys;
+}
+
+function expectedOf(server: string): Record<string, readonly string[]> {
+  // Redis 7 began to count what was added, deleted and read.
+  const isOld = server.startsWith("redis-6");
+  const numbers = "0 12 13 127 128 -1 -4096 4095 4096 -32768 8388607 -8388609 2147483648";
+  const sizes = [63, 64, 125, 126, 254, 4095, 4096, 16377, 16378, 16379, 20000];
+  return {
+    "string text": ["until 4102444800000", "\xff\x00a"],
+    ...{ "string int8": ["-5"], "string int16": ["300"], "string int32": ["-70000"] },
+    "string packed": ["abc".repeat(100)],
+    "list numbers": `${numbers} -9223372036854775808 007 `.split(" ").map((item) => `|${item}|0`),
+    "list sizes": sizes.map((size) => `|${"x".repeat(size)}|0`),
+    "set integers": ["-2||0", "1||0", "4294967296||0"],
+    "set set": ["3||0", "a||0", "\xfe||0"],
+    "hash hash": ["a|1|0", "\xfe||0"],
+    "sorted-set scores": ["a||0.1", "b||3", "c||1e+300", "high||Infinity", "low||-Infinity"],
+    "stream stream": [
+      ...[
+        "entry 1-1 a,1,b,2",
+        "entry 1-2 a,3,b,4",
+        "entry 2-0 other,\xfe",
+        `entry ${LAST} a,5,b,6`,
+      ],
+      `state ${LAST} ${isOld ? "0-0 4" : "3-0 5"}`,
+      "group workers 1-2 ",
+      ...["consumer workers ann", "pending workers ann 1-1 1700000000001 1"],
+      ...["consumer workers bob", "pending workers bob 1-2 1700000000000 7"],
+    ],
+    "stream empty": ["state 0-0 0-0 0", "group waiting 0-0 "],
+  };
+}
+
+for (const server of SERVERS) {
+  test(`every type is read from a snapshot, however it is cut: ${server}`, () => {
+    for (const chunkBytes of [1, 100, 1_000_000]) {
+      assert.deepEqual(decode(saved(server), 0, chunkBytes), expectedOf(server));
+    }
+    assert.deepEqual(decode(saved(server), 3), { "string text": ["three"] });
+  });
+}
+
+test("what only newer servers have is read, or named and passed over", () => {
+  const expiring = "unsupported a hash with fields that expire";
+  for (const server of ["redis-8.8", "redis-8.8-large"]) {
+    const keys = decode(saved(server), 5, 1);
+    assert((keys["hash expiring"] ?? keys["undefined expiring"])?.includes(expiring));
+    assert.deepEqual(keys["hash persisted"], ["a|1|0"]);
+    assert.deepEqual(keys["undefined array"], ["unsupported an array"]);
+    assert.deepEqual(keys["undefined vectors"], ["unsupported a value of a module"]);
+    assert.match(keys["stream once"]?.[0] ?? "", /^entry \d+-0 a,1$/u);
+    assert.deepEqual(keys["stream returned"]?.slice(-2), [
+      "consumer workers ",
+      "pending workers  1-1 0 1",
+    ]);
+  }
+  const keys = decode(saved("valkey-9.1"), 5, 1);
+  assert.deepEqual([keys["undefined expiring"], keys["hash persisted"]], [[expiring], ["a|1|0"]]);
+});
+
+test("a snapshot with a changed byte is refused, and causes no other error", () => {
+  for (const server of ["redis-6.2", "redis-8.8"]) {
+    const file = saved(server);
+    // Files of old versions have no checksum, so the version stays.
+    for (let at = 9; at < file.length; at += 23) {
+      const changed = Buffer.from(file).fill((file[at] ?? 0) ^ (1 << (at % 8)), at, at + 1);
+      assert.throws(() => decode(changed, 0), RdbError, `${server} at ${at}`);
+    }
+  }
+});

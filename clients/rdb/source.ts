@@ -1,0 +1,206 @@
+/**
+ * The bytes of Redis's format RDB, which may arrive in chunks, and its lengths and strings.
+ *
+ * A decoder is a generator that reads through `whole`. If the bytes of one such read have not all
+ * arrived, it yields `MORE`, and repeats the read when it is resumed. So one decoder serves a file
+ * of any size and the payload of a command, and only the largest single string must fit into
+ * memory.
+ */
+import { crc64 } from "./crc64.ts";
+
+/** One character for each byte. */
+export type ByteString = string;
+
+/** The bytes are not what Redis writes. */
+export class RdbError extends Error {}
+/** The strings are longer than the reader of the source allows. */
+export class RdbSizeError extends RdbError {}
+
+export function damaged(): never {
+  throw new RdbError("the snapshot is damaged");
+}
+
+export const MORE = Symbol("more bytes are needed");
+export type Decoding<Item, Result = void> = Generator<Item | typeof MORE, Result, undefined>;
+
+/** Thrown within `whole`. A new error for each chunk would collect a stack trace. */
+const SHORT = new RdbError("the snapshot is incomplete");
+/** LZF makes this many bytes of one at most. */
+const PACKING_MAX = 88;
+const CHARACTERS_PER_CALL = 4_096;
+
+export class Source {
+  #bytes: Uint8Array = new Uint8Array();
+  #at = 0;
+  /** Chunks behind `#bytes`, which are joined once they complete the read that has failed. */
+  #waiting: Uint8Array[] = [];
+  #missing = 0;
+  /** The checksum of all that came before `#bytes`. */
+  #sumBefore = 0n;
+  readonly #stringBytesMax: number;
+
+  constructor(stringBytesMax: number) {
+    this.#stringBytesMax = stringBytesMax;
+  }
+
+  /** The chunk must not change afterwards. */
+  add(chunk: Uint8Array): void {
+    this.#waiting.push(chunk);
+    this.#missing -= chunk.length;
+    if (this.#missing > 0) return;
+    this.#sumBefore = this.sum;
+    this.#bytes = joined([this.unread, ...this.#waiting]);
+    [this.#at, this.#waiting, this.#missing] = [0, [], 0];
+  }
+
+  /** The checksum of all bytes that were read. */
+  get sum(): bigint {
+    return crc64(this.#bytes.subarray(0, this.#at), this.#sumBefore);
+  }
+
+  get unread(): Uint8Array {
+    return this.#bytes.subarray(this.#at);
+  }
+
+  /** `read` must have no effect but on this source, since it may be repeated. */
+  *whole<Result>(read: () => Result): Decoding<never, Result> {
+    for (;;) {
+      const start = this.#at;
+      try {
+        return read();
+      } catch (error) {
+        if (error !== SHORT) throw error;
+      }
+      this.#at = start;
+      do yield MORE;
+      while (this.#missing > 0);
+    }
+  }
+
+  take(length: number): Uint8Array {
+    const start = this.#advance(length);
+    return this.#bytes.subarray(start, start + length);
+  }
+
+  byte(): number {
+    return this.#bytes[this.#advance(1)] ?? 0;
+  }
+
+  /** Reads a signed little-endian integer. */
+  integer(length: number): bigint {
+    return integerIn(this.take(length));
+  }
+
+  length(): number {
+    const first = this.byte();
+    return first < 0x80 ? this.#short(first) : Number(this.#long(first));
+  }
+
+  /** Reads a length that may need all of its 64 bits. */
+  bigLength(): bigint {
+    const first = this.byte();
+    return first < 0x80 ? BigInt(this.#short(first)) : this.#long(first);
+  }
+
+  /** The upper two bits determine the encoding. If both are set, it is a special kind of string. */
+  string(): Uint8Array {
+    const first = this.byte();
+    if (first < 0xc0) {
+      return this.take(
+        this.#allowed(first < 0x80 ? this.#short(first) : Number(this.#long(first))),
+      );
+    }
+    if (first <= 0xc2) return bytesOf(String(this.integer(2 ** (first - 0xc0))));
+    if (first > 0xc3) damaged();
+    const [packedLength, length] = [this.length(), this.length()];
+    if (length > packedLength * PACKING_MAX) damaged();
+    return unpacked(this.take(this.#allowed(packedLength)), this.#allowed(length));
+  }
+
+  text(): ByteString {
+    return textOf(this.string());
+  }
+
+  #allowed(length: number): number {
+    if (length <= this.#stringBytesMax) return length;
+    throw new RdbSizeError(`the snapshot is damaged, or has a string of ${length} bytes`);
+  }
+
+  #short(first: number): number {
+    return first < 0x40 ? first : (first & 0x3f) * 256 + this.byte();
+  }
+
+  #long(first: number): bigint {
+    if (first > 0x81) damaged();
+    return bigEndianIn(this.take(first === 0x81 ? 8 : 4));
+  }
+
+  #advance(length: number): number {
+    const start = this.#at;
+    if (start + length > this.#bytes.length) {
+      this.#missing = start + length - this.#bytes.length;
+      throw SHORT;
+    }
+    this.#at += length;
+    return start;
+  }
+}
+
+export function integerIn(littleEndian: Uint8Array): bigint {
+  const unsigned = littleEndian.reduceRight((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
+  return BigInt.asIntN(8 * littleEndian.length, unsigned);
+}
+
+export function bigEndianIn(bytes: Uint8Array): bigint {
+  return bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
+}
+
+export function textOf(bytes: Uint8Array): ByteString {
+  let text = "";
+  for (let at = 0; at < bytes.length; at += CHARACTERS_PER_CALL) {
+    const part =
+      bytes.length > CHARACTERS_PER_CALL ? bytes.subarray(at, at + CHARACTERS_PER_CALL) : bytes;
+    text += Reflect.apply(String.fromCharCode, undefined, part);
+  }
+  return text;
+}
+
+export function bytesOf(text: ByteString): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
+  return bytes;
+}
+
+function joined(chunks: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    all.set(chunk, at);
+    at += chunk.length;
+  }
+  return all;
+}
+
+/** Unpacks LZF: bytes that are copied unchanged, and references to earlier output. */
+function unpacked(packed: Uint8Array, length: number): Uint8Array {
+  const full = new Uint8Array(length);
+  let [from, to] = [0, 0];
+  const next = () => packed[from++] ?? damaged();
+  while (from < packed.length) {
+    const control = next();
+    if (control < 0x20) {
+      if (to + control >= length || from + control >= packed.length) damaged();
+      full.set(packed.subarray(from, from + control + 1), to);
+      from += control + 1;
+      to += control + 1;
+      continue;
+    }
+    let count = control >> 5;
+    if (count === 7) count += next();
+    let source = to - ((control & 0x1f) << 8) - next() - 1;
+    if (source < 0 || to + count + 2 > length) damaged();
+    // The copied range may overlap the bytes that were just written.
+    for (count += 2; count > 0; count -= 1) full[to++] = full[source++] ?? 0;
+  }
+  return to === length ? full : damaged();
+}

@@ -1,0 +1,110 @@
+/**
+ * The payload of DUMP and RESTORE: a value as in a snapshot of Redis.
+ *
+ *     type 1 | value | version of the format 2 | CRC-64 8
+ *
+ * The writer uses the plainest encoding of each type, and the oldest version that has it.
+ */
+import {
+  crc64,
+  LISTPACK_STEPS,
+  PLAIN_TYPES,
+  type ValueKind,
+} from "../../../../clients/rdb/index.ts";
+import type { ByteString, Steps } from "../../../kv/index.ts";
+import { eachOf } from "../steps.ts";
+
+const VERSION_BYTES = 2;
+const CHECKSUM_BYTES = 8;
+/** Those of Redis 5 and of Redis 7.0. */
+const [PLAIN_VERSION, STREAM_VERSION] = [9, 10];
+const LISTPACK_HEADER_BYTES = 6;
+/** A listpack with this count has any number of items. */
+const UNCOUNTED = 0xffff;
+
+export interface Payload {
+  readonly type: number;
+  readonly value: Buffer;
+  readonly version: number;
+}
+
+/** Returns undefined if the checksum is wrong. */
+export function openPayload(text: ByteString): Payload | undefined {
+  const bytes = Buffer.from(text, "latin1");
+  const sumAt = bytes.length - CHECKSUM_BYTES;
+  const versionAt = sumAt - VERSION_BYTES;
+  if (versionAt < 1 || crc64(bytes.subarray(0, sumAt)) !== bytes.readBigUInt64LE(sumAt))
+    return undefined;
+  return {
+    type: bytes.readUInt8(0),
+    value: bytes.subarray(1, versionAt),
+    version: bytes.readUInt16LE(versionAt),
+  };
+}
+
+export function* payloadOf(kind: ValueKind, value: readonly ByteString[]): Steps<ByteString> {
+  const version = littleEndian(kind === "stream" ? STREAM_VERSION : PLAIN_VERSION, VERSION_BYTES);
+  const chunks = [String.fromCharCode(PLAIN_TYPES[kind]), ...value, version];
+  let sum = 0n;
+  yield* eachOf(chunks, (chunk) => {
+    sum = crc64(Buffer.from(chunk, "latin1"), sum);
+    return chunk.length;
+  });
+  return chunks.join("") + littleEndian(sum, CHECKSUM_BYTES);
+}
+
+const scratch = Buffer.alloc(8);
+
+export function littleEndian(number: number | bigint, byteCount: number): ByteString {
+  scratch.writeBigUInt64LE(BigInt.asUintN(64, BigInt(number)));
+  return scratch.toString("latin1", 0, byteCount);
+}
+
+export function double(number: number): ByteString {
+  scratch.writeDoubleLE(number);
+  return scratch.toString("latin1");
+}
+
+/** A negative number stands for the one with the same 64 bits. */
+export function length(count: number | bigint): ByteString {
+  if (count >= 0 && count < 0x40) return String.fromCharCode(Number(count));
+  if (count >= 0 && count < 0x4000)
+    return String.fromCharCode(0x40 | (Number(count) >> 8), Number(count) & 0xff);
+  scratch.writeBigUInt64BE(BigInt.asUintN(64, BigInt(count)));
+  const isShort = count >= 0 && count < 2 ** 32;
+  return isShort ? `\x80${scratch.toString("latin1", 4)}` : `\x81${scratch.toString("latin1")}`;
+}
+
+export function string(text: ByteString): ByteString {
+  return length(text.length) + text;
+}
+
+/** Only streams have no encoding without these. */
+export function listpack(items: readonly (ByteString | bigint)[]): ByteString {
+  const body = items.map((item) => withSize(listpackItem(item))).join("");
+  const size = littleEndian(LISTPACK_HEADER_BYTES + body.length + 1, 4);
+  return `${size}${littleEndian(Math.min(items.length, UNCOUNTED), 2)}${body}\xff`;
+}
+
+function listpackItem(item: ByteString | bigint): ByteString {
+  if (typeof item === "bigint") {
+    return item >= 0 && item < 0x80
+      ? String.fromCharCode(Number(item))
+      : `\xf4${littleEndian(item, 8)}`;
+  }
+  const isShort = item.length < 0x40;
+  return (
+    (isShort ? String.fromCharCode(0x80 | item.length) : `\xf0${littleEndian(item.length, 4)}`) +
+    item
+  );
+}
+
+/** The size is read backwards, seven bits at a time. The highest bit says that more precede. */
+function withSize(item: ByteString): ByteString {
+  const more = LISTPACK_STEPS.filter((step) => item.length >= step).length;
+  let size = String.fromCharCode(item.length >> (7 * more));
+  for (let left = more - 1; left >= 0; left -= 1) {
+    size += String.fromCharCode(0x80 | ((item.length >> (7 * left)) & 0x7f));
+  }
+  return item + size;
+}
