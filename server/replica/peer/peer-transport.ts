@@ -128,7 +128,8 @@ export class PeerTransport implements Transport {
       { caller, clock, random, outboxBytesMax: Math.min(outboxBytesMax, ASIDE_BYTES_MAX) },
       (run) => network.afterCallback(run),
     );
-    this.#context = { caller, clock, random, outboxBytesMax, heartbeatMs };
+    const isBusy = (id: number): boolean => options.events.isBusy?.(id) === true;
+    this.#context = { caller, clock, random, outboxBytesMax, heartbeatMs, isBusy };
     const { events, snapshots } = options;
     this.#receiver = new SnapshotReceiver(snapshots, (envelope, received) => {
       const isTaken = !this.#isClosed && isReachableTerm(envelope.term, options.term());

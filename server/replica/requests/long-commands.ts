@@ -7,6 +7,7 @@
  * applied, so that it takes neither the room of small writes nor more than the followers can store.
  */
 import type { Entry, MonotonicMs } from "../../../raft/index.ts";
+import { COMMAND_BYTES_MAX, LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import type { LongWork } from "../long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Calls, Waiting } from "./calls.ts";
@@ -51,6 +52,8 @@ interface Staging<Result> {
 }
 
 const WAITING_BYTES_MAX = 256 * 1024 * 1024;
+/** A slow disk needs a second for each part. */
+const SLOW_BYTES_PER_MS = 1024;
 
 export class LongCommands<Result> {
   readonly #deps: Deps<Result>;
@@ -69,6 +72,17 @@ export class LongCommands<Result> {
 
   get hasWork(): boolean {
     return this.size > 0 || this.#hasLeftovers;
+  }
+
+  /** Whether a command fits neither into one entry nor into parts. */
+  isTooLarge(command: Uint8Array): boolean {
+    if (command.length <= COMMAND_BYTES_MAX) return false;
+    return command.length > LONG_COMMAND_BYTES_MAX || this.#deps.rules?.isLarge(command) !== true;
+  }
+
+  /** Returns how much longer than any other write a command may take because of its size. */
+  stagingMsOf(command: Uint8Array): number {
+    return this.#deps.rules?.isLarge(command) === true ? command.length / SLOW_BYTES_PER_MS : 0;
   }
 
   add(write: Waiting<Result>): void {

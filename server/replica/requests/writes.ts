@@ -142,7 +142,7 @@ export class Writes<Result> {
     const { service, accepts, machine } = this.#deps;
     this.#giveBackStale();
     if (!accepts(command, machine.featureLevel)) done(service.writeRefusal("upgrading"));
-    else if (command.length > this.#bytesMaxOf(command)) done(service.writeRefusal("too-large"));
+    else if (this.#long.isTooLarge(command)) done(service.writeRefusal("too-large"));
     else if (service.isStopping) done(this.#stoppingRefusal(forward));
     else if (service.distrust !== undefined) done(service.writeRefusal(service.distrust));
     else if (this.#mayPropose && !this.#isSettling) {
@@ -314,7 +314,8 @@ export class Writes<Result> {
   #queue(command: Uint8Array, done: Done<Result>): void {
     const { requestClock, service, requestTimeoutMs, askTurn } = this.#deps;
     const nowMs = requestClock.now();
-    this.#origin.queue(command, nowMs + service.patienceMs, nowMs + requestTimeoutMs, done);
+    const timeoutMs = requestTimeoutMs + this.#long.stagingMsOf(command);
+    this.#origin.queue(command, nowMs + service.patienceMs, nowMs + timeoutMs, done);
     askTurn();
   }
 
@@ -368,11 +369,6 @@ export class Writes<Result> {
     const { requestClock, requestTimeoutMs } = this.#deps;
     const patientUntilMs = requestClock.now() + LONG_PATIENCE_PART * requestTimeoutMs;
     this.#long.add({ command, waiter, patientUntilMs });
-  }
-
-  #bytesMaxOf(command: Uint8Array): number {
-    const isLarge = this.#deps.longRules?.isLarge(command) === true;
-    return isLarge ? LONG_COMMAND_BYTES_MAX : COMMAND_BYTES_MAX;
   }
 
   /** Accepts a command on the leader, to be proposed with the others of this turn. */

@@ -22,6 +22,8 @@ export const SHORT_TIME: TimeLimit = { mostMs: 50, farMs: 50 };
 export const LONG_TIME: TimeLimit = { mostMs: 5_000, farMs: 5_000 };
 /** After this, the scripts that came together go on in another turn. */
 export const TOGETHER_TIME: TimeLimit = { mostMs: 100, farMs: 100 };
+/** Even on a busy machine, a script ends while the peers still wait (kv/budget/long-rules.ts). */
+const WALL_MS_MAX = 12_000;
 /** Reading the CPU time is a call of the system, so short scripts share one reading. */
 const FRESH_MS = 2;
 
@@ -54,7 +56,8 @@ export class WorkLimit {
 
   #hasTaken(ms: number): boolean {
     const nowMs = this.#clock.now();
-    return nowMs - this.#sinceMs > ms && this.#cpuMsAt(nowMs) - this.#sinceCpuMs > ms;
+    const wallMs = nowMs - this.#sinceMs;
+    return wallMs > WALL_MS_MAX || (wallMs > ms && this.#cpuMsAt(nowMs) - this.#sinceCpuMs > ms);
   }
 
   #cpuMsAt(nowMs: number): number {

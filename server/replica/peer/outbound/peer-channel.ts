@@ -47,6 +47,8 @@ export interface ChannelContext {
   readonly random: Random;
   readonly outboxBytesMax: number;
   readonly heartbeatMs: number;
+  /** Whether a member has announced long work, so that a new connection would not answer either. */
+  readonly isBusy?: (id: number) => boolean;
 }
 
 export interface ChannelEvents {
@@ -165,7 +167,7 @@ export class PeerChannel {
     const leftMs = this.#patienceMs - (this.#dial?.silentMs ?? 0);
     this.#doubt = clock.after(Math.max(heartbeatMs, leftMs), () => {
       this.#doubt = undefined;
-      if (!this.#isSilent) return;
+      if (!this.#isSilent || this.#context.isBusy?.(this.#member.id) === true) return;
       // The peer may be so distant that a new connection takes longer than this.
       if (this.#dial !== undefined)
         this.#patienceMs = Math.min(2 * this.#patienceMs, PATIENCE_HEARTBEATS_MAX * heartbeatMs);
