@@ -3,7 +3,7 @@
  * script, the encoding of a large command. Before each piece of it, a node announces "busy for at
  * most N ms", and peers wait that long for it, unless its connection closes.
  *
- * - The work begins when the peers have noted the announcement, or after one heartbeat interval. So
+ * - The work begins when the peers have noted the announcement, or after one election timeout. So
  *   the message has left the process, also with TLS or POSTs, which need the event loop to send.
  * - The node withdraws the announcement shortly after its work, so it is replaced as fast as usual.
  * - Timeouts of requests, and cluster time, stand still while long work keeps the cluster from
@@ -50,7 +50,7 @@ type Announcement =
   | {
       readonly kind: "sent";
       readonly awaited: Set<NodeId>;
-      readonly untilMs: MonotonicMs;
+      ticks: number;
       readonly commitIndex: LogIndex;
     }
   /** `noted`: work may begin. `used`: the next work needs another announcement. */
@@ -140,16 +140,15 @@ export class LongWork {
   }
 
   #announce(): void {
-    const { node, clock, timing, linked, busyMs } = this.#deps;
+    const { node, linked, reaches, busyMs } = this.#deps;
     // So followers apply a long entry at the same time as their leader, and not after it.
     node.tellCommit();
     const forMs = busyMs();
-    const awaited = new Set(forMs === 0 ? [] : linked);
+    const awaited = new Set(forMs === 0 ? [] : [...linked].filter(reaches));
     this.#number += 1;
-    const untilMs = clock.now() + timing.heartbeatMs;
-    this.#announcement = { kind: "sent", awaited, untilMs, commitIndex: node.commitIndex };
+    this.#announcement = { kind: "sent", awaited, ticks: 0, commitIndex: node.commitIndex };
+    if (forMs > 0) this.#tell(linked, forMs);
     if (awaited.size === 0) this.#begin();
-    else this.#tell(linked, forMs);
   }
 
   #begin(): void {
@@ -224,7 +223,10 @@ export class LongWork {
   tick(nowMs: MonotonicMs): void {
     const announcement = this.#announcement;
     if (announcement.kind === "sent") {
-      if (nowMs >= announcement.untilMs) this.#begin();
+      announcement.ticks += 1;
+      if (announcement.ticks * this.#deps.timing.tickMs >= this.#patienceMs(announcement.awaited)) {
+        this.#begin();
+      }
     } else if (announcement.kind !== "none") {
       announcement.ticksLeft -= 1;
       if (announcement.ticksLeft <= 0) this.#withdraw();
@@ -234,6 +236,12 @@ export class LongWork {
     if (index !== this.#committed.index) this.#committed = { index, atMs: nowMs };
     if (this.#peers.size > 0) this.#waitForPeers(nowMs);
     this.#tickedMs = nowMs;
+  }
+
+  /** A peer that is busy itself may not answer until its own work has ended. */
+  #patienceMs(awaited: ReadonlySet<NodeId>): number {
+    const { heartbeatMs, electionTimeoutMs } = this.#deps.timing;
+    return [...awaited].every((id) => this.#peers.has(id)) ? 2 * heartbeatMs : electionTimeoutMs;
   }
 
   #withdraw(): void {
@@ -255,8 +263,10 @@ export class LongWork {
     // Unless a slower follower is far behind, its clients keep their leases and get their turn.
     const isAwaited = working.size > 0 && nowMs - this.#last.endedMs < this.#last.tookMs;
     if (isAwaited && node.role === "leader") this.#rest(nowMs);
-    if (isStuck || isAwaited) node.stopTime(nowMs);
-    if (isStuck) this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
+    if (isStuck || isAwaited) {
+      node.stopTime(nowMs);
+      this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
+    }
     if (working.has(node.leaderId)) this.#askLeader(nowMs);
   }
 

@@ -20,8 +20,8 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/watch/watcher.ts",
-        find: "place: { revision: this.#revision, taken: 0 },",
-        replace: "place: { revision: this.#revision, taken: 1 },",
+        find: "place: { revision: this.#revision },",
+        replace: "place: { revision: this.#revision + 1 },",
       },
     ],
     finders: [testFile("server/api/watch/model.test.ts")],
@@ -44,10 +44,8 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/watch/history.ts",
-        find: "if (isFull()) return { revision, taken };",
-        replace:
-          "if (isFull()) {\n    if (current !== undefined) visitor.endRevision(current);\n" +
-          "    return { revision, taken };\n  }",
+        find: "if (!isWithin && current !== undefined) visitor.endRevision(current);",
+        replace: "if (current !== undefined && (!isWithin || last)) visitor.endRevision(current);",
       },
     ],
     finders: [testFile("server/api/watch/hub.test.ts")],

@@ -102,7 +102,9 @@ export class QueueWaits {
     const changed = new Set<ByteString>();
     const visit = ({ key }: { readonly key: ByteRange }) => changed.add(textOf(key)).size > 0;
     for (const database of this.#databases) {
-      withCollections.changesAfter(Math.max(this.#revision, compactedRevision), visit, { database });
+      withCollections.changesAfter(Math.max(this.#revision, compactedRevision), visit, {
+        database,
+      });
     }
     this.#revision = revision;
     for (const key of changed) {

@@ -86,7 +86,7 @@ const ENTRY: Format<Entry> = {
 };
 const ENTRIES = list(U32, ENTRY);
 
-// ---- Members -------------------------------------------------------------------------------------
+// ---- Members -----------------------------------------------------------------------------------
 
 const ROLES: readonly MemberRole[] = ["voter", "learner", "observer"];
 /** Added to the role of a member that was moved. */
@@ -132,7 +132,7 @@ const SNAPSHOT_METADATA = struct<SnapshotMetadata>({
   configuration: struct({ members: list(MEMBER_COUNT, MEMBER) }),
 });
 
-// ---- Raft ----------------------------------------------------------------------------------------
+// ---- Raft --------------------------------------------------------------------------------------
 
 const PHASE = choice("pre-vote", "vote");
 
@@ -175,7 +175,7 @@ export const RAFT_MESSAGES = framesOf<Message>({
   "read-index-response": { context: UINT, index: UINT },
 });
 
-// ---- Between replicas ----------------------------------------------------------------------------
+// ---- Between replicas --------------------------------------------------------------------------
 
 /** Those that a leader can give. */
 const REFUSALS: readonly Refusal[] = [
