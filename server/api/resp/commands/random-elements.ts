@@ -1,7 +1,7 @@
 /** HRANDFIELD, SRANDMEMBER and ZRANDMEMBER: elements that are chosen at random. */
 
 import type { ByteString, CollectionKind } from "../../../kv/index.ts";
-import { type Action, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
+import { type Action, beyondLimit, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { placeIn } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import { eachElement, sizeOf } from "../steps.ts";
@@ -25,6 +25,8 @@ export function drawElements(
     if (count === undefined) return NOT_AN_INTEGER;
     const isWhole = answerMore !== undefined && words[0]?.toUpperCase() === option;
     if (words.length > (isWhole ? 1 : 0)) return SYNTAX_ERROR;
+    // No reply could hold so many, and drawing them would take long.
+    if (count <= -SEEDS) return beyondLimit("ERR value is out of range");
     const pick = {
       by: "random",
       seed: randomSeed(),
