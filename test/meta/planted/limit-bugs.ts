@@ -10,9 +10,9 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "each part of ZREMRANGEBYRANK removes the same ranks again",
     edits: [
       {
-        file: "server/api/resp/commands/elements.ts",
-        find: "stepOf(restOf(operation, removed))",
-        replace: "stepOf(restOf(operation, 0 * removed))",
+        file: "server/api/resp/parts/in-parts.ts",
+        find: "operation: rest(removed)",
+        replace: "operation: rest(0 * removed)",
       },
     ],
     finders: [EXAMPLES],
@@ -106,7 +106,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "LREM on a very long list is refused after it has removed items",
     edits: [
       {
-        file: "server/api/resp/commands/remove-equal.ts",
+        file: "server/api/resp/parts/remove-equal.ts",
         find: 'COMMAND_LIMITS.comparedMax) return "refused";',
         replace: 'COMMAND_LIMITS.comparedMax) return "removing";',
       },
@@ -118,7 +118,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a command that is interrupted between its parts says that nothing was done",
     edits: [
       {
-        file: "server/api/resp/parts.ts",
+        file: "server/api/resp/parts/in-parts.ts",
         find: "first === undefined || text === UNKNOWN ? text : partly",
         replace: "text",
       },
