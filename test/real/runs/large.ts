@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { count, list, one, oneOf, program } from "../../../loadtest/options.ts";
 import { ENGINES, electionsDuring } from "../support/redis/large-cluster.ts";
-import { compareLarge } from "../support/redis/large-commands.ts";
+import { compareLarge, TYPES } from "../support/redis/large-commands.ts";
 import { inNode, inPython, inRuby } from "../support/redis/libraries.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
 
@@ -24,13 +24,14 @@ export const RUN = program({
   options: {
     elements: count("the elements of each command", 50_000),
     engine: one("ENGINE", "the engine of the nodes (memory)", oneOf(ENGINES)),
+    types: list(`only the commands for these: ${TYPES.join()}`, oneOf(TYPES)),
     queues: list(`libraries whose jobs are due at once: ${NAMES.join()}`, oneOf(NAMES)),
     jobs: count("the jobs of each library", 10_000),
   },
-  run: async ({ elements, engine = "memory", queues = [], jobs }) => {
+  run: async ({ elements, types = TYPES, engine = "memory", queues = [], jobs }) => {
     let faults = 0;
     const elections = await electionsDuring(engine, async (port) => {
-      if (queues.length === 0) faults += await compare(port, elements);
+      if (queues.length === 0) faults += await compare(port, elements, types);
       for (const name of queues) faults += await workOff(name, port, jobs);
     });
     console.log(`${faults} faults, ${elections} elections`);
@@ -38,13 +39,18 @@ export const RUN = program({
   },
 });
 
-async function compare(port: number, elements: number): Promise<number> {
+async function compare(
+  port: number,
+  elements: number,
+  types: readonly (typeof TYPES)[number][],
+): Promise<number> {
   const redis = await RedisServer.start();
   let [pipelines, differences] = [0, 0];
   for await (const { title, ms, difference } of compareLarge(
     { path: redis.path },
     { port },
     elements,
+    types,
   )) {
     console.log(`${ms.toFixed(0).padStart(6)} ms  ${title}`);
     pipelines += 1;
