@@ -32,7 +32,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/resp/transaction.ts",
-        find: "for (const key of keys) if (!watched.has(key)) watched.set(key, UNSEEN);",
+        find: "watched.set(key, UNSEEN);",
         replace: "",
       },
       {
