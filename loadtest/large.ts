@@ -41,16 +41,18 @@ export const RUN = program({
     rounds: count("rounds by turns, after one that warms up", 5),
     nodes: count("nodes of the cluster", 3),
     jobs: count("jobs for BullMQ", 20_000),
-    only: text("TEXT", "only the scripts and commands whose name contains this"),
+    only: text("A,B", "only the scripts and commands whose names begin like these"),
   },
   run: async ({ rounds, nodes, jobs, only = "" }, parts) => {
     const wrong = parts.find((part) => !PARTS.includes(part));
     if (wrong !== undefined) throw new UsageError(unknown("part", wrong, PARTS));
     const has = (part: string): boolean => parts.length === 0 || parts.includes(part);
-    const isChosen = ({ name }: LargeCase): boolean => name.includes(only);
+    const isChosen = ({ name }: LargeCase): boolean =>
+      only.split(",").some((beginning) => name.startsWith(beginning));
     console.log(machineLine());
     const places = { etcd: undefined, store: undefined, build: undefined };
     await using(startSystem({ kind: "ours", nodes }, places), async (ours) => {
+      await hasFeatureLevel(ours);
       if (has("scripts")) await compareScripts(ours, SCRIPTS.filter(isChosen), rounds);
       if (has("growth")) await compareSizes(ours, LARGE_COMMANDS.filter(isChosen), rounds);
       if (has("bullmq")) await compareQueues(ours, jobs, rounds);
@@ -66,6 +68,13 @@ async function using(starting: Promise<System>, use: (system: System) => Promise
   } finally {
     system.end();
   }
+}
+
+/** A new cluster has collections and the budget once all of its nodes have connected. */
+async function hasFeatureLevel(system: System): Promise<void> {
+  const line = await RedisLine.open(await system.address("redis"));
+  // Unlike FLUSHALL, a command for collections waits for the first level.
+  await line.send(encoded([["HSET", "a", "b", "c"]])).finally(() => line.close());
 }
 
 async function compareScripts(ours: System, cases: readonly LargeCase[], rounds: number) {
