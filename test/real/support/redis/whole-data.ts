@@ -55,8 +55,8 @@ export async function eachPage(
 }
 
 /**
- * Rejects at the first difference. Resolves with the number of keys. Redis 7.0 does not tell its
- * replicas how many entries a group has read, so that is left out if `isReplicated`.
+ * Rejects at the first difference. Resolves with the number of keys. If `isReplicated`, the counts
+ * of a stream's past are left out, which RedisShake does not pass on.
  */
 export async function compare(
   expected: Redis,
@@ -71,6 +71,9 @@ export async function compare(
       const [one, other] = [wanted[at], got[at]];
       if (isReplicated && command === "xinfo" && words[0] === "groups") {
         for (const group of [one, other].flat()) if (Array.isArray(group)) group.splice(-4);
+      }
+      if (isReplicated && command === "xinfo" && words[0] === "stream") {
+        for (const about of [one, other]) if (Array.isArray(about)) about.splice(8, 4);
       }
       const isTime = command === "pexpiretime" && Number(one) > 0;
       if (isTime && Math.abs(Number(one) - Number(other)) < EXPIRY_SLACK_MS) continue;
