@@ -60,7 +60,7 @@ test("a value of 1 MiB is shown in part, then whole, and changed byte for byte",
     const base = `http://${cluster.node(1).client}/#/keys/big%2F/big%2F`;
     await page.goto(`${base}text`);
     const value = page.getByLabel("Value", { exact: true });
-    await page.getByText("1.0 MiB").waitFor();
+    await page.locator(".record").getByText("1.0 MiB").waitFor();
     assert.equal((await value.textContent())?.length, 64 * 1024);
     await assertAccessible(page);
     await page.getByRole("button", { name: "Show all" }).click();
