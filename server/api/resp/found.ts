@@ -96,6 +96,17 @@ export function answerAsked(ask: Ask, result: TransactionDone | Refused, reply: 
   else finish(ask.answer(result.results, reply));
 }
 
+/** Answers a read of one named element, or of a count, and returns false for any other. */
+export function answerShort(reader: KvReader, ask: Ask, reply: Reply): boolean {
+  const [operation] = ask.operations;
+  if (operation?.kind !== "elements" || ask.operations.length > 1) return false;
+  const { pick, shows } = operation;
+  if (pick.by === "name" ? pick.names.length > 1 : shows !== "count") return false;
+  const transaction = { compares: [], whenMet: [inRanges(operation)], otherwise: [] };
+  answerAsked(ask, reader.evaluate(transaction), reply);
+  return true;
+}
+
 export function answerRefused({ refusals }: Ask, refused: Refused, reply: Reply): void {
   const own = refusals?.[refused.reason];
   if (own === undefined) reply.error(failureText(refused));

@@ -23,7 +23,15 @@ import {
   weightOf,
 } from "./action.ts";
 import { type DerivingParts, derive } from "./deriving.ts";
-import { answerRefused, evaluate, find, findOne, isUnchanged, pausable } from "./found.ts";
+import {
+  answerRefused,
+  answerShort,
+  evaluate,
+  find,
+  findOne,
+  isUnchanged,
+  pausable,
+} from "./found.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { PatientStore } from "./patience.ts";
 import { refusalText, WRONG_TYPE } from "./refusals.ts";
@@ -218,8 +226,9 @@ export class Runs {
     });
   }
 
-  /** The most frequent commands have one key or none, and are spared the steps. */
+  /** The most frequent commands have one key, one element or none, and are spared the steps. */
   #answerAtOnce(action: Queueable | Exec, reply: Reply): boolean {
+    if (action.kind === "ask") return answerShort(this.#store.reader, action, reply);
     if (action.kind === "now") action.answer(reply);
     if (action.kind !== "read" || action.keys.length !== 1) return action.kind === "now";
     const { reader, clocks } = this.#store;
