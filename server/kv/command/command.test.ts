@@ -155,15 +155,11 @@ test("the log takes a wide command once all members know it", () => {
   const nested = encodeNested({ compares: [], whenMet: [], otherwise: [] });
   assert.ok(!isSupportedCommand(nested, 3));
   assert.ok(isSupportedCommand(nested, 4));
-  for (const [offset, value] of [
-    [1, 99],
-    [2, 0x80],
-  ] as const) {
-    const foreign = Buffer.from(wide);
-    foreign.writeUInt8(value, offset);
-    assert.ok(!isSupportedCommand(foreign, 4));
-    assert.throws(() => decodeCommand(foreign), UnsupportedCommandError);
-  }
+  const foreign = Buffer.from(wide).fill(99, 1, 2);
+  assert.ok(!isSupportedCommand(foreign, 6));
+  assert.throws(() => decodeCommand(foreign), UnsupportedCommandError);
+  const tried = Buffer.from(wide).fill(0x80, 2, 3);
+  assert.deepEqual([isSupportedCommand(tried, 5), isSupportedCommand(tried, 6)], [false, true]);
 });
 
 test("damaged commands decode to something or stop the node, and never do anything else", () => {

@@ -97,6 +97,7 @@ test("a command that only Redis would execute ends its transaction or script", (
   const { follower } = cluster;
   cluster.askAll(follower, [
     ["SET", "source", "v"],
+    ["SADD", "set", "m"],
     ...times(10, () => ["XADD", "stream", "*", "f", "v"]),
   ]);
   const script = "redis.call('del', 'source') return redis.call(unpack(ARGV))";

@@ -74,6 +74,7 @@ const BODIES: Readonly<Record<string, string>> = {
   setRole: '{"roles":[{"prefix":"","may":["read"]}]}',
   putBackupNote: '{"failure":"x"}',
   createTicket: '{"prefix":"a"}',
+  changeCollection: '{"type":"set","add":[{"name":"a"}]}',
 };
 const QUERIES: Readonly<Record<string, string>> = {
   deleteRange: "?prefix=shop/",
@@ -84,6 +85,8 @@ const QUERIES: Readonly<Record<string, string>> = {
   deleteRole: "?name=a",
   putKeyByQuery: "?key=shop/a",
   releaseLock: "?token=1",
+  acknowledgeJobs: "?id=1-0",
+  renewJobs: "?id=1-0",
   watch: "?waitMs=1",
 };
 
