@@ -23,17 +23,18 @@ export const RUN = program({
     seed: seed(),
     nodes: count("nodes of the cluster, from 3", 3),
     clients: count("clients that work meanwhile", 6),
+    largeClients: count("further clients, whose commands write 20,000 elements", 2),
     faults: list("of the faults above (all)", oneOf(FAULTS)),
     out: text("DIR", "keeps history, logs and data there in any case"),
     anySpeed: ANY_SPEED,
   },
-  run: async ({ minutes, seed, nodes, clients, faults, out, anySpeed }) => {
+  run: async ({ minutes, seed, nodes, clients, largeClients, faults, out, anySpeed }) => {
     const kinds = CATALOG.filter(({ name }) => faults?.includes(name) ?? true);
     console.log(`chaos: seed ${seed}, ${nodes} nodes, ${clients} clients, ${minutes} minutes`);
     console.log(`faults: ${kinds.map(({ name }) => name).join(", ")}\n`);
     console.log(EPISODE_HEAD);
     const report = await runChaos({
-      ...{ seed, nodes, clients, kinds, lastsMs: minutes * 60_000, directory: out },
+      ...{ seed, nodes, clients, largeClients, kinds, lastsMs: minutes * 60_000, directory: out },
       say: (line) => console.log(line),
       onEpisode: (episode) => console.log(describeEpisode(episode)),
     });

@@ -73,6 +73,7 @@ export function describeReport(report: ChaosReport): readonly string[] {
   const { episodes, longestSilence, violations } = report;
   const faults = episodes.reduce((sum, { kinds }) => sum + kinds.length, 0);
   const kills = killsIn(episodes);
+  const large = (wanted: string): number => report.large.filter((one) => one === wanted).length;
   return [
     "",
     ...describeKinds(episodes),
@@ -80,6 +81,8 @@ export function describeReport(report: ChaosReport): readonly string[] {
     `${faults} faults in ${episodes.length} episodes, ${kills} processes killed with -9`,
     `${report.operations} operations: ${report.acknowledged} writes acknowledged, ` +
       `${report.unknown} of unknown outcome, ${report.failed} certainly without effect`,
+    `${report.large.length} large commands: ${large("ok")} acknowledged, ` +
+      `${large("unknown")} of unknown outcome, ${large("fail")} refused`,
     `${report.keys} keys at revision ${report.revision}, the same on all nodes; ` +
       `${report.keysOnce} written once, each verified`,
     `${report.elections} terms with a leader seen in ${report.samples} looks at the nodes, ` +

@@ -20,6 +20,7 @@ import { drawKinds, type Kind } from "./catalog.ts";
 import { type Episode, runEpisode } from "./episode.ts";
 import { EtcdLink } from "./etcd-link.ts";
 import { EtcdWatcher, watchProblems } from "./etcd-watcher.ts";
+import { type LargeOutcome, LargeWorker } from "./large-worker.ts";
 import type { Silence } from "./pulse.ts";
 import { Watch } from "./watch.ts";
 import { Workload } from "./workload.ts";
@@ -30,6 +31,8 @@ export interface ChaosOptions {
   readonly seed: number;
   readonly nodes: number;
   readonly clients: number;
+  /** The number of further clients, which send large commands. */
+  readonly largeClients?: number;
   readonly kinds: readonly Kind[];
   /**
    * The directory for history, logs and data. By default a new one, which is removed if there is no
@@ -47,6 +50,8 @@ export interface ChaosReport {
   readonly operations: number;
   readonly unknown: number;
   readonly failed: number;
+  /** The outcome of each large command. */
+  readonly large: readonly LargeOutcome[];
   readonly keysOnce: number;
   readonly keys: number;
   readonly revision: number;
@@ -76,6 +81,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
     random: new SeededRandom(options.seed),
     directory,
     wantsSmallDisks,
+    hasLargeCommands: (options.largeClients ?? 0) > 0,
   });
   options.say?.(`every node has ${world.flags.join(" ")}`);
   try {
@@ -96,6 +102,7 @@ class Chaos {
   readonly #directory: string;
   readonly #watch: Watch;
   readonly #workload: Workload;
+  readonly #large: readonly LargeWorker[];
   readonly #watchers: readonly EtcdWatcher[];
   readonly #kinds: readonly Kind[];
   readonly #episodes: Episode[] = [];
@@ -111,6 +118,10 @@ class Chaos {
     const etcd = nodes.map((node) => node.etcd);
     const { clients, seed } = options;
     this.#workload = new Workload({ endpoints, redis, etcd, clients, seed });
+    this.#large = Array.from(
+      { length: options.largeClients ?? 0 },
+      (_, at) => new LargeWorker(`l${at + 1}`, redis, new SeededRandom(seed * 1000 + 900 + at)),
+    );
     this.#watchers = nodes.map((node) => new EtcdWatcher(`node ${node.id}`, node.etcd));
     this.#kinds = options.kinds.filter((kind) => this.#isPossible(kind));
   }
@@ -122,6 +133,7 @@ class Chaos {
     this.#watch.start();
     for (const watcher of this.#watchers) watcher.start();
     this.#workload.start();
+    for (const worker of this.#large) worker.start();
     try {
       await this.#rage();
       await this.#workload.stop();
@@ -131,6 +143,7 @@ class Chaos {
       this.#violations.push(error instanceof Error ? error.message : String(error));
       await this.#workload.stop();
     }
+    await Promise.all(this.#large.map((worker) => worker.stop()));
     await this.#watch.stop();
     return await this.#judge();
   }
@@ -152,6 +165,14 @@ class Chaos {
     for (const watcher of this.#watchers) await watcher.stop();
     const late = areWhole ? [] : [`a watch of etcd did not reach revision ${revision}`];
     return [...late, ...watchProblems(this.#watchers, this.#workload.recorder.history())];
+  }
+
+  /** Checks the large commands once more, and returns how many were done. Each is one revision. */
+  async #largeRevisions(): Promise<number> {
+    const wait = { what: "the keys of large commands are read", limitMs: PATIENCE_MS };
+    let revisions = 0;
+    for (const worker of this.#large) revisions += (await until(wait, () => worker.check())).length;
+    return revisions;
   }
 
   async #rage(): Promise<void> {
@@ -190,11 +211,12 @@ class Chaos {
     violations.push(...differences(states));
     const [state] = states.values();
     if (state !== undefined) {
-      const changes = state.revision - FIRST_REVISION;
+      const changes = state.revision - FIRST_REVISION - (await this.#largeRevisions());
       violations.push(...onceProblems(once, state), ...revisionProblems(history, changes));
     }
     violations.push(...shortened(await this.#watchProblems(state?.revision ?? 0)));
     violations.push(...shortened(this.#workload.violations));
+    violations.push(...shortened(this.#large.flatMap((worker) => worker.violations)));
     const logged = this.#judgeLogs();
     violations.push(...shortened(logged.violations));
     const verdict = checkHistory(history);
@@ -206,6 +228,7 @@ class Chaos {
       operations: history.length,
       unknown: history.filter(({ outcome }) => outcome === "unknown").length,
       failed: history.filter(({ outcome }) => outcome === "fail").length,
+      large: this.#large.flatMap(({ outcomes }) => [...outcomes.values()]),
       keysOnce: once.size,
       keys: state?.records.size ?? 0,
       revision: state?.revision ?? 0,

@@ -35,11 +35,14 @@ export interface WorldOptions {
   readonly directory: string;
   /** Whether to use a tmpfs for a minority of the nodes, if that is permitted. */
   readonly wantsSmallDisks: boolean;
+  /** Whether the log needs room for commands of several megabytes. */
+  readonly hasLargeCommands?: boolean;
 }
 
 /** The log texts that are counted, so that faults can check whether they had an effect. */
 const REMARKS = ["the disk is full: refusing writes"];
 const SMALL_DISK_MEBIBYTES = 48;
+const ROOMIER_DISK_MEBIBYTES = 256;
 
 export async function createWorld(options: WorldOptions): Promise<World> {
   const { nodes, random, directory } = options;
@@ -86,15 +89,16 @@ function drawFlags(random: SeededRandom): readonly string[] {
 }
 
 function mountSmallDisks(
-  { nodes, random, wantsSmallDisks }: WorldOptions,
+  { nodes, random, wantsSmallDisks, hasLargeCommands }: WorldOptions,
   data: string,
 ): ReadonlyMap<number, RamDisk> {
   const disks = new Map<number, RamDisk>();
   const count = Math.floor((nodes - 1) / 2);
   const first = random.below(nodes);
+  const mebibytes = hasLargeCommands === true ? ROOMIER_DISK_MEBIBYTES : SMALL_DISK_MEBIBYTES;
   for (let index = 0; wantsSmallDisks && index < count; index += 1) {
     const id = ((first + index) % nodes) + 1;
-    const disk = RamDisk.mount(join(data, `node${id}`), SMALL_DISK_MEBIBYTES);
+    const disk = RamDisk.mount(join(data, `node${id}`), mebibytes);
     if (disk !== undefined) disks.set(id, disk);
   }
   return disks;
