@@ -6,8 +6,7 @@ const SCENES = testFile("test/virtual/simulation/long-commands.test.ts");
 export const LONG_BUGS: readonly PlantedBug[] = [
   {
     number: 183,
-    title:
-      "a follower misses its staged command in the log, and sends it to the next leader",
+    title: "a follower misses its staged command in the log, and sends it to the next leader",
     edits: [
       {
         file: "server/replica/requests/passed-entries.ts",
@@ -15,7 +14,7 @@ export const LONG_BUGS: readonly PlantedBug[] = [
         replace: "",
       },
     ],
-    finders: [simulation("interrupted-work", "kill")],
+    finders: [SCENES],
   },
   {
     number: 184,
@@ -27,7 +26,7 @@ export const LONG_BUGS: readonly PlantedBug[] = [
         replace: 'const isKnown = outcome.kind !== "unknown";',
       },
     ],
-    finders: [simulation("interrupted-work", "slow-disk")],
+    finders: [SCENES],
   },
   {
     number: 185,
@@ -44,9 +43,15 @@ export const LONG_BUGS: readonly PlantedBug[] = [
   },
   {
     number: 186,
-    title: "entries that wait behind long work are applied on top of a snapshot",
-    edits: [{ file: "server/replica/loop.ts", find: "this.#committed.clear();", replace: "" }],
-    finders: [simulation("interrupted-work", "partition", "drop")],
+    title: "the parts of a command that was given up stay in the state",
+    edits: [
+      {
+        file: "server/replica/requests/long-commands.ts",
+        find: "if (this.#hasLeftovers && this.#current === undefined) this.#dropLeftovers();",
+        replace: "",
+      },
+    ],
+    finders: [SCENES],
   },
   {
     number: 187,

@@ -1,6 +1,7 @@
 /** Long commands without other faults, and with the one fault that each test is about. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { lastPartIn } from "../../../server/kv/budget/staging.ts";
 import { LEVEL_6 } from "../../../server/kv/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import { fork } from "./environment/chance.ts";
@@ -15,6 +16,7 @@ const READ = { consistency: "linearizable", minRevision: 0, forward: true } as c
 /** Longer than the timeout of requests, and than the lease. */
 const WORK_MS = 1_500;
 const TTL_MS = 1_000;
+const LOST = { isLost: true, delayMs: 0 };
 
 function longScene(seed: number, changes: Partial<Shape> = {}): Scene {
   const { timing } = drawShape(seed);
@@ -86,12 +88,43 @@ for (const leaseDriftBound of [undefined, 0.1]) {
     scene.until("a long entry is applied", () => cluster.tally.of("long entry") === 3);
     client.stop();
     // The followers never withdraw their announcements.
-    cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });
+    cluster.network.conduct = () => LOST;
     scene.run(1_000);
     const outcomes = read(scene, leader);
     scene.run(500);
     assert.ok(leader.isLeader);
     assert.deepEqual(outcomes, []);
+  });
+}
+
+for (const [origin, reason] of [
+  ["leader", "timeout"],
+  ["follower", "leadership-lost"],
+] as const) {
+  test(`a ${origin} knows no outcome if the leader is cut off behind the last part`, () => {
+    const timing = { ...drawShape(6).timing, requestTimeoutMs: 2_000 };
+    const scene = longScene(6, { timing, long: { largeBytes: 1_024, partBytes: 512, workMs: 0 } });
+    const { cluster, leader } = scene;
+    let isCut = false;
+    cluster.network.conduct = (message) => {
+      const { from, to } = message.kind === "raft" ? message.envelope : message;
+      // Without the announcement, the followers elect another leader at once.
+      if (message.kind === "busy" || (isCut && [from, to].includes(leader.id))) return LOST;
+      const body = message.kind === "raft" ? message.envelope.message : undefined;
+      if (body?.kind === "append-entries" && body.entries.some(lastPartIn)) {
+        cluster.scheduler.after(0, () => {
+          isCut = true;
+        });
+      }
+      return undefined;
+    };
+    const node = cluster.nodes.find((one) => (one === leader) === (origin === "leader")) ?? leader;
+    const values = ["x".repeat(2_000)];
+    const push = { kind: "push", key: "list", end: "last", values, onlyExisting: false } as const;
+    const intent = { kind: "run", run: [{ kind: "operation", operation: push }] } as const;
+    assert.equal(write(scene, node, intent), reason);
+    const { reader } = scene.leader.process?.machine ?? assert.fail();
+    assert.equal(reader.withCollections.get("list")?.collection?.length, 1);
   });
 }
 
