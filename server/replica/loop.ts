@@ -34,6 +34,7 @@ import { PersistQueue } from "./persist-queue.ts";
 import { EntryChain } from "./requests/entry-chain.ts";
 import type { ExplainedWrites } from "./requests/explained-writes.ts";
 import { logRole } from "./role-log.ts";
+import { commandsWithin } from "./snapshots/snapshot-due.ts";
 import { Ticker } from "./ticker.ts";
 import { TurnTiming } from "./turn-timing.ts";
 
@@ -302,6 +303,7 @@ export class Loop<Result> {
     const answer: OnResult<Result> = (entry, ordinal, result) => {
       requests.writes.commandApplied(entry, ordinal, result);
     };
+    const fromMs = isLong ? this.#now() : 0;
     const count = isLong ? undefined : machine.applyShort?.(offered, answer);
     if (count === undefined) machine.apply(offered, answer);
     const entries = (count ?? Infinity) < offered.length ? offered.slice(0, count) : offered;
@@ -310,8 +312,10 @@ export class Loop<Result> {
     this.#appliedIndex = last.index;
     this.#appliedChecksum = entryChecksum(last);
     node.applied(last.index);
-    const commandCount = snapshotter.applied(entries, machine.revision - revisionBefore);
-    checkpoints?.applied(commandCount);
+    const longWrites = isLong ? commandsWithin(this.#now() - fromMs) : 0;
+    const writes = machine.revision - revisionBefore + longWrites;
+    const commandCount = snapshotter.applied(entries, writes);
+    checkpoints?.applied(commandCount + longWrites);
     this.#isBusy = commandCount >= BUSY_COMMANDS;
     requests.entriesApplied(entries, last.index);
     changes.applied(entries);

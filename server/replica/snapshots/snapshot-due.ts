@@ -49,6 +49,11 @@ function replayMs({ commands, entryBytes }: Growth): number {
   return commands * REPLAY_MS_PER_COMMAND + entryBytes * REPLAY_MS_PER_BYTE;
 }
 
+/** Long work counts like the commands that a start could replay in its time. */
+export function commandsWithin(durationMs: number): number {
+  return Math.floor(durationMs / REPLAY_MS_PER_COMMAND);
+}
+
 function isSeldom({ elapsedMs, savingMs }: Growth): boolean {
   return elapsedMs >= ELAPSED_PER_SAVING * savingMs;
 }

@@ -188,6 +188,14 @@ test("a write through a fast follower waits for a majority of slower ones", () =
   assert.equal(resultOf(cluster, fast, pushOf(["x"])).kind, "run");
 });
 
+test("a snapshot follows long work, so that a start does not repeat it", () => {
+  const cluster = open();
+  const { storage } = cluster.follower;
+  cluster.ask(cluster.leader, PUSH_MANY);
+  const { commitIndex } = cluster.leader.replica.raft;
+  cluster.until("a snapshot has it", () => (storage.snapshot?.metadata.index ?? 0) >= commitIndex);
+});
+
 test("a leader that is killed in long work is replaced as fast as any other", () => {
   const cluster = open();
   const leader = holdLeader(cluster);
