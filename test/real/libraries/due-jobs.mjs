@@ -42,8 +42,12 @@ const LIBRARIES = {
     const queue = new Bee("due", { redis, isWorker: false, getEvents: false });
     const delayed = (data) => queue.createJob(data).delayUntil(Date.now() + DELAY_MS);
     await addAll((jobs) => queue.saveAll(jobs.map(delayed)));
-    await new Bee("due", { redis, activateDelayedJobs: true }).checkStalledJobs();
-    return async () => (await queue.checkHealth()).waiting;
+    // Only a worker looks for due jobs. This one never finishes its first.
+    new Bee("due", { redis, activateDelayedJobs: true }).process(() => new Promise(() => {}));
+    return async () => {
+      const { waiting, active } = await queue.checkHealth();
+      return waiting + active;
+    };
   },
 };
 
