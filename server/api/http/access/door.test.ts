@@ -75,6 +75,7 @@ const BODIES: Readonly<Record<string, string>> = {
   putBackupNote: '{"failure":"x"}',
   createTicket: '{"prefix":"a"}',
   changeCollection: '{"type":"set","add":[{"name":"a"}]}',
+  addJob: "work",
 };
 const QUERIES: Readonly<Record<string, string>> = {
   deleteRange: "?prefix=shop/",
