@@ -70,10 +70,6 @@ export class LongCommands<Result> {
     return this.#waiting.length + (this.#current === undefined ? 0 : 1);
   }
 
-  get hasWork(): boolean {
-    return this.size > 0 || this.#hasLeftovers;
-  }
-
   /** Whether a command fits neither into one entry nor into parts. */
   isTooLarge(command: Uint8Array): boolean {
     if (command.length <= COMMAND_BYTES_MAX) return false;
@@ -100,7 +96,6 @@ export class LongCommands<Result> {
   advance(): void {
     const { calls, longWork } = this.#deps;
     const [next] = this.#waiting;
-    if (this.#hasLeftovers && this.#current === undefined) this.#dropLeftovers();
     if (this.#current === undefined && next !== undefined && !calls.hasLong && longWork.isRested) {
       if (calls.isCall(next.command)) calls.addLong(this.#waiting.shift() ?? next);
       else if (this.#deps.rules?.isLarge(next.command) !== true) this.#begin(next);
@@ -144,8 +139,9 @@ export class LongCommands<Result> {
     return [current.write, ...late];
   }
 
-  /** An empty command does nothing, but its first part drops all earlier ones. */
-  #dropLeftovers(): void {
+  /** Called on each tick of a leader. The first part of an empty command drops all earlier ones. */
+  dropLeftovers(): void {
+    if (!this.#hasLeftovers || this.#current !== undefined) return;
     this.#hasLeftovers = false;
     for (const part of this.#deps.rules?.partsOf(new Uint8Array()) ?? []) {
       this.#deps.propose(part, ({ kind }) => {

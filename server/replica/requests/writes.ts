@@ -235,7 +235,8 @@ export class Writes<Result> {
       this.#answer(waiter, service.writeRefusal("overloaded"));
     }
     if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
-    if (this.#long.hasWork && node.role === "leader") askTurn();
+    if (this.#long.size > 0) askTurn();
+    if (this.#mayPropose && this.#batch.size === 0) this.#long.dropLeftovers();
     if (node.isLeaderChanging) return;
     if (this.#held.size > 0 || (this.#origin.hasWaiting && node.leaderId !== 0)) askTurn();
   }
@@ -247,7 +248,7 @@ export class Writes<Result> {
     if (this.#mayPropose) {
       if (!this.#isSettling) {
         this.#takeWaiting();
-        if (this.#long.hasWork) this.#long.advance();
+        if (this.#long.size > 0) this.#long.advance();
         this.#runCalls();
       }
       this.#propose();

@@ -47,8 +47,8 @@ export const LONG_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/requests/long-commands.ts",
-        find: "if (this.#hasLeftovers && this.#current === undefined) this.#dropLeftovers();",
-        replace: "",
+        find: "if (!this.#hasLeftovers || this.#current !== undefined) return;",
+        replace: "return;",
       },
     ],
     finders: [SCENES],
