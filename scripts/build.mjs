@@ -195,7 +195,9 @@ function licenses(files) {
   const folders = files.flatMap(
     (file) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
   );
-  const packages = new Map();
+  // The package with lua.wasm has only the notice of its own authors.
+  const lua = readFileSync(join(root, "scripts/lua-license.txt"), "utf8").trim();
+  const packages = new Map([[lua, ["Lua 5.1, in lua.wasm"]]]);
   for (const folder of new Set(folders)) {
     const text = licenseIn(folder);
     packages.set(text, [...(packages.get(text) ?? []), folder.slice("node_modules/".length)]);

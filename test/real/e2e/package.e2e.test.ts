@@ -67,7 +67,9 @@ describe("the package", () => {
       files.filter((name) => /\.map$|testing|\.test\./.test(name)),
       [],
     );
-    assert.match(readFileSync(join(installed, "dist/bin/LICENSES.txt"), "utf8"), /^hono\n/mu);
+    const licenses = readFileSync(join(installed, "dist/bin/LICENSES.txt"), "utf8");
+    assert.match(licenses, /^hono\n/mu);
+    assert.match(licenses, /^Copyright .* Lua\.org, PUC-Rio/mu);
   });
 
   test("its command and its client work without the packages of a checkout", async () => {
