@@ -17,7 +17,7 @@ import {
 } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { errnoOf } from "../../../storage/index.ts";
+import { errnoOf, NodeFileSystem } from "../../../storage/index.ts";
 import { NAME_PREFIX } from "./names.ts";
 import type { Place, Sink } from "./place.ts";
 
@@ -108,12 +108,7 @@ class LocalFile implements Sink {
     await this.#close();
     const previous = this.#keepsPrevious ? await keepPrevious(this.#path) : undefined;
     await rename(this.#partial, this.#path);
-    const directory = await open(dirname(this.#path), "r");
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
+    new NodeFileSystem().syncDirectorySync(dirname(this.#path));
     return previous;
   }
 
