@@ -60,6 +60,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["could not save the state", "state-not-kept"],
   ["a client of etcd saves a snapshot", "snapshot-saved"],
   ["restored a backup", "restored"],
+  ["the tokens of the backup are valid again", "tokens-restored"],
   ["the users and roles of etcd are not restored", "etcd-users-left-out"],
   ["the backup was restored before", "restored-before"],
   ["filling the engine again", "engine-refilled"],

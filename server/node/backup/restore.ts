@@ -22,6 +22,7 @@ import {
   type StorageOptions,
   vacateUnused,
 } from "../../../storage/index.ts";
+import { tokensIn } from "../../api/access/tokens.ts";
 import { KvStateMachine, type OpenStore, openMemoryStore } from "../../kv/index.ts";
 import { type Archive, ArchiveParser } from "../../kv/snapshot/archive.ts";
 import type { LoadedStore } from "../../kv/store/record-store.ts";
@@ -35,6 +36,8 @@ import { isMissing, readBackup } from "./source.ts";
 const REVISIONS_AHEAD = 100_000_000_000;
 /** Stores have 48 bits for revisions. */
 const REVISION_MAX = 2 ** 47;
+/** Keeps the line of the log short; `raft-kv token list` shows all. */
+const TOKENS_NAMED_MAX = 100;
 
 interface Restore {
   /** A file, or `s3://BUCKET/NAME`. */
@@ -56,6 +59,7 @@ export async function restoreBackup(restore: Restore): Promise<void> {
   const { machine, archive } = await loadState(file, restore.openStore);
   if (archive.revision > REVISION_MAX) throw new Error(`${file} was restored too often`);
   machine.leap(archive.revision + REVISIONS_AHEAD);
+  const tokens = tokensIn(machine.reader.system).map(({ number, name }) => ({ id: number, name }));
   const held = machine.capture();
   const metadata = foundingMetadata(archive, restore.members);
   const { summary } = held;
@@ -70,6 +74,12 @@ export async function restoreBackup(restore: Restore): Promise<void> {
   machine.close();
   const { revision, keys, time } = archive;
   log.info({ file, keys, taken: time, revision: revision + REVISIONS_AHEAD }, "restored a backup");
+  if (tokens.length > 0) {
+    log.warn(
+      { count: tokens.length, tokens: tokens.slice(0, TOKENS_NAMED_MAX) },
+      "the tokens of the backup are valid again: revoke those that were revoked after it was made",
+    );
+  }
   if ("hadUsers" in archive && archive.hadUsers) {
     log.warn(
       { file },
