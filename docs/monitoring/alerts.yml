@@ -8,6 +8,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No node leads: writes wait."
+      - alert: RaftKvAllDown
+        # The last hour counts, because service discovery drops the targets that are gone.
+        expr: >-
+          count by (job) (last_over_time(up{job=~".*raft-kv.*"}[1h]))
+          unless count by (job) (up == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node answers: nobody can read or write."
       - alert: RaftKvNodeDown
         expr: up{job=~".*raft-kv.*"} == 0
         for: 1m
@@ -115,3 +124,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} loses lines of its audit log."
+      - alert: RaftKvCertificate
+        expr: raft_kv_certificate_left_seconds < 21 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within three weeks."
+      - alert: RaftKvCertificateExpires
+        expr: raft_kv_certificate_left_seconds < 3 * 86400
+        labels: { severity: critical }
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} has less than three days left."

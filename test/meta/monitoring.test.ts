@@ -84,6 +84,10 @@ const AT = 'job="raft-kv",instance="a:1"';
 /** For each alert, a series without the problem, and one with it. */
 const CASES: Readonly<Record<string, readonly (readonly [string, string, string])[]>> = {
   RaftKvNoLeader: [[`raft_kv_role{${AT},role="leader"}`, "1x60", "0x60"]],
+  RaftKvAllDown: [
+    [`up{${AT}}`, "0x60", "0x60"],
+    ['up{job="raft-kv",instance="b:1"}', "1x60", "0x60"],
+  ],
   RaftKvNodeDown: [[`up{${AT}}`, "1x60", "0x60"]],
   RaftKvNotReady: [[`raft_kv_ready{${AT}}`, "1x60", "0x60"]],
   RaftKvNeedsAttention: [[`raft_kv_state{${AT},state="fenced"}`, "0x60", "1x60"]],
@@ -125,6 +129,8 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
     [`raft_kv_command_duration_seconds_bucket{${AT},le="+Inf"}`, "0+60x60", "0+60x60"],
   ],
   RaftKvAuditLog: [[`raft_kv_audit_lines_dropped_total{${AT}}`, "3x60", "0+2x60"]],
+  RaftKvCertificate: [[`raft_kv_certificate_left_seconds{${AT}}`, "1900000x60", "1800000x60"]],
+  RaftKvCertificateExpires: [[`raft_kv_certificate_left_seconds{${AT}}`, "300000x60", "250000x60"]],
 };
 
 test("each alert fires for what it warns of, and is silent otherwise", { skip }, (context) => {
@@ -142,5 +148,21 @@ test("each alert fires for what it warns of, and is silent otherwise", { skip },
       ],
     }));
   });
+  promtool(context, "test rules", { rule_files: [RULES], evaluation_interval: "1m", tests });
+});
+
+test("an outage is critical, also if the targets have vanished", { skip }, (context) => {
+  const expr = 'count by (job) (ALERTS{severity="critical",alertstate="firing"})';
+  const tests = ["1x10 0x20", "1x10 stale"].map((values) => ({
+    interval: "1m",
+    input_series: [
+      { series: `up{${AT}}`, values },
+      { series: 'up{job="other"}', values: "1x30" },
+    ],
+    promql_expr_test: [
+      { expr, eval_time: "10m", exp_samples: [] },
+      { expr, eval_time: "13m", exp_samples: [{ labels: '{job="raft-kv"}', value: 1 }] },
+    ],
+  }));
   promtool(context, "test rules", { rule_files: [RULES], evaluation_interval: "1m", tests });
 });

@@ -225,6 +225,15 @@ const STORAGE: readonly Figure[] = [
     help: "Total space on the disk with the data directory.",
     read: ({ surroundings }) => surroundings.disk?.bytes,
   },
+  {
+    name: "raft_kv_certificate_left_seconds",
+    type: "gauge",
+    help: "Time until the certificate of the client ports expires; absent without TLS.",
+    read: ({ certificateEndsAt }) => {
+      const endsAt = certificateEndsAt();
+      return endsAt === undefined ? undefined : Math.floor((endsAt - wallTimeMs()) / 1_000);
+    },
+  },
 ];
 
 const STATE: readonly Figure[] = [

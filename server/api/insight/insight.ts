@@ -236,11 +236,12 @@ export class Insight {
     };
   }
 
-  #sources({ gateway, etcdWatches, connections }: Served): Sources {
+  #sources({ gateway, etcdWatches, connections, certificateEndsAt }: Served): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
     return {
       ...{ gateway, version, openFilesMax, electionTimeoutMs },
       connections,
+      certificateEndsAt,
       meters: this.activity.meters,
       audit: this.audit,
       refusals: this.refusals.counts,

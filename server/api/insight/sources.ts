@@ -17,6 +17,7 @@ export interface Sources {
   readonly surroundings: Surroundings;
   readonly openFilesMax: number | undefined;
   readonly electionTimeoutMs: number;
+  readonly certificateEndsAt: () => number | undefined;
   readonly connections: () => {
     readonly http: number;
     readonly redis: number;

@@ -21,6 +21,7 @@ import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Redis } from "ioredis";
+import { tlsFetch } from "../../../clients/tls.ts";
 import { createCluster } from "../../../loadtest/cluster.ts";
 import { newToken } from "../../../server/api/access/token.ts";
 import { RamDisk } from "../runs/chaos/ram-disk.ts";
@@ -75,7 +76,9 @@ test("nodes that die, stand still, or elect again and again", async () => {
     await complains(cluster.endpoints, "no-quorum");
     await alerts(cluster, calm, "RaftKvNoLeader");
     await alerts(cluster, calm, "RaftKvNotReady");
-    for (const id of [2, 3]) cluster.start(id);
+    await cluster.end(1, "SIGKILL");
+    await alerts(cluster, calm, "RaftKvAllDown");
+    cluster.startAll();
     await cluster.settled(PATIENCE_MS);
   });
 });
@@ -282,7 +285,7 @@ test("nearly no open files left", async (context) => {
 
 test("a certificate that ends soon", async (context) => {
   const endsAt = Date.parse("2126-11-27T05:24:32Z");
-  const script = buildWithClock(directoryFor(context), endsAt - 10 * 86_400_000 - Date.now());
+  const script = buildWithClock(directoryFor(context), endsAt - 2 * 86_400_000 - Date.now());
   const certificate = ["--tls-cert", join(CERTIFICATES, "first.pem")];
   const flags = [...certificate, "--tls-key", join(CERTIFICATES, "first-key.pem")];
   const cluster = await createCluster({ nodes: 1, flags, script });
@@ -291,6 +294,13 @@ test("a certificate that ends soon", async (context) => {
   const secure = cluster.endpoints.map((endpoint) => `https://${endpoint}`);
   const env = { NODE_EXTRA_CA_CERTS: join(CERTIFICATES, "authority.pem") };
   await complains(secure, "certificate", env);
+  const send = tlsFetch({ ca: readFileSync(env.NODE_EXTRA_CA_CERTS, "utf8") });
+  const init = { method: "GET", headers: {}, body: null, redirect: "manual" } as const;
+  const scrape = async () => [
+    await (await send(`${secure[0]}/metrics`, { ...init, signal: context.signal })).text(),
+  ];
+  await alerts(cluster, [], "RaftKvCertificate", scrape);
+  await alerts(cluster, [], "RaftKvCertificateExpires", scrape);
 });
 
 test("a port that turns clients away", async () => {

@@ -58,12 +58,13 @@ export async function alerts(
   cluster: Cluster,
   before: readonly Scrape[],
   alert: string,
+  scrapeNow = () => scrapeAll(cluster),
 ): Promise<void> {
   if (!hasPromtool) return;
   let silence: string | undefined;
   try {
     await until({ what: `${alert} fires`, limitMs: PATIENCE_MS, everyMs: 500 }, async () => {
-      const now = await scrapeAll(cluster);
+      const now = await scrapeNow();
       silence = silenceOf(
         alert,
         now.map((within, at) => ({ before: before[at], within })),
