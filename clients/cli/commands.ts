@@ -55,6 +55,7 @@ export const OPTIONS = {
   db: { type: "string", value: "N" },
   admin: { type: "boolean" },
   allow: { type: "string", multiple: true, value: "RIGHTS:PREFIX" },
+  backup: { type: "boolean" },
   role: { type: "string", multiple: true, value: "NAME" },
   "max-bytes": { type: "string", value: "N" },
   "max-keys": { type: "string", value: "N" },
@@ -345,6 +346,7 @@ export const COMMANDS = {
     options: {
       allow: ALLOW,
       role: "all rights of this role, including later changes (`raft-kv role`)",
+      backup: "the right to make backups, which contain all data",
       admin: "all rights, including tokens and settings",
       ttl: "how long the token is valid, such as 12h or 30d (default: forever)",
       "max-requests": "requests per second",

@@ -59,17 +59,17 @@ function limitsOf(values: Values): TokenLimits | undefined {
 
 async function create(context: Context, name: string, values: Values): Promise<number> {
   const { client, io, isJson } = context;
-  const { admin, allow = [], ttl } = values;
+  const { admin, backup, allow = [], ttl } = values;
   const { role: roleNames = [] } = values;
-  if ((admin === true) === allow.length + roleNames.length > 0) {
+  if ((admin === true) === (allow.length + roleNames.length > 0 || backup === true)) {
     throw new UsageError(
-      "give the rights of the token with --allow RIGHTS:PREFIX, --role or --admin",
+      "give the rights of the token with --allow RIGHTS:PREFIX, --role, --backup or --admin",
     );
   }
   const ttlMs = timeMs("ttl", ttl);
   const own = allow.length === 0 ? {} : { roles: allow.map(roleOf) };
   const shared = roleNames.length === 0 ? {} : { roleNames };
-  const grant = admin === true ? { admin } : { ...own, ...shared };
+  const grant = admin === true ? { admin } : { ...own, ...shared, ...(backup ? { backup } : {}) };
   if (values.off) throw new UsageError("--off works only with token limit");
   const limits = limitsOf(values);
   const made = await client.admin.createToken({ name, ...grant, limits, ttlMs });
@@ -163,7 +163,8 @@ function rightsText(roles: readonly TokenRole[]): string {
 function tokenLine(token: TokenInfo): string {
   const { id, name, admin, roles = [], roleNames = [], limits, expiresAt } = token;
   const own = roles.map(roleText);
-  const allowed = admin === true ? ["admin"] : [...roleNames, ...own];
+  const allowed =
+    admin === true ? ["admin"] : [...(token.backup ? ["backup"] : []), ...roleNames, ...own];
   const until = expiresAt === undefined ? "" : `\tuntil ${new Date(expiresAt).toISOString()}`;
   const most = limits === undefined ? "" : limitsText(limits);
   return `${id}\t${shown(name)}\t${allowed.map(shown).join(" ")}${until}${most}`;

@@ -39,12 +39,14 @@ const grantFields = {
   /** Several tokens may have the same name, so that a program can move from one to the next. */
   name: text,
   admin: optional(yes),
+  /** Allows backups, which contain all data, and reports of their results. */
+  backup: optional(yes),
   roles: optional(listOf(tokenRoleSchema)),
   /** Names of shared roles. A change of a role applies to all its tokens. */
   roleNames: optional(listOf(text)),
   limits: optional(limitsSchema),
 } as const;
-/** The name and the rights of a token: either admin, or roles. */
+/** The name and the rights of a token: either admin, or roles and backup. */
 export interface TokenGrant extends Infer<typeof grantFields> {}
 
 const tokenInfoFields = {

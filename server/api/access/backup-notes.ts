@@ -4,7 +4,7 @@
  * knows the result. Each place has a record `backup/PLACE` in the system space.
  */
 import * as z from "zod";
-import type { SystemReader } from "../../kv/index.ts";
+import type { SystemReader, SystemWrite } from "../../kv/index.ts";
 import { bytesOf, textOf } from "../../kv/utf8.ts";
 import type { Decide } from "./system-change.ts";
 
@@ -65,6 +65,11 @@ export function tellBackup(place: string, told: BackupTold, triedAt: number): De
     const compares = [{ name, revision: system.find(name)?.revision ?? 0 }];
     return { compares, changes: [{ name, value, ttlMs: 0 }] };
   };
+}
+
+/** Whether a write does nothing but record the result of a backup. */
+export function isBackupNote({ changes: [change, ...others] }: SystemWrite): boolean {
+  return others.length === 0 && change?.value !== undefined && change.name.startsWith(NOTES);
 }
 
 export function forgetBackups(place: string): Decide<"no-backups"> {

@@ -17,6 +17,7 @@ import {
   type Transaction,
 } from "../../kv/index.ts";
 import type { Guard } from "../gateway.ts";
+import { isBackupNote } from "./backup-notes.ts";
 import type { Need, Right } from "./principal.ts";
 
 type Command = ReturnType<typeof decodeCommand>;
@@ -45,6 +46,7 @@ export function unmetNeed(command: Command, isMet: Visit): Need | undefined {
     case "compact-before":
       return first([{ right: "compact", start: "", end: undefined }], isMet);
     case "system":
+      return first([isBackupNote(command.write) ? "backup" : "admin"], isMet);
     case "compact":
     case "part":
       return first(["admin"], isMet);

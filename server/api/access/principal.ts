@@ -20,6 +20,8 @@ export interface Principal {
   readonly name: string;
   /** Allows everything. Only admins can create tokens and change settings. */
   readonly isAdmin: boolean;
+  /** Allows backups, the journal, and reports of their results. */
+  readonly mayBackUp?: true | undefined;
   /** The current rights. Named roles may change while a token is in use. */
   readonly roles: readonly Role[];
   /** The names of the shared roles. */
@@ -34,11 +36,14 @@ export type Need =
   | { readonly right: Right; readonly start: ByteString; readonly end: ByteString | undefined }
   /** The right to write any key at all. */
   | "some-writes"
+  /** A backup contains all data, including the hashes of tokens, so no role allows it. */
+  | "backup"
   | "admin";
 
-export function may({ isAdmin, roles }: Principal, need: Need): boolean {
+export function may({ isAdmin, mayBackUp, roles }: Principal, need: Need): boolean {
   if (isAdmin) return true;
   if (need === "admin") return false;
+  if (need === "backup") return mayBackUp === true;
   if (need === "some-writes") return roles.some((role) => role.may.includes("write"));
   return roles.some((role) => role.may.includes(need.right) && covers(role.prefix, need));
 }
@@ -56,6 +61,7 @@ function covers(prefix: ByteString, need: Exclude<Need, string>): boolean {
 /** Describes the missing right for people, without revealing the token. */
 export function missingText({ name }: Principal, need: Need): string {
   if (need === "admin") return `${name} is not an admin.`;
+  if (need === "backup") return `${name} is not an admin. Use a token created with --backup.`;
   if (need === "some-writes") return `${name} has no right to write.`;
   const { right } = need;
   const database = databaseOf("key" in need ? need.key : need.start);

@@ -28,6 +28,7 @@ export function hashOf(token: string): string {
 const grant = z.strictObject({
   name: z.string(),
   admin: z.literal(true).optional(),
+  backup: z.literal(true).optional(),
   roles: storedRights.optional(),
   roleNames: z.array(z.string()).optional(),
 });
@@ -53,12 +54,13 @@ export function numberIn({ name }: SystemRecord): number {
 }
 
 export function principalIn(record: SystemRecord, named: Pick<NamedRoles, "of">): Principal {
-  const { name, admin, roles = [], roleNames = [] } = grantIn(record);
+  const { name, admin, backup, roles = [], roleNames = [] } = grantIn(record);
   const own = rolesOf(roles);
   return {
     number: numberIn(record),
     name,
     isAdmin: admin === true,
+    mayBackUp: backup,
     get roles() {
       return roleNames.length === 0 ? own : [...own, ...roleNames.flatMap((one) => named.of(one))];
     },

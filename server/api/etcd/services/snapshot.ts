@@ -65,8 +65,7 @@ class Sending implements Inlet {
   finished(): void {
     const { visitor, outlet, underWay, logger } = this.#call;
     const { gateway } = visitor;
-    // A backup contains all data, including the hashes of tokens, so only admins may make it.
-    if (gateway.guard?.missing("admin") !== undefined) {
+    if (gateway.guard?.missing("backup") !== undefined) {
       outlet.end(PERMISSION_DENIED);
       return;
     }

@@ -56,10 +56,11 @@ export function byAdmin<Fields>(
   schema: z.ZodType<Fields>,
   run: (fields: Fields, change: Change, query: Query) => Answer | undefined,
   parameters: readonly string[] = [],
+  need: "admin" | "backup" = "admin",
 ): Answering {
   const call = parseForward(request, parameters);
   if (call instanceof RequestRefusal) return refuse(request, call);
-  const missing = gateway.guard?.missing("admin");
+  const missing = gateway.guard?.missing(need);
   if (missing !== undefined) return forbidden(missing);
   return withFields(request, schema, (fields, respond) => {
     const refusal = run(

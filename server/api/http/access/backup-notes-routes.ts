@@ -32,6 +32,7 @@ export function putBackupNote(gateway: Gateway, request: RequestView): Answering
       return undefined;
     },
     ["place"],
+    "backup",
   );
 }
 

@@ -70,6 +70,10 @@ export const tokenWanted = z
       .literal(true, { error: "is true or left out" })
       .optional()
       .describe("Allows everything, including tokens and settings."),
+    backup: z
+      .literal(true, { error: "is true or left out" })
+      .optional()
+      .describe("Allows backups, which contain all data, and reports of their results."),
     roles: z
       .array(role, { error: ROLES })
       .min(1, { error: ROLES })
@@ -89,7 +93,9 @@ export const tokenWanted = z
       .optional()
       .describe("How long the token is valid; omit it for a token that never expires."),
   })
-  .describe("The user and the rights of a new token: either admin, or roles and roleNames.");
+  .describe(
+    "The user and the rights of a new token: either admin, or roles, roleNames and backup.",
+  );
 
 const SHORT_TTL = "is a whole number from 1000 to 3600000";
 

@@ -18,10 +18,10 @@ import { limitsWanted, settingsWanted, tokenWanted } from "./bodies.ts";
 export function createToken(gateway: Gateway, request: RequestView): Answering {
   return byAdmin(gateway, request, tokenWanted, ({ ttlMs = 0, limits, ...grant }, change) => {
     const hasRoles = grant.roles !== undefined || grant.roleNames !== undefined;
-    if ((grant.admin === true) === hasRoles) {
-      return refuse(request, badRequest("Give either admin, or roles or roleNames."));
+    if ((grant.admin === true) === (hasRoles || grant.backup === true)) {
+      return refuse(request, badRequest("Give either admin, or roles, roleNames or backup."));
     }
-    const early = refuseOnOlder(gateway, levelOfRights(grant.roles));
+    const early = refuseOnOlder(gateway, grant.backup ? LEVEL_6 : levelOfRights(grant.roles));
     if (early !== undefined) return early;
     const token = newToken();
     let number = 0;

@@ -20,8 +20,7 @@ export function backup(deps: BackupDeps, request: RequestView): Answering {
   if (query instanceof RequestRefusal) return refuse(request, query);
   const read = parseRead(query);
   if (read instanceof RequestRefusal) return refuse(request, read);
-  // A backup contains all data, including the hashes of tokens, so only admins may make it.
-  const missing = deps.gateway.guard?.missing("admin");
+  const missing = deps.gateway.guard?.missing("backup");
   if (missing !== undefined) return forbidden(missing);
   return runRead(deps.gateway, read, (reader, used) => answer(deps, request, reader, used));
 }

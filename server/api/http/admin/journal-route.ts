@@ -24,8 +24,7 @@ export function journal(gateway: Gateway, request: RequestView): Answering {
   if (after instanceof RequestRefusal) return refuse(request, after);
   if (after < 0)
     return refuse(request, badRequest("after must be the index of the last entry that you have."));
-  // The log contains all data, including the hashes of tokens, so only admins may read it.
-  const missing = gateway.guard?.missing("admin");
+  const missing = gateway.guard?.missing("backup");
   if (missing !== undefined) return forbidden(missing);
   // An empty answer must prove that there was no newer entry at the time of the request.
   const read = { ...DEFAULT_READ, forward: call.forward };
