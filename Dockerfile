@@ -11,9 +11,17 @@ WORKDIR /build
 COPY . .
 RUN npm ci && mkdir /data
 
+# For --engine disk: lmdb alone, in the versions of the lock file, prebuilt for the image's machine.
+ARG TARGETARCH
+WORKDIR /disk
+RUN cp /build/package-lock.json . && echo {} > package.json && \
+  npm install --ignore-scripts --os=linux --cpu="$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
+    "lmdb@$(node -p "require('/build/package.json').devDependencies.lmdb")"
+
 FROM node:24-slim
 COPY --from=build /build/package.json /raft-kv/
 COPY --from=build /build/dist/bin /raft-kv/dist/bin
+COPY --from=build /disk/node_modules /raft-kv/node_modules
 COPY --from=build --chown=node:node /data /data
 USER node
 VOLUME /data
@@ -22,7 +30,8 @@ ENV RAFT_KV_ID=1 RAFT_KV_DATA=/data RAFT_KV_LISTEN=0.0.0.0:8001
 ENTRYPOINT ["node", "--max-semi-space-size=64", "/raft-kv/dist/bin/raft-kv.cjs"]
 CMD ["server"]
 # With TLS or without: the certificate names the node as others call it, which is not asked here.
-HEALTHCHECK --start-period=30s CMD ["node", "-e", "\
+# A node answers nothing during long work, for up to a minute.
+HEALTHCHECK --start-period=30s --timeout=30s --retries=3 CMD ["node", "-e", "\
   const port = process.env.RAFT_KV_LISTEN.split(':').pop(); \
   const asked = ['http', 'https'].map((scheme) => new Promise((answered) => \
     require(scheme) \

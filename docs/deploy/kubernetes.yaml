@@ -98,15 +98,18 @@ spec:
             - { name: peers, containerPort: 9001 }
             - { name: rediss, containerPort: 6379 }
           # Alive says nothing of the others: a node that waits for them is not to be killed.
+          # A node answers nothing during long work, for up to a minute. The timeouts allow for that,
+          # while a node that says it is not ready leaves the service within seconds.
           livenessProbe:
             httpGet: { path: /livez, port: https, scheme: HTTPS }
             initialDelaySeconds: 30
-            timeoutSeconds: 5
+            timeoutSeconds: 15
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: https, scheme: HTTPS }
             periodSeconds: 2
-            timeoutSeconds: 2
+            timeoutSeconds: 25
+            failureThreshold: 3
           resources:
             requests: { cpu: "1", memory: 1Gi }
             limits: { memory: 2Gi }

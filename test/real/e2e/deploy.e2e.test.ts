@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -50,6 +50,36 @@ test("the certificate that the Kubernetes manifest asks for fits each name that 
   }
 });
 
+test("each node takes its settings of the Compose file", () => {
+  const [shared = "", ...services] = readFileSync(join(DEPLOY, "compose.yaml"), "utf8").split(
+    /^ {2}node\d:$/mu,
+  );
+  const ids = services.map((service) => {
+    const settings = `${shared}${service}`.matchAll(/^ +(RAFT_KV_\w+): "?([^"\s]+)/gmu);
+    const { id, members, listen } = loadServerConfig({
+      args: [],
+      environment: Object.fromEntries(Array.from(settings, ([, name, value]) => [name, value])),
+      readFile: () => assert.fail("no file of options"),
+    });
+    assert.equal(members.length, 3);
+    assert.ok(shared.includes(`${id}=node${id}:9001/node${id}:${listen.port}`));
+    assert.ok(service.includes(`:${listen.port}:${listen.port}"`));
+    return id;
+  });
+  assert.deepEqual(ids, [1, 2, 3]);
+});
+
+test("each probe allows for a minute of long work", () => {
+  const probes = [
+    ...manifest.matchAll(/timeoutSeconds: (\d+)\n +failureThreshold: (\d+)/gu),
+    ...dockerfile.matchAll(/--timeout=(\d+)s --retries=(\d+)/gu),
+  ];
+  assert.deepEqual(
+    probes.map(([, seconds, tries]) => Number(seconds) * Number(tries) > 60),
+    [true, true, true],
+  );
+});
+
 test("systemd takes the unit", {
   skip: hasSystemd ? false : "needs systemd-analyze",
 }, () => {
@@ -83,6 +113,10 @@ async function runImage(
     const target = to.endsWith("/") ? join(image, to, from) : join(image, to);
     cpSync(source, target, { recursive: true });
   }
+  // The packages of this checkout stand in for those that the build installs.
+  const [, packages = ""] =
+    /^COPY --from=build \/disk\/node_modules (\S+)$/mu.exec(dockerfile) ?? [];
+  if ("RAFT_KV_ENGINE" in more) symlinkSync(join(ROOT, "node_modules"), join(image, packages));
   const [, script = ""] = /^ENTRYPOINT .*"(\S+)"\]$/mu.exec(dockerfile) ?? [];
   const [, settings = ""] = /^ENV (.*)$/mu.exec(dockerfile) ?? [];
   const [client = 0, peers = 0] = await freePorts(2);
@@ -95,7 +129,11 @@ async function runImage(
     ...more,
   };
   assert.equal(isHealthy(env), false, "before it runs");
-  const node = spawn(process.execPath, [join(image, script), "server"], { env, stdio: "ignore" });
+  const node = spawn(process.execPath, [join(image, script), "server"], {
+    env,
+    cwd: image,
+    stdio: "ignore",
+  });
   const exited = new Promise((resolve) => node.once("exit", resolve));
   context.after(async () => {
     node.kill("SIGKILL");
@@ -117,13 +155,25 @@ test("what the image holds is enough for a node", async (context) => {
   assert.equal(isHealthy(env), true);
 });
 
-test("the image says that it is well with TLS, too", async (context) => {
+test("the image is well with TLS and the disk engine, and the unit sees that it is ready", async (context) => {
   const files = new OwnFiles();
   context.after(() => files.remove());
-  const { env } = await runImage(context, {
+  const { client, env } = await runImage(context, {
+    RAFT_KV_ENGINE: "disk",
     RAFT_KV_TLS_CERT: files.certificate,
     RAFT_KV_TLS_KEY: files.key,
   });
   const isWell = async () => (isHealthy(env) ? true : undefined);
   await until({ what: "the node is well", limitMs: PATIENCE_MS }, isWell);
+
+  const unit = readFileSync(join(DEPLOY, "raft-kv.service"), "utf8");
+  const [, wait = ""] = /^ExecStartPost=(.*)$/mu.exec(unit) ?? [];
+  const [, file = ""] = /^EnvironmentFile=(.*)$/mu.exec(unit) ?? [];
+  const manual = readFileSync(join(ROOT, "docs", "operations.md"), "utf8");
+  const [, ready = ""] = new RegExp(`^echo READY=(\\S+) > ${file}$`, "mu").exec(manual) ?? [];
+  const own = { ...process.env, READY: ready.replace("10.0.0.1:8001", `127.0.0.1:${client}`) };
+  assert.equal(
+    spawnSync("sh", ["-c", `exec ${wait}`], { env: own, timeout: PATIENCE_MS }).status,
+    0,
+  );
 });
