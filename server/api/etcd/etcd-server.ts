@@ -16,6 +16,7 @@ import {
 import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
+import { onRefusedCertificate } from "../../platform/tls/refused-certificates.ts";
 import { Keyring } from "../access/keyring.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { SiteCheck, type SiteOptions } from "../http/index.ts";
@@ -159,6 +160,8 @@ export class EtcdServer {
       answer,
     );
     certificate.onRenewed((context) => server.setSecureContext(context));
+    const { activity } = this.#callParts;
+    onRefusedCertificate(server, (socket) => activity.refusedCertificate("etcd", socket));
     this.#sortConnections(server, "secureConnection");
     return server;
   }

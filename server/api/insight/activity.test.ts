@@ -1,8 +1,14 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { connect, type SecureContextOptions } from "node:tls";
 import type { Protocol } from "../../../clients/contract.ts";
+import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { LEVEL_6 } from "../../kv/index.ts";
+import { createLogger } from "../../platform/logger.ts";
+import { Certificate } from "../../platform/tls/certificate.ts";
+import { OwnFiles, pem } from "../../platform/tls/testing/files.ts";
 import { newToken } from "../access/token.ts";
 import { encode } from "../resp/testing/talker.ts";
 import {
@@ -72,6 +78,48 @@ for (const at of PROTOCOLS) {
     assert.deepEqual([audited[4]?.["token"], audited[4]?.["outcome"]], [null, "unauthenticated"]);
     assert.match(String(audited[4]?.["address"]), /^127\.0\.0\.1:\d+$/u);
     assert.doesNotMatch(JSON.stringify(audited), /secret|c2VjcmV0|rkv_/u);
+  });
+
+  test(`${at}: a missing or foreign certificate is audited as a failed login`, async (context) => {
+    const files = new OwnFiles({ needsClientCertificate: true });
+    context.after(() => files.remove());
+    const log = createLogger({ level: "error", format: "json", nodeId: 1 });
+    const certificate = new Certificate(files, new ManualClock(), log);
+    const { dial, audited } = await openPorts(context, { certificate });
+    const writeWith = async (papers: SecureContextOptions): Promise<string> => {
+      const socket = await dial(at);
+      const address = `127.0.0.1:${socket.localPort}`;
+      const lines = audited.length;
+      const secure = connect({ socket, ca: pem("authority.pem"), ...papers });
+      await say(
+        secure.on("error", () => secure.destroy()),
+        writing(at, "a"),
+      );
+      while (audited.length === lines) await nextTurn();
+      return address;
+    };
+    // A handshake that only breaks off is no login.
+    await once((await dial(at)).end(Buffer.of(0x16, 3, 1)).resume(), "close");
+    // The HTTP port completes the handshake, and refuses the request.
+    const refused = at === "http" ? WRITE.http : "certificate";
+    const addresses = [
+      await writeWith({}),
+      await writeWith({ cert: pem("foreign.pem"), key: pem("client-key.pem") }),
+      await writeWith({ cert: pem("client.pem"), key: pem("client-key.pem") }),
+    ];
+    assert.deepEqual(
+      audited.map(({ protocol, address, command, outcome }) => [
+        protocol,
+        address,
+        command,
+        outcome,
+      ]),
+      [
+        [at, addresses[0], refused, "unauthenticated"],
+        [at, addresses[1], refused, "unauthenticated"],
+        [at, addresses[2], WRITE[at], "ok"],
+      ],
+    );
   });
 
   test(`${at}: a slow request names its client, which is listed until it leaves`, async (context) => {

@@ -120,6 +120,17 @@ export class Activity {
     }
   }
 
+  /** A login that failed before the client could make a request. */
+  refusedCertificate(protocol: Protocol, socket: Socket): void {
+    const login: Finished = {
+      meter: this.meters.named(protocol, "certificate", "none"),
+      ...{ startedMs: undefined, isWrite: false, token: undefined },
+      failure: "unauthenticated",
+      keys: () => [],
+    };
+    this.finished(this.clientOf(protocol, socket), login, this.clock.now());
+  }
+
   /** A pipeline gets one entry for each kind of command, or it would replace all others. */
   #noteSlow(client: Client, request: Finished, durationMs: number): void {
     if (this.#together?.client !== client || this.#together.nowMs !== client.lastMs) {

@@ -15,6 +15,7 @@ import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
+import { onRefusedCertificate } from "../../platform/tls/refused-certificates.ts";
 import { Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
@@ -165,6 +166,8 @@ export class RespServer {
     });
     certificate.onRenewed((context) => server.setSecureContext(context));
     server.on("secureConnection", connected);
+    const { activity } = this.#meters;
+    onRefusedCertificate(server, (socket) => activity.refusedCertificate("redis", socket));
     // node:tls reports a handshake that takes too long, but leaves its socket open.
     server.on("tlsClientError", (_error, socket) => socket.destroy());
     const plain = (socket: Socket): void => {

@@ -1,5 +1,6 @@
 /**
  * Certificates for tests: two for a node and one for a client, which are valid for a hundred years.
+ * foreign.pem has the client's key, but is signed by itself.
  */
 import { copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
