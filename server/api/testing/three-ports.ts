@@ -129,17 +129,26 @@ export const WATCHING: Readonly<Record<Protocol, string>> = {
   etcd: httpRequest("POST /v3/watch", '{"create_request":{"key":"YQ=="}}'),
 };
 
+function change(gateway: FakeGateway, decide: Decide<TokenRefusal>): Promise<unknown> {
+  return new Promise((resolve) => changeSystem(asNode(gateway), true, decide, resolve));
+}
+
+export async function giveToken(gateway: FakeGateway, grant: Grant): Promise<string> {
+  const token = newToken();
+  await change(
+    gateway,
+    issue(token, grant, 0, () => {}),
+  );
+  return token;
+}
+
 /** Requires tokens. Resolves with that of an admin, and that of a shop, which has its own keys. */
 export async function requireToken(gateway: FakeGateway): Promise<{ root: string; shop: string }> {
-  const change = (decide: Decide<TokenRefusal>) =>
-    new Promise((resolve) => changeSystem(asNode(gateway), true, decide, resolve));
-  const give = async (grant: Grant): Promise<string> => {
-    const token = newToken();
-    await change(issue(token, grant, 0, () => {}));
-    return token;
-  };
-  const root = await give({ name: "root", admin: true });
-  const shop = await give({ name: "shop", roles: [{ prefix: "shop/", may: ["read", "write"] }] });
-  await change(requireTokens(true));
+  const root = await giveToken(gateway, { name: "root", admin: true });
+  const shop = await giveToken(gateway, {
+    name: "shop",
+    roles: [{ prefix: "shop/", may: ["read", "write"] }],
+  });
+  await change(gateway, requireTokens(true));
   return { root, shop };
 }
