@@ -270,6 +270,8 @@ export interface ExportOptions extends CallOptions, Range {
   readonly after?: Key | undefined;
   /** Leaves out hashes, lists, sets and streams. */
   readonly stringsOnly?: boolean | undefined;
+  /** All keys of each database that the token may read. It excludes the options above. */
+  readonly allDatabases?: boolean | undefined;
 }
 
 export interface ImportOptions extends GuardedOptions {

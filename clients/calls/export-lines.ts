@@ -41,6 +41,7 @@ export interface ExportedLines extends Lines {
 }
 
 const HEADERS = { accept: "application/x-ndjson" };
+const ALL_DATABASES = `${API_PREFIX}/export?allDatabases=true`;
 const LINE_END = 0x0a;
 /** Failures in a row, without a line between them. */
 const BROKEN_MAX = 5;
@@ -56,6 +57,12 @@ type Export = AsyncGenerator<ExportedLines, void, undefined>;
 export async function* exportLines(caller: ClusterCaller, options: ExportOptions): Export {
   const { prefix, start, end, after, timeoutMs, timeout, signal, stringsOnly = false } = options;
   const calls = { timeoutMs, timeout, signal };
+  if (options.allDatabases === true) {
+    if (stringsOnly || (prefix ?? start ?? end ?? after ?? options.revision) !== undefined) {
+      throw new InvalidArgumentError("allDatabases exports all keys of all types, as they are now");
+    }
+    return yield* heldLines(await caller.open(ALL_DATABASES, HEADERS, calls), caller.clock);
+  }
   const {
     revision = (await listKeys(caller, { prefix, start, end, limit: 1, ...calls })).revision,
   } = options;
@@ -84,7 +91,6 @@ export async function* exportLines(caller: ClusterCaller, options: ExportOptions
   throw lost("the connection was lost repeatedly");
 }
 
-/** Passes a collection on when it is complete, so that an export never ends within a key. */
 async function* exportAll(
   caller: ClusterCaller,
   range: Range,
@@ -98,20 +104,30 @@ async function* exportAll(
       ? withoutCollections(collections, "nodes of an earlier release cannot export")
       : error;
   });
+  yield* heldLines(reader, caller.clock);
+}
+
+/** Passes a collection on when it is complete, so that an export never ends within a key. */
+async function* heldLines(reader: StreamReader, clock: ClientClock): Export {
   const ending = { isWhole: false };
   const kept: Uint8Array[] = [];
+  const heading: Uint8Array[] = [];
   let revision: number | undefined;
-  for await (const received of wholeLines(reader, caller.clock, ending)) {
+  for await (const received of wholeLines(reader, clock, ending)) {
     const from = revision === undefined ? received.indexOf(LINE_END) + 1 : 0;
-    revision ??= decode(
-      firstLineSchema,
-      JSON.parse(decoder.decode(received.subarray(0, from))),
-    ).revision;
+    if (revision === undefined) {
+      const first = JSON.parse(decoder.decode(received.subarray(0, from)));
+      ({ revision } = decode(firstLineSchema, first));
+      // The import of an earlier release refuses this line. Without it, it would mix the databases.
+      if ("databases" in first) heading.push(received.subarray(0, from));
+    }
     const bytes = received.subarray(from);
     if (bytes.length === 0) continue;
     kept.push(bytes);
     if (hasMore(bytes, bytes.length - 1)) continue;
-    yield { ...linesIn(joined(kept.splice(0))), revision, hasCollections: true };
+    const lines = linesIn(joined(kept.splice(0)));
+    const all = joined([...heading.splice(0), lines.bytes]);
+    yield { ...lines, bytes: all, revision, hasCollections: true };
   }
   if (!ending.isWhole || kept.length > 0)
     throw lost("the node ended the export, or the connection was lost");

@@ -17,8 +17,8 @@ import {
   UNSUPPORTED,
 } from "../import/record.ts";
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
-import { tellOfDatabases } from "./collections.ts";
-import { type Context, complain, EXIT } from "./context.ts";
+import { otherDatabases } from "./collections.ts";
+import { type Context, complain, EXIT, say } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
 import { OutputError, write } from "./output.ts";
 import { Progress } from "./progress.ts";
@@ -37,7 +37,9 @@ export async function exportKeys(
   let last: ExportedLines | undefined;
   const stringsOnly = values["strings-only"];
   const asked = wholeNumber("revision", values.revision);
-  const options = { prefix, after, revision: asked, stringsOnly, signal };
+  const others = typed === "" && values.db === undefined ? await otherDatabases(context) : [];
+  const allDatabases = others.length > 0 && !stringsOnly && (after ?? asked) === undefined;
+  const options = { prefix, after, revision: asked, stringsOnly, allDatabases, signal };
   try {
     for await (const lines of client.exportLines(options)) {
       await write(io.stdout, lines.bytes);
@@ -48,17 +50,8 @@ export async function exportKeys(
   } catch (error) {
     // If the output is closed or full, there is nothing to continue.
     if (last !== undefined && !(error instanceof OutputError)) {
-      // Data that is no longer kept can only be exported as of now.
-      const isGone = error instanceof CompactedError || last.hasCollections === true;
-      const words = [
-        ...["raft-kv export", ...(typed === "" ? [] : [quoted(typed)])],
-        ...["--after", quoted(shown(last.lastKey))],
-        ...(isGone ? [] : ["--revision", String(last.revision)]),
-        ...(values.db === undefined ? [] : ["--db", values.db]),
-        ...(stringsOnly ? ["--strings-only"] : []),
-      ];
-      const now = isGone ? ", as of now" : "";
-      await progress.end(`${counted(keys)}; the rest${now}: ${words.join(" ")}`, { keys });
+      const rest = allDatabases ? "repeat the export" : theRest(typed, values, last, error);
+      await progress.end(`${counted(keys)}; ${rest}`, { keys });
     }
     throw error;
   }
@@ -67,8 +60,25 @@ export async function exportKeys(
   // A word behind the command is no file, as it is with others.
   const none = keys === 0 && typed !== "" ? ` begin with ${typed}; into a file: export > FILE` : "";
   await progress.end(`${counted(keys)}${at}${none}`, { keys, revision });
-  if (typed === "" && values.db === undefined) await tellOfDatabases(context);
+  // An export of database 0 would otherwise look like one of the whole store.
+  if (others.length > 0 && !allDatabases && !context.isJson) {
+    await say(io, `other databases have keys, too: --db ${others.join(", --db ")}`);
+  }
   return EXIT.ok;
+}
+
+/** Returns the command that continues an export of one database. */
+function theRest(typed: string, values: Values, last: ExportedLines, error: unknown): string {
+  // Data that is no longer kept can only be exported as of now.
+  const isGone = error instanceof CompactedError || last.hasCollections === true;
+  const words = [
+    ...["raft-kv export", ...(typed === "" ? [] : [quoted(typed)])],
+    ...["--after", quoted(shown(last.lastKey))],
+    ...(isGone ? [] : ["--revision", String(last.revision)]),
+    ...(values.db === undefined ? [] : ["--db", values.db]),
+    ...(values["strings-only"] ? ["--strings-only"] : []),
+  ];
+  return `the rest${isGone ? ", as of now" : ""}: ${words.join(" ")}`;
 }
 
 function counted(keys: number): string {

@@ -38,17 +38,15 @@ export async function tellOfCollections(
   await say(context.io, `${keys} ${A_COLLECTION}: see redis-cli --scan`);
 }
 
-/** An export of database 0 would otherwise look like one of the whole store. */
-export async function tellOfDatabases({ client, io, isJson, signal }: Context): Promise<void> {
-  if (isJson) return;
+/** Returns the databases from 1 to 15 that have keys, and that the token may read. */
+export async function otherDatabases({ client, signal }: Context): Promise<readonly number[]> {
   try {
     const { databases } = await client.describeKeys({ limit: 1, signal });
-    const others = databases.filter((db) => db !== 0);
-    if (others.length > 0)
-      await say(io, `other databases have keys, too: --db ${others.join(", --db ")}`);
+    return databases.filter((db) => db !== 0);
   } catch (error) {
-    // The export is complete, and nodes of earlier releases have neither this call nor databases.
-    if (!(error instanceof KvClientError)) throw error;
+    // Nodes of earlier releases have neither this call nor databases.
+    if (error instanceof RefusedError && error.code === "NO_SUCH_ROUTE") return [];
+    throw error;
   }
 }
 

@@ -224,7 +224,7 @@ export const COMMANDS = {
     usage: "[PREFIX]",
     summary: "write keys and values as lines of JSON",
     about:
-      "Prints all records with the prefix, as of one moment, one per line. `import` reads these lines. Keys and values are exact, even if they are not text. Progress goes to standard error. If the export ends early, it prints there how to get the rest.",
+      "Prints all records with the prefix, as of one moment, one per line. `import` reads these lines. Without a prefix and these options, it prints all databases. Keys and values are exact, even if they are not text. Progress goes to standard error. If the export ends early, it prints there how to get the rest.",
     options: {
       revision: "export the state at revision N, which has only values",
       after: "begin after this key",

@@ -223,6 +223,7 @@ export const EXPORT = new OptionCheck<ExportOptions>({
   revision: whole,
   after: bytes,
   stringsOnly: flag,
+  allDatabases: flag,
 });
 export const IMPORT = new OptionCheck<ImportOptions>({
   ...guarded,

@@ -23,6 +23,8 @@ const END_OF_ANSWER = /^[^{}]*(?:\{[^{}]*\}[^{}]*)*\}\s*$/u;
 const NO_VALUES =
   "no key has a value: etcdctl was run with --keys-only; if all values are empty, import the " +
   "output of jq -c '.kvs[]'";
+/** The fields of the first line of GET /v1/export. */
+const HEADING = /^revision(?:,databases)?$/u;
 const COMMENT = /^(?:#|\/[/*])/u;
 
 class JsonRecords {
@@ -33,8 +35,7 @@ class JsonRecords {
   read(place: Place, json: string): ReadItem {
     try {
       const record = parseRecord(json);
-      // GET /v1/export begins with such a line.
-      if (Object.keys(record).join() === "revision") return this.skip(place);
+      if (HEADING.test(Object.keys(record).join())) return this.skip(place);
       this.#follow(record, place);
       const form = formOf(record);
       if (this.#form === undefined && !("key" in record || "Key" in record)) {

@@ -152,7 +152,8 @@ export function readOwn(record: Fields, json: string): Given | CollectionPiece |
   const { lease, leaseId, expiresAt, type, piece } = record;
   if (lease !== undefined || leaseId !== undefined) return "leased";
   const isCollection = COLLECTION_TYPES.some((each) => each === type);
-  const given = { key, ...(isCollection ? contentsIn(record) : valueIn(record, json)) };
+  const db = databaseOf(record);
+  const given = { key, db, ...(isCollection ? contentsIn(record) : valueIn(record, json)) };
   if (expiresAt === undefined) return { ...given, ttlMs };
   if (!Number.isSafeInteger(expiresAt)) invalid("its expiresAt is not in milliseconds since 1970");
   // `ttlMs` is the time that was left at the export, so a clock that is behind adds nothing to it.
@@ -171,6 +172,13 @@ function timeLeft({ ttlMs, ttl }: Fields): number | undefined {
   if (ttlMs === undefined) return undefined;
   if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= 0) return Number(ttlMs);
   return invalid("its ttlMs is not a whole number");
+}
+
+function databaseOf({ database }: Fields): number | undefined {
+  if (database === undefined) return undefined;
+  const db = Number.isInteger(database) ? Number(database) : -1;
+  if (db >= 0 && db < LIMITS.databases) return db;
+  return invalid(`its database is not a number from 0 to ${LIMITS.databases - 1}`);
 }
 
 function keyOf({ key, keyEncoding }: Fields): Key {

@@ -372,6 +372,27 @@ test("a token reaches only the collections and queues of its prefix and database
   await kv.close();
 });
 
+test("an export of all databases has only those that the token may read", async () => {
+  let token = "";
+  const kv = openKv(":memory:", { client: { token: () => token } });
+  for (const db of [0, 1, 2]) await kv.database(db).put(`in ${db}`, "value");
+  await kv.admin.createToken({ name: "root", admin: true });
+  const roles = [
+    { prefix: "", may: ["read"] },
+    { prefix: "in", may: ["read"], db: 1 },
+    { prefix: "", may: ["read"], db: 2 },
+  ] as const;
+  const reader = await kv.admin.createToken({ name: "reader", roles });
+  await kv.admin.changeSettings({ tokensRequired: true });
+  ({ token } = reader);
+  let text = "";
+  for await (const { bytes } of kv.exportLines({ allDatabases: true })) text += Buffer.from(bytes);
+  assert.deepEqual(text.match(/in \d/gu), ["in 0", "in 2"]);
+  await assert.rejects(kv.exportLines({ allDatabases: true, prefix: "in" }).next(), /all keys/u);
+  await assert.rejects(kv.database(2).exportLines({ allDatabases: true }).next(), /Give either/u);
+  await kv.close();
+});
+
 describe("a queue", () => {
   test("gives a job to another worker if it is not acknowledged or renewed in time", async () => {
     const { kv, gateway, redis } = store;

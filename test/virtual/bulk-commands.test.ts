@@ -5,12 +5,13 @@ import type { Fetch } from "../../clients/index.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { answerFetch, createApp, NodeHeaders } from "../../server/api/http/index.ts";
 import { FakeGateway } from "../../server/api/http/testing/fake-gateway.ts";
+import { LEVEL_6 } from "../../server/kv/index.ts";
 import { SystemClock } from "../../server/platform/clock.ts";
 
 let fetch: Fetch;
 let gateway: FakeGateway;
 /** Runs the command line against the application itself, without a socket. */
-beforeEach(() => {
+function startEmpty(): void {
   gateway = new FakeGateway();
   gateway.raiseLevel(3);
   const logger = { error: (_fields: object, message: string) => assert.fail(message) };
@@ -18,7 +19,8 @@ beforeEach(() => {
   const node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
   fetch = async (url, { method, headers, body }) =>
     answerFetch(app, node, new Request(url, { method, headers, body }));
-});
+}
+beforeEach(startEmpty);
 
 /** Returns the exit code, the output and the error output. */
 async function run(words: readonly string[], stdin = "") {
@@ -52,6 +54,34 @@ test("what is exported can be imported, digits and bytes as they were", async ()
   assert.deepEqual(await run(["get", "a/\\xFF"]), [0, "text\n", ""]);
   const [, rest] = await run(["export", "a/", "--after", "a/json"]);
   assert.equal(JSON.parse(rest).keyEncoding, "base64");
+});
+
+test("an export of the whole store has all databases, and an import puts each key back", async () => {
+  gateway.raiseLevel(LEVEL_6);
+  const large = "v".repeat(300_000);
+  const elements = Array.from({ length: 2_500 }, (_, at) => ({ value: `${at}` }));
+  const list = JSON.stringify({ key: "list", type: "list", elements });
+  await run(["put", "a", "zero"]);
+  await run(["put", "a", large, "--db", "1"]);
+  await run(["put", "b", "[1,\n2]", "--json", "--db", "1"]);
+  await run(["import", "--db", "15"], list);
+  const [code, lines, summary] = await run(["export"]);
+  assert.equal(code, 0);
+  assert.match(summary, /^4 keys at revision \d+\n$/u);
+  assert.deepEqual(JSON.parse(lines.slice(0, lines.indexOf("\n"))).databases, [0, 1, 15]);
+  assert.equal(JSON.parse((await run(["export", "--db", "0"]))[1]).value, "zero");
+  assert.match((await run(["export", "--strings-only"]))[2], /keys, too: --db 1, --db 15\n$/u);
+  const listed = await run(["get", "list", "--db", "15"]);
+  startEmpty();
+  gateway.raiseLevel(LEVEL_6);
+  assert.match((await run(["import"], lines))[2], /^4 keys written/u);
+  assert.deepEqual(await run(["get", "a", "--raw"]), [0, "zero", ""]);
+  assert.deepEqual(await run(["get", "a", "--raw", "--db", "1"]), [0, large, ""]);
+  assert.deepEqual(await run(["get", "b", "--raw", "--db", "1"]), [0, "[1,\n2]", ""]);
+  assert.deepEqual(await run(["get", "list", "--db", "15"]), listed);
+  const [refused, , why] = await run(["import"], '{"database":16,"key":"a","value":1}');
+  assert.equal(refused, 3);
+  assert.match(why, /line 1: its database is not a number from 0 to 15/u);
 });
 
 test("an export that ends early says how to get the rest", async (t) => {

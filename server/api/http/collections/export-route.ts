@@ -1,32 +1,34 @@
 /**
  * `GET /v1/export`: the keys of a range with everything that they have, at one moment, as lines of
- * JSON. A large collection has several lines. The first line has only the revision.
+ * JSON. A large collection has several lines. The first line has only the revision, and with
+ * `allDatabases` the databases that follow.
  *
  * Elements have no history, so the state is pinned while the client reads. If the writes meanwhile
  * keep too much memory, the connection is closed, and the client can continue as of then.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type {
-  ByteString,
-  Clocks,
-  CollectionKind,
-  HeldKeys,
-  KeyView,
-  KvRecord,
-  Paged,
-  PageQuery,
+import {
+  type ByteString,
+  type Clocks,
+  type CollectionKind,
+  type HeldKeys,
+  type KeyView,
+  type KvRecord,
+  keyIn,
+  type Paged,
+  type PageQuery,
 } from "../../../kv/index.ts";
 import type { Range } from "../keys/cursor.ts";
 import type { KvDeps } from "../keys/kv-routes.ts";
 import { EVERYTHING, parseRange } from "../keys/list-request.ts";
 import { linesOf, STREAM_BYTES } from "../keys/list-stream.ts";
 import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
-import { NO_QUERY, parseQuery } from "../request/query.ts";
+import { booleanParameter, NO_QUERY, parseQuery, type Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answering, readHeaders } from "../response/answer.ts";
 import { forbidden, refuse } from "../response/error-response.ts";
 import { type Cut, LARGE_BYTES } from "../response/large-answers.ts";
-import { Parts, RequestRefusal } from "../response/refusal.ts";
+import { badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
 import {
   descriptionToJson,
   jsonBytes,
@@ -35,20 +37,22 @@ import {
   jsonPending,
   jsonStreamState,
 } from "./collection-json.ts";
+import { readableDatabases } from "./read-routes.ts";
 
+const RANGE_PARAMETERS = ["db", "prefix", "start", "end"];
 const PARAMETERS: ReadonlySet<string> = new Set([
-  "db",
-  "prefix",
-  "start",
-  "end",
+  "allDatabases",
+  ...RANGE_PARAMETERS,
   ...READ_PARAMETERS,
 ]);
 const SLICE_KEYS = 250;
+const LINE_END = 0x0a;
 
 export function exportKeys({ gateway, answers }: KvDeps, request: RequestView): Answering {
   const parts = new Parts();
   const query = parts.take(parseQuery(request.target, PARAMETERS), NO_QUERY);
   const { start, end } = parts.take(parseRange(query), EVERYTHING);
+  const isAll = parts.take(parseAllDatabases(query), false);
   const read = parts.finish(parts.take(parseRead(query), DEFAULT_READ));
   if (read instanceof RequestRefusal) return refuse(request, read);
   const missing = gateway.guard?.missing({ right: "read", start, end });
@@ -61,13 +65,22 @@ export function exportKeys({ gateway, answers }: KvDeps, request: RequestView): 
       return refuse(request, answer);
     }
     const { clusterTime, wallTimeMs, nameOf } = gateway.clocks;
-    const lines = allLines(held.view, { start, end }, { clusterTime, wallTimeMs, nameOf });
+    const databases = isAll ? readableDatabases(gateway, reader) : undefined;
+    const clocks = { clusterTime, wallTimeMs, nameOf };
+    const lines = allLines(held.view, { start, end }, databases, clocks);
     const headers = {
       ...readHeaders(reader.revision, used),
       "Content-Type": "application/x-ndjson",
     };
     return answer.send(headers, whileHeld(held, lines));
   });
+}
+
+function parseAllDatabases(query: Query): boolean | RequestRefusal {
+  const isAll = booleanParameter(query, "allDatabases", false);
+  return isAll === true && RANGE_PARAMETERS.some((name) => query.has(name))
+    ? badRequest("Give either allDatabases, or a db and a range.")
+    : isAll;
 }
 
 /** Joins short lines, since each piece of an answer costs a pass of the event loop. */
@@ -88,8 +101,32 @@ function* whileHeld(held: HeldKeys, lines: Iterator<Buffer>): Generator<Buffer, 
   return "cut";
 }
 
-function* allLines(view: KeyView, range: Range, clocks: Clocks): IterableIterator<Buffer> {
-  yield Buffer.from(`{"revision":${view.revision}}\n`);
+/** `databases` replace the range. */
+function* allLines(
+  view: KeyView,
+  range: Range,
+  databases: readonly number[] | undefined,
+  clocks: Clocks,
+): IterableIterator<Buffer> {
+  yield Buffer.from(`${JSON.stringify({ revision: view.revision, databases })}\n`);
+  if (databases === undefined) yield* rangeLines(view, range, clocks);
+  for (const database of databases ?? []) {
+    const lines = rangeLines(view, { start: keyIn(database, ""), end: undefined }, clocks);
+    yield* database === 0 ? lines : withDatabase(database, lines);
+  }
+}
+
+/** Adds the database as the first field of each line. No part has bytes of two lines. */
+function* withDatabase(database: number, parts: Iterable<Buffer>): IterableIterator<Buffer> {
+  const opening = Buffer.from(`{"database":${database},`);
+  let beginsLine = true;
+  for (const part of parts) {
+    yield beginsLine ? Buffer.concat([opening, part.subarray(1)]) : part;
+    beginsLine = part.at(-1) === LINE_END;
+  }
+}
+
+function* rangeLines(view: KeyView, range: Range, clocks: Clocks): IterableIterator<Buffer> {
   for (let start: ByteString | undefined = range.start; start !== undefined; ) {
     const { items, next } = view.list({
       ...range,

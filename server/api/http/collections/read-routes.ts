@@ -9,6 +9,7 @@ import {
   type CollectionKind,
   DATABASES,
   type KeyView,
+  type KvReader,
   keyIn,
   type PageQuery,
 } from "../../../kv/index.ts";
@@ -76,15 +77,20 @@ export function listAllKeys({ gateway, answers }: KvDeps, request: RequestView):
     const items = page.items.map(({ key, record }) =>
       descriptionToJson(key, record, gateway.clocks),
     );
-    const databases = DATABASES.filter((database) => {
-      const all = { right: "read", start: keyIn(database, ""), end: undefined } as const;
-      return (
-        gateway.guard?.missing(all) === undefined &&
-        withCollections.countKeys(all.start, undefined) > 0
-      );
-    });
+    const databases = readableDatabases(gateway, { withCollections });
     const json = `{"databases":[${databases.join()}],"items":[${items.join()}${pageEnd({ ...page, revision }, listing)}`;
     return sized(answers, request, json, readHeaders(revision, used));
+  });
+}
+
+/** Returns the databases that have keys, and of which the caller may read all. */
+export function readableDatabases(
+  { guard }: KvDeps["gateway"],
+  { withCollections }: Pick<KvReader, "withCollections">,
+): readonly number[] {
+  return DATABASES.filter((database) => {
+    const all = { right: "read", start: keyIn(database, ""), end: undefined } as const;
+    return guard?.missing(all) === undefined && withCollections.countKeys(all.start, undefined) > 0;
   });
 }
 

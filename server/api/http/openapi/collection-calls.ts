@@ -165,7 +165,7 @@ export const COLLECTIONS: readonly Call[] = [
     id: "exportKeys",
     group: "Collections",
     summary: "Read the keys of all types with their contents, at one moment",
-    parameters: [...RANGE, QUERY.db, ...READ],
+    parameters: [...RANGE, QUERY.db, QUERY.allDatabases, ...READ],
     answers: [
       {
         status: 200,

@@ -101,6 +101,7 @@ export const QUERY = {
   prefix: query("prefix", keyPart, "All keys with this prefix."),
   roleName: { ...query("name", z.string(), "The name of the role."), isRequired: true },
   db: query("db", databaseNumber, "The database of the keys; by default 0."),
+  allDatabases: query("allDatabases", flag, "All keys of each database that the token may read."),
   quotaPrefix: query("prefix", keyPart, "The prefix of the keys; omit it for all keys."),
   backupPlace: {
     ...query("place", z.string().min(1).max(1_000), "The place of the backups."),
