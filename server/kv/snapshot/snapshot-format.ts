@@ -53,12 +53,11 @@ export const SECTION_HEAD_HISTORY = 9;
 export const SECTION_ELEMENTS = 10;
 
 /**
- * From level 6 on, each database from 1 to 15 has four sections. They are like those of database 0:
- * keys, their history, heads, and their history.
+ * From level 6 on, each database from 1 to the last one in use has four sections. They are like
+ * those of database 0: keys, their history, heads, and their history.
  */
-export const SECTION_DATABASES = 11;
+const SECTION_DATABASES = 11;
 const OF_A_DATABASE = [SECTION_KEYS, SECTION_HISTORY, SECTION_HEADS, SECTION_HEAD_HISTORY];
-const SECTION_LAST = SECTION_DATABASES + (DATABASE_COUNT - 1) * OF_A_DATABASE.length - 1;
 
 /** Returns the section of a database that is `like` one of database 0. */
 export function sectionIn(database: number, like: number): number {
@@ -77,8 +76,8 @@ export function partsOfSection(section: number): {
   return { database: 1 + Math.floor(place / OF_A_DATABASE.length), like };
 }
 
-export function sectionCountAt(featureLevel: number): number {
-  if (featureLevel >= LEVEL_6) return SECTION_LAST;
+export function sectionCountAt(featureLevel: number, lastDatabase = DATABASE_COUNT - 1): number {
+  if (featureLevel >= LEVEL_6) return SECTION_ELEMENTS + lastDatabase * OF_A_DATABASE.length;
   if (featureLevel < 3) return SECTION_LOCKS;
   return featureLevel < COLLECTIONS_LEVEL ? SECTION_SYSTEM : SECTION_ELEMENTS;
 }

@@ -10,6 +10,7 @@ import { Session, type SessionState } from "../answers/session.ts";
 import { writeSessionItem } from "../answers/session-item.ts";
 import type { PinnedSessions } from "../answers/sessions.ts";
 import { ByteWriter } from "../bytes.ts";
+import { LEVEL_6 } from "../feature-level.ts";
 import { type ByteRange, copyOf, rangeIn, rangeOf, textOf } from "../store/byte-range.ts";
 import { DATABASES } from "../store/database.ts";
 import type { HeldState } from "../store/reader.ts";
@@ -23,7 +24,6 @@ import {
   HISTORY_VERSION,
   isOfRevisions,
   partsOfSection,
-  SECTION_DATABASES,
   SECTION_ELEMENTS,
   SECTION_HEADS,
   SECTION_HISTORY,
@@ -136,7 +136,8 @@ export class KvStateCapture implements HeldState {
     const last = summary.revision;
     const sum = this.#sumElsewhere();
     const writer = new ByteWriter(2 * CHUNK_BYTES);
-    writeHeader(writer, summary);
+    const lastDatabase = yield* this.#lastDatabase();
+    writeHeader(writer, summary, lastDatabase);
     yield* this.#section(writer, {
       type: SECTION_KEYS,
       ...(hasHistory ? UNCOUNTED : { version: SECTION_VERSION, size: recordCount }),
@@ -189,7 +190,7 @@ export class KvStateCapture implements HeldState {
       });
     }
     if (sectionCountAt(summary.featureLevel) >= SECTION_ELEMENTS) {
-      yield* this.#fromLevel5(writer, sum);
+      yield* this.#fromLevel5(writer, sum, lastDatabase);
     }
     // A wrong state must not be passed on: the process ends, and starts again from its disk.
     assert(
@@ -219,8 +220,24 @@ export class KvStateCapture implements HeldState {
     yield* historySection(writer, sum, type + 1, view, summary.revision);
   }
 
-  *#fromLevel5(writer: ByteWriter, sum: HashSum): IterableIterator<Uint8Array> {
-    const { elements, elementCount, summary } = this.#state();
+  /** The databases behind the last one with a record or a change get no sections. */
+  *#lastDatabase(): Generator<Uint8Array, number> {
+    const { records, heads, summary } = this.#state();
+    if (summary.featureLevel < LEVEL_6) return 0;
+    for (const database of DATABASES.slice(1).reverse()) {
+      for (const view of [records, heads]) {
+        if (yield* hasItems(view, database, summary.revision)) return database;
+      }
+    }
+    return 0;
+  }
+
+  *#fromLevel5(
+    writer: ByteWriter,
+    sum: HashSum,
+    lastDatabase: number,
+  ): IterableIterator<Uint8Array> {
+    const { elements, elementCount } = this.#state();
     yield* this.#withHistory(writer, sum, 0, SECTION_HEADS);
     yield* this.#section(writer, {
       ...{ keyOf, write: writeKeyItem, hash: hashIn(sum) },
@@ -230,8 +247,7 @@ export class KvStateCapture implements HeldState {
       scan: (from, visit, passOver) =>
         elements.scan({ start: rangeOf(from), end: undefined }, visit, passOver),
     });
-    if (sectionCountAt(summary.featureLevel) < SECTION_DATABASES) return;
-    for (const database of DATABASES.slice(1)) {
+    for (const database of DATABASES.slice(1, lastDatabase + 1)) {
       yield* this.#withHistory(writer, sum, database, SECTION_KEYS);
       yield* this.#withHistory(writer, sum, database, SECTION_HEADS);
     }
@@ -315,11 +331,33 @@ function writeItems<Item>(
   return next;
 }
 
-function writeHeader(writer: ByteWriter, summary: StateSummary): void {
+/** Whether the sections of a database would have a record of the view, or a change up to `last`. */
+function* hasItems(view: HeldView, database: number, last: number): Generator<Uint8Array, boolean> {
+  let isFound = false;
+  const found = (): false => {
+    isFound = true;
+    return false;
+  };
+  if (view.revision < last) view.changesBetween(view.revision, last, found, { database });
+  let next: ByteString | undefined = "";
+  while (!isFound && next !== undefined) {
+    const start = rangeIn(database, rangeOf(next));
+    let passed = 0;
+    next = undefined;
+    view.scan({ start, end: undefined }, found, (key) => {
+      if (++passed > PASSED_MAX) next = textOf(key);
+      return passed <= PASSED_MAX;
+    });
+    if (next !== undefined) yield NOTHING;
+  }
+  return isFound;
+}
+
+function writeHeader(writer: ByteWriter, summary: StateSummary, lastDatabase: number): void {
   writer.u32(STATE_MAGIC);
   writer.u8(STATE_FORMAT_VERSION);
   writeSummary(writer, summary);
-  writer.u8(sectionCountAt(summary.featureLevel));
+  writer.u8(sectionCountAt(summary.featureLevel, lastDatabase));
 }
 
 function writeSectionHeader(
