@@ -9,6 +9,7 @@ import { BITFIELD_COMMANDS } from "../../../server/api/resp/commands/bitfields.t
 import { BIT_COMMANDS } from "../../../server/api/resp/commands/bits.ts";
 import { COLLECTION_COMMANDS } from "../../../server/api/resp/commands/collections.ts";
 import { COUNTER_COMMANDS } from "../../../server/api/resp/commands/counters.ts";
+import { DATABASE_COMMANDS } from "../../../server/api/resp/commands/databases.ts";
 import { KEY_COMMANDS } from "../../../server/api/resp/commands/keys.ts";
 import { LCS_COMMANDS } from "../../../server/api/resp/commands/lcs.ts";
 import { scanCommands } from "../../../server/api/resp/commands/scan.ts";
@@ -18,6 +19,7 @@ import { compareAtLimits } from "../../virtual/limits/compare-at-limits.ts";
 import { compareReplies } from "../support/redis/compare.ts";
 import { COLLECTION_DRAWS, FAMILIES } from "../support/redis/random-collections.ts";
 import { DRAWS } from "../support/redis/random-commands.ts";
+import { DERIVED } from "../support/redis/random-derived.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
 
 const hasRedis = spawnSync("redis-server", ["--version"]).status === 0;
@@ -28,7 +30,7 @@ const COLLECTION_COMMANDS_EACH = 200;
 test("each command for strings, keys and transactions is among the random ones", () => {
   const names = [
     ...[STRING_COMMANDS, COUNTER_COMMANDS, BIT_COMMANDS, BITFIELD_COMMANDS, LCS_COMMANDS],
-    ...[KEY_COMMANDS, scanCommands(), transactionCommands()],
+    ...[KEY_COMMANDS, DATABASE_COMMANDS, scanCommands(), transactionCommands()],
   ].flatMap(Object.keys);
   // The answer to this command is random.
   const drawn = [...Object.keys(DRAWS), "randomkey"];
@@ -36,7 +38,9 @@ test("each command for strings, keys and transactions is among the random ones",
 });
 
 test("each command for collections is among the random ones", () => {
-  const drawn = Object.values(COLLECTION_DRAWS).flatMap(Object.keys);
+  const drawn = [...Object.values(COLLECTION_DRAWS), DERIVED]
+    .flatMap(Object.keys)
+    .filter((name) => !(name in KEY_COMMANDS));
   assert.deepEqual(new Set(drawn), new Set(Object.keys(COLLECTION_COMMANDS)));
 });
 
@@ -48,7 +52,7 @@ test("random commands are answered as a redis-server answers them", {
     for (const seed of SEEDS) {
       assert.deepEqual(await compareReplies(redis, seed, COMMANDS), [], `seed ${seed}`);
     }
-    for (const family of FAMILIES) {
+    for (const family of [...FAMILIES, "derived"] as const) {
       for (const seed of SEEDS) {
         const differences = await compareReplies(redis, seed, COLLECTION_COMMANDS_EACH, { family });
         assert.deepEqual(differences, [], `${family}, seed ${seed}`);

@@ -78,7 +78,7 @@ const JSON_CALLS = [
   ["/v3/kv/range", `{"key":${"[".repeat(5_000)}`],
   ["/v3/kv/put", '{"key":"c2VlZC8x=","value":"eA=="}'],
   ["/v3/kv/put", '{"key":"c2VlZC8x","value":"eA==","lease":1234567890123456789}'],
-  ["/v3/kv/put", '{"key":"c2VlZC8x","value":"eA==","x":1}'],
+  ["/v3/kv/put", '{"key":"c2VlZC8x","value":"eA==","prev_kv":[1]}'],
   ["/v3/kv/txn", `{"success":[${'{"request_txn":{"success":['.repeat(60)}`],
   ["/v3/watch", '{"create_request":{"key":"AA==","range_end":"AA=="}}'],
   ["/health", ""],

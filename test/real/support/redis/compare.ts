@@ -5,9 +5,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encode, Talker } from "../../../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL } from "../../../../server/kv/index.ts";
-import { COLLECTION_DRAWS, type CollectionFamily } from "./random-collections.ts";
-import { Drawing, drawCommand, KEYS } from "./random-commands.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../../server/kv/index.ts";
+import { COLLECTION_DRAWS } from "./random-collections.ts";
+import { Drawing, drawCommand, type Family, KEYS } from "./random-commands.ts";
+import { DERIVED } from "./random-derived.ts";
 import { drawScript } from "./random-scripts.ts";
 import type { RedisServer } from "./redis-server.ts";
 import { firstReply, type Parsed } from "./reply.ts";
@@ -38,6 +39,7 @@ const IN_ANY_ORDER = new Set([
 const SCORE = /^[$,]-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/u;
 /** Invalid arguments are refused here whatever the key has (docs/redis.md). */
 const WRONG_TYPE = "-WRONGTYPE Operation against a key holding the wrong kind of value";
+const ABOUT_THE_KEY = /^-(?:NOGROUP |BUSYKEY |ERR could not decode requested zset member$)/u;
 const NOTHING: readonly string[] = [":0", "$-1", "*-1", "_", "$0", "-ERR no such key"];
 /**
  * The maximum difference between two answers about times, since the commands do not run at the same
@@ -63,7 +65,7 @@ interface Kind {
   /** Calls the commands from scripts, among other things that scripts do. */
   readonly inScripts?: boolean;
   /** Most commands are for these. */
-  readonly family?: CollectionFamily | undefined;
+  readonly family?: Family | undefined;
   /** Up to this many commands are sent at once. */
   readonly together?: number;
 }
@@ -80,7 +82,9 @@ export async function compareReplies(
 ): Promise<readonly Difference[]> {
   const random = new SeededRandom(seed);
   const talker = new Talker();
-  talker.gateway.raiseLevel(family === undefined ? FEATURE_LEVEL : COLLECTIONS_LEVEL);
+  // Odd seeds run at the level of new clusters, and even ones at the first that has the commands.
+  const firstLevel = family === undefined ? FEATURE_LEVEL : COLLECTIONS_LEVEL;
+  talker.gateway.raiseLevel(seed % 2 === 1 || family === "derived" ? LEVEL_6 : firstLevel);
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
   const isOld = await redis.isOld();
@@ -198,7 +202,7 @@ function isSameResult([, script = "", , ...command]: Words, theirs: Parsed, ours
 export function isSameReply([name = ""]: Words, theirs: Parsed, ours: Parsed): boolean {
   const isRefusedHere = typeof ours === "string" && ours.startsWith("-ERR ");
   if (isRefusedHere && NOTHING_THERE.get(name)?.includes(String(theirs)) === true) return true;
-  const isMissing = theirs === WRONG_TYPE || String(theirs).startsWith("-NOGROUP ");
+  const isMissing = theirs === WRONG_TYPE || ABOUT_THE_KEY.test(String(theirs));
   if (isRefusedHere && isOfCollections(name) && (isMissing || isNothing(theirs))) return true;
   const apart = APART.get(name);
   if (apart !== undefined && typeof theirs === "string" && typeof ours === "string") {
@@ -212,7 +216,9 @@ export function isSameReply([name = ""]: Words, theirs: Parsed, ours: Parsed): b
 }
 
 const OF_COLLECTIONS: ReadonlySet<string> = new Set(
-  Object.values(COLLECTION_DRAWS).flatMap(Object.keys),
+  [...Object.values(COLLECTION_DRAWS), DERIVED]
+    .flatMap(Object.keys)
+    .filter((name) => name !== "del"),
 );
 
 function isOfCollections(name: string): boolean {

@@ -5,9 +5,12 @@
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { pick } from "../../../../raft/testing/dice.ts";
 import { COLLECTION_DRAWS, type CollectionFamily, FILLING } from "./random-collections.ts";
+import { DERIVED } from "./random-derived.ts";
 
 export type Words = readonly string[];
 export type Draw = (draw: Drawing) => Words;
+
+export type Family = CollectionFamily | "derived";
 
 export const KEYS = ["a", "b", "c", "k{1}"];
 const VALUES = [
@@ -128,6 +131,10 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
   ],
   bitfield: (draw) => [draw.key, ...fieldParts(draw, ["GET", "SET", "SET", "INCRBY", "INCRBY"])],
   bitfield_ro: (draw) => [draw.key, ...fieldParts(draw, ["GET", "GET", "GET", "GET", "SET"])],
+  bitop: (draw) => [
+    ...[draw.one(["AND", "or", "XOR", "NOT", "x"]), draw.key, draw.key],
+    ...draw.one([NOTHING, [draw.key]]),
+  ],
   bitpos: (draw) => [
     ...[draw.key, draw.one(["0", "1", "2", "x"])],
     ...draw.one([
@@ -175,6 +182,7 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
     ]),
   ],
   mget: twoKeys,
+  move: (draw) => [draw.key, draw.one(["0", "16", "x"])],
   mset: pairs,
   msetnx: pairs,
   multi: nothing,
@@ -220,7 +228,7 @@ const GENERIC = [
 ];
 
 /** Draws a command for strings, or mostly for collections of one type. */
-export function drawCommand(draw: Drawing, family?: CollectionFamily): Words {
+export function drawCommand(draw: Drawing, family?: Family): Words {
   const { name, args } = family === undefined ? drawUsual(draw) : drawFor(draw, family);
   const isBare = draw.one([...Array<boolean>(60).fill(false), true]);
   return [name.toUpperCase(), ...(isBare ? NOTHING : (args?.(draw) ?? NOTHING))];
@@ -231,7 +239,11 @@ function drawUsual(draw: Drawing) {
   return { name, args: DRAWS[name] };
 }
 
-function drawFor(draw: Drawing, family: CollectionFamily) {
+function drawFor(draw: Drawing, family: Family) {
+  if (family === "derived") {
+    const name = draw.one([...Object.keys(DERIVED), "geoadd", "geoadd", "rpush", "rpush", "pfadd"]);
+    return { name, args: DERIVED[name] };
+  }
   const families = Object.values(COLLECTION_DRAWS);
   const own = Array.from({ length: 15 }, () => COLLECTION_DRAWS[family]);
   const draws = draw.one([...own, ...families, DRAWS, DRAWS]);
