@@ -103,6 +103,7 @@ export class PeerTransport implements Transport {
   #droppedMessages = 0;
   #receivedMessages = 0;
   #flushes = 0;
+  #ticks = 0;
   #isClosed = false;
 
   constructor(options: PeerTransportOptions) {
@@ -148,7 +149,9 @@ export class PeerTransport implements Transport {
   }
 
   listen(done: (error: Error | undefined) => void): void {
-    const { self, clock, events, membership, isFresh, network } = this.#options;
+    const { self, events, membership, isFresh, network } = this.#options;
+    // Long work stops the ticks, so a challenge does not expire while its call waits behind it.
+    const clock = { now: () => this.#ticks * TICK_MS };
     const door: PeerDoor = {
       addresses: () => this.#addresses,
       term: this.#options.term,
@@ -281,6 +284,7 @@ export class PeerTransport implements Transport {
   };
 
   #tick(): void {
+    this.#ticks += 1;
     const isDue = (id: number): boolean => this.#options.events.isBusy?.(id) !== true;
     for (const [id, link] of this.#links) if (isDue(id)) link.tick();
     for (const stream of this.#inbound) if (isDue(stream.handshake.from)) stream.tick();
