@@ -114,7 +114,8 @@ export class Source {
     if (first > 0xc3) damaged();
     const [packedLength, length] = [this.length(), this.length()];
     if (length > packedLength * PACKING_MAX) damaged();
-    return unpacked(this.take(this.#allowed(packedLength)), this.#allowed(length));
+    this.#allowed(length);
+    return unpacked(this.take(this.#allowed(packedLength)), length);
   }
 
   text(): ByteString {

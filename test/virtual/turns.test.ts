@@ -22,11 +22,12 @@ test("a backlog that commits at once is applied in portions, with other work in 
   const cluster = new GuardedCluster(1);
   const portions = new Map<number, number>();
   for (const { machine } of cluster.nodes) {
-    const { apply } = machine;
-    machine.apply = (entries, answer) => {
+    const { applyShort } = machine;
+    machine.applyShort = (entries, answer) => {
       const turn = cluster.scheduler.executed;
-      portions.set(turn, (portions.get(turn) ?? 0) + entries.length);
-      apply.call(machine, entries, answer);
+      const count = applyShort.call(machine, entries, answer);
+      portions.set(turn, (portions.get(turn) ?? 0) + count);
+      return count;
     };
   }
   cluster.burst(5_000);

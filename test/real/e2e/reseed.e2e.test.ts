@@ -23,16 +23,17 @@ const MISTAKE = encodePut({ key: "mistake", value: Buffer.from("made here only")
 const directory = mkdtempSync(join(tmpdir(), "raft-kv-reseed-"));
 after(() => rmSync(directory, { recursive: true, force: true }));
 
-const apply = KvStateMachine.prototype.apply;
+const { apply } = KvStateMachine.prototype;
 
 /** When `marker` is applied, machines for which `isWrong` returns true execute another command. */
 function makeMistakes(marker: string, isWrong: (machine: KvStateMachine) => boolean): void {
-  KvStateMachine.prototype.apply = function (entries, answer) {
+  KvStateMachine.prototype.applyShort = function (entries, answer) {
     for (const entry of entries) {
       const isMarked = entry.type === "command" && Buffer.from(entry.data).includes(marker);
       const isMistake = isMarked && isWrong(this);
       apply.call(this, [isMistake ? { ...entry, data: MISTAKE } : entry], answer);
     }
+    return entries.length;
   };
 }
 

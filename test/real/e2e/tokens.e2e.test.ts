@@ -157,7 +157,7 @@ function redis(address: string, lines: readonly string[]): Promise<string> {
 /** Returns the rows of the table: the kind of token, with `yes` or `no` for each action. */
 function documented(): Readonly<Record<string, readonly string[]>> {
   const text = readFileSync(join(ROOT, "docs", "access.md"), "utf8");
-  const rows = (text.match(/^\| (?:no|the) .*token.*$/gmu) ?? []).map((row) => {
+  const rows = (text.match(/^\| (?:no|the) .*token.*\| (?:yes|no) \|$/gmu) ?? []).map((row) => {
     const [name = "", ...cells] = row.split("|").slice(1, -1);
     return [name.trim(), cells.map((cell) => cell.trim())] as const;
   });

@@ -15,7 +15,11 @@ export const RUN = program({
     commands: count("commands for each seed", 1_000),
     together: count("up to how many commands are sent at once", 1),
     scripts: onOff("the commands are called from scripts"),
-    type: one("TYPE", "most commands are for this type (strings)", oneOf([...FAMILIES, "derived"])),
+    type: one(
+      "TYPE",
+      "most commands are for this type (strings)",
+      oneOf([...FAMILIES, "derived"] as const),
+    ),
     limits: onOff("all types in a cluster with tiny limits and quotas; the data is compared, too"),
     level: count("the feature level of that cluster; from 6 on it has a tiny budget", LEVEL_6),
   },
