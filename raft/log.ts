@@ -114,8 +114,9 @@ export class RaftLog {
 
   /** The newest time stamp in the log, or the initial time if the log never had an entry. */
   get lastTime(): ClusterTime {
-    if (this.lastIndex === 0) return this.#initialTime;
-    return (this.#entries.at(-1) ?? this.#base).time;
+    const { term, time } = this.#entries.at(-1) ?? this.#base;
+    // A log may also begin with a snapshot that only names the first members.
+    return term === 0 && time === 0 ? this.#initialTime : time;
   }
 
   get commitIndex(): LogIndex {

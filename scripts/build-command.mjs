@@ -15,6 +15,7 @@ const CLIENT = join(root, "clients");
 const PARTS = {
   "server-process": "server/node/server-process.ts",
   dev: "server/node/dev/dev.ts",
+  found: "server/node/found.ts",
   init: "server/node/init.ts",
   cli: "clients/cli/cli.ts",
   "cli-help": "server/node/settings/cli-help.ts",

@@ -1,9 +1,10 @@
 /** The only entry point of storage/. */
 
 export type * from "./contract.ts";
+export { assignDirectory, assignedCluster } from "./directory/assignment.ts";
 export { type DirectoryLock, lockDirectory } from "./directory/directory-lock.ts";
 export { fillDirectory, foundingIndexOf } from "./directory/fill-directory.ts";
-export { findIdentity, isOfCluster } from "./directory/identity-file.ts";
+export { findIdentity, isOfCluster, isUnassigned } from "./directory/identity-file.ts";
 export { type Founder, findRecall, type Recall, recallDirectory } from "./directory/recall.ts";
 export { hasRestoreMark } from "./directory/restore-mark.ts";
 export { setAside } from "./directory/set-aside.ts";

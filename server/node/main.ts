@@ -11,6 +11,7 @@ import type { ClientIo } from "../../clients/cli/cli.ts";
 import { readControlFile } from "./dev/control-file.ts";
 import { nodeVersionProblem } from "./node-version.ts";
 import { runProgram } from "./program/run-program.ts";
+import type { OptionSources } from "./settings/options.ts";
 import { standardInput, standardInputAgain } from "./standard-input.ts";
 import { onStopSignal } from "./stop-signal.ts";
 
@@ -32,15 +33,15 @@ async function main(typed: readonly string[]): Promise<number> {
     case "join":
     case "server": {
       const { runJoin, runServer } = await import("./server-process.ts");
-      return await (command === "join" ? runJoin : runServer)({
-        args: rest,
-        environment: process.env,
-        readFile: (path) => readFileSync(path, "utf8"),
-      });
+      return await (command === "join" ? runJoin : runServer)(sourcesOf(rest));
     }
     case "init": {
       const { runInit } = await import("./init.ts");
       return runInit(rest, (text) => process.stdout.write(text));
+    }
+    case "found": {
+      const { runFound } = await import("./found.ts");
+      return await runFound(sourcesOf(rest));
     }
     case "recover": {
       const { runRecover } = await import("./backup/run-recover.ts");
@@ -71,11 +72,15 @@ async function main(typed: readonly string[]): Promise<number> {
     default: {
       const cli = await import("../../clients/cli/cli.ts");
       if (cli.isClientCommand(command)) return await cli.runClientCommand(argv, clientIo());
-      const others = ["dev", "init", "server", "join", "recover"];
+      const others = ["dev", "init", "server", "found", "join", "recover"];
       process.stderr.write(`raft-kv: ${cli.noSuchCommand(argv, others)}\n`);
       return 2;
     }
   }
+}
+
+function sourcesOf(args: readonly string[]): OptionSources {
+  return { args, environment: process.env, readFile: (path) => readFileSync(path, "utf8") };
 }
 
 /** What the client commands have of this process and of the cluster on this machine. */

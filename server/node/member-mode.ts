@@ -73,9 +73,9 @@ export function serveMachine(
   { diverged, calledBack }: MemberEnds,
   { machine, keeper, store, acceptsCommand, quota, stateBytesMax }: Served,
 ): Mode {
-  const { config, clock, random, log, insight, channels } = context;
+  const { config, clock, random, log, insight, channels, discovery } = context;
   const { identity } = storage;
-  const parts = { config, clock, random, log, insight, channels, fail: context.fail };
+  const parts = { config, clock, random, log, insight, channels, discovery, fail: context.fail };
   const port = new PeerPort({ ...parts, identity, snapshots: storage });
   const clocks: Clocks = {
     get clusterTime() {
@@ -91,6 +91,7 @@ export function serveMachine(
     listenMs: config.isKnownToOthers ? LISTEN_MS : 0,
     doubted: context.doubted,
     recalled: context.recalled,
+    discovers: discovery !== undefined,
     place: formatCluster([config.own]),
     wallClock: wallTimeMs,
     processIncarnation: randomIdentifier(),
@@ -126,7 +127,8 @@ export function serveMachine(
     reader: store.reader,
     clocks,
     readLog: (from, done) => replica.readLog(from, done),
-    status: () => memberStatus({ replica, machine: store, storage, stateBytesMax, quota }),
+    status: () =>
+      memberStatus({ replica, machine: store, storage, stateBytesMax, quota, discovery }),
     onHandOver: (listener) => store.onHandOver(listener),
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),

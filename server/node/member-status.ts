@@ -3,6 +3,7 @@ import type { Storage } from "../../storage/index.ts";
 import type { Holdings, ReplicaStatus, ServiceState } from "../api/gateway.ts";
 import type { KvResult, KvStateMachine } from "../kv/index.ts";
 import type { Replica, Trust } from "../replica/index.ts";
+import type { NodeContext } from "./mode.ts";
 
 interface Member {
   readonly replica: Replica<KvResult>;
@@ -11,6 +12,7 @@ interface Member {
   /** Undefined: the state may grow without limit. */
   readonly stateBytesMax?: number | undefined;
   readonly quota?: { readonly isFull?: boolean } | undefined;
+  readonly discovery?: NodeContext["discovery"];
 }
 
 export function memberStatus(member: Member): ReplicaStatus {
@@ -35,7 +37,7 @@ export function memberStatus(member: Member): ReplicaStatus {
     clusterTime: replica.clusterTime,
     members: replica.members,
     unmet: replica.unmet,
-    startDoubt: replica.startDoubt,
+    startDoubt: member.discovery?.doubt() ?? replica.startDoubt,
     upgrade: replica.upgrade,
     // The numbers of rounds mean nothing outside the leader.
     progress: raft.progress.map(({ ackedRound: _, ...shown }) => shown),

@@ -9,7 +9,7 @@ import type { Insight } from "../api/insight/index.ts";
 import type { Channels } from "../api/resp/index.ts";
 import type { KvResult } from "../kv/index.ts";
 import type { Logger } from "../platform/logger.ts";
-import type { CalledBack, Divergence, Replica } from "../replica/index.ts";
+import type { CalledBack, Divergence, Replica, StartDoubt } from "../replica/index.ts";
 import type { Claim } from "../replica/peer/index.ts";
 import type { ChosenStore } from "./kept-state.ts";
 import type { ServerConfig } from "./settings/config.ts";
@@ -41,6 +41,11 @@ export interface NodeContext {
   readonly recalled?: Recall | undefined;
   /** Set if a caller claims this, but cannot prove it. */
   readonly doubted?: Claim | undefined;
+  /** Set for a node with `--discover`. */
+  readonly discovery?: {
+    answer(question: string): string;
+    doubt(): StartDoubt | undefined;
+  };
   readonly insight: Insight;
   readonly channels: Channels;
 }
@@ -50,7 +55,7 @@ export type Answering = Pick<
   Replica<KvResult>,
   "submit" | "read" | "askMembers" | "onAdvance" | "leader" | "isReady"
 > &
-  Partial<Pick<Replica<KvResult>, "doLongWork">>;
+  Partial<Pick<Replica<KvResult>, "doLongWork" | "admit">>;
 
 /** A mode, to which the gateway of the node passes requests. */
 export interface Mode extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "onHandOver"> {

@@ -11,6 +11,7 @@ import {
   vacateUnused,
 } from "../../storage/index.ts";
 import type { NodeName } from "../api/http/index.ts";
+import type { Admission, Applicant } from "../replica/discovery/talk.ts";
 import type { CalledBack, Divergence } from "../replica/index.ts";
 import { answerCall } from "./called-back.ts";
 import { type ChosenStore, chooseStore } from "./kept-state.ts";
@@ -27,6 +28,8 @@ export class Modes implements NodeName {
   #onRecalled: () => void = () => {};
   #isClosing = false;
   #hasReseeded = false;
+  /** Set while `startAgain` changes the directory. */
+  #changing: Promise<void> | undefined;
 
   constructor(context: NodeContext) {
     this.#context = context;
@@ -70,7 +73,24 @@ export class Modes implements NodeName {
 
   close(done: () => void): void {
     this.#isClosing = true;
-    this.#present.close(done);
+    if (this.#changing === undefined) this.#present.close(done);
+    else void this.#changing.then(done);
+  }
+
+  admit(applicant: Applicant): Admission {
+    return this.#present.replica.admit?.(applicant) ?? "pending";
+  }
+
+  /** Ends the present mode, lets `change` work on the closed directory, and serves again. */
+  startAgain(change: (context: NodeContext) => Promise<NodeContext>, done: () => void): void {
+    this.#changing = new Promise<void>((resolve) => this.#present.close(resolve))
+      .then(async () => {
+        this.#context = await change(this.#context);
+        this.#changing = undefined;
+        this.#serve();
+        done();
+      })
+      .catch(this.#context.fail);
   }
 
   /** Starts the node as a member, with the current data on its disk. */

@@ -16,6 +16,7 @@ import {
   type TransportNotice,
 } from "../replica/peer/index.ts";
 import { loadPeerSecrets, PeerSecretError } from "../replica/peer/security/peer-secret.ts";
+import type { NodeContext } from "./mode.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 const ELSEWHERE =
@@ -32,6 +33,7 @@ export interface PeerPortParts {
   /** Tells other members how this node is, and asks them. */
   readonly insight: Insight;
   readonly channels: Channels;
+  readonly discovery: NodeContext["discovery"];
   /** Ends the process. */
   readonly fail: (error: Error) => void;
 }
@@ -76,6 +78,7 @@ export class PeerPort {
       term: () => member.term,
       report: () => insight.reportText(),
       clients: () => JSON.stringify(insight.activity.view()),
+      discovery: (question) => this.#parts.discovery?.answer(question) ?? "",
       notice: (notice) => {
         logNotice(log, notice);
         if (member.isFresh && this.#isLookedForElsewhere(notice)) {

@@ -1,7 +1,9 @@
 /** How the process of a node ends that is no member any more. */
 import type { NodeContext } from "./mode.ts";
 
-export function endAsRemoved({ log, removed }: Pick<NodeContext, "log" | "removed">): void {
+export function endAsRemoved({ log, removed, discovery }: NodeContext): void {
+  // Its supervisor would start it again and again. It stays, and says at /readyz what has happened.
+  if (discovery !== undefined) return;
   log.warn(
     {},
     "this node was removed from its cluster and ends. You can delete its --data. To bring it back, " +

@@ -18,6 +18,7 @@ import { restoreBackup } from "./backup/restore.ts";
 import { calledBack } from "./called-back.ts";
 import { ClientPorts } from "./client-ports.ts";
 import { completion } from "./completion.ts";
+import { Discovering } from "./discovering.ts";
 import { chooseStore } from "./kept-state.ts";
 import { GRACE_MS } from "./member-mode.ts";
 import type { NodeContext } from "./mode.ts";
@@ -54,7 +55,9 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   }
   const channels = new Channels(clock);
   const connected = { insight, channels };
-  const context = calledBack(nodeContext(config, directory, { ...given, log }, connected));
+  const discovering = new Discovering();
+  const own = nodeContext(config, directory, { ...given, log }, connected);
+  const context = calledBack(discovering.prepare(own));
   if (context.recalled === undefined) await restoreIfAsked(context, given.serve === undefined);
 
   const modes = new Modes(context);
@@ -63,6 +66,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const shared = { config, modes, keyring, insight, channels, log, version };
   const clients = new ClientPorts({ ...shared, hasHttp: hasClientPort });
   await completion((done) => modes.listen(done));
+  discovering.start(context, modes);
   await clients.open();
   // Watches would go on with the changes of another cluster.
   modes.onRecalled(() => clock.after(LAST_ANSWERS_MS, () => clients.hangUp()));
@@ -76,7 +80,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   });
   logStart(config, directory, { log, hasClientPort, gateway });
   const adminToken = admin ? new AdminToken(admin, gateway, clock, log) : undefined;
-  const running = { clients, modes, lock, adminToken, insight };
+  const running = { clients, modes, lock, adminToken, insight, discovering };
   return { gateway, name: modes, insight, keyring, stop: (done) => stop(running, done) };
 }
 
@@ -130,6 +134,7 @@ function logStart(
 interface Running {
   readonly clients: ClientPorts;
   readonly modes: Modes;
+  readonly discovering: Discovering;
   readonly lock: DirectoryLock;
   readonly insight: Insight;
   readonly adminToken: AdminToken | undefined;
@@ -140,7 +145,8 @@ interface Running {
  * requests are taken, and what is under way can end.
  */
 function stop(running: Running, done: () => void): void {
-  const { modes, clients } = running;
+  const { modes, clients, discovering } = running;
+  discovering.stop();
   modes.leave(() => clients.dismiss(() => end(running, done)));
 }
 

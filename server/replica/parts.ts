@@ -133,6 +133,7 @@ function buildStart<Result>(
     ...{ ...start, log, absentFounders, listenMs, doubted, place },
     self: { id: identity.nodeId, incarnation: identity.incarnation },
     isRecalled: options.recalled !== undefined,
+    isQuiet: options.discovers,
     foundingIndex: foundingIndexOf(snapshot),
     remember: (done) => storage.allowVoting(done),
   });

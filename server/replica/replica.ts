@@ -3,6 +3,7 @@
  * and ends. loop.ts describes what happens inside.
  */
 import type { ConfChange, LogIndex, Member, RaftStatus } from "../../raft/index.ts";
+import type { Admission, Applicant } from "./discovery/talk.ts";
 import { Ending } from "./ending.ts";
 import type { Trust } from "./health/state-guard.ts";
 import { Loop } from "./loop.ts";
@@ -104,6 +105,14 @@ export class Replica<Result> implements MembershipView {
     this.#loop.askTurn();
   }
 
+  /** Answers a node that asks to be a member, and begins the next change for it. */
+  admit(applicant: Applicant): Admission {
+    if (this.#loop.isClosed) return "pending";
+    const admission = this.#parts.members.admissions.admit(applicant, this.#options.clock.now());
+    this.#loop.askTurn();
+    return admission;
+  }
+
   checkMember(caller: Caller): Membership {
     if (this.#isOfSecondCluster(caller)) return "of-another-cluster";
     return this.#parts.acceptedCallers.check(caller);
@@ -203,10 +212,17 @@ export class Replica<Result> implements MembershipView {
     return this.#parts.node.configurationIndex;
   }
 
+  get #isLearner(): boolean {
+    const { nodeId } = this.#options.storage.identity;
+    return this.members.some(({ id, role }) => id === nodeId && role === "learner");
+  }
+
   /** Whether a write can be expected to commit now. */
   get isReady(): boolean {
     const { node, stateGuard, commits } = this.#parts;
     if (this.isStopping || !this.isCaughtUp || node.leaderId === 0) return false;
+    // Supervisors stop the next node once this one is ready, so it must count in the majority.
+    if (this.#options.discovers === true && this.#isLearner) return false;
     if (!stateGuard.trustsState || commits.isStandingStill) return false;
     if (node.role === "leader") return this.#options.storage.hasRoom(0);
     // A node that hears the leader may still be unable to reach it. A leader receives answers.

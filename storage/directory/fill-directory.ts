@@ -2,7 +2,7 @@
  * Creates a data directory with a state from elsewhere, for a founder of a cluster that is restored
  * from a backup.
  *
- * - It replaces nothing except the remains of an earlier attempt.
+ * - It replaces nothing except the remains of an earlier attempt, or an unassigned directory.
  * - The snapshot has term 0, which no leader ever has. This distinguishes a founder from a member
  *   with existing data (`foundingIndexOf`).
  */
@@ -14,7 +14,7 @@ import type { FileSystem } from "../file-system/file-system.ts";
 import { segmentSequence } from "../log/segment-header.ts";
 import { parseSnapshotName } from "../snapshots/snapshot-codec.ts";
 import { HARD_STATE_FILE } from "./hard-state-file.ts";
-import { IDENTITY_FILE } from "./identity-file.ts";
+import { findIdentity, IDENTITY_FILE, isUnassigned } from "./identity-file.ts";
 import { hasRestoreMark, removeRestoreMark, setRestoreMark } from "./restore-mark.ts";
 
 /**
@@ -42,7 +42,9 @@ export function fillDirectory(
 function clear(fileSystem: FileSystem, directory: string): void {
   const names = fileSystem.listSync(directory).filter(isNodeData);
   if (!hasRestoreMark(fileSystem, directory)) {
-    if (names.length > 0) throw new DirectoryInUseError(directory);
+    const found = findIdentity(fileSystem, directory);
+    const isFree = found === undefined ? names.length === 0 : isUnassigned(found);
+    if (!isFree) throw new DirectoryInUseError(directory);
     setRestoreMark(fileSystem, directory);
   }
   for (const name of names) fileSystem.unlinkSync(`${directory}/${name}`);

@@ -11,6 +11,8 @@ import { type FileSystem, readFileSync, replaceFileSync } from "../file-system/f
 import { readOrDamage } from "../file-system/page-read.ts";
 
 export const IDENTITY_FILE = "identity";
+/** Begins the cluster id of a directory that belongs to no cluster yet (assignment.ts). */
+export const UNASSIGNED = "unassigned";
 const FORMAT_VERSION = 1;
 const TEXT = /^raft-kv data directory (\d+)\ncluster ([!-~]+)\nnode (\d+)\nincarnation (\d+)\n/;
 
@@ -51,8 +53,12 @@ export function openIdentity(
   const { clusterId: described, nodeId, mintFounding, mintIncarnation } = expected;
   const clusterId = mintFounding === undefined ? described : `${described}-${mintFounding()}`;
   const identity = { clusterId, nodeId, incarnation: mintIncarnation() };
-  replaceFileSync(fileSystem, directory, IDENTITY_FILE, encodeIdentity(identity));
+  writeIdentity(fileSystem, directory, identity);
   return identity;
+}
+
+export function writeIdentity(fileSystem: FileSystem, directory: string, identity: Identity): void {
+  replaceFileSync(fileSystem, directory, IDENTITY_FILE, encodeIdentity(identity));
 }
 
 /** Returns the owner of a directory, or undefined if it has none yet. */
@@ -88,6 +94,10 @@ export function isOfCluster(
   described: string,
 ): boolean {
   return clusterId === described || clusterId.startsWith(`${described}-`);
+}
+
+export function isUnassigned(identity: Pick<Identity, "clusterId">): boolean {
+  return isOfCluster(identity, UNASSIGNED);
 }
 
 function decodeIdentity(bytes: Buffer, path: string): Identity {

@@ -18,6 +18,7 @@ import {
   findIdentity,
   hasRestoreMark,
   type Identity,
+  isUnassigned,
   isUnused,
   type StorageOptions,
   vacateUnused,
@@ -88,6 +89,20 @@ export async function restoreBackup(restore: Restore): Promise<void> {
   }
 }
 
+/** Founds a cluster without data in the same way. The directory must be unassigned. */
+export function foundEmpty(
+  storage: StorageOptions,
+  members: readonly Member[],
+  done: (error: Error | undefined) => void,
+): void {
+  const held = new KvStateMachine().capture();
+  const metadata = foundingMetadata({ index: 0, clusterTime: 0, mark: "0" }, members);
+  fillDirectory(storage, { metadata, summary: held.summary }, held.chunks(), (error) => {
+    held.release();
+    done(error);
+  });
+}
+
 interface Loaded {
   /** The caller must close it. */
   readonly machine: KvStateMachine;
@@ -143,7 +158,10 @@ function restoredId({ clusterId }: Place, mark: string): string {
 }
 
 /** Term 0, which no leader has, marks the creation of the cluster. */
-function foundingMetadata(archive: Archive, members: readonly Member[]) {
+function foundingMetadata(
+  archive: Pick<Archive, "index" | "clusterTime" | "mark">,
+  members: readonly Member[],
+) {
   const index = Math.max(1, archive.index);
   return {
     ...{ group: 0, term: 0, index, time: archive.clusterTime },
@@ -165,6 +183,7 @@ async function isDone({ file, storage }: Restore): Promise<boolean> {
   const { fileSystem, directory } = storage;
   const found = findIdentity(fileSystem, directory);
   if (found === undefined || hasRestoreMark(fileSystem, directory)) return false;
+  if (isUnassigned(found)) return false;
   if (await isFrom(file, storage, found)) return true;
   if (vacateUnused(storage, found)) return false;
   throw new DirectoryInUseError(directory);

@@ -56,8 +56,8 @@ export function openOrSurvey(options: StorageOptions, initial: Configuration): O
 
 /** `done` is called once the log is complete again, or ready for a recovering node. */
 export function repair(context: NodeContext, survey: DamageSurvey, done: () => void): Mode {
-  const { config, clock, random, log, storage, insight, channels } = context;
-  const parts = { config, clock, random, log, insight, channels, fail: context.fail };
+  const { config, clock, random, log, storage, insight, channels, discovery } = context;
+  const parts = { config, clock, random, log, insight, channels, discovery, fail: context.fail };
   for (const { file, offset, reason } of survey.places) {
     log.error({ file, offset, reason }, "durable data is damaged: asking the other members");
   }

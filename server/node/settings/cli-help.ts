@@ -6,6 +6,7 @@
 import { durationText } from "../../../clients/contract.ts";
 import { devSchema } from "../dev/dev-options.ts";
 import { serverSchema } from "./config.ts";
+import { foundSchema } from "./found-options.ts";
 import { type Option, type OptionSchema, optionsOf } from "./options.ts";
 
 const WIDTH = 100;
@@ -21,6 +22,10 @@ const PROCESS_COMMANDS = [
   { usage: "dev stop|start|kill|list", summary: "control these nodes from a second terminal" },
   { usage: "server --id N", summary: "one node" },
   { usage: "init DIR", summary: "create the secret files for the nodes of a new cluster" },
+  {
+    usage: "found --nodes N",
+    summary: "found or restore a cluster of nodes with --discover, once",
+  },
   {
     usage: "join LINE",
     summary: "run an additional node, with the line that `member add` printed",
@@ -42,8 +47,8 @@ export function mainHelp(clientCommands: readonly CommandSummary[]): string {
     "",
     ...commands.map(({ usage, summary }) => `${INDENT}${usage.padEnd(width)}${summary}`),
     "",
-    "`raft-kv COMMAND --help` describes a command and its exit codes. Those of dev, init, server, join",
-    "and recover are 0 done, 1 failed, 2 invalid settings.",
+    "`raft-kv COMMAND --help` describes a command and its exit codes. Those of dev, init, server,",
+    "found, join and recover are 0 done, 1 failed, 2 invalid settings.",
     "",
   ].join("\n");
 }
@@ -53,11 +58,12 @@ export function processCommands() {
   const flagsOf = (schema: OptionSchema) =>
     optionsOf(schema).map(({ flag, help }) => ({ word: flag, summary: help }));
   const words = ["start", "stop", "kill", "list"].map((word) => ({ word, summary: "" }));
-  const [dev, , server, init, join, recover] = PROCESS_COMMANDS;
+  const [dev, , server, init, found, join, recover] = PROCESS_COMMANDS;
   return [
     { word: "dev", summary: dev.summary, options: [...words, ...flagsOf(devSchema)] },
     { word: "server", summary: server.summary, options: flagsOf(serverSchema) },
     { word: "init", summary: init.summary, options: [] },
+    { word: "found", summary: found.summary, options: flagsOf(foundSchema) },
     { word: "recover", summary: recover.summary, options: [] },
     { word: "join", summary: join.summary, options: flagsOf(serverSchema) },
   ];
@@ -78,6 +84,23 @@ export function serverHelp(): string {
     `${INDENT}raft-kv server --id 1 --cluster \\`,
     `${INDENT}${INDENT}1=127.0.0.1:9001/127.0.0.1:8001,2=127.0.0.1:9002/127.0.0.1:8002,\\`,
     "3=127.0.0.1:9003/127.0.0.1:8003",
+    "",
+  ].join("\n");
+}
+
+export function foundHelp(): string {
+  return [
+    "Usage: raft-kv found --nodes N [--restore FILE] [options]",
+    "",
+    "Founds a cluster of nodes that run with --discover, which never do that by themselves. It waits",
+    "until all of them answer and are empty, and ends when they have a leader. If it is interrupted,",
+    "repeat it. While the cluster or any of its disks is there, it changes nothing. After the loss of",
+    "all disks it would found a new cluster, so nothing should run it regularly.",
+    "",
+    ...optionLines(foundSchema),
+    ...sourcesText(),
+    "Example:",
+    `${INDENT}raft-kv found --nodes 3 --discover raft-kv-members:9001 --peer-secret-file peer-secret`,
     "",
   ].join("\n");
 }

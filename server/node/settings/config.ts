@@ -32,6 +32,7 @@ import type { PeerEncryption } from "../../replica/peer/security/encryption.ts";
 import { devSchema } from "../dev/dev-options.ts";
 import { ENGINE_BYTES_MAX, STATE_BYTES_MAX } from "../memory-share.ts";
 import { exposureProblems } from "./exposure.ts";
+import { membershipProblems, ownAddressesOf } from "./membership.ts";
 import { ConfigError, type OptionSources, parseOptions } from "./options.ts";
 import {
   SECRET_MISSING,
@@ -46,12 +47,15 @@ import {
   fraction,
   hostNames,
   hostPort,
+  hostPorts,
   identifiers,
   integer,
   invitation,
   milliseconds,
   networks,
+  nodeId,
   origins,
+  ownAddresses,
   text,
   truth,
 } from "./setting-types.ts";
@@ -72,7 +76,10 @@ const PEER_PORT_BASE = 9000;
 const DEFAULT_PORT_IDS = 999;
 
 export const serverSchema = z.strictObject({
-  id: integer(1).meta({ title: "N", description: "This node's id in the cluster." }),
+  id: nodeId().meta({
+    title: "N",
+    description: "This node's id, or its pod's name: kv-0 is node 1.",
+  }),
   config: text()
     .optional()
     .meta({ title: "FILE", description: "A JSON file with any of these options as keys." }),
@@ -85,6 +92,16 @@ export const serverSchema = z.strictObject({
     title: "LINE",
     description:
       "For a member that was added later or has moved, instead of --cluster: the line that `raft-kv member add` printed.",
+  }),
+  discover: hostPorts().optional().meta({
+    title: "ADDRESSES",
+    description:
+      "Instead of --cluster: peer addresses of the nodes, separated by commas; a name stands for all its addresses. With an empty disk, the node joins the cluster there or replaces its former self. Only `raft-kv found` founds one.",
+  }),
+  advertise: ownAddresses().optional().meta({
+    title: "PEER/CLIENT",
+    description:
+      "With --discover: where members and clients reach this node. Default: --peer-listen and --listen.",
   }),
   absentFounders: identifiers().default([]).meta({
     title: "IDS",
@@ -282,7 +299,7 @@ export const serverSchema = z.strictObject({
     .meta({ title: "LEVEL", description: "debug, info, warn or error." }),
 });
 
-type ServerOptions = z.output<typeof serverSchema>;
+export type ServerOptions = z.output<typeof serverSchema>;
 
 /** All options as they are given or default, and what follows from several of them. */
 export interface ServerConfig extends ServerOptions, SecretPlace {
@@ -323,26 +340,10 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
     fileAliases: new Map([["members", "cluster"]]),
     foreign: devSchema,
   });
-  const problems = [...timingProblems(options)];
+  const problems = [...timingProblems(options), ...membershipProblems(options)];
   const { join } = options;
-  const own = (join ? [join.member] : options.cluster)?.find(({ id }) => id === options.id);
-  if (join !== undefined && options.cluster !== undefined) {
-    problems.push(
-      "--join and --cluster cannot be combined: the cluster tells a joining node its members",
-    );
-  }
-  if (join !== undefined && options.restore !== undefined) {
-    problems.push(
-      "--restore creates a cluster: a joining node gets its data from the other members",
-    );
-  }
-  if (join !== undefined && own === undefined) {
-    problems.push(`--id ${options.id} is not the id of the member in --join, ${join.member.id}`);
-  }
-  if (options.cluster !== undefined && own === undefined) {
-    const ids = options.cluster.map(({ id }) => id).join(", ");
-    problems.push(`--id ${options.id} is not in the cluster, which has the ids ${ids}`);
-  }
+  const own = ownAddressesOf(options);
+  const isFounder = join === undefined && options.discover === undefined;
   const listen = options.listen ?? defaultAddress(own?.client, CLIENT_PORT_BASE, options.id);
   const peerListen = options.peerListen ?? defaultAddress(own?.peer, PEER_PORT_BASE, options.id);
   if (listen === undefined || peerListen === undefined) {
@@ -355,7 +356,7 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
   if (isRefusedByFetch(listen.port)) {
     problems.push(`--listen ${formatHostPort(listen)}: fetch and browsers do not allow this port`);
   }
-  const known = join === undefined ? (options.cluster ?? [defaultAddresses(options.id)]) : [];
+  const known = isFounder ? (options.cluster ?? [defaultAddresses(options.id)]) : [];
   const secret = secretPlace({
     peerSecretFile: options.peerSecretFile,
     dataDirectory: dataDirectoryOf(options),
@@ -381,7 +382,7 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
     peer: formatHostPort(peerListen),
     client: formatHostPort(listen),
   };
-  const founders = join === undefined ? (options.cluster ?? [alone]) : [];
+  const founders = isFounder ? (options.cluster ?? [alone]) : [];
   const settled = settle(options, { listen, peerListen, founders, own: own ?? alone, secret });
   return { ...settled, warnings: [...warnings, ...reducedValues(options)] };
 }

@@ -155,6 +155,32 @@ export function hostPort() {
   });
 }
 
+/** `a:9001,b:9001` or a list of such. */
+export function hostPorts() {
+  return list().pipe(z.array(hostPort()).min(1, "must be host:port, separated by commas"));
+}
+
+/** A number, or the name of a StatefulSet's pod. Pods are numbered from 0, and nodes from 1. */
+export function nodeId() {
+  const ofPod = (given: unknown): unknown => {
+    const [, ordinal] = /^[a-z0-9][a-z0-9.-]*-(\d+)$/u.exec(String(given)) ?? [];
+    return ordinal === undefined ? given : Number(ordinal) + 1;
+  };
+  return z.preprocess(ofPod, integer(1));
+}
+
+/** `PEER/CLIENT`, as in the list of a cluster. */
+export function ownAddresses() {
+  const message = "must be PEER/CLIENT, two different host:port that other machines can reach";
+  return z.string(message).transform((given, context) => {
+    const [peer = "", client = "", ...rest] = given.split("/");
+    const isComplete = [peer, client].every((each) => parseHostPort(each)?.port);
+    if (isComplete && peer !== client && rest.length === 0) return { peer, client };
+    context.addIssue(message);
+    return z.NEVER;
+  });
+}
+
 const memberSchema = z.strictObject({
   id: z.number().int().min(1),
   peer: z.string(),

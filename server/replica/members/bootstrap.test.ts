@@ -102,6 +102,14 @@ function votes(node: RaftNode): boolean {
 const NEW = { incarnation: 72, fresh: true, featureLevel: 2 };
 const OLD = { incarnation: 73, fresh: false, featureLevel: 2 };
 
+test("a disk that was sent the first snapshot does not vote as the founder that it names", () => {
+  const initialConfiguration = membersWith(SELF.incarnation + 1);
+  const { node, bootstrap, makeDurable } = setUp({ initialConfiguration, foundingIndex: 1 });
+  bootstrap.tick(LONG_MS);
+  makeDurable();
+  assert.equal(votes(node), false);
+});
+
 test("a wiped disk does not vote once it met a member with a past (etcd 3504)", () => {
   const { node, bootstrap, makeDurable, lines } = setUp();
   bootstrap.peerUp({ id: 2, ...NEW });

@@ -48,6 +48,8 @@ export interface BootstrapParts {
   readonly doubted: Claim | undefined;
   /** Whether this node was called back, and waits to become a member again. */
   readonly isRecalled: boolean;
+  /** Whether another part explains why the node waits. */
+  readonly isQuiet?: boolean | undefined;
   /** The addresses in this node's settings: `1=10.0.0.1:9001/10.0.0.1:8001`. */
   readonly place: string;
   /** Whether there is a connection to the member now. */
@@ -130,7 +132,7 @@ export class Bootstrap {
     const { node, isCaughtUp, remember } = this.#parts;
     const doubt = isCaughtUp() ? undefined : this.#doubt(nowMs);
     if (doubt !== undefined) {
-      this.#notice(doubt, nowMs);
+      if (this.#parts.isQuiet !== true) this.#notice(doubt, nowMs);
       return;
     }
     this.#mayVote = true;
@@ -150,7 +152,9 @@ export class Bootstrap {
     // A new member knows no configuration. Entries from a leader prove nothing until the node has
     // caught up.
     if (isWaiting) return { kind: "uncalled", members: [] };
-    const isFounder = this.isFounder && ids.includes(self.id);
+    // A leader may have sent the first snapshot, which names an earlier disk of this node.
+    const isNamed = checkMember(node.configuration, self.id, self.incarnation) === "member";
+    const isFounder = this.isFounder && isNamed;
     if (old.length > 0 || !isFounder) return { kind: "past", members: old };
     const missing = others.filter((id) => !this.#peers.has(id) && !absentFounders.includes(id));
     if (missing.length > 0) return { kind: "missing", members: missing };

@@ -4,6 +4,7 @@ import { foundingIndexOf } from "../../../storage/index.ts";
 import type { LeaderDuties } from "../health/leader-duties.ts";
 import type { ReplicaOptions } from "../options.ts";
 import type { ReplicaMessage } from "../peer/index.ts";
+import { Admissions } from "./admissions.ts";
 import { MembersAtLeader } from "./at-leader.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import type { MembershipChanges } from "./membership-changes.ts";
@@ -23,13 +24,16 @@ interface Deps<Result> {
 export class Members<Result> {
   readonly questions: MemberQuestions;
   readonly ownRemoval: OwnRemoval;
+  readonly admissions: Admissions;
   readonly #atLeader: MembersAtLeader;
   readonly #promotions: Promotions | undefined;
 
   constructor(options: ReplicaOptions<Result>, deps: Deps<Result>) {
     const { machine, log, timing, storage, processIncarnation } = options;
     const { nodeId: self } = storage.identity;
-    const hearMembersMs = 2 * timing.electionTimeoutMs;
+    const { electionTimeoutMs } = timing;
+    const hearMembersMs = 2 * electionTimeoutMs;
+    this.admissions = new Admissions({ ...deps, machine, log, electionTimeoutMs });
     this.#atLeader = new MembersAtLeader({ ...deps, machine, hearMembersMs });
     this.questions = new MemberQuestions({
       ...deps,
@@ -51,6 +55,7 @@ export class Members<Result> {
   tick(nowMs: MonotonicMs): void {
     this.#atLeader.tick(nowMs);
     this.questions.tick(nowMs);
+    this.admissions.tick(nowMs);
     this.#promotions?.tick(nowMs);
   }
 }

@@ -1,7 +1,8 @@
 /** The `PeerNetwork` of a real process: HTTP on sockets, in both directions. */
+import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
-import { type HostPort, parseHostPort } from "../../platform/address.ts";
+import { formatHostPort, type HostPort, parseHostPort } from "../../platform/address.ts";
 import type { PeerDoor, PeerNetwork } from "./inbound/peer-door.ts";
 import { PeerServer } from "./inbound/peer-server.ts";
 import { HttpConnection } from "./outbound/http-connection.ts";
@@ -55,6 +56,21 @@ export class HttpNetwork implements PeerNetwork {
     const unknown = (): void => void this.#turns.set(address, (turn + 1) % this.#keys.length);
     const parts = { lookup: this.#resolver.lookup, encryption, claim, misunderstood, unknown };
     return new HttpConnection({ address: parsed, ...parts });
+  }
+
+  /** Finds all addresses of a name, of one family, since a node may listen for only one. */
+  resolve(name: string, done: (addresses: readonly string[]) => void): void {
+    const parsed = parseHostPort(name);
+    if (parsed === undefined || isIP(parsed.host) !== 0) {
+      process.nextTick(done, [name]);
+      return;
+    }
+    this.#resolver.lookup(parsed.host, { all: true }, (_error, found) => {
+      const all = typeof found === "string" ? [] : found;
+      const family = Math.min(...all.map((each) => each.family));
+      const hosts = all.filter((each) => each.family === family);
+      done(hosts.map(({ address: host }) => formatHostPort({ host, port: parsed.port })));
+    });
   }
 
   listen(address: string, door: PeerDoor, done: (error: Error | undefined) => void): void {

@@ -68,6 +68,7 @@ export interface PeerTransportOptions {
   /** Returns this node's status for other members, as ASCII text of a few kilobytes. */
   report?(): string;
   clients?(): string;
+  discovery?(question: string): string;
   notice(notice: TransportNotice): void;
   /** The interval of a leader's heartbeats. A peer that is alive must answer within this time. */
   readonly heartbeatMs: number;
@@ -157,6 +158,7 @@ export class PeerTransport implements Transport {
       term: this.#options.term,
       report: () => this.#options.report?.() ?? "",
       clients: () => this.#options.clients?.() ?? "",
+      discovery: (question) => this.#options.discovery?.(question) ?? "",
       gate: new HandshakeGate({
         ...{ self, clock, membership, isFresh },
         claimed: (claim) => {

@@ -40,6 +40,8 @@ export interface PeerDoor {
   report(): string;
   /** Returns what the clients of this node do, as JSON. */
   clients?(): string;
+  /** Answers a question of a node with `--discover`, or of `raft-kv found`. */
+  discovery?(question: string): string;
   stream(accepted: AcceptedStream, stream: ByteStream): void;
   message(message: PeerMessage): void;
   /** Reads the whole body, which is one piece of a snapshot. */

@@ -1,8 +1,8 @@
 /**
  * Handles the requests of the peer port: for a challenge, a stream, messages in a POST, a piece of
- * a snapshot, the status of this node, and its clients. There are no client routes here. A caller
- * that has not proven the secret gets a challenge and the versions of the protocol, but learns
- * nothing about this node.
+ * a snapshot, the status of this node, its clients, and discovery. There are no client routes here.
+ * A caller that has not proven the secret gets a challenge and the versions of the protocol, but
+ * learns nothing about this node.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -12,7 +12,7 @@ import { InvariantError } from "../../../../raft/index.ts";
 import { receiveMessages } from "../encoding/messages-body.ts";
 import { CLIENTS_PATH, REPORT_HEADER, REPORT_PATH } from "../member-reports.ts";
 import { channelOf, STREAM_PATH } from "../outbound/dial.ts";
-import { CHALLENGE_PATH } from "../outbound/member-calls.ts";
+import { CHALLENGE_PATH, DISCOVERY_PATH } from "../outbound/member-calls.ts";
 import { MESSAGES_PATH } from "../outbound/post-carrier.ts";
 import { UPGRADE_PROTOCOL } from "../security/handshake.ts";
 import { REFUSAL_HEADER } from "../security/refusal-header.ts";
@@ -73,6 +73,8 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
 
   app.get(CLIENTS_PATH, shakeHands, (context) => context.text(door.clients?.() ?? ""));
 
+  app.get(DISCOVERY_PATH, (context) => discovery(context, door));
+
   app.post(MESSAGES_PATH, plainBody, shakeHands, async (context) => {
     const outcome = await receiveMessages(context.env.incoming, context.get("call"), door.term());
     if (outcome.kind === "refused") return refuse(context, outcome);
@@ -94,6 +96,14 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
     return refuse(context, { status: 500, code: "INTERNAL" });
   });
   return app;
+}
+
+function discovery(context: PeerContext, door: PeerDoor): Response {
+  const { url: path = "", headers } = context.env.incoming;
+  const answer = (question: string): string => door.discovery?.(question) ?? "";
+  const check = door.gate.answerAnybody({ method: "GET", path }, headers, answer);
+  setHeaders(context, check.headers);
+  return check.kind === "refused" ? refuse(context, check) : taken(context);
 }
 
 /** Refuses a body that is compressed, and one behind an Upgrade, which Node does not read. */

@@ -33,6 +33,9 @@ import type {
 } from "../wire.ts";
 
 export const CHALLENGE_PATH = "/raft/challenge";
+export const DISCOVERY_PATH = "/raft/discovery";
+/** In place of a member's id: whichever node is at the address. */
+export const ANYBODY = 0;
 /** Why a member refuses calls that prove another secret than its own. */
 export const OTHER_SECRET = "it has another peer secret (--peer-secret-file)";
 
@@ -64,8 +67,9 @@ export type CallOutcome =
   | {
       readonly kind: "answered";
       readonly info: PeerInfo;
-      /** All headers of the answer. Only those in `info` are proven. */
+      /** All headers of the answer. Only `info` and `note` are proven. */
       readonly headers: ReceivedHeaders;
+      readonly note?: string | undefined;
       readonly body?: string | undefined;
     }
   | CallRefusal
@@ -87,8 +91,8 @@ export interface CallerOptions extends CallerState {
 
 export class PeerCaller {
   readonly #options: CallerOptions;
-  /** By member, the position of the secret to use next. */
-  readonly #secrets = new Map<number, number>();
+  /** By address, the position of the secret to use next. */
+  readonly #secrets = new Map<string, number>();
 
   constructor(options: CallerOptions) {
     this.#options = options;
@@ -121,15 +125,15 @@ export class PeerCaller {
       challenge,
       nonce: randomUUID(),
     });
-    const turn = this.#secrets.get(member.id) ?? 0;
+    const turn = this.#secrets.get(member.peerAddress) ?? 0;
     const secret = self.secrets[turn % self.secrets.length] ?? "";
     const proof = new CallProof(secret, call, headers);
     return [proof, { ...NOT_FROM_A_PAGE, ...call.headers, ...proof.proven(headers) }];
   }
 
   /** While the secret is being replaced, the member may know only the other one. */
-  useNextSecret(member: Member): void {
-    this.#secrets.set(member.id, (this.#secrets.get(member.id) ?? 0) + 1);
+  useNextSecret({ peerAddress }: Member): void {
+    this.#secrets.set(peerAddress, (this.#secrets.get(peerAddress) ?? 0) + 1);
   }
 }
 
@@ -233,7 +237,7 @@ export class Conversation {
       const isWiped = refusal === "WRONG_TARGET" && info.id === id;
       return refused(isWiped ? OTHER_DISK : reasonOf(answer), refusal);
     }
-    if (info.id !== id) return refused("the answer is not from that member");
+    if (id !== ANYBODY && info.id !== id) return refused("the answer is not from that member");
     if (incarnation !== 0 && info.incarnation !== incarnation) {
       return refused("the member has another incarnation");
     }
@@ -242,7 +246,8 @@ export class Conversation {
     if (typeof next === "string") {
       this.#challenge = { text: next, untilMs: this.#clock.now() + CHALLENGE_LIFETIME_MS / 2 };
     }
-    return { kind: "answered", info, headers: answer.headers, body: answer.body };
+    const { headers, body } = answer;
+    return { kind: "answered", info, headers, note: proof.noteOf(headers), body };
   }
 }
 

@@ -42,6 +42,14 @@ export type GateCheck =
       readonly headers: Headers;
     };
 
+type Refused = Extract<GateCheck, { readonly kind: "refused" }>;
+
+interface Proven {
+  readonly kind: "proven";
+  readonly handshake: Handshake;
+  readonly proof: CallProof;
+}
+
 export interface GateOptions {
   readonly self: LocalPeer;
   readonly clock: Pick<Clock, "now">;
@@ -66,6 +74,36 @@ export class HandshakeGate {
   }
 
   check(line: CallLine, headers: ReceivedHeaders): GateCheck {
+    const proven = this.#checkSecret(line, headers);
+    if (proven.kind === "refused") return proven;
+    const { handshake, proof } = proven;
+    const refusal = this.#refusalOf(handshake);
+    const answer = { ...this.#answer(proof, refusal), ...this.challenge() };
+    if (refusal !== undefined) {
+      this.#hear(handshake, true);
+      return { kind: "refused", status: 403, code: refusal, headers: answer };
+    }
+    return { kind: "accepted", handshake, keys: proof.keys, headers: answer };
+  }
+
+  /**
+   * Answers the question in the query of a call, for a caller that has the secret and need not be a
+   * member (discovery/talk.ts). The proof of a call covers its query.
+   */
+  answerAnybody(
+    line: CallLine,
+    headers: ReceivedHeaders,
+    answer: (question: string) => string,
+  ): Refused | { readonly kind: "answered"; readonly headers: Headers } {
+    const proven = this.#checkSecret(line, headers);
+    if (proven.kind === "refused") return proven;
+    const { proof } = proven;
+    const [, query = ""] = line.path.split("?");
+    const note = proof.provenNote(answer(Buffer.from(query, "base64url").toString()));
+    return { kind: "answered", headers: { ...this.#answer(proof, undefined), ...note } };
+  }
+
+  #checkSecret(line: CallLine, headers: ReceivedHeaders): Refused | Proven {
     if (commonVersion(headers) === undefined) return refusedUnproven(426, "NO_COMMON_VERSION");
     const handshake = readHandshake(headers);
     if (handshake === undefined) return refusedUnproven(400, "BAD_HANDSHAKE");
@@ -80,13 +118,7 @@ export class HandshakeGate {
       return refusedUnproven(403, "WRONG_SECRET");
     }
     this.#challenges.use(handshake.challenge);
-    const refusal = this.#refusalOf(handshake);
-    const answer = { ...this.#answer(proof, refusal), ...this.challenge() };
-    if (refusal !== undefined) {
-      this.#hear(handshake, true);
-      return { kind: "refused", status: 403, code: refusal, headers: answer };
-    }
-    return { kind: "accepted", handshake, keys: proof.keys, headers: answer };
+    return { kind: "proven", handshake, proof };
   }
 
   /** Handles the claim of a caller at this address that failed in the TLS handshake. */
@@ -130,7 +162,7 @@ export class HandshakeGate {
   }
 }
 
-function refusedUnproven(status: 400 | 401 | 403 | 426, code: UnprovenRefusal): GateCheck {
+function refusedUnproven(status: 400 | 401 | 403 | 426, code: UnprovenRefusal): Refused {
   const headers = { [VERSIONS_HEADER]: formatVersions(PROTOCOL_VERSIONS) };
   return { kind: "refused", status, code, headers };
 }

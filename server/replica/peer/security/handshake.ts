@@ -118,6 +118,7 @@ export const VERSIONS_HEADER = "x-raft-versions";
 /** The caller's id. A call proves it; a request for a challenge only claims it. */
 export const FROM_HEADER = "x-raft-from";
 const PROOF_HEADER = "x-raft-proof";
+const NOTE_HEADER = "x-raft-note";
 
 const HEADER = {
   versions: VERSIONS_HEADER,
@@ -202,6 +203,21 @@ export class CallProof {
 
   provenAnswer(headers: Headers): Headers {
     return { ...headers, [PROOF_HEADER]: this.#answerText(headers) };
+  }
+
+  /** A header with a text of a few kilobytes for the caller, and its proof. */
+  provenNote(note: string): Headers {
+    const encoded = Buffer.from(note).toString("base64url");
+    return { [NOTE_HEADER]: `${encoded}.${this.#text(`note ${encoded}`)}` };
+  }
+
+  /** Returns undefined unless the answer has a note with a valid proof. */
+  noteOf(headers: ReceivedHeaders): string | undefined {
+    const header = headers[NOTE_HEADER];
+    if (typeof header !== "string") return undefined;
+    const [encoded = "", proof] = header.split(".");
+    const isProven = isSame(proof, this.#text(`note ${encoded}`));
+    return isProven ? Buffer.from(encoded, "base64url").toString() : undefined;
   }
 
   /** Both ends derive the same keys, for this call only. */

@@ -1,0 +1,143 @@
+/**
+ * Asks whichever nodes are at some addresses. Names may be stale or incomplete, so a survey is only
+ * a list of answers: that nobody answers with data never proves that nobody has any.
+ */
+import type { Clock } from "../../../raft/index.ts";
+import { ANYBODY, DISCOVERY_PATH, PeerCaller } from "../peer/outbound/member-calls.ts";
+import type { BareClaim } from "../peer/security/bare-claim.ts";
+import type { WireConnection } from "../peer/wire.ts";
+import { type Answer, answerSchema, parseTalk, type Question, type Standing } from "./talk.ts";
+
+/** The time for resolving a name, and again for one question. */
+const PATIENCE_MS = 2_000;
+
+export interface SurveyNetwork {
+  connect(address: string, claim: BareClaim): WireConnection | undefined;
+  /** Finds all addresses for which a `host:port` stands; none if the name is unknown. */
+  resolve(name: string, done: (addresses: readonly string[]) => void): void;
+}
+
+export interface SurveyorParts {
+  readonly network: SurveyNetwork;
+  readonly clock: Clock;
+  readonly secrets: readonly string[];
+  /** Nodes with another token belong to another installation. */
+  readonly token: string;
+  /** The value of `--discover`. */
+  readonly names: readonly string[];
+}
+
+export type Reply =
+  | ({ readonly kind: "answer" } & Answer)
+  | { readonly kind: "silent"; readonly reason: string };
+
+export interface Survey {
+  /** Each disk once, with an address at which it has answered. */
+  readonly nodes: readonly (Standing & { readonly address: string })[];
+  /** The other addresses, each with its reason, as texts for people. */
+  readonly silent: readonly string[];
+}
+
+export class Surveyor {
+  readonly #parts: SurveyorParts;
+  readonly #caller: PeerCaller;
+  /** Ends the calls and timers that are under way. */
+  readonly #pending = new Set<() => void>();
+
+  constructor(parts: SurveyorParts) {
+    const { network, clock, secrets } = parts;
+    this.#parts = parts;
+    // The callee checks only the secret, so the caller needs no identity.
+    const nobody = { id: 1, incarnation: 0, clusterId: "-", peerAddress: "-", featureLevel: 0 };
+    this.#caller = new PeerCaller({
+      self: { ...nobody, secrets },
+      clock,
+      connect: (address, claim) => network.connect(address, claim),
+      isFresh: () => true,
+      configurationIndex: () => 0,
+    });
+  }
+
+  survey(done: (survey: Survey) => void): void {
+    const { names, network } = this.#parts;
+    const nodes = new Map<number, Survey["nodes"][number]>();
+    const silent: string[] = [];
+    let open = names.length;
+    const oneDone = (): void => {
+      open -= 1;
+      if (open === 0)
+        done({ nodes: [...nodes.values()], silent: silent.toSorted((a, b) => a.localeCompare(b)) });
+    };
+    const look = (address: string): void => {
+      this.ask(address, { kind: "look" }, (reply) => {
+        if (reply.kind === "silent") silent.push(`${address}: ${reply.reason}`);
+        else nodes.set(reply.standing.incarnation, { ...reply.standing, address });
+        oneDone();
+      });
+    };
+    for (const name of names) {
+      const resolved = this.#limited<readonly string[]>([], (addresses) => {
+        if (addresses.length === 0) silent.push(`${name}: the name has no address`);
+        open += addresses.length;
+        for (const address of addresses) look(address);
+        oneDone();
+      });
+      network.resolve(name, resolved);
+    }
+  }
+
+  ask(peerAddress: string, question: Question, done: (reply: Reply) => void): void {
+    const callee = { id: ANYBODY, incarnation: 0, role: "learner", clientAddress: "" } as const;
+    const conversation = this.#caller.open({ ...callee, peerAddress });
+    const end = this.#limited(silence("it does not answer"), done, () => conversation?.close());
+    const text = Buffer.from(JSON.stringify(question)).toString("base64url");
+    const call = { method: "GET", path: `${DISCOVERY_PATH}?${text}`, headers: {} } as const;
+    conversation?.call(
+      call,
+      () => {},
+      (outcome) => {
+        if (outcome.kind === "upgraded") outcome.stream.close();
+        else if (outcome.kind === "answered") end(this.#replyOf(outcome.note));
+        else if (outcome.reason.startsWith("404")) end(silence("it runs an older version"));
+        else end(silence(outcome.reason));
+      },
+    );
+  }
+
+  /** Nothing more is reported afterwards. */
+  close(): void {
+    for (const abort of this.#pending) abort();
+  }
+
+  #replyOf(text = ""): Reply {
+    const answer = parseTalk(answerSchema, text);
+    if (answer === undefined) return silence("it runs without --discover");
+    const isOurs = answer.standing.token === this.#parts.token;
+    return isOurs ? { kind: "answer", ...answer } : silence("it has another --token");
+  }
+
+  /** Returns a function that calls `done` once. When the time is up, it is called with `late`. */
+  #limited<Value>(
+    late: Value,
+    done: (value: Value) => void,
+    release?: () => void,
+  ): (value: Value) => void {
+    const abort = (): void => {
+      this.#pending.delete(abort);
+      timer.cancel();
+      release?.();
+    };
+    const end = (value: Value): void => {
+      if (!this.#pending.has(abort)) return;
+      abort();
+      done(value);
+    };
+    const timer = this.#parts.clock.after(PATIENCE_MS, () => end(late));
+    this.#pending.add(abort);
+    return end;
+  }
+}
+
+function silence(reason: string): Reply {
+  return { kind: "silent", reason };
+}
