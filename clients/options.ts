@@ -281,7 +281,7 @@ export interface ImportOptions extends GuardedOptions {
    */
   readonly existing?: "refuse" | "skip" | "overwrite" | undefined;
   /**
-   * Does not pause between batches, which takes half the time, for a cluster that nobody else uses.
+   * Writes batches of 1,000 records without pauses, for a cluster that nobody else uses.
    */
   readonly fast?: boolean | undefined;
   /** Skips the lines before this one, or the records of an array. The first has number 1. */

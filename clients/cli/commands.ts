@@ -240,7 +240,7 @@ export const COMMANDS = {
       "Reads records from standard input and writes them 100 at a time. It accepts the output of `export` or a JSON array of it, of `consul kv export`, `etcdctl get --prefix '' -w json` and `redis-dump`, a Redis snapshot, and CSV with the columns key and value. It prints which format it recognized. A file is checked completely before anything is written. If a record from a pipe is invalid, the import names it, writes nothing of its batch and ends; correct the record and continue with --from. Records with a lease are skipped, and so are those that have expired since the export.",
     options: {
       existing: "what to do if a key exists: refuse (default), skip or overwrite",
-      fast: "do not pause for other clients: for a cluster that nobody else uses",
+      fast: "write 1,000 at a time without pauses: for a cluster that nobody else uses",
       "strings-only": "leave out hashes, lists and other collections, and count them",
       database: "import only database N of a Redis snapshot",
       "skip-unsupported":

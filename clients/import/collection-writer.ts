@@ -140,11 +140,25 @@ function changesOf({
 }: CollectionPiece): readonly ElementChange[] {
   return [
     ...divided<CollectionPiece["elements"][number]>(elements).map((add) => ({ type, add })),
-    ...(stream === undefined ? [] : [{ type, stream }]),
-    ...divided(groups).map((some) => ({ type, groups: some })),
-    ...divided(consumers).map((some) => ({ type, consumers: some })),
-    ...divided(pending).map((some) => ({ type, pending: some })),
+    ...joined(
+      stream === undefined ? [] : [{ type, stream }],
+      divided(groups).map((some) => ({ type, groups: some })),
+    ),
+    ...joined(
+      divided(consumers).map((some) => ({ type, consumers: some })),
+      divided(pending).map((some) => ({ type, pending: some })),
+    ),
   ];
+}
+
+/** Makes one call of the two changes that meet, because the number of calls limits the speed. */
+function joined(
+  earlier: readonly ElementChange[],
+  later: readonly ElementChange[],
+): readonly ElementChange[] {
+  const [last, [first, ...rest]] = [earlier.at(-1), later];
+  if (last === undefined || first === undefined) return [...earlier, ...later];
+  return [...earlier.slice(0, -1), { ...last, ...first }, ...rest];
 }
 
 function divided<Item extends object>(items: readonly Item[]): readonly (readonly Item[])[] {

@@ -8,21 +8,17 @@
  */
 
 import type { KeyCalls } from "../calls/update.ts";
-import { transactionResponseSchema } from "../contract.ts";
+import { anything, listOf, object } from "../contract/schema.ts";
+import { LIMITS, transactionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
-import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
+import { afterKey } from "../encoding/key.ts";
+import { rangeMembers } from "../encoding/request-json.ts";
 import { RefusedError } from "../errors.ts";
-import type { CallOptions, GuardedOptions, ImportOptions, ListOptions, Page } from "../options.ts";
+import type { CallOptions, GuardedOptions, ImportOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 import { type CollectionPorts, CollectionWriter } from "./collection-writer.ts";
 import { readImport } from "./read-import.ts";
-import {
-  badPlace,
-  type ImportedPiece,
-  type ImportedRecord,
-  inOrder,
-  KeyExistsError,
-} from "./record.ts";
+import { badPlace, type ImportedPiece, type ImportedRecord, KeyExistsError } from "./record.ts";
 
 /** Reported after each batch. */
 export interface ImportProgress {
@@ -53,15 +49,15 @@ export interface ImportPorts extends CollectionPorts, Pick<KeyCalls, "put"> {
   now(): number;
   database(db: number): ImportPorts;
   pause(delayMs: number, options: CallOptions): Promise<void>;
-  transact(json: string, options: GuardedOptions): Promise<{ readonly succeeded: boolean }>;
-  listKeys(options: ListOptions): Promise<Page<Key>>;
-  countCollections(range: ListOptions): Promise<number>;
+  transact(
+    json: string,
+    options: GuardedOptions,
+  ): Promise<ReturnType<typeof transactionResponseSchema.parse>>;
 }
 
-interface Client extends Pick<ImportPorts, "changeElements" | "delete" | "listKeys" | "put"> {
+interface Client extends Pick<ImportPorts, "changeElements" | "delete" | "put"> {
   txnJson(json: string, options: GuardedOptions): Promise<string>;
   database(db: number): Client;
-  readonly admin: Pick<ImportPorts, "countCollections">;
 }
 
 export function portsOf(kv: Client, caller: ClusterCaller, random: () => number): ImportPorts {
@@ -75,8 +71,6 @@ export function portsOf(kv: Client, caller: ClusterCaller, random: () => number)
     put: kv.put.bind(kv),
     delete: kv.delete.bind(kv),
     changeElements: kv.changeElements.bind(kv),
-    listKeys: kv.listKeys.bind(kv),
-    countCollections: (range) => kv.admin.countCollections(range),
   };
 }
 
@@ -86,8 +80,8 @@ type Progress = AsyncGenerator<ImportProgress, void, undefined>;
 
 /** A small batch, so that others do not wait long. */
 const BATCH_LINES = 100;
-/** The page size for existing keys. */
-const PAGE_KEYS = 200;
+/** As many as a transaction takes. The collections of a batch share their flushes of the log. */
+const FAST_BATCH_LINES = 1_000;
 const BATCH_CHARACTERS = 256 * 1024;
 /** A longer record is written by a separate call, because it may not fit into a transaction. */
 const ALONE_CHARACTERS = 1024 * 1024;
@@ -182,7 +176,8 @@ class Import {
       this.#ports = line.db === undefined ? this.#ownPorts : this.#ownPorts.database(line.db);
     }
     if ("members" in line || (line.more !== true && this.#large === undefined)) {
-      if (!this.#batch.hasRoomFor(line)) yield* this.flush(number - 1);
+      const linesMax = this.#isFast ? FAST_BATCH_LINES : BATCH_LINES;
+      if (!this.#batch.hasRoomFor(line, linesMax)) yield* this.flush(number - 1);
       this.#batch.add(line);
       return;
     }
@@ -268,10 +263,10 @@ class Batch {
   #characters = 0;
 
   /** A transaction can write each key only once. */
-  hasRoomFor(line: Line): boolean {
+  hasRoomFor(line: Line, linesMax: number): boolean {
     if (this.lines.length === 0) return true;
     const isFull =
-      this.lines.length === BATCH_LINES || this.#characters + sizeOf(line) > BATCH_CHARACTERS;
+      this.lines.length === linesMax || this.#characters + sizeOf(line) > BATCH_CHARACTERS;
     return !isFull && !this.#keys.has(line.order);
   }
 
@@ -296,10 +291,10 @@ async function absentOf<One extends Line>(
   existing: Existing,
   options: GuardedOptions,
 ): Promise<readonly One[]> {
-  const there = await keysThere(ports, lines, options);
-  const first = lines.find(({ order }) => there.has(order));
+  const there = await existingOf(ports, lines, options);
+  const first = lines.find((line) => there.has(line));
   if (existing === "refuse" && first !== undefined) throw keyExists(first);
-  return lines.filter(({ order }) => !there.has(order));
+  return lines.filter((line) => !there.has(line));
 }
 
 function keyExists({ key, order, place }: Line): KeyExistsError {
@@ -346,7 +341,7 @@ async function wasWritten(
   }
 }
 
-function absence({ keyJson }: ImportedRecord): string {
+function absence({ keyJson }: Line): string {
   return `{${keyJson},"target":"exists","value":false}`;
 }
 
@@ -364,36 +359,37 @@ function named(error: unknown, lines: readonly ImportedRecord[]): unknown {
 
 const ABOUT_VALUE: ReadonlySet<string> = new Set(["BODY_TOO_LARGE", "BAD_JSON", "BAD_REQUEST"]);
 
+const RANGE_RESULT = object({ items: listOf(anything) });
+
 /**
- * Returns the existing ones among the keys. If many are close together, as in an export, a page of
- * the list covers all of them; otherwise each page begins at the next key.
+ * Returns the lines whose keys exist. It names each key, because the keys of a snapshot have no
+ * order, so a range from the first to the last would contain nearly all keys of the store.
  */
-async function keysThere(
-  { listKeys, countCollections }: ImportPorts,
-  lines: readonly Line[],
-  options: GuardedOptions,
-): Promise<ReadonlySet<string>> {
-  const { signal, timeoutMs, timeout } = options;
-  const there = new Set<string>();
-  const wanted = [...lines].sort((one, other) => (one.order < other.order ? -1 : 1));
-  const last = wanted.at(-1);
-  let next = wanted[0];
-  while (next !== undefined && last !== undefined) {
-    const range = { start: keyBytes(next.key), end: afterKey(last.key) };
-    const page = await listKeys({ ...range, limit: PAGE_KEYS, signal, timeoutMs, timeout });
-    const listed = page.items.map((key) => inOrder(keyBytes(key)));
-    for (const order of listed) there.add(order);
-    const seen = listed.at(-1);
-    if (page.cursor === undefined || seen === undefined) break;
-    next = wanted.find(({ order }) => order > seen);
+async function existingOf<One extends Line>(
+  ports: ImportPorts,
+  lines: readonly One[],
+  { signal, timeoutMs, timeout }: GuardedOptions,
+): Promise<ReadonlySet<One>> {
+  const options = { signal, timeoutMs, timeout };
+  const areAbsent = (some: readonly One[], reads = "") =>
+    ports.transact(`{"compare":[${some.map(absence).join()}],"else":[${reads}]}`, options);
+  if ((await areAbsent(lines)).succeeded) return new Set();
+  // A `get` would be refused if its key has a collection.
+  const reads = lines.map(({ key, order }) => {
+    // No key is longer than the longest, and neither may the end of a range be.
+    const isLongest = order.length === LIMITS.keyBytesMax;
+    const range = isLongest ? { prefix: key } : { start: key, end: afterKey(key) };
+    return `{"op":"range",${rangeMembers(range)}}`;
+  });
+  const { results = [] } = await areAbsent(lines, reads.join());
+  const hasValue = (result: unknown) =>
+    decode(RANGE_RESULT, result, "not_applied").items.length > 0;
+  const found = new Set(lines.filter((_, at) => at < results.length && hasValue(results[at])));
+  // Only a condition sees a key with a collection, and the answer does not say which one failed.
+  const others = lines.filter((line) => !found.has(line));
+  if (others.length > 0 && !(await areAbsent(others)).succeeded) {
+    const ask = async (line: One) => (await areAbsent([line])).succeeded || found.add(line);
+    await Promise.all(others.map(ask));
   }
-  // A list lacks the keys that have a hash or a list, and they cannot be created, either.
-  const has = (first: Key, last: Key): Promise<number> =>
-    countCollections({ start: first, end: afterKey(last), signal, timeoutMs, timeout });
-  const [first] = wanted;
-  if (first === undefined || last === undefined || (await has(first.key, last.key)) === 0) {
-    return there;
-  }
-  for (const { key, order } of wanted) if ((await has(key, key)) > 0) there.add(order);
-  return there;
+  return found;
 }

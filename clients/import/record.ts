@@ -45,7 +45,7 @@ export interface ImportedRecord extends Given {
 }
 
 /** A collection to write, or a piece of it. */
-export type ImportedPiece = CollectionPiece & Pick<ImportedRecord, "place" | "order">;
+export type ImportedPiece = CollectionPiece & Pick<ImportedRecord, "place" | "order" | "keyJson">;
 
 /**
  * Why a record is left out: it has a lease, it is a value of Redis that is no string, its time has
@@ -98,15 +98,16 @@ export function invalid(why: string): never {
   throw new InvalidArgumentError(why);
 }
 
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** For other stores, in which keys and values are bytes, but mostly text. */
 export function textOrBytes(bytes: Uint8Array): Key {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return bytes;
-  }
+  // A decoder that throws for binary data is many times slower.
+  const text = decoder.decode(bytes);
+  if (!text.includes("\ufffd")) return text;
+  const again = keyBytes(text);
+  const isText = again.length === bytes.length && again.every((byte, at) => byte === bytes[at]);
+  return isText ? text : bytes;
 }
 
 export function typedValue(bytes: Uint8Array): Pick<Given, "value" | "type"> {
@@ -125,7 +126,8 @@ export function toRecord(place: Place, given: Given): ImportedRecord {
 }
 
 export function toPiece(place: Place, piece: CollectionPiece): ImportedPiece {
-  return { ...piece, place, order: orderOf(piece.key), ttlMs: someTime(piece.ttlMs) };
+  const { key, ttlMs } = piece;
+  return { ...piece, place, order: orderOf(key), keyJson: keyMember(key), ttlMs: someTime(ttlMs) };
 }
 
 function orderOf(key: Key): string {

@@ -223,6 +223,27 @@ test("keys that are there are refused, skipped or overwritten", async () => {
   assert.equal((await client.get("499"))?.value, "new");
 });
 
+test("the search for existing keys takes few calls, however far apart the keys are", async () => {
+  let calls = 0;
+  const { client: counted, gateway: own } = start({
+    onAnswer: () => {
+      calls += 1;
+    },
+  });
+  own.raiseLevel(5);
+  const linesOf = (keys: readonly string[]) =>
+    keys.map((key) => `{"key":"${key}","value":"1"}`).join("\n");
+  const longest = "z".repeat(1_024);
+  await imported(linesOf(Array.from({ length: 2_000 }, (_, at) => `${at}`)), {}, counted);
+  await counted.changeElements("5 set", { type: "set", add: [{ name: "a" }] });
+  for (const key of ["a", "b", "c", "d", longest]) await counted.put(key, "x".repeat(1_000_000));
+  const spread = Array.from({ length: 90 }, (_, at) => `${at * 22}${at % 2 === 0 ? "" : "+"}`);
+  calls = 0;
+  const text = linesOf([...spread, "a", "b", "c", "d", longest]);
+  const { written, skipped } = await imported(text, { existing: "skip" }, counted);
+  assert.deepEqual({ written, skipped, calls }, { written: 45, skipped: 50, calls: 5 });
+});
+
 test("of a key that stands on two lines the later one counts", async () => {
   await imported('{"key":"a","value":1}\n{"key":"a","value":2}', { existing: "overwrite" });
   assert.equal((await client.get("a"))?.value, 2);
