@@ -5,8 +5,9 @@ import { gunzipSync } from "node:zlib";
 import { fileParts } from "./file.ts";
 import { MORE, RdbError, Source, textOf } from "./source.ts";
 
-/** testing/save.sh has made these files with real servers. Redis 5 has the format of 6.2. */
+/** testing/save.sh has made these files with real servers. */
 const SERVERS = [
+  "redis-5.0",
   "redis-6.2",
   "redis-6.2-large",
   "redis-7.0",
@@ -45,7 +46,7 @@ function decode(file: Uint8Array, database: number, chunkBytes = file.length) {
 
 function expectedOf(server: string): Record<string, readonly string[]> {
   // Redis 7 began to count what was added, deleted and read.
-  const isOld = server.startsWith("redis-6");
+  const isOld = /^redis-[56]/u.test(server);
   const numbers = "0 12 13 127 128 -1 -4096 4095 4096 -32768 8388607 -8388609 2147483648";
   const sizes = [63, 64, 125, 126, 254, 4095, 4096, 16377, 16378, 16379, 20000];
   return {
@@ -99,6 +100,37 @@ test("what only newer servers have is read, or named and passed over", () => {
   }
   const keys = decode(saved("valkey-9.1"), 5, 1);
   assert.deepEqual([keys["undefined expiring"], keys["hash persisted"]], [[expiring], ["a|1|0"]]);
+});
+
+test("hashes with templates are read, and the notes of modules on a key are passed over", () => {
+  const names = "\x02\x01a\x02bc";
+  const packedNames = "\x0e\x0e\0\0\0\x02\0\x81a\x02\x82bc\x03\xff";
+  // The number of the template is 7.
+  const packed = "\x0e\x0e\0\0\0\x03\0\x07\x01\x05\x01\x81x\x02\xff";
+  const plain = "\xc0\x05\x01x";
+  const file = (body: string) =>
+    Buffer.from(`REDIS0015\xf2\x07${names}${body}\xff${"\0".repeat(8)}`, "latin1");
+  const expected = { "hash h": ["a|5|0", "bc|x|0"] };
+  for (const body of [
+    `\x1d\x01h\0${packedNames}${packed}`,
+    `\x1d\x01h\x01${names}${packed}`,
+    `\x1e\x01h${packed}`,
+    `\x1f\x01h\0${packedNames}${plain}`,
+    `\x1f\x01h\x01${names}${plain}`,
+    `\x20\x01h\x07${plain}`,
+    `\xf3\x01name\x02\x09\x05\x02xy\0\x20\x01h\x07${plain}`,
+  ]) {
+    assert.deepEqual(decode(file(body), 0, 1), expected, JSON.stringify(body));
+  }
+  for (const body of [
+    `\x20\x01h\x08${plain}`,
+    `\x1f\x01h\x02${names}${plain}`,
+    "\x1f\x01h\x01\0",
+    `\x1d\x01h\x01\x01\x01a${packed}`,
+    `\x1d\x01h\x01\x03\x01a\x01b\x01c${packed}`,
+  ]) {
+    assert.throws(() => decode(file(body), 0), /damaged/u, JSON.stringify(body));
+  }
 });
 
 test("a snapshot with a changed byte is refused, and causes no other error", () => {

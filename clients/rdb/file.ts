@@ -3,8 +3,16 @@
  * checksum comes last, so no part is certain before the end.
  */
 import type { Part, ValueKind } from "./part.ts";
-import { type Decoding, damaged, RdbError, type Source, textOf } from "./source.ts";
-import { encodingOf, passOverModule } from "./value.ts";
+import {
+  type ByteString,
+  type Decoding,
+  damaged,
+  RdbError,
+  type Source,
+  textOf,
+} from "./source.ts";
+import { templateIn } from "./templates.ts";
+import { encodingOf, passOverModule, passOverModuleFields } from "./value.ts";
 
 /** It comes before the parts of its value. */
 export interface KeyPart {
@@ -21,6 +29,9 @@ export class AppendOnlyError extends RdbError {}
 
 /** Value types are at most this number; higher codes have other meanings. */
 const TYPE_LAST = 0x7f;
+const TEMPLATE = 0xf2;
+/** What modules have attached to the next key, since Redis 8.6. */
+const KEY_NOTES = 0xf3;
 /** The number of keys in each slot of a cluster, since Redis 8. */
 const SLOT_SIZES = 0xf4;
 const FUNCTION = 0xf5;
@@ -35,7 +46,7 @@ const ENDS_AT_S = 0xfd;
 const DATABASE = 0xfe;
 const END = 0xff;
 
-const HEADER_BYTES = 9;
+export const HEADER_BYTES = 9;
 const CHECKSUM_BYTES = 8;
 /** Earlier versions of the format have no checksum. */
 const CHECKSUM_VERSION = 5;
@@ -50,8 +61,11 @@ export function* fileParts(source: Source): Decoding<KeyPart | Part | "end"> {
   const header = textOf(yield* source.whole(() => source.take(HEADER_BYTES)));
   const version = Number(header.replace(/^[A-Z]+/u, ""));
   if (!(version > 0)) damaged();
+  // Valkey gives the newest codes other meanings.
+  const isOfRedis = header.startsWith("REDIS");
   let database = 0;
   let endsAtMs: number | undefined;
+  const templates = new Map<number, readonly ByteString[]>();
   const [byte, string] = [() => source.byte(), () => source.string()];
   for (let code = yield* source.whole(byte); code !== END; code = yield* source.whole(byte)) {
     if (code === DATABASE) database = yield* source.whole(() => source.length());
@@ -59,6 +73,8 @@ export function* fileParts(source: Source): Decoding<KeyPart | Part | "end"> {
     else if (code === ENDS_AT_S) {
       endsAtMs = (Number(yield* source.whole(() => source.integer(4))) >>> 0) * 1_000;
     } else if (code === MODULE_DATA) yield* passOverModule(source);
+    else if (code === TEMPLATE && isOfRedis) templates.set(...(yield* templateIn(source)));
+    else if (code === KEY_NOTES && isOfRedis) yield* passOverKeyNotes(source);
     else if (code > TYPE_LAST) yield* source.whole(() => passOverNote(code, source));
     else {
       const key = yield* source.whole(string);
@@ -69,11 +85,19 @@ export function* fileParts(source: Source): Decoding<KeyPart | Part | "end"> {
       }
       yield { part: "key", key, database, endsAtMs, kind: encoding.kind };
       endsAtMs = undefined;
-      yield* encoding.parts(source);
+      yield* encoding.parts(source, templates);
       yield "end";
     }
   }
   if (version >= CHECKSUM_VERSION) yield* checkSum(source);
+}
+
+/** Each note has a name of four bytes, and the fields of a module. */
+function* passOverKeyNotes(source: Source): Decoding<never> {
+  for (let left = yield* source.whole(() => source.length()); left > 0; left -= 1) {
+    yield* source.whole(() => source.take(4));
+    yield* passOverModuleFields(source);
+  }
 }
 
 /** Passes over a part of the file that is neither a key nor its expiry. */

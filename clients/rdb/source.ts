@@ -106,23 +106,22 @@ export class Source {
   string(): Uint8Array {
     const first = this.byte();
     if (first < 0xc0) {
-      return this.take(
-        this.#allowed(first < 0x80 ? this.#short(first) : Number(this.#long(first))),
-      );
+      return this.take(this.allowed(first < 0x80 ? this.#short(first) : Number(this.#long(first))));
     }
     if (first <= 0xc2) return bytesOf(String(this.integer(2 ** (first - 0xc0))));
     if (first > 0xc3) damaged();
     const [packedLength, length] = [this.length(), this.length()];
     if (length > packedLength * PACKING_MAX) damaged();
-    this.#allowed(length);
-    return unpacked(this.take(this.#allowed(packedLength)), length);
+    this.allowed(length);
+    return unpacked(this.take(this.allowed(packedLength)), length);
   }
 
   text(): ByteString {
     return textOf(this.string());
   }
 
-  #allowed(length: number): number {
+  /** Returns the length, if a string may have it. */
+  allowed(length: number): number {
     if (length <= this.#stringBytesMax) return length;
     throw new RdbSizeError(`the snapshot is damaged, or has a string of ${length} bytes`);
   }

@@ -1,13 +1,21 @@
 /**
- * Decodes the values of Redis 2.6 to 8.8 and of Valkey, by the number of their type. The size of a
+ * Decodes the values of Redis 2.6 to 8.10 and of Valkey, by the number of their type. The size of a
  * value is not written before it, so even one that cannot be stored must be read to its end.
  */
 import { inIntset, inListpack, inZiplist, type Unpack } from "./packed.ts";
 import type { ElementPart, Part, ValueKind } from "./part.ts";
 import { type ByteString, type Decoding, damaged, type Source, textOf } from "./source.ts";
 import { streamParts } from "./stream.ts";
+import {
+  packedOfTemplate,
+  packedWithNames,
+  plainOfTemplate,
+  plainWithNames,
+  type Templates,
+} from "./templates.ts";
 
-type Decode<Item = Part> = (source: Source) => Decoding<Item>;
+/** Only a snapshot has templates. */
+type Decode<Item = Part> = (source: Source, templates?: Templates) => Decoding<Item>;
 
 export interface Encoding {
   /** Undefined if the only part says that the value is unsupported. */
@@ -151,6 +159,11 @@ const fieldsWithExpiry: Decode = function* (source) {
 
 /** Passes over the id of a module and its data, whose fields name their own types. */
 export function* passOverModule(source: Source): Decoding<never> {
+  yield* source.whole(() => source.length());
+  yield* passOverModuleFields(source);
+}
+
+export function* passOverModuleFields(source: Source): Decoding<never> {
   const fields = [
     () => source.length(),
     () => source.length(),
@@ -163,7 +176,6 @@ export function* passOverModule(source: Source): Decoding<never> {
     if (type > 0) (fields[type - 1] ?? damaged)();
     return type > 0;
   };
-  yield* source.whole(() => source.length());
   while (yield* source.whole(passField));
 }
 
@@ -207,6 +219,10 @@ const ENCODINGS: Readonly<Record<number, Encoding>> = {
   26: stream(4),
   27: stream(5),
   28: unsupported("an array", passOverArray),
+  29: { kind: "hash", parts: packedWithNames },
+  30: { kind: "hash", parts: packedOfTemplate },
+  31: { kind: "hash", parts: plainWithNames },
+  32: { kind: "hash", parts: plainOfTemplate },
 };
 
 const OF_VALKEY: Readonly<Record<number, Encoding>> = {
