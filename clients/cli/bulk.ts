@@ -17,8 +17,9 @@ import {
   UNSUPPORTED,
 } from "../import/record.ts";
 import { lockOf, UsageError, type Values, wholeNumber } from "./arguments.ts";
+import { checkedInput } from "./checked-input.ts";
 import { otherDatabases } from "./collections.ts";
-import { type Context, complain, EXIT, say } from "./context.ts";
+import { type ClientIo, type Context, complain, EXIT, say } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
 import { OutputError, write } from "./output.ts";
 import { Progress } from "./progress.ts";
@@ -117,11 +118,8 @@ export async function importKeys(
     return `${counted(written)} written up to ${unit} ${line}${others}${leftOut(done)}${as}`;
   };
   try {
-    // A pipe can be read only once.
-    const again = io.stdinAgain?.();
-    if (again !== undefined) await checkInput(context, progress, fromLine, options);
-    const checked = again !== undefined;
-    for await (done of client.importLines(again ?? io.stdin, { ...options, checked })) {
+    const input = checkedInput(io, (all) => checkInput(all, progress, fromLine, options));
+    for await (done of client.importLines(input, { ...options, checked: true })) {
       if (done.leftOut === undefined) await progress.tell(told());
       else await progress.end(`left out: ${shown(done.leftOut)}`, { leftOut: done.leftOut });
     }
@@ -176,12 +174,12 @@ function leftOut(
 
 /** Reads all records without writing one, so no snapshot has to be held in memory meanwhile. */
 async function checkInput(
-  { io }: Context,
+  input: ClientIo["stdin"],
   progress: Progress,
   fromLine: number,
   selection: SnapshotSelection,
 ): Promise<void> {
-  for await (const { place } of readImport(io.stdin, fromLine, { ...selection, checked: true })) {
+  for await (const { place } of readImport(input, fromLine, { ...selection, checked: true })) {
     await progress.tell(`checked up to ${place.name}`);
   }
 }

@@ -8,7 +8,7 @@ import { arrayItems, lineItems } from "./json-records.ts";
 import { FORMS, invalid, type ReadItems, type SnapshotSelection, TAKE_SNAPSHOT } from "./record.ts";
 import { snapshotItems } from "./redis-records.ts";
 import { tableItems } from "./table-records.ts";
-import { both, inUtf8 } from "./text.ts";
+import { withBeginning } from "./text.ts";
 
 /** The size of the beginning that is enough to recognize a file. */
 const HEAD_BYTES = 16 * 1024;
@@ -40,17 +40,7 @@ export async function* readImport(
   from = 1,
   selection: SnapshotSelection = {},
 ): ReadItems {
-  const bytes = inUtf8(source);
-  let start: Uint8Array = new Uint8Array();
-  while (start.length < HEAD_BYTES) {
-    const { value } = await bytes.next();
-    if (value === undefined) break;
-    start = both(start, value);
-  }
-  const all = (async function* () {
-    yield start;
-    yield* bytes;
-  })();
+  const { start, all } = await withBeginning(source, HEAD_BYTES);
   const head = new TextDecoder().decode(start.subarray(0, HEAD_BYTES));
   const first = String.fromCharCode(...start.subarray(0, 32));
   const other = OTHERS.find(([mark, at]) => first.startsWith(mark, at));

@@ -14,8 +14,27 @@ const MARKS: readonly (readonly [mark: readonly number[], encoding: string])[] =
   [[0xfe, 0xff], "utf-16be"],
 ];
 
+/** Reads ahead until `start` has so many bytes, or all. `all` has the whole input, in UTF-8. */
+export async function withBeginning(
+  source: AsyncIterable<Uint8Array | string>,
+  byteCount: number,
+): Promise<{ readonly start: Uint8Array; readonly all: Bytes }> {
+  const bytes = inUtf8(source);
+  let start: Uint8Array = new Uint8Array();
+  while (start.length < byteCount) {
+    const { value } = await bytes.next();
+    if (value === undefined) break;
+    start = both(start, value);
+  }
+  const all = (async function* () {
+    yield start;
+    yield* bytes;
+  })();
+  return { start, all };
+}
+
 /** Converts the text to UTF-8, without a byte order mark and empty pieces. */
-export async function* inUtf8(
+async function* inUtf8(
   source: AsyncIterable<Uint8Array | string>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let head: Uint8Array | undefined = new Uint8Array();

@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { beforeEach, test } from "node:test";
 import { runClientCommand } from "../../clients/cli/cli.ts";
 import type { Fetch } from "../../clients/index.ts";
@@ -23,10 +26,10 @@ function startEmpty(): void {
 beforeEach(startEmpty);
 
 /** Returns the exit code, the output and the error output. */
-async function run(words: readonly string[], stdin = "") {
+async function run(words: readonly string[], stdin: string | Uint8Array = "", env = {}) {
   const [output, complaints] = [new Collected(), new Collected()];
   const code = await runClientCommand(words, {
-    env: {},
+    env,
     stdin: (async function* () {
       yield stdin;
     })(),
@@ -125,6 +128,18 @@ test("an import that ends early names the line, and how to go on", async () => {
   assert.match(advice, /\nline 121: its key exists already: k120\n--existing skip keeps /u);
   assert.equal((await run(["import", "--existing", "skip"], lines.join("\n")))[0], 0);
   assert.deepEqual(await run(["get", "k120"]), [0, "other\n", ""]);
+});
+
+test("a snapshot from a pipe is checked in a temporary file, of which nothing stays", async () => {
+  const env = { TMPDIR: mkdtempSync(join(tmpdir(), "raft-kv-pipe-")) };
+  const keys = Array.from({ length: 300 }, (_, at) => `\0\x03${100 + at}\x01v`).join("");
+  const snapshot = Buffer.from(`REDIS0004${keys}\xff`, "latin1");
+  const [code, , complaint] = await run(["import", "--fast"], snapshot.subarray(0, -1), env);
+  assert.deepEqual([code, complaint], [3, "the snapshot is incomplete\n"]);
+  assert.match((await run(["import", "--fast"], snapshot, env))[2], /^300 keys written/u);
+  assert.deepEqual(readdirSync(env.TMPDIR), []);
+  rmdirSync(env.TMPDIR);
+  assert.match((await run(["import"], snapshot, env))[2], /needs a temporary file.*set TMPDIR/u);
 });
 
 test("an import says how many keys had expired", async () => {
