@@ -205,6 +205,7 @@ describe("an export of all types", () => {
     ...["XADD s 1-1 a b", "XADD s 2-1 a b a c", "XADD s 3-1 c d", "XADD s 4-1 e f", "XDEL s 4-1"],
     ...["XGROUP CREATE s g 0", "XGROUP CREATE s late $", "XGROUP CREATECONSUMER s g idle"],
     ...["XREADGROUP GROUP g ann COUNT 2 STREAMS s >", "XCLAIM s g ben 0 2-1 IDLE 300"],
+    "XTRIM s MINID 2",
     ...["XGROUP CREATE empty g $ MKSTREAM", "XADD emptied 7-7 a b", "XDEL emptied 7-7"],
     `RPUSH long ${numbers(2_500).join(" ")}`,
     "PEXPIRE long 7000",
@@ -227,6 +228,7 @@ describe("an export of all types", () => {
   test("is the same data after an import, which skips or replaces existing keys", async () => {
     for (const command of FILLING) assert.doesNotMatch(await store.redis(command), /^-/u, command);
     const [text, copy] = [await exported(store), await open()];
+    copy.gateway.raiseLevel(LEVEL_6);
     assert.deepEqual(await imported(copy, text), { written: 8, skipped: 0 });
     await assert.rejects(imported(copy, text), /line 1: its key exists already: emptied/u);
     assert.deepEqual(await imported(copy, text, { existing: "skip" }), { written: 0, skipped: 8 });

@@ -80,6 +80,12 @@ export class GroupOperations {
         return this.#claim(group, change);
       case "claim-idle":
         return this.#claimIdle(group, change);
+      case "set-pending": {
+        const member = group.member(change.consumer, this.#now);
+        group.give(change.id, member, this.#now - change.idleMs, change.deliveries);
+        this.#budget.elements -= ELEMENTS_PER_DELIVERY;
+        return this.#changed(1);
+      }
       default:
         return unreachable(change);
     }

@@ -3,7 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StepResult } from "../answers/result.ts";
 import type { StreamChange } from "../command/stream-operation.ts";
-import { encodeOperation, encodeRun, encodeSystemWrite } from "../command/wide-command.ts";
+import {
+  encodeOperation,
+  encodeRun,
+  encodeSystemWrite,
+  encodeTransaction,
+} from "../command/wide-command.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 import { StateQuota } from "../quota.ts";
 import { QUOTAS, quotaToValue } from "../system/usage.ts";
@@ -85,4 +90,25 @@ test("what groups note of a full store does not outgrow its memory", () => {
   assert.ok(isAdmitted({ does: "acknowledge", group: "g0", ids }));
   change({ does: "acknowledge", group: "g0", ids });
   assert.ok(isAdmitted({ ...given, group: "g1" }));
+});
+
+test("a transaction that creates a stream counts one key, since feature level 6", () => {
+  const outcomes = [5, 6].map((level) => {
+    const log = new LogWriter(new KvStateMachine(undefined, 6));
+    log.raiseLevel(level);
+    const changes = [{ name: `${QUOTAS}s`, value: quotaToValue({ keysMax: 1 }), ttlMs: 0 }];
+    log.apply(encodeSystemWrite({ compares: [], changes }));
+    const change = { does: "add", id: { kind: "now" }, ...ENTRY } as const;
+    return [
+      ["s1", "s2", "s1"],
+      ["s1", "s1", "s1"],
+    ].map((keys) => {
+      const whenMet = keys.map((key) => ({ kind: "change-stream", key, change }) as const);
+      return log.apply(encodeTransaction({ compares: [], whenMet, otherwise: [] }, {})).kind;
+    });
+  });
+  assert.deepEqual(outcomes, [
+    ["refused", "refused"],
+    ["refused", "transaction"],
+  ]);
 });

@@ -48,7 +48,7 @@ export function grownByStream(
   const nothing = { key, bytes: 0, keys: 0 };
   const isNew = collections.find(key) === undefined;
   const keys = isNew ? 1 : 0;
-  const headBytes = keys * recordBytes(lengthOf(key), HEAD_BYTES + STREAM_STATE_BYTES);
+  const headBytes = keys * emptyStreamBytes(key);
   switch (change.does) {
     case "add": {
       if (isNew && change.onlyExisting) return nothing;
@@ -63,12 +63,17 @@ export function grownByStream(
     }
     case "create-consumer":
     case "deliver":
+    case "set-pending":
       return { ...nothing, isWork: true };
     case "claim":
       return change.isForced ? { ...nothing, isWork: true } : nothing;
     default:
       return nothing;
   }
+}
+
+export function emptyStreamBytes(key: ByteRange): number {
+  return recordBytes(lengthOf(key), HEAD_BYTES + STREAM_STATE_BYTES);
 }
 
 /**
@@ -94,6 +99,8 @@ export function changedInStream(
       return change.ids.length;
     case "claim":
       return change.ids.length * ELEMENTS_PER_DELIVERY;
+    case "set-pending":
+      return ELEMENTS_PER_DELIVERY;
     case "trim":
       return trimmedBy(collections, key, change.trim, 0);
     case "delete-consumer": {

@@ -38,6 +38,18 @@ for (const [level, digests] of DIGESTS) {
   });
 }
 
+test("a pending entry that is set keeps its format, and has the flag of feature level 6", () => {
+  const given = { group: "g", consumer: "c", id: "0123456789abcdef", idleMs: 5, deliveries: 7 };
+  const change = { does: "set-pending", ...given } as const;
+  const operation = { kind: "change-stream", key: "k", change } as const;
+  const command = Buffer.from(encodeRun([{ kind: "operation", operation }], {}));
+  assert.equal(
+    command.toString("hex"),
+    "0303400100011a0001006b000e010000006701000000633031323334353637383961626364656605000000000000000700000000000000",
+  );
+  assert.match(decoded(command), /"deliveries":7/u);
+});
+
 test("an expiry with a deadline keeps its format, and has the flag of feature level 6", () => {
   const expiry = { kind: "ttl", ttlMs: 5, deadline: 7 } as const;
   const operation = { kind: "set-expiry", key: "k", expiry, when: "always" } as const;

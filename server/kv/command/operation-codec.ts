@@ -29,6 +29,9 @@ export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64 } as const;
 
 export function levelFlagOf(operation: Operation<Bytes>): number {
   if ("expiry" in operation && hasDeadline(operation.expiry)) return LEVEL_FLAGS[6];
+  if (operation.kind === "change-stream" && operation.change.does === "set-pending") {
+    return LEVEL_FLAGS[6];
+  }
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;
   return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ROWS[operation.kind].level];

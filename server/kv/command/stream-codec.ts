@@ -67,6 +67,7 @@ export const STREAM_CHANGE: Format<StreamChange<ByteRange>> = union("does", {
   acknowledge: [11, { group: VALUE, ids: IDS }],
   claim: [12, { ...CLAIMING, ids: IDS, ...CLAIMED }],
   "claim-idle": [13, { ...CLAIMING, first: ID, limit: U32 }],
+  "set-pending": [14, { ...CONSUMER, id: ID, idleMs: UINT, deliveries: UINT }],
 });
 
 const PAGE = { first: ID, last: ID, reverse: FLAG, limit: U32 };

@@ -97,6 +97,15 @@ export type StreamChange<Text> =
       /** The group has read up to here, at least. */
       readonly last: EntryId | undefined;
     } & Claiming<Text>)
+  /** Makes an entry pending even if it was deleted, as in a copied stream. Since level 6. */
+  | {
+      readonly does: "set-pending";
+      readonly group: Text;
+      readonly consumer: Text;
+      readonly id: EntryId;
+      readonly idleMs: number;
+      readonly deliveries: number;
+    }
   | ({
       readonly does: "claim-idle";
       readonly first: EntryId;

@@ -18,7 +18,7 @@ import type { ByteString } from "../store/record.ts";
 import type { RecordStore } from "../store/record-store.ts";
 import { type BytesOf, bytesOfRecord } from "../store/version.ts";
 import { prefixEnd } from "../text/key.ts";
-import { grownBy } from "../transaction/growth.ts";
+import { grownBy, grownTogether } from "../transaction/growth.ts";
 import type { SystemReader } from "./system-space.ts";
 
 /** The records of quotas are `quota/PREFIX`, and `quota3/PREFIX` for database 3. */
@@ -87,8 +87,10 @@ export class Usage {
   }
 
   /** Whether all operations together would exceed a quota. */
-  refuses(operations: readonly Operation[], keys: KeyStores): boolean {
+  /** Before level 6, a new stream counts once for each operation that adds to it. */
+  refuses(operations: readonly Operation[], keys: KeyStores, isLevel6 = false): boolean {
     if (this.#counted.length === 0) return false;
+    if (isLevel6) return this.refusesGrowth(grownTogether(keys, operations));
     return this.refusesGrowth(operations.flatMap((operation) => grownBy(keys, operation)));
   }
 

@@ -434,7 +434,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const operations = succeeded ? whenMet : otherwise;
     const refusal = refusalOf(this, this.#lessor, operations, left, this.#canRebuild);
     if (refusal !== undefined) return refusal;
-    if (this.usage.refuses(operations, this)) return OVER_QUOTA;
+    if (this.usage.refuses(operations, this, this.#canRebuild)) return OVER_QUOTA;
     const results = this.#operations.asWhole(() =>
       operations.map((operation) => this.#operations.do(operation, revision)),
     );

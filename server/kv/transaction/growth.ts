@@ -5,12 +5,13 @@
  */
 import { unreachable } from "../../../raft/index.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import { emptyStreamBytes } from "../collections/stream-sizes.ts";
 import type { Command } from "../command/command-decoder.ts";
 import type { NestedOperation, NestedTransaction } from "../command/nested-transaction.ts";
 import type { Operation, Run, Transaction } from "../command/operation.ts";
 import { type Grown, grownByPut, grownByRemoval } from "../operations/grown.ts";
 import { rowOf } from "../operations/table.ts";
-import { lengthOf } from "../store/byte-range.ts";
+import { lengthOf, textOf } from "../store/byte-range.ts";
 
 export function growthOfCommand(keys: KeyStores, command: Command): number {
   switch (command.kind) {
@@ -52,6 +53,20 @@ export function notesWork(keys: KeyStores, command: Command): boolean {
 
 export function grownBy(keys: KeyStores, operation: Operation): readonly Grown[] {
   return rowOf(operation).growth(keys, operation);
+}
+
+/** Each operation on an absent stream grows it as if it created the stream, but only one does. */
+export function grownTogether(keys: KeyStores, operations: readonly Operation[]): readonly Grown[] {
+  const created = new Set<string>();
+  return operations.flatMap((operation) =>
+    grownBy(keys, operation).map((grown) => {
+      if (operation.kind !== "change-stream" || grown.keys === 0) return grown;
+      const { key, bytes } = grown;
+      if (created.has(textOf(key))) return { key, bytes: bytes - emptyStreamBytes(key), keys: 0 };
+      created.add(textOf(key));
+      return grown;
+    }),
+  );
 }
 
 /** Uses the branch that grows more, since it is not known which one will be executed. */

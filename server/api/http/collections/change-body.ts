@@ -184,10 +184,9 @@ class Converter {
       ),
       ...pending.map(
         ({ group, consumer, id, idleMs, deliveries }): StreamChange<ByteString> => ({
-          does: "claim",
-          ...{ group: this.#bytes(group), consumer: this.#bytes(consumer), ids: [this.#id(id)] },
+          does: "set-pending",
+          ...{ group: this.#bytes(group), consumer: this.#bytes(consumer), id: this.#id(id) },
           ...{ idleMs: this.#count(idleMs), deliveries: this.#count(deliveries) },
-          ...{ minIdleMs: 0, onlyIds: true, isForced: true, last: undefined },
         }),
       ),
     ];

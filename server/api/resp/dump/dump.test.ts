@@ -21,9 +21,11 @@ const VALUES: Readonly<
       "XADD K 5-9 a 1",
       "XADD K 6-1 b 2",
       "XADD K 7-1 c 3",
-      "XDEL K 7-1",
       "XGROUP CREATE K g 0",
-      "XREADGROUP GROUP g ann COUNT 1 STREAMS K >",
+      "XREADGROUP GROUP g ann STREAMS K >",
+      "XACK K g 6-1",
+      // The deleted entry stays pending.
+      "XDEL K 7-1",
     ],
     ["XRANGE K - +", "XINFO STREAM K", "XINFO GROUPS K", "XPENDING K g - + 9"],
   ],
@@ -132,6 +134,16 @@ test("a stream with any changed byte is restored whole, or refused", async () =>
       `at ${at}`,
     );
   }
+});
+
+test("a payload with a template and without a checksum is restored, as a replica gets it", async () => {
+  const { talker } = await filled();
+  const restore = (value: string) =>
+    talker.command("RESTORE", "h", "0", `${value}\x0f${"\0".repeat(9)}`);
+  // Only a snapshot has numbered templates.
+  assert.match(await restore("\x20\0\x01v"), /Bad data format/u);
+  assert.equal(await restore("\x1f\x01\x01\x01a\x01v"), OK);
+  assert.equal(await talker.command("HGET", "h", "a"), "$1\r\nv\r\n");
 });
 
 test("a payload may be longer than a value", async () => {

@@ -231,11 +231,11 @@ function streamChange(part: StreamPart, nowMs: number): StreamChange<ByteString>
       return { does: "create-consumer", group: part.group, consumer: part.name };
     case "pending": {
       const { group, consumer, deliveries } = part;
-      return {
-        ...{ does: "claim", group, consumer, ids: [id(part.id)], deliveries },
-        idleMs: Math.min(Math.max(0, Math.floor(nowMs - part.deliveredAtMs)), Math.floor(nowMs)),
-        ...{ minIdleMs: 0, onlyIds: true, isForced: true, last: undefined },
-      };
+      const idleMs = Math.min(
+        Math.max(0, Math.floor(nowMs - part.deliveredAtMs)),
+        Math.floor(nowMs),
+      );
+      return { does: "set-pending", group, consumer, id: id(part.id), idleMs, deliveries };
     }
   }
 }

@@ -203,6 +203,16 @@ export class PlainStream {
         return this.#claim(group, change, now);
       case "claim-idle":
         return this.#claimIdle(group, change, now);
+      case "set-pending": {
+        const [id, owner] = [idOf(change.id), consumerIn(group, change.consumer, now)];
+        give(group, {
+          id,
+          owner,
+          time: Math.max(0, now - change.idleMs),
+          count: change.deliveries,
+        });
+        return counted(1);
+      }
       default:
         return unreachable(change);
     }
