@@ -9,6 +9,7 @@ import { type Command, type Commands, lastKeyOf, refusalOfKey } from "./commands
 import { CONNECTION_COMMANDS } from "./commands/connection.ts";
 import { COUNTER_COMMANDS } from "./commands/counters.ts";
 import { DATABASE_COMMANDS } from "./commands/databases.ts";
+import { helpOf } from "./commands/help.ts";
 import { KEY_COMMANDS } from "./commands/keys.ts";
 import { LCS_COMMANDS } from "./commands/lcs.ts";
 import { NEWER_COMMANDS } from "./commands/newer.ts";
@@ -34,6 +35,7 @@ interface Known {
   readonly name: string;
   readonly command: Command;
   readonly isOfCollections: boolean;
+  readonly help: Command | undefined;
 }
 
 export class CommandTable {
@@ -69,7 +71,8 @@ export class CommandTable {
       ...serverCommands(() => this.#present),
     };
     for (const [name, command] of Object.entries(this.#commands)) {
-      const known = { name, command, isOfCollections: isOfCollections(name) };
+      const help = helpOf(name, command);
+      const known = { name, command, isOfCollections: isOfCollections(name), help };
       for (const spelled of [name, name.toUpperCase()]) this.#known.set(spelled, known);
     }
   }
@@ -117,7 +120,8 @@ export class CommandTable {
   find(words: readonly ByteString[]): Command | Action {
     const known = this.#find(words[0] ?? "");
     if (known === undefined) return unknownCommand(words);
-    const { name, command } = known;
+    const { name, command, help } = known;
+    if (help !== undefined && words[1]?.toUpperCase() === "HELP") return help;
     const early = this.earlyText(name);
     if (early !== undefined) return fail(early);
     if (!hasCount(words, command))

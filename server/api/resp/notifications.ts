@@ -27,6 +27,13 @@ const KEYEVENT = DATABASES.map((database) => `__keyevent@${database}__:`);
 const BEGINNINGS = [...KEYSPACE, ...KEYEVENT];
 /** A pattern that is meant for events, and does not merely match their channels. */
 const NAMES_EVENTS = /__|keyspace|keyevent/u;
+/** The letters that `A` stands for in `notify-keyspace-events`. */
+const ALL_CLASSES = "g$lshzxetd";
+/** The letter of each event, but for the generic ones. */
+const CLASSES: Readonly<Record<string, string>> = {
+  ...{ set: "$", expired: "x", hset: "h", hdel: "h", rpush: "l", lpop: "l", lset: "l" },
+  ...{ sadd: "s", srem: "s", zadd: "z", zrem: "z", xadd: "t", xdel: "t" },
+};
 /** The number of changes that are examined in one step. */
 const SLICE_CHANGES = 500;
 const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
@@ -72,8 +79,8 @@ export class Notifications {
   #revision = 0;
   #isWorking = false;
   #isHooked = false;
-  /** `notify-keyspace-events`, whose `K` and `E` give events to patterns such as `*`, too. */
-  setting = "";
+  /** The letters of `notify-keyspace-events`, which choose the events of patterns such as `*`. */
+  #letters: string | undefined;
 
   constructor(
     gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">,
@@ -81,6 +88,17 @@ export class Notifications {
   ) {
     this.#gateway = gateway;
     this.#work = work;
+  }
+
+  /** Until it is set, it says what subscriptions get that name events. */
+  get setting(): string {
+    const letters = this.#letters ?? `${ALL_CLASSES}KE`;
+    const ordered = [...`${ALL_CLASSES}nKEm`].filter((letter) => letters.includes(letter));
+    return ordered.join("").replace(ALL_CLASSES, "A");
+  }
+
+  set setting(letters: string) {
+    this.#letters = letters.replace("A", ALL_CLASSES);
   }
 
   /** Tells of what comes behind the present revision. */
@@ -158,7 +176,8 @@ export class Notifications {
     if (listeners !== undefined) {
       tellAll(event, listeners, new Push("channel", channel, channel, message));
     }
-    const isForAll = this.setting.includes(channel.startsWith("__keyspace") ? "K" : "E");
+    const needed = [channel.startsWith("__keyspace") ? "K" : "E", CLASSES[event.name] ?? "g"];
+    const isForAll = needed.every((letter) => this.#letters?.includes(letter));
     for (const [pattern, those] of this.#patterns) {
       if (!(isForAll || NAMES_EVENTS.test(pattern)) || !matches(pattern, channel)) continue;
       tellAll(event, those, new Push("pattern", pattern, channel, message));

@@ -125,9 +125,9 @@ export class Subscriptions implements EventSubscriber {
     };
   }
 
-  /** Sets `notify-keyspace-events` for this node. */
-  askForEvents(setting: string): void {
-    this.#sources.notifications.setting = setting;
+  /** Has `notify-keyspace-events` of this node. */
+  get events(): Pick<Notifications, "setting"> {
+    return this.#sources.notifications;
   }
 
   /** The connection was reset. */

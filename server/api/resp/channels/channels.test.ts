@@ -138,6 +138,24 @@ test("a pattern for all channels gets keyspace events only after CONFIG SET", as
   assert.deepEqual(await heard("SET a 1\r\n"), ["__key*__:a"]);
   await listener.command("CONFIG", "SET", "notify-keyspace-events", "EA");
   assert.deepEqual(await heard("SET b 1\r\n"), ["*"]);
+  await listener.command("CONFIG", "SET", "notify-keyspace-events", "Kg");
+  assert.deepEqual(await heard("SET a 2\r\n"), ["__key*__:a"]);
+  assert.deepEqual(await heard("DEL b\r\n"), ["*"]);
+});
+
+test("CONFIG GET shows the letters for events in the order of Redis", async () => {
+  const talker = new Talker();
+  const shown = async () => (await talker.command("CONFIG", "GET", "notify-*")).split("\r\n")[4];
+  assert.equal(await shown(), "AKE");
+  for (const [given, expected] of Object.entries({
+    KEg: "gKE",
+    EA: "AE",
+    mdtexzhsl$g: "Am",
+    "": "",
+  })) {
+    await talker.command("CONFIG", "SET", "notify-keyspace-events", given);
+    assert.equal(await shown(), expected);
+  }
 });
 
 test("subscriptions are confirmed although replies are switched off", async () => {

@@ -14,7 +14,6 @@ const SETTINGS: Readonly<Record<string, string>> = {
   databases: String(DATABASE_COUNT),
   maxmemory: "0",
   "maxmemory-policy": "noeviction",
-  "notify-keyspace-events": "AKE",
   save: "",
   timeout: "0",
 };
@@ -23,7 +22,8 @@ function config([what = "", ...rest]: readonly ByteString[], session: Session): 
   switch (what.toUpperCase()) {
     case "GET": {
       const maxmemory = String(session.node.stateBytesMax ?? 0);
-      const found = Object.entries({ ...SETTINGS, maxmemory }).filter(([name]) =>
+      const events = { "notify-keyspace-events": session.subscriptions.events.setting };
+      const found = Object.entries({ ...SETTINGS, maxmemory, ...events }).filter(([name]) =>
         rest.some((pattern) => matches(pattern.toLowerCase(), name)),
       );
       return now((reply) => {
@@ -35,7 +35,7 @@ function config([what = "", ...rest]: readonly ByteString[], session: Session): 
       // Subscriptions that name keyspace events get them whatever this says.
       if (rest.length === 2 && rest[0]?.toLowerCase() === "notify-keyspace-events") {
         return now((reply) => {
-          session.subscriptions.askForEvents(rest[1] ?? "");
+          session.subscriptions.events.setting = rest[1] ?? "";
           reply.ok();
         });
       }

@@ -257,7 +257,19 @@ function readGroup(words: readonly ByteString[], session: Session): Action {
   });
 }
 
-const reading = { group: "stream", keys: [0, 0, 0] } as const;
+/** The keys are the first half of the words behind STREAMS. A group may have that name, too. */
+function streamKeys(words: readonly ByteString[]): readonly ByteString[] {
+  for (let at = 0; at < words.length; at += 1) {
+    const name = words[at]?.toUpperCase();
+    if (name === "GROUP") at += 2;
+    if (name !== "STREAMS") continue;
+    const rest = words.slice(at + 1);
+    return rest.length % 2 === 0 ? rest.slice(0, rest.length / 2) : [];
+  }
+  return [];
+}
+
+const reading = { group: "stream", keys: [0, 0, 0], movableKeys: streamKeys } as const;
 
 export const READING_COMMANDS: Commands = {
   xread: {

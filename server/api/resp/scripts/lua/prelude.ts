@@ -123,6 +123,7 @@ function globals.setmetatable(list, ...)
   return setmetatable(list, ...)
 end
 function globals.getmetatable(value)
+  if value == globals._G then return lock({}) end
   if locked[value] then return nil end
   return getmetatable(value)
 end
