@@ -84,8 +84,11 @@ export function fromBytes(shape: Shape, bytes: Buffer): Message {
     if (known === undefined) throw new Error(`unknown field ${Math.floor(tag / 8)}`);
     const { name, field } = known;
     const value = decoded(field, reader.value(tag % 8));
-    if (field.isRepeated) message[name] = [...listOf(message[name]), value];
-    else if (!isDefault(field, value)) message[name] = value;
+    const earlier = message[name];
+    if (!field.isRepeated) {
+      if (!isDefault(field, value)) message[name] = value;
+    } else if (Array.isArray(earlier)) earlier.push(value);
+    else message[name] = [value];
   }
   return message;
 }
