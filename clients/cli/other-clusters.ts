@@ -4,6 +4,9 @@
  */
 import type { Finding } from "../contract/findings.ts";
 
+/** What a node with `--discover` names while it belongs to no cluster. It serves nobody. */
+const UNASSIGNED = /^unassigned-\d+$/u;
+
 export interface Place {
   readonly endpoint: string;
   readonly clusterId: string;
@@ -26,7 +29,7 @@ export function findOtherClusters(places: readonly Place[]): readonly Finding[] 
   const rest = places.filter(({ clusterId }) => clusterId === main);
   const others = rest.map(({ endpoint }) => endpoint).join(", ");
   return places
-    .filter(({ clusterId }) => clusterId !== main)
+    .filter(({ clusterId }) => clusterId !== main && !UNASSIGNED.test(clusterId))
     .map(({ endpoint, clusterId }) => ({
       ...({ level: "error", code: "other-cluster", nodeId: null } as const),
       text: `${endpoint} belongs to another cluster, ${clusterId}, than ${others}, ${main}. New clients with all these addresses fail.`,

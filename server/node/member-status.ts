@@ -18,6 +18,7 @@ interface Member {
 export function memberStatus(member: Member): ReplicaStatus {
   const { replica, machine, storage } = member;
   const { raft } = replica;
+  const waiting = member.discovery?.doubt();
   const { identity, statistics, snapshot } = storage;
   return {
     nodeId: identity.nodeId,
@@ -37,7 +38,7 @@ export function memberStatus(member: Member): ReplicaStatus {
     clusterTime: replica.clusterTime,
     members: replica.members,
     unmet: replica.unmet,
-    startDoubt: member.discovery?.doubt() ?? replica.startDoubt,
+    startDoubt: waiting ?? replica.startDoubt,
     upgrade: replica.upgrade,
     // The numbers of rounds mean nothing outside the leader.
     progress: raft.progress.map(({ ackedRound: _, ...shown }) => shown),
@@ -45,7 +46,8 @@ export function memberStatus(member: Member): ReplicaStatus {
     storage: { ...statistics, logLimitHits: replica.logLimitHits },
     uptimeMs: replica.uptimeMs,
     caughtUp: replica.isCaughtUp,
-    stopping: replica.isStopping,
+    // While a disk is assigned, its replica has ended, but the node goes on.
+    stopping: replica.isStopping && waiting === undefined,
   };
 }
 

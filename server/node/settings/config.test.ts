@@ -33,6 +33,28 @@ function problemsOf(given: Given): readonly string[] {
 const THREE =
   "3=127.0.0.1:9003/127.0.0.1:8003,1=127.0.0.1:9001/127.0.0.1:8001,2=127.0.0.1:9002/127.0.0.1:8002";
 
+test("a node with --discover names no members, and may take its id from the name of its pod", () => {
+  const args = ["--discover", "members:9001", "--advertise", "kv-4.members:9001/kv-4.members:8001"];
+  const { members, own } = load({
+    args: [...args, "--insecure"],
+    environment: { RAFT_KV_ID: "kv-4" },
+  });
+  assert.deepEqual(members, []);
+  assert.deepEqual(own, { id: 5, peer: "kv-4.members:9001", client: "kv-4.members:8001" });
+});
+
+test("settings that contradict --discover, or leave its addresses open, are refused", () => {
+  const refusal = (...args: readonly string[]) =>
+    problemsOf({ args: ["--id", "1", ...args] }).join();
+  const discover = ["--discover", "members:9001"];
+  assert.match(refusal(...discover, "--cluster", THREE), /replaces --cluster/u);
+  assert.match(refusal(...discover, "--restore", "backup"), /raft-kv found --restore/u);
+  assert.match(refusal(...discover, "--peer-listen", "0.0.0.0:9001"), /--advertise .* missing/u);
+  assert.match(refusal(...discover, "--advertise", "a:9001"), /must be PEER\/CLIENT/u);
+  assert.match(refusal("--advertise", "a:9001/a:8001"), /needs --discover/u);
+  assert.match(refusal("--discover", "members"), /must be host:port/u);
+});
+
 test("a config file may begin with a byte order mark", () => {
   const files = new Map([["bom.json", '\uFEFF{"id":7}']]);
   assert.equal(load({ args: ["--config", "bom.json"], files }).id, 7);

@@ -20,7 +20,7 @@ import {
   questionSchema,
   type Standing,
 } from "./talk.ts";
-import { explainWaiting, type Waiting } from "./waiting.ts";
+import { ASSIGNING, explainWaiting, type Waiting } from "./waiting.ts";
 
 const LOOK_MS = 500;
 /** Most reasons pass sooner, and are not worth a line in the log. */
@@ -66,7 +66,9 @@ export class Discovery {
 
   /** What the node waits for, if it is not simply a member without a leader. */
   get doubt(): StartDoubt | undefined {
-    return this.#parts.node.isReady() ? undefined : this.#doubt;
+    const { node } = this.#parts;
+    if (this.#isClosed || node.isReady()) return undefined;
+    return this.#isAssigning ? ASSIGNING : this.#doubt;
   }
 
   /** Returns an empty text for a question that is not valid. */

@@ -88,7 +88,7 @@ function nextStep(wish: FoundingWish, { nodes, silent }: Survey): Step {
   const founders = first.map(({ id, incarnation, peerAddress, clientAddress }) => {
     return { id, incarnation, peerAddress, clientAddress };
   });
-  const clusterId = `${digest(JSON.stringify(founders))}${source}`;
+  const clusterId = `${digest(JSON.stringify([founders, source]))}${source}`;
   const bound = nodes.filter((node) => isOfAnother(node.clusterId, clusterId));
   if (bound.length > 0) {
     return wait(

@@ -11,6 +11,11 @@ export type Waiting =
   | "unfinished-founding"
   | "leader-silent";
 
+export const ASSIGNING: StartDoubt = {
+  text: "first start: preparing the data directory",
+  advice: "With a backup, this takes as long as reading it.",
+};
+
 const DELETE = "stop the node, delete its data directory or volume, and start it again";
 
 const WORDS: Readonly<Record<Waiting, StartDoubt>> = {
@@ -31,11 +36,11 @@ const WORDS: Readonly<Record<Waiting, StartDoubt>> = {
   "unfinished-founding": {
     text: "first start: waiting for the other first members",
     advice:
-      "Start them, and repeat raft-kv found if it was interrupted. If one has lost its disk meanwhile, start the others once with --absent-founders ID.",
+      "Start them, and repeat raft-kv found: it completes the founding, or says what prevents that.",
   },
   "leader-silent": {
     text: "waiting to join: the leader cannot be asked",
-    advice: "Check the network to it.",
+    advice: "Check the network to it. It must run with --discover, too.",
   },
   pending: {
     text: "waiting to join: the leader is adding this node",

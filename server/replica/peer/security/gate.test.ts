@@ -65,6 +65,19 @@ test("a member that calls the right node is accepted, also before it knows the i
   assert.equal(verdict(gate, call(gate, { toIncarnation: 0 })), "accepted");
 });
 
+test("a question of discovery needs only the secret, and its answer cannot be changed", () => {
+  const gate = gateOf();
+  const stranger = { clusterId: "other", from: 9, to: 0 };
+  const unproven = call(gate, stranger, "another secret");
+  assert.equal(gate.answerAnybody(LINE, unproven, () => assert.fail("asked")).kind, "refused");
+  const headers = call(gate, stranger);
+  const proof = new CallProof("a secret", LINE, headers);
+  const answer = gate.answerAnybody(LINE, headers, () => "an answer").headers;
+  assert.equal(proof.noteOf(answer), "an answer");
+  assert.equal(proof.noteOf({ "x-raft-note": `A${answer["x-raft-note"]}` }), undefined);
+  assert.equal(gate.answerAnybody(LINE, headers, () => assert.fail("replayed")).kind, "refused");
+});
+
 test("another cluster, another target and strangers are refused with 403", () => {
   const gate = gateOf();
   const refusal = (change: Partial<Handshake>) => verdict(gate, call(gate, change));
