@@ -65,6 +65,7 @@ const LONG = [
  * one to ten seconds of CPU time, which is too little for a process of their own.
  */
 const SLOW = [
+  "test/virtual/discovery/discovery.test.ts",
   "server/api/resp/large-reads.test.ts",
   "clients/import/read-import.test.ts",
   "clients/import/redis-records.test.ts",

@@ -3,6 +3,8 @@
  */
 import { type PlantedBug, SWARM, simulation, testFile } from "./planted-bug.ts";
 
+const PODS = testFile("test/virtual/discovery/discovery.test.ts");
+
 export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
   {
     number: 19,
@@ -175,5 +177,41 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [simulation("wiped-founder"), testFile("server/replica/members/recall.test.ts")],
+  },
+  {
+    number: 189,
+    title: "a repeated founding step takes the empty nodes that DNS shows for all nodes",
+    edits: [
+      {
+        file: "server/replica/discovery/founding.ts",
+        find: "if (length !== 1) return wait(",
+        replace: "if (length > 1 || first.length === 0) return wait(",
+      },
+    ],
+    finders: [PODS],
+  },
+  {
+    number: 190,
+    title: "the volume of a removed member joins again by itself",
+    edits: [
+      {
+        file: "server/replica/members/admissions.ts",
+        find: "if (applicant.hasData) return",
+        replace: "if (applicant.hasData && present !== undefined) return",
+      },
+    ],
+    finders: [PODS],
+  },
+  {
+    number: 191,
+    title: "an empty disk that asks to join is added as a voter",
+    edits: [
+      {
+        file: "raft/membership.ts",
+        find: 'member.role === "observer" ? "observer" : "learner";',
+        replace: 'member.incarnation === 0 ? member.role : "voter";',
+      },
+    ],
+    finders: [PODS],
   },
 ];

@@ -6,7 +6,10 @@
 import { MessagesReader } from "../../../server/replica/peer/encoding/messages-body.ts";
 import type { PeerDoor } from "../../../server/replica/peer/inbound/peer-door.ts";
 import { channelOf } from "../../../server/replica/peer/outbound/dial.ts";
-import { CHALLENGE_PATH } from "../../../server/replica/peer/outbound/member-calls.ts";
+import {
+  CHALLENGE_PATH,
+  DISCOVERY_PATH,
+} from "../../../server/replica/peer/outbound/member-calls.ts";
 import { MESSAGES_PATH } from "../../../server/replica/peer/outbound/post-carrier.ts";
 import { REFUSAL_HEADER } from "../../../server/replica/peer/security/refusal-header.ts";
 import type { Headers } from "../../../server/replica/peer/wire.ts";
@@ -26,6 +29,11 @@ export function answerTo(
   const channel = channelOf(request.path);
   if (request.path === CHALLENGE_PATH) {
     answer(204, door.gate.challenge());
+    return;
+  }
+  if (request.path.startsWith(DISCOVERY_PATH)) {
+    const told = door.gate.answerAnybody(request, request.headers, door.discovery ?? (() => ""));
+    answer(told.kind === "refused" ? told.status : 204, told.headers);
     return;
   }
   if (channel !== undefined && refusesUpgrades) {

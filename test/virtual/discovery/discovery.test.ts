@@ -1,0 +1,87 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { nameOf, type Pod } from "./pod.ts";
+import { liveRandomLife } from "./random-life.ts";
+import { StatefulSet } from "./stateful-set.ts";
+
+/** Longer than the silence after which a member is replaced. */
+const LONG_MS = 8_000;
+
+function installed(): { readonly set: StatefulSet; readonly pods: readonly [Pod, Pod, Pod] } {
+  const set = new StatefulSet(1);
+  const pods = [set.create(1), set.create(2), set.create(3)] as const;
+  set.found(3);
+  set.settle();
+  return { set, pods };
+}
+
+function reasonOf(set: StatefulSet, nodes: number): string {
+  const job = set.found(nodes);
+  set.until("the founding step ends", () => job.outcome !== undefined);
+  return job.outcome?.kind === "failed" ? job.outcome.reason : `${job.outcome?.kind}`;
+}
+
+for (const seed of [1, 2]) {
+  test(`pods keep one cluster without an empty voter through a random life, seed ${seed}`, () => {
+    const set = new StatefulSet(seed);
+    liveRandomLife(set);
+    assert.ok(set.isSettled);
+  });
+}
+
+test("after the loss of all volumes, the pods wait and found nothing", () => {
+  const { set, pods } = installed();
+  for (const pod of pods) set.wipe(pod);
+  set.runFor(LONG_MS);
+  for (const { says } of set.pods) assert.match(says, /no node .* belongs to a cluster/u);
+});
+
+test("after the loss of most volumes, no member is replaced and no step founds a cluster", () => {
+  const { set, pods } = installed();
+  const wiped = [set.wipe(pods[0]), set.wipe(pods[1])];
+  set.runFor(LONG_MS);
+  for (const { says } of wiped) assert.match(says, /the cluster has no leader/u);
+  assert.match(reasonOf(set, 3), /belong to a cluster without a leader: 3\./u);
+  set.wrongService = wiped.map(({ address }) => address);
+  assert.match(reasonOf(set, 3), /no node has the id 3/u);
+  set.wrongService = [...set.wrongService, "10.0.9.9:9001"];
+  assert.match(reasonOf(set, 2), /not all addresses answer \(10\.0\.9\.9/u);
+});
+
+test("a doubled pod waits while the member answers, and replaces it once it is silent", () => {
+  const { set, pods } = installed();
+  const second = set.create(2);
+  set.records.set(nameOf(2), pods[1].address);
+  set.runFor(LONG_MS);
+  assert.match(second.says, /member 2 was heard with another disk/u);
+  assert.equal(set.invariants.removed.size, 0);
+  set.cutOff(pods[1]);
+  set.records.set(nameOf(2), second.address);
+  set.until("the second pod votes", () => second.says === "ready");
+  set.network.heal();
+  set.until("the first pod knows", () => /another disk has replaced it/u.test(pods[1].says));
+  set.delete(pods[1]);
+  set.settle();
+});
+
+test("the founding step waits while two pods have one id", () => {
+  const set = new StatefulSet(1);
+  for (const id of [1, 2, 2, 3]) set.create(id);
+  assert.match(reasonOf(set, 3), /more than one node has the id 2/u);
+});
+
+test("volumes of removed members stay out when the cluster grows again, until they are deleted", () => {
+  const { set } = installed();
+  const more = [set.create(4), set.create(5)];
+  set.settle();
+  set.remove(5);
+  set.remove(4);
+  for (const pod of more) set.delete(pod);
+  const back = more.map(({ volume }) => set.create(volume.id, volume));
+  set.runFor(LONG_MS);
+  for (const { says } of back) assert.match(says, /was removed/u);
+  assert.equal(set.invariants.members.length, 3);
+  for (const pod of back) set.wipe(pod);
+  set.settle();
+  assert.equal(set.invariants.members.length, 5);
+});
