@@ -10,9 +10,12 @@
 # The image is the one that `docker build -t raft-kv .` makes. Then:
 #
 #   docker compose up --detach
+#   docker compose run --rm node1 found --nodes 3     # only once: it founds the cluster
 #   export RAFT_KV_ENDPOINTS=https://127.0.0.1:8001,https://127.0.0.1:8002,https://127.0.0.1:8003
 #   export NODE_EXTRA_CA_CERTS=secrets/node.pem RAFT_KV_TOKEN=$(cat secrets/admin-token)
 #   raft-kv status
+#
+# A node that has lost its volume replaces itself, and a further service like node3 joins by itself.
 name: raft-kv
 
 x-node: &node
@@ -25,7 +28,7 @@ x-node: &node
   secrets: [peer-secret, admin-token, node.pem, node-key.pem]
 
 x-settings: &settings
-  RAFT_KV_CLUSTER: 1=node1:9001/node1:8001,2=node2:9001/node2:8002,3=node3:9001/node3:8003
+  RAFT_KV_DISCOVER: node1:9001,node2:9001,node3:9001
   RAFT_KV_PEER_LISTEN: 0.0.0.0:9001
   RAFT_KV_REDIS_LISTEN: 0.0.0.0:6379
   RAFT_KV_ETCD_LISTEN: 0.0.0.0:2379
@@ -40,6 +43,7 @@ services:
     environment:
       <<: *settings
       RAFT_KV_ID: "1"
+      RAFT_KV_ADVERTISE: node1:9001/node1:8001
       RAFT_KV_LISTEN: 0.0.0.0:8001
     ports: ["127.0.0.1:8001:8001", "127.0.0.1:6379:6379", "127.0.0.1:2379:2379"]
     volumes: ["node1:/data"]
@@ -48,6 +52,7 @@ services:
     environment:
       <<: *settings
       RAFT_KV_ID: "2"
+      RAFT_KV_ADVERTISE: node2:9001/node2:8002
       RAFT_KV_LISTEN: 0.0.0.0:8002
     ports: ["127.0.0.1:8002:8002", "127.0.0.1:6380:6379", "127.0.0.1:2380:2379"]
     volumes: ["node2:/data"]
@@ -56,6 +61,7 @@ services:
     environment:
       <<: *settings
       RAFT_KV_ID: "3"
+      RAFT_KV_ADVERTISE: node3:9001/node3:8003
       RAFT_KV_LISTEN: 0.0.0.0:8003
     ports: ["127.0.0.1:8003:8003", "127.0.0.1:6381:6379", "127.0.0.1:2381:2379"]
     volumes: ["node3:/data"]

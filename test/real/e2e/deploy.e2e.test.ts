@@ -56,13 +56,13 @@ test("each node takes its settings of the Compose file", () => {
   );
   const ids = services.map((service) => {
     const settings = `${shared}${service}`.matchAll(/^ +(RAFT_KV_\w+): "?([^"\s]+)/gmu);
-    const { id, members, listen } = loadServerConfig({
+    const { id, discover, own, listen } = loadServerConfig({
       args: [],
       environment: Object.fromEntries(Array.from(settings, ([, name, value]) => [name, value])),
       readFile: () => assert.fail("no file of options"),
     });
-    assert.equal(members.length, 3);
-    assert.ok(shared.includes(`${id}=node${id}:9001/node${id}:${listen.port}`));
+    assert.deepEqual(own, { id, peer: `node${id}:9001`, client: `node${id}:${listen.port}` });
+    assert.deepEqual(discover?.[id - 1], { host: `node${id}`, port: 9001 });
     assert.ok(service.includes(`:${listen.port}:${listen.port}"`));
     return id;
   });
