@@ -46,7 +46,10 @@ test("replace removes the old member once the new one votes", async () => {
   const [code, output, said] = await run("member replace 3 4=n4:9001/n4:8001");
   assert.equal(code, EXIT.ok);
   assert.equal(output, "member 4 has replaced member 3\n");
-  assert.match(said, /raft-kv join JOIN .*\n.*waiting until member 4 votes: it is down/u);
+  assert.match(
+    said,
+    /raft-kv join JOIN\n.*RAFT_KV_CONFIG\nwaiting until member 4 votes: it is down/u,
+  );
   assert.deepEqual(changes, ["POST /v1/members", "DELETE /v1/members/3"]);
   assert.deepEqual(ids(), [1, 2, 4]);
 });

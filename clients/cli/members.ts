@@ -206,8 +206,12 @@ function doneLines(
   ];
 }
 
+/** The line has no options, since only the new machine knows its files and ports. */
 function startText(join: string | undefined): string {
-  return `start it on its machine: raft-kv join ${join} --peer-secret-file FILE --data DIR`;
+  return (
+    `start it on its machine: raft-kv join ${join}\n` +
+    "it takes --peer-secret-file, --data, TLS and ports like any node: as flags, or from RAFT_KV_CONFIG"
+  );
 }
 
 function idOf(typed: string): number {

@@ -61,7 +61,7 @@ test("members are added, moved, promoted and removed, each after a look at what 
     await page.getByLabel("Address for the other nodes").fill(PLACE.peer);
     await button("See what it does").click();
     await button("Add node 4").click();
-    await page.getByText(/^raft-kv join \S+ --peer-secret-file FILE/u).waitFor();
+    await page.getByText(/^raft-kv join \S+$/u).waitFor();
     await page.getByRole("row", { name: /^Node 4 Not heard/u }).waitFor();
     const [fourth] = (await client.members.list()).members.filter(({ id }) => id === 4);
     assert.equal(fourth?.role, "observer");

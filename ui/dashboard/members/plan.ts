@@ -205,13 +205,17 @@ function planned(
   ];
 }
 
+const JOIN_OPTIONS =
+  "It takes --peer-secret-file, --data, TLS and ports like any node: as flags, or from RAFT_KV_CONFIG.";
+
 function done({ changed, after, join }: MembersChangedResponse, change: Change): ComponentChild {
   const told = changed ? `${deedOf(change)}: done.` : "This was already the case.";
   return [
     h("p", { class: "told" }, h("b", {}, told), after ? ` ${mayFailText(after)}.` : ""),
     join !== undefined && [
       h("p", { class: "note" }, `Start node ${change.id} on its machine:`),
-      h(copied, { text: `raft-kv join ${join} --peer-secret-file FILE --data DIR` }),
+      h(copied, { text: `raft-kv join ${join}` }),
+      h("p", { class: "note" }, JOIN_OPTIONS),
     ],
   ];
 }
