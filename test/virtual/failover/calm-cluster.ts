@@ -1,5 +1,6 @@
 /** Production replicas in virtual time, which have no faults except the loss of leaders. */
 import assert from "node:assert/strict";
+import type { ReplicaTiming } from "../../../server/replica/options.ts";
 import { Cluster } from "../simulation/cluster.ts";
 import type { SimulatedNode } from "../simulation/node/node.ts";
 import { drawShape } from "../simulation/shape.ts";
@@ -11,10 +12,10 @@ const DOWN_MS = 300;
 /** A busy follower may be silent for this long. */
 const AWAY_MS = 600;
 
-export function calmCluster(seed: number, nodes = 3): Cluster {
+export function calmCluster(seed: number, nodes = 3, times: Partial<ReplicaTiming> = {}): Cluster {
   const { timing, ...drawn } = drawShape(1);
   const shape = { ...drawn, nodes, diskMsMax: 2, pieceMs: 0, usesWire: false };
-  return new Cluster(seed, { ...shape, timing: { ...timing, tickMs: 10 } }, false);
+  return new Cluster(seed, { ...shape, timing: { ...timing, tickMs: 10, ...times } }, false);
 }
 
 export function runUntil(cluster: Cluster, isDone: () => boolean): void {
