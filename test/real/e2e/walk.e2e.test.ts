@@ -1,104 +1,179 @@
 /**
- * Runs docs/three-machines.md as written, each block on its machine. If Prometheus is installed, it
- * is started with the configuration from the document.
+ * Runs docs/three-machines.md as written, each block on its machine. The blocks for redis-cli,
+ * etcdctl and Prometheus run if these programs are installed.
  */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
-import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { type ChildProcess, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { test } from "node:test";
+import { after, before, test } from "node:test";
 import { PATIENCE_MS, ROOT, serverScript, until } from "../support/cluster-process.ts";
 import { snippetsOf } from "../support/snippets.ts";
 import { Machines } from "../support/walk/machines.ts";
 
-const LIMIT_MS = 2 * PATIENCE_MS;
-const [secrets, node, calls, program, backup, forAlerts, prometheus] = snippetsOf(
-  "docs/three-machines.md",
-).map(({ text }) => text);
-const hasPrometheus = spawnSync("prometheus", ["--version"]).status === 0;
+const PATIENCE = { limitMs: 2 * PATIENCE_MS, everyMs: 250 };
+const FIRST = [1, 2, 3];
+const BLOCKS = snippetsOf("docs/three-machines.md").map(({ text }) => text);
+const untyped = new Set(BLOCKS);
+const has = (program: string): boolean => spawnSync("which", [program]).status === 0;
 const hasOpenssl = /^OpenSSL 3/u.test(
   spawnSync("openssl", ["version"], { encoding: "utf8" }).stdout,
 );
+const OPTIONS = { skip: hasOpenssl ? false : "needs OpenSSL 3" };
 
-test("whoever types docs/three-machines.md has a cluster with TLS, tokens, backups and alerts", {
-  skip: hasOpenssl ? false : "needs OpenSSL 3",
-}, async (context) => {
-  const home = mkdtempSync(join(tmpdir(), "raft-kv-walk-"));
+/** Returns the only block that contains these words. */
+function block(words: string): string {
+  const [found, ...more] = BLOCKS.filter((text) => text.includes(words));
+  assert.ok(found !== undefined && more.length === 0, `one block has ${words}`);
+  untyped.delete(found);
+  return found;
+}
+
+const VARIABLES = block("export RAFT_KV_ENDPOINTS");
+const SERVER = block("--id $ID --cluster");
+const CERTIFICATES = block("for ID in 1 2 3");
+const [REDIS, ETCD, PROMETHEUS] = [block("redis-cli"), block("etcdctl"), block("scrape_configs")];
+
+const home = mkdtempSync(join(tmpdir(), "raft-kv-walk-"));
+const nodes = new Map<number, ChildProcess>();
+let machines: Machines;
+before(async () => {
   const launcher = join(home, "raft-kv");
   writeFileSync(launcher, `#!/bin/sh\nexec '${process.execPath}' '${serverScript()}' "$@"\n`);
   chmodSync(launcher, 0o755);
-  const machines = await Machines.start(home, { PATH: `${home}:${process.env["PATH"]}` });
-  context.after(async () => {
-    await machines.close();
-    rmSync(home, { recursive: true, force: true });
+  machines = await Machines.start(home, { PATH: `${home}:${process.env["PATH"]}` });
+});
+after(async () => {
+  await machines.close();
+  rmSync(home, { recursive: true, force: true });
+});
+
+/** Types on the first machine. The text must succeed. */
+async function type(text: string): Promise<string> {
+  const { code, output } = await machines.type(1, text);
+  assert.equal(code, 0, `${text}\n${output}`);
+  return output;
+}
+
+/** The document makes no promise about the speed of the machine. */
+function typeUntil(text: string, wanted: RegExp): Promise<string> {
+  return until({ what: `${text} prints ${wanted}`, ...PATIENCE }, async () => {
+    const { output } = await machines.type(1, VARIABLES + text);
+    return wanted.test(output) ? output : undefined;
   });
+}
+
+function copyTo(id: number, name: string): void {
+  if (id === 1) return;
+  cpSync(join(machines.folder(1), name), join(machines.folder(id), name), { recursive: true });
+}
+
+function startNode(id: number, command: string): void {
+  copyTo(id, "secrets");
+  const settings = block("cat > node.json").replace("ID=1", `ID=${id}`);
+  nodes.set(id, machines.start(id, `${settings}exec ${command}`));
+}
+
+async function loseDisk(id: number): Promise<void> {
+  const node = nodes.get(id) ?? assert.fail(`node ${id} was never started`);
+  assert.ok(node.kill("SIGKILL"), `node ${id} runs`);
+  await once(node, "exit");
+  rmSync(join(machines.folder(id), "data"), { recursive: true });
+}
+
+/** Asks the Redis and etcd ports of a node for the key that was written over HTTP. */
+async function assertServes(id: number): Promise<void> {
+  const at = (text: string): string => text.replace(/10\.0\.0\.\d/u, `10.0.0.${id}`);
+  if (has("redis-cli")) await typeUntil(at(REDIS).replace(/set .*/u, "get shop/first"), /by HTTP/u);
+  if (has("etcdctl")) await typeUntil(at(ETCD), /by HTTP/u);
+}
+
+test("three nodes serve three protocols, each with TLS and a token", OPTIONS, async (context) => {
   if (!machines.areApart) context.diagnostic("no network namespaces here: all on loopback");
-  const type = async (text = ""): Promise<string> => {
-    const { code, output } = await machines.type(1, text);
-    assert.equal(code, 0, `${text}\n${output}`);
-    return output;
-  };
-
-  await type(secrets);
-  for (const id of [2, 3]) {
-    cpSync(join(machines.folder(1), "secrets"), join(machines.folder(id), "secrets"), {
-      recursive: true,
-    });
-  }
-  const start = (id: number) => {
-    const typed = node?.replace("ID=1", `ID=${id}`).replace("raft-kv server", "exec $&") ?? "";
-    return machines.start(id, typed);
-  };
-  const [, , third] = [1, 2, 3].map(start);
-
-  // This document makes no promise about the speed of the machine.
-  const [variables = "", first = ""] = calls?.split(/^(?=raft-kv put)/mu) ?? [];
-  const [put = "", doctor = ""] = first.split(/^(?=raft-kv doctor)/mu);
-  await until({ what: "the cluster takes a write", limitMs: LIMIT_MS }, async () => {
-    const { code } = await machines.type(1, `${variables}raft-kv put greeting hello`);
-    return code === 0 ? true : undefined;
-  });
-  assert.equal((await type(variables + put)).match(/^https:.* (?:leader|follower) /gmu)?.length, 3);
-  const advice = await machines.type(1, variables + doctor);
+  await type(block("raft-kv init") + CERTIFICATES);
+  for (const id of FIRST) startNode(id, SERVER);
+  const [put = "", doctor = ""] = block("raft-kv status").split(/^(?=raft-kv doctor)/mu);
+  await typeUntil(put, /(?:^https:.* (?:leader|follower) .*\n){3}/mu);
+  const advice = await machines.type(1, VARIABLES + doctor);
   assert.doesNotMatch(advice.output, /not heard|not answer|certificate|token|TLS/u);
-  await type(variables + program);
-  const stranger = await machines.type(
-    1,
-    `${variables}raft-kv get greeting --token-file shop.token`,
+  await type(VARIABLES + block("token create shop") + block("curl"));
+  await typeUntil("raft-kv get greeting --token-file shop.token", /shop may not read/u);
+  if (has("redis-cli")) {
+    assert.equal(await type(REDIS), "OK\n");
+    await typeUntil(REDIS.replace("shop/second", "greeting"), /NOPERM/u);
+  } else context.diagnostic("redis-cli is not here");
+  if (has("etcdctl")) {
+    assert.match(await type(ETCD), /^shop\/first\nby HTTP\n/u);
+    await typeUntil(ETCD.replace("--prefix shop/", "greeting"), /permission denied/u);
+  } else context.diagnostic("etcdctl is not here");
+  await type(VARIABLES + block("settings history"));
+});
+
+test("the backup job needs no more than its own token", OPTIONS, async () => {
+  await type(VARIABLES + block("token create backups"));
+  const job = machines.start(1, `${VARIABLES}unset RAFT_KV_TOKEN\nexec ${block("--every 1h")}`);
+  const folder = join(machines.folder(1), "backups");
+  await until({ what: "a backup", ...PATIENCE }, () =>
+    existsSync(folder) ? readdirSync(folder).find((name) => name.endsWith(".backup")) : undefined,
   );
-  assert.match(stranger.output, /shop may not read/u);
+  assert.ok(job.kill("SIGKILL"), "the job still runs");
+});
 
-  machines.start(1, variables + (backup?.replace("raft-kv", "exec $&") ?? ""));
-  const kept = await until({ what: "a backup", limitMs: LIMIT_MS }, async () => {
-    const folder = join(machines.folder(1), "backups");
-    const { output } = await machines.type(1, "ls backups 2> /dev/null || true");
-    return output === "" ? undefined : readdirSync(folder).find((name) => name.endsWith(".backup"));
-  });
-  assert.match(await type(`${variables}raft-kv verify backups/${kept}`), /2 keys/u);
-
-  third?.kill("SIGKILL");
-  await type(`${variables}raft-kv put greeting 'still here'`);
-  assert.match((await machines.type(1, variables + doctor)).output, /Node 3 does not answer/u);
-  start(3);
-
-  await type(variables + forAlerts);
-  if (!hasPrometheus) {
-    context.diagnostic("prometheus is not here to read the configuration");
-    return;
-  }
+test("Prometheus reads the rules and scrapes all nodes", OPTIONS, async (context) => {
+  await type(VARIABLES + block("token create prometheus"));
+  if (!has("prometheus")) return context.skip("prometheus is not here");
   const folder = machines.folder(1);
   cpSync(join(ROOT, "docs/monitoring/alerts.yml"), join(folder, "alerts.yml"));
-  const settings = `global: { scrape_interval: 1s }\n${prometheus}`;
+  const settings = `global: { scrape_interval: 1s }\n${PROMETHEUS}`;
   const written = machines.areApart ? settings : settings.replaceAll("10.0.0.", "127.0.10.");
   writeFileSync(join(folder, "prometheus.yml"), written);
   const where = "--config.file=prometheus.yml --storage.tsdb.path=figures";
-  machines.start(1, `exec prometheus ${where} --web.listen-address=10.0.0.1:9090`);
-  await until({ what: "all nodes are scraped", limitMs: LIMIT_MS }, async () => {
-    const query = "curl -s 'http://10.0.0.1:9090/api/v1/query?query=raft_kv_has_leader' || true";
-    const { output } = await machines.type(1, query);
-    return output.match(/"instance"/gu)?.length === 3 ? true : undefined;
-  });
-  const rules = await type("curl -s http://10.0.0.1:9090/api/v1/rules");
-  assert.match(rules, /"name":"RaftKvNoLeader"/u);
+  const server = machines.start(1, `exec prometheus ${where} --web.listen-address=10.0.0.1:9090`);
+  const api = "http://10.0.0.1:9090/api/v1";
+  await typeUntil(`curl -s '${api}/query?query=raft_kv_has_leader'`, /(?:"instance".*){3}/u);
+  assert.match(await type(`curl -s ${api}/rules`), /"name":"RaftKvNoLeader"/u);
+  server.kill("SIGKILL");
+});
+
+test("two more nodes join with the lines that member add prints", OPTIONS, async () => {
+  await type(CERTIFICATES.replace("1 2 3", "4 5"));
+  for (const id of [4, 5]) {
+    const printed = await type(VARIABLES + block("member add").replaceAll("4", `${id}`));
+    const [line] = /raft-kv join .*/u.exec(printed) ?? assert.fail(printed);
+    startNode(id, line);
+    await assertServes(id);
+  }
+  await typeUntil(block("member list"), /5 voters, all up/u);
+});
+
+test("a node that lost its disk becomes a member again", OPTIONS, async () => {
+  await loseDisk(3);
+  await type(`${VARIABLES}raft-kv put greeting 'still here'`);
+  startNode(3, SERVER);
+  await typeUntil("raft-kv doctor", /raft-kv member replace 3 3=/u);
+  assert.match(await type(VARIABLES + block("member replace")), /member 3 votes/u);
+  await assertServes(3);
+  await typeUntil(block("member list"), /5 voters, all up/u);
+});
+
+test("a backup restores keys and tokens after all disks are lost", OPTIONS, async () => {
+  await Promise.all([...nodes.keys()].map(loseDisk));
+  assert.match(await type(block("raft-kv verify")), /\d keys/u);
+  for (const id of FIRST) {
+    copyTo(id, "newest.backup");
+    startNode(id, block("--restore"));
+  }
+  await typeUntil("raft-kv get greeting", /^hello\n$/u);
+  await assertServes(2);
+  assert.deepEqual([...untyped], [], "every block of the page was typed");
 });

@@ -1,6 +1,6 @@
 /**
- * Three machines with the addresses in the documents, 10.0.0.1 to 10.0.0.3. They are network
- * namespaces with a common switch. If those are not permitted, one machine uses three addresses
+ * Five machines with the addresses in the documents, 10.0.0.1 to 10.0.0.5. They are network
+ * namespaces with a common switch. If those are not permitted, one machine uses five addresses
  * instead.
  */
 import {
@@ -16,6 +16,7 @@ import { until } from "../cluster-process.ts";
 
 const DOCUMENTED = "10.0.0.";
 const OWN = "127.0.10.";
+const IDS = [1, 2, 3, 4, 5];
 const LIMIT_MS = 10_000;
 
 export interface Typed {
@@ -37,7 +38,7 @@ export class Machines {
 
   /** `home` has a folder for each machine, which is the working directory of its commands. */
   static async start(home: string, env: NodeJS.ProcessEnv): Promise<Machines> {
-    for (const id of [1, 2, 3]) mkdirSync(join(home, `${id}`));
+    for (const id of IDS) mkdirSync(join(home, `${id}`));
     const mayOwnNetworks = spawnSync("unshare", ["--net", "true"]).status === 0;
     return new Machines(home, env, mayOwnNetworks ? await joinedNetworks() : []);
   }
@@ -93,7 +94,7 @@ export class Machines {
 /** Returns the process that holds the switch, and then those of the machines in order. */
 async function joinedNetworks(): Promise<readonly ChildProcess[]> {
   const own = networkOf("self");
-  const spaces = [0, 1, 2, 3].map(() =>
+  const spaces = [0, ...IDS].map(() =>
     spawn("unshare", ["--net", "sleep", "infinity"], { stdio: "ignore" }),
   );
   for (const { pid } of spaces) {
@@ -108,7 +109,7 @@ async function joinedNetworks(): Promise<readonly ChildProcess[]> {
   };
   ip(0, "link add switch type bridge");
   ip(0, "link set switch up");
-  for (const id of [1, 2, 3]) {
+  for (const id of IDS) {
     ip(0, `link add port${id} type veth peer name eth0 netns ${spaces[id]?.pid}`);
     ip(0, `link set port${id} master switch up`);
     ip(id, "link set lo up");
