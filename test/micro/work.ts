@@ -15,7 +15,7 @@ import {
   recordToJson,
 } from "../../server/kv/index.ts";
 import { NodeFileSystem, openStorage } from "../../storage/index.ts";
-import { httpActivity, redisActivity } from "./activity.ts";
+import { etcdActivity, httpActivity, redisActivity } from "./activity.ts";
 
 /** The number of repetitions in a call. */
 const TIMES = 2_000;
@@ -180,5 +180,7 @@ export function pieces(directory: string): ReadonlyMap<string, Piece> {
     ["count-http", httpActivity(TIMES)],
     ["count-redis", redisActivity(TIMES, 1)],
     ["count-piped", redisActivity(TIMES, COMMANDS_AT_ONCE)],
+    ["count-etcd", etcdActivity(TIMES)],
+    ["audit-etcd", etcdActivity(TIMES / 10, join(directory, "audit.log"))],
   ]);
 }
