@@ -64,10 +64,12 @@ async function pass(
   const kill = async (): Promise<void> => {
     for (let round = 1; round <= kills; round += 1) {
       const due = (round * ids.length) / (kills + 1);
-      await until(
-        { what: `${due} jobs are added`, limitMs: STALL_MS },
-        () => state.added >= due || undefined,
-      );
+      // A slow machine is no fault, as long as jobs are added at all.
+      while (state.added < due) {
+        const { added } = state;
+        const patience = { what: `job ${added + 1} is added`, limitMs: STALL_MS };
+        await until(patience, () => state.added > added || undefined);
+      }
       const leader = await until({ what: "a leader", limitMs: STALL_MS }, () => leaderOf(kv));
       console.log(`${state.added} added, kill node ${leader}`);
       await cluster.end(leader, "SIGKILL");
