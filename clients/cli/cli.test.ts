@@ -414,9 +414,9 @@ test("the past on the command line: a revision, a history, a count, and the last
   assert.deepEqual(queries, [
     "/v1/kv/a?history=true",
     "/v1/kv/a?history=true&revision=5",
-    // Collections are looked for first.
-    "/v1/kv?count=true&prefix=a&limit=1",
     "/v1/kv?count=true&prefix=a",
+    // What lists lack is counted, too.
+    "/v1/kv?count=true&prefix=a&limit=1",
     "/v1/kv?keys=true&reverse=true&limit=1000&revision=5",
     "/v1/kv?count=true&limit=1&revision=5",
   ]);

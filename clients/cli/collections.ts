@@ -9,6 +9,7 @@ import { afterKey, type Key } from "../encoding/key.ts";
 import { KvClientError, RefusedError } from "../errors.ts";
 import { contentsIn } from "../import/piece.ts";
 import type { DescribeOptions } from "../options.ts";
+import { UsageError, type Values } from "./arguments.ts";
 import { type Context, say } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
 import { write } from "./output.ts";
@@ -35,7 +36,7 @@ export async function tellOfCollections(
   const count = await counted(context, { prefix }, revision);
   if (count === 0) return;
   const keys = count === 1 ? "1 more key has" : `${count} more keys have`;
-  await say(context.io, `${keys} ${A_COLLECTION}: see redis-cli --scan`);
+  await say(context.io, `${keys} ${A_COLLECTION}: see list --collections`);
 }
 
 /** Returns the databases from 1 to 15 that have keys, and that the token may read. */
@@ -64,19 +65,13 @@ async function counted(
   }
 }
 
-/** `hidden`: the range has some, but the node is of a release that cannot show them. */
-export async function findCollections(
-  context: Context,
-  range: DescribeOptions,
-): Promise<"none" | "shown" | "hidden"> {
-  if ((await counted(context, range, undefined)) === 0) return "none";
-  try {
-    await context.client.describeKeys({ ...range, limit: 1 });
-    return "shown";
-  } catch (error) {
-    if (error instanceof RefusedError && error.code === "NO_SUCH_ROUTE") return "hidden";
-    throw error;
+/** Scripts take every line for a value, so they see collections only if they ask for them. */
+export function wantsCollections(values: Values): boolean {
+  const other = (["revision", "history", "raw"] as const).find((name) => name in values);
+  if (values.collections && other !== undefined) {
+    throw new UsageError(`--collections cannot be used with --${other}, which is only for values`);
   }
+  return values.collections === true;
 }
 
 export async function* collectionsIn(
@@ -98,7 +93,7 @@ export function descriptionLine({ isJson }: Context, { key, ...rest }: KeyDescri
 
 /**
  * Prints a collection as it is at one moment: as JSON the lines of an export, otherwise a line for
- * each element. Returns false if the key has none any more.
+ * each element. Returns false if the key has none.
  */
 export async function printCollection(
   { client, io, isJson, signal }: Context,

@@ -68,6 +68,7 @@ export const OPTIONS = {
   "dry-run": { type: "boolean" },
   existing: { type: "string", value: "HOW", choices: ["refuse", "skip", "overwrite"] },
   fast: { type: "boolean" },
+  collections: { type: "boolean" },
   "strings-only": { type: "boolean" },
   database: { type: "string", value: "N" },
   "skip-unsupported": { type: "boolean" },
@@ -132,6 +133,7 @@ export const COMMANDS = {
     options: {
       raw: "print exactly the bytes of the value, without a newline",
       history: "print the earlier versions, newest first: revision, time and value",
+      collections: "also print a hash, a list, a set or a stream, one element per line",
       ...READING,
       ...DATABASE,
     },
@@ -174,13 +176,13 @@ export const COMMANDS = {
     usage: "[PREFIX]",
     summary: "list keys and values in order",
     about:
-      "Prints keys and values, one pair per line, in byte order of the keys; of a collection, its type and length. With -o json: one record per line.",
+      "Prints keys and values, one pair per line, in byte order of the keys. With -o json: one record per line.",
     options: {
       keys: "print only the keys",
       count: "print only the number of keys",
       reverse: "list from the last key to the first",
       limit: "print at most N",
-      "strings-only": "leave out hashes, lists, sets and streams",
+      collections: "also list hashes, lists, sets and streams, with their type and length",
       ...READING,
       ...DATABASE,
     },

@@ -1,6 +1,6 @@
 /** The commands that read: get, list, watch and status. */
 import { errorBodySchema } from "../contract.ts";
-import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
+import { type Key, keyBytes } from "../encoding/key.ts";
 import { KvClientError } from "../errors.ts";
 import { inOrder } from "../import/record.ts";
 import type { ReadOptions } from "../options.ts";
@@ -9,10 +9,10 @@ import {
   A_COLLECTION,
   collectionsIn,
   descriptionLine,
-  findCollections,
   hasCollection,
   printCollection,
   tellOfCollections,
+  wantsCollections,
 } from "./collections.ts";
 import { type Context, complain, EXIT, say } from "./context.ts";
 import { diagnose, withoutAttempt } from "./diagnosis.ts";
@@ -40,31 +40,21 @@ export async function get(context: Context, [typed = ""]: readonly string[], val
   const { client, io, isJson, signal } = context;
   const key = typedKey(typed);
   const options = { ...readOptions(values), signal };
+  if (wantsCollections(values) && (await printCollection(context, key))) return EXIT.ok;
   if (values.history) return await history(context, key, options);
   if (isJson && !values.raw) {
     const entry = await client.get(key, options);
-    if (entry === undefined) return await getCollection(key, context, options, values);
+    if (entry === undefined) return await withoutValue(key, context, options.revision);
     await write(io.stdout, `${jsonEntry(entry)}\n`);
     return EXIT.ok;
   }
   const bytes = await client.getBytes(key, options);
-  if (bytes === undefined) return await getCollection(key, context, options, values);
+  if (bytes === undefined) return await withoutValue(key, context, options.revision);
   const isText = asText(bytes) !== undefined;
   if (values.raw) await write(io.stdout, bytes);
   else if (io.stdout.isTTY) await write(io.stdout, `${shownInLines(bytes)}\n`);
   else await write(io.stdout, isText ? joined([bytes, NEWLINE]) : bytes);
   return EXIT.ok;
-}
-
-/** A collection has no past, and no bytes for --raw. */
-async function getCollection(key: Key, context: Context, options: ReadOptions, values: Values) {
-  const isWanted = options.revision === undefined && !values.raw;
-  const found = isWanted
-    ? await findCollections(context, { ...options, start: key, end: afterKey(key) })
-    : "hidden";
-  if (found === "none") return await absent(key, context);
-  const isShown = found === "shown" && (await printCollection(context, key));
-  return isShown ? EXIT.ok : await withoutValue(key, context, options.revision);
 }
 
 async function history(context: Context, key: Key, options: ReadOptions) {
@@ -81,21 +71,19 @@ export async function list(context: Context, [typed = ""]: readonly string[], va
   const limit = wholeNumber("limit", values.limit) ?? Number.POSITIVE_INFINITY;
   const prefix = typed === "" ? undefined : typedPrefix(typed);
   const range = { ...readOptions(values), signal, prefix, reverse: values.reverse };
-  const ofNow = () => (range.revision === undefined ? findCollections(context, range) : "hidden");
-  const found = values["strings-only"] ? "none" : await ofNow();
-  const [isAll, isTold] = [found === "shown", found === "hidden"];
+  const isAll = wantsCollections(values);
   if (values.count) {
     let count = await client.count(range);
     if (isAll) for await (const _item of collectionsIn(context, range)) count += 1;
     await write(io.stdout, `${isJson ? jsonLine({ count }) : count}\n`);
-    if (isTold) await tellOfCollections(context, prefix, range.revision);
+    if (!isAll) await tellOfCollections(context, prefix, range.revision);
     return EXIT.ok;
   }
   const options = { ...range, pageLimit: Math.min(limit, PAGE_ITEMS) };
   const keyLine = (key: Key): string => (isJson ? jsonLine(jsonKey(key)) : shown(key));
   const lines = inKeyOrder(valueLines(), collectionLines(), values.reverse === true);
   await writeLines(io.stdout, first(limit, lines));
-  if (isTold && values.limit === undefined)
+  if (!isAll && values.limit === undefined)
     await tellOfCollections(context, prefix, range.revision);
   return EXIT.ok;
 
@@ -209,7 +197,7 @@ async function whyUnready({ ports }: Context, endpoint: string): Promise<string 
 
 async function withoutValue(key: Key, context: Context, revision: number | undefined) {
   if (!(await hasCollection(context, key, revision))) return await absent(key, context);
-  const message = `${shown(key)} has ${A_COLLECTION}, and no value`;
+  const message = `${shown(key)} has ${A_COLLECTION}, and no value: get --collections prints it`;
   await complain(context, { code: "NOT_FOUND", message, outcome: "not_applied" });
   return EXIT.absent;
 }

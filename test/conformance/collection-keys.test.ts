@@ -50,26 +50,29 @@ test("a key with a collection is not called free", async () => {
   const { status, body } = await request(fixture.port, "GET /v1/kv/board");
   assert.equal(status, 404);
   assert.match(body, /"NOT_FOUND","message":"The key has no value, but a collection/u);
-  assert.deepEqual(await type("get", "board"), [0, "ann\t5\n", ""]);
-  const raw = await type("get", "board", "--raw");
-  assert.deepEqual(raw, [1, "", `board has ${OTHERS}, and no value\n`]);
+  const without = `board has ${OTHERS}, and no value: get --collections prints it\n`;
+  assert.deepEqual(await type("get", "board"), [1, "", without]);
+  assert.deepEqual(await type("get", "board", "--collections"), [0, "ann\t5\n", ""]);
+  assert.equal((await type("get", "board", "--collections", "--raw"))[0], 2);
   const [, , refused] = await type("put", "board", "x", "--if-absent");
   assert.equal(refused, `condition failed: the key has ${OTHERS}\n`);
   assert.deepEqual(await type("get", "free"), [1, "", "no such key: free\n"]);
 });
 
-test("a list has the keys of all types, or says what it lacks", async () => {
+test("a list has collections only on request, and otherwise says that it lacks them", async () => {
   await addMember("lists/board");
   await client.put("lists/color", "blue");
-  const told = `1 more key has ${OTHERS}: see redis-cli --scan\n`;
+  const told = `1 more key has ${OTHERS}: see list --collections\n`;
   const [board, color] = ["lists/board\t(sorted-set of 1)\n", "lists/color\tblue\n"];
-  assert.deepEqual(await type("list", "lists/"), [0, board + color, ""]);
-  assert.deepEqual(await type("list", "lists/", "--reverse"), [0, color + board, ""]);
-  assert.deepEqual(await type("list", "lists/", "--count"), [0, "2\n", ""]);
-  assert.deepEqual(await type("list", "lists/", "--strings-only"), [0, color, ""]);
+  assert.deepEqual(await type("list", "lists/"), [0, color, told]);
+  assert.deepEqual(await type("list", "lists/", "--count"), [0, "1\n", told]);
+  const all = ["list", "lists/", "--collections"];
+  assert.deepEqual(await type(...all), [0, board + color, ""]);
+  assert.deepEqual(await type(...all, "--reverse"), [0, color + board, ""]);
+  assert.deepEqual(await type(...all, "--count"), [0, "2\n", ""]);
   const past = ["--revision", String(fixture.gateway.reader.revision)];
   assert.deepEqual(await type("list", "lists/", ...past), [0, color, told]);
-  assert.deepEqual(await type("list", "lists/", "--count", ...past), [0, "1\n", told]);
+  assert.equal((await type(...all, ...past))[0], 2);
   assert.deepEqual(await type("list", "lists/c"), [0, "lists/color\tblue\n", ""]);
   const [, , left] = await type("del", "lists/", "--prefix");
   assert.equal(left, told);
