@@ -158,6 +158,19 @@ describe("databases", () => {
     assert.equal(reader.isUnchanged(keyIn(1, ""), undefined, 1), false);
   });
 
+  test("states that differ only in the database of a key have different hashes", () => {
+    for (const open of [openMemoryStore, openEngine]) {
+      for (const commandOf of [put, (key: string) => encodeOperation(push(key), {})]) {
+        const hashes = DATABASES.map((database) => {
+          const log = opened(open);
+          log.apply(commandOf(keyIn(database, "a")));
+          return log.machine.hash.value;
+        });
+        assert.equal(new Set(hashes).size, DATABASES.length);
+      }
+    }
+  });
+
   test("a key of another database is malformed below level 6, and without its flag", () => {
     const command = put(keyIn(1, "a"));
     assert.equal(opened(openMemoryStore, LEVEL_6 - 1).apply(command).kind, "malformed");

@@ -11,7 +11,7 @@
  * fixed number of them, the same on every replica, since they are part of the state's hash.
  */
 
-import type { HashSum } from "../snapshot/hash-sum.ts";
+import { type HashSum, sumOfDatabase } from "../snapshot/hash-sum.ts";
 import { type ByteRange, copyOf, wholeOf } from "../store/byte-range.ts";
 import { DatabaseStore, type OtherStores } from "../store/database-store.ts";
 import { Deadlines } from "../store/deadlines.ts";
@@ -64,7 +64,8 @@ export function openKeys(open: OpenStore, sum: HashSum): OpenKeys {
   // Each database has two places in the engine, behind those of database 0.
   const others = (offset: number, ends: Deadlines): OtherStores => ({
     exists: (database) => first.hasBeside?.(2 * database + offset) === true,
-    open: (database) => first.beside(2 * database + offset, sum, ends.open(database)),
+    open: (database) =>
+      first.beside(2 * database + offset, sumOfDatabase(sum, database), ends.open(database)),
   });
   const records = new DatabaseStore(first, others(0, deadlines));
   const heads = new DatabaseStore(first.beside(HEADS, sum, ofHeads), others(1, ofHeads));

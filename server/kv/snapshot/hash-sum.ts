@@ -28,6 +28,21 @@ export function addLanes(sum: Lanes, other: Lanes | undefined): Lanes {
   return { a: (sum.a + (other?.a ?? 0)) | 0, b: (sum.b + (other?.b ?? 0)) | 0 };
 }
 
+/** What a store needs of the sum. */
+export type Summing = Pick<HashSum, "addHashed">;
+
+/**
+ * A store hashes only the names of its keys, so the hashes of each database are multiplied with a
+ * number of its own. It is odd, which keeps different hashes different, and 1 for database 0.
+ */
+export function inDatabase(database: number, lane: number): number {
+  return Math.imul(lane, 2 * database + 1);
+}
+
+export function sumOfDatabase(sum: Summing, database: number): Summing {
+  return { addHashed: (a, b) => sum.addHashed(inDatabase(database, a), inDatabase(database, b)) };
+}
+
 export class HashSum {
   /** The sum over all items. */
   #sumA = 0;

@@ -11,7 +11,7 @@ import { deletionCauseOf, deletionCode } from "../store/record-codec.ts";
 import type { LoadedStore, RecordChange } from "../store/record-store.ts";
 import type { HashSum } from "./hash-sum.ts";
 import { readKeyItem, writeKeyItem } from "./snapshot-format.ts";
-import { hashRecord } from "./state-hash.ts";
+import { addRecord } from "./state-hash.ts";
 
 const PUT = 0;
 
@@ -41,12 +41,9 @@ export function hashChange(
   isFinal: boolean,
 ): void {
   if (change.previous !== undefined && change.previous.revision <= first) {
-    hashRecord(sum, change.previous);
-    sum.subtract();
+    addRecord(sum, change.previous, -1);
   }
-  if (change.kind !== "put" || !isFinal) return;
-  hashRecord(sum, change.record);
-  sum.add();
+  if (change.kind === "put" && isFinal) addRecord(sum, change.record);
 }
 
 /** Repeats the change. */

@@ -43,7 +43,7 @@ import {
   writeKeyItem,
   writeSummary,
 } from "./snapshot-format.ts";
-import { hashRecord, stateHash } from "./state-hash.ts";
+import { addRecord, stateHash } from "./state-hash.ts";
 
 /** Everything in a snapshot. */
 export interface KvState {
@@ -297,10 +297,7 @@ function keyOf({ key }: StoredRecord): ByteString {
 }
 
 function hashIn(sum: HashSum): (record: StoredRecord) => void {
-  return (record) => {
-    hashRecord(sum, record);
-    sum.add();
-  };
+  return (record) => addRecord(sum, record);
 }
 
 /**

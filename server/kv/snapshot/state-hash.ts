@@ -10,7 +10,7 @@
 import type { ByteRange } from "../store/byte-range.ts";
 import { checksumOf, valueTypeCode } from "../store/record-codec.ts";
 import type { RecordNumbers } from "../store/record-store.ts";
-import type { HashSum } from "./hash-sum.ts";
+import { type HashSum, inDatabase } from "./hash-sum.ts";
 import type { StateNumbers } from "./snapshot-format.ts";
 
 export const HASH_VERSION = 2;
@@ -35,6 +35,13 @@ export function hashRecord(sum: HashSum, record: HashedRecord): void {
   sum.begin(ITEM_KINDS.record);
   sum.bytes(key);
   hashFields(sum, record, valueBytes);
+}
+
+/** Adds a record whose key has its database, or subtracts it. */
+export function addRecord(sum: HashSum, record: HashedRecord, sign: 1 | -1 = 1): void {
+  const { database = 0 } = record.key;
+  hashRecord(sum, record);
+  sum.addHashed(inDatabase(database, sign * sum.itemA), inDatabase(database, sign * sum.itemB));
 }
 
 /** Returns the hash of all items and of the numbers about the whole state. */

@@ -5,7 +5,7 @@
  * - Sizes are those of all databases together.
  * - Changes are those of database 0 unless another one is asked for, so a watch sees no others.
  */
-import { addLanes, type HashSum, type Lanes } from "../snapshot/hash-sum.ts";
+import { addLanes, inDatabase, type Lanes, type Summing } from "../snapshot/hash-sum.ts";
 import { type ByteRange, isWholeDatabase, rangeIn } from "./byte-range.ts";
 import { DATABASE_COUNT } from "./database.ts";
 import { changeIn, DatabaseView, namesOf, recordIn } from "./database-view.ts";
@@ -170,11 +170,14 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
   }
 
   noteNumbers(): Lanes | undefined {
-    const lanes = this.zero.noteNumbers?.();
-    return lanes && this.#others.map((store) => store.noteNumbers?.()).reduce(addLanes, lanes);
+    const [zero, ...others] = this.views.map((store, database) => {
+      const lanes = store?.noteNumbers?.();
+      return lanes && { a: inDatabase(database, lanes.a), b: inDatabase(database, lanes.b) };
+    });
+    return zero && others.reduce<Lanes>(addLanes, zero);
   }
 
-  beside(place: number, sum: HashSum, ends: EndingRecords, isOfPresent?: boolean): LoadedStore {
+  beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent?: boolean): LoadedStore {
     return this.zero.beside(place, sum, ends, isOfPresent);
   }
 
@@ -191,9 +194,9 @@ class HeldDatabases extends DatabaseView<HeldView> implements HeldView {
     scope: ChangeScope = {},
   ): void {
     const { database = 0 } = scope;
-    const inDatabase: VisitHeldChange = (change, isFinal) =>
+    const visitChange: VisitHeldChange = (change, isFinal) =>
       visit(changeIn(database, change), isFinal);
-    this.views[database]?.changesBetween(after, last, database === 0 ? visit : inDatabase, scope);
+    this.views[database]?.changesBetween(after, last, database === 0 ? visit : visitChange, scope);
   }
 
   release(): void {

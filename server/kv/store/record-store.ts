@@ -7,7 +7,7 @@
  * - Revisions never decrease. All writes at one revision are one change: a key that is written
  *   twice in it gets one version.
  */
-import type { HashSum, Lanes } from "../snapshot/hash-sum.ts";
+import type { Lanes, Summing } from "../snapshot/hash-sum.ts";
 import type { ByteRange } from "./byte-range.ts";
 import type { NumberedKeys } from "./numbered-keys.ts";
 import type { ByteString, DeletionCause, KvRecord } from "./record.ts";
@@ -218,7 +218,7 @@ export interface LoadedStore extends RecordStore {
    * `isOfPresent`: of this store, nobody reads earlier revisions but those that are held. So it
    * need not keep others, and `count` and `nth` visit only a few hundred records.
    */
-  beside(place: number, sum: HashSum, ends: EndingRecords, isOfPresent?: boolean): LoadedStore;
+  beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent?: boolean): LoadedStore;
   /** Whether an earlier process has written to the store at this place. */
   hasBeside?(place: number): boolean;
   /** Another store replaces this one. Held revisions can be read until they are released. */
@@ -226,4 +226,4 @@ export interface LoadedStore extends RecordStore {
 }
 
 /** Makes an empty store. */
-export type OpenStore = (sum: HashSum, ends: EndingRecords) => LoadedStore;
+export type OpenStore = (sum: Summing, ends: EndingRecords) => LoadedStore;

@@ -13,7 +13,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import type { Engine } from "../../engines/engine.ts";
-import type { HashSum, Lanes } from "../../snapshot/hash-sum.ts";
+import type { Lanes, Summing } from "../../snapshot/hash-sum.ts";
 import { type ByteRange, rangeOf, textOf, wholeOf } from "../byte-range.ts";
 import { Holds } from "../holds.ts";
 import { deletionCode, valueTypeCode } from "../record-codec.ts";
@@ -65,7 +65,7 @@ export class EngineStore implements LoadedStore {
   readonly #spaces: EngineSpaces;
   readonly #nearBytesMax: number;
   /** Covers the records, together with other items. */
-  readonly #sum: HashSum;
+  readonly #sum: Summing;
   readonly #ends: EndingRecords;
   readonly #versions: VersionReader;
   readonly #deleted: DeletedKeys;
@@ -94,7 +94,7 @@ export class EngineStore implements LoadedStore {
    */
   constructor(
     engine: Engine,
-    sum: HashSum,
+    sum: Summing,
     ends: EndingRecords,
     nearBytesMax: number = NEAR_BYTES_MAX,
     fewChanges: number = FEW_CHANGES,
@@ -315,7 +315,7 @@ export class EngineStore implements LoadedStore {
     return this.#spaces.has(place);
   }
 
-  beside(place: number, sum: HashSum, ends: EndingRecords, isOfPresent = false): EngineStore {
+  beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): EngineStore {
     const engine = this.#spaces.open(place);
     const { fewChanges } = this.#past;
     return new EngineStore(engine, sum, ends, this.#nearBytesMax, fewChanges, isOfPresent);

@@ -19,7 +19,7 @@
  * - Each write trims and cleans in proportion to its length.
  */
 import { assert } from "../../../../raft/index.ts";
-import type { HashSum } from "../../snapshot/hash-sum.ts";
+import type { Summing } from "../../snapshot/hash-sum.ts";
 import { type ByteRange, compareRanges, wholeOf } from "../byte-range.ts";
 import { Holds } from "../holds.ts";
 import { deletionCode, valueTypeCode } from "../record-codec.ts";
@@ -70,7 +70,7 @@ export const openMemoryStore: OpenStore = (sum, ends) => new MemoryStore(sum, { 
 
 export class MemoryStore implements LoadedStore {
   /** Covers the records, together with other items. */
-  readonly #sum: HashSum;
+  readonly #sum: Summing;
   readonly #ends: EndingRecords | undefined;
   readonly #chunks: Chunks;
   readonly #items: Items;
@@ -84,7 +84,7 @@ export class MemoryStore implements LoadedStore {
   #revision = 0;
   #compactedRevision = 0;
 
-  constructor(sum: HashSum, { memory, limits, ends, isOfPresent = false }: StoreOptions = {}) {
+  constructor(sum: Summing, { memory, limits, ends, isOfPresent = false }: StoreOptions = {}) {
     this.#sum = sum;
     this.#ends = ends;
     this.#isOfPresent = isOfPresent;
@@ -315,7 +315,7 @@ export class MemoryStore implements LoadedStore {
 
   close(): void {}
 
-  beside(_place: number, sum: HashSum, ends: EndingRecords, isOfPresent = false): MemoryStore {
+  beside(_place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): MemoryStore {
     return new MemoryStore(sum, { ends, isOfPresent });
   }
 
