@@ -435,6 +435,24 @@ describe("a queue", () => {
     assert.equal(await store.redis("XLEN q"), ":1\r\n");
   });
 
+  test("that was deleted has no job to renew", async () => {
+    const queue = store.kv.queue("q");
+    const id = (await queue.add(1)) ?? assert.fail();
+    assert.equal(await queue.renew(id), false);
+    await store.kv.delete("q");
+    assert.equal(await queue.renew(id), false);
+  });
+
+  test("that has filled its quota before the first claim can be worked off", async () => {
+    const { kv, gateway } = store;
+    gateway.raiseLevel(LEVEL_6);
+    await kv.admin.setQuota("q", { bytesMax: 2_000 });
+    let answer = await post("/v1/queues/q", "a");
+    while (answer.status === 200) answer = await post("/v1/queues/q", "a");
+    assert.equal(answer.status, 507);
+    assert.equal((await kv.queue("q").claim())?.value, "a");
+  });
+
   test("is shared with Redis clients", async () => {
     const { redis } = store;
     for (const fields of ["value text", "to ann", "value { type json"])

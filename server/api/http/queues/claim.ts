@@ -40,8 +40,15 @@ interface Seen {
 }
 
 const NOTHING: Seen = { needsGroup: false, hasNew: false, overdue: new Map() };
-/** The stream or its group was deleted since the worker looked. */
-const VANISHED: ReadonlySet<string> = new Set(["no-such-key", "no-such-group"]);
+/** Such a queue has no claimed jobs. It may have been deleted since the worker looked. */
+export const NO_QUEUE: ReadonlySet<string> = new Set(["no-such-key", "no-such-group"]);
+const NEW_GROUP: StreamChange<ByteString> = {
+  does: "create-group",
+  group: WORKERS.group,
+  after: ZERO_ID,
+  read: undefined,
+  makesStream: false,
+};
 
 export function jobsAnswer(jobs: readonly string[]): Answer {
   return jsonAnswer(`{"jobs":[${jobs.join()}]}`);
@@ -67,15 +74,7 @@ export async function tryClaim(
   });
   if ("status" in seen) return seen;
   const changes: StreamChange<ByteString>[] = [];
-  if (seen.needsGroup) {
-    changes.push({
-      does: "create-group",
-      group: WORKERS.group,
-      after: ZERO_ID,
-      read: undefined,
-      makesStream: false,
-    });
-  }
+  if (seen.needsGroup) changes.push(NEW_GROUP);
   if (seen.overdue.size > 0) changes.push(claimOf([...seen.overdue.keys()], visibilityMs, false));
   if (seen.hasNew) changes.push({ does: "deliver", ...WORKERS, limit, isForgotten: false });
   for (const change of changes) {
@@ -85,6 +84,17 @@ export async function tryClaim(
     if (jobs.length > 0) return jobsAnswer(jobs);
   }
   return undefined;
+}
+
+/**
+ * Creates the group of a new queue while there is room for it: a queue that filled its quota
+ * without one could not be worked off. If this fails, the next job or claim tries again.
+ */
+export function ensureGroup(gateway: Gateway, key: ByteString, forward: boolean): void {
+  const view = gateway.reader.withCollections.view();
+  const isStream = view.get(key)?.collection?.kind === "stream";
+  if (isStream && view.group(key, WORKERS.group) !== undefined) return;
+  void submit(gateway, { key, forward }, NEW_GROUP);
 }
 
 /** With `onlyIds`, it does not count as another delivery. */
@@ -130,7 +140,7 @@ function overdueIn(
 
 function submit(
   gateway: Gateway,
-  { key, forward }: Claim,
+  { key, forward }: Pick<Claim, "key" | "forward">,
   change: StreamChange<ByteString>,
 ): Promise<readonly Element[] | Answer> {
   return new Promise((resolve) => {
@@ -142,7 +152,7 @@ function submit(
         const { result } = outcome;
         if (result.kind === "elements") resolve(result.items.filter((item) => item !== undefined));
         else if (result.kind !== "refused") resolve(internalErrorResponse());
-        else resolve(VANISHED.has(result.reason) ? [] : collectionRefusedResponse(result));
+        else resolve(NO_QUEUE.has(result.reason) ? [] : collectionRefusedResponse(result));
       },
     );
   });

@@ -40,7 +40,7 @@ import {
 } from "../response/error-response.ts";
 import { badKey, badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
 import { NO_REPEATS, parseRepeats } from "../sessions/repeats.ts";
-import { type Claim, claimOf, jobsAnswer, tryClaim } from "./claim.ts";
+import { type Claim, claimOf, ensureGroup, jobsAnswer, NO_QUEUE, tryClaim } from "./claim.ts";
 import { entryOf, WORKERS } from "./jobs.ts";
 import type { QueueWaits } from "./queue-waits.ts";
 
@@ -95,7 +95,10 @@ export function addJob(deps: KvDeps, request: RequestView): Answering {
           command,
           forward,
           { request, answers: deps.answers, key, changes: "queue" },
-          resolve,
+          (answer) => {
+            if (answer.status === 200) ensureGroup(deps.gateway, key, forward);
+            resolve(answer);
+          },
         );
       };
       if (type !== "json") return submit(body);
@@ -204,7 +207,9 @@ function changeJobs(
       (outcome) => {
         if (outcome.kind !== "applied") return respond(writeFailedResponse(outcome));
         const { result } = outcome;
-        if (result.kind === "refused") return respond(collectionRefusedResponse(result));
+        if (result.kind === "refused" && !NO_QUEUE.has(result.reason)) {
+          return respond(collectionRefusedResponse(result));
+        }
         const last =
           result.kind === "transaction" && result.results !== "omitted"
             ? result.results.at(-1)
