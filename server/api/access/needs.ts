@@ -94,6 +94,16 @@ export function keysOfTransaction(
   return found;
 }
 
+/** Returns the keys and ranges that a step may change. */
+export function writtenBy<Part>(step: Step<Part>, text: Text<Part>): readonly Keys<string>[] {
+  const found: Keys<string>[] = [];
+  ofStep(step, text, (need) => {
+    if (typeof need === "object" && need.right === "write") found.push(need);
+    return true;
+  });
+  return found;
+}
+
 function first(needs: readonly Need[], isMet: Visit): Need | undefined {
   return needs.find((need) => !isMet(need));
 }

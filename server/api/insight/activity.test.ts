@@ -184,6 +184,7 @@ test("the keys of transactions, ranges and locks are audited, and other paramete
   await ask("http", httpRequest("POST /v1/txn", JSON.stringify({ then: [..."abcd"].map(put) })));
   await ask("http", httpRequest("POST /v1/txn", '{"then":[{"op":"get","key":"a"}]}'));
   await ask("http", httpRequest("DELETE /v1/kv?prefix=a+%FF%5C", ""));
+  await ask("http", httpRequest("DELETE /v1/kv/a?db=2&oops", ""));
   await ask("http", httpRequest("POST /v1/locks/a%2Fb/renew?token=77", "{}"));
   await ask("http", httpRequest("DELETE /v1/sessions/77", ""));
   const inner = {
@@ -205,6 +206,7 @@ test("the keys of transactions, ranges and locks are audited, and other paramete
     [
       [["a", "b", "c", "d"], undefined],
       [[], [["a \\xff\\\\", "a \\xff]"]]],
+      [["a"], undefined],
       [["a/b"], undefined],
       [[], undefined],
       [["a"], [["b", null]]],
@@ -252,6 +254,26 @@ test("a Redis write is audited with its database", async (context) => {
   assert.deepEqual(
     ports.audited.map(({ database, keys }) => `${database} ${keys}`),
     ["0 a", "3 b", "4 c"],
+  );
+});
+
+test("the audit log has the keys that a script or a command writes without declaring them", async (context) => {
+  const ports = await opened(context);
+  ports.gateway.raiseLevel(LEVEL_6);
+  const script = "redis.call('set','b','secret');redis.call('select',2);redis.call('del','c')";
+  const replies = await pipeline(ports, [
+    `EVAL ${script};return(redis.call('get','read')) 1 a`,
+    ...["SELECT 1", "GEOADD g 1 1 secret", "GEORADIUS g 1 1 1 km STORE near"],
+    ...["SORT g ALPHA STORE sorted", "MOVE g 0", "COPY near far DB 3", "FLUSHDB"],
+    ...["MULTI", "SET d 1", "EVAL redis.call('incr','e') 0", "EXEC"],
+  ]);
+  assert.match(replies, /^\$-1\r\n\+OK\r\n.*\*2\r\n\+OK\r\n\$-1\r\n\+OK\r\n$/su);
+  assert.deepEqual(
+    ports.audited.map(({ database, keys, ranges = "" }) => `${database} ${keys}${ranges}`),
+    [
+      ...["0 a,b,\\2:c", "1 g", "1 g,near", "1 g,sorted", "1 g,\\0:g", "1 near,far,\\3:far"],
+      ...["1 ,", "1 d,e"],
+    ],
   );
 });
 

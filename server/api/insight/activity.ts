@@ -9,7 +9,7 @@ import { isUtf8 } from "node:buffer";
 import type { Socket } from "node:net";
 import type { NodeActivity, Protocol, SlowRequest } from "../../../clients/contract.ts";
 import type { Clock } from "../../../raft/index.ts";
-import { type ByteString, type Keys, nameOf } from "../../kv/index.ts";
+import { type ByteString, databaseOf, type Keys, nameOf } from "../../kv/index.ts";
 import { formatHostPort } from "../../platform/address.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import { SLOW_MS } from "../../platform/limits.ts";
@@ -74,6 +74,7 @@ export class Activity {
   readonly clock: Pick<Clock, "now">;
   /** How many keys of a request can be of use. */
   readonly keysMax: number;
+  readonly isAudited: boolean;
   readonly #slowMs: number;
   readonly #audit: ActivityOptions["audit"];
   readonly #clients = new Map<Socket, Client>();
@@ -87,6 +88,7 @@ export class Activity {
     this.clock = clock;
     this.#slowMs = slowMs;
     this.#audit = audit;
+    this.isAudited = audit !== undefined;
     this.keysMax = audit === undefined ? SLOW_KEYS_MAX : Number.POSITIVE_INFINITY;
   }
 
@@ -186,9 +188,11 @@ function senderOf({ protocol, address, token, name }: Client) {
 function auditEntry({ protocol, address }: Client, request: Finished): object {
   const { token = null, failure = "ok", meter, status, forwardedFor, database } = request;
   const named = request.keys();
-  const keys = named.flatMap((each) => ("key" in each ? [shown(each.key)] : []));
+  const text = (key: ByteString): string =>
+    (databaseOf(key) === (database ?? 0) ? "" : `\\${databaseOf(key)}:`) + shown(key);
+  const keys = named.flatMap((each) => ("key" in each ? [text(each.key)] : []));
   const ranges = named.flatMap((each) =>
-    "key" in each ? [] : [[shown(each.start), each.end === undefined ? null : shown(each.end)]],
+    "key" in each ? [] : [[text(each.start), each.end === undefined ? null : text(each.end)]],
   );
   return {
     ...{ time: new Date(wallTimeMs()).toISOString(), token, address, forwardedFor, protocol },

@@ -4,13 +4,19 @@
  * queued, and run on the gateway of their caller.
  */
 import type { Clock } from "../../../raft/index.ts";
-import { type ByteString, databaseOf, type Operation, prefixEnd } from "../../kv/index.ts";
+import {
+  type ByteString,
+  databaseOf,
+  type Keys,
+  type Operation,
+  prefixEnd,
+} from "../../kv/index.ts";
 import type { Places } from "../../platform/places.ts";
 import { type Allowance, LATE_MS } from "../access/allowances.ts";
 import { GuardedGateway } from "../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../access/keyring.ts";
 import type { LongCalls } from "../access/long-calls.ts";
-import { ofStep } from "../access/needs.ts";
+import { ofStep, writtenBy } from "../access/needs.ts";
 import { may, type Need, type Principal } from "../access/principal.ts";
 import { isToken } from "../access/token.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
@@ -21,6 +27,7 @@ import { literalPrefix } from "./glob.ts";
 import { type LargeReadParts, LargeReads } from "./large-reads.ts";
 import { Outage, PatientStore } from "./patience.ts";
 import { Runs } from "./runs.ts";
+import type { WrittenKeys } from "./scripts/call-leader.ts";
 import type { WorkClock } from "./scripts/work-limit.ts";
 import type { Waiting } from "./waiting.ts";
 
@@ -53,6 +60,7 @@ export interface AccountParts extends LargeReadParts {
   readonly waiting: Waiting;
   /** The places of subscribed connections, if they are limited. */
   readonly watches?: Places | undefined;
+  readonly written?: WrittenKeys | undefined;
 }
 
 /** The accounts of all connections of a port. */
@@ -75,13 +83,14 @@ export class Accounts {
 
   /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
   runsOf(caller: Caller | undefined, hasGone: () => boolean): Runs {
-    const { clock, workClock, waiting } = this.parts;
+    const { clock, workClock, waiting, written } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
     return new Runs({
       store,
       clock,
       workClock,
       waiting,
+      written,
       largeReads: this.#largeReads,
       hasGone,
       lookups: this.lookups,
@@ -346,6 +355,10 @@ function mayReadKeys(caller: Principal, words: readonly ByteString[], command: C
 
 function readsFrom(start: ByteString): Need {
   return { right: "read", start, end: prefixEnd(start) };
+}
+
+export function writtenKeys(step: Write["step"]): readonly Keys<ByteString>[] {
+  return writtenBy(step, textOf);
 }
 
 function textOf(part: Bytes): ByteString {

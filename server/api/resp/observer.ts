@@ -3,11 +3,13 @@
  * a run begin and end together, so the clock is read twice for all of them. Their replies are one
  * text, which is only divided if it may contain an error.
  */
-import type { ByteString, Keys } from "../../kv/index.ts";
+import { type ByteString, type Keys, keyIn } from "../../kv/index.ts";
 import type { Activity, Client, Failure, Finished, Meter } from "../insight/index.ts";
+import { writtenKeys } from "./accounts.ts";
 import type { Action } from "./action.ts";
 import type { CommandTable } from "./command-table.ts";
 import { type Command, lastKeyOf } from "./commands/command.ts";
+import type { WrittenKeys } from "./scripts/call-leader.ts";
 
 /** A command as it was sent, and what it was compiled to. */
 export interface Sent {
@@ -35,11 +37,14 @@ const ENDS_TRANSACTION: ReadonlySet<string> = new Set(["exec", "discard", "reset
 /** The meters of a port, by the names in lower and in upper case. */
 export class CommandMeters {
   readonly activity: Activity;
+  /** Undefined without an audit log. */
+  readonly written: WrittenKeys | undefined;
   readonly #table: Pick<CommandTable, "named">;
   readonly #byName = new Map<string, Metered>();
 
   constructor(activity: Activity, table: Pick<CommandTable, "named">) {
     this.activity = activity;
+    this.written = activity.isAudited ? new WeakMap() : undefined;
     this.#table = table;
   }
 
@@ -134,20 +139,33 @@ export class Observer implements Finished {
 
   keys(): readonly Keys<ByteString>[] {
     const all = this.meter.command === "exec" ? this.#queued : this.#sent && [this.#sent];
-    const keys = (all ?? []).flatMap((sent) => keysOf(sent, this.#meters.of(sent.words[0])));
-    return [...new Set(keys)].map((key) => ({ key }));
+    const keys = [
+      ...(all ?? []).flatMap((sent) => keysOf(sent, this.#meters.of(sent.words[0]))),
+      ...((this.#sent && this.#meters.written?.get(this.#sent.action)) ?? []),
+    ];
+    return [...new Map(keys.map((each) => ["key" in each ? each.key : each, each])).values()];
   }
 }
 
-function keysOf({ words, action }: Sent, { command }: Metered): readonly ByteString[] {
-  if (action.kind === "follow") return action.keys;
+/** The words do not show all that is written, such as the database of a MOVE. */
+function keysOf(
+  { words, action, database }: Sent,
+  { command }: Metered,
+): readonly Keys<ByteString>[] {
+  if (action.kind === "follow") return action.keys.map((key) => ({ key }));
   if (command === undefined) return [];
+  const named = namesIn(words, command).map((name) => ({ key: keyIn(database, name) }));
+  return action.kind === "write" ? [...named, ...writtenKeys(action.step)] : named;
+}
+
+function namesIn(words: readonly ByteString[], command: Command): readonly ByteString[] {
   const [first, , step] = command.keys;
   const last = first === 0 ? -1 : lastKeyOf(words, command);
-  return words.filter(
+  const fixed = words.filter(
     (_word, at) =>
       at === command.storesAt || (at >= first && at <= last && (at - first) % step === 0),
   );
+  return [...fixed, ...(command.movableKeys?.(words.slice(1)) ?? [])];
 }
 
 /** Reads the replies of a run one after the other. They may be cut off. */

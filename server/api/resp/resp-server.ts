@@ -97,6 +97,7 @@ export class RespServer {
     this.#accounts = new Accounts({
       ...{ gateway, clock, workClock, keyring, longCalls, waiting, watches, work },
       allOutput: { bytes: 0 },
+      written: this.#meters.written,
     });
     this.#notifications = new Notifications(gateway, work);
     this.#opening = new Opening(gateway, clock);

@@ -36,7 +36,7 @@ import { RESP_LIMITS } from "./limits.ts";
 import type { PatientStore } from "./patience.ts";
 import { refusalText, WRONG_TYPE } from "./refusals.ts";
 import { Reply } from "./reply.ts";
-import { callLeader, isCalling } from "./scripts/call-leader.ts";
+import { callLeader, isCalling, type WrittenKeys } from "./scripts/call-leader.ts";
 import { finish, NOTHING_KEPT, type Rest } from "./steps.ts";
 import { FollowCall } from "./streams/follow-call.ts";
 import { TakeCall, type TakeParts } from "./takes.ts";
@@ -88,6 +88,7 @@ function isKnown(action: Action): boolean {
 interface RunParts extends TakeParts, DerivingParts {
   readonly store: PatientStore;
   readonly lookups: { hits: number; misses: number };
+  readonly written: WrittenKeys | undefined;
 }
 
 export class Runs {
@@ -102,7 +103,7 @@ export class Runs {
   }
 
   start(run: readonly Short[], reply: Reply, done: Done): void {
-    if (run.some(isCalling)) callLeader(this.#store, run, reply, done);
+    if (run.some(isCalling)) callLeader(this.#parts, run, reply, done);
     else if (run.some(isWriting)) writeRun(this.#store, run, reply, done);
     else if (run.every(isKnown)) this.#answerAll(run, reply, done);
     else this.#read(run, reply, done, DUE_TIMES_MAX);
@@ -143,7 +144,7 @@ export class Runs {
       const { call } = action;
       derive(this.#parts, action, (answer) => {
         if (answer !== undefined) end(answer);
-        else if (call !== undefined) callLeader(this.#store, [call], reply, done);
+        else if (call !== undefined) callLeader(this.#parts, [call], reply, done);
       });
       return () => false;
     }

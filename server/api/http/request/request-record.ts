@@ -1,6 +1,6 @@
 /** Tells the node's activity (insight/activity.ts) of each request, when its answer begins. */
 import type { Socket } from "node:net";
-import { type ByteString, type Keys, prefixEnd } from "../../../kv/index.ts";
+import { type ByteString, DATABASE_COUNT, type Keys, keyIn, prefixEnd } from "../../../kv/index.ts";
 import type { Activity, Client, Effect, Failure, Finished, Meter } from "../../insight/index.ts";
 import { routeOf, SESSION_PATH, WATCH_PATH } from "./target.ts";
 
@@ -88,7 +88,7 @@ export class RequestRecord implements Finished {
 
   get database(): number | undefined {
     const [, number] = /\?(?:.*&)?db=(\d{1,2})(?:&|$)/u.exec(this.#target) ?? [];
-    return number === undefined ? undefined : Number(number);
+    return Number(number) < DATABASE_COUNT ? Number(number) : undefined;
   }
 
   answered(status: number): void {
@@ -101,29 +101,31 @@ export class RequestRecord implements Finished {
   }
 
   keys(): readonly Keys<ByteString>[] {
-    return this.named ?? keysIn(this.#target);
+    return this.named ?? keysIn(this.#target, this.database ?? 0);
   }
 }
 
 /** Other parameters may be secret, such as a ticket, and so is the id of a session. */
-function keysIn(target: string): readonly Keys<ByteString>[] {
+function keysIn(target: string, database: number): readonly Keys<ByteString>[] {
   const route = routeOf(target);
   const [path = "", query = ""] = target.split(/\?(.*)/su);
   const [before = "", after = ""] = route.split(/(?<=\/)(?=\/|$)/u);
   if (before.endsWith("/") && path.length > route.length) {
     const name = path.slice(before.length, path.length - after.length);
-    return route === SESSION_PATH ? [] : [{ key: decoded(name) }];
+    return route === SESSION_PATH ? [] : [{ key: keyIn(database, decoded(name)) }];
   }
   const all = (name: string): ByteString[] =>
     query
       .split("&")
       .filter((part) => part.startsWith(`${name}=`))
-      .map((part) => decoded(part.slice(name.length + 1).replaceAll("+", " ")));
+      .map((part) => keyIn(database, decoded(part.slice(name.length + 1).replaceAll("+", " "))));
   const [[start], [end]] = [all("start"), all("end")];
   return [
     ...all("key").map((key) => ({ key })),
     ...all("prefix").map((prefix) => ({ start: prefix, end: prefixEnd(prefix) })),
-    ...(start === undefined && end === undefined ? [] : [{ start: start ?? "", end }]),
+    ...(start === undefined && end === undefined
+      ? []
+      : [{ start: start ?? keyIn(database, ""), end }]),
   ];
 }
 

@@ -1,17 +1,20 @@
 /** Sends scripts, and transactions with scripts, to the leader, and answers with its replies. */
-import { type ByteString, encodeCall, textsOfAnswer } from "../../../kv/index.ts";
+import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import type { Action, Call, CallTransaction } from "../action.ts";
 import type { Store } from "../patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../refusals.ts";
 import type { Reply } from "../reply.ts";
 import type { Done, Short } from "../runs.ts";
-import { encodeCallText, NEEDS_SCRIPTS, type Unit } from "./call-text.ts";
+import { encodeCallText, NEEDS_SCRIPTS, partsOfAnswer, type Unit } from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 
 const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
 /** The reply to EXEC is a list only if its commands were executed. */
 const EXECUTED = /^\*\d/u;
+
+/** For the audit log: what the leader has written for each call, which only it knows. */
+export type WrittenKeys = WeakMap<Action, readonly Keys<ByteString>[]>;
 
 export function isCalling(action: Action): action is Call | CallTransaction {
   return action.kind === "call" || action.kind === "call-transaction";
@@ -19,7 +22,10 @@ export function isCalling(action: Action): action is Call | CallTransaction {
 
 /** `run` has only such actions, and some with an immediate reply. */
 export function callLeader(
-  store: Pick<Store, "submit">,
+  {
+    store,
+    written,
+  }: { readonly store: Pick<Store, "submit">; readonly written: WrittenKeys | undefined },
   run: readonly Short[],
   reply: Reply,
   done: Done,
@@ -36,11 +42,12 @@ export function callLeader(
         ? textsFor(calls, units, texts)
         : calls.filter(isLoading).flatMap(({ sent }) => sent),
       units,
+      wantsKeys: written !== undefined,
     });
     store.submit(encodeCall(text), true, (outcome) => {
       const answers = answersOf(outcome);
       if (typeof answers !== "string" && answers[0] === NEEDS_SCRIPTS && !isLastTry) ask(true);
-      else done(answerAll(run, answers, reply));
+      else done(answerAll(run, answers, reply, written));
     });
   };
   ask(false);
@@ -92,6 +99,7 @@ function answerAll(
   run: readonly Short[],
   answers: readonly ByteString[] | ByteString,
   reply: Reply,
+  written: WrittenKeys | undefined,
 ): number {
   let [answered, at] = [0, 0];
   for (const action of run) {
@@ -99,8 +107,10 @@ function answerAll(
     else {
       const answer = typeof answers === "string" ? answers : answers[at];
       if (answer === undefined) return answered;
-      if (action.kind === "call-transaction" && EXECUTED.test(answer)) action.onExecuted?.();
-      reply.whole(answer);
+      const { keys, text } = partsOfAnswer(answer);
+      written?.set(action, keys);
+      if (action.kind === "call-transaction" && EXECUTED.test(text)) action.onExecuted?.();
+      reply.whole(text);
       at += 1;
     }
     answered += 1;

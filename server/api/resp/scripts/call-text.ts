@@ -2,7 +2,7 @@
  * The text of a call: scripts, or transactions that contain some, on their way from the node that a
  * client uses to the leader.
  */
-import { type ByteString, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
+import { type ByteString, databaseOf, type Keys, keyIn, nameOf } from "../../../kv/index.ts";
 import type { Protocol } from "../reply.ts";
 
 /** What runs as a whole: one script, or the commands of a transaction. */
@@ -22,12 +22,32 @@ export interface CallText {
   /** Scripts that the leader may not know. */
   readonly scripts: readonly ByteString[];
   readonly units: readonly Unit[];
+  /** The node has an audit log. A leader of an older release overlooks this last word. */
+  readonly wantsKeys: boolean;
+}
+
+/** Begins an answer that has a line with the written keys before its reply. No reply begins so. */
+const KEYS = "K";
+
+/** JSON escapes line ends, and the marks of databases. */
+export function keysLine(keys: readonly Keys<ByteString>[]): ByteString {
+  return `${KEYS}${JSON.stringify(keys)}\n`;
+}
+
+export function partsOfAnswer(answer: ByteString): {
+  readonly keys: readonly Keys<ByteString>[];
+  readonly text: ByteString;
+} {
+  if (!answer.startsWith(KEYS)) return { keys: [], text: answer };
+  const end = answer.indexOf("\n");
+  return { keys: JSON.parse(answer.slice(KEYS.length, end)), text: answer.slice(end + 1) };
 }
 
 /** Instead of the answers: the leader needs the texts of the scripts. */
 export const NEEDS_SCRIPTS = "";
 
-export function encodeCallText({ protocol, isLastTry, scripts, units }: CallText): ByteString {
+export function encodeCallText(call: CallText): ByteString {
+  const { protocol, isLastTry, scripts, units, wantsKeys } = call;
   const words: ByteString[] = [String(protocol), isLastTry ? "1" : "0", String(scripts.length)];
   words.push(...scripts, String(units.length));
   for (const { database, commands, watched } of units) {
@@ -41,6 +61,7 @@ export function encodeCallText({ protocol, isLastTry, scripts, units }: CallText
       for (const word of command) words.push(word);
     }
   }
+  if (wantsKeys) words.push(KEYS);
   let lengths = "";
   for (const { length } of words) lengths += `${length},`;
   return `${lengths};${words.join("")}`;
@@ -82,5 +103,5 @@ export function decodeCallText(text: ByteString): CallText {
       watched: watches === "-" ? undefined : new Map(watched),
     };
   });
-  return { protocol, isLastTry, scripts, units };
+  return { protocol, isLastTry, scripts, units, wantsKeys: word() === KEYS };
 }

@@ -9,6 +9,7 @@ import {
   type ByteString,
   type Clocks,
   type Draft,
+  type Keys,
   type KvRecord,
   LEVEL_6,
   limitMetBy,
@@ -18,7 +19,15 @@ import {
 } from "../../../kv/index.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
-import { mayDo, mayWrite, NO_CHANNEL, NO_KEYS, NO_KEYS_TEXT, sees } from "../accounts.ts";
+import {
+  mayDo,
+  mayWrite,
+  NO_CHANNEL,
+  NO_KEYS,
+  NO_KEYS_TEXT,
+  sees,
+  writtenKeys,
+} from "../accounts.ts";
 import {
   type Action,
   type Ask,
@@ -74,6 +83,8 @@ export interface DispatcherParts {
   readonly caller: Caller;
   readonly clocks: Clocks;
   readonly outbox: Outbox;
+  /** Gets the keys of all writes. */
+  readonly written?: Keys<ByteString>[] | undefined;
 }
 
 export class Dispatcher {
@@ -86,8 +97,10 @@ export class Dispatcher {
   readonly #caller: Caller;
   readonly #clocks: Clocks;
   readonly #session: Session;
+  readonly #written: DispatcherParts["written"];
 
-  constructor({ table, draft, caller, clocks, outbox }: DispatcherParts) {
+  constructor({ table, draft, caller, clocks, outbox, written }: DispatcherParts) {
+    this.#written = written;
     this.#table = table;
     this.#draft = draft;
     this.#caller = caller;
@@ -198,6 +211,7 @@ export class Dispatcher {
 
   #do(step: Write["step"]): StepResult {
     const result = this.#draft.do(step);
+    if (this.#written !== undefined) for (const keys of writtenKeys(step)) this.#written.push(keys);
     if (limitMetBy(step, result) !== undefined) this.limitsMet += 1;
     return result;
   }

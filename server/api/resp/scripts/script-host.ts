@@ -10,6 +10,7 @@ import {
   type Draft,
   decodeCall,
   isCall,
+  type Keys,
   type KvReader,
   type KvResult,
   REPLY_EXCESS,
@@ -21,7 +22,7 @@ import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { type CallText, decodeCallText, NEEDS_SCRIPTS, type Unit } from "./call-text.ts";
+import { type CallText, decodeCallText, keysLine, NEEDS_SCRIPTS, type Unit } from "./call-text.ts";
 import { Interpreter } from "./interpreter.ts";
 import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
 import { ScriptTexts } from "./script-texts.ts";
@@ -53,7 +54,7 @@ const HALF_DONE =
   "-ERR outcome unknown: a command of the script was refused, and its others were applied\r\n";
 /** More than a reply needs besides its text in a message between nodes. */
 const REPLY_HEAD_BYTES = 80;
-const UNAUTHORIZED = { text: "-NOAUTH Authentication required.\r\n", isUndone: false };
+const UNAUTHORIZED = { text: "-NOAUTH Authentication required.\r\n", isUndone: false, keys: "" };
 /** The effects of the scripts that came together are no long work. */
 const WORK_TOGETHER_MAX = 24_000;
 /** Sending a longer reply to another node is long work. */
@@ -150,14 +151,15 @@ export class ScriptHost implements CallRunner<KvResult> {
     for (const unit of call.units) {
       if (answered.length > 0 && this.#isMuch) break;
       const outbox = new Outbox(this.#parts.channels);
-      let { text, isUndone } =
+      let { text, isUndone, keys } =
         caller === undefined ? UNAUTHORIZED : this.#runUnit(unit, call, draft, caller, outbox);
-      replyBytes += text.length + REPLY_HEAD_BYTES;
+      replyBytes += keys.length + text.length + REPLY_HEAD_BYTES;
       this.#work += draft.meter?.work ?? 0;
       const problem = problemOf(draft, text, replyBytes > room);
       if (problem !== undefined || isUndone) {
         draft.undo();
         outbox.clear();
+        keys = "";
       }
       if (problem !== undefined) {
         if (answered.length > 0) break;
@@ -165,7 +167,7 @@ export class ScriptHost implements CallRunner<KvResult> {
         text = problem;
       }
       draft.keep();
-      answered.push({ text, end: draft.stepCount, outbox });
+      answered.push({ text: keys + text, end: draft.stepCount, outbox });
     }
     return answered;
   }
@@ -184,17 +186,19 @@ export class ScriptHost implements CallRunner<KvResult> {
 
   #runUnit(
     unit: Unit,
-    { protocol }: CallText,
+    { protocol, wantsKeys }: CallText,
     draft: Draft,
     caller: Caller,
     outbox: Outbox,
-  ): { readonly text: ByteString; readonly isUndone: boolean } {
+  ): { readonly text: ByteString; readonly isUndone: boolean; readonly keys: ByteString } {
     const { reader, clocks, log } = this.#parts;
     const wallUs = Math.max(clocks.wallTimeMs, reader.wallTimeMs) * 1_000;
     this.#lastTimeUs = Math.max(this.#lastTimeUs + 1, wallUs);
     const limit = this.#limit;
     const isLong = draft.meter?.extent === "script";
+    const written: Keys<ByteString>[] | undefined = wantsKeys ? [] : undefined;
     const run = new UnitRun({
+      written,
       stepsMax: isLong ? Number.MAX_SAFE_INTEGER : STEPS_MAX,
       draft,
       caller,
@@ -223,7 +227,11 @@ export class ScriptHost implements CallRunner<KvResult> {
       text = BROKEN;
     }
     this.#steps += run.steps;
-    return { text, isUndone: run.excess !== undefined };
+    return {
+      text,
+      isUndone: run.excess !== undefined,
+      keys: written === undefined ? "" : keysLine(written),
+    };
   }
 }
 

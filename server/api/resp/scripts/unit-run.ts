@@ -7,14 +7,14 @@ import { isUnchanged } from "../found.ts";
 import { type Protocol, Reply } from "../reply.ts";
 
 import type { Unit } from "./call-text.ts";
-import { Dispatcher, type DispatchOptions } from "./dispatch.ts";
+import { Dispatcher, type DispatcherParts, type DispatchOptions } from "./dispatch.ts";
 import type { Interpreter } from "./interpreter.ts";
 import { STEPS_PER_CALL, TOO_LONG } from "./lua/budget.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 import { shebangOf } from "./shebang.ts";
 import type { WorkLimit } from "./work-limit.ts";
 
-interface UnitRunParts {
+interface UnitRunParts extends Pick<DispatcherParts, "written"> {
   readonly draft: Draft;
   readonly caller: Caller;
   readonly protocol: Protocol;
@@ -47,9 +47,9 @@ export class UnitRun {
 
   constructor(parts: UnitRunParts) {
     this.#parts = parts;
-    const { table, draft, caller, outbox, clusterTime, timeUs } = parts;
+    const { table, draft, caller, outbox, written, clusterTime, timeUs } = parts;
     const clocks: Clocks = { clusterTime, wallTimeMs: Math.floor(timeUs / 1_000) };
-    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox });
+    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox, written });
   }
 
   /** Returns its complete reply. */
