@@ -80,6 +80,12 @@ test("each probe allows for a minute of long work", () => {
   );
 });
 
+test("the unit works without its file of variables, as that of the last release did", () => {
+  const unit = readFileSync(join(DEPLOY, "raft-kv.service"), "utf8");
+  assert.match(unit, /^Environment=READY=http:\/\/127\.0\.0\.1:8001\/readyz$/mu);
+  assert.doesNotMatch(unit, /^EnvironmentFile=[^-]/mu);
+});
+
 test("systemd takes the unit", {
   skip: hasSystemd ? false : "needs systemd-analyze",
 }, () => {
@@ -168,7 +174,7 @@ test("the image is well with TLS and the disk engine, and the unit sees that it 
 
   const unit = readFileSync(join(DEPLOY, "raft-kv.service"), "utf8");
   const [, wait = ""] = /^ExecStartPost=(.*)$/mu.exec(unit) ?? [];
-  const [, file = ""] = /^EnvironmentFile=(.*)$/mu.exec(unit) ?? [];
+  const [, file = ""] = /^EnvironmentFile=-(.*)$/mu.exec(unit) ?? [];
   const manual = readFileSync(join(ROOT, "docs", "operations.md"), "utf8");
   const [, ready = ""] = new RegExp(`^echo READY=(\\S+) > ${file}$`, "mu").exec(manual) ?? [];
   const own = { ...process.env, READY: ready.replace("10.0.0.1:8001", `127.0.0.1:${client}`) };
