@@ -133,8 +133,7 @@ export class KvStateCapture implements HeldState {
   *#pieces(): IterableIterator<Uint8Array> {
     const { summary, records, recordCount, sessions } = this.#state();
     const hasHistory = recordCount === "not counted";
-    const last = summary.revision;
-    const sum = this.#sumElsewhere();
+    const [last, sum] = [summary.revision, this.#sumElsewhere()];
     const writer = new ByteWriter(2 * CHUNK_BYTES);
     const lastDatabase = yield* this.#lastDatabase();
     writeHeader(writer, summary, lastDatabase);
