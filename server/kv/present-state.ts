@@ -163,9 +163,9 @@ export class PresentState implements KvReader {
   }
 
   evaluateNested(transaction: NestedTransaction, isLong = false): NestedDone | Refused {
-    const { budget } = this;
-    const evaluate = (): NestedDone | Refused => this.#state.executor.evaluateNested(transaction);
-    return isLong && budget !== undefined ? longNested(budget, evaluate) : evaluate();
+    const { executor } = this.#state;
+    const evaluate = (): NestedDone | Refused => executor.evaluateNested(transaction);
+    return isLong && hasBudget(this.#state) ? longNested(executor, evaluate) : evaluate();
   }
 
   pin(): PinnedReader {

@@ -116,6 +116,48 @@ test("a command that writes more bytes than the budget is refused", () => {
   assert.equal(log.machine.reader.keyCount, 0);
 });
 
+test("a step that only the limits of an ordinary entry would refuse is deferred", () => {
+  const log = open();
+  for (const _ of [1, 2]) settle(log, blockOf(push("list", 1, "x".repeat(3_000_000))));
+  const elements = [{ name: "a", value: "", score: 0 }];
+  const always = { when: "always", than: "any" } as const;
+  log.apply(blockOf({ kind: "set-elements", of: "set", key: "set", elements, ...always }));
+  const all = { by: "rank", first: 0, last: -1, reverse: false } as const;
+  const pop = { kind: "take", of: "list", key: "list", pick: all, shows: "all" } as const;
+  const transaction = { compares: [], whenMet: [pop], otherwise: [] };
+  const drawn = { by: "random", count: 5_000, seed: 1, isDistinct: false } as const;
+  const draw = { kind: "elements", of: "set", key: "set", pick: drawn, shows: "names" } as const;
+  for (const command of [
+    encodeRun([{ kind: "transaction", transaction }], {}),
+    blockOf(push("other", 1), draw),
+  ]) {
+    const { revision } = log.machine;
+    assert.deepEqual(log.apply(command), { kind: "deferred", isLong: true });
+    log.apply(inOnePart(command));
+    assert.equal(log.machine.revision, revision + 1);
+  }
+});
+
+test("the values that an etcd transaction copies or shows count as work and as bytes", () => {
+  const log = open();
+  const changes = [{ name: BUDGET_RECORDS.bytesMax, value: "7000000", ttlMs: 0 }];
+  const putAll = (keys: string, value: string | undefined, wantPrevious = false): Buffer => {
+    const put = { kind: "put", value, type: "text", lease: 0, wantPrevious } as const;
+    const whenMet = [...keys].map((key) => ({ ...put, key }));
+    return encodeNested({ compares: [], whenMet, otherwise: [] });
+  };
+  for (const key of "abcd") log.apply(putAll(key, "x".repeat(2_000_000)));
+  assert.deepEqual(log.apply(putAll("abc", undefined)), { kind: "deferred", isLong: true });
+  assert.equal(settle(log, putAll("abcd", undefined)).kind, "nested");
+  log.apply(encodeSystemWrite({ compares: [], changes }));
+  assert.equal(excessOf(settle(log, putAll("abcd", undefined))), "bytes 7000000");
+  const results = log.applyTogether([..."abc"].map((key) => putAll(key, "", true)));
+  assert.deepEqual(
+    results.map(({ kind }) => kind),
+    ["nested", "nested", "deferred"],
+  );
+});
+
 test("a run ends before a long step, and an entry defers what it has no room for", () => {
   const log = open();
   const steps = [push("a", 1), push("a", 5_000), push("a", 1)].map(stepOf);

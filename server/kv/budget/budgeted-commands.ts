@@ -77,9 +77,11 @@ export class BudgetedCommands {
     const budget = budgetIn(executor.system);
     if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
     const execute = (): NestedDone | Refused => executor.nested(transaction, author);
-    if (this.isLong) return longNested(budget, execute);
+    if (this.isLong) return longNested(executor, execute);
     const result = withLimits(limitsOf(budget, false), execute);
-    this.work += executor.nestedKeys * WORK.change;
+    const { keys, answerBytes, writtenBytes } = executor.nestedSpent;
+    const copiedBytes = result.kind === "refused" ? 0 : answerBytes + writtenBytes;
+    this.work += keys * WORK.change + Math.floor(copiedBytes / BYTES_PER_WORK);
     return isBeyondLimits(result) ? NEEDS_LONG_ENTRY : result;
   }
 
@@ -117,13 +119,17 @@ export class BudgetedCommands {
 
 /** Executes a nested transaction as long work, with the whole budget. */
 export function longNested(
-  budget: CommandBudget,
+  executor: RecordExecutor,
   execute: () => NestedDone | Refused,
 ): NestedDone | Refused {
+  const budget = budgetIn(executor.system);
   const result = withLimits(limitsOf(budget, true), execute);
   if (!isBeyondLimits(result)) return result;
-  const isMany = result.reason === "too-many-keys";
-  return overBudget(isMany ? { limit: "elements", most: budget.elementsMax } : REPLY_EXCESS);
+  const { elementsMax, bytesMax } = budget;
+  if (result.reason === "too-many-keys")
+    return overBudget({ limit: "elements", most: elementsMax });
+  const isWritten = executor.nestedSpent.writtenBytes > bytesMax;
+  return overBudget(isWritten ? { limit: "bytes", most: bytesMax } : REPLY_EXCESS);
 }
 
 export function isBeyondLimits(result: NestedDone | Refused): result is Refused {

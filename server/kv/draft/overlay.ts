@@ -52,10 +52,11 @@ export class Overlay {
     if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || met !== undefined)) {
       meter.stop ??= REPLY_EXCESS;
     }
-    // SPOP and XCLAIM compare their count with a limit before they change anything.
-    if (met === "too-many-keys") {
-      const most = meter.budget.elementsMax;
-      meter.stop ??= meter.extent === "short" ? "long" : { limit: "elements", most };
+    // SPOP and LMPOP compare with a limit before they do anything that the meter counts.
+    if (meter.extent === "short" && (met === "too-many-keys" || met === "too-large")) {
+      meter.stop ??= "long";
+    } else if (met === "too-many-keys") {
+      meter.stop ??= { limit: "elements", most: meter.budget.elementsMax };
     }
     return meter.stop === undefined ? done : undefined;
   }

@@ -19,7 +19,9 @@ const LEVEL_5_LIMITS = {
    * CPU time in memory, and 200 ms with an engine, less than an election timeout.
    */
   nestedKeysMax: 5_000,
-  /** How many elements of collections it may write or remove, for the same reason. */
+  /** The size of the values that the puts of a nested transaction keep, and so write again. */
+  nestedBytesMax: 4 * MIB,
+  /** How many elements of collections it may write or remove, which takes about as long. */
   elementsMax: 5_000,
   /** If more elements than this go and few or none stay, later entries remove those that go. */
   fewElements: 100,
@@ -70,8 +72,8 @@ let known: readonly [CommandBudget, CommandLimits, CommandLimits] | undefined;
  * writes, which no meter sees. A command that meets one in an ordinary entry is deferred.
  */
 export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits {
-  if (known?.[0].elementsMax !== budget.elementsMax) {
-    const { elementsMax } = budget;
+  const { elementsMax, bytesMax } = budget;
+  if (known?.[0].elementsMax !== elementsMax || known[0].bytesMax !== bytesMax) {
     const long: CommandLimits = {
       ...PAGED_LIMITS,
       keysMax: LIFTED,
@@ -81,6 +83,7 @@ export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits 
       lookedUpMax: LIFTED,
       writtenBytesMax: LIFTED,
       nestedKeysMax: elementsMax,
+      nestedBytesMax: bytesMax,
       // With one more, the meter stops it.
       drawnMax: elementsMax + 1,
       // A delivery writes two records. The consumer gets the other entries with its next call.
@@ -90,6 +93,7 @@ export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits 
     const short: CommandLimits = {
       ...long,
       nestedKeysMax: Math.min(2_000, Math.ceil(elementsMax / 2)),
+      nestedBytesMax: Math.min(VALUE_BYTES_CEILING, bytesMax),
       drawnMax: Math.min(1_000, elementsMax),
       answerBytesMax: VALUE_BYTES_CEILING,
     };

@@ -55,9 +55,16 @@ interface Left extends KeysLeft {
   readonly attached: Map<Int64, number>;
 }
 
+export interface NestedSpent {
+  /** The number of keys that were examined, written or deleted. */
+  readonly keys: number;
+  readonly answerBytes: number;
+  readonly writtenBytes: number;
+}
+
 export class NestedTransactions {
-  /** The number of keys that the last transaction has examined, written or deleted. */
-  keys = 0;
+  /** What the last transaction has needed, up to its refusal. */
+  spent: NestedSpent = { keys: 0, answerBytes: 0, writtenBytes: 0 };
   readonly #keys: KeyStores;
   readonly #records: RecordStore;
   readonly #whole: WholeKeys;
@@ -76,7 +83,7 @@ export class NestedTransactions {
     const left: Left = {
       keys: COMMAND_LIMITS.nestedKeysMax,
       answerBytes: COMMAND_LIMITS.answerBytesMax,
-      writtenBytes: COMMAND_LIMITS.writtenBytesMax,
+      writtenBytes: COMMAND_LIMITS.nestedBytesMax,
       attached: new Map(),
     };
     const chosen = this.#choose(transaction, left);
@@ -85,7 +92,11 @@ export class NestedTransactions {
       left.keys < 0
         ? { kind: "refused", reason: "too-many-keys", at: 0 }
         : this.#refusalOf(operations, left);
-    this.keys = COMMAND_LIMITS.nestedKeysMax - left.keys + operations.length;
+    this.spent = {
+      keys: COMMAND_LIMITS.nestedKeysMax - left.keys + operations.length,
+      answerBytes: COMMAND_LIMITS.answerBytesMax - left.answerBytes,
+      writtenBytes: COMMAND_LIMITS.nestedBytesMax - left.writtenBytes,
+    };
     if (refusal !== undefined) return refusal;
     return this.#execute(chosen, this.#records.revision + 1, moment);
   }
