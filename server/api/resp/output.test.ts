@@ -86,6 +86,16 @@ test("a pipeline goes on when other clients have made room", async () => {
   assert.deepEqual([talker.isPaused, talker.isCutOff], [false, false]);
 });
 
+test("the large reply of a write ends its connection if others fill the memory twice", async () => {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(6);
+  await talker.command("RPUSH", "a", ...Array<string>(10).fill(VALUE));
+  talker.isTaking = false;
+  talker.allOutput.bytes += 2 * allReplyBytesMax;
+  await talker.command("LPOP", "a", "9");
+  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [2 * allReplyBytesMax, true]);
+});
+
 test("a client that quits without reading its replies is cut off", async () => {
   const talker = await stalled();
   await talker.say(GET + encode(["QUIT"]) + ECHO);

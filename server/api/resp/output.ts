@@ -33,6 +33,8 @@ export interface OutputParts {
 }
 
 const PIECE_BYTES = 256 * 1024;
+/** Only a write with the budget, or a script, has a longer reply in one piece. */
+const LONG_BYTES = 8 * 1024 * 1024;
 
 export class Output {
   readonly #parts: OutputParts;
@@ -63,6 +65,11 @@ export class Output {
   }
 
   write(text: ByteString): void {
+    // Reads wait for room, but the size of a write's reply is known only when it is there.
+    if (text.length > LONG_BYTES && this.#parts.all.bytes >= 2 * RESP_LIMITS.allReplyBytesMax) {
+      this.#parts.port.cutOff(this.#bytes + text.length);
+      return;
+    }
     for (let at = 0; at < text.length; at += PIECE_BYTES) {
       const piece = text.slice(at, at + PIECE_BYTES);
       if (this.#isFull) this.#keep(piece);
