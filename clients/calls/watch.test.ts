@@ -127,6 +127,18 @@ test("a revision in parts is told once and whole", async () => {
   assert.deepEqual(client.asked, ["n1/v1/watch?from=8", "n2/v1/watch?from=8"]);
 });
 
+test("the parts of a revision that is then compacted never reach the caller", async () => {
+  const cut = [change(9, { part: 1, last: false }), event("compacted", { oldestRevision: 50 })];
+  const error = await rejection(take(clientOf({ events: cut }), { from: 8 }, 1));
+  assert(error instanceof CompactedError);
+  const anew = [event("reset", {}), event("synced", { revision: 60 }), change(61)];
+  const told = await take(clientOf({ events: [...cut, ...anew] }), { from: 8, snapshot: true }, 3);
+  assert.deepEqual(
+    told.map((one) => (one.kind === "change" ? one.changes.map(({ key }) => key) : one.kind)),
+    ["reset", "synced", ["k61"]],
+  );
+});
+
 test("a snapshot that was cut off begins anew, and the caller is told", async () => {
   const record = { ...JSON.parse(change(3).slice(20)).changes[0], revision: 3 };
   const page = event("change", { revision: 6, snapshot: true, changes: [record] });

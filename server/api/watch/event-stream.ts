@@ -31,8 +31,13 @@ export const EVENT_FORMAT: Format = {
 };
 
 const COMMENT = Buffer.from(":\n\n");
+/** TLS copies what a socket gets, so a large revision would be in memory once for each watcher. */
+const PIECE_BYTES = 64 * 1024;
 
 export class EventStream implements Subscriber {
+  /** The messages of which the sink has only got `#written` bytes. */
+  held: Buffer | undefined;
+  #written = 0;
   readonly #sink: EventSink;
 
   constructor(sink: EventSink) {
@@ -44,7 +49,20 @@ export class EventStream implements Subscriber {
   }
 
   changes(messages: Buffer): boolean {
-    return this.#sink.write(messages);
+    if (messages.length <= PIECE_BYTES) return this.#sink.write(messages);
+    [this.held, this.#written] = [messages, 0];
+    return this.writeRest();
+  }
+
+  /** Must be called when the sink is drained. Returns whether it can take further events. */
+  writeRest(): boolean {
+    while (this.held !== undefined) {
+      const piece = this.held.subarray(this.#written, this.#written + PIECE_BYTES);
+      this.#written += piece.length;
+      if (this.#written === this.held.length) this.held = undefined;
+      if (!this.#sink.write(piece)) return false;
+    }
+    return true;
   }
 
   records(messages: Buffer): boolean {
@@ -72,6 +90,8 @@ export class EventStream implements Subscriber {
   }
 
   end(): void {
+    if (this.held !== undefined) this.#sink.write(this.held.subarray(this.#written));
+    this.held = undefined;
     this.#sink.end();
   }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { encodeCompaction, encodeTransaction } from "../../kv/command/wide-command.ts";
 import { encodeDelete, encodePut, HISTORY_LEVEL, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
-import type { Interest, Start, Wanted } from "./index.ts";
+import { EVENT_FORMAT, EventStream, type Interest, type Start, type Wanted } from "./index.ts";
 import { Listener } from "./testing/listener.ts";
 import { WatchedNode } from "./testing/watched-node.ts";
 
@@ -168,6 +168,55 @@ test("of the slow ones the slowest is let go when they hold too much", () => {
     listeners.map(({ hasEnded }) => hasEnded),
     [true, false, false, false],
   );
+});
+
+const LARGE = "v".repeat(1_000_000);
+
+function hasLargeChange(text: string): boolean {
+  return text.split('"').includes(LARGE) && text.endsWith("]}\n\n");
+}
+
+/** Returns streams whose sockets take one write at a time, after a change of a megabyte. */
+function streamsBehindLargeChange(node: WatchedNode, count: number) {
+  const wanted = wantedOf({ prefixes: [""] }, { format: EVENT_FORMAT });
+  const streams = Array.from({ length: count }, () => {
+    const sink = {
+      ...{ text: "", unsentBytes: 0, hasEnded: false },
+      write(bytes: Uint8Array): boolean {
+        sink.text += bytes;
+        sink.unsentBytes = bytes.length;
+        return bytes.length < 1_000;
+      },
+      end(): void {
+        sink.hasEnded = true;
+      },
+    };
+    const events = new EventStream(sink);
+    return { sink, events, watcher: node.hub.join(wanted, NOW, events) };
+  });
+  node.settle();
+  put(node, "k", LARGE);
+  node.settle();
+  return streams;
+}
+
+test("a large revision counts once for all its watchers, whose sockets get it in pieces", () => {
+  const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 3_000_000 });
+  for (const _ of [1, 2, 3]) {
+    for (const { sink, events, watcher } of streamsBehindLargeChange(node, 12)) {
+      assert.deepEqual([sink.hasEnded, sink.unsentBytes < 100_000], [false, true]);
+      while (!events.writeRest());
+      assert.ok(hasLargeChange(sink.text));
+      node.hub.leave(watcher);
+    }
+  }
+});
+
+test("a watcher that is closed for the size of a revision still gets all of it", () => {
+  const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 500_000 });
+  const [stream] = streamsBehindLargeChange(node, 1);
+  assert.equal(stream?.sink.hasEnded, true);
+  assert.ok(hasLargeChange(stream?.sink.text ?? ""));
 });
 
 test("a snapshot comes first, and what is written meanwhile behind it", () => {

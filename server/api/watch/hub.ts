@@ -55,8 +55,10 @@ export class WatchHub {
   readonly #watchers = new Set<Watcher>();
   /** Watchers that can be served, in the order of their turns. */
   readonly #due = new Set<Watcher>();
-  /** Watchers that cannot take more data now, longest first, with the size of their unsent data. */
-  readonly #blocked = new Map<Watcher, number>();
+  /** Watchers that cannot take more data now, longest first, with their unsent data. */
+  readonly #blocked = new Map<Watcher, Pick<Subscriber, "unsentBytes" | "held">>();
+  /** The number of those that hold each buffer, whose size counts once. */
+  readonly #holders = new Map<Buffer, number>();
   #unsentBytes = 0;
   /** The feeds have all changes up to this place. */
   readonly #place = new Bookmark();
@@ -316,9 +318,11 @@ export class WatchHub {
   // ---- Slow watchers ----------------------------------------------------------------------------
 
   #block(watcher: Watcher): void {
-    const { unsentBytes } = watcher.subscriber;
-    this.#blocked.set(watcher, unsentBytes);
+    const { unsentBytes, held } = watcher.subscriber;
+    this.#unblock(watcher);
+    this.#blocked.set(watcher, { unsentBytes, held });
     this.#unsentBytes += unsentBytes;
+    if (held !== undefined) this.#countHolders(held, 1);
     for (const slowest of this.#blocked.keys()) {
       if (this.#unsentBytes <= this.#limits.unsentBytes) return;
       this.#end(slowest);
@@ -326,8 +330,18 @@ export class WatchHub {
   }
 
   #unblock(watcher: Watcher): void {
-    this.#unsentBytes -= this.#blocked.get(watcher) ?? 0;
+    const unsent = this.#blocked.get(watcher);
+    if (unsent === undefined) return;
     this.#blocked.delete(watcher);
+    this.#unsentBytes -= unsent.unsentBytes;
+    if (unsent.held !== undefined) this.#countHolders(unsent.held, -1);
+  }
+
+  #countHolders(held: Buffer, more: 1 | -1): void {
+    const before = this.#holders.get(held) ?? 0;
+    if (before + more === 0) this.#holders.delete(held);
+    else this.#holders.set(held, before + more);
+    if (before === 0 || before + more === 0) this.#unsentBytes += more * held.length;
   }
 
   #end(watcher: Watcher): void {

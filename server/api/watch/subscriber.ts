@@ -23,4 +23,6 @@ export interface Subscriber {
   end(): void;
   /** The size of the data that was not sent yet. */
   readonly unsentBytes: number;
+  /** Messages that it is still sending, besides those. Other subscribers may have the same. */
+  readonly held?: Buffer | undefined;
 }

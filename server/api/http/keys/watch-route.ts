@@ -151,10 +151,13 @@ function stream(
   leave: () => void,
 ): Answer {
   let watcher: Watcher | undefined;
+  let events: EventStream | undefined;
   let forget: (() => void) | undefined;
   let stopKeeping: (() => void) | undefined;
   const opened = request.openStream?.(HEADERS, {
-    drained: () => watcher?.drained(),
+    drained: () => {
+      if (events?.writeRest() === true) watcher?.drained();
+    },
     closed: () => {
       forget?.();
       stopKeeping?.();
@@ -168,7 +171,8 @@ function stream(
   }
   const { interest, types, previous, start } = asked;
   const wanted = { interest, types, previous, format: EVENT_FORMAT };
-  watcher = hub.join(wanted, start, new EventStream(opened.sink));
+  events = new EventStream(opened.sink);
+  watcher = hub.join(wanted, start, events);
   forget = longCalls.add(caller, () => opened.sink.end());
   if (ticket !== undefined) stopKeeping = tickets.keep(ticket);
   return opened.answer;
