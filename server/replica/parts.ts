@@ -85,6 +85,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     ...{ node, machine, self: storage.identity.nodeId, own: options.featureLevelMax },
     risesAlone: options.levelRisesAlone === true,
     absentFounders: options.absentFounders,
+    proposed: (id) => requests.writes.levelProposed(id),
   });
   const start = { node, mayVote, startedAtMs, isLinked, isCaughtUp };
   const forMembers = { node, changes, leaderDuties, featureLevels, askTurn, tell: owner.tell };

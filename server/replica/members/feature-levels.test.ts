@@ -24,6 +24,7 @@ class Bench {
   constructor(risesAlone = false, absentFounders: readonly number[] = [], own = 3) {
     const bench = this;
     this.levels = new FeatureLevels<string>({
+      proposed: () => {},
       node: {
         get role() {
           return bench.role;

@@ -11,7 +11,15 @@
  * the upgrade. Until then, every member can return to the older version.
  */
 
-import type { LogIndex, Member, MonotonicMs, NodeId, RaftNode, Term } from "../../../raft/index.ts";
+import type {
+  EntryId,
+  LogIndex,
+  Member,
+  MonotonicMs,
+  NodeId,
+  RaftNode,
+  Term,
+} from "../../../raft/index.ts";
 import { isOfOtherMeaning } from "../../../storage/index.ts";
 import type { ReplicatedMachine } from "../options.ts";
 import type { WaitingUpgrade } from "../outcome.ts";
@@ -30,6 +38,7 @@ interface Deps<Result> {
   readonly risesAlone: boolean;
   /** First members that will not come, according to the operator. */
   readonly absentFounders: readonly NodeId[];
+  readonly proposed: (id: EntryId) => void;
 }
 
 /** The leader's answer to the request to finish an upgrade. */
@@ -116,6 +125,7 @@ export class FeatureLevels<Result> {
     const proposed = node.proposeFeatureLevel(level, nowMs);
     if (proposed.kind !== "appended") return false;
     this.#proposedIndex = proposed.id.index;
+    this.#deps.proposed(proposed.id);
     return true;
   }
 

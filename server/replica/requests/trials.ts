@@ -3,7 +3,7 @@
  * such a command on the state that the log will have before it, and appends it unchanged or refuses
  * it. So the command waits, like a call (calls.ts), until all earlier writes are applied.
  */
-import type { Term } from "../../../raft/index.ts";
+import type { EntryId, LogIndex, RaftNode, Term } from "../../../raft/index.ts";
 import type { Refusal } from "../outcome.ts";
 
 export interface TrialRunner {
@@ -24,6 +24,8 @@ export class Trials {
   readonly #runner: TrialRunner | undefined;
   /** In this term, everything was applied once, and no quota was proposed since; 0 for none. */
   #quotasKnownIn: Term = 0;
+  /** The last entry with writes or a feature level that this node has proposed. */
+  #lastProposed: EntryId = { term: 0, index: 0 };
 
   constructor(runner: TrialRunner | undefined) {
     this.#runner = runner;
@@ -39,6 +41,22 @@ export class Trials {
 
   accepted(command: Uint8Array): void {
     if (this.#runner?.mayChangeQuotas(command) === true) this.#quotasKnownIn = 0;
+  }
+
+  proposed(id: EntryId): void {
+    this.#lastProposed = id;
+  }
+
+  /** As with a quota, a draft must have the limits with which its effects are applied. */
+  levelProposed(id: EntryId): void {
+    this.#lastProposed = id;
+    this.#quotasKnownIn = 0;
+  }
+
+  /** Entries that only carry the time may follow: a draft takes what is due for deleted. */
+  isAllApplied(node: Pick<RaftNode, "term" | "lastIndex">, appliedIndex: LogIndex): boolean {
+    const last = this.#lastProposed;
+    return appliedIndex >= (last.term === node.term ? last.index : node.lastIndex);
   }
 
   allApplied(term: Term): void {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeCommands, forEachCommand, type RaftNode } from "../../../raft/index.ts";
 import type { Forward } from "../peer/index.ts";
+import type { CallRunner } from "./calls.ts";
 import type { LongRules } from "./long-commands.ts";
 import { Service } from "./service.ts";
 import { Writes } from "./writes.ts";
@@ -15,7 +16,7 @@ type Node = Pick<
  * Node 2, a follower of node 1 in term 4 until the test says something else. `proposed` has the
  * commands of each entry.
  */
-function setUp(featureLevel = 3, longRules?: LongRules<string>) {
+function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunner<string>) {
   const service = new Service({ leaderId: 0, configuration: { members: [] } }, [], 5_000);
   const proposed: number[][] = [];
   const sent: Forward[] = [];
@@ -55,6 +56,8 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>) {
     quota: undefined,
     service,
     longRules,
+    calls,
+    trials: { mayChangeQuotas: () => false, isNeeded: () => false, begin: () => assert.fail() },
     askTurn: () => {},
   });
   const submit = (name: number) =>
@@ -128,6 +131,27 @@ test("what not every member understands yet is refused by the node that is asked
     assert.deepEqual(outcomes, [{ kind: "not-applied", reason: "upgrading", leader: undefined }]);
     assert.deepEqual([proposed, sent], [[], []]);
   }
+});
+
+test("a script waits for a feature level that is in the log, since its effects come behind it", () => {
+  const { node, writes, proposed, submit, turn } = setUp(5, undefined, {
+    isCall: () => true,
+    run: () => ({ ran: [0], command: Uint8Array.of(9), answers: () => ["done"] }),
+  });
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  const entry = { term: 4, group: 0, time: 1 } as const;
+  submit(1);
+  turn();
+  const first = { ...entry, type: "command", index: 1, data: Uint8Array.of(9) } as const;
+  writes.commandApplied(first, 0, "done");
+  writes.entriesApplied([first]);
+  writes.levelProposed({ term: 4, index: 2 });
+  submit(2);
+  turn();
+  assert.deepEqual(proposed, [[9]]);
+  writes.entriesApplied([{ ...entry, type: "feature-level", index: 2, level: 6 }]);
+  turn();
+  assert.deepEqual(proposed, [[9], [9]]);
 });
 
 test("a large command is an entry alone, and order stays", () => {

@@ -8,6 +8,7 @@ import {
   type Clock,
   type CommandEntry,
   type Entry,
+  type EntryId,
   encodeCommands,
   forEachCommand,
   type LogIndex,
@@ -80,8 +81,6 @@ export class Writes<Result> {
   /** Writes that wait until the calls before them have run alone. */
   #behindCalls: Waiting<Result>[] = [];
   #appliedIndex: LogIndex;
-  /** The last entry with writes that this node has proposed. */
-  #lastProposed = { term: 0, index: 0 };
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
@@ -278,10 +277,15 @@ export class Writes<Result> {
     });
   }
 
+  levelProposed(id: EntryId): void {
+    this.#trials.levelProposed(id);
+  }
+
   entriesApplied(entries: readonly Entry[]): void {
     this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
     this.#origin.applied(entries, this.#deps.requestClock.now());
-    const isCallDue = this.#calls.needsAlone && this.#isAllApplied;
+    const isCallDue =
+      this.#calls.needsAlone && this.#trials.isAllApplied(this.#deps.node, this.#appliedIndex);
     if (this.#origin.hasWaiting || this.#held.size > 0 || isCallDue) this.#deps.askTurn();
     if (this.#proposals.size === 0) return;
     for (const entry of entries) {
@@ -389,25 +393,16 @@ export class Writes<Result> {
   /** Runs calls. If they need it, other writes wait until everything in the log is applied. */
   #runCalls(): void {
     if (this.#calls.size === 0) return;
-    const { term } = this.#deps.node;
-    const isAlone = this.#batch.size === 0 && this.#isAllApplied;
-    if (isAlone) this.#trials.allApplied(term);
-    const next = this.#calls.run(isAlone, this.#trials.areQuotasKnown(term));
+    const { node } = this.#deps;
+    const isAlone = this.#batch.size === 0 && this.#trials.isAllApplied(node, this.#appliedIndex);
+    if (isAlone) this.#trials.allApplied(node.term);
+    const next = this.#calls.run(isAlone, this.#trials.areQuotasKnown(node.term));
     if (next === "trial") this.#runTrials();
     else if (next?.isLong === true) this.#long.proposeEffects(next.command, next.settle);
     else if (next !== undefined) {
       this.#add(next.command, { kind: "local", forward: false, done: next.settle });
     }
     if (!this.#calls.needsAlone) this.#goOn();
-  }
-
-  /** Entries that only carry the time may follow: a draft takes what is due for deleted. */
-  get #isAllApplied(): boolean {
-    const { term, lastIndex } = this.#deps.node;
-    return (
-      this.#appliedIndex >=
-      (this.#lastProposed.term === term ? this.#lastProposed.index : lastIndex)
-    );
   }
 
   /** The commands that pass share one entry, so that nothing can come between them. */
@@ -469,7 +464,7 @@ export class Writes<Result> {
     const proposed = node.propose(data, nowMs);
     if (proposed.kind === "appended") {
       const { index, term } = proposed.id;
-      this.#lastProposed = proposed.id;
+      this.#trials.proposed(proposed.id);
       this.#proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs);
       if (this.#isExplained) this.explained.proposed(index, waiters, nowMs);
       this.#isExplained = false;
