@@ -71,7 +71,7 @@ function expectedOf(server: string): Record<string, readonly string[]> {
       ...["consumer workers ann", "pending workers ann 1-1 1700000000001 1"],
       ...["consumer workers bob", "pending workers bob 1-2 1700000000000 7"],
     ],
-    "stream empty": ["state 0-0 0-0 0", "group waiting 0-0 "],
+    "stream empty": ["state 0-0 0-0 0", `group waiting 0-0 ${isOld ? 0 : ""}`],
   };
 }
 

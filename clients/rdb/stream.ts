@@ -21,12 +21,13 @@ const UNKNOWN = 2n ** 64n - 1n;
 type Id = bigint;
 
 export function* streamParts(source: Source, version: number): Decoding<StreamPart> {
-  let [length, newest] = [0, 0n];
+  let [length, oldest, newest] = [0, 0n, 0n];
   for (let left = yield* source.whole(() => source.length()); left > 0; left -= 1) {
     const [base, packed] = yield* source.whole(() => [source.string(), source.string()] as const);
     if (base.length !== ID_BYTES) damaged();
     for (const [id, fields] of entriesIn(bigEndianIn(base), packed)) {
       if (id <= newest) damaged();
+      if (length === 0) oldest = id;
       [length, newest] = [length + 1, id];
       yield { part: "entry", id: idText(id), fields };
     }
@@ -37,7 +38,12 @@ export function* streamParts(source: Source, version: number): Decoding<StreamPa
   if (count !== length || last < newest) damaged();
   const ids = { lastId: idText(last), deletedId: idText(deleted) };
   yield { part: "state", ...ids, added: Math.max(countOf(added), length) };
-  for (let left = groups; left > 0; left -= 1) yield* groupParts(source, version);
+  // Before version 2, nobody counted. Redis then knows what a group has read only at both ends.
+  const readUpTo = (id: Id): bigint => {
+    if (length === 0 || id < oldest) return 0n;
+    return id === last ? BigInt(length) : id === oldest ? 1n : UNKNOWN;
+  };
+  for (let left = groups; left > 0; left -= 1) yield* groupParts(source, version, readUpTo);
   if (version >= 4) yield* passOverProducers(source);
 }
 
@@ -79,11 +85,16 @@ function stateIn(source: Source, version: number) {
 }
 
 /** The group lists its pending entries, and each consumer then names those that it has. */
-function* groupParts(source: Source, version: number): Decoding<StreamPart> {
-  const { group, last, read, count } = yield* source.whole(() => ({
+function* groupParts(
+  source: Source,
+  version: number,
+  readUpTo: (id: Id) => bigint,
+): Decoding<StreamPart> {
+  const { group, last, counted, count } = yield* source.whole(() => ({
     ...{ group: source.text(), last: idIn(source) },
-    ...{ read: version >= 2 ? source.bigLength() : UNKNOWN, count: source.length() },
+    ...{ counted: version >= 2 ? source.bigLength() : undefined, count: source.length() },
   }));
+  const read = counted ?? readUpTo(last);
   yield {
     part: "group",
     name: group,

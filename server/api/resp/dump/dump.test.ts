@@ -66,6 +66,8 @@ test("RESTORE keeps an existing key, and a time in the past only deletes", async
   const { talker, dump } = await filled();
   const payload = await dump("list");
   assert.match(await talker.command("RESTORE", "hash", "0", payload), /^-BUSYKEY/u);
+  assert.match(await talker.command("RESTORE", "hash", "0", "damaged"), /^-BUSYKEY/u);
+  assert.match(await talker.command("RESTORE", "absent", "0", "damaged"), /checksum are wrong/u);
   assert.equal(await talker.command("HLEN", "hash"), ":2\r\n");
   assert.equal(
     await talker.command("RESTORE", "hash", "1", payload, "ABSTTL", "REPLACE", "FREQ", "3"),
@@ -144,6 +146,19 @@ test("a payload with a template and without a checksum is restored, as a replica
   assert.match(await restore("\x20\0\x01v"), /Bad data format/u);
   assert.equal(await restore("\x1f\x01\x01\x01a\x01v"), OK);
   assert.equal(await talker.command("HGET", "h", "a"), "$1\r\nv\r\n");
+});
+
+test("a group of a stream of Redis 6 has read what Redis 7 concludes from its position", async () => {
+  const { talker } = await filled();
+  for (const id of ["2-0", "3-0", "4-0"]) await talker.command("XADD", "new", id, "a", "b");
+  const dumped = (await talker.command("DUMP", "new")).replace(/^.*\r\n/u, "");
+  // The counts of Redis 7 follow the entries, the length and the last id.
+  const entries = dumped.slice(1, dumped.indexOf("\xff\x03\x04\0") + 4);
+  const groups = [1, 2, 3, 4].map((ms) => `${string(`g${ms}`)}${length(ms)}\0\0\0`);
+  const payload = `\x0f${entries}\x04${groups.join("")}\x09${"\0".repeat(9)}`;
+  assert.equal(await talker.command("RESTORE", "old", "0", payload), OK);
+  const shown = await talker.command("XINFO", "GROUPS", "old");
+  assert.deepEqual(shown.match(/(?<=entries-read\r\n)\S+/gu), [":0", ":1", "$-1", ":3"]);
 });
 
 test("a payload may be longer than a value", async () => {

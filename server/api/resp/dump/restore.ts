@@ -42,6 +42,7 @@ const FREQUENCY_MAX = 255;
 const PART_BYTES = 16;
 
 type Change = Operation<ByteString>;
+type Options = Readonly<Record<"replaces" | "isMoment", boolean>>;
 
 export function restore(
   [key = "", ttl, text = "", ...words]: readonly ByteString[],
@@ -49,6 +50,24 @@ export function restore(
 ): Action {
   const options = optionsIn(words);
   if ("kind" in options) return options;
+  const action = restoration(key, ttl, text, options, node);
+  if (options.replaces || action.kind !== "now" || action.isBeyondLimit === true) return action;
+  // Redis looks for the key before it looks at the time and the payload.
+  return {
+    kind: "read",
+    keys: [key],
+    collections: "shown",
+    answer: ([record], reply) => (record === undefined ? action.answer(reply) : reply.error(BUSY)),
+  };
+}
+
+function restoration(
+  key: ByteString,
+  ttl: ByteString | undefined,
+  text: ByteString,
+  options: Options,
+  node: NodeView,
+): Action {
   const amount = safeInteger(ttl);
   if (amount !== undefined && amount < 0) return fail("ERR Invalid TTL value, must be >= 0");
   const unit = options.isMoment && amount !== 0 ? UNIX_MILLISECONDS : MILLISECONDS;
@@ -75,9 +94,7 @@ export function restore(
 }
 
 /** Nothing is evicted here, so IDLETIME and FREQ are only checked. */
-function optionsIn(
-  words: readonly ByteString[],
-): Action | Record<"replaces" | "isMoment", boolean> {
+function optionsIn(words: readonly ByteString[]): Action | Options {
   const options = { replaces: false, isMoment: false };
   let usage: string | undefined;
   for (let at = 0; at < words.length; at += 1) {
