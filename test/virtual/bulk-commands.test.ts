@@ -134,7 +134,7 @@ test("a snapshot from a pipe is checked in a temporary file, of which nothing st
   const env = { TMPDIR: mkdtempSync(join(tmpdir(), "raft-kv-pipe-")) };
   const keys = Array.from({ length: 300 }, (_, at) => `\0\x03${100 + at}\x01v`).join("");
   const snapshot = Buffer.from(`REDIS0004${keys}\xff`, "latin1");
-  const [code, , complaint] = await run(["import", "--fast"], snapshot.subarray(0, -1), env);
+  const [code, , complaint] = await run(["import"], snapshot.subarray(0, -1), env);
   assert.deepEqual([code, complaint], [3, "the snapshot is incomplete\n"]);
   assert.match((await run(["import", "--fast"], snapshot, env))[2], /^300 keys written/u);
   assert.deepEqual(readdirSync(env.TMPDIR), []);
