@@ -1,32 +1,65 @@
-# Three nodes. Before the first start, once:
+# Three nodes. docs/kubernetes.md, "Without Helm", has the secrets that they need, and the command that
+# founds the cluster.
 #
-#   raft-kv init secrets
-#   kubectl create secret generic raft-kv --from-file secrets
-#   kubectl create secret tls raft-kv-tls --cert node.pem --key node-key.pem
-#
-# The certificate has all these names, since clients take no *.raft-kv-members. Its renewal needs no restart.
-#
-#   DNS:raft-kv,DNS:raft-kv-0.raft-kv-members,DNS:raft-kv-1.raft-kv-members,DNS:raft-kv-2.raft-kv-members
-#
-# Where clients are in another namespace, it has each name with .NAMESPACE.svc behind it, too. The image is the one
-# that `docker build -t raft-kv .` makes: put it on the machines, or name the registry that has it.
+# Generated from the chart. After a change there: node scripts/manifest.mjs > docs/deploy/kubernetes.yaml
+---
+# A drain takes one node at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: raft-kv
+  labels:
+    app.kubernetes.io/name: raft-kv
+    app.kubernetes.io/instance: raft-kv
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: raft-kv }
+---
+# The command line for `kubectl exec POD -- raft-kv …`, with the pod's address, token and authority.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: raft-kv-command
+  labels:
+    app.kubernetes.io/name: raft-kv
+    app.kubernetes.io/instance: raft-kv
+data:
+  raft-kv: |
+    #!/bin/sh
+    export RAFT_KV_ENDPOINTS="${RAFT_KV_ENDPOINTS:-https://${RAFT_KV_ADVERTISE#*/}}"
+    [ ! -e /secrets/admin-token ] || export RAFT_KV_TOKEN="$(cat /secrets/admin-token)"
+    for file in /tls/tls.crt /tls/ca.crt; do
+      [ ! -s $file ] || export NODE_EXTRA_CA_CERTS=$file
+    done
+    exec node /raft-kv/dist/bin/raft-kv.cjs "$@"
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: raft-kv
-  labels: { app: raft-kv }
+  labels:
+    app: raft-kv
+    app.kubernetes.io/name: raft-kv
+    app.kubernetes.io/instance: raft-kv
 spec:
+  type: ClusterIP
   selector: { app: raft-kv }
   ports:
-    - { name: https, port: 8001 }
-    - { name: rediss, port: 6379 }
+    - { name: https, port: 8001, targetPort: https }
+    - { name: rediss, port: 6379, targetPort: rediss }
+    - { name: etcd, port: 2379, targetPort: etcd }
 ---
-# The members find one another by it. At the first start all have to meet before one is ready.
+# The nodes find one another by this service, so it also lists those that are not ready.
 apiVersion: v1
 kind: Service
 metadata:
   name: raft-kv-members
-  labels: { app: raft-kv }
+  labels:
+    app: raft-kv
+    app.kubernetes.io/component: members
+    app.kubernetes.io/name: raft-kv
+    app.kubernetes.io/instance: raft-kv
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -34,75 +67,94 @@ spec:
   ports:
     - { name: peers, port: 9001 }
     - { name: https, port: 8001 }
+    - { name: rediss, port: 6379 }
+    - { name: etcd, port: 2379 }
 ---
-# A drain takes one node at a time.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: raft-kv
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app: raft-kv }
----
+# Nothing in a pod depends on the number of replicas, so a change of it restarts none.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: raft-kv
+  labels:
+    app.kubernetes.io/name: raft-kv
+    app.kubernetes.io/instance: raft-kv
 spec:
   serviceName: raft-kv-members
   replicas: 3
+  # No node is ready without a majority, so none may wait for another one to be ready.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: raft-kv }
   template:
     metadata:
-      labels: { app: raft-kv }
+      labels:
+        app: raft-kv
+        app.kubernetes.io/name: raft-kv
+        app.kubernetes.io/instance: raft-kv
     spec:
-      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: { app: raft-kv }
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: raft-kv }
       containers:
         - name: raft-kv
-          image: raft-kv
-          # Without a tag it would be pulled at each start, from wherever that name leads.
+          image: "raft-kv"
           imagePullPolicy: IfNotPresent
-          # The pods are numbered from 0, the nodes from 1.
-          command: [sh, -c]
-          args:
-            - exec node --max-semi-space-size=64 /raft-kv/dist/bin/raft-kv.cjs server --id "$((${HOSTNAME##*-} + 1))"
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          command: [node, --max-semi-space-size=64, /raft-kv/dist/bin/raft-kv.cjs, server]
           env:
-            - name: RAFT_KV_CLUSTER
-              value: >-
-                1=raft-kv-0.raft-kv-members:9001/raft-kv-0.raft-kv-members:8001,2=raft-kv-1.raft-kv-members:9001/raft-kv-1.raft-kv-members:8001,3=raft-kv-2.raft-kv-members:9001/raft-kv-2.raft-kv-members:8001
-            - { name: RAFT_KV_DATA, value: /data }
+            # The pods are numbered from 0, the nodes from 1.
+            - name: RAFT_KV_ID
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - { name: RAFT_KV_ADMIN_TOKEN_FILE, value: "/secrets/admin-token" }
+            - { name: RAFT_KV_ADVERTISE, value: "$(RAFT_KV_ID).raft-kv-members:9001/$(RAFT_KV_ID).raft-kv-members:8001" }
+            - { name: RAFT_KV_DATA, value: "/data" }
+            - { name: RAFT_KV_DISCOVER, value: "raft-kv-members:9001" }
+            - { name: RAFT_KV_ETCD_LISTEN, value: "0.0.0.0:2379" }
             - { name: RAFT_KV_LISTEN, value: "0.0.0.0:8001" }
             - { name: RAFT_KV_PEER_LISTEN, value: "0.0.0.0:9001" }
+            - { name: RAFT_KV_PEER_SECRET_FILE, value: "/secrets/peer-secret" }
             - { name: RAFT_KV_REDIS_LISTEN, value: "0.0.0.0:6379" }
-            - { name: RAFT_KV_PEER_SECRET_FILE, value: /secrets/peer-secret }
-            - { name: RAFT_KV_ADMIN_TOKEN_FILE, value: /secrets/admin-token }
-            - { name: RAFT_KV_TLS_CERT, value: /tls/tls.crt }
-            - { name: RAFT_KV_TLS_KEY, value: /tls/tls.key }
+            - { name: RAFT_KV_TLS_CERT, value: "/tls/tls.crt" }
+            - { name: RAFT_KV_TLS_KEY, value: "/tls/tls.key" }
           ports:
             - { name: https, containerPort: 8001 }
             - { name: peers, containerPort: 9001 }
             - { name: rediss, containerPort: 6379 }
-          # Alive says nothing of the others: a node that waits for them is not to be killed.
+            - { name: etcd, containerPort: 2379 }
+          # A node may take ten minutes to read its data.
+          startupProbe:
+            httpGet: { path: /livez, port: https, scheme: HTTPS }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          # /livez does not depend on the other nodes, so a node that waits for them is not killed.
           # A node answers nothing during long work, for up to a minute. The timeouts allow for that,
           # while a node that says it is not ready leaves the service within seconds.
           livenessProbe:
             httpGet: { path: /livez, port: https, scheme: HTTPS }
-            initialDelaySeconds: 30
             timeoutSeconds: 15
             failureThreshold: 6
           readinessProbe:
@@ -110,22 +162,32 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 25
             failureThreshold: 3
+          # The service needs a moment until it sends no more connections to a pod that ends.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "2"] }
           resources:
-            requests: { cpu: "1", memory: 1Gi }
-            limits: { memory: 2Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+              memory: 1Gi
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secrets, mountPath: /secrets, readOnly: true }
             - { name: tls, mountPath: /tls, readOnly: true }
+            - { name: command, mountPath: /usr/local/sbin, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
       volumes:
         - name: secrets
           secret: { secretName: raft-kv, defaultMode: 0440 }
         - name: tls
           secret: { secretName: raft-kv-tls, defaultMode: 0440 }
+        - name: command
+          configMap: { name: raft-kv-command, defaultMode: 0555 }
+        # For the file of a backup that is to be restored.
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

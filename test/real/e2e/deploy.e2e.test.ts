@@ -8,7 +8,6 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import { freePorts } from "../../../loadtest/free-ports.ts";
 import { loadServerConfig } from "../../../server/node/settings/config.ts";
 import { OwnFiles } from "../../../server/platform/tls/testing/files.ts";
@@ -20,34 +19,17 @@ const manifest = readFileSync(join(DEPLOY, "kubernetes.yaml"), "utf8");
 const hasSystemd = spawnSync("systemd-analyze", ["--version"]).status === 0;
 
 test("a node takes the settings of the Kubernetes manifest", () => {
-  const settings = manifest.matchAll(
-    /name: (RAFT_KV_\w+)(?:, value: "?([^"\s]+)"? \}|\n\s+value: >-\n\s+(\S+))/gu,
-  );
-  const env = Object.fromEntries(
-    Array.from(settings, ([, name, value, folded]) => [name, value ?? folded]),
-  );
-  assert.equal(Object.keys(env).length, manifest.match(/name: RAFT_KV_/gu)?.length);
-  for (const id of ["1", "2", "3"]) {
-    const { members } = loadServerConfig({
-      args: ["--id", id],
-      environment: env,
-      readFile: () => assert.fail("no file of options"),
-    });
-    assert.deepEqual(
-      members.map((member) => member.id),
-      [1, 2, 3],
-    );
-  }
-});
-
-test("the certificate that the Kubernetes manifest asks for fits each name that it gives", () => {
-  const [subjectaltname = ""] = /DNS:\S+/u.exec(manifest) ?? [];
-  const certificate = { subject: {}, subjectaltname: subjectaltname.replaceAll(",", ", ") };
-  const names = new Set(manifest.match(/raft-kv-\d\.[\w.-]+(?=:8001)/gu));
-  assert.equal(names.size, 3);
-  for (const name of [...names, "raft-kv"]) {
-    assert.equal(checkServerIdentity(name, certificate as PeerCertificate), undefined);
-  }
+  const settings = [...manifest.matchAll(/name: (RAFT_KV_\w+), value: "(\S+)"/gu)];
+  assert.equal(settings.length + 1, manifest.match(/name: RAFT_KV_/gu)?.length);
+  const own = settings.map(([, name, value = ""]) => {
+    return [name, value.replaceAll("$(RAFT_KV_ID)", "raft-kv-2")];
+  });
+  const { id } = loadServerConfig({
+    args: [],
+    environment: { RAFT_KV_ID: "raft-kv-2", ...Object.fromEntries(own) },
+    readFile: () => assert.fail("no file of options"),
+  });
+  assert.equal(id, 3);
 });
 
 test("each node takes its settings of the Compose file", () => {
@@ -76,7 +58,7 @@ test("each probe allows for a minute of long work", () => {
   ];
   assert.deepEqual(
     probes.map(([, seconds, tries]) => Number(seconds) * Number(tries) > 60),
-    [true, true, true],
+    [true, true, true, true],
   );
 });
 

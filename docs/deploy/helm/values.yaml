@@ -1,0 +1,94 @@
+# docs/kubernetes.md shows how these values are used. The objects are named after the release.
+
+# Creates a new, empty cluster. Only `helm install` acts on this.
+found: false
+# Creates a new cluster from this backup, s3://BUCKET/NAME. Only `helm install` acts on this.
+restore: ""
+
+# 1 to 7. Remove the members with `raft-kv member remove` before you lower it.
+replicas: 3
+
+# What `docker build` makes of the repository.
+image: raft-kv
+imagePullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# More options of the nodes (docs/settings.md) as variables, such as RAFT_KV_ENGINE: disk.
+env: {}
+
+# The volume of each node. Kubernetes does not let these change after the installation.
+storage:
+  size: 10Gi
+  class: ""
+
+resources:
+  requests: { cpu: "1", memory: 1Gi }
+  limits: { memory: 2Gi }
+
+# A Secret with the files of `raft-kv init`: peer-secret and admin-token. Without it, the chart generates one.
+existingSecret: ""
+
+# With neither existingSecret nor issuerRef, the chart generates an authority and a certificate for ten years.
+tls:
+  # A Secret with tls.crt and tls.key, and with ca.crt unless the certificate is self-signed.
+  existingSecret: ""
+  # An issuer of cert-manager, such as { kind: ClusterIssuer, name: internal }.
+  issuerRef: {}
+  # More DNS names for the certificate, such as that of a load balancer.
+  extraNames: []
+
+# Members are named without their namespace, as in kubernetes.yaml. Never change this after the installation.
+shortNames: false
+clusterDomain: cluster.local
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# required or preferred: whether two nodes may share a machine, and whether the zones may be uneven.
+spread:
+  machines: required
+  zones: preferred
+
+backup:
+  enabled: false
+  # s3://BUCKET/PREFIX. Without it, the backups go to a volume of their own.
+  to: ""
+  every: 1h
+  keep: 24
+  # Also saves all changes at this interval, such as 10s, for `raft-kv rewind`.
+  journal: ""
+  # A Secret whose key "token" has a token for backups. Default: RELEASE-backup.
+  tokenSecret: ""
+  storage:
+    size: 50Gi
+    class: ""
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+
+# A Secret with AWS_ACCESS_KEY_ID and the other variables for S3. The nodes get it only while `restore` is set.
+s3Secret: ""
+
+monitoring:
+  # For the Prometheus Operator. The ServiceMonitor needs ca.crt in the Secret of the certificate.
+  serviceMonitor: false
+  rules: false
+  # A ConfigMap for the sidecar of Grafana.
+  board: false
+  # For these three objects, such as the label by which your Prometheus selects them.
+  labels: {}
+  # A Secret whose key "token" has any token. Default: RELEASE-metrics.
+  tokenSecret: ""
+
+# For all pods. A service account can give them a role for S3 in place of s3Secret.
+serviceAccountName: ""
+priorityClassName: ""
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }

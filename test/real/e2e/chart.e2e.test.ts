@@ -1,0 +1,61 @@
+/** Tests what Helm renders without Kubernetes. `npm run long -- helm` installs the chart. */
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { checkServerIdentity, type PeerCertificate } from "node:tls";
+import { findProgram } from "../../../loadtest/program.ts";
+import { ROOT } from "../support/cluster-process.ts";
+
+const skip = findProgram("helm") === undefined ? "needs helm" : false;
+const manifest = readFileSync(join(ROOT, "docs", "deploy", "kubernetes.yaml"), "utf8");
+const OWN_SECRETS = "existingSecret=own,tls.existingSecret=own-tls";
+
+function render(values: string): { readonly stdout: string; readonly stderr: string } {
+  const args = ["template", "store", "docs/deploy/helm", "--namespace", "kv", "--set", values];
+  return spawnSync("helm", args, { cwd: ROOT, encoding: "utf8" });
+}
+
+test("kubernetes.yaml is what scripts/manifest.mjs makes of the chart", { skip }, () => {
+  const script = join(ROOT, "scripts", "manifest.mjs");
+  assert.equal(manifest, execFileSync(process.execPath, [script], { encoding: "utf8" }));
+});
+
+test("kubernetes.yaml has no secret, and founds no cluster", () => {
+  assert.deepEqual(
+    new Set(manifest.match(/(?<=^kind: ).*/gmu)),
+    new Set(["PodDisruptionBudget", "ConfigMap", "Service", "StatefulSet"]),
+  );
+});
+
+const REFUSED: readonly (readonly [string, string, RegExp])[] = [
+  ["generated secrets", "tls.existingSecret=own-tls", /would generate other secrets/u],
+  ["a generated certificate", "existingSecret=own", /would generate another certificate/u],
+  ["founding", `${OWN_SECRETS},found=true`, /would found a cluster/u],
+  ["a restore", `${OWN_SECRETS},restore=s3://bucket/name`, /would found a cluster/u],
+  ["two sources of the certificate", `${OWN_SECRETS},tls.issuerRef.name=own`, /Set only one/u],
+  ["a list of members", `${OWN_SECRETS},env.RAFT_KV_CLUSTER=1`, /Remove env.RAFT_KV_CLUSTER/u],
+  ["eight replicas", `${OWN_SECRETS},replicas=8`, /schema.*replicas/su],
+  ["an unknown value", `${OWN_SECRETS},backup.enable=true`, /schema.*enable/su],
+];
+
+for (const [what, values, message] of REFUSED) {
+  test(`helm template refuses ${what}`, { skip }, () => {
+    const { stdout, stderr } = render(values);
+    assert.equal(stdout.trim(), "");
+    assert.match(stderr, message);
+  });
+}
+
+for (const shortNames of [false, true]) {
+  test(`the certificate fits every node, with shortNames=${shortNames}`, { skip }, () => {
+    const { stdout } = render(`existingSecret=own,tls.issuerRef.name=own,shortNames=${shortNames}`);
+    const names: readonly string[] = JSON.parse(/dnsNames: (.*)/u.exec(stdout)?.[1] ?? "");
+    const certificate = { subject: {}, subjectaltname: `DNS:${names.join(", DNS:")}` };
+    const [, members] = /\/\$\(RAFT_KV_ID\)\.(\S+):8001/u.exec(stdout) ?? [];
+    for (const name of ["store", "store.kv.svc", `store-0.${members}`, `store-6.${members}`]) {
+      assert.equal(checkServerIdentity(name, certificate as PeerCertificate), undefined);
+    }
+  });
+}
