@@ -93,13 +93,19 @@ export class GrpcStream {
   readonly #method: Method;
   #received = Buffer.alloc(0);
 
-  constructor(session: ClientHttp2Session, method: Method, onMessage: (message: Message) => void) {
+  constructor(
+    session: ClientHttp2Session,
+    method: Method,
+    onMessage: (message: Message) => void,
+    metadata: Readonly<Record<string, string>> = {},
+  ) {
     this.#method = method;
     this.#stream = session.request({
       ":method": "POST",
       ":path": method.grpc,
       "content-type": "application/grpc",
       te: "trailers",
+      ...metadata,
     });
     this.#stream.on("data", (chunk: Buffer) => {
       this.#received = Buffer.concat([this.#received, chunk]);

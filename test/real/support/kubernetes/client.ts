@@ -112,6 +112,8 @@ export class KubernetesClient {
         },
         resolve,
       );
+      // Node adds no length to a DELETE.
+      if (text !== undefined) sent.setHeader("content-length", Buffer.byteLength(text));
       sent.once("timeout", () => sent.destroy(new Error(`no answer in ${LIMIT_MS} ms`)));
       sent.once("error", reject);
       sent.end(text);

@@ -27,6 +27,8 @@ export interface ControlPlaneOptions {
   readonly compactionSeconds: number;
   /** Whether the controllers run on while the API server is away. With an election, they exit. */
   readonly keepsControllers: boolean;
+  /** More flags for kube-controller-manager. */
+  readonly controllerFlags?: string;
 }
 
 export class ControlPlane {
@@ -43,6 +45,11 @@ export class ControlPlane {
   get client(): KubernetesClient {
     if (this.#client === undefined) throw new Error("kube-apiserver has not started");
     return this.#client;
+  }
+
+  /** The file by which kubectl, helm and the scheduler reach this API server. */
+  get kubeconfig(): string {
+    return join(this.#directory, "access.yaml");
   }
 
   /** Resolves when the API server is ready and the controllers have started. */
@@ -65,7 +72,8 @@ export class ControlPlane {
     await outputOf({ file: "sh", args: ["-ec", setup], directory: this.#directory }, SETUP_SECONDS);
     this.#serverCommand = `${server} --etcd-compaction-interval=${options.compactionSeconds}s`;
     await this.startServer(options.endpoints);
-    this.#run("controllers", `${controllers} --leader-elect=${!options.keepsControllers}`);
+    const flags = `--leader-elect=${!options.keepsControllers} ${options.controllerFlags ?? ""}`;
+    this.#run("controllers", `${controllers} ${flags}`);
     await until({ what: "the controllers have started", ...PATIENCE }, async () => {
       this.assertAlive();
       const path = "/api/v1/namespaces/default/serviceaccounts/default";
