@@ -186,7 +186,8 @@ export class LongWork {
     const { heartbeatMs, tickMs } = this.#deps.timing;
     // Just long enough to find that a slower follower is still working.
     const restMsMax = SILENT_HEARTBEATS * heartbeatMs + tickMs;
-    this.#restsUntilMs = nowMs + Math.min(REST_PART * this.#last.tookMs, restMsMax);
+    const untilMs = nowMs + Math.min(REST_PART * this.#last.tookMs, restMsMax);
+    this.#restsUntilMs = Math.max(this.#restsUntilMs, untilMs);
   }
 
   // ---- The work of peers -----------------------------------------------------------------------

@@ -35,6 +35,8 @@ export interface Call {
 }
 
 export interface CallRunner<Result> {
+  /** Long work that has to be done before calls can run; undefined once it is done. */
+  readonly load?: (() => void) | undefined;
   isCall(command: Uint8Array): boolean;
   /**
    * Runs the first call, and others that can share a command with it. `isAlone`: everything before
@@ -123,6 +125,8 @@ export class Calls<Result> {
   run(isAlone: boolean, areQuotasKnown = true): Effects<Result> | "trial" | undefined {
     const [next] = this.#waiting;
     if (this.#running !== undefined || next === undefined) return undefined;
+    const load = next.needsTrial === true ? undefined : this.#deps.runner?.load;
+    if (load !== undefined && !this.#deps.longWork.attempt(load)) return undefined;
     this.#needsAlone ||= next.needsTrial === true || next.isLong === true || !areQuotasKnown;
     if (this.#needsAlone && !isAlone) return undefined;
     if (next.needsTrial === true) return "trial";

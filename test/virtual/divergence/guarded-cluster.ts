@@ -253,9 +253,17 @@ export class GuardedNode {
       workClock: { now: () => 0, cpuMs: () => 0 },
       log: (text) => this.#note(text),
     });
+    const loading = (): void => {
+      if (host.load !== undefined) clock.work(this.#cluster.luaLoadMs);
+      host.load?.();
+    };
     return {
+      get load() {
+        return host.load && loading;
+      },
       isCall: (command) => host.isCall(command),
       run: (calls, isAlone, isLong) => {
+        loading();
         if (isLong === true) clock.work(this.#cluster.longWorkMs);
         return host.run(calls, isAlone, isLong);
       },
@@ -280,6 +288,7 @@ export class GuardedCluster {
   /** How long each long entry and each long script holds its node. */
   longWorkMs = 0;
   readonly network: SimulatedNetwork;
+  luaLoadMs = 0;
   /** The highest level that the nodes support. */
   readonly featureLevel: number;
   readonly members: readonly Member[];

@@ -99,7 +99,8 @@ for (const [what, long, longMs] of [
       cluster.run(500);
       const fromMs = cluster.scheduler.nowMs;
       assert.doesNotMatch(`${cluster.ask(cluster.follower, words)}`, /^-/);
-      assert.ok(cluster.scheduler.nowMs - fromMs < longMs + 500, words[0]);
+      const waitedMs = cluster.scheduler.nowMs - fromMs;
+      assert.ok(waitedMs < longMs + 500, `${words[0]} has waited for ${waitedMs} ms`);
     }
     cluster.until("all are answered", () => replies.every(({ length }) => length === 1));
     for (const [reply] of replies) assert.match(`${reply}`, /^:/);
@@ -251,4 +252,15 @@ test("a large command is executed once at most, wherever its leader dies", () =>
     seen.add(`${kind} ${length}`);
   }
   assert.deepEqual([...seen], ["applied 5", "unknown 5"]);
+});
+
+test("the first script costs no election, although Lua is slow to load", () => {
+  const cluster = open();
+  cluster.luaLoadMs = WORK_MS;
+  const terms = termsOf(cluster);
+  assert.equal(
+    cluster.ask(cluster.follower, ["EVAL", "return redis.call('INCR', 'n')", "0"]),
+    ":1",
+  );
+  assert.deepEqual(termsOf(cluster), terms);
 });

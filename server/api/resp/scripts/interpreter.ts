@@ -64,6 +64,10 @@ export class Interpreter {
   /** How much the last script did. */
   steps = 0;
 
+  get isLoaded(): boolean {
+    return this.#loaded !== undefined;
+  }
+
   /** Loads Lua, unless that was done before. This takes longer than most scripts. */
   load(): void {
     this.#loaded ??= load();

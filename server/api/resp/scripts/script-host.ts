@@ -92,6 +92,19 @@ export class ScriptHost implements CallRunner<KvResult> {
     parts.channels.others.onScriptFlush(() => this.#scripts.clear());
   }
 
+  /** On a busy machine, loading Lua takes longer than peers wait for a heartbeat. */
+  get load(): (() => void) | undefined {
+    if (this.#interpreter.isLoaded) return undefined;
+    return () => {
+      try {
+        this.#interpreter.load();
+      } catch (error) {
+        // Each script then tries it again, and fails alone.
+        this.#parts.log(`Lua could not be loaded: ${error}`);
+      }
+    };
+  }
+
   isCall(command: Uint8Array): boolean {
     return isCall(command);
   }
@@ -216,7 +229,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     });
     let text: ByteString;
     try {
-      // A new leader does this for the first script, whose own time begins afterwards.
+      // An earlier script may have discarded Lua. The time of this one begins afterwards.
       if (hasScripts(unit)) this.#interpreter.load();
       limit.begin(draft.meter === undefined ? LEVEL_5_TIME : isLong ? LONG_TIME : SHORT_TIME);
       text = run.execute(unit);
