@@ -52,9 +52,10 @@ export class UnitRun {
     this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox, written });
   }
 
-  /** Returns its complete reply. */
+  /** Returns its complete reply, which is the error of `excess` if the unit must be undone. */
   execute(unit: Unit): ByteString {
-    return this.#dispatcher.within(() => this.#execute(unit), unit.database);
+    const reply = this.#dispatcher.within(() => this.#execute(unit), unit.database);
+    return this.excess ?? reply;
   }
 
   #execute({ commands, watched }: Unit): ByteString {
