@@ -66,7 +66,7 @@ async function isolated(directory: string, more: readonly string[]): Promise<num
   // With GOGC, the programs of Kubernetes spend less time on collecting garbage.
   const env = { PATH: process.env["PATH"], TMPDIR: directory, HOME: directory, GOGC: "400" };
   const child = spawn("unshare", [...spaces, ...again], { env, stdio: "inherit" });
-  for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => child.kill("SIGKILL"));
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => child.kill("SIGKILL"));
   const [code] = await once(child, "exit");
   return code ?? 1;
 }
