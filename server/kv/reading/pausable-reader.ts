@@ -2,7 +2,7 @@
  * Reads one state of all keys and their elements, in as many turns as that takes. Until its first
  * pause it reads the present stores, so a small read holds nothing.
  */
-import { DATABASES, databaseOf, keyIn, nameOf } from "../store/database.ts";
+
 import type { Refused } from "../answers/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { describe } from "../collections/described.ts";
@@ -11,8 +11,9 @@ import { type Head, headIn } from "../collections/head.ts";
 import { MergedKeys } from "../collections/merged-keys.ts";
 import type { Operation } from "../command/operation.ts";
 import { type ByteRange, compareRanges, passingRangeOf, textOf } from "../store/byte-range.ts";
+import { DATABASES, databaseOf, keyIn, nameOf } from "../store/database.ts";
 import { KeyRanks } from "../store/engine/key-ranks.ts";
-import { listPage, countKeys } from "../store/list-page.ts";
+import { countKeys, listPage } from "../store/list-page.ts";
 import type { ListPage, ListQuery } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { HeldView, KeyRange, RecordView, Visit } from "../store/record-store.ts";
