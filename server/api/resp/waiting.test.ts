@@ -33,6 +33,15 @@ test("those who wait are served in the order in which they came", async () => {
   assert.equal(await pushing.command("EXISTS", "jobs", "none"), ":0\r\n");
 });
 
+test("the first pop after a restart gets a new element, even if the clocks are the same", async () => {
+  const [before] = clients(1);
+  assert(before);
+  await before.command("RPUSH", "jobs", "1", "2");
+  assert.equal(await before.command("BLPOP", "jobs", "0"), popped("jobs", "1"));
+  const after = new Talker(before.gateway);
+  assert.equal(await after.command("BLPOP", "jobs", "0"), popped("jobs", "2"));
+});
+
 test("a wait ends when its time is up, and leaves what comes later", async () => {
   const [waiting, pushing] = clients(2);
   assert(waiting && pushing);

@@ -7,6 +7,7 @@
  * What the log applies wakes them, so an election changes nothing. The log decides who gets an
  * element, so two nodes that disagree about the order do not lose or double any.
  */
+import { randomUUID } from "node:crypto";
 import type { Clock, Timer } from "../../../raft/index.ts";
 import {
   type ByteString,
@@ -47,6 +48,8 @@ export interface WaitingParts {
   readonly gateway: Pick<NodeGateway, "clocks" | "onAdvance" | "read" | "reader" | "status">;
   readonly clock: Pick<Clock, "after">;
   readonly others: Pick<OtherNodes, "ownWaits" | "tellWaits" | "waits">;
+  /** Unique to this process; random by default, since clocks can repeat after a restart. */
+  readonly origin?: string;
 }
 
 const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
@@ -66,6 +69,7 @@ export class Waiting {
   readonly #gateway: WaitingParts["gateway"];
   readonly #clock: WaitingParts["clock"];
   readonly #others: WaitingParts["others"];
+  readonly #origin: string;
   readonly #places = new Map<ByteString, Set<Place>>();
   readonly #all = new Set<Place>();
   /** Those in which somebody has waited. */
@@ -79,15 +83,15 @@ export class Waiting {
   #lastId = 0;
   #lastSince = 0;
   #nodeId: number | undefined;
-  #origin: string | undefined;
   /** What the other nodes will be told at the end of this turn. */
   #begun: Place[] = [];
   #ended: number[] = [];
 
-  constructor({ gateway, clock, others }: WaitingParts) {
+  constructor({ gateway, clock, others, origin = randomUUID() }: WaitingParts) {
     this.#gateway = gateway;
     this.#clock = clock;
     this.#others = others;
+    this.#origin = origin;
   }
 
   /** The number of commands that wait. */
@@ -97,13 +101,7 @@ export class Waiting {
 
   /** Returns a name for a request that no node has used before. */
   newName(): string {
-    if (this.#origin === undefined) {
-      const { nodeId, incarnation } = this.#gateway.status();
-      this.#origin = `${nodeId}-${incarnation}`;
-    }
-    // After a restart, the numbers begin again, and the cluster time may still be an old one.
-    const { clusterTime, wallTimeMs } = this.#gateway.clocks;
-    return `${this.#origin}-${wallTimeMs}-${clusterTime}-${this.#newNumber()}`;
+    return `${this.#origin}-${this.#newNumber()}`;
   }
 
   #newNumber(): number {

@@ -30,9 +30,9 @@ const shared = new WeakMap<Process, Parts>();
 
 /** Must be called inside the process. */
 export function connectTo(process: Process, cluster: Cluster, port: Port): Connection {
-  const parts =
-    shared.get(process) ??
-    partsOf(new ProcessGateway(cluster, process, fork(cluster.seed, "redis")), process.clock);
+  const gateway = (): NodeGateway =>
+    new ProcessGateway(cluster, process, fork(cluster.seed, "redis"));
+  const parts = shared.get(process) ?? partsOf(gateway(), process.clock, cluster.scheduler.nowMs);
   shared.set(process, parts);
   return connectWith(parts, port);
 }
@@ -53,7 +53,9 @@ export function connectWith(parts: Parts, port: Port): Connection {
   });
 }
 
-export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
+/** `sinceMs` is the true time, which tells the processes of a node apart. */
+export function partsOf(gateway: NodeGateway, clock: Clock, sinceMs = 0): Parts {
+  const origin = `${gateway.status().nodeId}-${sinceMs}`;
   const work = (step: () => boolean): void => {
     clock.soon(() => {
       if (!step()) work(step);
@@ -68,7 +70,7 @@ export function partsOf(gateway: NodeGateway, clock: Clock): Parts {
       ...{ gateway, clock, keyring, longCalls, work },
       allOutput: { bytes: 0 },
       workClock: { now: () => clock.now(), cpuMs: () => 0 },
-      waiting: new Waiting({ gateway, clock, others: channels.others }),
+      waiting: new Waiting({ gateway, clock, others: channels.others, origin }),
     }),
     node: {
       clocks: gateway.clocks,
