@@ -251,7 +251,10 @@ export class Specification {
     const told = this.#system.hasTinyBudget && answered.kind === "run" ? answered.results : [];
     const refused = told.slice(-1).filter((last) => this.#isOverBudget(last));
     const count = told.length === 0 ? run.length : told.length - refused.length;
-    const { results } = this.#executor.run(run.slice(0, count), moment);
+    const steps = run
+      .slice(0, count)
+      .map((step) => deliveringAtMost(this.#system.deliveredMax, step));
+    const { results } = this.#executor.run(steps, moment);
     this.#forget(moment.level);
     return { kind: "run", results: [...results, ...refused] };
   }
@@ -427,4 +430,16 @@ function hasWritten({ answers, lowestUnanswered }: Session): boolean {
 function keyOfCondition(asked: object): string | undefined {
   if ("to" in asked) return String(asked.to);
   return "key" in asked ? String(asked.key) : undefined;
+}
+
+/** Simulated clients read as a group only with XREADGROUP, which is a transaction. */
+function deliveringAtMost(most: number, step: Run<string>[number]): Run<string>[number] {
+  if (step.kind !== "transaction") return step;
+  const whenMet = step.transaction.whenMet.map((operation) => {
+    if (operation.kind !== "change-stream") return operation;
+    const { change } = operation;
+    if (change.does !== "deliver" && change.does !== "deliver-again") return operation;
+    return { ...operation, change: { ...change, limit: Math.min(change.limit, most) } };
+  });
+  return { ...step, transaction: { ...step.transaction, whenMet } };
 }

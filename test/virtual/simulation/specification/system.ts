@@ -31,6 +31,13 @@ export class PlainSystem {
     return this.#notes.has("setting/command-elements-max");
   }
 
+  /** How many entries of a stream one step of a run delivers: a third of the budget. */
+  get deliveredMax(): number {
+    return Math.ceil(
+      Number(this.#notes.get("setting/command-elements-max")?.value ?? Infinity) / 3,
+    );
+  }
+
   mayWrite(author: number): boolean {
     if (!this.#notes.has("setting/tokens")) return true;
     return [...this.#notes.keys()].some((name) => name.startsWith(`token/${author}/`));
