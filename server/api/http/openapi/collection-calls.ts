@@ -193,7 +193,8 @@ export const COLLECTIONS: readonly Call[] = [
     group: "Queues",
     summary: "Claim jobs",
     parameters: [
-      ...[name, { ...QUERY.wait, description: "How long to wait for a job: `30s`." }, QUERY.waitMs],
+      ...[name, { ...QUERY.wait, description: "How long to wait for a job: `30s`." }],
+      query("waitMs", z.int().min(0).max(LIMITS.claimWaitMsMax), "The same in milliseconds."),
       query(
         "visibility",
         QUERY.wait.schema,
