@@ -88,3 +88,62 @@ test("what came and went since the file was written costs a scan nothing", () =>
   const count = looks.mock.callCount();
   assert.ok(count < 60, `${count} changes were looked at`);
 });
+
+const item = (n: number): Buffer => bytesOf(`item ${10_000 + n}`);
+
+function firstItem(engine: LastingEngine, reverse: boolean, from = 0, to = 9_999) {
+  let first: number | undefined;
+  engine.scan({ start: item(from), end: item(to), reverse }, (key) => {
+    first = Number(Buffer.from(key).toString().slice(5)) - 10_000;
+    return false;
+  });
+  return first;
+}
+
+for (const place of ["the file", "an older layer"]) {
+  for (const reverse of [false, true]) {
+    test(`pops from the ${reverse ? "end" : "start"} of ${place} take linear time`, () => {
+      const count = 1_000;
+      const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
+      const engine = new LastingEngine(file, true, () => {});
+      const items = Array.from({ length: count }, (_, n) => item(n));
+      if (place === "the file") file.load(items.map((one) => [`${one}`, one] as const).values());
+      else for (const one of items) engine.put(one, one);
+      engine.beginKeeping();
+      const looks = mock.method(Layer.prototype, "hasDeleted");
+      for (let n = 0; n < count; n += 1) {
+        const wanted = reverse ? count - 1 - n : n;
+        assert.equal(firstItem(engine, reverse), wanted);
+        engine.delete(item(wanted));
+      }
+      looks.mock.restore();
+      assert.ok(looks.mock.callCount() < 40 * count, `${looks.mock.callCount()} looks`);
+    });
+  }
+}
+
+test("scans find the right first key among long stretches of deleted ones", (t) => {
+  const seed = Date.now() % 1_000_000;
+  t.diagnostic(`seed ${seed}`);
+  const random = new SeededRandom(seed);
+  const engine = new BusyEngine(random, []);
+  const kept = new Set<number>();
+  for (let round = 0; round < 600; round += 1) {
+    const [from, isPut] = [random.below(400), random.below(2) === 0];
+    const to = from + (random.below(2) === 0 ? 1 : random.below(200));
+    // Few writes go through the busy engine, whose saves would remove the deleted keys.
+    const { put, delete: remove } = round % 20 === 0 ? engine : LastingEngine.prototype;
+    for (let n = from; n < to; n += 1) {
+      if (isPut) put.call(engine, item(n), item(n));
+      else remove.call(engine, item(n));
+      kept[isPut ? "add" : "delete"](n);
+    }
+    for (let scan = 0; scan < 10; scan += 1) {
+      const start = 50 * random.below(10) + random.below(2);
+      const end = start + 50 * random.below(8) + random.below(2);
+      const inside = [...kept].filter((n) => start <= n && n < end).sort((a, b) => a - b);
+      const reverse = random.below(2) === 0;
+      assert.equal(firstItem(engine, reverse, start, end), inside.at(reverse ? -1 : 0));
+    }
+  }
+});

@@ -13,11 +13,13 @@
  */
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import type { BlockFile } from "./block-file.ts";
+import { Gaps } from "./gaps.ts";
 import {
   bytesOf,
   type Change,
   changesOf,
   DELETED,
+  engineRange,
   Layer,
   LayersScan,
   textOf,
@@ -25,12 +27,15 @@ import {
 } from "./layer.ts";
 
 const LOADED_BYTES = 1024 * 1024;
+/** A scan that passes over this many deleted keys before its first one has found a gap. */
+const GAP_KEYS = 32;
 
 export class LastingEngine implements Engine {
   readonly #file: BlockFile;
   readonly #remove: () => void;
   /** Sorted from the newest, which receives writes. */
   #layers: readonly [Layer, ...Layer[]] = [new Layer()];
+  readonly #gaps = new Gaps();
   #isLoading: boolean;
   /** The size of what was written to the file before the first save. */
   #loadedBytes = 0;
@@ -65,14 +70,23 @@ export class LastingEngine implements Engine {
   }
 
   scan(range: EngineRange, visit: VisitEntry): void {
-    const written = new LayersScan(this.#layers, textRange(range));
+    const whole = textRange(range);
+    const left = this.#gaps.narrow(whole);
+    const written = new LayersScan(this.#layers, left);
     const hasDeletions = this.#layers.some((layer) => layer.hasDeletions);
     let goesOn = true;
+    let isFirst = true;
+    let passed = 0;
+    const found = (key: string | undefined): void => {
+      if (isFirst && passed + written.passed >= GAP_KEYS) this.#gaps.note(whole, key);
+      isFirst = false;
+    };
     const visitWritten = (key: string, value: Uint8Array): void => {
+      found(key);
       written.pass();
       goesOn = visit(bytesOf(key), value);
     };
-    this.#file.scan(range, (key, value) => {
+    this.#file.scan(left === whole ? range : engineRange(left), (key, value) => {
       if (written.next === undefined && !hasDeletions) return visit(key, value);
       const text = textOf(key);
       while (goesOn && written.next !== undefined && written.isBefore(text)) {
@@ -80,10 +94,15 @@ export class LastingEngine implements Engine {
       }
       if (!goesOn) return false;
       if (written.next?.[0] === text) visitWritten(...written.next);
-      else if (!this.#hasDeleted(text)) goesOn = visit(key, value);
+      else if (this.#hasDeleted(text)) passed += 1;
+      else {
+        found(text);
+        goesOn = visit(key, value);
+      }
       return goesOn;
     });
     while (goesOn && written.next !== undefined) visitWritten(...written.next);
+    found(undefined);
   }
 
   /** Whether a key of the file was deleted since, so it has no value in any layer. */
@@ -136,7 +155,9 @@ export class LastingEngine implements Engine {
 
   #set(key: PassingBytes, value: Uint8Array): void {
     const [newest] = this.#layers;
-    newest.set(textOf(key), value);
+    const text = textOf(key);
+    newest.set(text, value);
+    if (value !== DELETED) this.#gaps.written(text);
     if (!this.#isLoading || newest.byteCount < LOADED_BYTES) return;
     this.#file.load(changesOf([newest]));
     this.#loadedBytes += newest.byteCount;

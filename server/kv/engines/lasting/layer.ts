@@ -93,10 +93,16 @@ export function textRange({ start, end, reverse }: EngineRange): TextRange {
   return { start: textOf(start), end: textOf(end), reverse };
 }
 
+export function engineRange({ start, end, reverse }: TextRange): EngineRange {
+  return { start: bytesOf(start), end: bytesOf(end), reverse };
+}
+
 /**
  * Merges the values of several layers in the order of a scan, with the newest value of each key.
  */
 export class LayersScan {
+  /** The number of values so far that a newer layer has deleted. */
+  passed = 0;
   readonly #layers: readonly Layer[];
   readonly #range: TextRange;
   /** The next entry of each layer. */
@@ -140,6 +146,7 @@ export class LayersScan {
       if (first === undefined) return undefined;
       const isDeleted = this.#layers.slice(0, at).some((newer) => newer.hasDeleted(first[0]));
       if (!isDeleted) return first;
+      this.passed += 1;
       this.#pass(first[0]);
     }
   }
