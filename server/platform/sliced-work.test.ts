@@ -43,3 +43,20 @@ test("work that is added by a step is done, too", () => {
   clock.runSoon();
   assert.deepEqual(done, ["first", "second", "third"]);
 });
+
+test("long work gets a quarter of the time of slow passes, up to ten milliseconds", () => {
+  const clock = new ManualClock();
+  let steps = 0;
+  new SlicedWork(clock).add(() => {
+    clock.nowMs += 1;
+    steps += 1;
+    return false;
+  });
+  const stepsAfter = (otherMs: number): number => {
+    steps = 0;
+    clock.nowMs += otherMs;
+    clock.runSoon();
+    return steps;
+  };
+  assert.deepEqual([500, 2, 20, 500, 0].map(stepsAfter), [1, 1, 5, 10, 1]);
+});

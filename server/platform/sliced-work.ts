@@ -10,11 +10,16 @@ export type Step = () => boolean;
 
 /** The budget for each pass of the event loop. A step that has begun is completed. */
 const BUDGET_MS = 1;
+/** If passes are slow, as while a disk engine tidies up, the budget is this part of the rest. */
+const SHARE = 0.25;
+const SHARE_MS_MAX = 10;
 
 export class SlicedWork {
   readonly #clock: Clock;
   readonly #budgetMs: number;
   readonly #steps: Step[] = [];
+  /** When the work last made way for other work. */
+  #pausedAtMs: number | undefined;
 
   constructor(clock: Clock, budgetMs = BUDGET_MS) {
     this.#clock = clock;
@@ -27,7 +32,10 @@ export class SlicedWork {
   }
 
   readonly #run = (): void => {
-    const endMs = this.#clock.now() + this.#budgetMs;
+    const nowMs = this.#clock.now();
+    const shareMs = Math.min(SHARE * (nowMs - (this.#pausedAtMs ?? nowMs)), SHARE_MS_MAX);
+    const endMs = nowMs + Math.max(this.#budgetMs, shareMs);
+    this.#pausedAtMs = undefined;
     do {
       // Work in progress stays in the list until it is complete; `add` relies on this.
       const [step] = this.#steps;
@@ -36,6 +44,8 @@ export class SlicedWork {
       this.#steps.shift();
       if (!isDone) this.#steps.push(step);
     } while (this.#clock.now() < endMs);
-    if (this.#steps.length > 0) this.#clock.soon(this.#run);
+    if (this.#steps.length === 0) return;
+    this.#pausedAtMs = this.#clock.now();
+    this.#clock.soon(this.#run);
   };
 }
