@@ -25,7 +25,7 @@ export function boundOf(part: Step | Block): number {
   const bound: Bound = { work: 0, values: 0, mayMeetLimit: false };
   if (part.kind !== "block") addStep(bound, part);
   else {
-    bound.work += part.compares.length * WORK.find;
+    bound.work += part.compares.length * WORK.watched;
     for (const step of part.steps) addStep(bound, step);
     // The other steps would be executed all the same.
     if (bound.mayMeetLimit && part.steps.length > 1) return Infinity;

@@ -138,6 +138,23 @@ test("a step that only the limits of an ordinary entry would refuse is deferred"
   }
 });
 
+test("a block with thousands of watched keys is long work", () => {
+  const log = open();
+  const watching = (count: number): Buffer => {
+    const { revision } = log.machine;
+    const compares = Array.from(
+      { length: count },
+      (_, n) => ({ kind: "unchanged-since", start: `${n}`, end: `${n}\0`, revision }) as const,
+    );
+    return encodeRun([{ kind: "block", compares, steps: [stepOf(push("list", 1))] }], {});
+  };
+  assert.equal(log.apply(watching(1_000)).kind, "run");
+  for (const count of [2_000, 50_000]) {
+    assert.deepEqual(log.apply(watching(count)), { kind: "deferred", isLong: true });
+  }
+  assert.equal(excessOf(settle(log, watching(50_000))), undefined);
+});
+
 test("the values that an etcd transaction copies or shows count as work and as bytes", () => {
   const log = open();
   const changes = [{ name: BUDGET_RECORDS.bytesMax, value: "7000000", ttlMs: 0 }];

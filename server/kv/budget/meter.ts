@@ -11,7 +11,7 @@ import type { Visit } from "../store/record-store.ts";
 import type { CommandBudget } from "./budget.ts";
 
 /** The unit of work is the visit of one record by a scan. An engine finds ranks slowly. */
-export const WORK = { find: 4, change: 8, rank: 128 } as const;
+export const WORK = { find: 4, change: 8, watched: 16, rank: 128 } as const;
 export const BYTES_PER_WORK = 64;
 /** A step beyond this needs a long entry: 3,000 changes, or 10 ms in memory and 100 on disk. */
 const SHORT_WORK_MAX = 24_000;

@@ -175,6 +175,7 @@ export class DraftStore implements LoadedStore {
   }
 
   isUnchanged(range: KeyRange, revision: number, left: { keys: number }): boolean | "unknown" {
+    this.meter?.spend(WORK.watched);
     const { added, hidden } = sumsIn(this.changeTree, textRangeOf(range));
     return added + hidden === 0 && this.#base.isUnchanged(range, revision, left);
   }
