@@ -23,6 +23,8 @@ const READ_BACK_BYTES = 512 * 1024;
  */
 const STEP_MS = 2;
 const STEP_CHUNKS_MAX = 4;
+/** An empty chunk only offers a pause. */
+const STEP_PAUSES_MAX = 32;
 
 type Written = (error: Error | undefined, byteLength: number) => void;
 
@@ -88,6 +90,9 @@ class SnapshotWriter {
     }
     const endMs = (clock?.now() ?? 0) + STEP_MS;
     const frames: Buffer[] = [];
+    let pauses = 0;
+    const hasRoom = (): boolean =>
+      frames.length - pauses < STEP_CHUNKS_MAX && pauses < STEP_PAUSES_MAX;
     do {
       const chunk = this.#nextChunk();
       if (chunk instanceof Error) {
@@ -99,7 +104,8 @@ class SnapshotWriter {
         return;
       }
       frames.push(this.#frames.chunk(chunk));
-    } while (frames.length < STEP_CHUNKS_MAX && clock !== undefined && clock.now() < endMs);
+      if (chunk.length === 0) pauses += 1;
+    } while (hasRoom() && clock !== undefined && clock.now() < endMs);
     this.#write(frames, () => this.#next());
   }
 

@@ -32,10 +32,7 @@ const SUMMARY_BYTES = 41;
 export const STATE_HEADER_BYTES = 5 + SUMMARY_BYTES + 1;
 export const SECTION_HEADER_BYTES = 10;
 
-/**
- * The size of the pieces for the storage, and also the amount of work without a pause: about six
- * hundred small records, a few milliseconds on a slow core.
- */
+/** The size of the pieces for the storage: about six hundred small records. */
 export const CHUNK_BYTES = 64 * 1024;
 
 export const SECTION_KEYS = 1;

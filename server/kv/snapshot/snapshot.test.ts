@@ -131,17 +131,19 @@ test("a pinned state does not see what happens after it", () => {
     log.tick();
   }
   capture.release();
-  // An empty piece only gives the event loop a turn, while keys that were added later are skipped.
+  // An empty piece only gives the event loop a turn.
   const pieces = produced.filter(({ length }) => length > 0);
   assert.deepEqual(pieces, expected);
 });
 
-test("a step of writing or reading a snapshot is about a thousand records at most", () => {
+test("a step of writing a snapshot is 200 records at most, and one of reading about a thousand", () => {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
   for (let n = 0; n < 5_000; n += 1) log.apply(put(String.fromCharCode(n >> 6, n & 63), bytes("")));
   const pieces = captureChunks(machine);
   assert.ok(pieces.length >= 5, `${pieces.length} pieces`);
+  const steps = [...machine.capture().chunks()].length;
+  assert.ok(steps >= 25, `${steps} steps`);
 });
 
 test("a state is let go of when its last piece is made, before the file is checked", () => {

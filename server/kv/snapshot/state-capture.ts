@@ -285,10 +285,10 @@ export class KvStateCapture implements HeldState {
 
 const NOTHING = new Uint8Array(0);
 /**
- * How many keys without a record at that revision are skipped in one step, which takes a
- * millisecond or two.
+ * How many items are written in one step, and how many keys without a record at that revision are
+ * skipped. On the disk engine, an old version of a record takes up to 0.1 ms.
  */
-const PASSED_MAX = 1_000;
+const STEP_ITEMS_MAX = 200;
 const UNCOUNTED = { version: HISTORY_VERSION, size: 0 } as const;
 
 function keyOf({ key }: StoredRecord): ByteString {
@@ -309,9 +309,10 @@ function writeItems<Item>(
   from: ByteString,
 ): ByteString | undefined {
   let next: ByteString | undefined;
-  let passed = 0;
+  let [written, passed] = [0, 0];
   const visit = (item: Item): boolean => {
-    if (writer.length >= CHUNK_BYTES) {
+    written += 1;
+    if (writer.length >= CHUNK_BYTES || written > STEP_ITEMS_MAX) {
       next = keyOf(item);
       return false;
     }
@@ -321,8 +322,8 @@ function writeItems<Item>(
   };
   scan(from, visit, (key) => {
     passed += 1;
-    if (passed > PASSED_MAX) next = textOf(key);
-    return passed <= PASSED_MAX;
+    if (passed > STEP_ITEMS_MAX) next = textOf(key);
+    return passed <= STEP_ITEMS_MAX;
   });
   return next;
 }
@@ -341,8 +342,8 @@ function* hasItems(view: HeldView, database: number, last: number): Generator<Ui
     let passed = 0;
     next = undefined;
     view.scan({ start, end: undefined }, found, (key) => {
-      if (++passed > PASSED_MAX) next = textOf(key);
-      return passed <= PASSED_MAX;
+      if (++passed > STEP_ITEMS_MAX) next = textOf(key);
+      return passed <= STEP_ITEMS_MAX;
     });
     if (next !== undefined) yield NOTHING;
   }
@@ -380,6 +381,7 @@ function* historySection(
   let next: Place | undefined = { after: records.revision, behind: undefined };
   while (next !== undefined && next.after < last) {
     next = writeChanges(writer, sum, records, { ...next, last, database });
+    if (writer.length < CHUNK_BYTES && next !== undefined) yield NOTHING;
     while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
   }
   writer.u32(0);
@@ -391,7 +393,7 @@ interface Place {
   readonly behind: ByteRange | undefined;
 }
 
-/** Writes changes until a chunk is full. Returns where to continue; undefined at the end. */
+/** Writes the changes of one step. Returns where to continue; undefined at the end. */
 function writeChanges(
   writer: ByteWriter,
   sum: HashSum,
@@ -399,10 +401,12 @@ function writeChanges(
   { after, behind, last, database }: Place & Readonly<Record<"last" | "database", number>>,
 ): Place | undefined {
   let next: Place | undefined;
+  let written = 0;
   const visit: VisitHeldChange = (change, isFinal) => {
     writeItem(writer, () => writeChange(writer, change));
     hashChange(sum, change, records.revision, isFinal);
-    if (writer.length >= CHUNK_BYTES)
+    written += 1;
+    if (writer.length >= CHUNK_BYTES || written >= STEP_ITEMS_MAX)
       next = { after: change.revision - 1, behind: copyOf(change.key) };
     return next === undefined;
   };

@@ -109,10 +109,10 @@ export function recordOf(
   };
 }
 
-/** Returns the chunks of a capture, and releases it. */
+/** Returns the chunks of a capture without the pauses between them, and releases it. */
 export function captureChunks(machine: KvStateMachine): Uint8Array[] {
   const capture = machine.capture();
-  const chunks = [...capture.chunks()];
+  const chunks = [...capture.chunks()].filter(({ length }) => length > 0);
   capture.release();
   return chunks;
 }
