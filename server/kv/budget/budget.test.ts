@@ -19,7 +19,7 @@ import { LEVEL_6 } from "../feature-level.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 import { EngineStore } from "../store/engine/engine-store.ts";
 import { openMemoryStore } from "../store/memory/memory-store.ts";
-import type { OpenStore } from "../store/record-store.ts";
+import type { LoadedStore, OpenStore } from "../store/record-store.ts";
 import { captureChunks, commandEntry, LogWriter, restoreFrom } from "../testing/entries.ts";
 import { BUDGET_RECORDS } from "./budget.ts";
 import { inOnePart, partsOf } from "./staging.ts";
@@ -136,6 +136,27 @@ test("a step that only the limits of an ordinary entry would refuse is deferred"
     log.apply(inOnePart(command));
     assert.equal(log.machine.revision, revision + 1);
   }
+});
+
+test("a long entry removes the old versions of its elements, and leaves none to the next", () => {
+  let elements: Pick<LoadedStore, "historyBytes"> | undefined;
+  const log = open(200_000, (...parts) => {
+    const store = openMemoryStore(...parts);
+    const beside = store.beside.bind(store);
+    store.beside = (place, ...rest) => {
+      const opened = beside(place, ...rest);
+      if (place === 1) elements = opened;
+      return opened;
+    };
+    return store;
+  });
+  const setAll = (value: string): Buffer => {
+    const all = Array.from({ length: 10_000 }, (_, n) => ({ name: `${n}`, value, score: 0 }));
+    const always = { when: "always", than: "any" } as const;
+    return blockOf({ kind: "set-elements", of: "hash", key: "h", elements: all, ...always });
+  };
+  for (const value of ["a", "b"]) settle(log, setAll(value));
+  assert.ok(elements?.historyBytes === 0, `${elements?.historyBytes} bytes`);
 });
 
 test("a block with thousands of watched keys is long work", () => {

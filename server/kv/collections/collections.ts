@@ -42,6 +42,7 @@ const LEFTOVERS_PER_ENTRY = 500;
 const TRIMMED_PER_WRITE = 4;
 /** Or as many as were written, since otherwise a busy node would keep more and more. */
 const TRIMMED_PER_ENTRY = 1_000;
+const WRITTEN_BY_SHORT_MAX = 6_000;
 
 /** Everything that keys can have. */
 export interface KeyStores {
@@ -130,6 +131,10 @@ export class Collections {
   end(): void {
     if (this.#added > 0 && this.hasLeftovers) this.#removeLeftovers(this.#added);
     this.#added = 0;
+    // Peers wait for a long entry, but not for the one behind it.
+    if (this.#written <= WRITTEN_BY_SHORT_MAX) return;
+    this.#trim(this.#written);
+    this.#written = 0;
   }
 
   /** Removes old versions of elements, which nobody reads but a snapshot that is being written. */
