@@ -119,6 +119,7 @@ export function serveMachine(
     log,
     promotesLearners: true,
     onRemoved: () => endAsRemoved(context),
+    onLongWork: insight.workedLong,
     onDiverged: diverged,
     onCalledBack: calledBack,
   });

@@ -36,6 +36,7 @@ interface Deps {
   readonly reaches: (id: NodeId) => boolean;
   readonly tell: (message: ReplicaMessage) => void;
   readonly askTurn: () => void;
+  readonly onLongWork: ((durationMs: number) => void) | undefined;
 }
 
 interface BusyPeer {
@@ -110,6 +111,7 @@ export class LongWork {
     this.#skippedMs += endedMs - fromMs;
     this.#tickedMs += endedMs - fromMs;
     this.#rest(endedMs);
+    this.#deps.onLongWork?.(endedMs - fromMs);
     return true;
   }
 

@@ -165,6 +165,8 @@ export interface ReplicaOptions<Result> {
   readonly trials?: TrialRunner | undefined;
   /** Undefined for a state machine without long commands. */
   readonly longRules?: LongRules<Result> | undefined;
+  /** Called after each piece of long work. */
+  readonly onLongWork?: ((durationMs: number) => void) | undefined;
   /** Undefined: the state may grow without limit. */
   readonly quota?: Quota | undefined;
   readonly openTransport: (

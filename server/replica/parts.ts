@@ -169,14 +169,15 @@ function restoreState<Result>({
 }
 
 function buildLongWork<Result>(
-  { storage, clock, timing, longRules }: ReplicaOptions<Result>,
+  { storage, clock, timing, longRules, onLongWork }: ReplicaOptions<Result>,
   { reaches, tell, askTurn }: Owner,
   node: RaftNode,
   linked: ReadonlySet<NodeId>,
 ): LongWork {
   const self = storage.identity.nodeId;
   const busyMs = (): number => longRules?.busyMs ?? 0;
-  return new LongWork({ node, self, clock, timing, busyMs, linked, reaches, tell, askTurn });
+  const peers = { linked, reaches, tell };
+  return new LongWork({ node, self, clock, timing, busyMs, ...peers, askTurn, onLongWork });
 }
 
 function buildRequests<Result>(

@@ -136,6 +136,23 @@ describe("the figures", () => {
   });
 });
 
+test("announced work is not reported as a stall", () => {
+  const stalls: unknown[] = [];
+  const log = { ...SILENT, warn: (fields: object) => stalls.push(Reflect.get(fields, "stallMs")) };
+  const clock = new ManualClock();
+  const insight = newInsight(log, clock);
+  insight.start({ ...NOTHING, gateway: new FakeGateway() });
+  for (const otherMs of [10, 200]) {
+    const dueMs = clock.now();
+    clock.advance(3_000 + otherMs);
+    insight.workedLong(3_000);
+    insight.timerFired(dueMs);
+    clock.runSoon();
+  }
+  insight.stop();
+  assert.deepEqual(stalls, [200]);
+});
+
 test("a slow disk and a process that stood still are said, and not each time", () => {
   const said: string[] = [];
   const log = {

@@ -134,6 +134,8 @@ export class Insight {
   /** Called when a timer of the replica fires that was due at this time. */
   readonly timerFired = (dueMs: MonotonicMs): void => this.#pulse.fired(dueMs);
 
+  readonly workedLong = (durationMs: number): void => this.#pulse.worked(durationMs);
+
   readonly flushed = (durationMs: number): void => {
     this.#flushes.observe(durationMs / 1000);
     if (durationMs >= this.#longMs) this.#slowFlush.warn({ flushMs: Math.round(durationMs) });

@@ -40,6 +40,8 @@ export class Pulse {
   #latestMs = 0;
   /** The time of the garbage collector since the last timer. */
   #collectingMs = 0;
+  /** The time of announced work since the last timer, for which peers wait. */
+  #announcedMs = 0;
 
   constructor(options: PulseOptions) {
     this.#options = options;
@@ -70,6 +72,10 @@ export class Pulse {
     this.#observer.disconnect();
   }
 
+  worked(durationMs: number): void {
+    this.#announcedMs += durationMs;
+  }
+
   /** Called when a timer fires that was due at this time. */
   readonly fired = (dueMs: MonotonicMs): void => {
     if (this.#timer === undefined) return;
@@ -80,12 +86,14 @@ export class Pulse {
     this.#ranMs = nowMs;
     this.late.observe(lateMs / 1000);
     this.#latestMs = Math.max(this.#latestMs, lateMs);
-    if (lateMs >= stallMs) {
+    const stoodMs = lateMs - this.#announcedMs;
+    this.#announcedMs = 0;
+    if (stoodMs >= stallMs) {
       this.stalls++;
       // The duration of garbage collections is reported a moment later.
       clock.soon(() => {
         const collectingMs = Math.round(this.#collectingMs);
-        this.#stood.warn({ stallMs: Math.round(lateMs), collectingMs });
+        this.#stood.warn({ stallMs: Math.round(stoodMs), collectingMs });
         this.#collectingMs = 0;
       });
     } else {
