@@ -7,7 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 const [port, count] = process.argv.slice(2, 4).map(Number);
 const redis = { host: "127.0.0.1", port };
 const DELAY_MS = 500;
-const STUCK_MS = 30_000;
+/** BullMQ moves a thousand due jobs with each fetch, and begins when it has fetched 200. */
+const STUCK_MS = 30_000 + count;
 
 async function addAll(addSome) {
   for (let at = 0; at < count; at += 1_000) {
