@@ -136,9 +136,9 @@ test("a snapshot that takes too long to write is given up, and its memory with i
 test("a snapshot passes keys that came after it in short steps", () => {
   const { machine, put } = start({});
   for (let n = 0; n < 10_000; n += 1) put(`key ${n}`, 1);
-  const pieces = captureChunks(machine);
+  const pieces = [...machine.capture().chunks()];
   const empty = pieces.filter(({ length }) => length === 0).length;
-  assert.equal(empty, 9, "each passes a thousand keys");
+  assert.equal(empty, 49 + 46, "steps of 200 keys, and of 200 changes that fill no chunk");
 });
 
 /** Tests followers that apply the same log, while the readers of each hold different revisions. */
