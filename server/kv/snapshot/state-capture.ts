@@ -263,9 +263,7 @@ export class KvStateCapture implements HeldState {
     let next: ByteString | undefined = "";
     while (next !== undefined) {
       next = writeItems(writer, section, next);
-      // The loop runs in between even if there is nothing to write yet.
-      if (writer.length < CHUNK_BYTES && next !== undefined) yield NOTHING;
-      while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
+      yield* chunksOfStep(writer, next !== undefined);
     }
     if (section.version === HISTORY_VERSION && isOfRevisions(section.type)) writer.u32(0);
   }
@@ -290,6 +288,12 @@ const NOTHING = new Uint8Array(0);
  */
 const STEP_ITEMS_MAX = 200;
 const UNCOUNTED = { version: HISTORY_VERSION, size: 0 } as const;
+
+/** The loop runs between two steps even if there is nothing to write yet. */
+function* chunksOfStep(writer: ByteWriter, hasMore: boolean): IterableIterator<Uint8Array> {
+  if (writer.length < CHUNK_BYTES && hasMore) yield NOTHING;
+  while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
+}
 
 function keyOf({ key }: StoredRecord): ByteString {
   return textOf(key);
@@ -381,8 +385,7 @@ function* historySection(
   let next: Place | undefined = { after: records.revision, behind: undefined };
   while (next !== undefined && next.after < last) {
     next = writeChanges(writer, sum, records, { ...next, last, database });
-    if (writer.length < CHUNK_BYTES && next !== undefined) yield NOTHING;
-    while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
+    yield* chunksOfStep(writer, next !== undefined);
   }
   writer.u32(0);
 }
