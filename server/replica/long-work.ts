@@ -71,9 +71,7 @@ export class LongWork {
   #skippedMs = 0;
   #tickedMs: MonotonicMs = 0;
   #restsUntilMs: MonotonicMs = 0;
-  #last = { endedMs: 0, tookMs: 0 };
-  /** The commit index, and the tick that first saw it. */
-  #committed = { index: 0, atMs: 0 };
+  #last = { endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -235,8 +233,6 @@ export class LongWork {
       if (announcement.ticksLeft <= 0) this.#withdraw();
     }
     if (this.#queued.length > 0) this.#deps.askTurn();
-    const { commitIndex: index } = this.#deps.node;
-    if (index !== this.#committed.index) this.#committed = { index, atMs: nowMs };
     if (this.#peers.size > 0) this.#waitForPeers(nowMs);
     this.#tickedMs = nowMs;
   }
@@ -254,7 +250,7 @@ export class LongWork {
 
   /** Stops the clocks for as long as requests wait for the long work of peers. */
   #waitForPeers(nowMs: MonotonicMs): void {
-    const { node, self, linked } = this.#deps;
+    const { node, self, linked, busyMs } = this.#deps;
     const voters = node.configuration.members.filter(({ role }) => role === "voter");
     const working = new Set([...this.#peers.keys()].filter((id) => this.#isWorking(id, nowMs)));
     const answering = voters.filter(
@@ -264,8 +260,11 @@ export class LongWork {
       working.has(node.leaderId) ||
       (voters.some(({ id }) => working.has(id)) && 2 * answering.length <= voters.length);
     // Unless a slower follower is far behind, its clients keep their leases and get their turn.
-    const isAwaited = working.size > 0 && nowMs - this.#last.endedMs < this.#last.tookMs;
-    if (isAwaited && node.role === "leader") this.#rest(nowMs);
+    // Only the leader knows how long it waits, while it holds back the long commands of all nodes.
+    const isLeader = node.role === "leader";
+    const awaitedMs = isLeader ? this.#last.tookMs : 2 * busyMs();
+    const isAwaited = working.size > 0 && nowMs - this.#last.endedMs < awaitedMs;
+    if (isAwaited && isLeader) this.#rest(nowMs);
     if (isStuck || isAwaited) {
       node.stopTime(nowMs);
       this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
@@ -273,13 +272,12 @@ export class LongWork {
     if (working.has(node.leaderId)) this.#askLeader(nowMs);
   }
 
-  /** Followers hear nothing from each other, so they look at whether entries are committed. */
+  /** Followers hear nothing from each other, so for them an announcement holds until its end. */
   #isWorking(id: NodeId, nowMs: MonotonicMs): boolean {
     const { node, timing } = this.#deps;
     const heardMs = this.#peers.get(id)?.heardMs ?? nowMs;
     const isHeard = node.role === "leader" || id === node.leaderId;
-    const sinceMs = isHeard ? heardMs : Math.max(heardMs, this.#committed.atMs);
-    return nowMs - sinceMs >= SILENT_HEARTBEATS * timing.heartbeatMs;
+    return !isHeard || nowMs - heardMs >= SILENT_HEARTBEATS * timing.heartbeatMs;
   }
 
   /** Only a POST that fails shows that the leader's process has ended. */

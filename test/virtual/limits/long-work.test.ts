@@ -122,14 +122,14 @@ test("a lease does not end because its renewal waits behind long work", () => {
 });
 
 /** Returns a cluster whose last followers need nearly twice as long as the other nodes. */
-function withSlowFollowers(nodes: number, slow: number): GuardedCluster {
+function withSlowFollowers(nodes: number, slow: number, workMs = WORK_MS): GuardedCluster {
   const cluster = new GuardedCluster(1, nodes);
-  cluster.longWorkMs = WORK_MS;
+  cluster.longWorkMs = workMs;
   cluster.until("all nodes have level 6", () =>
     cluster.nodes.every(({ machine }) => machine.featureLevel === LEVEL_6),
   );
   for (const { machine, clock } of cluster.followers.slice(-slow)) {
-    machine.onLongWork = () => clock.work(1.8 * WORK_MS);
+    machine.onLongWork = () => clock.work(1.8 * workMs);
   }
   return cluster;
 }
@@ -188,6 +188,26 @@ test("a write through a fast follower waits for a majority of slower ones", () =
   beginLongEntry(cluster);
   assert.equal(resultOf(cluster, fast, pushOf(["x"])).kind, "run");
 });
+
+for (const [speed, fastMs] of [
+  ["as fast as", 2 * WORK_MS],
+  ["faster than", WORK_MS / 4],
+] as const) {
+  test(`a long command through a follower ${speed} the leader waits for a slower follower`, () => {
+    const cluster = withSlowFollowers(3, 1, 2 * WORK_MS);
+    const [fast = assert.fail()] = cluster.followers;
+    fast.machine.onLongWork = () => fast.clock.work(fastMs);
+    const many = pushOf(Array<string>(MANY).fill("x"));
+    resultOf(cluster, fast, many);
+    const outcomes = submit(fast, many);
+    // Small writes are committed meanwhile, so nothing shows that the other follower still works.
+    while (outcomes.length === 0) {
+      submit(cluster.leader, pushOf(["x"]));
+      cluster.run(100);
+    }
+    assert.equal(outcomes[0]?.kind, "applied");
+  });
+}
 
 test("a snapshot follows long work, so that a start does not repeat it", () => {
   const cluster = open();
