@@ -9,6 +9,7 @@
  *     2 | number   a long value
  */
 import { checksum } from "../../../../storage/index.ts";
+import { asBuffer } from "../../bytes.ts";
 import type { EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import { type ApartValue, type Block, encodeBlock, readBlock } from "./block.ts";
 import { BlockMerge, type BlockSource } from "./block-merge.ts";
@@ -274,8 +275,4 @@ export class BlockFile implements BlockSource {
       this.#recent = new RecentBlocks();
     }
   }
-}
-
-function asBuffer({ buffer, byteOffset, length }: Uint8Array): Buffer {
-  return Buffer.from(buffer, byteOffset, length);
 }

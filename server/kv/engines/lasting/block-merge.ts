@@ -7,6 +7,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import { checksum } from "../../../../storage/index.ts";
+import { asBuffer } from "../../bytes.ts";
 import { type ApartValue, Block, encodeBlock, encodeEntry, keyOfEntry } from "./block.ts";
 import type { DiskChange } from "./disk-map.ts";
 import { bytesOf, type Change, DELETED } from "./layer.ts";
@@ -159,8 +160,4 @@ export class BlockMerge {
 
 function isBefore({ start }: Block, key: Buffer): boolean {
   return start.compare(key) < 0;
-}
-
-function asBuffer({ buffer, byteOffset, length }: Uint8Array): Buffer {
-  return Buffer.from(buffer, byteOffset, length);
 }

@@ -122,6 +122,19 @@ for (const place of ["the file", "an older layer"]) {
   }
 }
 
+test("a scan that ends early does not pass over the deleted keys behind its end", () => {
+  const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
+  const engine = new LastingEngine(file, true, () => {});
+  file.load([[`${item(0)}`, item(0)] as const].values());
+  for (let n = 1; n < 1_000; n += 1) engine.put(item(n), item(n));
+  engine.beginKeeping();
+  for (let n = 1; n < 1_000; n += 1) engine.delete(item(n));
+  const looks = mock.method(Layer.prototype, "hasDeleted");
+  assert.equal(firstItem(engine, false), 0);
+  looks.mock.restore();
+  assert.ok(looks.mock.callCount() < 5, `${looks.mock.callCount()} looks`);
+});
+
 test("scans find the right first key among long stretches of deleted ones", (t) => {
   const seed = Date.now() % 1_000_000;
   t.diagnostic(`seed ${seed}`);

@@ -75,33 +75,33 @@ export class LastingEngine implements Engine {
     const written = new LayersScan(this.#layers, left);
     const hasDeletions = this.#layers.some((layer) => layer.hasDeletions);
     let goesOn = true;
-    let isFirst = true;
+    /** The deleted keys before the first one that exists. */
     let passed = 0;
     const found = (key: string | undefined): void => {
-      if (isFirst && passed + written.passed >= GAP_KEYS) this.#gaps.note(whole, key);
-      isFirst = false;
+      if (passed >= GAP_KEYS) this.#gaps.note(whole, key);
+      passed = Number.NEGATIVE_INFINITY;
     };
-    const visitWritten = (key: string, value: Uint8Array): void => {
-      found(key);
-      written.pass();
-      goesOn = visit(bytesOf(key), value);
+    const meet = (text: string, value: Uint8Array | undefined, key?: Uint8Array): void => {
+      if (value === undefined) passed += 1;
+      else {
+        found(text);
+        goesOn = visit(key ?? bytesOf(text), value);
+      }
     };
     this.#file.scan(left === whole ? range : engineRange(left), (key, value) => {
       if (written.next === undefined && !hasDeletions) return visit(key, value);
       const text = textOf(key);
-      while (goesOn && written.next !== undefined && written.isBefore(text)) {
-        visitWritten(...written.next);
+      for (let { next } = written; goesOn && next !== undefined; { next } = written) {
+        if (whole.reverse ? next < text : next > text) break;
+        meet(next, written.take(next));
+        if (next === text) return goesOn;
       }
-      if (!goesOn) return false;
-      if (written.next?.[0] === text) visitWritten(...written.next);
-      else if (this.#hasDeleted(text)) passed += 1;
-      else {
-        found(text);
-        goesOn = visit(key, value);
-      }
+      if (goesOn) meet(text, this.#hasDeleted(text) ? undefined : value, key);
       return goesOn;
     });
-    while (goesOn && written.next !== undefined) visitWritten(...written.next);
+    for (let { next } = written; goesOn && next !== undefined; { next } = written) {
+      meet(next, written.take(next));
+    }
     found(undefined);
   }
 

@@ -3,6 +3,7 @@
  * by key.
  */
 import sortedBtree from "sorted-btree";
+import { asBuffer } from "../../bytes.ts";
 import type { EngineRange, PassingBytes } from "../engine.ts";
 
 /** Marks a deleted key. */
@@ -35,7 +36,7 @@ export class Layer {
 
   /** Whether the last write of the key here was a deletion. */
   hasDeleted(key: string): boolean {
-    return this.#deletions.has(key);
+    return this.#deletions.get(key) !== undefined;
   }
 
   /** Stores `value` itself, not a copy. */
@@ -43,7 +44,7 @@ export class Layer {
     const [to, from] =
       value === DELETED ? [this.#deletions, this.#values] : [this.#values, this.#deletions];
     // To look is much less work than to delete what is not there.
-    if (from.has(key)) from.delete(key);
+    if (from.get(key) !== undefined) from.delete(key);
     to.set(key, value);
     this.#byteCount += OVERHEAD_BYTES + key.length + value.length;
   }
@@ -97,58 +98,38 @@ export function engineRange({ start, end, reverse }: TextRange): EngineRange {
   return { start: bytesOf(start), end: bytesOf(end), reverse };
 }
 
-/**
- * Merges the values of several layers in the order of a scan, with the newest value of each key.
- */
+/** Merges the values of several layers in the order of a scan. */
 export class LayersScan {
-  /** The number of values so far that a newer layer has deleted. */
-  passed = 0;
   readonly #layers: readonly Layer[];
   readonly #range: TextRange;
   /** The next entry of each layer. */
   readonly #heads: (Change | undefined)[];
-  #next: Change | undefined;
+  /** The newest layer with the next key. */
+  #first: number;
 
   /** `layers` are sorted from the newest. */
   constructor(layers: readonly Layer[], range: TextRange) {
     this.#layers = layers;
     this.#range = range;
     this.#heads = layers.map((layer) => layer.nextValue(range, undefined));
-    this.#next = this.#first();
+    this.#first = firstOf(this.#heads, range.reverse);
   }
 
-  get next(): Change | undefined {
-    return this.#next;
+  /** The next key may be deleted. To look beyond it could cost more than the whole scan. */
+  get next(): string | undefined {
+    return this.#first < 0 ? undefined : this.#heads[this.#first]?.[0];
   }
 
-  /** Whether the next value comes before this key. */
-  isBefore(key: string): boolean {
-    const next = this.#next?.[0];
-    return next !== undefined && next !== key && next < key !== this.#range.reverse;
-  }
-
-  pass(): void {
-    const passed = this.#next?.[0];
-    if (passed !== undefined) this.#pass(passed);
-    this.#next = this.#first();
-  }
-
-  #pass(key: string): void {
-    for (const [at, layer] of this.#layers.entries()) {
-      if (this.#heads[at]?.[0] === key) this.#heads[at] = layer.nextValue(this.#range, key);
+  /** Passes the next key, and returns its value, unless a newer layer has deleted it. */
+  take(key: string): Uint8Array | undefined {
+    const [layers, heads, first] = [this.#layers, this.#heads, this.#first];
+    let value = heads[first]?.[1];
+    for (const [at, layer] of layers.entries()) {
+      if (at < first && layer.hasDeleted(key)) value = undefined;
+      if (heads[at]?.[0] === key) heads[at] = layer.nextValue(this.#range, key);
     }
-  }
-
-  #first(): Change | undefined {
-    for (;;) {
-      const at = firstOf(this.#heads, this.#range.reverse);
-      const first = this.#heads[at];
-      if (first === undefined) return undefined;
-      const isDeleted = this.#layers.slice(0, at).some((newer) => newer.hasDeleted(first[0]));
-      if (!isDeleted) return first;
-      this.passed += 1;
-      this.#pass(first[0]);
-    }
+    this.#first = firstOf(heads, this.#range.reverse);
+    return value;
   }
 }
 
@@ -181,8 +162,8 @@ export function* changesOf(layers: readonly Layer[]): IterableIterator<Change> {
 /** This character is above all bytes. */
 const EVERYTHING: TextRange = { start: "", end: "\u0100", reverse: false };
 
-export function textOf({ buffer, byteOffset, length }: PassingBytes): string {
-  return Buffer.from(buffer, byteOffset, length).toString("latin1");
+export function textOf(bytes: PassingBytes): string {
+  return asBuffer(bytes).toString("latin1");
 }
 
 export function bytesOf(text: string): Buffer {

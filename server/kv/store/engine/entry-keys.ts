@@ -93,12 +93,14 @@ export function placeOfChange(entryKey: Buffer): number {
 
 function keyWithRoom({ bytes, from, to }: ByteRange, room: number): Buffer {
   const groups = Math.max(Math.ceil((to - from) / GROUP_BYTES), 1);
-  const encoded = Buffer.alloc(1 + groups * (GROUP_BYTES + 1) + room);
+  const encoded = Buffer.allocUnsafe(1 + groups * (GROUP_BYTES + 1) + room);
   encoded[0] = VERSION;
   let target = 1;
   for (let at = from, left = groups; left > 0; left -= 1, at += GROUP_BYTES) {
     const end = Math.min(at + GROUP_BYTES, to);
-    for (let next = at; next < end; next += 1) encoded[target + next - at] = bytes[next] ?? 0;
+    for (let next = at; next < at + GROUP_BYTES; next += 1) {
+      encoded[target + next - at] = next < end ? (bytes[next] ?? 0) : 0;
+    }
     encoded[target + GROUP_BYTES] = left > 1 ? ANOTHER_FOLLOWS : end - at;
     target += GROUP_BYTES + 1;
   }
