@@ -72,6 +72,11 @@ const CASES: readonly (readonly [string, Case, string | undefined])[] = [
     { ...REPLAYED, snapshotBytes: 1024 * MIB, elapsedMs: 10_000, savingMs: 1_000 },
     "a long replay",
   ],
+  [
+    "a second of replay, which a checkpoint saves",
+    { ...REPLAYED, snapshotBytes: 32 * MIB, isKept: true },
+    undefined,
+  ],
   ["a small state that is kept beside it", { ...SHORT, isKept: true }, "many entries"],
   [
     "less than a large one that is kept",

@@ -79,7 +79,7 @@ const RULES: readonly Rule[] = [
   {
     reason: "a long replay",
     isTriggered: (growth, { everyEntries }) =>
-      growth.commands >= everyEntries && replayMs(growth) >= REPLAY_MS_MAX,
+      !growth.isKept && growth.commands >= everyEntries && replayMs(growth) >= REPLAY_MS_MAX,
     isWorthIt: isSeldom,
   },
 ];
