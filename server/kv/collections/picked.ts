@@ -141,8 +141,8 @@ function finderOf(
   { length }: Head,
   ranks: readonly number[],
 ): (rank: number) => StoredRecord | undefined {
-  const isScanned = elements.isUncounted === true && ranks.length * RANK_COST > length;
-  if (!isScanned) return (rank) => elements.nth(range, rank);
+  const areMany = (ranks.length - 1) * RANK_COST > length;
+  if (elements.isUncounted !== true || !areMany) return (rank) => elements.nth(range, rank);
   const wanted = new Set(ranks);
   const keys = new Map<number, ByteRange>();
   let rank = 0;

@@ -20,6 +20,8 @@ interface Counted {
 }
 
 export class DraftElements extends DraftStore {
+  /** Also over a store in memory, because the meter must count the same with either engine. */
+  readonly isUncounted = true;
   readonly #base: RecordStore;
   /** Searches by rank pass the same changes again and again, and an engine counts slowly. */
   #counted: Map<ChangeNode, Counted> | undefined;
