@@ -108,7 +108,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.reader = new PresentState(this.#state, {
       capture: () => this.capture(),
       holdKeys: () => new HeldKeys(this.#executor, this.#captures),
-      holdChanges: () => this.#holdChanges(),
+      holdChanges: (after) => this.#holdChanges(after),
       fullness: () =>
         this.#window.fullness(historyOf(this.#executor), this.#system.setting(HISTORY_MS)),
     });
@@ -232,7 +232,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       default:
         unreachable(entry);
     }
-    this.#executor.end();
+    this.#executor.end(isLong);
     return this.#commands.endEntry();
   }
 
@@ -327,9 +327,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return capture;
   }
 
-  #holdChanges(): HeldChanges {
+  #holdChanges(after: number): HeldChanges {
     const { records } = this.#executor;
-    const held: ChangeHolder = new ChangeHolder(records, this.revision, () =>
+    const held: ChangeHolder = new ChangeHolder(records, after, () =>
       this.#heldChanges.delete(held),
     );
     this.#heldChanges.add(held);

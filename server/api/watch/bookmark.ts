@@ -1,15 +1,20 @@
 /**
- * How far a hub has read the history. The changes after it stay readable when they are compacted,
- * so a compaction ends no watch that only waits for the newest changes. A restored state ends that.
+ * How far a hub or a watcher has read the history. The changes after it can be held, so that a
+ * compaction ends no watch that only waits for the newest changes, or has a part of a revision. A
+ * restored state ends that.
  */
 import type { HeldChanges, KvReader } from "../../kv/index.ts";
 import { type HistoryVisitor, type Place, readOn } from "./history.ts";
 
 export class Bookmark {
-  #place: Place = { revision: 0 };
+  #place: Place;
   #held: HeldChanges | undefined;
   /** The state to which the held changes belong. */
   #reader: KvReader | undefined;
+
+  constructor(revision = 0) {
+    this.#place = { revision };
+  }
 
   /** All changes up to this revision have been read. */
   get revision(): number {
@@ -47,7 +52,12 @@ export class Bookmark {
     if (this.#place.revision === revision) this.#hold(reader);
   }
 
-  /** Nobody reads on from here. */
+  /** Holds the changes from here on, unless they are held already. */
+  keep(reader: KvReader): void {
+    if (this.#heldIn(reader) === undefined) this.#hold(reader);
+  }
+
+  /** The changes from here on may be compacted. */
   release(): void {
     this.#held?.release();
     this.#held = undefined;
@@ -59,7 +69,7 @@ export class Bookmark {
 
   #hold(reader: KvReader): void {
     this.release();
-    this.#held = reader.holdChanges();
+    this.#held = reader.holdChanges(this.#place.revision);
     this.#reader = reader;
   }
 }

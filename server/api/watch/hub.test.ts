@@ -127,6 +127,35 @@ test("a revision of megabytes comes in parts, of which the last one completes it
   }
 });
 
+test("a slow watcher that has a part of a revision gets the rest after a compaction", () => {
+  const node = new WatchedNode();
+  putTogether(node, 30, "v".repeat(100_000));
+  put(node, "k");
+  const start = { kind: "after", revision: 0, orSnapshot: false } as const;
+  const [slow, slower] = [1, 2].map(() => listen(node, wantedOf({ prefixes: ["k"] }), start, true));
+  assert(slow !== undefined && slower?.watcher !== undefined);
+  assert.equal(slow.messages.length, 1);
+  node.apply(encodeCompaction(2));
+  while (slow.unsentBytes > 0) {
+    node.machine.tidy();
+    slow.drain();
+    node.settle();
+  }
+  assert.deepEqual(
+    slow.messages.slice(0, 3).map(({ last, changes }) => [last, changes.length]),
+    [false, false, true].map((last) => [last, 10]),
+  );
+  putTogether(node, 30, "w");
+  node.apply(encodeCompaction(3));
+  node.settle();
+  node.machine.tidy();
+  assert.ok(node.machine.memoryBytes > 3_000_000, "the revision is held for the other watcher");
+  node.hub.leave(slower.watcher);
+  node.hub.leave(slow.watcher ?? assert.fail());
+  node.machine.tidy();
+  assert.ok(node.machine.memoryBytes < 3_000_000, "nothing is held any more");
+});
+
 test("a watch goes on behind a revision, whatever happened since", () => {
   const node = new WatchedNode();
   for (let n = 1; n <= 2_000; n += 1) put(node, `k${n % 7}`, String(n));

@@ -95,6 +95,7 @@ export class WatchHub {
   leave(watcher: Watcher): void {
     if (!this.#watchers.delete(watcher)) return;
     const { feed } = watcher;
+    watcher.release();
     feed.watchers.delete(watcher);
     this.#due.delete(watcher);
     this.#unblock(watcher);

@@ -1,16 +1,17 @@
 /**
  * One watch: a place in history, and a subscriber for the changes after it. There is no queue, so a
  * slow watcher costs no more than a fast one: it pauses until it can take more, and continues from
- * its place as long as the history goes back that far.
+ * its place as long as the history goes back that far. Only a revision of which it has got a part
+ * is held for it.
  *
  * Invariant: the place only moves over changes that were examined for this watcher. Neither a
  * restored state nor a compaction moves it.
  */
 import { assert } from "../../../raft/index.ts";
 import type { KvReader } from "../../kv/index.ts";
+import { Bookmark } from "./bookmark.ts";
 import { ChangeText } from "./change-text.ts";
 import type { Feed } from "./feed.ts";
-import { type Place, readOn } from "./history.ts";
 import { isOfInterest } from "./interest.ts";
 import { Messages } from "./messages.ts";
 import { SnapshotReading } from "./snapshot-reading.ts";
@@ -39,7 +40,7 @@ export interface Present {
 export type Served = "more" | "done" | "ended";
 
 type Reading =
-  | { readonly kind: "history"; place: Place; readonly messages: Messages }
+  | { readonly kind: "history"; readonly place: Bookmark; readonly messages: Messages }
   | { readonly kind: "snapshot"; readonly snapshot: SnapshotReading };
 
 /** A sign of life is sent after this time, because proxies close silent connections. */
@@ -105,6 +106,11 @@ export class Watcher {
     this.#isEarly = this.#revision === revision + 1;
   }
 
+  /** Gives up what is held for the watcher. */
+  release(): void {
+    if (this.#reading?.kind === "history") this.#reading.place.release();
+  }
+
   /** Sends the next portion, or a sign of life after a long silence. */
   serve(present: Present): Served {
     const { reader, nowMs } = present;
@@ -119,7 +125,8 @@ export class Watcher {
       return this.#tellRecords(reader, this.#reading.snapshot, nowMs);
     }
     const isInTail = this.#reading === undefined && this.feed.since <= this.#revision;
-    const isTooOld = !isInTail && this.#revision < reader.compactedRevision;
+    const isHeld = this.#reading?.place.isIn(reader) === true;
+    const isTooOld = !isInTail && !isHeld && this.#revision < reader.compactedRevision;
     this.#isEarly &&= this.#revision > reader.revision;
     // A higher revision than the cluster's comes from before the cluster was created again.
     const isForeign = this.#revision > reader.revision + (this.#isEarly ? 1 : 0);
@@ -144,13 +151,13 @@ export class Watcher {
     const { wanted } = this.feed;
     this.#reading ??= {
       kind: "history",
-      place: { revision: this.#revision },
+      place: new Bookmark(this.#revision),
       messages: new Messages(wanted.format),
     };
     const reading = this.#reading;
     assert(reading.kind === "history", "a snapshot is read to its end first");
-    const { messages } = reading;
-    reading.place = readOn(reader, reading.place, {
+    const { messages, place } = reading;
+    place.readOn(reader, {
       change: (changed) => {
         const change = new ChangeText(changed);
         const isWanted = isOfInterest(wanted.interest, change.key);
@@ -160,10 +167,12 @@ export class Watcher {
       },
       endRevision: () => messages.endRevision(),
     });
-    const { revision, behind } = reading.place;
+    const { revision } = place;
     this.#revision = revision;
-    if (behind === undefined && revision === reader.revision) this.#reading = undefined;
+    if (!place.isWithinRevision && revision === reader.revision) this.#reading = undefined;
     const bytes = messages.take();
+    if (messages.isWithinRevision) place.keep(reader);
+    else place.release();
     if (bytes !== undefined) {
       const complete = messages.isWithinRevision ? undefined : revision;
       this.#told(this.subscriber.changes(bytes, complete), nowMs);
@@ -189,6 +198,7 @@ export class Watcher {
   }
 
   #beginSnapshot(revision: number): void {
+    this.release();
     this.#isSynced = false;
     const snapshot = new SnapshotReading(this.feed.wanted, revision);
     this.#reading = { kind: "snapshot", snapshot };

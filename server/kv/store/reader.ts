@@ -197,8 +197,8 @@ export interface KvReader extends RevisionReader {
    * changes of one revision follow each other. They are those of one database, by default 0.
    */
   changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
-  /** Holds the changes after the present revision for somebody who reads them soon. */
-  holdChanges(): HeldChanges;
+  /** Holds the changes after a revision that is not compacted, for somebody who reads them soon. */
+  holdChanges(after: number): HeldChanges;
   /** Visits the kept versions of a key up to `revision`, newest first. */
   versionsOf(key: ByteString, revision: number, visit: VisitChange): void;
   /** Whether this node knows that nothing in [start, end) changed after `revision`. */

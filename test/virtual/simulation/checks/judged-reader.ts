@@ -165,8 +165,8 @@ export class JudgedReader implements KvReader {
     this.#reader.changesAfter(revision, visit);
   }
 
-  holdChanges(): HeldChanges {
-    return this.#reader.holdChanges();
+  holdChanges(after: number): HeldChanges {
+    return this.#reader.holdChanges(after);
   }
 
   versionsOf(key: string, revision: number, visit: VisitChange): void {
