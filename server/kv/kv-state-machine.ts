@@ -170,7 +170,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const { records } = this.#executor;
     const [before, isLong] = [records.historyBytes, entries.some((entry) => this.isLong(entry))];
     records.batch(() => {
-      for (const entry of entries) this.#applyEntry(entry, answer);
+      for (const entry of entries) this.#applyEntry(entry, answer, isLong);
     });
     if (isLong) this.#longBytes = Math.max(this.#longBytes, records.historyBytes - before);
     this.#seeHistory();
@@ -182,7 +182,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#executor.records.batch(() => {
       for (const entry of entries) {
         if (work >= SLICE_WORK || this.isLong(entry)) return;
-        work += this.#applyEntry(entry, answer);
+        work += this.#applyEntry(entry, answer, false);
         count += 1;
       }
     });
@@ -204,7 +204,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /** Returns its work. */
-  #applyEntry(entry: Entry, answer: OnResult<KvResult>): number {
+  #applyEntry(entry: Entry, answer: OnResult<KvResult>, isLong: boolean): number {
     this.#state.clusterTime = entry.time;
     this.#state.wallTimeMs = Math.max(this.#state.wallTimeMs, wallClockOf(entry));
     const isTimeAlone = bringsTimeAlone(entry);

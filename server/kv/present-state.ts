@@ -63,14 +63,14 @@ export function hasBudget({ featureLevel }: Readonly<KvState>): boolean {
 interface Holding {
   readonly capture: () => HeldState;
   readonly holdKeys: () => HeldKeys;
-  readonly holdChanges: () => HeldChanges;
+  readonly holdChanges: (after: number) => HeldChanges;
   readonly fullness: () => number;
 }
 
 export class PresentState implements KvReader {
   readonly capture: () => HeldState;
   readonly holdKeys: () => HeldKeys;
-  readonly holdChanges: () => HeldChanges;
+  readonly holdChanges: (after: number) => HeldChanges;
   readonly withCollections = keyReader(() => this.#state.executor);
   readonly #state: Readonly<KvState>;
   readonly #fullness: () => number;

@@ -106,6 +106,33 @@ test("the budget counts what earlier steps of a block have added", () => {
   assert.equal(log.machine.revision, revision + 1);
 });
 
+test("a command on too many stored elements is refused at once, with their number", () => {
+  const log = open(10_000);
+  for (const _ of [1, 2, 3]) settle(log, blockOf(push("a", 10_000)));
+  const first = { by: "rank", first: 0, last: 10_999, reverse: false } as const;
+  for (const [amount, operation] of [
+    [30_000, { kind: "copy", key: "a", to: "b", isReplacing: false }],
+    [11_000, { kind: "take", of: "list", key: "a", pick: first, shows: "all" }],
+    [12_000, { kind: "trim", key: "a", first: 12_000, last: -1 }],
+  ] as const) {
+    const excess = { limit: "elements", most: 10_000, amount };
+    const refused = { kind: "refused", reason: "over-budget", at: 0, excess };
+    assert.deepEqual(log.apply(blockOf(operation)), { kind: "run", results: [refused] });
+  }
+});
+
+test("a pop that is too large for a reply is refused for that reason, and takes nothing", () => {
+  const log = open();
+  for (const _ of [1, 2, 3, 4, 5]) settle(log, blockOf(push("a", 8, "x".repeat(4_000_000))));
+  const all = { by: "rank", first: 0, last: -1, reverse: false } as const;
+  const pop = { kind: "take", of: "list", key: "a", pick: all, shows: "all" } as const;
+  const transaction = { compares: [], whenMet: [pop], otherwise: [] };
+  const { revision } = log.machine;
+  const result = settle(log, encodeRun([{ kind: "transaction", transaction }], {}));
+  assert.equal(excessOf(result), `reply ${128 * 1024 * 1024}`);
+  assert.equal(log.machine.revision, revision);
+});
+
 test("a command that writes more bytes than the budget is refused", () => {
   const log = open();
   const grow = (key: number): Operation<string> => ({

@@ -106,7 +106,8 @@ export class BudgetedCommands {
       this.work += bound;
       return undefined;
     }
-    const meter = new Meter(budget, this.isLong ? "long" : "short");
+    const isOneStep = part.kind !== "block" || part.steps.length === 1;
+    const meter = new Meter(budget, this.isLong ? "long" : "short", isOneStep);
     const result = new Overlay(executor, executor.moment, 0, meter).try(part, author, meter);
     this.work += meter.work;
     if (result === undefined)

@@ -40,12 +40,15 @@ export class Meter {
   readonly budget: CommandBudget;
   readonly extent: Extent;
   readonly #workMax: number;
+  readonly #isOneStep: boolean;
   #keys = 0;
   #elements = 0;
   #bytes = 0;
   #isGuarded = false;
 
-  constructor(budget: CommandBudget, extent: Extent) {
+  /** Only of one step is it known how much it would have needed. */
+  constructor(budget: CommandBudget, extent: Extent, isOneStep = false) {
+    this.#isOneStep = isOneStep;
     this.budget = budget;
     this.extent = extent;
     const ofBytes = (budget.bytesMax + 2 * REPLY_BYTES_MAX) / BYTES_PER_WORK;
@@ -111,6 +114,14 @@ export class Meter {
       const name = Math.max(0, lengthOf(nameInKey(key)));
       this.#changed(this.#elements, value === undefined ? 0 : name + lengthOf(value));
     }
+  }
+
+  /** Stops a command before it collects more elements than it may change. */
+  expect(count: number): void {
+    const [amount, most] = [this.#elements + count, this.budget.elementsMax];
+    if (amount > most) this.#end({ limit: "elements", most, ...(this.#isOneStep && { amount }) });
+    if (this.extent === "short" && this.work + count * WORK.change > this.#workMax)
+      this.#end("long");
   }
 
   #changed(count: number, bytes: number): void {

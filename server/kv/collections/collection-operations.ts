@@ -169,6 +169,8 @@ export class CollectionOperations {
       this.#drop(key, revision, moment);
       return { kind: "elements", length: 0, count: wanted, items: [], isMore: false };
     }
+    const isOnce = isOnceEach(pick);
+    if (isOnce && !isEmptied) elements.expect?.(wanted);
     const found: (Element | undefined)[] = [];
     const budget = this.#budget;
     const isAll = isWhole === true || budget.isWhole;
@@ -191,7 +193,6 @@ export class CollectionOperations {
       return { kind: "elements", length: 0, count: wanted, items, isMore: false };
     }
     found.splice(removable);
-    const isOnce = isOnceEach(pick);
     const items = found.map((one) =>
       one !== undefined && this.#remove(head, one, isOnce) ? one : undefined,
     );

@@ -42,7 +42,6 @@ const LEFTOVERS_PER_ENTRY = 500;
 const TRIMMED_PER_WRITE = 4;
 /** Or as many as were written, since otherwise a busy node would keep more and more. */
 const TRIMMED_PER_ENTRY = 1_000;
-const WRITTEN_BY_SHORT_MAX = 6_000;
 
 /** Everything that keys can have. */
 export interface KeyStores {
@@ -128,11 +127,11 @@ export class Collections {
    * Ends a log entry, which removes as many leftovers as it wrote elements. So they cannot become
    * more and more, however many commands an entry has.
    */
-  end(): void {
+  end(isLong: boolean): void {
     if (this.#added > 0 && this.hasLeftovers) this.#removeLeftovers(this.#added);
     this.#added = 0;
     // Peers wait for a long entry, but not for the one behind it.
-    if (this.#written <= WRITTEN_BY_SHORT_MAX) return;
+    if (!isLong) return;
     this.#trim(this.#written);
     this.#written = 0;
   }

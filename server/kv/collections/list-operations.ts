@@ -177,6 +177,7 @@ export class ListOperations {
     const trimming = trimmingOf(this.#collections, head, operation);
     if (trimming === undefined) return refused("too-many-keys");
     const { from, to, removed, isMoving } = trimming;
+    this.#collections.elements.expect?.(isMoving ? to - from : removed);
     if (isMoving) this.#keepOnly(head, from, to);
     else {
       const places = [...this.#placesAt(head, to, head.length), ...this.#placesAt(head, 0, from)];

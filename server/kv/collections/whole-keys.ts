@@ -89,6 +89,7 @@ export class WholeKeys {
   }
 
   #copyElements(from: Head, revision: number): CollectionId {
+    this.#collections.elements.expect?.(from.length);
     const id = this.#collections.newId(revision);
     const copies: { readonly key: ByteRange; value: ByteRange; isLong: boolean }[] = [];
     for (const range of rangesOf(this.#collections.elements, from)) {

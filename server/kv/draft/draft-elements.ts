@@ -31,6 +31,10 @@ export class DraftElements extends DraftStore {
     this.#base = base;
   }
 
+  expect(count: number): void {
+    this.meter?.expect(count);
+  }
+
   override count(range: KeyRange): number {
     this.meter?.spend(WORK.rank);
     return this.#base.count(range) + growthOf(sumsIn(this.changeTree, textRangeOf(range)));

@@ -153,6 +153,9 @@ export interface RecordStore extends RecordView {
   /** The oldest revision whose records can be read. */
   readonly compactedRevision: number;
 
+  /** So many elements are about to change. An overlay stops a command that cannot do that. */
+  expect?(count: number): void;
+
   /** Whether `count` and `nth` visit other records. */
   readonly isUncounted?: boolean | undefined;
 

@@ -12,5 +12,7 @@ const PRODUCTION_LIMITS: CommandLimits = { ...COMMAND_LIMITS };
 export function setCommandLimits(limits: Partial<CommandLimits> = {}): void {
   Object.assign(COMMAND_LIMITS, PRODUCTION_LIMITS, limits);
   const { keysMax, elementsMax, comparedMax, answerBytesMax } = COMMAND_LIMITS;
-  Object.assign(PAGED_LIMITS, { keysMax, elementsMax, comparedMax, answerBytesMax });
+  const taken = { takenBytesMax: answerBytesMax };
+  Object.assign(COMMAND_LIMITS, taken);
+  Object.assign(PAGED_LIMITS, { keysMax, elementsMax, comparedMax, answerBytesMax }, taken);
 }

@@ -207,8 +207,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   /** Ends an entry. */
-  end(): void {
-    if (this.#hasCollections) this.collections.end();
+  end(isLong = false): void {
+    if (this.#hasCollections) this.collections.end(isLong);
   }
 
   /** Returns an executor for `stores` and `usage`, which begin as these do. Only they change. */

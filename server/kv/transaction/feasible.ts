@@ -37,7 +37,7 @@ export function allLeft(): Left {
     writtenBytes: COMMAND_LIMITS.writtenBytesMax,
     elements: COMMAND_LIMITS.elementsMax,
     compared: COMMAND_LIMITS.comparedMax,
-    takenBytes: COMMAND_LIMITS.answerBytesMax,
+    takenBytes: COMMAND_LIMITS.takenBytesMax,
     attached: new Map(),
   };
 }

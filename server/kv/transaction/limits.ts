@@ -38,6 +38,8 @@ const LEVEL_5_LIMITS = {
   writtenBytesMax: 4 * MIB,
   /** The size of the values in its answer. Further ones are omitted. */
   answerBytesMax: 4 * MIB,
+  /** The size of the elements that a transaction removes and shows. */
+  takenBytesMax: 4 * MIB,
   /** The size of a value after it grew. */
   valueBytesMax: LIMITS.valueBytesMax,
 };
@@ -82,6 +84,7 @@ export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits 
       pendingMax: LIFTED,
       lookedUpMax: LIFTED,
       writtenBytesMax: LIFTED,
+      takenBytesMax: LIFTED,
       nestedKeysMax: elementsMax,
       nestedBytesMax: bytesMax,
       // With one more, the meter stops it.
