@@ -92,8 +92,8 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [
-      simulation("torn-write", "death-in-call", "kill-all"),
       testFile("storage/crash.test.ts"),
+      simulation("torn-write", "death-in-call", "kill-all"),
     ],
   },
   {
