@@ -20,8 +20,8 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/watch/watcher.ts",
-        find: "place: { revision: this.#revision },",
-        replace: "place: { revision: this.#revision + 1 },",
+        find: "place: new Bookmark(this.#revision),",
+        replace: "place: new Bookmark(this.#revision + 1),",
       },
     ],
     finders: [testFile("server/api/watch/model.test.ts")],
