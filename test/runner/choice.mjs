@@ -93,7 +93,6 @@ const SLOW = [
   "server/kv/model.test.ts",
   "server/kv/snapshot/archive.test.ts",
   "server/kv/store/engine/engine-store.test.ts",
-  "server/kv/store/hash-map.test.ts",
   "server/kv/store/memory/memory-store.test.ts",
   "server/kv/store/memory/tree.test.ts",
   "server/node/backup/etcd/etcd-snapshot.test.ts",

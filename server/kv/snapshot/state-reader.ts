@@ -20,7 +20,6 @@ import { SnapshotFormatError } from "../errors.ts";
 import { compareRanges } from "../store/byte-range.ts";
 import type { DatabaseStore } from "../store/database-store.ts";
 import type { Deadlines } from "../store/deadlines.ts";
-import { HashMap } from "../store/hash-map.ts";
 import { OrderedMap } from "../store/ordered-map.ts";
 import { PinnableMap } from "../store/pinnable-map.ts";
 import type { ByteString } from "../store/record.ts";
@@ -336,7 +335,7 @@ class SortedItems {
   readonly #keys: ByteString[] = [];
   readonly #items: Session[] = [];
   /** Filled item by item, so that no step takes long. */
-  readonly #byKey = new HashMap<Session>();
+  readonly #byKey = new Map<ByteString, Session>();
   #lastKey: ByteString | undefined;
 
   add(key: ByteString, item: Session): void {
@@ -349,7 +348,7 @@ class SortedItems {
     this.#byKey.set(key, item);
   }
 
-  build(): [OrderedMap<Session>, HashMap<Session>] {
+  build(): [OrderedMap<Session>, Map<ByteString, Session>] {
     return [OrderedMap.fromSorted(this.#keys, this.#items), this.#byKey];
   }
 }

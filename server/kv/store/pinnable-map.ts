@@ -7,7 +7,6 @@
  *   Items that were added after the pin do not belong to it and are not copied.
  */
 import { assert } from "../../../raft/index.ts";
-import { HashMap } from "./hash-map.ts";
 import { OrderedMap } from "./ordered-map.ts";
 import type { ByteString } from "./record.ts";
 
@@ -20,11 +19,11 @@ export interface Pinnable<Copy> {
 
 export class PinnableMap<Copy, Item extends Copy & Pinnable<Copy>> {
   readonly #ordered: OrderedMap<Item>;
-  readonly #byKey: HashMap<Item>;
+  readonly #byKey: Map<ByteString, Item>;
   readonly #pins = new Set<PinnedItems<Copy, Item>>();
 
   /** The two maps must have the same items. */
-  constructor(ordered = new OrderedMap<Item>(), byKey = new HashMap<Item>()) {
+  constructor(ordered = new OrderedMap<Item>(), byKey = new Map<ByteString, Item>()) {
     this.#ordered = ordered;
     this.#byKey = byKey;
   }
