@@ -6,20 +6,16 @@
  */
 
 import { assert } from "../../raft/index.ts";
-import { type Int64, int64At, setInt64 } from "../../storage/index.ts";
+import { type Int64, int64At, setInt64, viewOf } from "../../storage/index.ts";
 import { SnapshotFormatError } from "./errors.ts";
 import { type ByteRange, copyRange } from "./store/byte-range.ts";
 import type { ByteString } from "./store/record.ts";
 
+export { asBuffer, viewOf } from "../../storage/index.ts";
+
 const TWO_32 = 4294967296;
 /** Up to this length, a loop is faster than a call of native code. */
 const SHORT_BYTES = 24;
-
-/** Returns the same memory as a Buffer, without a copy. */
-export function asBuffer(bytes: Uint8Array): Buffer {
-  if (bytes instanceof Buffer) return bytes;
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
 
 /** Plain stores keep the low eight bits, and are several times faster than the checked methods. */
 function writeUint32(buffer: Buffer, value: number, offset: number): void {
@@ -45,11 +41,6 @@ export function writeBytes(buffer: Buffer, bytes: ByteString | Uint8Array, offse
 /** The result may exceed 2^53 in invalid data, so the caller must use Number.isSafeInteger. */
 export function readUint64(buffer: Buffer, offset: number): number {
   return buffer.readUInt32LE(offset) + buffer.readUInt32LE(offset + 4) * TWO_32;
-}
-
-/** DataView compiles to single loads and stores, which matters for ten million integers. */
-export function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 function highWord(value: number): number {

@@ -4,6 +4,7 @@
  * are there, never for a claimed length or count.
  */
 import { MalformedError } from "../errors.ts";
+import { asBuffer } from "./bytes.ts";
 import { type Int64, int64At } from "./int64.ts";
 
 const TWO_TO_32 = 0x1_0000_0000;
@@ -121,9 +122,4 @@ export class ByteReader {
     this.#offset = start + byteLength;
     return start;
   }
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  if (bytes instanceof Buffer) return bytes;
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

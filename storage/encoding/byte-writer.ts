@@ -5,6 +5,7 @@
  * Invariant: a buffer that `take` returned is never written again before `reuse` gives it back.
  */
 import { assert } from "../../raft/index.ts";
+import { viewOf } from "./bytes.ts";
 import { type Int64, setInt64 } from "./int64.ts";
 
 const INITIAL_BYTES = 256;
@@ -153,8 +154,4 @@ export class ByteWriter {
     this.#buffer = buffer;
     this.#view = viewOf(buffer);
   }
-}
-
-function viewOf(buffer: Buffer): DataView {
-  return new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
 }

@@ -8,6 +8,17 @@ import { MalformedError } from "../errors.ts";
 const TWO_TO_32 = 0x1_0000_0000;
 const HIGH_WORD_LIMIT = 0x20_0000;
 
+/** Returns the same memory as a Buffer, without a copy. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  if (bytes instanceof Buffer) return bytes;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/** DataView compiles to single loads and stores, which matters for ten million integers. */
+export function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
 export function putUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value;
   bytes[at + 1] = value >>> 8;

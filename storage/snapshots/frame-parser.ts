@@ -3,7 +3,7 @@
  * verified: the description, then each chunk. Damage is a CorruptionError with file and offset. The
  * meaning of a description depends on the kind of file.
  */
-import { getUint32 } from "../encoding/bytes.ts";
+import { asBuffer, getUint32 } from "../encoding/bytes.ts";
 import { checksum, checksumOfFirst } from "../encoding/checksum.ts";
 import { CorruptionError, MalformedError } from "../errors.ts";
 import {
@@ -51,7 +51,7 @@ export class FrameParser<Description> {
   }
 
   feed(bytes: Uint8Array): void {
-    const fed = viewOf(bytes);
+    const fed = asBuffer(bytes);
     let at = this.#finishBegun(fed);
     for (;;) {
       const rest = fed.subarray(at);
@@ -178,8 +178,4 @@ export class FrameParser<Description> {
   #corrupt(offset: number, reason: string): CorruptionError {
     return new CorruptionError(this.#file, offset, reason);
   }
-}
-
-function viewOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

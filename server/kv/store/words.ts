@@ -3,6 +3,7 @@
  * than reading a short value. So the views of the last two buffers are kept: most reads and copies
  * use the same two buffers many times in a row.
  */
+import { viewOf } from "../../../storage/index.ts";
 
 /** Below this length, a loop over the bytes is as fast. */
 const WORDS_WORTH_BYTES = 24;
@@ -27,8 +28,4 @@ export function wordsOf(bytes: Uint8Array): DataView {
   buffer = bytes;
   view = viewOf(bytes);
   return view;
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -2,6 +2,7 @@
  * Reads JSON from its bytes, value by value. The text must be valid (json-check.ts). Only requested
  * values are created, and each can be read exactly as it was sent.
  */
+
 import { viewOf } from "../bytes.ts";
 import { type ByteRange, wholeOf } from "../store/byte-range.ts";
 import { plainRunEnd } from "./plain-run.ts";

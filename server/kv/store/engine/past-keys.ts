@@ -1,4 +1,5 @@
 /** Finds the keys of an earlier revision: the current ones, and those deleted since. */
+
 import { asBuffer } from "../../bytes.ts";
 import type { Engine } from "../../engines/engine.ts";
 import { type ByteRange, rangeOf, textOf } from "../byte-range.ts";

@@ -5,6 +5,7 @@
  *
  * Numbers are little-endian floats. "Sent at" is in cluster time: an old copy is told by it.
  */
+import { asBuffer } from "../../../../storage/index.ts";
 
 /** Never 2, because an entry that begins with 2 is a list of commands (raft/command-list.ts). */
 const VERSION = 1;
@@ -36,7 +37,7 @@ export function encodeCall(call: Call): Uint8Array {
 /** Returns undefined if the bytes are not a call. All replicas answer this in the same way. */
 export function decodeCall(command: Uint8Array): Call | undefined {
   if (command[0] !== VERSION || command.length < HEADER_BYTES) return undefined;
-  const bytes = Buffer.from(command.buffer, command.byteOffset, command.length);
+  const bytes = asBuffer(command);
   return {
     caller: bytes.readDoubleLE(1),
     sequence: bytes.readDoubleLE(9),
