@@ -17,9 +17,9 @@ import type { Transaction } from "./command/operation.ts";
 import { locksAfter, lockView } from "./coordination/views.ts";
 import { Draft } from "./draft/draft.ts";
 import { LEVEL_6 } from "./feature-level.ts";
-import { passingRangeOf, rangeOf } from "./store/byte-range.ts";
+import { keyRangeOf, passingRangeOf } from "./store/byte-range.ts";
 import type { Expiring } from "./store/deadlines.ts";
-import { countKeys, countPage, listPage } from "./store/list-page.ts";
+import { countPage, listPage } from "./store/list-page.ts";
 import type {
   Counted,
   HeldChanges,
@@ -155,7 +155,7 @@ export class PresentState implements KvReader {
   }
 
   countKeys(start: ByteString, end: ByteString | undefined): number {
-    return countKeys(this.#state.executor.records, start, end);
+    return this.#state.executor.records.count(keyRangeOf(start, end));
   }
 
   evaluate(transaction: Transaction): TransactionDone | Refused {
@@ -188,8 +188,7 @@ export class PresentState implements KvReader {
 
   isUnchanged(start: ByteString, end: ByteString | undefined, revision: number): boolean {
     if (this.at(revision) === "compacted") return false;
-    const range = { start: rangeOf(start), end: end === undefined ? undefined : rangeOf(end) };
-    return isKnownUnchanged(this.#state.executor.records, range, revision);
+    return isKnownUnchanged(this.#state.executor.records, keyRangeOf(start, end), revision);
   }
 
   lease(id: Int64): LeaseView | undefined {

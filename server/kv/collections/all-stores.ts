@@ -3,7 +3,7 @@
 import type { HeldRecords } from "../snapshot/capture-state.ts";
 import { addLanes } from "../snapshot/hash-sum.ts";
 import { NO_RECORDS } from "../snapshot/state-capture.ts";
-import type { RecordStore } from "../store/record-store.ts";
+import type { HeldView, RecordStore, RecordView } from "../store/record-store.ts";
 import type { KeyStores } from "./collections.ts";
 
 /** The history that all of them keep. */
@@ -35,10 +35,17 @@ export function compactAll({ records, collections }: KeyStores, revision: number
   collections.compact(revision);
 }
 
+/** The values, the heads of collections and their elements, at one moment. */
+export type Views<View = RecordView> = Readonly<Record<"elements" | "heads" | "records", View>>;
+
+export function viewsOf({ records, collections: { heads, elements } }: KeyStores): Views {
+  return { records, heads, elements };
+}
+
 /** Holds the records at `revision`, with the changes since then, and the present elements. */
 export function holdAll(
   { records, collections }: KeyStores,
-  revision: number,
+  revision = records.revision,
 ): Omit<HeldRecords, "recordCount"> {
   const { heads, elements } = collections;
   return {
@@ -47,6 +54,10 @@ export function holdAll(
     elements: elements.hold(elements.revision),
     elementCount: elements.size,
   };
+}
+
+export function releaseAll({ records, heads, elements }: Views<HeldView>): void {
+  for (const view of [records, heads, elements]) view.release();
 }
 
 /**

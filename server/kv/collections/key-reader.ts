@@ -1,10 +1,11 @@
 /** Shows protocols that know collections all keys. */
 import { PausableReader } from "../reading/pausable-reader.ts";
-import { passingRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
+import { keyRangeOf, textOf } from "../store/byte-range.ts";
 import type { Expiring } from "../store/deadlines.ts";
-import { countKeys, countPage, listPage } from "../store/list-page.ts";
 import type { KeyReader, PinnedReader } from "../store/reader.ts";
+import { readerOf } from "../store/revision-reader.ts";
 import { isKnownUnchanged } from "../store/unchanged.ts";
+import { viewsOf } from "./all-stores.ts";
 import type { KeyStores } from "./collections.ts";
 import { KeyView } from "./key-view.ts";
 import { MergedKeys, visitAllChanges } from "./merged-keys.ts";
@@ -30,11 +31,10 @@ export function keyReader(present: () => Present): KeyReader {
     },
     ...readerOf(merged),
     countCollections: ({ start, end, revision, limit }) => {
-      const range = { start: rangeOf(start), end: end === undefined ? undefined : rangeOf(end) };
       let count = 0;
       const { heads } = present().collections;
       const then = revision >= heads.revision ? heads : heads.at(revision);
-      then.scan(range, () => {
+      then.scan(keyRangeOf(start, end), () => {
         count += 1;
         return count < limit;
       });
@@ -55,27 +55,15 @@ export function keyReader(present: () => Present): KeyReader {
     changesAfter: (revision, visit, { database = 0 } = {}) =>
       visitAllChanges(present(), revision, visit, database),
     pausable: (limits) => new PausableReader(present, limits),
-    view: () => {
-      const { records, collections } = present();
-      return new KeyView(records, collections.heads, collections.elements);
-    },
+    view: () => new KeyView(viewsOf(present())),
     isUnchanged: (start, end, revision) => {
       const { records, collections } = present();
       if (revision < records.compactedRevision) return false;
-      const range = { start: rangeOf(start), end: end === undefined ? undefined : rangeOf(end) };
+      const range = keyRangeOf(start, end);
       return [records, collections.heads].every((store) =>
         isKnownUnchanged(store, range, revision),
       );
     },
-  };
-}
-
-function readerOf(merged: () => MergedKeys): Omit<PinnedReader, "release" | "revision"> {
-  return {
-    get: (key) => merged().find(passingRangeOf(key))?.copy(),
-    list: (query) => listPage(merged(), query),
-    count: (query) => countPage(merged(), query),
-    countKeys: (start, end) => countKeys(merged(), start, end),
   };
 }
 

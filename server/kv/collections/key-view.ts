@@ -9,6 +9,7 @@ import { listPage } from "../store/list-page.ts";
 import type { ListPage, ListQuery } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { HeldView, KeyRange, RecordView, StoredRecord } from "../store/record-store.ts";
+import { holdAll, releaseAll, type Views } from "./all-stores.ts";
 import type { KeyStores } from "./collections.ts";
 import { type Element, elementByScore, elementOf } from "./element.ts";
 import { keyBehind, nameInKey, rangeOfCollection } from "./element-key.ts";
@@ -67,7 +68,7 @@ export class KeyView {
   readonly #heads: RecordView;
   readonly #elements: RecordView;
 
-  constructor(records: RecordView, heads: RecordView, elements: RecordView) {
+  constructor({ records, heads, elements }: Views) {
     this.revision = records.revision;
     this.#keys = new MergedKeys(records, heads);
     this.#heads = heads;
@@ -184,14 +185,13 @@ export interface Hold {
 export class HeldKeys implements Hold {
   readonly heldRevision: number;
   readonly view: KeyView;
-  readonly #held: readonly [HeldView, HeldView, HeldView];
+  readonly #held: Views<HeldView>;
   readonly #holds: Set<Hold>;
 
-  constructor({ records, collections: { heads, elements } }: KeyStores, holds: Set<Hold>) {
-    const { revision } = records;
-    this.heldRevision = revision;
-    this.#held = [records.hold(revision), heads.hold(revision), elements.hold(elements.revision)];
-    this.view = new KeyView(...this.#held);
+  constructor(stores: KeyStores, holds: Set<Hold>) {
+    this.heldRevision = stores.records.revision;
+    this.#held = holdAll(stores);
+    this.view = new KeyView(this.#held);
     this.#holds = holds.add(this);
   }
 
@@ -201,6 +201,6 @@ export class HeldKeys implements Hold {
   }
 
   giveUp(): void {
-    if (this.#holds.delete(this)) for (const held of this.#held) held.release();
+    if (this.#holds.delete(this)) releaseAll(this.#held);
   }
 }

@@ -14,8 +14,8 @@ import type { StreamTime } from "../command/stream-operation.ts";
 import { encodeEffects } from "../command/wide-command.ts";
 import { BlockSize } from "../level-5/block-size.ts";
 import { runAtLevel5 } from "../level-5/runs.ts";
-import { passingRangeOf } from "../store/byte-range.ts";
-import { countKeys, countPage, listPage } from "../store/list-page.ts";
+import { keyRangeOf, passingRangeOf } from "../store/byte-range.ts";
+import { countPage, listPage } from "../store/list-page.ts";
 import type {
   Counted,
   KeyReader,
@@ -177,7 +177,7 @@ export class Draft {
   }
 
   countKeys(start: ByteString, end: ByteString | undefined): number {
-    return countKeys(this.#store, start, end);
+    return this.#store.count(keyRangeOf(start, end));
   }
 
   do(wanted: Step<Bytes>): StepResult {

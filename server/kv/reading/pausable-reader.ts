@@ -4,19 +4,26 @@
  */
 
 import type { Refused } from "../answers/result.ts";
+import { holdAll, releaseAll, type Views, viewsOf } from "../collections/all-stores.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { describe } from "../collections/described.ts";
 import { rangeOfCollection } from "../collections/element-key.ts";
 import { type Head, headIn } from "../collections/head.ts";
 import { MergedKeys } from "../collections/merged-keys.ts";
 import type { Operation } from "../command/operation.ts";
-import { type ByteRange, compareRanges, passingRangeOf, textOf } from "../store/byte-range.ts";
+import {
+  type ByteRange,
+  compareRanges,
+  keyRangeOf,
+  passingRangeOf,
+  textOf,
+} from "../store/byte-range.ts";
 import { DATABASES, databaseOf, keyIn, nameOf } from "../store/database.ts";
 import { KeyRanks } from "../store/engine/key-ranks.ts";
-import { countKeys, listPage } from "../store/list-page.ts";
+import { listPage } from "../store/list-page.ts";
 import type { ListPage, ListQuery } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
-import type { HeldView, KeyRange, RecordView, Visit } from "../store/record-store.ts";
+import type { HeldView, KeyRange, Visit } from "../store/record-store.ts";
 import { type OpenCollection, type Ranks, readCollection } from "./collection-reads.ts";
 import { ITEM_BYTES, pagesOf, type ReadResult, type Room, type Steps, scanOf } from "./pages.ts";
 
@@ -28,8 +35,6 @@ export interface PausableLimits {
   /** The size of the changes that the stores keep for a held state. */
   readonly heldBytesMax: number;
 }
-
-type Views<View> = Readonly<Record<"elements" | "heads" | "records", View>>;
 
 interface Held extends Views<HeldView> {
   readonly stores: KeyStores;
@@ -54,22 +59,14 @@ export class PausableReader {
   /** Must be called before the first turn ends, if the read goes on in a later one. */
   hold(): void {
     const stores = this.#present();
-    const { heads, elements } = stores.collections;
-    const { revision } = this;
     const keyCounts = DATABASES.map((database) => this.countKeys(keyIn(database, ""), undefined));
-    this.#held = {
-      ...{ stores, keyCounts, historyBytes: historyBytesOf(stores), ranks: new Map() },
-      records: stores.records.hold(revision),
-      heads: heads.hold(revision),
-      elements: elements.hold(elements.revision),
-    };
+    const historyBytes = historyBytesOf(stores);
+    this.#held = { ...holdAll(stores), stores, keyCounts, historyBytes, ranks: new Map() };
   }
 
   release(): void {
-    const held = this.#held;
+    if (this.#held !== undefined) releaseAll(this.#held);
     this.#held = undefined;
-    if (held === undefined) return;
-    for (const view of [held.records, held.heads, held.elements]) view.release();
   }
 
   /** Whether the state must be released: a snapshot has replaced it, or it costs too much. */
@@ -87,7 +84,7 @@ export class PausableReader {
   countKeys(start: ByteString, end: ByteString | undefined): number {
     const isWhole = nameOf(start) === "" && end === undefined;
     const held = isWhole ? this.#held?.keyCounts[databaseOf(start)] : undefined;
-    return held ?? countKeys(this.#keys, start, end);
+    return held ?? this.#keys.count(keyRangeOf(start, end));
   }
 
   get(key: ByteString): KvRecord | undefined {
@@ -178,10 +175,8 @@ export class PausableReader {
     return ranks;
   }
 
-  get #views(): Views<RecordView> {
-    if (this.#held !== undefined) return this.#held;
-    const { records, collections } = this.#present();
-    return { records, heads: collections.heads, elements: collections.elements };
+  get #views(): Views {
+    return this.#held ?? viewsOf(this.#present());
   }
 
   get #keys(): MergedKeys {

@@ -56,6 +56,11 @@ export function wholeOf(bytes: Buffer): ByteRange {
   return { bytes, from: 0, to: bytes.length };
 }
 
+/** The keys from `start` up to and without `end`; without one, up to the last key. */
+export function keyRangeOf(start: ByteString, end: ByteString | undefined) {
+  return { start: rangeOf(start), end: end === undefined ? undefined : rangeOf(end) };
+}
+
 export function lengthOf({ from, to }: ByteRange): number {
   return to - from;
 }

@@ -4,7 +4,7 @@
  * however many there are.
  */
 import { prefixEnd } from "../text/key.ts";
-import { type ByteRange, lengthOf, rangeOf, textOf } from "./byte-range.ts";
+import { type ByteRange, keyRangeOf, lengthOf, rangeOf, textOf } from "./byte-range.ts";
 import type { Counted, Grouping, ListPage, ListQuery, WalkQuery } from "./reader.ts";
 import type { ByteString } from "./record.ts";
 import type { KeyedRecord, KeyRange, RecordView, StoredRecord } from "./record-store.ts";
@@ -45,28 +45,14 @@ export function countPage(records: Scanned, query: WalkQuery): Counted {
   return { count, next };
 }
 
-export function countKeys(
-  records: Pick<RecordView, "count">,
-  start: ByteString,
-  end: ByteString | undefined,
-): number {
-  return records.count({
-    start: rangeOf(start),
-    end: end === undefined ? undefined : rangeOf(end),
-  });
-}
-
 /** Returns false to end before this record. Of a group, it gets the first record. */
 type Visit = (record: StoredRecord, group: ByteString | undefined) => boolean;
 
 /** Returns the key to continue from, or undefined at the end of the range. */
 function walk(records: Scanned, query: WalkQuery, visit: Visit): ByteString | undefined {
-  const { start, end, reverse = false, grouping } = query;
-  let range: KeyRange | undefined = {
-    start: rangeOf(start),
-    end: end === undefined ? undefined : rangeOf(end),
-    reverse,
-  };
+  const { reverse = false, grouping } = query;
+  const { start, end } = keyRangeOf(query.start, query.end);
+  let range: KeyRange | undefined = { start, end, reverse };
   let next: ByteString | undefined;
   let passedLeft = PASSED_KEYS_MAX;
   const passOver = (key: ByteRange): boolean => {

@@ -77,8 +77,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/store/revision-reader.ts",
-        find: "...readerOf(held)",
-        replace: "...readerOf(records)",
+        find: "...readerOf(() => held)",
+        replace: "...readerOf(() => records)",
       },
     ],
     finders: [testFile("server/api/http/response/large-answers.test.ts")],
