@@ -137,15 +137,7 @@ export class KvStateCapture implements HeldState {
     const writer = new ByteWriter(2 * CHUNK_BYTES);
     const lastDatabase = yield* this.#lastDatabase();
     writeHeader(writer, summary, lastDatabase);
-    yield* this.#section(writer, {
-      type: SECTION_KEYS,
-      ...(hasHistory ? UNCOUNTED : { version: SECTION_VERSION, size: recordCount }),
-      scan: (from, visit, passOver) =>
-        records.scan({ start: rangeOf(from), end: undefined }, visit, passOver),
-      keyOf,
-      write: writeKeyItem,
-      hash: hashIn(sum),
-    });
+    yield* this.#section(writer, recordSection(SECTION_KEYS, records, recordCount, sum));
     if (hasHistory) yield* historySection(writer, sum, SECTION_HISTORY, records, last);
     else writeSectionHeader(writer, SECTION_HISTORY, SECTION_VERSION, 0);
     const version = sessionsVersionAt(summary.featureLevel);
@@ -158,39 +150,7 @@ export class KvStateCapture implements HeldState {
       write: (to, session) => writeSessionItem(to, session, version),
       hash: (session) => new Session(session, sum).addTo(sum),
     });
-    const { leases, leaseCount, book, lockCount } = this.#state();
-    const keyed = { version: SECTION_VERSION, keyOf, write: writeKeyItem, hash: hashIn(sum) };
-    yield* this.#section(writer, {
-      ...keyed,
-      type: SECTION_LEASES,
-      size: leaseCount,
-      scan: (from, visit) => leases.scan({ start: rangeOf(from), end: undefined }, visit),
-    });
-    yield* this.#section(writer, {
-      ...keyed,
-      type: SECTION_LOCKS,
-      size: lockCount,
-      scan: (from, visit) => book.scan({ start: rangeOf(from), end: undefined }, visit),
-    });
-    if (sectionCountAt(summary.featureLevel) >= SECTION_KEYED_ANSWERS) {
-      const { keyedAnswers, keyedAnswerCount } = this.#state();
-      yield* this.#section(writer, {
-        ...keyed,
-        type: SECTION_KEYED_ANSWERS,
-        size: keyedAnswerCount,
-        scan: (from, visit) => keyedAnswers.scan({ start: rangeOf(from), end: undefined }, visit),
-      });
-      const { system, systemCount } = this.#state();
-      yield* this.#section(writer, {
-        ...keyed,
-        type: SECTION_SYSTEM,
-        size: systemCount,
-        scan: (from, visit) => system.scan({ start: rangeOf(from), end: undefined }, visit),
-      });
-    }
-    if (sectionCountAt(summary.featureLevel) >= SECTION_ELEMENTS) {
-      yield* this.#fromLevel5(writer, sum, lastDatabase);
-    }
+    yield* this.#fromLeases(writer, sum, lastDatabase);
     // A wrong state must not be passed on: the process ends, and starts again from its disk.
     assert(
       stateHash(sum, summary).value === summary.hash.value,
@@ -211,11 +171,7 @@ export class KvStateCapture implements HeldState {
     const { records, heads, summary } = this.#state();
     const view = like === SECTION_KEYS ? records : heads;
     const type = sectionIn(database, like);
-    yield* this.#section(writer, {
-      ...{ ...UNCOUNTED, type, keyOf, write: writeKeyItem, hash: hashIn(sum) },
-      scan: (from, visit, passOver) =>
-        view.scan({ start: rangeIn(database, rangeOf(from)), end: undefined }, visit, passOver),
-    });
+    yield* this.#section(writer, recordSection(type, view, "not counted", sum));
     yield* historySection(writer, sum, type + 1, view, summary.revision);
   }
 
@@ -231,21 +187,24 @@ export class KvStateCapture implements HeldState {
     return 0;
   }
 
-  *#fromLevel5(
+  /** Writes the sections behind the sessions, as far as the feature level has them. */
+  *#fromLeases(
     writer: ByteWriter,
     sum: HashSum,
     lastDatabase: number,
   ): IterableIterator<Uint8Array> {
-    const { elements, elementCount } = this.#state();
+    const state = this.#state();
+    const sectionCount = sectionCountAt(state.summary.featureLevel);
+    const counted = (type: number, view: HeldView, count: number) =>
+      this.#section(writer, recordSection(type, view, count, sum));
+    yield* counted(SECTION_LEASES, state.leases, state.leaseCount);
+    yield* counted(SECTION_LOCKS, state.book, state.lockCount);
+    if (sectionCount < SECTION_KEYED_ANSWERS) return;
+    yield* counted(SECTION_KEYED_ANSWERS, state.keyedAnswers, state.keyedAnswerCount);
+    yield* counted(SECTION_SYSTEM, state.system, state.systemCount);
+    if (sectionCount < SECTION_ELEMENTS) return;
     yield* this.#withHistory(writer, sum, 0, SECTION_HEADS);
-    yield* this.#section(writer, {
-      ...{ keyOf, write: writeKeyItem, hash: hashIn(sum) },
-      type: SECTION_ELEMENTS,
-      version: SECTION_VERSION,
-      size: elementCount,
-      scan: (from, visit, passOver) =>
-        elements.scan({ start: rangeOf(from), end: undefined }, visit, passOver),
-    });
+    yield* counted(SECTION_ELEMENTS, state.elements, state.elementCount);
     for (const database of DATABASES.slice(1, lastDatabase + 1)) {
       yield* this.#withHistory(writer, sum, database, SECTION_KEYS);
       yield* this.#withHistory(writer, sum, database, SECTION_HEADS);
@@ -295,12 +254,23 @@ function* chunksOfStep(writer: ByteWriter, hasMore: boolean): IterableIterator<U
   while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
 }
 
-function keyOf({ key }: StoredRecord): ByteString {
-  return textOf(key);
-}
-
-function hashIn(sum: HashSum): (record: StoredRecord) => void {
-  return (record) => addRecord(sum, record);
+/** The records of a view, in the database that the type of the section names. */
+function recordSection(
+  type: number,
+  view: HeldView,
+  count: number | "not counted",
+  sum: HashSum,
+): Section<StoredRecord> {
+  const { database } = partsOfSection(type);
+  return {
+    type,
+    ...(count === "not counted" ? UNCOUNTED : { version: SECTION_VERSION, size: count }),
+    scan: (from, visit, passOver) =>
+      view.scan({ start: rangeIn(database, rangeOf(from)), end: undefined }, visit, passOver),
+    keyOf: ({ key }) => textOf(key),
+    write: writeKeyItem,
+    hash: (record) => addRecord(sum, record),
+  };
 }
 
 /**
