@@ -62,7 +62,10 @@ export function holds(
   }
 }
 
-function isOrdered(order: number, { operator }: { readonly operator: CompareOperator }): boolean {
+export function isOrdered(
+  order: number,
+  { operator }: { readonly operator: CompareOperator },
+): boolean {
   switch (operator) {
     case "=":
       return order === 0;

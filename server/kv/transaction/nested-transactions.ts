@@ -23,7 +23,7 @@ import type {
 } from "../command/nested-transaction.ts";
 import { SortedPuts } from "../command/sorted-puts.ts";
 import { grownByPut, grownByRemoval } from "../operations/grown.ts";
-import { type ByteRange, compareRanges, copyOf, rangeOf } from "../store/byte-range.ts";
+import { type ByteRange, compareRanges, copyOf, lengthOf, rangeOf } from "../store/byte-range.ts";
 import { withoutValue } from "../store/list-page.ts";
 import type {
   KeyedRecord,
@@ -34,6 +34,7 @@ import type {
 } from "../store/record-store.ts";
 import { keptFrom } from "../store/version.ts";
 import type { Usage } from "../system/usage.ts";
+import { isOrdered } from "./compare.ts";
 import { COMMAND_LIMITS } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import type { Leases } from "./operations.ts";
@@ -341,23 +342,4 @@ function orderOf(record: StoredRecord, compare: NestedCompare): number {
 function orderOfInts(a: Int64, b: Int64): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
-}
-
-function isOrdered(order: number, { operator }: Pick<NestedCompare, "operator">): boolean {
-  switch (operator) {
-    case "=":
-      return order === 0;
-    case "!=":
-      return order !== 0;
-    case "<":
-      return order < 0;
-    case ">":
-      return order > 0;
-    default:
-      return unreachable(operator);
-  }
-}
-
-function lengthOf({ from, to }: ByteRange): number {
-  return to - from;
 }
