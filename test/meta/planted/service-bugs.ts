@@ -88,7 +88,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "a large body of JSON is checked in one go, and stops the event loop",
     edits: [
       {
-        file: "server/api/http/request/json-body.ts",
+        file: "server/api/http/request/body.ts",
         find: "const JSON_PORTION_BYTES = 32 * 1024;",
         replace: "const JSON_PORTION_BYTES = Infinity;",
       },
@@ -101,8 +101,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/http/keys/kv-routes.ts",
-        find: "must be checked before it has any effect.\n    request.body(deps.valueBytesMax(), (body) => {",
-        replace: "may have an effect first.\n    [Buffer.alloc(0)].forEach((body) => {",
+        find: "withBody(request, deps.valueBytesMax(), (_body, respond) => {",
+        replace: "new Promise((respond) => {",
       },
     ],
     finders: [testFile("server/api/http/hostile-input.test.ts")],

@@ -11,7 +11,7 @@ import {
 import { parseLock, parseWriteCondition, UNCONDITIONAL } from "../keys/conditions.ts";
 import type { KvDeps } from "../keys/kv-routes.ts";
 import { runWrite } from "../keys/write.ts";
-import { checkJson } from "../request/json-body.ts";
+import { checkJson, withBody } from "../request/body.ts";
 import { booleanParameter, NO_QUERY, parseQuery, timeParameter } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import type { Answering } from "../response/answer.ts";
@@ -46,22 +46,14 @@ export function changeCollection(deps: KvDeps, request: RequestView): Answering 
   });
   if (call instanceof RequestRefusal) return refuse(request, call);
   const { key, ttlMs, condition, repeats, lock, forward, explain } = call;
-  return new Promise((resolve) => {
-    request.body(LIMITS.transactionBytesMax, (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      checkJson(work, body, (json) => {
-        const changes = json instanceof RequestRefusal ? json : parseChange(key, json);
-        if (changes instanceof RequestRefusal) return resolve(refuse(request, changes));
-        const transaction = transactionOf(key, changes, condition, ttlMs);
-        const command = encodeTransaction(transaction, { ...repeats, lock });
-        runWrite(
-          gateway,
-          command,
-          forward,
-          { request, answers, key, explain, changes: "collection" },
-          resolve,
-        );
-      });
+  return withBody(request, LIMITS.transactionBytesMax, (body, respond) => {
+    checkJson(work, request, body, respond, (json) => {
+      const changes = parseChange(key, json);
+      if (changes instanceof RequestRefusal) return respond(refuse(request, changes));
+      const transaction = transactionOf(key, changes, condition, ttlMs);
+      const command = encodeTransaction(transaction, { ...repeats, lock });
+      const writer = { request, answers, key, explain, changes: "collection" } as const;
+      runWrite(gateway, command, forward, writer, respond);
     });
   });
 }

@@ -13,7 +13,7 @@ import {
   QUIET_LEASES_LEVEL,
 } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { withoutMark } from "../request/json-body.ts";
+import { withoutMark } from "../request/body.ts";
 import { booleanParameter, parseQuery, type Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import type { Answer, Answering } from "../response/answer.ts";

@@ -5,6 +5,7 @@
 
 import { LIMITS } from "../../../../clients/contract.ts";
 import { encodeOperation, type LockGuard, nameOf, rangeOf } from "../../../kv/index.ts";
+import { withBody } from "../request/body.ts";
 import { booleanParameter, integerParameter, NO_QUERY, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import type { Answering } from "../response/answer.ts";
@@ -38,20 +39,11 @@ export function deleteRange(deps: KvDeps, request: RequestView): Answering {
   const { range, limit, withCollections, session, requestKey, lock, forward, explain } = asked;
   const start = rangeOf(range.start);
   const end = range.end === undefined ? undefined : rangeOf(range.end);
-  return new Promise((resolve) => {
-    // The whole request must be checked before it has any effect.
-    request.body(deps.valueBytesMax(), (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      const deletion = { kind: "delete-range", start, end, limit, withCollections } as const;
-      const command = encodeOperation(deletion, { session, requestKey, lock });
-      runWrite(
-        deps.gateway,
-        command,
-        forward,
-        { request, answers: deps.answers, key: "", explain },
-        resolve,
-      );
-    });
+  return withBody(request, deps.valueBytesMax(), (_body, respond) => {
+    const deletion = { kind: "delete-range", start, end, limit, withCollections } as const;
+    const command = encodeOperation(deletion, { session, requestKey, lock });
+    const writer = { request, answers: deps.answers, key: "", explain };
+    runWrite(deps.gateway, command, forward, writer, respond);
   });
 }
 

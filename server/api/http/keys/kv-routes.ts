@@ -25,7 +25,7 @@ import {
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
-import { checkJson } from "../request/json-body.ts";
+import { checkJson, withBody } from "../request/body.ts";
 import {
   booleanParameter,
   databaseParameter,
@@ -139,21 +139,15 @@ export function putKey(deps: KvDeps, request: RequestView): Answering {
   const put = parsePut(request, deps.repeats);
   if (put instanceof RequestRefusal) return refuse(request, put);
   const { key, forward, explain } = put.write;
-  return new Promise((resolve) => {
-    request.body(deps.valueBytesMax(), (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      const type = classifyValue(request.header("content-type"), body);
-      const submit = (value: Buffer): void => {
-        const command = putCommand(put, value, type);
-        const writer = { request, answers: deps.answers, key, explain };
-        runWrite(deps.gateway, command, forward, writer, resolve);
-      };
-      if (type !== "json") return submit(body);
-      checkJson(deps.work, body, (json) => {
-        if (json instanceof RequestRefusal) resolve(refuse(request, json));
-        else submit(json);
-      });
-    });
+  return withBody(request, deps.valueBytesMax(), (body, respond) => {
+    const type = classifyValue(request.header("content-type"), body);
+    const submit = (value: Buffer): void => {
+      const command = putCommand(put, value, type);
+      const writer = { request, answers: deps.answers, key, explain };
+      runWrite(deps.gateway, command, forward, writer, respond);
+    };
+    if (type === "json") checkJson(deps.work, request, body, respond, submit);
+    else submit(body);
   });
 }
 
@@ -182,12 +176,8 @@ export function deleteKey(deps: KvDeps, request: RequestView): Answering {
   if (write instanceof RequestRefusal) return refuse(request, write);
   const { key, explain } = write;
   const writer = { request, answers: deps.answers, key, explain };
-  return new Promise((resolve) => {
-    // The whole request must be checked before it has any effect.
-    request.body(deps.valueBytesMax(), (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      runWrite(deps.gateway, deleteCommand(write), write.forward, writer, resolve);
-    });
+  return withBody(request, deps.valueBytesMax(), (_body, respond) => {
+    runWrite(deps.gateway, deleteCommand(write), write.forward, writer, respond);
   });
 }
 

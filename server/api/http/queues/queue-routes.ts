@@ -20,7 +20,7 @@ import { parseForward, withFields } from "../coordination/call.ts";
 import { hasCondition, parseLock } from "../keys/conditions.ts";
 import { inDatabase, type KvDeps } from "../keys/kv-routes.ts";
 import { runWrite } from "../keys/write.ts";
-import { checkJson } from "../request/json-body.ts";
+import { checkJson, withBody } from "../request/body.ts";
 import {
   booleanParameter,
   integerParameter,
@@ -50,6 +50,10 @@ const WAIT_BOUNDS = { absent: 0, min: 0, max: LIMITS.claimWaitMsMax } as const;
 const VISIBILITY_BOUNDS = { absent: 30_000, min: 1, max: LIMITS.ttlMsMax } as const;
 const LIMIT_BOUNDS = { absent: 1, min: 1, max: LIMITS.jobsMax } as const;
 const NO_CALL = { forward: true, query: NO_QUERY } as const;
+/** A misspelled /claim would otherwise add an empty job to a new queue. */
+const NO_JOB = badRequest(
+  "A job needs a body. The other calls of a queue end with /claim, /ack and /renew.",
+);
 
 export function addJob(deps: KvDeps, request: RequestView): Answering {
   const parts = new Parts();
@@ -62,51 +66,27 @@ export function addJob(deps: KvDeps, request: RequestView): Answering {
   });
   if (call instanceof RequestRefusal) return refuse(request, call);
   const { key, repeats, lock } = call;
-  return new Promise((resolve) => {
-    request.body(deps.valueBytesMax(), (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      // A misspelled /claim would otherwise add an empty job to a new queue.
-      if (body.length === 0) {
-        return resolve(
-          refuse(
-            request,
-            badRequest(
-              "A job needs a body. The other calls of a queue end with /claim, /ack and /renew.",
-            ),
-          ),
-        );
-      }
-      const type = classifyValue(request.header("content-type"), body);
-      const submit = (job: Buffer): void => {
-        const value = entryOf(job.toString("latin1"), type);
-        const change = {
-          does: "add",
-          id: { kind: "now" },
-          value,
-          onlyExisting: false,
-          trim: undefined,
-        } as const;
-        const command = encodeOperation(
-          { kind: "change-stream", key, change },
-          { ...repeats, lock },
-        );
-        runWrite(
-          deps.gateway,
-          command,
-          forward,
-          { request, answers: deps.answers, key, changes: "queue" },
-          (answer) => {
-            if (answer.status === 200) ensureGroup(deps.gateway, key, forward);
-            resolve(answer);
-          },
-        );
-      };
-      if (type !== "json") return submit(body);
-      checkJson(deps.work, body, (json) => {
-        if (json instanceof RequestRefusal) resolve(refuse(request, json));
-        else submit(json);
+  return withBody(request, deps.valueBytesMax(), (body, respond) => {
+    if (body.length === 0) return respond(refuse(request, NO_JOB));
+    const type = classifyValue(request.header("content-type"), body);
+    const submit = (job: Buffer): void => {
+      const value = entryOf(job.toString("latin1"), type);
+      const change = {
+        does: "add",
+        id: { kind: "now" },
+        value,
+        onlyExisting: false,
+        trim: undefined,
+      } as const;
+      const command = encodeOperation({ kind: "change-stream", key, change }, { ...repeats, lock });
+      const writer = { request, answers: deps.answers, key, changes: "queue" } as const;
+      runWrite(deps.gateway, command, forward, writer, (answer) => {
+        if (answer.status === 200) ensureGroup(deps.gateway, key, forward);
+        respond(answer);
       });
-    });
+    };
+    if (type === "json") checkJson(deps.work, request, body, respond, submit);
+    else submit(body);
   });
 }
 

@@ -6,6 +6,7 @@ import { encodeSettle, type KvResult, keyFromUrl } from "../../../kv/index.ts";
 import type { KvDeps } from "../keys/kv-routes.ts";
 import { DEFAULT_READ, runRead } from "../keys/read.ts";
 import { resultAnswer } from "../keys/write.ts";
+import { withBody } from "../request/body.ts";
 import { booleanParameter, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { REQUEST_PATH, restOfPath, SETTLE, subjectOf } from "../request/target.ts";
@@ -42,17 +43,14 @@ export function getRequest(deps: KvDeps, request: RequestView): Answering {
 export function settleRequest(deps: KvDeps, request: RequestView): Answering {
   const asked = parse(request, subjectOf(request.target, REQUEST_PATH, SETTLE));
   if (asked instanceof RequestRefusal) return refuse(request, asked);
-  return new Promise((resolve) => {
-    request.body(BODY_BYTES_MAX, (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      const command = encodeSettle(requestKeyOf(asked.name, request, deps.repeats));
-      deps.gateway.submit(command, asked.forward, (outcome) => {
-        resolve(
-          outcome.kind === "applied"
-            ? fateAnswer(deps, request, outcome.result, writeHeaders(deps.gateway.reader.revision))
-            : writeFailedResponse(outcome),
-        );
-      });
+  return withBody(request, BODY_BYTES_MAX, (_body, respond) => {
+    const command = encodeSettle(requestKeyOf(asked.name, request, deps.repeats));
+    deps.gateway.submit(command, asked.forward, (outcome) => {
+      respond(
+        outcome.kind === "applied"
+          ? fateAnswer(deps, request, outcome.result, writeHeaders(deps.gateway.reader.revision))
+          : writeFailedResponse(outcome),
+      );
     });
   });
 }

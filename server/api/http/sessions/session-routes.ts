@@ -5,6 +5,7 @@ import { encodeCloseSession, encodeOpenSession, SESSION_RANDOM_BYTES } from "../
 import { isSessionId } from "../keys/conditions.ts";
 import type { KvDeps } from "../keys/kv-routes.ts";
 import { runWrite } from "../keys/write.ts";
+import { withBody } from "../request/body.ts";
 import { booleanParameter, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { restOfPath, SESSION_PATH } from "../request/target.ts";
@@ -21,17 +22,14 @@ export function openSession(deps: KvDeps, request: RequestView): Answering {
   const { gateway, answers } = deps;
   const forward = parseForward(request);
   if (forward instanceof RequestRefusal) return refuse(request, forward);
-  return new Promise((resolve) => {
-    request.body(BODY_BYTES_MAX, (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      if (!/^\s*(?:\{\s*\})?\s*$/.test(body.toString("latin1"))) {
-        const message = "A session has no fields: send no body, or {}.";
-        return resolve(refuse(request, new RequestRefusal("BAD_JSON", message)));
-      }
-      const source = deps.repeats.sourceOf(request);
-      const command = encodeOpenSession({ random: randomBytes(SESSION_RANDOM_BYTES), source });
-      runWrite(gateway, command, forward, { request, answers, key: NO_KEY }, resolve);
-    });
+  return withBody(request, BODY_BYTES_MAX, (body, respond) => {
+    if (!/^\s*(?:\{\s*\})?\s*$/.test(body.toString("latin1"))) {
+      const message = "A session has no fields: send no body, or {}.";
+      return respond(refuse(request, new RequestRefusal("BAD_JSON", message)));
+    }
+    const source = deps.repeats.sourceOf(request);
+    const command = encodeOpenSession({ random: randomBytes(SESSION_RANDOM_BYTES), source });
+    runWrite(gateway, command, forward, { request, answers, key: NO_KEY }, respond);
   });
 }
 
@@ -41,12 +39,9 @@ export function closeSession(deps: KvDeps, request: RequestView): Answering {
   if (forward instanceof RequestRefusal) return refuse(request, forward);
   const id = restOfPath(request.target, SESSION_PATH);
   if (!isSessionId(id)) return refuse(request, badRequest("This is not a valid session id."));
-  return new Promise((resolve) => {
-    request.body(BODY_BYTES_MAX, (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      const command = encodeCloseSession({ id });
-      runWrite(gateway, command, forward, { request, answers, key: NO_KEY }, resolve);
-    });
+  return withBody(request, BODY_BYTES_MAX, (_body, respond) => {
+    const command = encodeCloseSession({ id });
+    runWrite(gateway, command, forward, { request, answers, key: NO_KEY }, respond);
   });
 }
 

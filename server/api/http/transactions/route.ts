@@ -11,7 +11,7 @@ import { hasCondition, parseLock } from "../keys/conditions.ts";
 import type { KvDeps } from "../keys/kv-routes.ts";
 import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
 import { runWrite } from "../keys/write.ts";
-import { checkJson } from "../request/json-body.ts";
+import { checkJson, withBody } from "../request/body.ts";
 import { databaseParameter, NO_QUERY, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, type Answering, readHeaders } from "../response/answer.ts";
@@ -26,19 +26,15 @@ const PARAMETERS: ReadonlySet<string> = new Set(["db", ...READ_PARAMETERS]);
 export function transact(deps: KvDeps, request: RequestView): Answering {
   const call = parseCall(request, deps.repeats);
   if (call instanceof RequestRefusal) return refuse(request, call);
-  return new Promise((resolve) => {
-    request.body(LIMITS.transactionBytesMax, (body) => {
-      if (body instanceof RequestRefusal) return resolve(refuse(request, body));
-      checkJson(deps.work, body, (json) => {
-        if (json instanceof RequestRefusal) return resolve(refuse(request, json));
-        const parsing = parseTransaction(json, deps.valueBytesMax(), call.database);
-        runInSlices(deps.work, parsing, (parsed) => {
-          if (parsed instanceof RequestRefusal) return resolve(refuse(request, parsed));
-          noteKeys(request, parsed);
-          if (isRead(parsed) && call.lock === undefined)
-            resolve(read(deps, request, call.read, parsed));
-          else write(deps, request, call, parsed, resolve);
-        });
+  return withBody(request, LIMITS.transactionBytesMax, (body, respond) => {
+    checkJson(deps.work, request, body, respond, (json) => {
+      const parsing = parseTransaction(json, deps.valueBytesMax(), call.database);
+      runInSlices(deps.work, parsing, (parsed) => {
+        if (parsed instanceof RequestRefusal) return respond(refuse(request, parsed));
+        noteKeys(request, parsed);
+        if (isRead(parsed) && call.lock === undefined)
+          respond(read(deps, request, call.read, parsed));
+        else write(deps, request, call, parsed, respond);
       });
     });
   });

@@ -1,7 +1,10 @@
-/** Checks bodies that must be JSON before they are used. */
+/** Reads the body of a request, and checks one that must be JSON. A refusal is answered here. */
 import { JsonCheck } from "../../../kv/index.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
+import type { Answer, Answering } from "../response/answer.ts";
+import { refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
+import type { RequestView } from "./request-view.ts";
 
 /** How much JSON text is checked in one step, which takes a few hundred microseconds. */
 const JSON_PORTION_BYTES = 32 * 1024;
@@ -14,21 +17,40 @@ export function withoutMark(body: Buffer): Buffer {
   return BYTE_ORDER_MARK.equals(body.subarray(0, length)) ? body.subarray(length) : body;
 }
 
+export type Respond = (answer: Answering) => void;
+
+/** Reads the whole body before `run` is called, so that an incomplete request has no effect. */
+export function withBody(
+  request: RequestView,
+  bytesMax: number,
+  run: (body: Buffer, respond: Respond) => void,
+): Promise<Answer> {
+  return new Promise((respond) => {
+    request.body(bytesMax, (body) => {
+      if (body instanceof RequestRefusal) respond(refuse(request, body));
+      else run(body, respond);
+    });
+  });
+}
+
 /**
- * Returns the body without a byte order mark. Checks a short text at once, and a longer one over
+ * `run` gets the body without a byte order mark. Checks a short text at once, and a longer one over
  * several passes of the event loop.
  */
 export function checkJson(
   work: SlicedWork,
+  request: RequestView,
   body: Buffer,
-  done: (json: Buffer | RequestRefusal) => void,
+  respond: Respond,
+  run: (json: Buffer) => void,
 ): void {
   const json = withoutMark(body);
   const check = new JsonCheck(json);
   const step = (): boolean => {
     const verdict = check.advance(JSON_PORTION_BYTES);
     if (verdict === "more") return false;
-    done(verdict === "valid" ? json : badJson(verdict.message));
+    if (verdict === "valid") run(json);
+    else respond(refuse(request, badJson(verdict.message)));
     return true;
   };
   if (!step()) work.add(step);
