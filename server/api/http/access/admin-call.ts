@@ -6,8 +6,8 @@ import { type Changed, changeSystem, type Decide } from "../../access/system-cha
 import type { TokenRefusal } from "../../access/tokens.ts";
 import type { Gateway } from "../../gateway.ts";
 import { parseForward, withFields } from "../coordination/call.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
-import { parseQuery, type Query } from "../request/query.ts";
+import { parsePlainRead, runRead } from "../keys/read.ts";
+import type { Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, type Answering, jsonAnswer, readHeaders } from "../response/answer.ts";
 import {
@@ -19,11 +19,8 @@ import {
 } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 
-const READ: ReadonlySet<string> = new Set(READ_PARAMETERS);
-
 export function readByAdmin(gateway: Gateway, request: RequestView, show: () => object): Answering {
-  const query = parseQuery(request.target, READ);
-  const read = query instanceof RequestRefusal ? query : parseRead(query);
+  const read = parsePlainRead(request);
   if (read instanceof RequestRefusal) return refuse(request, read);
   const missing = gateway.guard?.missing("admin");
   if (missing !== undefined) return forbidden(missing);

@@ -1,8 +1,7 @@
 /** `GET /v1/backup`: a backup (server/api/backup.ts), sent as fast as the client reads it. */
 import { ARCHIVE_TYPE, type KvReader } from "../../../kv/index.ts";
 import { type Backup, type BackupSource, beginBackup } from "../../backup.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
-import { parseQuery } from "../request/query.ts";
+import { parsePlainRead, runRead } from "../keys/read.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, type Answering, readHeaders, type Used } from "../response/answer.ts";
 import { forbidden, refuse } from "../response/error-response.ts";
@@ -13,12 +12,8 @@ export interface BackupDeps extends BackupSource {
   readonly answers: LargeAnswers;
 }
 
-const PARAMETERS: ReadonlySet<string> = new Set(READ_PARAMETERS);
-
 export function backup(deps: BackupDeps, request: RequestView): Answering {
-  const query = parseQuery(request.target, PARAMETERS);
-  if (query instanceof RequestRefusal) return refuse(request, query);
-  const read = parseRead(query);
+  const read = parsePlainRead(request);
   if (read instanceof RequestRefusal) return refuse(request, read);
   const missing = deps.gateway.guard?.missing("backup");
   if (missing !== undefined) return forbidden(missing);

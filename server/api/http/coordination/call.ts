@@ -13,10 +13,10 @@ import {
   QUIET_LEASES_LEVEL,
 } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { withoutMark } from "../request/body.ts";
+import { type Respond, withoutMark } from "../request/body.ts";
 import { booleanParameter, parseQuery, type Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import type { Answer, Answering } from "../response/answer.ts";
+import type { Answer } from "../response/answer.ts";
 import {
   commandRefusedResponse,
   errorResponse,
@@ -27,13 +27,11 @@ import { badRequest, RequestRefusal } from "../response/refusal.ts";
 
 const BODY_BYTES_MAX = 8 * 1_024;
 
-type Respond = (response: Answer) => void;
-
 /** Reads the whole body, then calls `run` with its fields, as `schema` defines them. */
 export function withFields<Fields>(
   request: RequestView,
   schema: z.ZodType<Fields>,
-  run: (fields: Fields, respond: (response: Answering) => void) => void,
+  run: (fields: Fields, respond: Respond) => void,
 ): Promise<Answer> {
   return new Promise((resolve) => {
     const refusal = refuseHeaders(request);
@@ -174,4 +172,8 @@ function submit(
     else if (outcome.result.reason !== "lock-lost") respond(commandRefusedResponse(outcome.result));
     else respond(errorResponse("LOCK_LOST", "The lock is not held under this token."));
   });
+}
+
+export function leftMs({ clocks }: Gateway, expiresAt: number): number {
+  return Math.max(0, expiresAt - clocks.clusterTime);
 }

@@ -11,6 +11,7 @@ import type { RequestView } from "../request/request-view.ts";
 import { type Answering, jsonAnswer, readHeaders } from "../response/answer.ts";
 import { forbidden, refuse } from "../response/error-response.ts";
 import { badKey, RequestRefusal } from "../response/refusal.ts";
+import { leftMs } from "./call.ts";
 
 const PARAMETERS: ReadonlySet<string> = new Set(["after", "limit", ...READ_PARAMETERS]);
 const LIMIT = { absent: 100, min: 1, max: 1_000 } as const;
@@ -72,8 +73,4 @@ function nameIn(query: Query): ByteString | RequestRefusal {
     return badKey(`a name has at most ${LIMITS.keyBytesMax} bytes`);
   }
   return bytesOf(textOf(name)) === name ? name : badKey("it is not UTF-8");
-}
-
-function leftMs({ clocks }: Gateway, expiresAt: number): number {
-  return Math.max(0, expiresAt - clocks.clusterTime);
 }

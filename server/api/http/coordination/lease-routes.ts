@@ -2,8 +2,8 @@
 import { randomInt } from "node:crypto";
 import { databaseOf, keyToJsonFields, type LeaseView } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
-import { parseDigits, parseQuery } from "../request/query.ts";
+import { parsePlainRead, runRead } from "../keys/read.ts";
+import { parseDigits } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { KEEPALIVE, LEASE_PATH, restOfPath, subjectOf } from "../request/target.ts";
 import {
@@ -21,11 +21,10 @@ import {
 } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { leaseWanted, nothing } from "./bodies.ts";
-import { parseForward, requestLease, withFields } from "./call.ts";
+import { leftMs, parseForward, requestLease, withFields } from "./call.ts";
 
 /** The range of `randomInt`. Two of 100,000 leases have the same id once in 50,000 clusters. */
 const ID_MAX = 2 ** 48 - 1;
-const READ: ReadonlySet<string> = new Set(READ_PARAMETERS);
 
 export function grantLease(gateway: Gateway, request: RequestView): Answering {
   const call = parseForward(request);
@@ -67,8 +66,7 @@ export function revokeLease(gateway: Gateway, request: RequestView): Answering {
 }
 
 export function getLease(gateway: Gateway, request: RequestView): Answering {
-  const query = parseQuery(request.target, READ);
-  const read = query instanceof RequestRefusal ? query : parseRead(query);
+  const read = parsePlainRead(request);
   if (read instanceof RequestRefusal) return refuse(request, read);
   const id = parseLease(restOfPath(request.target, LEASE_PATH));
   if (id instanceof RequestRefusal) return refuse(request, id);
@@ -91,7 +89,7 @@ export function getLease(gateway: Gateway, request: RequestView): Answering {
 }
 
 function leaseJson(id: number, { ttlMs, expiresAt, keys }: LeaseView, gateway: Gateway): string {
-  const expiresInMs = Math.max(0, expiresAt - gateway.clocks.clusterTime);
+  const expiresInMs = leftMs(gateway, expiresAt);
   const shown = keys.map((key) => `{${keyToJsonFields(key)}}`).join(",");
   return `{"id":${id},"ttlMs":${ttlMs},"expiresInMs":${expiresInMs},"keys":[${shown}]}`;
 }

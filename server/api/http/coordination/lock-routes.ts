@@ -12,8 +12,9 @@ import {
 } from "../../../kv/index.ts";
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import type { Gateway } from "../../gateway.ts";
-import { parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
-import { integerParameter, parseQuery } from "../request/query.ts";
+import { parsePlainRead, runRead } from "../keys/read.ts";
+import type { Respond } from "../request/body.ts";
+import { integerParameter } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { LOCK_PATH, RENEW, restOfPath, subjectOf } from "../request/target.ts";
 import {
@@ -31,7 +32,7 @@ import {
 } from "../response/error-response.ts";
 import { badKey, badRequest, RequestRefusal } from "../response/refusal.ts";
 import { lockHeld, lockWanted, nothing } from "./bodies.ts";
-import { coordinate, parseForward, withFields } from "./call.ts";
+import { coordinate, leftMs, parseForward, withFields } from "./call.ts";
 import type { LockWaits } from "./lock-waits.ts";
 
 export interface LockDeps {
@@ -39,7 +40,6 @@ export interface LockDeps {
   readonly waits: LockWaits;
 }
 
-const READ: ReadonlySet<string> = new Set(READ_PARAMETERS);
 const TOKEN = { min: 1, max: Number.MAX_SAFE_INTEGER } as const;
 /** Keeps the previous time. */
 const SAME_TTL = 0;
@@ -47,7 +47,6 @@ const KEPT_PLACE_MS = 2_000;
 const TAKEN = "Another owner holds the lock. Use waitMs to wait for it.";
 
 type Acquire = Extract<Coordination, { readonly kind: "lock-acquire" }>;
-type Respond = (response: Answer) => void;
 
 export function acquireLock(deps: LockDeps, request: RequestView): Answering {
   const call = parseForward(request);
@@ -136,8 +135,7 @@ export function releaseLock(gateway: Gateway, request: RequestView): Answering {
 }
 
 export function getLock(gateway: Gateway, request: RequestView): Answering {
-  const query = parseQuery(request.target, READ);
-  const read = query instanceof RequestRefusal ? query : parseRead(query);
+  const read = parsePlainRead(request);
   if (read instanceof RequestRefusal) return refuse(request, read);
   const name = parseName(restOfPath(request.target, LOCK_PATH));
   if (name instanceof RequestRefusal) return refuse(request, name);
@@ -170,10 +168,6 @@ function lockJson(
     token: lock.token,
     expiresInMs: leftMs(gateway, lock.expiresAt),
   });
-}
-
-function leftMs(gateway: Gateway, expiresAt: number): number {
-  return Math.max(0, expiresAt - gateway.clocks.clusterTime);
 }
 
 /** Names and owners must be text, because they are shown in JSON. */

@@ -6,10 +6,11 @@
 import type { KvReader, RevisionReader } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
-import { booleanParameter, integerParameter, type Query } from "../request/query.ts";
+import { booleanParameter, integerParameter, parseQuery, type Query } from "../request/query.ts";
+import type { RequestView } from "../request/request-view.ts";
 import type { Answer, Answering, Used } from "../response/answer.ts";
 import { compactedResponse, readRefusedResponse } from "../response/error-response.ts";
-import { badRequest, Parts, type RequestRefusal } from "../response/refusal.ts";
+import { badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
 import { readTiming, withTiming } from "../response/server-timing.ts";
 
 /** The parameters of all reads. */
@@ -39,6 +40,13 @@ export function parseRead(query: Query): ReadRequest | RequestRefusal {
 }
 
 const EXPLAINED = { explain: true } as const;
+const PLAIN_PARAMETERS: ReadonlySet<string> = new Set(READ_PARAMETERS);
+
+/** For a read without parameters of its own. */
+export function parsePlainRead({ target }: RequestView): ReadRequest | RequestRefusal {
+  const query = parseQuery(target, PLAIN_PARAMETERS);
+  return query instanceof RequestRefusal ? query : parseRead(query);
+}
 
 /** Returns the revision to read; 0 for the current one. */
 export function parseRevision(query: Query): number | RequestRefusal {

@@ -3,11 +3,11 @@
  * repeat the write.
  */
 import { encodeSettle, type KvResult, keyFromUrl } from "../../../kv/index.ts";
+import { parseForward } from "../coordination/call.ts";
 import type { KvDeps } from "../keys/kv-routes.ts";
 import { DEFAULT_READ, runRead } from "../keys/read.ts";
 import { resultAnswer } from "../keys/write.ts";
 import { withBody } from "../request/body.ts";
-import { booleanParameter, parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { REQUEST_PATH, restOfPath, SETTLE, subjectOf } from "../request/target.ts";
 import {
@@ -22,7 +22,6 @@ import { forbidden, refuse, writeFailedResponse } from "../response/error-respon
 import { RequestRefusal } from "../response/refusal.ts";
 import { parseRequestName, requestKeyOf } from "./repeats.ts";
 
-const PARAMETERS: ReadonlySet<string> = new Set(["forward"]);
 /** These requests have no body. */
 const BODY_BYTES_MAX = 1_024;
 
@@ -61,13 +60,11 @@ interface Asked {
 }
 
 function parse(request: RequestView, path: string): Asked | RequestRefusal {
-  const query = parseQuery(request.target, PARAMETERS);
-  if (query instanceof RequestRefusal) return query;
-  const forward = booleanParameter(query, "forward", true);
-  if (forward instanceof RequestRefusal) return forward;
+  const call = parseForward(request);
+  if (call instanceof RequestRefusal) return call;
   const text = keyFromUrl(path);
   const name = parseRequestName(typeof text === "string" ? text : "");
-  return name instanceof RequestRefusal ? name : { name, forward };
+  return name instanceof RequestRefusal ? name : { name, forward: call.forward };
 }
 
 /** `answer` contains the answer to the write, together with its status. */
