@@ -9,7 +9,13 @@ import { parseForward, withFields } from "../coordination/call.ts";
 import { parsePlainRead, runRead } from "../keys/read.ts";
 import type { Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, type Answering, jsonAnswer, readHeaders } from "../response/answer.ts";
+import {
+  type Answer,
+  type Answering,
+  jsonAnswer,
+  readHeaders,
+  writeHeaders,
+} from "../response/answer.ts";
 import {
   errorResponse,
   forbidden,
@@ -29,48 +35,52 @@ export function readByAdmin(gateway: Gateway, request: RequestView, show: () => 
   );
 }
 
-/**
- * Returns the refusal of a right or a setting that older nodes could not read, if there may still
- * be some.
- */
-export function refuseOnOlder({ reader }: Gateway, level: number): Answer | undefined {
-  if (reader.featureLevel >= level) return undefined;
-  return writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined });
-}
-
 /** Returns the feature level from which on all nodes can read these rights. */
 export function levelOfRights(roles: readonly TokenRole[] = []): number {
   if (roles.some(({ db }) => db !== undefined)) return LEVEL_6;
   return roles.some(({ may }) => may.includes("compact")) ? COMPACTION_LEVEL : 0;
 }
 
-type Change = (decide: Decide<AdminRefusal>, answer: (revision: number) => Answer) => void;
+/** A change of the system space. */
+interface Change {
+  readonly decide: Decide<AdminRefusal>;
+  /** The feature level from which on all nodes can read it. */
+  readonly level?: number;
+  /** By default, the answer has only the revision. */
+  readonly answer?: (revision: number) => Answer;
+}
 
-/** `run` makes a change or returns an answer at once. */
+interface AdminCall<Fields> {
+  readonly body: z.ZodType<Fields>;
+  readonly parameters?: readonly string[];
+  readonly need?: "admin" | "backup";
+}
+
 export function byAdmin<Fields>(
   gateway: Gateway,
   request: RequestView,
-  schema: z.ZodType<Fields>,
-  run: (fields: Fields, change: Change, query: Query) => Answer | undefined,
-  parameters: readonly string[] = [],
-  need: "admin" | "backup" = "admin",
+  { body, parameters, need = "admin" }: AdminCall<Fields>,
+  changeOf: (fields: Fields, query: Query) => Change | RequestRefusal,
 ): Answering {
   const call = parseForward(request, parameters);
   if (call instanceof RequestRefusal) return refuse(request, call);
   const missing = gateway.guard?.missing(need);
   if (missing !== undefined) return forbidden(missing);
-  return withFields(request, schema, (fields, respond) => {
-    const refusal = run(
-      fields,
-      (decide, answer) => {
-        changeSystem(gateway, call.forward, decide, (changed) => {
-          respond(changed.kind === "changed" ? answer(changed.revision) : failed(changed));
-        });
-      },
-      call.query,
-    );
-    if (refusal !== undefined) respond(refusal);
+  return withFields(request, body, (fields, respond) => {
+    const change = changeOf(fields, call.query);
+    if (change instanceof RequestRefusal) return respond(refuse(request, change));
+    const { decide, level = 0, answer = revisionAnswer } = change;
+    if (gateway.reader.featureLevel < level) return respond(writeFailedResponse(UPGRADING));
+    changeSystem(gateway, call.forward, decide, (changed) => {
+      respond(changed.kind === "changed" ? answer(changed.revision) : failed(changed));
+    });
   });
+}
+
+const UPGRADING = { kind: "not-applied", reason: "upgrading", leader: undefined } as const;
+
+function revisionAnswer(revision: number): Answer {
+  return jsonAnswer(`{"revision":${revision}}`, writeHeaders(revision));
 }
 
 const REFUSALS = {

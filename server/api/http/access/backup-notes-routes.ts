@@ -4,8 +4,7 @@ import type { Gateway } from "../../gateway.ts";
 import { nothing } from "../coordination/bodies.ts";
 import type { Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
-import { refuse } from "../response/error-response.ts";
+import type { Answering } from "../response/answer.ts";
 import { badRequest } from "../response/refusal.ts";
 import { byAdmin, readByAdmin } from "./admin-call.ts";
 import { backupTold } from "./bodies.ts";
@@ -18,37 +17,22 @@ export function listBackups(gateway: Gateway, request: RequestView): Answering {
 }
 
 export function putBackupNote(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(
-    gateway,
-    request,
-    backupTold,
-    (told, carryOut, query) => {
-      const place = placeIn(query);
-      if (place === undefined) return refuse(request, badRequest(PLACE));
-      if ((told.kept === undefined) === (told.failure === undefined)) {
-        return refuse(request, badRequest("Give either kept or failure."));
-      }
-      carryOut(tellBackup(place, told, gateway.clocks.wallTimeMs), done);
-      return undefined;
-    },
-    ["place"],
-    "backup",
-  );
+  const call = { body: backupTold, parameters: ["place"], need: "backup" } as const;
+  return byAdmin(gateway, request, call, (told, query) => {
+    const place = placeIn(query);
+    if (place === undefined) return badRequest(PLACE);
+    if ((told.kept === undefined) === (told.failure === undefined)) {
+      return badRequest("Give either kept or failure.");
+    }
+    return { decide: tellBackup(place, told, gateway.clocks.wallTimeMs) };
+  });
 }
 
 export function deleteBackupNote(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(
-    gateway,
-    request,
-    nothing,
-    (_fields, carryOut, query) => {
-      const place = placeIn(query);
-      if (place === undefined) return refuse(request, badRequest(PLACE));
-      carryOut(forgetBackups(place), done);
-      return undefined;
-    },
-    ["place"],
-  );
+  return byAdmin(gateway, request, { body: nothing, parameters: ["place"] }, (_fields, query) => {
+    const place = placeIn(query);
+    return place === undefined ? badRequest(PLACE) : { decide: forgetBackups(place) };
+  });
 }
 
 const PLACE = `Give the place of the backups as place=, with at most ${PLACE_BYTES_MAX} bytes.`;
@@ -57,8 +41,4 @@ function placeIn(query: Query): string | undefined {
   const bytes = query.get("place") ?? "";
   const isPlace = bytes.length > 0 && bytes.length <= PLACE_BYTES_MAX;
   return isPlace ? Buffer.from(bytes, "latin1").toString() : undefined;
-}
-
-function done(revision: number): Answer {
-  return jsonAnswer(`{"revision":${revision}}`, writeHeaders(revision));
 }

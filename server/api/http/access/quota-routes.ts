@@ -1,6 +1,6 @@
 /** Quotas: limits for the keys with a prefix, and how much of them is used. */
 
-import type { QuotaInfo, QuotaLimits } from "../../../../clients/contract.ts";
+import type { QuotaInfo } from "../../../../clients/contract.ts";
 import {
   ALL_QUOTAS,
   type ByteString,
@@ -20,16 +20,16 @@ import type { Gateway } from "../../gateway.ts";
 import { nothing } from "../coordination/bodies.ts";
 import type { Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
-import { refuse } from "../response/error-response.ts";
+import type { Answering } from "../response/answer.ts";
 import { badKey, badRequest, RequestRefusal } from "../response/refusal.ts";
-import { byAdmin, readByAdmin, refuseOnOlder } from "./admin-call.ts";
+import { byAdmin, readByAdmin } from "./admin-call.ts";
 import { quotaWanted } from "./bodies.ts";
 
 /** Every write checks all of them. */
 const QUOTAS_MAX = 100;
 /** The prefix is a part of a record's name. */
 const PREFIX_BYTES_MAX = 1_000;
+const PARAMETERS = ["db", "prefix"];
 const NO_LIMIT = "Give bytesMax, keysMax, bytesWarn or keysWarn; DELETE removes a quota.";
 
 export function listQuotas(gateway: Gateway, request: RequestView): Answering {
@@ -37,32 +37,24 @@ export function listQuotas(gateway: Gateway, request: RequestView): Answering {
 }
 
 export function setQuota(gateway: Gateway, request: RequestView): Answering {
-  const run: Run<QuotaLimits> = (limits, change, query) => {
+  const call = { body: quotaWanted, parameters: PARAMETERS };
+  return byAdmin(gateway, request, call, (limits, query) => {
     const prefix = prefixIn(query);
-    if (prefix instanceof RequestRefusal) return refuse(request, prefix);
+    if (prefix instanceof RequestRefusal) return prefix;
     if (nameOf(prefix).length > PREFIX_BYTES_MAX) {
-      return refuse(
-        request,
-        badKey(`the prefix of a quota can have at most ${PREFIX_BYTES_MAX} bytes`),
-      );
+      return badKey(`the prefix of a quota can have at most ${PREFIX_BYTES_MAX} bytes`);
     }
-    const isNothing = Object.values(limits).every((each) => each === undefined);
-    if (isNothing) return refuse(request, badRequest(NO_LIMIT));
-    const early = refuseOnOlder(gateway, databaseOf(prefix) === 0 ? 0 : LEVEL_6);
-    if (early === undefined) change(put(prefix, quotaToValue(limits)), done);
-    return early;
-  };
-  return byAdmin(gateway, request, quotaWanted, run, ["db", "prefix"]);
+    if (Object.values(limits).every((each) => each === undefined)) return badRequest(NO_LIMIT);
+    const level = databaseOf(prefix) === 0 ? 0 : LEVEL_6;
+    return { decide: put(prefix, quotaToValue(limits)), level };
+  });
 }
 
 export function deleteQuota(gateway: Gateway, request: RequestView): Answering {
-  const run: Run<object> = (_fields, change, query) => {
+  return byAdmin(gateway, request, { body: nothing, parameters: PARAMETERS }, (_fields, query) => {
     const prefix = prefixIn(query);
-    if (prefix instanceof RequestRefusal) return refuse(request, prefix);
-    change(put(prefix, undefined), done);
-    return undefined;
-  };
-  return byAdmin(gateway, request, nothing, run, ["db", "prefix"]);
+    return prefix instanceof RequestRefusal ? prefix : { decide: put(prefix, undefined) };
+  });
 }
 
 function prefixIn(query: Query): ByteString | RequestRefusal {
@@ -70,8 +62,6 @@ function prefixIn(query: Query): ByteString | RequestRefusal {
   if (database === undefined) return badRequest(`db is from 0 to ${DATABASE_COUNT - 1}.`);
   return keyIn(database, query.get("prefix") ?? "");
 }
-
-type Run<Fields> = Parameters<typeof byAdmin<Fields>>[3];
 
 function put(prefix: ByteString, value: ByteString | undefined): Decide<"too-many" | "no-quota"> {
   return (system) => {
@@ -82,10 +72,6 @@ function put(prefix: ByteString, value: ByteString | undefined): Decide<"too-man
     if (isNew) return { refusal: "too-many" };
     return { compares: [], changes: [{ name, value, ttlMs: 0 }] };
   };
-}
-
-function done(revision: number): Answer {
-  return jsonAnswer(`{"revision":${revision}}`, writeHeaders(revision));
 }
 
 function shown(used: Used): QuotaInfo {

@@ -4,10 +4,9 @@ import type { Gateway } from "../../gateway.ts";
 import { nothing } from "../coordination/bodies.ts";
 import type { Query } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
-import { refuse } from "../response/error-response.ts";
+import type { Answering } from "../response/answer.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
-import { byAdmin, levelOfRights, readByAdmin, refuseOnOlder } from "./admin-call.ts";
+import { byAdmin, levelOfRights, readByAdmin } from "./admin-call.ts";
 import { roleName, roleWanted } from "./bodies.ts";
 
 export function listRoles(gateway: Gateway, request: RequestView): Answering {
@@ -18,31 +17,20 @@ export function putRole(gateway: Gateway, request: RequestView): Answering {
   return byAdmin(
     gateway,
     request,
-    roleWanted,
-    ({ roles }, change, query) => {
+    { body: roleWanted, parameters: ["name"] },
+    ({ roles }, query) => {
       const name = nameIn(query);
-      if (name instanceof RequestRefusal) return refuse(request, name);
-      const early = refuseOnOlder(gateway, levelOfRights(roles));
-      if (early === undefined) change(setRole(name, roles), done);
-      return early;
+      if (name instanceof RequestRefusal) return name;
+      return { decide: setRole(name, roles), level: levelOfRights(roles) };
     },
-    ["name"],
   );
 }
 
 export function deleteRole(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(
-    gateway,
-    request,
-    nothing,
-    (_fields, change, query) => {
-      const name = nameIn(query);
-      if (name instanceof RequestRefusal) return refuse(request, name);
-      change(setRole(name, undefined), done);
-      return undefined;
-    },
-    ["name"],
-  );
+  return byAdmin(gateway, request, { body: nothing, parameters: ["name"] }, (_fields, query) => {
+    const name = nameIn(query);
+    return name instanceof RequestRefusal ? name : { decide: setRole(name, undefined) };
+  });
 }
 
 function nameIn(query: Query): string | RequestRefusal {
@@ -50,8 +38,4 @@ function nameIn(query: Query): string | RequestRefusal {
   return roleName.safeParse(name).success
     ? name
     : badRequest("Give the role as ?name=, with 1 to 128 characters.");
-}
-
-function done(revision: number): Answer {
-  return jsonAnswer(`{"revision":${revision}}`, writeHeaders(revision));
 }

@@ -9,32 +9,31 @@ import { nothing } from "../coordination/bodies.ts";
 import { parseDigits } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { restOfPath, TOKEN_PATH } from "../request/target.ts";
-import { type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
+import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
 import { badRequest } from "../response/refusal.ts";
-import { byAdmin, levelOfRights, readByAdmin, refuseOnOlder } from "./admin-call.ts";
+import { byAdmin, levelOfRights, readByAdmin } from "./admin-call.ts";
 import { limitsWanted, settingsWanted, tokenWanted } from "./bodies.ts";
 
 export function createToken(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(gateway, request, tokenWanted, ({ ttlMs = 0, limits, ...grant }, change) => {
+  return byAdmin(gateway, request, { body: tokenWanted }, ({ ttlMs = 0, limits, ...grant }) => {
     const hasRoles = grant.roles !== undefined || grant.roleNames !== undefined;
     if ((grant.admin === true) === (hasRoles || grant.backup === true)) {
-      return refuse(request, badRequest("Give either admin, or roles, roleNames or backup."));
+      return badRequest("Give either admin, or roles, roleNames or backup.");
     }
-    const early = refuseOnOlder(gateway, grant.backup ? LEVEL_6 : levelOfRights(grant.roles));
-    if (early !== undefined) return early;
     const token = newToken();
     let number = 0;
     const tell = (given: number): void => {
       number = given;
     };
-    change(issue(token, grant, ttlMs, tell, limits), (revision) => {
+    const answer = (revision: number): Answer => {
       const expiresAt = ttlMs === 0 ? 0 : gateway.clocks.clusterTime + ttlMs;
       const own = limits === undefined ? {} : { limits };
       const json = { token, ...shown(gateway, { ...grant, ...own, number, expiresAt }) };
       return jsonAnswer(JSON.stringify(json), writeHeaders(revision), 201);
-    });
-    return undefined;
+    };
+    const level = grant.backup ? LEVEL_6 : levelOfRights(grant.roles);
+    return { decide: issue(token, grant, ttlMs, tell, limits), level, answer };
   });
 }
 
@@ -55,22 +54,19 @@ function numberOf({ target }: RequestView): number | undefined {
 export function limitToken(gateway: Gateway, request: RequestView): Answering {
   const number = numberOf(request);
   if (number === undefined) return refuse(request, NO_ID);
-  return byAdmin(gateway, request, limitsWanted, ({ limits }, change) => {
-    const now = () => gateway.clocks.clusterTime;
-    change(setLimits(number, limits, now), (revision) =>
-      jsonAnswer(JSON.stringify({ limits }), writeHeaders(revision)),
-    );
-    return undefined;
-  });
+  return byAdmin(gateway, request, { body: limitsWanted }, ({ limits }) => ({
+    decide: setLimits(number, limits, () => gateway.clocks.clusterTime),
+    answer: (revision) => jsonAnswer(JSON.stringify({ limits }), writeHeaders(revision)),
+  }));
 }
 
 export function revokeToken(gateway: Gateway, request: RequestView): Answering {
   const number = numberOf(request);
   if (number === undefined) return refuse(request, NO_ID);
-  return byAdmin(gateway, request, nothing, (_fields, change) => {
-    change(revoke(number), (revision) => jsonAnswer('{"revoked":true}', writeHeaders(revision)));
-    return undefined;
-  });
+  return byAdmin(gateway, request, { body: nothing }, () => ({
+    decide: revoke(number),
+    answer: (revision) => jsonAnswer('{"revoked":true}', writeHeaders(revision)),
+  }));
 }
 
 export function getSettings(gateway: Gateway, request: RequestView): Answering {
@@ -78,16 +74,12 @@ export function getSettings(gateway: Gateway, request: RequestView): Answering {
 }
 
 export function patchSettings(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(gateway, request, settingsWanted, (wanted, change) => {
+  return byAdmin(gateway, request, { body: settingsWanted }, (wanted) => {
     const given = Object.entries(wanted).filter(([, value]) => value !== undefined);
-    if (given.length === 0) {
-      return refuse(request, badRequest("The body changes nothing."));
-    }
+    if (given.length === 0) return badRequest("The body changes nothing.");
     const isOfBudget = given.some(([name]) => name.startsWith("command"));
     const level = isOfBudget ? LEVEL_6 : wanted.historyKept === true ? COMPACTION_LEVEL : 0;
-    const early = refuseOnOlder(gateway, level);
-    if (early !== undefined) return early;
-    change(changeSettings(wanted), (revision) => {
+    const answer = (revision: number): Answer => {
       // This node may not have applied the change yet.
       const { historyMs, historyKept, ...others } = settingsIn(gateway.reader.system);
       const isNew = wanted.historyMs !== undefined || wanted.historyKept === true;
@@ -97,8 +89,8 @@ export function patchSettings(gateway: Gateway, request: RequestView): Answering
       );
       const set = now.filter(([, value]) => value !== null && value !== undefined);
       return jsonAnswer(JSON.stringify(Object.fromEntries(set)), writeHeaders(revision));
-    });
-    return undefined;
+    };
+    return { decide: changeSettings(wanted), level, answer };
   });
 }
 
