@@ -5,30 +5,31 @@
 import * as z from "zod";
 import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
 import { BUDGET_CEILING, BUDGET_FLOOR, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { text, whole } from "../request/field-schemas.ts";
 
-const NAME = "is a string of 1 to 128 characters";
-const PREFIX_BYTES_MAX = LIMITS.keyBytesMax;
 const PREFIX = `is a string of at most ${LIMITS.keyBytesMax} bytes`;
 const MAY = `is a list of ${RIGHTS.join(", ")}`;
-const NAMES = "is a list of 1 to 100 names";
-const ROLES = "is a list of 1 to 100 roles";
 
-const DB = `is a whole number from 0 to ${LIMITS.databases - 1}`;
+export const databaseNumber = whole(0, LIMITS.databases - 1);
+export const roleName = text(128);
+const ttlMs = whole(1, LIMITS.ttlMsMax);
+const prefix = z
+  .string({ error: PREFIX })
+  .refine((given) => Buffer.byteLength(given) <= LIMITS.keyBytesMax, { error: PREFIX });
 
-export const databaseNumber = z
-  .int({ error: DB })
-  .min(0, { error: DB })
-  .max(LIMITS.databases - 1, { error: DB });
+function someOf<Item extends z.ZodType>(item: Item, plural: string) {
+  const error = `is a list of 1 to 100 ${plural}`;
+  return z.array(item, { error }).min(1, { error }).max(100, { error });
+}
 
 const role = z
   .strictObject({
     db: databaseNumber
       .optional()
       .describe("The database of the keys; by default 0, which also has locks and channels."),
-    prefix: z
-      .string({ error: PREFIX })
-      .refine((prefix) => Buffer.byteLength(prefix) <= LIMITS.keyBytesMax, { error: PREFIX })
-      .describe("For all keys and locks with this prefix; an empty one stands for all."),
+    prefix: prefix.describe(
+      "For all keys and locks with this prefix; an empty one stands for all.",
+    ),
     may: z
       .array(z.enum(RIGHTS, { error: MAY }), { error: MAY })
       .min(1, { error: MAY })
@@ -49,23 +50,15 @@ const limits = z
 
 export const limitsWanted = z.strictObject({ limits }).describe("Replaces the previous limits.");
 
-const TTL = `is a whole number from 1 to ${LIMITS.ttlMsMax}`;
-
-export const roleName = z.string({ error: NAME }).min(1, { error: NAME }).max(128, { error: NAME });
-
 export const roleWanted = z
   .strictObject({
-    roles: z.array(role, { error: ROLES }).min(1, { error: ROLES }).max(100, { error: ROLES }),
+    roles: someOf(role, "roles"),
   })
   .describe("The rights of all tokens with this role.");
 
 export const tokenWanted = z
   .strictObject({
-    name: z
-      .string({ error: NAME })
-      .min(1, { error: NAME })
-      .max(128, { error: NAME })
-      .describe("The user of the token; several tokens can have the same name."),
+    name: text(128).describe("The user of the token; several tokens can have the same name."),
     admin: z
       .literal(true, { error: "is true or left out" })
       .optional()
@@ -74,22 +67,12 @@ export const tokenWanted = z
       .literal(true, { error: "is true or left out" })
       .optional()
       .describe("Allows backups, which contain all data, and reports of their results."),
-    roles: z
-      .array(role, { error: ROLES })
-      .min(1, { error: ROLES })
-      .max(100, { error: ROLES })
-      .optional(),
-    roleNames: z
-      .array(roleName, { error: NAMES })
-      .min(1, { error: NAMES })
-      .max(100, { error: NAMES })
+    roles: someOf(role, "roles").optional(),
+    roleNames: someOf(roleName, "names")
       .optional()
       .describe("Names of shared roles; a change of a role applies to all its tokens."),
     limits: limits.optional(),
-    ttlMs: z
-      .int({ error: TTL })
-      .min(1, { error: TTL })
-      .max(LIMITS.ttlMsMax, { error: TTL })
+    ttlMs: ttlMs
       .optional()
       .describe("How long the token is valid; omit it for a token that never expires."),
   })
@@ -97,18 +80,10 @@ export const tokenWanted = z
     "The user and the rights of a new token: either admin, or roles, roleNames and backup.",
   );
 
-const SHORT_TTL = "is a whole number from 1000 to 3600000";
-
 export const ticketWanted = z
   .strictObject({
-    prefix: z
-      .string({ error: PREFIX })
-      .refine((prefix) => Buffer.byteLength(prefix) <= PREFIX_BYTES_MAX, { error: PREFIX })
-      .describe("The prefix of the keys to watch."),
-    ttlMs: z
-      .int({ error: SHORT_TTL })
-      .min(1_000, { error: SHORT_TTL })
-      .max(3_600_000, { error: SHORT_TTL })
+    prefix: prefix.describe("The prefix of the keys to watch."),
+    ttlMs: whole(1_000, 3_600_000)
       .default(60_000)
       .describe("How long the ticket is valid after it was created or last opened a stream."),
   })
@@ -127,13 +102,12 @@ export const quotaWanted = z
   })
   .describe("The limits for all keys with a prefix.");
 
-const FILE = "is a string of 1 to 1024 characters";
 const COUNT = `is a whole number up to ${Number.MAX_SAFE_INTEGER}`;
 const count = z.int({ error: COUNT }).min(0, { error: COUNT });
 
 const keptBackup = z
   .strictObject({
-    file: z.string({ error: FILE }).min(1, { error: FILE }).max(1_024, { error: FILE }),
+    file: text(1_024),
     time: count.describe("The wall-clock time of the backup."),
     revision: count,
     keys: count,
@@ -145,19 +119,9 @@ const keptBackup = z
 
 export const backupTold = z
   .strictObject({
-    everyMs: z
-      .int({ error: TTL })
-      .min(1, { error: TTL })
-      .max(LIMITS.ttlMsMax, { error: TTL })
-      .optional()
-      .describe("The interval of the schedule."),
+    everyMs: ttlMs.optional().describe("The interval of the schedule."),
     kept: keptBackup.optional(),
-    failure: z
-      .string({ error: FILE })
-      .min(1, { error: FILE })
-      .max(1_024, { error: FILE })
-      .optional()
-      .describe("Why there is no new backup."),
+    failure: text(1_024).optional().describe("Why there is no new backup."),
   })
   .describe("The result of a backup: either kept, or failure.");
 
@@ -168,8 +132,7 @@ const SESSIONS_MAX = 400_000;
 
 /** Null removes a setting. */
 function setting(min: number, max: number) {
-  const error = `is a whole number from ${min} to ${max}, or null`;
-  return z.int({ error }).min(min, { error }).max(max, { error }).nullable().optional();
+  return whole(min, max, `is a whole number from ${min} to ${max}, or null`).nullable().optional();
 }
 
 export const settingsWanted = z

@@ -4,12 +4,7 @@
  */
 import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
-
-/** The error message contains the allowed range. */
-function whole(min: number, max: number) {
-  const error = `is a whole number from ${min} to ${max}`;
-  return z.int({ error }).min(min, { error }).max(max, { error });
-}
+import { whole } from "../request/field-schemas.ts";
 
 const OWNER_ERROR = `is a string of 1 to ${LIMITS.keyBytesMax} bytes`;
 
