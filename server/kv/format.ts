@@ -76,6 +76,15 @@ export const UINT: PortableFormat<number> = {
   read: (reader) => reader.uint(),
 };
 
+export const U32: Format<
+  number,
+  Reader & { u32(): number },
+  Writer & { u32(value: number): void }
+> = {
+  write: (writer, number) => writer.u32(number),
+  read: (reader) => reader.u32(),
+};
+
 export const INT: PortableFormat<Int64> = {
   write: (writer, number) => writer.int(number),
   read: (reader) => reader.int(),

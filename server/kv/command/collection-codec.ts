@@ -1,10 +1,10 @@
 /** The formats of the parts that operations on collections have. */
 import { SnapshotFormatError } from "../errors.ts";
-import { choice, FLAG, type Format, list, optional, union } from "../format.ts";
+import { choice, FLAG, type Format, list, optional, U32, union } from "../format.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { CollectionKind } from "../store/record.ts";
 import type { Amount, ElementPick, SetElementsOperation } from "./collection-operation.ts";
-import { BIGINT, F64, KEY, U32, VALUE, WHOLE } from "./field-formats.ts";
+import { BIGINT, F64, KEY, VALUE, WHOLE } from "./field-formats.ts";
 
 export const READ_KIND = choice("hash", "set", "sorted-set", "list", "members", "stream");
 

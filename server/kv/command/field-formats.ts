@@ -15,11 +15,6 @@ export const U16: Format<number> = {
   read: (reader) => reader.u16(),
 };
 
-export const U32: Format<number> = {
-  write: (writer, number) => writer.u32(number),
-  read: (reader) => reader.u32(),
-};
-
 const LARGE_COUNT = 0xffff;
 
 /** Two bytes. In a command of feature level 6, the highest number says that four bytes follow. */

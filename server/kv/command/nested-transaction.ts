@@ -14,12 +14,13 @@ import {
   openUnion,
   recursive,
   struct,
+  U32,
   UINT,
   union,
 } from "../format.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { ValueType } from "../store/record.ts";
-import { BOUND, KEY, U16, U32, VALUE, VALUE_TYPE } from "./field-formats.ts";
+import { BOUND, KEY, U16, VALUE, VALUE_TYPE } from "./field-formats.ts";
 import type { Range } from "./operation.ts";
 
 /** The feature level from which on the log may contain such transactions. */

@@ -1,7 +1,7 @@
 /** The formats of the parts that operations on streams have. */
-import { FLAG, type Format, list, optional, struct, UINT, union } from "../format.ts";
+import { FLAG, type Format, list, optional, struct, U32, UINT, union } from "../format.ts";
 import type { ByteRange } from "../store/byte-range.ts";
-import { U32, VALUE } from "./field-formats.ts";
+import { VALUE } from "./field-formats.ts";
 import type {
   EntryId,
   NewId,

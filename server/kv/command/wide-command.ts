@@ -29,6 +29,7 @@ import {
   type Format,
   fieldsOf,
   struct,
+  U32,
   UINT,
   type Writable,
 } from "../format.ts";
@@ -37,7 +38,7 @@ import type { ByteString } from "../store/record.ts";
 import type { SessionStamp } from "./command.ts";
 import { AUTHOR_BYTES, fingerprintOf } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
-import { KEY, U32, VALUE } from "./field-formats.ts";
+import { KEY, VALUE } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
 import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
 import type { Bytes, Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";

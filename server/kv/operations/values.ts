@@ -5,10 +5,10 @@
 import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection, type Head } from "../collections/head.ts";
 import { recordsPerElement } from "../collections/picked.ts";
-import { BIGINT, KEY, LENIENT_FLAG, U32, VALUE } from "../command/field-formats.ts";
+import { BIGINT, KEY, LENIENT_FLAG, VALUE } from "../command/field-formats.ts";
 import type { CopyOperation, ValueOperation } from "../command/operation.ts";
 import { DELETE, DELETE_RANGE, PUT, READ_RANGE, SET_EXPIRY } from "../command/value-codec.ts";
-import { choice } from "../format.ts";
+import { choice, U32 } from "../format.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
 import { type ByteRange, lengthOf, textOf } from "../store/byte-range.ts";
 import { addDecimals } from "../transaction/decimal.ts";

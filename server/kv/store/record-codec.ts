@@ -8,9 +8,10 @@
 import { isAscii } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { unreachable } from "../../../raft/index.ts";
-import { checksumStep, checksumWord, type Int64 } from "../../../storage/index.ts";
+import { checksumStep, checksumWord } from "../../../storage/index.ts";
+import type { Reader, Writer } from "../format.ts";
 import type { ByteRange } from "./byte-range.ts";
-import type { ByteString, DeletionCause, KvRecord, ValueType } from "./record.ts";
+import type { DeletionCause, KvRecord, ValueType } from "./record.ts";
 import type { RecordNumbers } from "./record-store.ts";
 import { areWordsWorthIt, wordsOf } from "./words.ts";
 
@@ -110,35 +111,13 @@ function formsOfTypes(): (RecordForm | undefined)[] {
   return forms;
 }
 
-/** The target of a record: a snapshot or a frame. */
-interface NumberWriter {
-  u8(value: number): void;
-  uint(value: number): void;
-  int(value: Int64): void;
-}
-
-interface RecordWriter extends NumberWriter {
-  /** Writes the length in four bytes, then the bytes. */
-  latin1(value: ByteString): void;
-}
-
-interface NumberReader {
-  uint(): number;
-  int(): Int64;
-  choice<Value>(values: readonly (Value | undefined)[]): Value;
-}
-
-interface RecordReader extends NumberReader {
-  latin1(): ByteString;
-}
-
-export function writeRecord(writer: RecordWriter, record: KvRecord): void {
+export function writeRecord(writer: Writer, record: KvRecord): void {
   writeNumbers(writer, record);
   writer.latin1(record.value);
 }
 
 /** Writes all fields before the value. */
-export function writeNumbers(writer: NumberWriter, record: RecordNumbers): void {
+export function writeNumbers(writer: Writer, record: RecordNumbers): void {
   const { time, principal } = record;
   const hasAuthor = time !== 0 || principal !== 0;
   writer.u8(valueTypeCode(record.type) | (hasAuthor ? HAS_AUTHOR : 0));
@@ -152,12 +131,12 @@ export function writeNumbers(writer: NumberWriter, record: RecordNumbers): void 
   writer.uint(principal);
 }
 
-export function readRecord(reader: RecordReader): KvRecord {
+export function readRecord(reader: Reader): KvRecord {
   const numbers = readNumbers(reader);
   return { value: reader.latin1(), ...numbers };
 }
 
-export function readNumbers(reader: NumberReader): RecordNumbers {
+export function readNumbers(reader: Reader): RecordNumbers {
   const { type, hasAuthor } = reader.choice(FORMS);
   const revision = reader.uint();
   const createRevision = reader.uint();

@@ -4,6 +4,7 @@
  * ones keep their format.
  */
 import { ByteReader, type ByteRules, ByteWriter } from "../../../../storage/index.ts";
+import { choice, type Format, list, STRING, struct, U32, UINT, union } from "../../../kv/format.ts";
 import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import { NAME_KINDS, type NameKind } from "./names.ts";
 import { WAITED_KINDS, type Wait } from "./waits.ts";
@@ -30,18 +31,42 @@ export interface Count {
   readonly count: number;
 }
 
-/** The positions are part of the format. */
-const TALK_KINDS: readonly Talk["kind"][] = [
-  ...(["message", "counts", "question", "answer", "waits", "script-flush"] as const),
-];
+type TalkFormat<Value> = Format<Value, ByteReader, ByteWriter>;
+
+const COUNT: TalkFormat<Count> = struct({ kind: choice(...NAME_KINDS), count: U32, name: STRING });
+
+/** Nobody publishes to a pattern. */
+const PUBLISHED_TO: TalkFormat<"channel" | "shard"> = {
+  write: (writer, to) => writer.u8(NAME_KINDS.indexOf(to)),
+  read: (reader) => reader.choice(["channel", undefined, "shard"]),
+};
+
+/** One byte has the kind and the database: all keys of a command are in one. */
 const WAITED_IN = DATABASES.flatMap((database) => WAITED_KINDS.map((of) => ({ of, database })));
-/** Kind, number and length of a name. */
-const COUNT_BYTES_MIN = 9;
-/** Kind, id, time and number of keys. */
-const WAIT_BYTES_MIN = 21;
-const ID_BYTES = 8;
-/** The length of a key. */
-const KEY_BYTES_MIN = 4;
+const NAMES = list(U32, STRING);
+
+const WAIT: TalkFormat<Wait> = {
+  write(writer, { id, of, since, keys }) {
+    writer.u8(WAITED_KINDS.indexOf(of) + WAITED_KINDS.length * databaseOf(keys[0] ?? ""));
+    writer.uint(id);
+    writer.uint(since);
+    NAMES.write(writer, keys.map(nameOf));
+  },
+  read(reader) {
+    const { of, database } = reader.choice(WAITED_IN);
+    const [id, since] = [reader.uint(), reader.uint()];
+    return { id, of, since, keys: NAMES.read(reader).map((name) => keyIn(database, name)) };
+  },
+};
+
+const TALK: TalkFormat<Talk> = union("kind", {
+  message: [0, { to: PUBLISHED_TO, channel: STRING, text: STRING }],
+  counts: [1, { counts: list(U32, COUNT) }],
+  question: [2, { number: UINT }],
+  answer: [3, { number: UINT }],
+  waits: [4, { begun: list(U32, WAIT), ended: list(U32, UINT) }],
+  "script-flush": [5, {}],
+});
 
 class TalkError extends Error {}
 
@@ -52,91 +77,16 @@ const RULES: ByteRules = {
 
 export function encodeTalk(talk: Talk): Uint8Array {
   const writer = new ByteWriter();
-  writer.u8(TALK_KINDS.indexOf(talk.kind));
-  switch (talk.kind) {
-    case "message":
-      writer.u8(NAME_KINDS.indexOf(talk.to));
-      writer.latin1(talk.channel);
-      writer.latin1(talk.text);
-      break;
-    case "script-flush":
-      break;
-    case "counts":
-      writer.u32(talk.counts.length);
-      for (const { kind, name, count } of talk.counts) {
-        writer.u8(NAME_KINDS.indexOf(kind));
-        writer.u32(count);
-        writer.latin1(name);
-      }
-      break;
-    case "waits":
-      writer.u32(talk.begun.length);
-      for (const { id, of, since, keys } of talk.begun) {
-        // All keys of a command are in one database.
-        writer.u8(WAITED_KINDS.indexOf(of) + WAITED_KINDS.length * databaseOf(keys[0] ?? ""));
-        writer.uint(id);
-        writer.uint(since);
-        writer.u32(keys.length);
-        for (const key of keys) writer.latin1(nameOf(key));
-      }
-      writer.u32(talk.ended.length);
-      for (const id of talk.ended) writer.uint(id);
-      break;
-    default:
-      writer.uint(talk.number);
-  }
+  TALK.write(writer, talk);
   return writer.take();
 }
 
 /** Returns undefined for what this release does not understand. */
 export function decodeTalk(body: Uint8Array): Talk | undefined {
   try {
-    return readTalk(new ByteReader(body, 0, RULES));
+    return TALK.read(new ByteReader(body, 0, RULES));
   } catch (error) {
     if (error instanceof TalkError) return undefined;
     throw error;
   }
-}
-
-function readTalk(reader: ByteReader): Talk {
-  const kind = reader.choice(TALK_KINDS);
-  switch (kind) {
-    case "message": {
-      const to = reader.choice(NAME_KINDS);
-      if (to === "pattern") throw new TalkError("nobody publishes to a pattern");
-      const channel = reader.latin1();
-      return { kind, to, channel, text: reader.latin1() };
-    }
-    case "counts": {
-      const counts: Count[] = [];
-      for (let left = reader.count(COUNT_BYTES_MIN); left > 0; left -= 1) {
-        const of = reader.choice(NAME_KINDS);
-        const count = reader.u32();
-        counts.push({ kind: of, name: reader.latin1(), count });
-      }
-      return { kind, counts };
-    }
-    case "waits": {
-      const begun: Wait[] = [];
-      for (let left = reader.count(WAIT_BYTES_MIN); left > 0; left -= 1)
-        begun.push(readWait(reader));
-      const ended: number[] = [];
-      for (let left = reader.count(ID_BYTES); left > 0; left -= 1) ended.push(reader.uint());
-      return { kind, begun, ended };
-    }
-    case "script-flush":
-      return { kind };
-    default:
-      return { kind, number: reader.uint() };
-  }
-}
-
-function readWait(reader: ByteReader): Wait {
-  const { of, database } = reader.choice(WAITED_IN);
-  const [id, since] = [reader.uint(), reader.uint()];
-  const keys: ByteString[] = [];
-  for (let left = reader.count(KEY_BYTES_MIN); left > 0; left -= 1) {
-    keys.push(keyIn(database, reader.latin1()));
-  }
-  return { id, of, since, keys };
 }

@@ -25,6 +25,7 @@ import {
   list,
   optional,
   STRING,
+  U32,
   UINT,
   union,
 } from "../../../kv/format.ts";
@@ -53,11 +54,6 @@ function framesOf<Value extends { readonly kind: keyof typeof FRAME_KINDS }>(cas
   });
   return new CaseTable(rows);
 }
-
-const U32: Format<number> = {
-  write: (writer, number) => writer.u32(number),
-  read: (reader) => reader.u32(),
-};
 
 const BYTES: Format<Uint8Array> = {
   write: (writer, bytes) => writer.bytes(bytes),
