@@ -14,6 +14,7 @@ import {
   StateGivenUpError,
   UnsupportedFormatError,
 } from "../../../storage/index.ts";
+import { parseJson } from "../../platform/json.ts";
 import type { HeldState } from "../index.ts";
 
 export const ARCHIVE_TYPE = "application/vnd.raft-kv.backup";
@@ -126,7 +127,7 @@ export class ArchiveParser extends FrameParser<Archive> {
 }
 
 function decodeArchiveDescription(payload: Uint8Array): Archive {
-  const found = asJson(Buffer.from(payload).toString("utf8"));
+  const found = parseJson(Buffer.from(payload).toString("utf8"));
   const version = z.object({ backup: z.number() }).safeParse(found);
   if (!version.success) throw new MalformedError("this is no backup of raft-kv");
   if (version.data.backup !== FORMAT_VERSION) {
@@ -142,12 +143,4 @@ const MARK_DIGITS = 8;
 /** Returns the mark of a backup from bytes that no other backup has. */
 export function markOf(bytes: Uint8Array): string {
   return createHash("sha256").update(bytes).digest("hex").slice(0, MARK_DIGITS);
-}
-
-function asJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

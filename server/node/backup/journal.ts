@@ -19,6 +19,7 @@ import {
   previousOf,
   UnsupportedFormatError,
 } from "../../../storage/index.ts";
+import { parseJson } from "../../platform/json.ts";
 import { clusterMark, namePrefix } from "./names.ts";
 
 const FORMAT_VERSION = 1;
@@ -87,12 +88,7 @@ export class JournalParser extends FrameParser<JournalDescription> {
 }
 
 function decodeJournalDescription(payload: Uint8Array): JournalDescription {
-  let found: unknown;
-  try {
-    found = JSON.parse(Buffer.from(payload).toString());
-  } catch {
-    throw new MalformedError("this is not a journal of raft-kv");
-  }
+  const found = parseJson(Buffer.from(payload).toString());
   const version = z.object({ journal: z.number() }).safeParse(found);
   if (!version.success) throw new MalformedError("this is not a journal of raft-kv");
   if (version.data.journal !== FORMAT_VERSION) {

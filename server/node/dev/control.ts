@@ -6,6 +6,7 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import * as z from "zod";
+import { parseJson } from "../../platform/json.ts";
 import { readControlFile, removeControlFile, writeControlFile } from "./control-file.ts";
 
 export const CONTROL_ACTIONS = ["list", "start", "stop", "kill"] as const;
@@ -82,7 +83,7 @@ function serve(
   socket.setTimeout(REQUEST_TIMEOUT_MS, () => socket.destroy());
   readLine(socket, (line) => {
     socket.setTimeout(0);
-    const request = parseRequest(line);
+    const request = requestSchema.safeParse(parseJson(line)).data;
     const isKnown = request !== undefined && isSame(request.secret, secret);
     const answer = isKnown
       ? handle({ action: request.action, node: request.node })
@@ -92,14 +93,6 @@ function serve(
       () => socket.destroy(),
     );
   });
-}
-
-function parseRequest(line: string): z.infer<typeof requestSchema> | undefined {
-  try {
-    return requestSchema.parse(JSON.parse(line));
-  } catch {
-    return undefined;
-  }
 }
 
 function isSame(given: string, secret: string): boolean {
@@ -145,12 +138,4 @@ export function askSupervisor(
       socket.end();
     });
   });
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

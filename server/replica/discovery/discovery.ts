@@ -8,6 +8,7 @@
  *   member. No answer changes that afterwards, or deletes anything.
  */
 import type { Clock, Timer } from "../../../raft/index.ts";
+import { parseJson } from "../../platform/json.ts";
 import type { StartDoubt } from "../members/start-doubt.ts";
 import type { ReplicaLog } from "../options.ts";
 import type { Survey, Surveyor } from "./survey.ts";
@@ -16,7 +17,6 @@ import {
   type Answer,
   type Applicant,
   type FoundingOrder,
-  parseTalk,
   questionSchema,
   type Standing,
 } from "./talk.ts";
@@ -74,7 +74,7 @@ export class Discovery {
   /** Returns an empty text for a question that is not valid. */
   answer(text: string): string {
     const { node } = this.#parts;
-    const question = parseTalk(questionSchema, text);
+    const question = questionSchema.safeParse(parseJson(text)).data;
     if (question === undefined) return "";
     const standing = { ...node.standing(), failure: this.#failure };
     if (question.kind === "found") this.#found(question.order, standing);

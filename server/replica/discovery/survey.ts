@@ -3,10 +3,11 @@
  * a list of answers: that nobody answers with data never proves that nobody has any.
  */
 import type { Clock } from "../../../raft/index.ts";
+import { parseJson } from "../../platform/json.ts";
 import { ANYBODY, DISCOVERY_PATH, PeerCaller } from "../peer/outbound/member-calls.ts";
 import type { BareClaim } from "../peer/security/bare-claim.ts";
 import type { WireConnection } from "../peer/wire.ts";
-import { type Answer, answerSchema, parseTalk, type Question, type Standing } from "./talk.ts";
+import { type Answer, answerSchema, type Question, type Standing } from "./talk.ts";
 
 /** The time for resolving a name, and again for one question. */
 const PATIENCE_MS = 2_000;
@@ -110,7 +111,7 @@ export class Surveyor {
   }
 
   #replyOf(text = ""): Reply {
-    const answer = parseTalk(answerSchema, text);
+    const answer = answerSchema.safeParse(parseJson(text)).data;
     if (answer === undefined) return silence("it runs without --discover");
     const isOurs = answer.standing.token === this.#parts.token;
     return isOurs ? { kind: "answer", ...answer } : silence("it has another --token");

@@ -83,13 +83,3 @@ export const answerSchema = z.object({
 });
 
 export type Answer = z.output<typeof answerSchema>;
-
-/** Returns undefined for a text that is not valid. */
-export function parseTalk<Value>(schema: z.ZodType<Value>, text: string): Value | undefined {
-  try {
-    return schema.safeParse(JSON.parse(text)).data;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-}

@@ -7,6 +7,7 @@
  * Invariant: each caller is answered exactly once.
  */
 import type { MonotonicMs, NodeId, RaftNode } from "../../../raft/index.ts";
+import { parseJson } from "../../platform/json.ts";
 import type { ReplicatedMachine } from "../options.ts";
 import type { LeaderAnswer, LeaderQuestion } from "../peer/index.ts";
 import type { MembersAtLeader } from "./at-leader.ts";
@@ -101,7 +102,7 @@ export class MemberQuestions {
 
   /** Called for the question of another member. Whether this node leads is checked later. */
   asked({ from, id, text }: LeaderQuestion, nowMs: MonotonicMs): void {
-    const question = questionSchema.safeParse(parsed(text));
+    const question = questionSchema.safeParse(parseJson(text));
     const name = `${from}/${id}`;
     if (!question.success || this.#taken.has(name)) return;
     this.#taken.add(name);
@@ -114,7 +115,7 @@ export class MemberQuestions {
 
   answered({ id, text }: LeaderAnswer, nowMs: MonotonicMs): void {
     const pending = this.#pending.get(id);
-    const verdict = verdictSchema.safeParse(parsed(text));
+    const verdict = verdictSchema.safeParse(parseJson(text));
     if (pending !== undefined && verdict.success) this.#settle(id, pending, verdict.data, nowMs);
   }
 
@@ -199,12 +200,4 @@ function repeatSoon(
   pending.mayBeDone = hasBegun;
   pending.reason = reason;
   pending.nextMs = nowMs + PAUSE_MS;
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

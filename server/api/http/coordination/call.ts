@@ -12,6 +12,7 @@ import {
   type LeaseRequest,
   QUIET_LEASES_LEVEL,
 } from "../../../kv/index.ts";
+import { parseJson } from "../../../platform/json.ts";
 import type { Gateway } from "../../gateway.ts";
 import { type Respond, withoutMark } from "../request/body.ts";
 import { booleanParameter, parseQuery, type Query } from "../request/query.ts";
@@ -58,12 +59,7 @@ function refuseHeaders(request: RequestView): RequestRefusal | undefined {
 }
 
 function parseFields<Fields>(body: Buffer, schema: z.ZodType<Fields>): Fields | RequestRefusal {
-  let value: unknown = {};
-  try {
-    if (body.length > 0) value = JSON.parse(withoutMark(body).toString());
-  } catch {
-    value = undefined;
-  }
+  const value = body.length === 0 ? {} : parseJson(withoutMark(body).toString());
   const times = timesIn(value, schema);
   if (times instanceof RequestRefusal) return times;
   const parsed = schema.safeParse(times);

@@ -12,6 +12,7 @@ import {
   valueToJsonFields,
 } from "../../../kv/index.ts";
 import { textOf } from "../../../kv/utf8.ts";
+import { parseJson } from "../../../platform/json.ts";
 import { jsonBytes, pairsIn } from "../collections/collection-json.ts";
 
 /** All clients of HTTP are one consumer: it is the time alone that decides who gets a job. */
@@ -42,10 +43,5 @@ function valueFieldsOf(entry: ByteString): string {
 
 /** A Redis client can call anything JSON, and the value becomes a part of the answer. */
 function isJson(value: ByteString): boolean {
-  try {
-    JSON.parse(utf8Of(value) ?? "");
-    return true;
-  } catch {
-    return false;
-  }
+  return parseJson(utf8Of(value) ?? "") !== undefined;
 }
