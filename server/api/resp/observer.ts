@@ -8,7 +8,7 @@ import type { Activity, Client, Failure, Finished, Meter } from "../insight/inde
 import { writtenKeys } from "./accounts.ts";
 import type { Action } from "./action.ts";
 import type { CommandTable } from "./command-table.ts";
-import { type Command, lastKeyOf } from "./commands/command.ts";
+import { type Command, keysAmong } from "./commands/command.ts";
 import type { WrittenKeys } from "./scripts/call-leader.ts";
 
 /** A command as it was sent, and what it was compiled to. */
@@ -154,18 +154,8 @@ function keysOf(
 ): readonly Keys<ByteString>[] {
   if (action.kind === "follow") return action.keys.map((key) => ({ key }));
   if (command === undefined) return [];
-  const named = namesIn(words, command).map((name) => ({ key: keyIn(database, name) }));
+  const named = keysAmong(words, command).map((name) => ({ key: keyIn(database, name) }));
   return action.kind === "write" ? [...named, ...writtenKeys(action.step)] : named;
-}
-
-function namesIn(words: readonly ByteString[], command: Command): readonly ByteString[] {
-  const [first, , step] = command.keys;
-  const last = first === 0 ? -1 : lastKeyOf(words, command);
-  const fixed = words.filter(
-    (_word, at) =>
-      at === command.storesAt || (at >= first && at <= last && (at - first) % step === 0),
-  );
-  return [...fixed, ...(command.movableKeys?.(words.slice(1)) ?? [])];
 }
 
 /** Reads the replies of a run one after the other. They may be cut off. */

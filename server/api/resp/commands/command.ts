@@ -72,6 +72,13 @@ export function isKeyAt(at: number, last: number, { keys: [first, , step] }: Com
   return first > 0 && at >= first && at <= last && (at - first) % step === 0;
 }
 
+/** Returns all words that are keys. */
+export function keysAmong(words: readonly ByteString[], command: Command): readonly ByteString[] {
+  const last = lastKeyOf(words, command);
+  const fixed = words.filter((_word, at) => at === command.storesAt || isKeyAt(at, last, command));
+  return [...fixed, ...(command.movableKeys?.(words.slice(1)) ?? [])];
+}
+
 /** Returns the words with their keys in a database. Scripts get the names, as their commands do. */
 export function withKeysIn(
   database: number,

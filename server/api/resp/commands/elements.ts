@@ -31,6 +31,11 @@ export function named(names: readonly ByteString[]): Picked {
   return { by: "name", names };
 }
 
+/** The elements next to an end, the outermost first. */
+export function outermost(reverse: boolean, count: number): Picked {
+  return { by: "rank", first: 0, last: count - 1, reverse };
+}
+
 interface Asked {
   readonly of: CollectionKind;
   readonly key: ByteString;

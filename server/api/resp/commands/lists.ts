@@ -7,7 +7,7 @@ import { removeAllEqual } from "../parts/remove-equal.ts";
 import type { Reply } from "../reply.ts";
 import { eachElement, type Rest, sizeOf } from "../steps.ts";
 import type { Commands } from "./command.ts";
-import { ALL, answerCount, answerLength, ask, change, type Picked, takeOrAdd } from "./elements.ts";
+import { ALL, answerCount, answerLength, ask, change, outermost, takeOrAdd } from "./elements.ts";
 import { findPlaces } from "./list-places.ts";
 
 const of = "list";
@@ -26,11 +26,6 @@ function push(end: End, onlyExisting: boolean) {
     );
 }
 
-/** The items next to an end, the outermost first. */
-export function itemsAt(end: End, count: number): Picked {
-  return { by: "rank", first: 0, last: count - 1, reverse: end === "last" };
-}
-
 const OUT_OF_RANGE = fail("ERR value is out of range, must be positive");
 
 function pop(end: End, command: string) {
@@ -38,14 +33,15 @@ function pop(end: End, command: string) {
     if (more.length > 0) return fail(`ERR wrong number of arguments for '${command}' command`);
     const taking = { kind: "take", of, key, shows: "all" } as const;
     if (amount === undefined) {
-      return takeOrAdd({ pick: itemsAt(end, 1), ...taking }, ({ items: [item] }, reply) =>
-        reply.bulkOrNone(item?.value),
+      return takeOrAdd(
+        { pick: outermost(end === "last", 1), ...taking },
+        ({ items: [item] }, reply) => reply.bulkOrNone(item?.value),
       );
     }
     const count = placeIn(amount);
     if (count === undefined || count < 0) return OUT_OF_RANGE;
     if (count === 0) return ask({ of, key, pick: ALL, shows: "count" }, answerNoItems);
-    return takeOrAdd({ ...taking, pick: itemsAt(end, count) }, (taken, reply) => {
+    return takeOrAdd({ ...taking, pick: outermost(end === "last", count) }, (taken, reply) => {
       if (taken.items.length === 0) reply.noList();
       else answerItems(taken, reply);
     });

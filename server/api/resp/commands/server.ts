@@ -5,7 +5,7 @@ import { matches } from "../glob.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
-import { type Command, type Commands, isKeyAt, lastKeyOf } from "./command.ts";
+import { type Command, type Commands, keysAmong } from "./command.ts";
 
 /** Settings that tools read before they measure or connect. The values are always correct. */
 const SETTINGS: Readonly<Record<string, string>> = {
@@ -78,12 +78,6 @@ function documentCommand(name: string, command: Command, reply: Reply): void {
   reply.bulk(command.group);
 }
 
-function keysOf(words: readonly ByteString[], command: Command): readonly ByteString[] {
-  const last = lastKeyOf(words, command);
-  const fixed = words.filter((_word, at) => at === command.storesAt || isKeyAt(at, last, command));
-  return [...fixed, ...(command.movableKeys?.(words.slice(1)) ?? [])];
-}
-
 /** Returns the whole table, which includes these commands. */
 export type AllCommands = () => Commands;
 
@@ -117,7 +111,7 @@ function documentAll(all: AllCommands, asked: readonly string[]): Action {
 function keysAction(all: AllCommands, words: readonly ByteString[]): Action {
   const known = find(all, words[0] ?? "");
   if (known === undefined) return fail("ERR Invalid command specified");
-  const keys = keysOf(words, known);
+  const keys = keysAmong(words, known);
   return keys.length === 0
     ? fail("ERR The command has no key arguments")
     : now((reply) => reply.bulks(keys));

@@ -15,7 +15,7 @@ import {
   change,
   type Element,
   named,
-  type Picked,
+  outermost,
   presentIn,
   takeOrAdd,
 } from "./elements.ts";
@@ -118,11 +118,6 @@ function rankOf(reverse: boolean) {
   });
 }
 
-/** The members at an end, the outermost first. */
-export function membersAt(reverse: boolean, count: number): Picked {
-  return { by: "rank", first: 0, last: count - 1, reverse };
-}
-
 const OUT_OF_RANGE = fail("ERR value is out of range, must be positive");
 
 function pop(reverse: boolean) {
@@ -130,7 +125,7 @@ function pop(reverse: boolean) {
     if (more.length > 0) return SYNTAX_ERROR;
     const taking = { kind: "take", of, key, shows: "all" } as const;
     if (amount === undefined) {
-      return takeOrAdd({ pick: membersAt(reverse, 1), ...taking }, (taken, reply) => {
+      return takeOrAdd({ pick: outermost(reverse, 1), ...taking }, (taken, reply) => {
         const present = presentIn(taken);
         reply.list(2 * present.length);
         for (const { name, score } of present) {
@@ -141,7 +136,7 @@ function pop(reverse: boolean) {
     }
     const count = placeIn(amount);
     if (count === undefined || count < 0) return OUT_OF_RANGE;
-    if (count > 0) return takeOrAdd({ ...taking, pick: membersAt(reverse, count) }, answerScored);
+    if (count > 0) return takeOrAdd({ ...taking, pick: outermost(reverse, count) }, answerScored);
     return ask({ of, key, pick: ALL, shows: "count" }, (_found, reply) => reply.list(0));
   };
 }

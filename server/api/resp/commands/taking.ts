@@ -8,9 +8,8 @@ import { double } from "../doubles.ts";
 import { placeIn, safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Commands } from "./command.ts";
-import { type Picked, presentIn } from "./elements.ts";
-import { type End, endOf, itemsAt } from "./lists.ts";
-import { membersAt } from "./sorted-sets.ts";
+import { outermost, type Picked, presentIn } from "./elements.ts";
+import { type End, endOf } from "./lists.ts";
 
 const SECOND_MS = 1_000;
 /** Timers cannot be longer, and more than three weeks are as good as no limit. */
@@ -87,7 +86,7 @@ const LISTS: Several = {
   of: "list",
   pickAt: (word) => {
     const end = endOf(word);
-    return end && ((count) => itemsAt(end, count));
+    return end && ((count) => outermost(end === "last", count));
   },
   answer: (key, taken, reply) => {
     reply.list(2);
@@ -101,7 +100,7 @@ const SORTED_SETS: Several = {
   pickAt: (word) => {
     const name = word?.toUpperCase();
     if (name !== "MIN" && name !== "MAX") return undefined;
-    return (count) => membersAt(name === "MAX", count);
+    return (count) => outermost(name === "MAX", count);
   },
   answer: (key, taken, reply) => {
     const present = presentIn(taken);
@@ -194,25 +193,25 @@ export const TAKING_COMMANDS: Commands = {
     ...waiting,
     group: "list",
     summary: "Removes the first item of a list, and waits for one if necessary.",
-    compile: waitForOne("list", itemsAt("first", 1), answerItem),
+    compile: waitForOne("list", outermost(false, 1), answerItem),
   },
   brpop: {
     ...waiting,
     group: "list",
     summary: "Removes the last item of a list, and waits for one if necessary.",
-    compile: waitForOne("list", itemsAt("last", 1), answerItem),
+    compile: waitForOne("list", outermost(true, 1), answerItem),
   },
   bzpopmin: {
     ...waiting,
     group: "sorted-set",
     summary: "Removes the member with the lowest score, and waits for one if necessary.",
-    compile: waitForOne("sorted-set", membersAt(false, 1), answerMember),
+    compile: waitForOne("sorted-set", outermost(false, 1), answerMember),
   },
   bzpopmax: {
     ...waiting,
     group: "sorted-set",
     summary: "Removes the member with the highest score, and waits for one if necessary.",
-    compile: waitForOne("sorted-set", membersAt(true, 1), answerMember),
+    compile: waitForOne("sorted-set", outermost(true, 1), answerMember),
   },
   blmpop: {
     ...waitingSeveral,
