@@ -7,3 +7,14 @@ export class SnapshotParser extends FrameParser<DescribedSnapshot> {
     super(file, decodeDescription, onChunk);
   }
 }
+
+/** Returns the damage that a call of a parser finds. Errors without a code are bugs. */
+export function parseFailure(run: () => void): Error | undefined {
+  try {
+    run();
+    return undefined;
+  } catch (error) {
+    if (error instanceof Error && "code" in error) return error;
+    throw error;
+  }
+}

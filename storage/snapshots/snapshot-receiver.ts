@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import type { Identity, ReceivedSnapshot, SnapshotSink } from "../contract.ts";
 import { FileSystemError, IdentityMismatchError } from "../errors.ts";
 import type { File, FileSystem } from "../file-system/file-system.ts";
-import { SnapshotParser } from "./snapshot-parser.ts";
+import { parseFailure, SnapshotParser } from "./snapshot-parser.ts";
 
 export class SnapshotFileSink implements SnapshotSink {
   readonly #fileSystem: FileSystem;
@@ -62,7 +62,7 @@ export class SnapshotFileSink implements SnapshotSink {
       this.#leave(error, () => done(error ?? new Error("aborted"), undefined));
     };
     this.#opened((openError, file) => {
-      const damage = openError ?? this.#checkWhole();
+      const damage = openError ?? parseFailure(() => this.#parser.end());
       if (file === undefined || damage !== undefined) leave(damage);
       else
         file.sync((syncError) => {
@@ -104,23 +104,11 @@ export class SnapshotFileSink implements SnapshotSink {
   }
 
   #check(bytes: Uint8Array): Error | undefined {
-    try {
-      this.#parser.feed(bytes);
-    } catch (error) {
-      return knownError(error);
-    }
+    const damage = parseFailure(() => this.#parser.feed(bytes));
+    if (damage !== undefined) return damage;
     const writer = this.#parser.description?.writer;
     if (writer === undefined || writer.clusterId === this.#identity.clusterId) return undefined;
     return new IdentityMismatchError(`the snapshot is of cluster ${writer.clusterId}`);
-  }
-
-  #checkWhole(): Error | undefined {
-    try {
-      this.#parser.end();
-      return undefined;
-    } catch (error) {
-      return knownError(error);
-    }
   }
 
   /**
@@ -156,9 +144,4 @@ export class SnapshotFileSink implements SnapshotSink {
     if (file === undefined) removed();
     else file.close(() => this.#fileSystem.unlink(this.#path, removed));
   }
-}
-
-function knownError(error: unknown): Error {
-  if (error instanceof Error && "code" in error) return error;
-  throw error;
 }

@@ -317,10 +317,10 @@ export function readSnapshotFileSync(
   fileSystem: FileSystem,
   path: string,
   onChunk: (bytes: Uint8Array) => void,
-): void {
+): DescribedSnapshot {
   const file = fileSystem.openSync(path, { access: "read" });
   try {
-    readSnapshotBytesSync(file, new SnapshotParser(path, onChunk));
+    return readSnapshotBytesSync(file, new SnapshotParser(path, onChunk));
   } finally {
     file.closeSync();
   }

@@ -8,7 +8,7 @@ import { StateGivenUpError } from "../errors.ts";
 import type { File, FileSystem } from "../file-system/file-system.ts";
 import { FrameWriter } from "./frame-writer.ts";
 import { type DescribedSnapshot, encodeDescription } from "./snapshot-codec.ts";
-import { SnapshotParser } from "./snapshot-parser.ts";
+import { parseFailure, SnapshotParser } from "./snapshot-parser.ts";
 
 /** Written pages are flushed in steps, so that the last sync does not delay the log's. */
 const SYNC_STEP_BYTES = 8 * 1024 * 1024;
@@ -210,14 +210,4 @@ function feedSync(file: File, parser: SnapshotParser, isEnough: () => boolean): 
 
 function cancelled(): Error {
   return new Error("the storage is being closed");
-}
-
-function parseFailure(run: () => void): Error | undefined {
-  try {
-    run();
-    return undefined;
-  } catch (error) {
-    if (error instanceof Error && "code" in error) return error;
-    throw error;
-  }
 }

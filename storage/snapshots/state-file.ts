@@ -8,8 +8,8 @@ import type { Identity, SnapshotDescription } from "../contract.ts";
 import { CorruptionError, FileSystemError } from "../errors.ts";
 import type { FileSystem } from "../file-system/file-system.ts";
 import type { DescribedSnapshot } from "./snapshot-codec.ts";
-import { SnapshotParser } from "./snapshot-parser.ts";
-import { readSnapshotBytesSync, writeSnapshot } from "./snapshot-writer.ts";
+import { readSnapshotFileSync } from "./snapshot-store.ts";
+import { writeSnapshot } from "./snapshot-writer.ts";
 
 export interface StateFile {
   readonly fileSystem: FileSystem;
@@ -47,15 +47,8 @@ export function readStateFileSync(
   { fileSystem, directory, name }: StateFile,
   onChunk: (bytes: Uint8Array) => void,
 ): DescribedSnapshot | undefined {
-  const path = `${directory}/${name}`;
   try {
-    const file = fileSystem.openSync(path, { access: "read" });
-    try {
-      const parser = new SnapshotParser(path, onChunk);
-      return readSnapshotBytesSync(file, parser);
-    } finally {
-      file.closeSync();
-    }
+    return readSnapshotFileSync(fileSystem, `${directory}/${name}`, onChunk);
   } catch (error) {
     if (error instanceof CorruptionError || error instanceof FileSystemError) return undefined;
     throw error;
