@@ -9,6 +9,7 @@
 import type { ClientClock } from "../clock.ts";
 import { object, whole } from "../contract/schema.ts";
 import { API_PREFIX, compactedBodySchema, errorBodySchema, keyFields } from "../contract.ts";
+import { joined } from "../encoding/bytes.ts";
 import { decode, decodeKey } from "../encoding/decode.ts";
 import { afterKey, type Key, KV_PATH, keyBytes, withQuery } from "../encoding/key.ts";
 import { decimal } from "../encoding/request-options.ts";
@@ -125,8 +126,8 @@ async function* heldLines(reader: StreamReader, clock: ClientClock): Export {
     if (bytes.length === 0) continue;
     kept.push(bytes);
     if (hasMore(bytes, bytes.length - 1)) continue;
-    const lines = linesIn(joined(kept.splice(0)));
-    const all = joined([...heading.splice(0), lines.bytes]);
+    const lines = linesIn(inOne(kept.splice(0)));
+    const all = inOne([...heading.splice(0), lines.bytes]);
     yield { ...lines, bytes: all, revision, hasCollections: true };
   }
   if (!ending.isWhole || kept.length > 0)
@@ -172,7 +173,7 @@ async function* wholeLines(
       ending.isWhole = bytes === undefined && rest.length === 0;
       if (bytes === "broken" || bytes === undefined) return;
       const end = bytes.lastIndexOf(LINE_END) + 1;
-      if (end > 0) yield joined([...rest.splice(0), bytes.subarray(0, end)]);
+      if (end > 0) yield inOne([...rest.splice(0), bytes.subarray(0, end)]);
       if (end < bytes.length) rest.push(bytes.slice(end));
     }
   } finally {
@@ -198,14 +199,7 @@ function linesIn(bytes: Uint8Array): Lines {
   throw new CompactedError(message, { outcome: "not_applied" }, left);
 }
 
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const [first] = parts;
-  if (first !== undefined && parts.length === 1) return first;
-  const bytes = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
+/** Copies nothing if there is one part. */
+function inOne(parts: readonly Uint8Array[]): Uint8Array {
+  return parts.length === 1 && parts[0] !== undefined ? parts[0] : joined(parts);
 }

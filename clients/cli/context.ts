@@ -3,6 +3,7 @@
  * `process` can be used directly.
  */
 import type { Outcome } from "../contract.ts";
+import { joined } from "../encoding/bytes.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { KvClientOptions } from "../options.ts";
 import { UsageError } from "./arguments.ts";
@@ -10,7 +11,7 @@ import type { BackupFiles } from "./backup-port.ts";
 import type { DiagnosisPorts } from "./diagnosis.ts";
 import { jsonLine } from "./format.ts";
 import { type OutputStream, write } from "./output.ts";
-import { asText, joined, shownInLines } from "./text.ts";
+import { asText, shownInLines } from "./text.ts";
 
 export interface Terminal {
   readonly input: NodeJS.ReadStream;

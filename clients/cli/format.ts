@@ -4,6 +4,7 @@ import type { WatchEvent, WatchedChange } from "../calls/watch-message.ts";
 import type { WaitingUpgrade } from "../contract/member-contract.ts";
 import type { StatusResponse } from "../contract.ts";
 import type { Key } from "../encoding/key.ts";
+import { toBase64 } from "../encoding/request-json.ts";
 import type { DeletedVersion, Entry, Version } from "../entry.ts";
 import { shown, shownJson } from "./text.ts";
 
@@ -165,10 +166,4 @@ export function tableOf(rows: readonly (readonly (string | number)[])[]): string
 
 function width(cell: string | undefined): number {
   return cell?.length ?? 0;
-}
-
-function toBase64(bytes: Uint8Array): string {
-  let binary = "";
-  for (const byte of bytes) binary += String.fromCharCode(byte);
-  return btoa(binary);
 }

@@ -1,5 +1,6 @@
 /** The commands that read: get, list, watch and status. */
 import { errorBodySchema } from "../contract.ts";
+import { joined } from "../encoding/bytes.ts";
 import { type Key, keyBytes } from "../encoding/key.ts";
 import { KvClientError } from "../errors.ts";
 import { inOrder } from "../import/record.ts";
@@ -29,7 +30,7 @@ import {
   versionLine,
 } from "./format.ts";
 import { write, writeLines } from "./output.ts";
-import { asText, joined, shown, shownInLines, typedKey, typedPrefix } from "./text.ts";
+import { asText, shown, shownInLines, typedKey, typedPrefix } from "./text.ts";
 
 /** A node that takes longer counts as unreachable. */
 const STATUS_TIMEOUT_MS = 1_000;

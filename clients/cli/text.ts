@@ -5,6 +5,7 @@
  * name of a file, and never the key `C:A`.
  */
 
+import { joined } from "../encoding/bytes.ts";
 import type { Key } from "../encoding/key.ts";
 import { UsageError } from "./arguments.ts";
 
@@ -89,16 +90,6 @@ function bytesTyped(typed: string): Uint8Array {
 export function typedValue(typed: string): string {
   if (!typed.includes(REPLACEMENT)) return typed;
   throw new UsageError("the value is not UTF-8; pass it on standard input: put KEY -");
-}
-
-export function joined(chunks: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(chunks.reduce((total, chunk) => total + chunk.length, 0));
-  let offset = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, offset);
-    offset += chunk.length;
-  }
-  return bytes;
 }
 
 function escapeText(text: string): string {

@@ -6,6 +6,8 @@
  * of any size and the payload of a command, and only the largest single string must fit into
  * memory.
  */
+
+import { joined } from "../encoding/bytes.ts";
 import { crc64 } from "./crc64.ts";
 
 /** One character for each byte. */
@@ -169,16 +171,6 @@ export function bytesOf(text: ByteString): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
   return bytes;
-}
-
-function joined(chunks: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    all.set(chunk, at);
-    at += chunk.length;
-  }
-  return all;
 }
 
 /** Unpacks LZF: bytes that are copied unchanged, and references to earlier output. */
