@@ -148,9 +148,7 @@ export class KeyedAnswers {
       if (key === undefined) break;
       this.#store.remove(key, index);
     }
-    // The past of these records is never read.
-    this.#store.compact(this.#store.revision);
-    this.#store.trim(countMax + TRIMMED_PER_WRITE);
+    this.#store.forgetPast(countMax + TRIMMED_PER_WRITE);
   }
 }
 

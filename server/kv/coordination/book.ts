@@ -128,7 +128,7 @@ export class Book {
     const record = this.#store.put(key, value, { type: "binary", ...times, isTouch: true });
     const entry = entryOf(record);
     if (isNew) this.#count(place, entry, 1);
-    this.#letGo();
+    this.#store.forgetPast();
     return entry;
   }
 
@@ -137,7 +137,7 @@ export class Book {
     assert(entry !== undefined, "what is removed was there");
     this.#count(place, entry, -1);
     this.#store.remove(rangeOf(keyOf(place)), revision);
-    this.#letGo();
+    this.#store.forgetPast();
   }
 
   // ---- Snapshots -------------------------------------------------------------------------------
@@ -166,12 +166,6 @@ export class Book {
     else this.#waiting.set(name, left);
     if (sign === 1) this.#places.set(ownerKey(name, owner), place.place);
     else this.#places.delete(ownerKey(name, owner));
-  }
-
-  /** Removes old versions, since only the current state and that of snapshots is read. */
-  #letGo(): void {
-    this.#store.compact(this.#store.revision);
-    this.#store.trim(4);
   }
 }
 

@@ -77,12 +77,12 @@ export class LeaseTable {
     writeSorted(value, ttlMs, 0);
     const written = { revision, lease: 0, expiresAt, time, principal: author } as const;
     this.#store.put(keyOf(id), wholeOf(value), { type: "binary", ...written, isTouch: true });
-    this.#letGo();
+    this.#store.forgetPast();
   }
 
   remove(id: Int64, revision: number): void {
     this.#store.remove(keyOf(id), revision);
-    this.#letGo();
+    this.#store.forgetPast();
   }
 
   /** The numbers of writes are log indexes from this one on, which may be lower than before. */
@@ -119,12 +119,6 @@ export class LeaseTable {
   /** All items of the snapshot were added. */
   begin(): void {
     this.#store.begin(this.#newest);
-  }
-
-  /** Removes old versions, since only the current state and that of snapshots is read. */
-  #letGo(): void {
-    this.#store.compact(this.#store.revision);
-    this.#store.trim(4);
   }
 }
 

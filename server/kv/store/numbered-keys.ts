@@ -50,13 +50,13 @@ export class NumberedKeysInMemory implements NumberedKeys {
     const attributes = { lease: 0, expiresAt: 0, time: 0, principal: 0 };
     const written = { type: "binary", revision, ...attributes } as const;
     this.#entries.put(this.#entryOf(number, key), NOTHING, written);
-    this.#letGo(revision);
+    this.#entries.forgetPast();
   }
 
   remove(number: Int64, key: ByteRange): void {
     const revision = this.#entries.revision + 1;
     this.#entries.remove(this.#entryOf(number, key), revision);
-    this.#letGo(revision);
+    this.#entries.forgetPast();
   }
 
   first(lowest: Int64 = 0): NumberedKey | undefined {
@@ -93,11 +93,5 @@ export class NumberedKeysInMemory implements NumberedKeys {
     writeSorted(bytes, number, 0);
     copyRange(key, bytes, NUMBER_BYTES);
     return { bytes, from: 0, to: NUMBER_BYTES + key.to - key.from };
-  }
-
-  /** Removes old versions, which are not needed. */
-  #letGo(revision: number): void {
-    this.#entries.compact(revision);
-    this.#entries.trim(4);
   }
 }

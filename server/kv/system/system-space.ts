@@ -154,7 +154,7 @@ export class SystemSpace implements SystemReader {
         this.#know(name, value);
       } else if (this.#store.find(key) !== undefined) this.#remove(key, revision);
     }
-    this.#letGo();
+    this.#store.forgetPast();
     return true;
   }
 
@@ -162,7 +162,7 @@ export class SystemSpace implements SystemReader {
     const name = textOf(key);
     this.#store.remove(key, revision);
     this.#know(name, undefined);
-    this.#letGo();
+    this.#store.forgetPast();
   }
 
   /** `value` is undefined if the record was deleted. */
@@ -201,12 +201,6 @@ export class SystemSpace implements SystemReader {
   /** All items of the snapshot were added. */
   begin(revision: number): void {
     this.#store.begin(revision);
-  }
-
-  /** Removes old versions, since only the current state and that of snapshots is read. */
-  #letGo(): void {
-    this.#store.compact(this.#store.revision);
-    this.#store.trim(4);
   }
 }
 

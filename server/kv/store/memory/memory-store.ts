@@ -280,6 +280,12 @@ export class MemoryStore implements LoadedStore {
     this.#compactedRevision = Math.max(this.#compactedRevision, revision);
   }
 
+  /** For a store whose past only snapshots read: removes some old versions that none holds. */
+  forgetPast(versionsMax = 4): void {
+    this.compact(this.#revision);
+    this.trim(versionsMax);
+  }
+
   trim(versionsMax: number): void {
     const readable = Math.min(this.#compactedRevision, this.#holds.oldest);
     for (let left = versionsMax; left > 0; left -= 1) {
