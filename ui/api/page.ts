@@ -3,6 +3,7 @@
  * light and dark.
  */
 import { type Child, element, prose } from "../element.ts";
+import { changeTheme, restoreTheme } from "../theme.ts";
 import { curlOf, exampleOf } from "./example.ts";
 import type { ApiDocument, Content, Operation, Parameter } from "./open-api.ts";
 import { SchemaView } from "./schema-view.ts";
@@ -14,7 +15,6 @@ interface Call {
   readonly operation: Operation;
 }
 
-const THEME = "theme";
 /** The beginning of the document's paths, which is next to this page. */
 const BASE = new URL(".", location.href).href.slice(0, -1);
 
@@ -188,15 +188,6 @@ function render({ info, tags, paths, components }: ApiDocument): void {
   document.getElementById(location.hash.slice(1))?.scrollIntoView();
 }
 
-function changeTheme(): void {
-  const root = document.documentElement;
-  const isDark = matchMedia("(prefers-color-scheme: dark)").matches;
-  const now = root.dataset[THEME] ?? (isDark ? "dark" : "light");
-  const next = now === "dark" ? "light" : "dark";
-  root.dataset[THEME] = next;
-  localStorage.setItem(THEME, next);
-}
-
 document.addEventListener("keydown", (event) => {
   const isTyping =
     event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement;
@@ -208,8 +199,7 @@ document.addEventListener("keydown", (event) => {
   } else if (event.key.toLowerCase() === "d") changeTheme();
 });
 
-const chosen = localStorage.getItem(THEME);
-if (chosen !== null) document.documentElement.dataset[THEME] = chosen;
+restoreTheme();
 document.getElementById("document")?.replaceWith(main);
 document.getElementById("calls")?.replaceWith(nav);
 try {

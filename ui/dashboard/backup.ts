@@ -7,6 +7,7 @@ import { copied } from "./copied.ts";
 import { saved } from "./saved.ts";
 import { everySeen } from "./seen.ts";
 import { sure } from "./sure.ts";
+import { scrollingTable } from "./table.ts";
 import { ago, bytesText, duration, grouped } from "./words.ts";
 
 const EVERY_MS = 5_000;
@@ -123,22 +124,9 @@ function schedules(places: readonly BackupInfo[] | Refused, forget: Forget): Com
     return h("section", attributes, title, h("p", {}, words), h(copied, { text: SCHEDULE }));
   }
   const names = ["Where", "Newest", "What is in it", "Last try"];
-  const heads = names.map((name) => h("th", { scope: "col" }, name));
-  const body = h(
-    "tbody",
-    {},
-    places.map((each) => row(each, forget)),
-  );
-  return h(
-    "section",
-    attributes,
-    title,
-    h(
-      "div",
-      { class: "scroll", tabIndex: 0, role: "region", "aria-label": "Places of backups" },
-      h("table", {}, h("thead", {}, h("tr", {}, heads, h("td", {}))), body),
-    ),
-  );
+  const rows = places.map((each) => row(each, forget));
+  const table = scrollingTable({ names, hasActs: true }, rows, "Places of backups");
+  return h("section", attributes, title, table);
 }
 
 function row(

@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { NodeActivity, NodeClients } from "../../clients/contract.ts";
 import { call, type Refused } from "./api.ts";
 import { everySeen } from "./seen.ts";
+import { scrollingTable } from "./table.ts";
 import { clockTime, duration, grouped } from "./words.ts";
 
 /** Longer than a node waits for the others. */
@@ -94,15 +95,6 @@ function inMs(ms: number): string {
 }
 
 function table(title: string, names: Row, rows: readonly Row[]): ComponentChild {
-  const head = h(
-    "thead",
-    {},
-    h(
-      "tr",
-      {},
-      names.map((name) => h("th", { scope: "col" }, name)),
-    ),
-  );
   const body = rows.slice(0, ROWS_MAX).map((row) =>
     h(
       "tr",
@@ -117,6 +109,6 @@ function table(title: string, names: Row, rows: readonly Row[]): ComponentChild 
     h("header", {}, h("h2", {}, title), h("span", { class: "note" }, count)),
     rows.length === 0
       ? h("p", { class: "empty" }, `There are no ${title.toLowerCase()}.`)
-      : h("div", { class: "scroll", tabIndex: 0 }, h("table", {}, head, h("tbody", {}, body))),
+      : scrollingTable({ names }, body),
   );
 }

@@ -8,6 +8,7 @@ import type { LeaseState, LockState } from "../../clients/contract.ts";
 import { call, outcomeText, type Refused } from "./api.ts";
 import { everySeen } from "./seen.ts";
 import { type Act, sure } from "./sure.ts";
+import { scrollingTable } from "./table.ts";
 import { duration, grouped } from "./words.ts";
 
 const EVERY_MS = 2_000;
@@ -85,14 +86,12 @@ function row(name: string, cells: readonly string[], { text, act }: Act): Compon
 }
 
 function table(title: string, names: readonly string[], rows: readonly ComponentChild[]) {
-  const headings = names.map((name) => h("th", { scope: "col" }, name));
-  const head = h("thead", {}, h("tr", {}, headings, h("td", {})));
   return h(
     "section",
     { class: "card", "aria-label": title },
     h("header", {}, h("h2", {}, title)),
     rows.length === 0
       ? h("p", { class: "empty" }, `There are no ${title.toLowerCase()}.`)
-      : h("div", { class: "scroll", tabIndex: 0 }, h("table", {}, head, h("tbody", {}, rows))),
+      : scrollingTable({ names, hasActs: true }, rows),
   );
 }

@@ -8,6 +8,7 @@ import { copied } from "./copied.ts";
 import { eventList } from "./events.ts";
 import type { World } from "./model.ts";
 import { behindText, heardText, looksOf, picture, roleText } from "./picture.ts";
+import { scrollingTable } from "./table.ts";
 import { trendCard } from "./trend.ts";
 import { ifItFails, type Verdict } from "./verdict.ts";
 import { bytesText, grouped, kindOf } from "./words.ts";
@@ -76,7 +77,6 @@ export function otherNodes({ members, nodeId }: ClusterResponse): ComponentChild
 
 function nodeTable(cluster: ClusterResponse): ComponentChild {
   const { members, nodeId } = cluster;
-  const heading = (text: string): ComponentChild => h("th", { scope: "col" }, text);
   const rows = members
     .toSorted((one, other) => one.id - other.id)
     .map((member) =>
@@ -96,12 +96,8 @@ function nodeTable(cluster: ClusterResponse): ComponentChild {
         h("td", {}, ifItFails(member, cluster)),
       ),
     );
-  const names = ["Node", "Log", "Heard", "Flush p99", "If it fails"].map(heading);
-  return h(
-    "div",
-    { class: "scroll", tabIndex: 0, role: "region", "aria-label": "Nodes as a table" },
-    h("table", {}, h("thead", {}, h("tr", {}, names)), h("tbody", {}, rows)),
-  );
+  const names = ["Node", "Log", "Heard", "Flush p99", "If it fails"];
+  return scrollingTable({ names }, rows, "Nodes as a table");
 }
 
 function findings({ findings: found }: ClusterResponse): ComponentChild {

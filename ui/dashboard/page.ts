@@ -4,6 +4,7 @@
  */
 import { type ComponentChild, h, render } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { changeTheme, restoreTheme } from "../theme.ts";
 import { hasToken, setToken, signals, UNAUTHENTICATED } from "./api.ts";
 import { backupView } from "./backup.ts";
 import { clientsView } from "./clients.ts";
@@ -21,7 +22,6 @@ import { signIn } from "./sign-in.ts";
 import { isLed, type Verdict, verdictOf } from "./verdict.ts";
 import { watchView } from "./watch.ts";
 
-const THEME = "theme";
 const VIEWS = [
   ["overview", "Overview", "#/", "o"],
   ["keys", "Keys", keysHash("", undefined, 0), "k"],
@@ -32,15 +32,6 @@ const VIEWS = [
   ["members", "Members", "#/members", "m"],
   ["backup", "Backup", "#/backup", "b"],
 ] as const;
-
-function changeTheme(): void {
-  const { dataset } = document.documentElement;
-  const isDark =
-    dataset["theme"] === "dark" ||
-    (dataset["theme"] === undefined && matchMedia("(prefers-color-scheme: dark)").matches);
-  dataset["theme"] = isDark ? "light" : "dark";
-  localStorage.setItem(THEME, dataset["theme"]);
-}
 
 function useWorld(): readonly [World, () => void] {
   const [world, setWorld] = useState<World>({ ...NOTHING, heardMs: nowMs() });
@@ -210,6 +201,5 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
   }
 }
 
-const theme = localStorage.getItem(THEME);
-if (theme !== null) document.documentElement.dataset["theme"] = theme;
+restoreTheme();
 render(h(page, {}), document.body);

@@ -7,6 +7,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Sample } from "../../clients/contract.ts";
 import { chart, SPAN_MS } from "./chart.ts";
 import { plainKey } from "./shortcut.ts";
+import { headOf } from "./table.ts";
 import { type Figure, momentText, nearest, TREND, tableRows } from "./trend-figures.ts";
 import { clockTime, grouped } from "./words.ts";
 
@@ -80,7 +81,6 @@ function charts({ trend, marks }: Pick<TrendProps, "trend" | "marks">): Componen
 }
 
 function table(trend: readonly Sample[]): ComponentChild {
-  const head = (text: string): ComponentChild => h("th", { scope: "col" }, text);
   const cells = (figures: readonly Figure[]): ComponentChild =>
     figures.map(({ value }) => h("td", {}, grouped(value)));
   const rows = tableRows(trend).map(({ time, figures }) =>
@@ -100,7 +100,7 @@ function table(trend: readonly Sample[]): ComponentChild {
         {},
         "Each row stands for ten seconds: what came in one of them, and the longest times.",
       ),
-      h("thead", {}, h("tr", {}, ["From", ...names].map(head))),
+      headOf({ names: ["From", ...names] }),
       h("tbody", {}, rows),
     ),
   );

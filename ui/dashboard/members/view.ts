@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { ClusterResponse, MemberView } from "../../../clients/contract.ts";
 import type { World } from "../model.ts";
 import { behindText, heardText, looksOf, roleText } from "../picture.ts";
+import { scrollingTable } from "../table.ts";
 import type { Change } from "./change.ts";
 import { addressesOf, nextId, plan } from "./plan.ts";
 
@@ -66,15 +67,10 @@ function memberTable(
       h("td", { class: "acts" }, actsOf(member, cluster, choose)),
     ),
   );
-  const heads = names.map((name) => h("th", { scope: "col" }, name));
   return h(
     "section",
     { class: "card cluster-members", "aria-label": "Members" },
-    h(
-      "div",
-      { class: "scroll", tabIndex: 0, role: "region", "aria-label": "Members as a table" },
-      h("table", {}, h("thead", {}, h("tr", {}, heads, h("td", {}))), h("tbody", {}, rows)),
-    ),
+    scrollingTable({ names, hasActs: true }, rows, "Members as a table"),
   );
 }
 
