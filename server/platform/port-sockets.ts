@@ -1,5 +1,5 @@
-/** Limits the sockets of a port, and closes the port, or one of them, within a given time. */
-import type { Server, Socket } from "node:net";
+/** Opens a port, limits its sockets, and closes the port, or one of them, within a given time. */
+import type { ListenOptions, Server, Socket } from "node:net";
 import type { Clock } from "../../raft/index.ts";
 import {
   connectionPlaces,
@@ -75,4 +75,18 @@ export function endSoon(socket: Socket, clock: Pick<Clock, "after">): void {
   socket.resume();
   const timer = clock.after(LINGER_MS, () => socket.destroy());
   socket.once("close", () => timer.cancel());
+}
+
+/** `done` only gets the first result, and `failed` the later errors of the server. */
+export function listenAt(
+  server: Server,
+  address: ListenOptions,
+  done: (error: Error | undefined) => void,
+  failed: (error: Error) => void,
+): void {
+  server.once("error", done);
+  server.listen(address, () => {
+    server.off("error", done).on("error", failed);
+    done(undefined);
+  });
 }

@@ -13,7 +13,7 @@ import {
   type PortLimits,
   watchPlaces,
 } from "../../platform/places.ts";
-import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
+import { endSoon, listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { onRefusedCertificate } from "../../platform/tls/refused-certificates.ts";
@@ -297,14 +297,9 @@ export class EtcdServer {
   }
 
   listen(port: number, done: (error: Error | undefined) => void): void {
-    this.#server.once("error", done);
-    this.#server.listen(port, this.#options.bindAddress, () => {
-      this.#server.off("error", done);
-      this.#server.on("error", (error) => {
-        const { logger } = this.#options;
-        logger.error({ error: error.message }, "the server for etcd's clients reported an error");
-      });
-      done(undefined);
+    const { bindAddress: host, logger } = this.#options;
+    listenAt(this.#server, { host, port }, done, (error) => {
+      logger.error({ error: error.message }, "the server for etcd's clients reported an error");
     });
   }
 

@@ -27,7 +27,7 @@ import {
   WATCHES_MAX,
 } from "../../platform/limits.ts";
 import { type PortLimits, watchPlaces } from "../../platform/places.ts";
-import { PortSockets } from "../../platform/port-sockets.ts";
+import { listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { Activity } from "../insight/index.ts";
@@ -160,15 +160,10 @@ export class HttpServer {
     this.#portSockets = new PortSockets(this.#server, options.clock, limits, limits.watchesMax);
   }
 
-  /** `done` only gets the first result. Later errors of the server are logged. */
   listen(port: number, done: (error: Error | undefined) => void): void {
-    this.#server.once("error", done);
-    this.#server.listen(port, this.#options.bindAddress, () => {
-      this.#server.off("error", done);
-      this.#server.on("error", (error) => {
-        this.#options.logger.error({ error: error.message }, "the HTTP server reported an error");
-      });
-      done(undefined);
+    const { bindAddress: host, logger } = this.#options;
+    listenAt(this.#server, { host, port }, done, (error) => {
+      logger.error({ error: error.message }, "the HTTP server reported an error");
     });
   }
 

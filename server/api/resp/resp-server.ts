@@ -11,7 +11,7 @@ import {
   type PortLimits,
   watchPlaces,
 } from "../../platform/places.ts";
-import { endSoon, PortSockets } from "../../platform/port-sockets.ts";
+import { endSoon, listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
@@ -181,14 +181,9 @@ export class RespServer {
   }
 
   listen(port: number, done: (error: Error | undefined) => void): void {
-    this.#server.once("error", done);
-    this.#server.listen(port, this.#options.bindAddress, () => {
-      this.#server.off("error", done);
-      this.#server.on("error", (error) => {
-        const { logger } = this.#options;
-        logger.error({ error: error.message }, "the server for Redis clients reported an error");
-      });
-      done(undefined);
+    const { bindAddress: host, logger } = this.#options;
+    listenAt(this.#server, { host, port }, done, (error) => {
+      logger.error({ error: error.message }, "the server for Redis clients reported an error");
     });
   }
 

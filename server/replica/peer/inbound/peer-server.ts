@@ -14,6 +14,7 @@ import type { TLSSocket } from "node:tls";
 import { getRequestListener } from "@hono/node-server";
 import type { Clock } from "../../../../raft/index.ts";
 import { type HostPort, parseHostPort } from "../../../platform/address.ts";
+import { listenAt } from "../../../platform/port-sockets.ts";
 import { sortByFirstByte } from "../../../platform/tls/first-byte.ts";
 import type { HttpNetworkOptions } from "../http-network.ts";
 import { calleeOptions, ENCRYPTED_ONLY } from "../security/encryption.ts";
@@ -142,14 +143,8 @@ export class PeerServer {
       process.nextTick(done, new Error(`not an address: ${address}`));
       return;
     }
-    const onError = (error: Error): void => done(error);
-    this.#server.once("error", onError);
-    this.#server.listen(parsed, () => {
-      this.#server.off("error", onError);
-      // Without free file descriptors, one accept fails, but the server continues.
-      this.#server.on("error", () => undefined);
-      done(undefined);
-    });
+    // Without free file descriptors, one accept fails, but the server continues.
+    listenAt(this.#server, parsed, done, () => {});
   }
 
   close(done: () => void): void {
