@@ -33,10 +33,6 @@ export class Session {
     this.#windowMax = windowMax;
   }
 
-  get unansweredCount(): number {
-    return this.#unanswered.size;
-  }
-
   /**
    * Returns the sequence number of a new write, after waiting while the window is full. Returns
    * undefined if the session has expired.

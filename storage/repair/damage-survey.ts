@@ -68,7 +68,6 @@ export function surveyDamage(options: SurveyOptions): DamageSurvey {
     places,
     snapshot: snapshots.description,
     snapshotBytes: snapshots.byteLength,
-    lostSnapshotIndex: lostSnapshot.index,
     start: log.start,
     prefix: closed.prefix,
     islands: closed.islands,

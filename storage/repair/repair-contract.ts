@@ -54,8 +54,6 @@ export interface DamageSurvey {
   /** The newest intact snapshot. */
   readonly snapshot: SnapshotDescription | undefined;
   readonly snapshotBytes: number;
-  /** The index of a damaged snapshot; 0 if none is damaged. */
-  readonly lostSnapshotIndex: LogIndex;
 
   /** The beginning of the log on disk, which needs a snapshot of this index or above. */
   readonly start: LogBase;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
 import { byteString } from "../testing/entries.ts";
-import { keyFromJson, keyFromUrl, keyToJsonFields, prefixEnd } from "./key.ts";
+import { keyFromUrl, keyToJsonFields, prefixEnd } from "./key.ts";
 
 function messageOf(key: ReturnType<typeof keyFromUrl>): string {
   return typeof key === "string" ? `accepted: ${key}` : key.message;
@@ -59,22 +59,12 @@ test("any bytes survive the way through JSON, as text or as base64", () => {
     const parsed: unknown = JSON.parse(`{${keyToJsonFields(key)}}`);
     assert(typeof parsed === "object" && parsed !== null && "key" in parsed);
     assert(typeof parsed.key === "string");
-    const encoding = "keyEncoding" in parsed ? "base64" : undefined;
-    assert.equal(keyFromJson(parsed.key, encoding), key, `seed ${seed}: ${JSON.stringify(key)}`);
+    const encoding = "keyEncoding" in parsed ? "base64" : "utf8";
+    const bytes = Buffer.from(parsed.key, encoding).toString("latin1");
+    assert.equal(bytes, key, `seed ${seed}: ${JSON.stringify(key)}`);
   }
   assert.equal(keyToJsonFields("\xff\x00"), '"key":"/wA=","keyEncoding":"base64"');
   assert.equal(keyToJsonFields(byteString("é")), '"key":"é"');
-});
-
-test("an unpaired surrogate and sloppy base64 in JSON are refused", () => {
-  assert.match(messageOf(keyFromJson("a\ud800")), /surrogate/);
-  assert.match(messageOf(keyFromJson("\udc00a")), /surrogate/);
-  assert.equal(keyFromJson("\ud83d\ude00"), byteString("😀"));
-  for (const text of ["/w", "/w=", "/wA=\n", "/x==", "_w==", "*"]) {
-    assert.match(messageOf(keyFromJson(text, "base64")), /base64/, text);
-  }
-  assert.match(messageOf(keyFromJson("", "base64")), /at least 1 byte/);
-  assert.match(messageOf(keyFromJson("€".repeat(342))), /at most 1024/);
 });
 
 test("a prefix ends right after the last key that begins with it", () => {

@@ -1,5 +1,5 @@
 /**
- * Converts keys from URLs and from and to JSON. Internally, a key is a byte string.
+ * Converts keys from URLs, and to JSON. Internally, a key is a byte string.
  *
  * - A key has 1 to LIMITS.keyBytesMax bytes of any value, and is never normalised.
  * - An invalid key is a value, not an exception; a valid one is a plain string, so that a request
@@ -20,8 +20,6 @@ const EMPTY = badKey("a key has at least 1 byte");
 const TOO_LONG = badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`);
 const BAD_ESCAPE = badKey("% is followed by two hexadecimal digits");
 const NOT_ASCII = badKey("a URL is ASCII: send other bytes percent-encoded");
-const NOT_TEXT = badKey("a key in JSON has no unpaired surrogates");
-const BAD_BASE64 = badKey("the key is not valid base64");
 
 const PERCENT = 0x25;
 const ASCII_MAX = 0x7f;
@@ -38,15 +36,6 @@ export function keyFromUrl(raw: string): ByteString | BadKey {
     if (code > ASCII_MAX) return NOT_ASCII;
   }
   return checkLength(raw);
-}
-
-/** `encoding` is the field `keyEncoding` beside a key in JSON. */
-export function keyFromJson(text: string, encoding?: "base64" | undefined): ByteString | BadKey {
-  if (encoding === "base64") return checkLength(decodeBase64(text));
-  if (isAscii(text)) return checkLength(text);
-  // With the u flag, this finds only unpaired surrogates.
-  if (/[\ud800-\udfff]/u.test(text)) return NOT_TEXT;
-  return checkLength(Buffer.from(text, "utf8").toString("latin1"));
 }
 
 /** The fields of a key in a JSON object: `"key":"…"`, and `"keyEncoding":"base64"` if needed. */
@@ -127,10 +116,4 @@ function hexDigit(code: number): number {
   if (code >= 0x41 && code <= 0x46) return code - 0x41 + 10;
   if (code >= 0x61 && code <= 0x66) return code - 0x61 + 10;
   return NOT_A_DIGIT;
-}
-
-/** Buffer ignores invalid characters; only valid base64 is the same after encoding it again. */
-function decodeBase64(text: string): ByteString | BadKey {
-  const bytes = Buffer.from(text, "base64");
-  return bytes.toString("base64") === text ? bytes.toString("latin1") : BAD_BASE64;
 }

@@ -31,7 +31,6 @@ const SURVEY: DamageSurvey = {
   places: [{ file: "wal-1.log", offset: 4096, reason: "a sector fails its checksum" }],
   snapshot: undefined,
   snapshotBytes: 0,
-  lostSnapshotIndex: 0,
   start: { index: 0, term: 0, checksum: 0 },
   prefix: LOG.slice(0, 3),
   islands: [LOG.slice(6)],

@@ -80,7 +80,6 @@ export interface PeerTransportOptions {
 
 export interface TransportStatistics {
   readonly droppedMessages: number;
-  readonly receivedMessages: number;
   /**
    * The number of writes to sockets. If it is low compared with the messages, many are sent
    * together.
@@ -102,7 +101,6 @@ export class PeerTransport implements Transport {
   readonly #ticker: Timer;
   #addresses: readonly string[];
   #droppedMessages = 0;
-  #receivedMessages = 0;
   #flushes = 0;
   #ticks = 0;
   #isClosed = false;
@@ -142,11 +140,7 @@ export class PeerTransport implements Transport {
   }
 
   get statistics(): TransportStatistics {
-    return {
-      droppedMessages: this.#droppedMessages,
-      receivedMessages: this.#receivedMessages,
-      flushes: this.#flushes,
-    };
+    return { droppedMessages: this.#droppedMessages, flushes: this.#flushes };
   }
 
   listen(done: (error: Error | undefined) => void): void {
@@ -167,9 +161,7 @@ export class PeerTransport implements Transport {
       }),
       stream: (accepted, stream) => this.#acceptStream(accepted, stream),
       message: (message) => {
-        if (this.#isClosed) return;
-        this.#receivedMessages += 1;
-        events.message(message);
+        if (!this.#isClosed) events.message(message);
       },
       snapshot: (incoming, call) => this.#receiver.receive(incoming, call),
     };
@@ -306,10 +298,7 @@ export class PeerTransport implements Transport {
       if (stream.handshake.from === handshake.from && stream.channel === channel) stream.close();
     }
     const stream = new InboundStream(accepted, incoming, {
-      message: (message) => {
-        this.#receivedMessages += 1;
-        this.#options.events.message(message);
-      },
+      message: (message) => this.#options.events.message(message),
       aside: (body) => this.asides.received(handshake.from, body),
       term: this.#options.term,
       heard: () => this.#links.get(handshake.from)?.heard(),
