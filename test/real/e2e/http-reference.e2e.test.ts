@@ -1,13 +1,14 @@
 /** Runs the HTTP reference as a user would: each `curl` command in order must succeed. */
 import assert from "node:assert/strict";
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { clientOf, ROOT, withCluster } from "../support/cluster-process.ts";
+import { skipWithoutProgram } from "../support/programs.ts";
 
-const skip = spawnSync("curl", ["--version"]).status === 0 ? false : "needs curl";
+const skip = skipWithoutProgram("curl");
 /** Endless streams are stopped after a second, which is not a failure. */
 const CURL_SETTINGS = 'silent\nmax-time = 1\nwrite-out = "\\n%{http_code}"\n';
 const TIMED_OUT = 28;

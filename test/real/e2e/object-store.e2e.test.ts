@@ -14,8 +14,9 @@ import {
   until,
   withCluster,
 } from "../support/cluster-process.ts";
+import { skipWithoutProgram } from "../support/programs.ts";
 
-const skip = spawnSync("minio", ["--version"]).status === 0 ? false : "needs minio";
+const skip = skipWithoutProgram("minio");
 const KEY = { accessKeyId: "operator", secretAccessKey: "not-a-secret" };
 const BUCKET = "backups";
 /** The values are large enough for an upload in several parts. */

@@ -1,12 +1,12 @@
 /** A small version of `npm run long -- large`, with more elements than level 5 allows. */
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
 import { test } from "node:test";
+import { skipWithoutProgram } from "../support/programs.ts";
 import { electionsDuring } from "../support/redis/large-cluster.ts";
 import { compareLarge } from "../support/redis/large-commands.ts";
 import { RedisServer } from "../support/redis/redis-server.ts";
 
-const skip = spawnSync("redis-server", ["--version"]).status === 0 ? false : "needs redis-server";
+const skip = skipWithoutProgram("redis-server");
 
 test("large commands through a follower have the replies of Redis", { skip }, async (context) => {
   const redis = await RedisServer.start();

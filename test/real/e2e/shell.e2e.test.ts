@@ -14,6 +14,7 @@ import {
   serverScript,
   startCluster,
 } from "../support/cluster-process.ts";
+import { skipWithoutProgram } from "../support/programs.ts";
 
 const home = mkdtempSync(join(tmpdir(), "raft-kv-shell-"));
 let cluster: Cluster;
@@ -43,10 +44,6 @@ function run(program: string, ...args: readonly string[]): string {
   const { stdout, stderr } = spawnSync(program, args, { env, cwd: home, encoding: "utf8" });
   assert.equal(stderr, "");
   return stdout;
-}
-
-function skipWithout(program: string): string | false {
-  return spawnSync(program, ["--version"]).error === undefined ? false : `needs ${program}`;
 }
 
 /**
@@ -80,7 +77,7 @@ function converse(
 }
 
 test("the shell completes keys, colours what is typed, and Ctrl-C ends what runs, not the shell", {
-  skip: skipWithout("script"),
+  skip: skipWithoutProgram("script"),
 }, async () => {
   const [code, printed] = await converse("raft-kv shell", [
     [/\[\d\].*raft-kv> /u, "get col\t"],
@@ -98,7 +95,7 @@ test("the shell completes keys, colours what is typed, and Ctrl-C ends what runs
   );
 });
 
-test("the prompt follows the nodes", { skip: skipWithout("script") }, async () => {
+test("the prompt follows the nodes", { skip: skipWithoutProgram("script") }, async () => {
   const { nodeId } = await cluster.leader();
   const others = [1, 2, 3].filter((id) => id !== nodeId).join("");
   const kill = () => {
@@ -114,7 +111,9 @@ test("the prompt follows the nodes", { skip: skipWithout("script") }, async () =
   await cluster.settled(PATIENCE_MS);
 });
 
-test("bash completes keys with colons, and evaluates none", { skip: skipWithout("bash") }, () => {
+test("bash completes keys with colons, and evaluates none", {
+  skip: skipWithoutProgram("bash"),
+}, () => {
   const script = `eval "$(raft-kv completion bash)"
     complete_line() {
       COMP_LINE="$1" COMP_POINT=\${#1}
@@ -127,12 +126,14 @@ test("bash completes keys with colons, and evaluates none", { skip: skipWithout(
   assert.deepEqual(run("bash", "-c", script).trim().split("\n"), [...expected, "raft-kv"]);
 });
 
-test("fish completes keys", { skip: skipWithout("fish") }, () => {
+test("fish completes keys", { skip: skipWithoutProgram("fish") }, () => {
   const script = "raft-kv completion fish | source; complete -C 'raft-kv get co'";
   assert.equal(run("fish", "-c", script), "color\n");
 });
 
-test("zsh completes keys", { skip: skipWithout("zsh") || skipWithout("script") }, async () => {
+test("zsh completes keys", {
+  skip: skipWithoutProgram("zsh") || skipWithoutProgram("script"),
+}, async () => {
   const start = 'autoload -U compinit; compinit -u; eval "$(raft-kv completion zsh)"; echo ready';
   const [, printed] = await converse("zsh -f -i", [
     [/[%#] /u, `${start}\r`],

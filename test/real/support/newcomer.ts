@@ -2,16 +2,17 @@
  * A new user, who starts a cluster with `raft-kv dev` and types commands from the documents. Only
  * the ports differ.
  */
-import { execFile, spawn, spawnSync } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { freePorts } from "../../../loadtest/free-ports.ts";
 import { PATIENCE_MS, ROOT, serverScript } from "./cluster-process.ts";
+import { skipWithoutProgram } from "./programs.ts";
 
 /** The value for the `skip` option of a test. */
-export const skip = spawnSync("curl", ["--version"]).status === 0 ? false : "needs curl";
+export const skip = skipWithoutProgram("curl");
 export const START = "npm ci && npm start";
 const NODES = [1, 2, 3];
 

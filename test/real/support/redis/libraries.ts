@@ -1,8 +1,8 @@
 /** Programs with libraries for Redis, which `test/real/libraries/install.sh` installs. */
-import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../cluster-process.ts";
+import { canRun } from "../programs.ts";
 
 export const LIBRARIES = join(ROOT, "test/real/libraries");
 const GO = join(LIBRARIES, "dist/go-libraries");
@@ -16,10 +16,6 @@ export interface LibraryProgram {
   readonly command: readonly string[];
   /** Why it cannot run here. */
   readonly skip: string | false;
-}
-
-function canRun(...[command = "", ...words]: readonly string[]): boolean {
-  return spawnSync(command, words).status === 0;
 }
 
 /** For programs that are part of a test. */
