@@ -7,7 +7,8 @@ import type { App } from "../app.ts";
 import { type Answer, toResponse } from "../response/answer.ts";
 import type { NodeHeaders } from "../response/node-headers.ts";
 import { badRequest, type RequestRefusal, tooLarge } from "../response/refusal.ts";
-import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts";
+import type { RequestView } from "./request-view.ts";
+import { SocketlessRequest } from "./socketless-request.ts";
 
 /** Data that the request does not contain. */
 export interface Received {
@@ -20,10 +21,12 @@ export async function answerFetch(
   app: App,
   node: NodeHeaders,
   request: Request,
-  received: Received = {},
+  { prefix = "", remoteAddress }: Received = {},
 ): Promise<Response> {
-  const answer =
-    slashBehind(request, received) ?? (await app.answer(new FetchRequest(request, received)));
+  const { pathname, search } = new URL(request.url);
+  const target = (pathname.slice(prefix.length) || "/") + search;
+  const view = new FetchRequest(request, target, remoteAddress);
+  const answer = slashBehind(request, pathname, prefix) ?? (await app.answer(view));
   node.addTo(answer.headers);
   return toResponse(answer);
 }
@@ -32,67 +35,16 @@ export async function answerFetch(
  * A page loads its files relative to its own URL, so a browser that requests `/kv`, where the
  * application is mounted, is redirected to `/kv/`.
  */
-function slashBehind(request: Request, { prefix = "" }: Received): Answer | undefined {
-  const { pathname } = new URL(request.url);
+function slashBehind(request: Request, pathname: string, prefix: string): Answer | undefined {
   const wantsPage = request.headers.get("accept")?.includes("text/html") === true;
   if (prefix === "" || pathname !== prefix || !wantsPage) return undefined;
   const place = pathname.slice(pathname.lastIndexOf("/") + 1);
   return { status: 307, headers: { Location: `./${place}/` }, body: null };
 }
 
-/** An endless answer, whose body is a stream. */
-export function openFetchedStream(
-  headers: Record<string, string>,
-  { drained, closed }: StreamEvents,
-): OpenedStream {
-  const pipe = new TransformStream<Uint8Array, Uint8Array>();
-  const writer = pipe.writable.getWriter();
-  writer.closed.then(closed, closed);
-  const sink = {
-    unsentBytes: 0,
-    write(bytes: Uint8Array): boolean {
-      // `closed` reports that nobody reads any more.
-      writer.write(bytes).catch(() => {});
-      sink.unsentBytes = bytes.length;
-      writer.ready.then(drained, () => {});
-      return false;
-    },
-    end: () => void writer.close().catch(() => {}),
-  };
-  return { answer: { status: 200, headers: { ...headers }, body: pipe.readable }, sink };
-}
-
-class FetchRequest implements RequestView {
-  readonly target: string;
-  readonly awaitsContinue = false;
-  readonly remoteAddress: string | undefined;
-  readonly #request: Request;
-
-  constructor(request: Request, { prefix = "", remoteAddress }: Received) {
-    const { pathname, search } = new URL(request.url);
-    this.target = (pathname.slice(prefix.length) || "/") + search;
-    this.remoteAddress = remoteAddress;
-    this.#request = request;
-  }
-
-  get method(): string {
-    return this.#request.method;
-  }
-
+class FetchRequest extends SocketlessRequest<Request> implements RequestView {
   header(name: string): string | undefined {
-    return this.#request.headers.get(name) ?? undefined;
-  }
-
-  /**
-   * A server aborts the request of a client that has disconnected, and other callers can do the
-   * same.
-   */
-  whenGone(run: (who: "client" | "server") => void): void {
-    this.#request.signal.addEventListener("abort", () => run("client"), { once: true });
-  }
-
-  openStream(headers: Record<string, string>, events: StreamEvents): OpenedStream | RequestRefusal {
-    return openFetchedStream(headers, events);
+    return this.given.headers.get(name) ?? undefined;
   }
 
   body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
@@ -103,7 +55,7 @@ class FetchRequest implements RequestView {
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     try {
-      for await (const chunk of this.#request.body ?? []) {
+      for await (const chunk of this.given.body ?? []) {
         bytes += chunk.length;
         if (bytes > bytesMax) return tooLarge(bytesMax);
         chunks.push(chunk);

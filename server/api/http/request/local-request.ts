@@ -7,8 +7,8 @@ import type { App } from "../app.ts";
 import { toResponse } from "../response/answer.ts";
 import type { NodeHeaders } from "../response/node-headers.ts";
 import { type RequestRefusal, tooLarge } from "../response/refusal.ts";
-import { openFetchedStream } from "./fetch-request.ts";
-import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts";
+import type { RequestView } from "./request-view.ts";
+import { SocketlessRequest } from "./socketless-request.ts";
 
 export interface LocalRequest {
   readonly method: string;
@@ -33,7 +33,7 @@ export function answerLocally(
       return;
     }
     signal.addEventListener("abort", abort, { once: true });
-    const view = new LocalView(targetOf(url), request);
+    const view = new LocalView(request, targetOf(url));
     void Promise.resolve(app.answer(view)).then((answer) => {
       node.addTo(answer.headers);
       signal.removeEventListener("abort", abort);
@@ -47,35 +47,13 @@ function targetOf(url: string): string {
   return url.slice(url.indexOf("/", url.indexOf("://") + 3));
 }
 
-class LocalView implements RequestView {
-  readonly target: string;
-  readonly awaitsContinue = false;
-  readonly remoteAddress = undefined;
-  readonly #request: LocalRequest;
-
-  constructor(target: string, request: LocalRequest) {
-    this.target = target;
-    this.#request = request;
-  }
-
-  get method(): string {
-    return this.#request.method;
-  }
-
+class LocalView extends SocketlessRequest<LocalRequest> implements RequestView {
   header(name: string): string | undefined {
-    return this.#request.headers[name];
-  }
-
-  whenGone(run: (who: "client" | "server") => void): void {
-    this.#request.signal.addEventListener("abort", () => run("client"), { once: true });
-  }
-
-  openStream(headers: Record<string, string>, events: StreamEvents): OpenedStream | RequestRefusal {
-    return openFetchedStream(headers, events);
+    return this.given.headers[name];
   }
 
   body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
-    const { body } = this.#request;
+    const { body } = this.given;
     const bytes = body === null ? Buffer.alloc(0) : Buffer.from(body);
     queueMicrotask(() => done(bytes.length > bytesMax ? tooLarge(bytesMax) : bytes));
   }
