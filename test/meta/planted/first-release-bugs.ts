@@ -51,7 +51,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
       {
         file: "server/replica/loop.ts",
         find: "if (node.hasReady()) this.#handle(node.ready());",
-        replace: "while (node.hasReady()) this.#handle(node.ready());",
+        replace: "if (node.hasReady()) while (node.hasReady()) this.#handle(node.ready());",
       },
     ],
     finders: [testFile("test/virtual/turns.test.ts")],

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { transformSync } from "esbuild";
 import { PLANTED_BUGS } from "./catalogue.ts";
 import type { FindableBug } from "./planted-bug.ts";
 import { EditError, edited, ROOT } from "./source-tree.ts";
@@ -28,6 +29,10 @@ test("every edit fits the sources as they are", () => {
       const after = edited(text, edit);
       assert.notEqual(after, text, `bug ${number} changes ${edit.file}`);
       texts.set(edit.file, after);
+    }
+    for (const [sourcefile, text] of texts) {
+      const compile = () => transformSync(text, { loader: "ts", sourcefile });
+      assert.doesNotThrow(compile, `bug ${number} is valid TypeScript`);
     }
   }
 });
