@@ -153,6 +153,20 @@ test("announced work is not reported as a stall", () => {
   assert.deepEqual(stalls, [200]);
 });
 
+test("a flush that only waited for long work does not count as slow", () => {
+  const flushes: unknown[] = [];
+  const warn = (fields: object) => "flushMs" in fields && flushes.push(fields.flushMs);
+  const clock = new ManualClock();
+  const insight = newInsight({ ...SILENT, warn }, clock);
+  for (const otherMs of [10, 200]) {
+    clock.advance(3_000);
+    insight.workedLong(3_000);
+    clock.advance(otherMs);
+    insight.flushed(3_000 + otherMs);
+  }
+  assert.deepEqual(flushes, [200]);
+});
+
 test("a slow disk and a process that stood still are said, and not each time", () => {
   const said: string[] = [];
   const log = {

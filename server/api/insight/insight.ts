@@ -67,6 +67,7 @@ export class Insight {
   readonly #surroundings: Surroundings;
   readonly #runway = new Runway();
   #lookedMs = Number.NEGATIVE_INFINITY;
+  #lastWork = { endedMs: Number.NEGATIVE_INFINITY, durationMs: 0 };
   #served: Served | undefined;
   #trend: Trend | undefined;
   #cluster: ClusterWatch | undefined;
@@ -134,9 +135,16 @@ export class Insight {
   /** Called when a timer of the replica fires that was due at this time. */
   readonly timerFired = (dueMs: MonotonicMs): void => this.#pulse.fired(dueMs);
 
-  readonly workedLong = (durationMs: number): void => this.#pulse.worked(durationMs);
+  readonly workedLong = (durationMs: number): void => {
+    this.#lastWork = { endedMs: this.#options.clock.now(), durationMs };
+    this.#pulse.worked(durationMs);
+  };
 
-  readonly flushed = (durationMs: number): void => {
+  /** The end of a flush is only seen after long work, which says nothing about the disk. */
+  readonly flushed = (seenAfterMs: number): void => {
+    const work = this.#lastWork;
+    const isBehindWork = this.#options.clock.now() - seenAfterMs < work.endedMs;
+    const durationMs = Math.max(0, seenAfterMs - (isBehindWork ? work.durationMs : 0));
     this.#flushes.observe(durationMs / 1000);
     if (durationMs >= this.#longMs) this.#slowFlush.warn({ flushMs: Math.round(durationMs) });
   };
