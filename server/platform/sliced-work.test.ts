@@ -50,7 +50,7 @@ test("long work gets a quarter of the time of slow passes, up to ten millisecond
   new SlicedWork(clock).add(() => {
     clock.nowMs += 1;
     steps += 1;
-    return false;
+    return steps === 100;
   });
   const stepsAfter = (otherMs: number): number => {
     steps = 0;
