@@ -7,6 +7,7 @@
 import { readFileSync } from "node:fs";
 import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
+import { setFlagsFromString } from "node:v8";
 import type { ClientIo } from "../../clients/cli/cli.ts";
 import { readControlFile } from "./dev/control-file.ts";
 import { nodeVersionProblem } from "./node-version.ts";
@@ -71,12 +72,25 @@ async function main(typed: readonly string[]): Promise<number> {
     }
     default: {
       const cli = await import("../../clients/cli/cli.ts");
-      if (cli.isClientCommand(command)) return await cli.runClientCommand(argv, clientIo());
+      if (cli.isClientCommand(command)) {
+        optimizeFetchLate();
+        return await cli.runClientCommand(argv, clientIo());
+      }
       const others = ["dev", "init", "server", "found", "join", "recover"];
       process.stderr.write(`raft-kv: ${cli.noSuchCommand(argv, others)}\n`);
       return 2;
     }
   }
+}
+
+/**
+ * The HTTP parser of `fetch` is WebAssembly. V8 would optimize it after the first answer, and the
+ * process would wait for that at its exit, which doubles the time of a short command.
+ */
+function optimizeFetchLate(): void {
+  // Loads `fetch` first, since Node.js cannot use its precompiled modules after a change of flags.
+  void Response;
+  setFlagsFromString("--wasm-tiering-budget=2000000000");
 }
 
 function sourcesOf(args: readonly string[]): OptionSources {
