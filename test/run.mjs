@@ -6,6 +6,7 @@
  *   node test/run.mjs server/replica  all tests whose path has this in it; several parts may be given
  *   node test/run.mjs --slow          all that `npm test` leaves out
  *   node test/run.mjs --unit          all that start no processes; --e2e: all that do
+ *   node test/run.mjs --seeds         the seeds of the simulator and the lab; --no-seeds: all others
  *
  * End-to-end tests start real processes and mostly wait for them. So two of them run at the same
  * time as one process with other tests.
@@ -27,14 +28,14 @@ const HINT =
   "node test/run.mjs server/replica";
 
 /** Runs one process of tests after another, each from the first queue that is not empty. */
-async function work(queues, report) {
+async function work(queues, report, timeout) {
   for (;;) {
     const next = queues.find((queue) => queue.length > 0)?.shift();
     if (next === undefined) return;
     // A process is reported when it has ended, so that the lines of two processes do not mix.
     const events = [];
     const startedAtMs = performance.now();
-    const stream = run({ files: [next.file], timeout: PROCESS_TIMEOUT_MS });
+    const stream = run({ files: [next.file], timeout });
     for await (const event of stream) events.push(event);
     // Node.js reports a file without tests as a test that has passed.
     if (events.some(({ type, data }) => type === "test:pass" && data.name === next.file)) {
@@ -42,6 +43,13 @@ async function work(queues, report) {
     }
     report.add(next.name, events, performance.now() - startedAtMs);
   }
+}
+
+/** Every Node.js process that a test starts inherits these variables. */
+function shareCompiledCode(directory) {
+  const preload = `--require ${JSON.stringify(join(ROOT, "test", "runner", "code-cache.cjs"))}`;
+  process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} ${preload}`;
+  process.env.TEST_CODE_CACHE = directory;
 }
 
 async function main() {
@@ -55,6 +63,7 @@ async function main() {
   mkdirSync(join(ROOT, "node_modules", ".cache"), { recursive: true });
   const directory = mkdtempSync(join(ROOT, "node_modules", ".cache", "tests-"));
   process.on("exit", () => rmSync(directory, { recursive: true }));
+  shareCompiledCode(directory);
   const report = new Report(groups.length, !chosen.isShort);
   const files = await bundle(groups, directory);
   const queue = groups.map((tests, index) => ({ name: nameOf(tests), file: files[index] }));
@@ -62,10 +71,12 @@ async function main() {
   const others = queue.slice(chosen.endToEnd.length);
   // Builds the server first, because two builds at the same time would break running tests.
   if (endToEnd.length > 0) serverScript();
+  // `.ci/run` gives the seeds only the time that its other stages leave, and has its own limit.
+  const timeout = chosen.mayBeKeptWaiting ? Infinity : PROCESS_TIMEOUT_MS;
   await Promise.all([
-    work([endToEnd, others], report),
-    work([endToEnd, others], report),
-    work([others, endToEnd], report),
+    work([endToEnd, others], report, timeout),
+    work([endToEnd, others], report, timeout),
+    work([others, endToEnd], report, timeout),
   ]);
   process.exitCode = (await report.end(chosen.isShort ? HINT : undefined)) ? 0 : 1;
 }

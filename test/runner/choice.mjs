@@ -34,50 +34,43 @@ const OTHER_AREAS = "other folders";
 /** The end-to-end tests of `npm test`. All others take more than a few seconds each. */
 const SHORT_END_TO_END = ["test/real/e2e/essentials.e2e.test.ts"];
 
+/** The seeds of the simulator and the lab. They use no real clock, so they may be kept waiting. */
+const SEEDS = ["test/virtual/simulation/simulation.test.ts", "test/virtual/lab/lab.test.ts"];
+
 /**
  * Files whose tests take long, and only run with `npm run test:all`. Each has its own process. The
  * longest ones come first, because one of them at the end would use only one core.
  */
 const LONG = [
-  "test/virtual/simulation/simulation.test.ts",
-  "test/virtual/lab/lab.test.ts",
+  ...SEEDS,
   "test/meta/planted/planted.test.ts",
   "test/judges/model/model.test.ts",
-  "test/virtual/simulation/checks/growth.test.ts",
-  "test/virtual/rolling-upgrade.test.ts",
-  "test/virtual/simulation/workload/clientele.test.ts",
   "raft/simulation.test.ts",
-  "storage/repair/repair.test.ts",
-  "storage/crash.test.ts",
   "test/judges/linearizability/random-history.test.ts",
   "server/kv/memory.test.ts",
-  "storage/repair/rebuild.test.ts",
-  "test/virtual/divergence.test.ts",
   "server/node/backup/journal.test.ts",
   "test/judges/trace/trace.test.ts",
-  "test/virtual/order.test.ts",
   "test/virtual/limits/real-sizes.test.ts",
   "test/virtual/limits/random.test.ts",
 ];
 
 /**
- * More files that only run with `npm run test:all`. Most of them try many random inputs. They take
- * one to ten seconds of CPU time, which is too little for a process of their own.
+ * More files that only run with `npm run test:all`. Most of them try many random inputs. In a
+ * process of its own, each would spend much of its time until V8 has optimized the code of its area.
  */
 const SLOW = [
-  "test/virtual/discovery/discovery.test.ts",
-  "server/api/resp/large-reads.test.ts",
   "clients/import/read-import.test.ts",
   "clients/import/redis-records.test.ts",
   "clients/transport/call-slots.test.ts",
   "clients/transport/exactly-once.test.ts",
   "loadtest/bench.test.ts",
   "server/api/etcd/connections.test.ts",
-  "server/api/resp/dump/dump.test.ts",
   "server/api/etcd/damaged-requests.test.ts",
   "server/api/etcd/extreme-requests.test.ts",
   "server/api/http/direct/both-ways.test.ts",
   "server/api/http/fuzz.test.ts",
+  "server/api/resp/dump/dump.test.ts",
+  "server/api/resp/large-reads.test.ts",
   "server/api/watch/model.test.ts",
   "server/kv/answers/exactly-once.test.ts",
   "server/kv/answers/keyed-answers.test.ts",
@@ -99,25 +92,34 @@ const SLOW = [
   "server/node/backup/object-store.test.ts",
   "storage/array-model.test.ts",
   "storage/bit-flip.test.ts",
+  "storage/crash.test.ts",
   "storage/fault.test.ts",
   "storage/log/covered-log.test.ts",
+  "storage/repair/rebuild.test.ts",
+  "storage/repair/repair.test.ts",
   "test/conformance/collections.test.ts",
   "test/judges/linearizability/verify.test.ts",
   "test/meta/monitoring.test.ts",
   "test/virtual/bulk-commands.test.ts",
   "test/virtual/bulk.test.ts",
+  "test/virtual/discovery/discovery.test.ts",
+  "test/virtual/divergence.test.ts",
   "test/virtual/failover.test.ts",
   "test/virtual/limits/long-work.test.ts",
   "test/virtual/locks/locks.test.ts",
   "test/virtual/locks/outages.test.ts",
   "test/virtual/network/peer-links.test.ts",
+  "test/virtual/order.test.ts",
   "test/virtual/outlived.test.ts",
+  "test/virtual/rolling-upgrade.test.ts",
+  "test/virtual/simulation/checks/growth.test.ts",
   "test/virtual/simulation/collections.test.ts",
   "test/virtual/simulation/faults/disputes.test.ts",
   "test/virtual/simulation/full-disks.test.ts",
   "test/virtual/simulation/long-commands.test.ts",
   "test/virtual/simulation/membership.test.ts",
   "test/virtual/simulation/snapshots.test.ts",
+  "test/virtual/simulation/workload/clientele.test.ts",
   "test/virtual/turns.test.ts",
 ];
 
@@ -136,7 +138,7 @@ const LONGEST_END_TO_END = [
   "test/real/e2e/lagging.e2e.test.ts",
 ];
 
-const FLAGS = ["--all", "--slow", "--unit", "--e2e"];
+const FLAGS = ["--all", "--slow", "--unit", "--e2e", "--seeds", "--no-seeds"];
 
 export function isEndToEnd(path) {
   return path.endsWith(".e2e.test.ts");
@@ -172,13 +174,15 @@ export function chosenTests(args) {
   const files = all
     .filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
     .filter((path) => !isShort || isForEverybody(path))
-    .filter((path) => !flags.includes("--slow") || !isForEverybody(path));
+    .filter((path) => !flags.includes("--slow") || !isForEverybody(path))
+    .filter((path) => !flags.includes(SEEDS.includes(path) ? "--no-seeds" : "--seeds"));
   const kinds = flags.filter((flag) => flag === "--unit" || flag === "--e2e");
   const wants = (kind) => kinds.length === 0 || kinds.includes(kind);
   const endToEnd = wants("--e2e") ? files.filter(isEndToEnd) : [];
   const unit = wants("--unit") ? files.filter((path) => !isEndToEnd(path)) : [];
   return {
     isShort,
+    mayBeKeptWaiting: flags.includes("--seeds"),
     endToEnd: longestFirst(endToEnd).map((path) => [path]),
     others: [
       ...LONG.filter((path) => unit.includes(path)).map((path) => [path]),

@@ -1,0 +1,46 @@
+/**
+ * Lets the processes that tests start share V8's compiled code for the files of the command.
+ * Parsing them is a third of a node's start, and the tests start hundreds of nodes. test/run.mjs
+ * preloads this file; Node.js has such a cache of its own only from version 22 on.
+ *
+ * V8 compares only the length of a source with its cache. So the cache lasts for one run of the
+ * tests, and the name of an entry has the file's inode and time.
+ */
+const { existsSync, readFileSync, renameSync, statSync, writeFileSync } = require("node:fs");
+const Module = require("node:module");
+const { basename, dirname, join } = require("node:path");
+const { Script } = require("node:vm");
+
+const DIRECTORY = process.env.TEST_CODE_CACHE;
+const COMMAND = join(__dirname, "..", "..", "dist", "bin");
+/** V8 compiles a function at its first call, and a node that has run so long has called most. */
+const SAVED_AFTER_MS = 2_000;
+
+function load(module, path) {
+  const { ino, mtimeMs } = statSync(path);
+  // Loaded only here, because most other processes do without it.
+  const { cachedDataVersionTag } = require("node:v8");
+  const entry = join(DIRECTORY, [basename(path), ino, mtimeMs, cachedDataVersionTag()].join("-"));
+  const cachedData = existsSync(entry) ? readFileSync(entry) : undefined;
+  const script = new Script(Module.wrap(readFileSync(path, "utf8")), {
+    filename: path,
+    cachedData,
+  });
+  if (cachedData === undefined) {
+    const save = () => {
+      if (existsSync(entry)) return;
+      // Another process must not read half of an entry.
+      writeFileSync(`${entry}.${process.pid}`, script.createCachedData());
+      renameSync(`${entry}.${process.pid}`, entry);
+    };
+    setTimeout(save, SAVED_AFTER_MS).unref();
+    process.once("exit", save);
+  }
+  script.runInThisContext()(module.exports, Module.createRequire(path), module, path, COMMAND);
+}
+
+const loadPlainly = require.extensions[".js"];
+require.extensions[".cjs"] = (module, path) => {
+  const isPart = dirname(path) === COMMAND && basename(path) !== "raft-kv.cjs";
+  (isPart ? load : loadPlainly)(module, path);
+};
