@@ -123,9 +123,16 @@ const SLOW = [
   "test/virtual/turns.test.ts",
 ];
 
-/** The longest end-to-end tests, beginning with the longest. */
+/**
+ * The longest end-to-end tests come first, because towards the end three run at the same time. The
+ * first one mostly waits, which leaves time for the next three, which load their nodes most.
+ */
 const LONGEST_END_TO_END = [
   "test/real/e2e/troubles.e2e.test.ts",
+  "test/real/e2e/redis-large.e2e.test.ts",
+  "test/real/e2e/long-work.e2e.test.ts",
+  "test/real/e2e/chaos.e2e.test.ts",
+  "test/real/e2e/redis-queues.e2e.test.ts",
   "test/real/e2e/repair.e2e.test.ts",
   "test/real/e2e/dashboard.e2e.test.ts",
   "test/real/e2e/upgrade.e2e.test.ts",
@@ -136,6 +143,9 @@ const LONGEST_END_TO_END = [
   "test/real/e2e/playground.e2e.test.ts",
   "test/real/e2e/bulk.e2e.test.ts",
   "test/real/e2e/lagging.e2e.test.ts",
+  "test/real/e2e/discovery.e2e.test.ts",
+  "test/real/e2e/faults.e2e.test.ts",
+  "test/real/e2e/redis-bullmq.e2e.test.ts",
 ];
 
 const FLAGS = ["--all", "--slow", "--unit", "--e2e", "--seeds", "--no-seeds"];
