@@ -1,6 +1,6 @@
 /**
  * Lets the processes that tests start share V8's compiled code for the files of the command.
- * Parsing them is a third of a node's start, and the tests start hundreds of nodes. test/run.mjs
+ * Parsing them is a quarter of a node's start, and the tests start hundreds of nodes. test/run.mjs
  * preloads this file; Node.js has such a cache of its own only from version 22 on.
  *
  * V8 compares only the length of a source with its cache. So the cache lasts for one run of the
@@ -13,8 +13,6 @@ const { Script } = require("node:vm");
 
 const DIRECTORY = process.env.TEST_CODE_CACHE;
 const COMMAND = join(__dirname, "..", "..", "dist", "bin");
-/** V8 compiles a function at its first call, and a node that has run so long has called most. */
-const SAVED_AFTER_MS = 2_000;
 
 function load(module, path) {
   const { ino, mtimeMs } = statSync(path);
@@ -26,17 +24,11 @@ function load(module, path) {
     filename: path,
     cachedData,
   });
-  if (cachedData === undefined) {
-    const save = () => {
-      if (existsSync(entry)) return;
-      // Another process must not read half of an entry.
-      writeFileSync(`${entry}.${process.pid}`, script.createCachedData());
-      renameSync(`${entry}.${process.pid}`, entry);
-    };
-    setTimeout(save, SAVED_AFTER_MS).unref();
-    process.once("exit", save);
-  }
   script.runInThisContext()(module.exports, Module.createRequire(path), module, path, COMMAND);
+  if (cachedData !== undefined) return;
+  // Another process must not read half of an entry.
+  writeFileSync(`${entry}.${process.pid}`, script.createCachedData());
+  renameSync(`${entry}.${process.pid}`, entry);
 }
 
 const loadPlainly = require.extensions[".js"];
