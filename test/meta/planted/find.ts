@@ -10,6 +10,8 @@ import type { SeedFinder, SeedRange, SeedVerdict } from "./seeds.ts";
 export const SEEDS_MAX = 1000;
 const FINDER_MS_MAX = 900_000;
 
+const FAILED = /^ *not ok \d+ - (.*)\n/mu;
+
 const running = new Set<ChildProcess>();
 
 /** Ends all finders, because their results are no longer needed. */
@@ -77,9 +79,9 @@ function verdictIn(output: string): SeedVerdict | undefined {
 
 async function askTests(file: string, root: string): Promise<Verdict> {
   // Does not use --test, so that there is only one process to kill.
-  const run = await runNode(root, ["--test-reporter=tap", file]);
+  const run = await runNode(root, ["--test-reporter=tap", file], FAILED);
   // The innermost test that failed is reported first.
-  const failed = /^ *not ok \d+ - (.*)$/mu.exec(run.output)?.[1];
+  const failed = FAILED.exec(run.output)?.[1];
   if (failed !== undefined) return { kind: "found", by: file, seed: undefined, message: failed };
   if (run.exitCode === 0) return { kind: "clean", by: file, message: "all tests pass" };
   return { kind: "silent", by: file, message: endOf(run) };
@@ -98,7 +100,8 @@ function endOf({ exitCode, errors }: Run): string {
   return `ended with ${exitCode} and no report: ${reason.trim()}`;
 }
 
-function runNode(root: string, args: readonly string[]): Promise<Run> {
+/** Ends the process once its output has `enough`: after a failure, later tests may hang. */
+function runNode(root: string, args: readonly string[], enough?: RegExp): Promise<Run> {
   const { NODE_TEST_CONTEXT: _ours, ...env } = process.env;
   const child = spawn(process.execPath, ["--import", "tsx", ...args], {
     cwd: root,
@@ -108,6 +111,9 @@ function runNode(root: string, args: readonly string[]): Promise<Run> {
   running.add(child);
   const output = textOf(child.stdout);
   const errors = textOf(child.stderr);
+  child.stdout.on("data", () => {
+    if (enough?.test(output()) === true) child.kill("SIGKILL");
+  });
   return new Promise((resolve, reject) => {
     let isLate = false;
     const timer = setTimeout(() => {

@@ -61,6 +61,11 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
         replace:
           "if (!readsOnly(transaction) && request.success.every(({ request_txn }) => !request_txn)) {",
       },
+      {
+        file: "server/kv/transaction/executor.ts",
+        find: 'assert(readsOnly(transaction), "what changes the state comes from the log");',
+        replace: "",
+      },
     ],
     finders: [testFile("server/api/etcd/services/transaction.test.ts")],
   },
