@@ -254,7 +254,8 @@ export class ByteReader {
   /** Returns the position of the next bytes and skips them. */
   range(count: number): ByteRange {
     const from = this.#advance(count);
-    return { bytes: this.#buffer, from, to: from + count };
+    // If one position arrives as a boxed number, V8 boxes those of every range from then on.
+    return { bytes: this.#buffer, from: from >>> 0, to: (from + count) >>> 0 };
   }
 
   /** Returns a new string that does not keep the buffer in memory. */
