@@ -6,6 +6,7 @@
  * - The work begins when the peers have noted the announcement, or after one election timeout. So
  *   the message has left the process, also with TLS or POSTs, which need the event loop to send.
  * - The node withdraws the announcement shortly after its work, so it is replaced as fast as usual.
+ *   An engine on disk first saves the changes, since it is slow as long as they are in memory.
  * - Timeouts of requests, and cluster time, stand still while long work keeps the cluster from
  *   answering. So no request fails, and no lease ends, because it waited behind such work.
  *
@@ -32,6 +33,7 @@ interface Deps {
   readonly timing: ReplicaTiming;
   /** How long the longest work may take; 0 while some member may not know announcements. */
   readonly busyMs: () => number;
+  readonly hasBacklog: () => boolean;
   readonly linked: ReadonlySet<NodeId>;
   readonly reaches: (id: NodeId) => boolean;
   readonly tell: (message: ReplicaMessage) => void;
@@ -229,7 +231,7 @@ export class LongWork {
         this.#begin();
       }
     } else if (announcement.kind !== "none") {
-      announcement.ticksLeft -= 1;
+      if (announcement.kind === "noted" || !this.#deps.hasBacklog()) announcement.ticksLeft -= 1;
       if (announcement.ticksLeft <= 0) this.#withdraw();
     }
     if (this.#queued.length > 0) this.#deps.askTurn();

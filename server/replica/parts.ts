@@ -17,7 +17,7 @@ import { raftConfig } from "./raft-config.ts";
 import { Lender } from "./repair/lender.ts";
 import { Requests } from "./requests/requests.ts";
 import type { Service } from "./requests/service.ts";
-import { Checkpoints } from "./snapshots/checkpoints.ts";
+import { Checkpoints, hasBacklog } from "./snapshots/checkpoints.ts";
 import { restoreMachine, Snapshotter } from "./snapshots/snapshotter.ts";
 
 /** How long an outvoted leader looks for a successor. */
@@ -169,7 +169,7 @@ function restoreState<Result>({
 }
 
 function buildLongWork<Result>(
-  { storage, clock, timing, longRules, onLongWork }: ReplicaOptions<Result>,
+  { storage, clock, timing, longRules, onLongWork, keeper }: ReplicaOptions<Result>,
   { reaches, tell, askTurn }: Owner,
   node: RaftNode,
   linked: ReadonlySet<NodeId>,
@@ -177,7 +177,8 @@ function buildLongWork<Result>(
   const self = storage.identity.nodeId;
   const busyMs = (): number => longRules?.busyMs ?? 0;
   const peers = { linked, reaches, tell };
-  return new LongWork({ node, self, clock, timing, busyMs, ...peers, askTurn, onLongWork });
+  const work = { busyMs, hasBacklog: () => keeper !== undefined && hasBacklog(keeper), onLongWork };
+  return new LongWork({ node, self, clock, timing, ...work, ...peers, askTurn });
 }
 
 function buildRequests<Result>(

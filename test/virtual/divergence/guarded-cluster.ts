@@ -16,7 +16,7 @@ import {
   LongRules,
 } from "../../../server/kv/index.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
-import type { CallRunner } from "../../../server/replica/index.ts";
+import type { CallRunner, StateKeeper } from "../../../server/replica/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import { Replica } from "../../../server/replica/replica.ts";
 import {
@@ -200,6 +200,7 @@ export class GuardedNode {
       random: this.#random,
       storage,
       machine: this.machine,
+      keeper: this.#cluster.keeper,
       acceptsCommand: isSupportedCommand,
       calls: this.#scriptHost(clock),
       trials: new BlockTrials(this.machine.reader, this.clocks),
@@ -291,6 +292,7 @@ export class GuardedCluster {
   luaLoadMs = 0;
   /** The highest level that the nodes support. */
   readonly featureLevel: number;
+  readonly keeper: StateKeeper | undefined;
   readonly members: readonly Member[];
   readonly nodes: readonly GuardedNode[];
   readonly #random: SeededRandom;
@@ -298,8 +300,9 @@ export class GuardedCluster {
   readonly lines: string[] = [];
   #written = 0;
 
-  constructor(seed: number, size = 3, featureLevel = FEATURE_LEVEL_MAX) {
+  constructor(seed: number, size = 3, featureLevel = FEATURE_LEVEL_MAX, keeper?: StateKeeper) {
     this.featureLevel = featureLevel;
+    this.keeper = keeper;
     const random = new SeededRandom(seed);
     this.#random = random;
     this.network = new SimulatedNetwork(this.scheduler, random, new Tally(), new Wire());

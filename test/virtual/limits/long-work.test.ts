@@ -64,7 +64,7 @@ function holdLeader(cluster: RedisCluster): GuardedNode {
   return leader;
 }
 
-function msUntilReplaced(cluster: RedisCluster, former: GuardedNode): number {
+function msUntilReplaced(cluster: GuardedCluster, former: GuardedNode): number {
   const fromMs = cluster.scheduler.nowMs;
   cluster.until("another node leads", () =>
     cluster.nodes.some((node) => node !== former && node.replica.raft.role === "leader"),
@@ -236,6 +236,28 @@ test("a leader that hangs after its long work is replaced as fast as any other",
   const { leader } = cluster;
   assert.equal(cluster.ask(leader, LONG_SCRIPT), ":1");
   cluster.run(WORK_MS + 1_000);
+  leader.clock.stall(cluster.scheduler.nowMs + 100_000);
+  assert.ok(msUntilReplaced(cluster, leader) < 1_500);
+});
+
+test("peers wait for a node until its engine has saved the changes of its long work", () => {
+  const never = (): void => {};
+  const calls = { resume: never, discard: never, keep: never, hurry: never, close: never };
+  const keeper = { found: undefined, unkeptBytes: 0, ...calls };
+  const cluster = new GuardedCluster(1, 3, LEVEL_6, keeper);
+  cluster.until("all nodes have level 6", () =>
+    cluster.nodes.every(({ machine }) => machine.featureLevel === LEVEL_6),
+  );
+  const { leader } = cluster;
+  const { term } = leader.replica;
+  keeper.unkeptBytes = 100_000_000;
+  resultOf(cluster, leader, pushOf(Array<string>(MANY).fill("x")));
+  cluster.run(3_000);
+  leader.clock.stall(cluster.scheduler.nowMs + 2_000);
+  cluster.run(3_000);
+  assert.equal(leader.replica.term, term);
+  keeper.unkeptBytes = 0;
+  cluster.run(1_000);
   leader.clock.stall(cluster.scheduler.nowMs + 100_000);
   assert.ok(msUntilReplaced(cluster, leader) < 1_500);
 });
