@@ -16,6 +16,7 @@ export type {
 } from "./answers/result.ts";
 export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
 export { shownKey } from "./answers/shown-keys.ts";
+export { namedIn } from "./budget/bounds.ts";
 export {
   BUDGET_RECORDS,
   budgetText,

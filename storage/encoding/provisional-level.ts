@@ -6,7 +6,7 @@
 const LEVEL = 6;
 
 /** Raise it by one with each change of what level 6 means. The release deletes this file. */
-const MEANING = 611;
+const MEANING = 612;
 
 /** Converts a level to the number that is stored and sent, and that number back. */
 export function swapProvisional(level: number): number {

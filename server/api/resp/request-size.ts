@@ -7,7 +7,7 @@ import {
   type CommandBudget,
   DEFAULT_BUDGET,
   type Excess,
-  type Operation,
+  namedIn,
   type Step,
 } from "../../kv/index.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "./action.ts";
@@ -69,24 +69,6 @@ export function refusalOfStep(step: Step<Bytes>, budgetOf: () => Budget): Now | 
 /** Whether to encode the step takes so long that the other nodes must know. */
 export function isLongToEncode(step: Step<Bytes>): boolean {
   return namedIn(step) > RESP_LIMITS.longWorkArguments;
-}
-
-function namedIn(step: Step<Bytes>): number {
-  if (step.kind === "operation") return namedBy(step.operation);
-  return step.transaction.whenMet.reduce((sum, operation) => sum + namedBy(operation), 0);
-}
-
-function namedBy(operation: Operation<Bytes>): number {
-  switch (operation.kind) {
-    case "set-elements":
-      return operation.elements.length;
-    case "push":
-      return operation.values.length;
-    case "take":
-      return operation.pick.by === "name" ? operation.pick.names.length : 1;
-    default:
-      return 1;
-  }
 }
 
 /** The memory of the commands that a connection has received and not answered. */

@@ -33,6 +33,28 @@ export function boundOf(part: Step | Block): number {
   return bound.values > VALUES_MAX ? Infinity : bound.work;
 }
 
+/** Returns how many keys and elements a step or block names, whatever the store has. */
+export function namedIn<Text>(part: Step<Text> | Block<Text>): number {
+  if (part.kind === "block") return part.steps.reduce((sum, step) => sum + namedIn(step), 0);
+  if (part.kind === "operation") return namedBy(part.operation);
+  return part.transaction.whenMet.reduce((sum, operation) => sum + namedBy(operation), 0);
+}
+
+function namedBy<Text>(operation: Operation<Text>): number {
+  switch (operation.kind) {
+    case "set-elements":
+      return operation.elements.length;
+    case "push":
+      return operation.values.length;
+    case "take":
+      return operation.pick.by === "name" ? operation.pick.names.length : 1;
+    case "change-stream":
+      return "ids" in operation.change ? operation.change.ids.length : 1;
+    default:
+      return 1;
+  }
+}
+
 function addStep(bound: Bound, step: Step): void {
   if (step.kind === "operation") add(bound, step.operation);
   else {

@@ -14,6 +14,7 @@ import {
   encodeRun,
   encodeSystemWrite,
 } from "../command/wide-command.ts";
+import { Overlay } from "../draft/overlay.ts";
 import { SkipListEngine } from "../engines/index.ts";
 import { LEVEL_6 } from "../feature-level.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
@@ -22,6 +23,7 @@ import { openMemoryStore } from "../store/memory/memory-store.ts";
 import type { LoadedStore, OpenStore } from "../store/record-store.ts";
 import { captureChunks, commandEntry, LogWriter, restoreFrom } from "../testing/entries.ts";
 import { BUDGET_RECORDS } from "./budget.ts";
+import { NEEDS_LONG_ENTRY } from "./budgeted-commands.ts";
 import { inOnePart, partsOf } from "./staging.ts";
 
 const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
@@ -93,7 +95,7 @@ test("a block is done as with any larger budget, or does nothing, on both engine
   }
   for (const kind of ["short", "long", "refused"]) assert.ok((seen.get(kind) ?? 0) > 20, kind);
   // What the meter counts is the meaning of the log.
-  assert.equal(digest.digest("hex").slice(0, 16), "724139888f1452b6");
+  assert.equal(digest.digest("hex").slice(0, 16), "ffa0fb1c309917ba");
 });
 
 test("the budget counts what earlier steps of a block have added", () => {
@@ -163,6 +165,13 @@ test("a step that only the limits of an ordinary entry would refuse is deferred"
     log.apply(inOnePart(command));
     assert.equal(log.machine.revision, revision + 1);
   }
+});
+
+test("a command that names thousands of elements is deferred without a try", (context) => {
+  const log = open();
+  const tries = context.mock.method(Overlay.prototype, "try");
+  assert.deepEqual(log.apply(blockOf(push("a", 2_000), push("b", 2_000))), NEEDS_LONG_ENTRY);
+  assert.equal(tries.mock.callCount(), 0);
 });
 
 test("a long entry removes the old versions of its elements, and leaves none to the next", () => {

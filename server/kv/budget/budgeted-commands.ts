@@ -18,7 +18,7 @@ import { Overlay } from "../draft/overlay.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { limitMetInBlock } from "../transaction/limit-met.ts";
 import { limitsOf, withLimits } from "../transaction/limits.ts";
-import { boundOf } from "./bounds.ts";
+import { boundOf, namedIn } from "./bounds.ts";
 import { budgetIn, type CommandBudget, overBudget, REPLY_EXCESS } from "./budget.ts";
 import { BYTES_PER_WORK, Meter, shortWorkOf, WORK } from "./meter.ts";
 
@@ -106,6 +106,7 @@ export class BudgetedCommands {
       this.work += bound;
       return undefined;
     }
+    if (!this.isLong && namedIn(part) * WORK.change > shortWorkOf(budget)) return "long";
     const isOneStep = part.kind !== "block" || part.steps.length === 1;
     const meter = new Meter(budget, this.isLong ? "long" : "short", isOneStep);
     const result = new Overlay(executor, executor.moment, 0, meter).try(part, author, meter);
