@@ -9,7 +9,7 @@
  *   node test/run.mjs --seeds         the seeds of the simulator and the lab; --no-seeds: all others
  *
  * End-to-end tests start real processes and mostly wait for them. So two of them run at the same
- * time as one process with other tests.
+ * time as one process with other tests, and only one of those that load their nodes fully.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -54,7 +54,7 @@ function shareCompiledCode(directory) {
 
 async function main() {
   const chosen = chosenTests(process.argv.slice(2));
-  const groups = [...chosen.endToEnd, ...chosen.others];
+  const groups = [...chosen.heavy, ...chosen.endToEnd, ...chosen.others];
   // The tests run in separate processes, which get the arguments of this one.
   process.execArgv.push("--enable-source-maps", SEMI_SPACE);
   // Tests call no other machine, and reading a system's certificates doubles the start of Node.js.
@@ -67,14 +67,15 @@ async function main() {
   const report = new Report(groups.length, !chosen.isShort);
   const files = await bundle(groups, directory);
   const queue = groups.map((tests, index) => ({ name: nameOf(tests), file: files[index] }));
-  const endToEnd = queue.slice(0, chosen.endToEnd.length);
-  const others = queue.slice(chosen.endToEnd.length);
+  const heavy = queue.splice(0, chosen.heavy.length);
+  const endToEnd = queue.splice(0, chosen.endToEnd.length);
+  const others = queue;
   // Builds the server first, because two builds at the same time would break running tests.
-  if (endToEnd.length > 0) serverScript();
+  if (heavy.length + endToEnd.length > 0) serverScript();
   // `.ci/run` gives the seeds only the time that its other stages leave, and has its own limit.
   const timeout = chosen.mayBeKeptWaiting ? Infinity : PROCESS_TIMEOUT_MS;
   await Promise.all([
-    work([endToEnd, others], report, timeout),
+    work([heavy, endToEnd, others], report, timeout),
     work([endToEnd, others], report, timeout),
     work([others, endToEnd], report, timeout),
   ]);

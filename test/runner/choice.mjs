@@ -123,19 +123,20 @@ const SLOW = [
   "test/virtual/turns.test.ts",
 ];
 
-/**
- * The longest end-to-end tests come first, because towards the end three run at the same time. The
- * first one mostly waits, which leaves time for the next three, which load their nodes most.
- */
-const LONGEST_END_TO_END = [
-  "test/real/e2e/troubles.e2e.test.ts",
-  "test/real/e2e/redis-large.e2e.test.ts",
+/** End-to-end tests that load their nodes fully. Two at a time would starve each other's nodes. */
+const HEAVY_END_TO_END = [
+  "test/real/e2e/upgrade.e2e.test.ts",
   "test/real/e2e/long-work.e2e.test.ts",
   "test/real/e2e/chaos.e2e.test.ts",
+  "test/real/e2e/redis-large.e2e.test.ts",
   "test/real/e2e/redis-queues.e2e.test.ts",
+];
+
+/** The longest other end-to-end tests, beginning with the longest. */
+const LONGEST_END_TO_END = [
+  "test/real/e2e/troubles.e2e.test.ts",
   "test/real/e2e/repair.e2e.test.ts",
   "test/real/e2e/dashboard.e2e.test.ts",
-  "test/real/e2e/upgrade.e2e.test.ts",
   "test/real/e2e/dashboard-states.e2e.test.ts",
   "test/real/e2e/package.e2e.test.ts",
   "test/real/e2e/backup.e2e.test.ts",
@@ -166,9 +167,13 @@ function testFiles(folder = "") {
 
 /** If a list had files that no longer exist, their renamed versions would count as short tests. */
 function checkLists(files) {
-  const gone = [...SHORT_END_TO_END, ...LONG, ...SLOW, ...LONGEST_END_TO_END].find(
-    (path) => !files.includes(path),
-  );
+  const gone = [
+    ...SHORT_END_TO_END,
+    ...LONG,
+    ...SLOW,
+    ...HEAVY_END_TO_END,
+    ...LONGEST_END_TO_END,
+  ].find((path) => !files.includes(path));
   if (gone !== undefined) throw new Error(`test/runner/choice.mjs names ${gone}, which is gone`);
 }
 
@@ -193,7 +198,10 @@ export function chosenTests(args) {
   return {
     isShort,
     mayBeKeptWaiting: flags.includes("--seeds"),
-    endToEnd: longestFirst(endToEnd).map((path) => [path]),
+    heavy: HEAVY_END_TO_END.filter((path) => endToEnd.includes(path)).map((path) => [path]),
+    endToEnd: longestFirst(endToEnd)
+      .filter((path) => !HEAVY_END_TO_END.includes(path))
+      .map((path) => [path]),
     others: [
       ...LONG.filter((path) => unit.includes(path)).map((path) => [path]),
       ...processes(unit.filter((path) => !LONG.includes(path))),
