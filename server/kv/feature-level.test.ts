@@ -19,10 +19,10 @@ test("a command with the flag of level 6 is proposed only at that level", () => 
 });
 
 const REFUSAL = /level 6 as another build defined it.*Start the build that wrote the data/u;
-/** What builds with other meanings store, and a release of level 6. */
+/** What builds with other meanings store, and the plain number, which no build stores. */
 const OTHERS = [swapProvisional(LEVEL_6) - 1, swapProvisional(LEVEL_6) + 1, LEVEL_6];
 
-test("a log entry raises the level to 6 only with the meaning of this build", () => {
+test("a log entry raises the level to 6 only with the meaning of release 0.3.0", () => {
   const applyStored = (stored: number): number => {
     const place = { group: 0, term: 1, index: 1, time: 0 };
     const entry = { ...place, type: "feature-level", level: swapProvisional(stored) } as const;
@@ -32,7 +32,7 @@ test("a log entry raises the level to 6 only with the meaning of this build", ()
     machine.apply([decodeEntry(bytes)], () => {});
     return machine.featureLevel;
   };
-  assert.equal(applyStored(swapProvisional(LEVEL_6)), LEVEL_6);
+  assert.equal(applyStored(612), LEVEL_6);
   assert.equal(applyStored(5), 5);
   for (const stored of OTHERS) assert.throws(() => applyStored(stored), REFUSAL);
 });

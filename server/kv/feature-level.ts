@@ -2,14 +2,11 @@
 import { isOfOtherMeaning } from "../../storage/index.ts";
 import { UnsupportedFeatureLevelError } from "./errors.ts";
 
-/**
- * The newest level, which no release has yet. Whoever changes its meaning raises `MEANING` in
- * storage/encoding/provisional-level.ts.
- */
+/** The level of release 0.3.0. Its meaning is final, including what the meter counts. */
 export const LEVEL_6 = 6;
 
 const OTHER_MEANING =
-  `this data has feature level ${LEVEL_6} as another build defined it; that level is provisional. ` +
+  `this data has feature level ${LEVEL_6} as another build defined it; that build was no release. ` +
   "Start the build that wrote the data. To change builds, copy the keys into a new cluster " +
   "('raft-kv export' and 'raft-kv import')";
 
