@@ -3,7 +3,7 @@ import { createServer as createHttpServer } from "node:http";
 import { afterEach, test } from "node:test";
 import type { Envelope } from "../../../raft/index.ts";
 import { answerToCall } from "../../kv/index.ts";
-import { OTHER_DISK } from "./outbound/member-calls.ts";
+import { DUPLICATE, OTHER_DISK } from "./outbound/member-calls.ts";
 import type { Forward, ForwardResults } from "./peer-message.ts";
 import { Hop } from "./testing/hop.ts";
 import {
@@ -334,6 +334,44 @@ function reasons(node: LoopbackNode): string[] {
   return node.events.flatMap((event) =>
     event.kind === "notice" && event.notice.kind === "refused" ? [event.notice.reason] : [],
   );
+}
+
+for (const isCopyFirst of [false, true]) {
+  test(
+    `a copy that starts ${isCopyFirst ? "before" : "after"} its member is refused`,
+    TIMEOUT,
+    async () => {
+      const [first, real, copy] = [await single(1), await single(2), await single(2)];
+      const members = [first.member, real.member];
+      first.transport.setMembers(members);
+      for (const node of isCopyFirst ? [copy, real] : [real, copy]) {
+        node.transport.setMembers(members);
+        await node.until((event) => event.kind === "up" || event.kind === "notice");
+      }
+      await copy.until(() => reasons(copy).includes(DUPLICATE));
+      const notice = { kind: "duplicate", id: 2, reason: DUPLICATE };
+      assert.deepEqual(duplicates(first), [{ kind: "notice", notice }]);
+      const link = () => real.events.findLast(({ kind }) => kind === "up" || kind === "down");
+      await real.until(() => link()?.kind === "up");
+      assert.deepEqual(reasons(real), []);
+    },
+  );
+}
+
+test("a member that restarts is not taken for a copy", TIMEOUT, async () => {
+  const first = await single(1);
+  for (let start = 0; start < 3; start += 1) {
+    const second = await single(2);
+    first.forget();
+    for (const node of [first, second]) node.transport.setMembers([first.member, second.member]);
+    await Promise.all([first.untilUp(2), second.untilUp(1)]);
+    assert.deepEqual([duplicates(first), reasons(second)], [[], []]);
+    await second.close();
+  }
+});
+
+function duplicates({ events }: LoopbackNode): readonly unknown[] {
+  return events.filter((event) => event.kind === "notice" && event.notice.kind === "duplicate");
 }
 
 async function withSecrets(id: number, secrets: readonly string[]): Promise<LoopbackNode> {

@@ -24,10 +24,11 @@ import { OUTBOX_BYTES_MAX } from "./encoding/messages-body.ts";
 import { InboundStream } from "./inbound/inbound-stream.ts";
 import type { AcceptedStream, PeerDoor, PeerNetwork } from "./inbound/peer-door.ts";
 import { MemberReports } from "./member-reports.ts";
-import { PeerCaller } from "./outbound/member-calls.ts";
+import { DUPLICATE, PeerCaller } from "./outbound/member-calls.ts";
 import type { ChannelContext, PeerChannel } from "./outbound/peer-channel.ts";
 import { type LinkEvents, PeerLink } from "./outbound/peer-link.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "./peer-message.ts";
+import { MemberProcesses } from "./processes/member-processes.ts";
 import { HandshakeGate } from "./security/gate.ts";
 import type { ChannelName, LocalPeer, Membership } from "./security/handshake.ts";
 import { type SnapshotDestination, SnapshotReceiver } from "./snapshots/snapshot-receiver.ts";
@@ -46,6 +47,8 @@ export type TransportNotice =
       readonly reason: string;
     }
   | { readonly kind: "link-lost"; readonly id: number; readonly reason: string }
+  /** A second process of the member is refused from now on. */
+  | { readonly kind: "duplicate"; readonly id: number; readonly reason: string }
   /** A connection ended because the member broke the protocol. */
   | { readonly kind: "protocol-error"; readonly id: number; readonly reason: string };
 
@@ -94,6 +97,7 @@ export class PeerTransport implements Transport {
   readonly #inbound = new Set<InboundStream>();
   readonly #filled: PeerChannel[] = [];
   readonly #receiver: SnapshotReceiver;
+  readonly #processes: MemberProcesses;
   /** Asks other members for their status. */
   readonly reports: MemberReports;
   /** Tells other members what is not part of Raft. */
@@ -116,9 +120,13 @@ export class PeerTransport implements Transport {
     } = options;
     this.#options = options;
     this.#addresses = [self.peerAddress];
+    this.#processes = new MemberProcesses(clock, (id) => {
+      options.notice({ kind: "duplicate", id, reason: DUPLICATE });
+    });
     const caller = new PeerCaller({
       self,
       clock,
+      processes: this.#processes,
       connect: (address, claim) => network.connect(address, claim),
       isFresh: options.isFresh,
       configurationIndex: options.configurationIndex,
@@ -155,6 +163,7 @@ export class PeerTransport implements Transport {
       discovery: (question) => this.#options.discovery?.(question) ?? "",
       gate: new HandshakeGate({
         ...{ self, clock, membership, isFresh },
+        processes: this.#processes,
         claimed: (claim) => {
           if (!this.#isClosed) events.claimed(claim);
         },

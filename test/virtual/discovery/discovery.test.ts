@@ -85,3 +85,26 @@ test("volumes of removed members stay out when the cluster grows again, until th
   set.settle();
   assert.equal(set.invariants.members.length, 5);
 });
+
+for (const order of [
+  [3, 2, 1],
+  [2, 1, 3],
+  [1, 3, 2],
+]) {
+  test(`a rollout keeps a majority while DNS has the old addresses: ${order}`, () => {
+    const { set, pods } = installed();
+    const [, , last] = order;
+    for (const pod of order.flatMap((id) => pods.filter(({ volume }) => volume.id === id))) {
+      const { id } = pod.volume;
+      set.cutOff(pod);
+      set.delete(pod);
+      set.runFor(3_000);
+      for (const { says } of set.pods) assert.equal(says, "ready", `without pod ${id}`);
+      // The last pod knows the address of no other, and waits for DNS.
+      if (id === last) break;
+      const next = set.create(id, pod.volume);
+      set.records.set(nameOf(id), pod.address);
+      set.until(`pod ${id} is ready`, () => next.says === "ready");
+    }
+  });
+}

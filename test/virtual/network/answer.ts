@@ -22,6 +22,7 @@ export function answerTo(
   { request, body }: Request,
   socket: VirtualSocket,
   refusesUpgrades: boolean,
+  source: string,
 ): void {
   const answer = (status: number, headers: Headers): void => {
     socket.send({ kind: "answer", answer: { status, headers } });
@@ -40,7 +41,7 @@ export function answerTo(
     answer(400, {});
     return;
   }
-  const check = door.gate.check(request, request.headers);
+  const check = door.gate.check(request, request.headers, source);
   if (check.kind === "refused") {
     answer(check.status, { ...check.headers, [REFUSAL_HEADER]: check.code });
   } else if (channel !== undefined) {

@@ -157,7 +157,8 @@ class VirtualConnection implements WireConnection {
     this.#socket = own;
     other.listen((segment) => {
       if (segment.kind !== "request" || target.door === undefined) return;
-      answerTo(target.door, segment, other, this.#network.refusesUpgrades);
+      const [source = ""] = this.#host.address.split(":");
+      answerTo(target.door, segment, other, this.#network.refusesUpgrades, source);
     });
     return own;
   }

@@ -38,7 +38,7 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
   const shakeHands = async (context: PeerContext, next: Next): Promise<Response | undefined> => {
     const { method, url, headers, socket } = context.env.incoming;
     const line = { method: method === "POST" ? "POST" : "GET", path: url ?? "" } as const;
-    const check = door.gate.check(line, headers);
+    const check = door.gate.check(line, headers, socket.remoteAddress ?? "");
     // The answer carries the proof, whatever the result of the call is.
     setHeaders(context, check.headers);
     if (check.kind === "refused") return refuse(context, check);

@@ -5,6 +5,7 @@
 import { randomUUID } from "node:crypto";
 import type { Clock, Member } from "../../../../raft/index.ts";
 import { NOT_FROM_A_PAGE } from "../inbound/pages.ts";
+import type { MemberProcesses } from "../processes/member-processes.ts";
 import type { BareClaim } from "../security/bare-claim.ts";
 import { CHALLENGE_LIFETIME_MS } from "../security/challenges.ts";
 import {
@@ -43,6 +44,10 @@ export const OTHER_SECRET = "it has another peer secret (--peer-secret-file)";
  * The same for a node that lost its disk. `raft-kv doctor` recognizes both texts and gives advice.
  */
 export const OTHER_DISK = "the cluster knows it with another disk";
+
+/** Why members refuse the calls of a process with a copy of another one's disk. */
+export const DUPLICATE =
+  "two processes run with the same id and copies of one data directory: stop the one that is not at the member's address";
 
 export interface MemberCall extends CallLine {
   readonly headers: Headers;
@@ -85,6 +90,8 @@ export interface CallerState {
 export interface CallerOptions extends CallerState {
   readonly self: LocalPeer;
   readonly clock: Pick<Clock, "now">;
+  /** Only for the transport of a member. */
+  readonly processes?: MemberProcesses;
   /** Undefined when the text is not an address. `claim` is for an end that knows no key of ours. */
   connect(address: string, claim: BareClaim): WireConnection | undefined;
 }
@@ -104,11 +111,18 @@ export class PeerCaller {
 
   /** Undefined when the member's address is invalid. The first call connects. */
   open(member: Member): Conversation | undefined {
-    const { clusterId, id: from } = this.#options.self;
-    const claim = { clusterId, from, to: member.id };
-    const connection = this.#options.connect(member.peerAddress, claim);
+    const { self, clock, processes } = this.#options;
+    const claim = { clusterId: self.clusterId, from: self.id, to: member.id };
+    const address = processes?.addresses.choose(member.peerAddress) ?? member.peerAddress;
+    const connection = this.#options.connect(address, claim);
     if (connection === undefined) return undefined;
-    return new Conversation(this, member, connection, this.#options.clock);
+    const missed = (): void => processes?.addresses.missed(member.peerAddress, address);
+    return new Conversation(this, member, connection, clock, missed);
+  }
+
+  /** Called with the proven note of a member that has accepted a call. */
+  noted(info: PeerInfo, note: string): void {
+    this.#options.processes?.answered(info, note);
   }
 
   proofFor(member: Member, call: MemberCall, challenge: string): [CallProof, Headers] {
@@ -123,7 +137,7 @@ export class PeerCaller {
       to: member.id,
       toIncarnation: member.incarnation,
       challenge,
-      nonce: randomUUID(),
+      nonce: this.#options.processes?.nonce() ?? randomUUID(),
     });
     const turn = this.#secrets.get(member.peerAddress) ?? 0;
     const secret = self.secrets[turn % self.secrets.length] ?? "";
@@ -145,17 +159,21 @@ export class Conversation {
   readonly #clock: Pick<Clock, "now">;
   /** The challenge that came with the previous answer. */
   #challenge: { readonly text: string; readonly untilMs: number } | undefined;
+  /** Is called at the end, unless the member has proven that it is at this address. */
+  #missed: (() => void) | undefined;
 
   constructor(
     caller: PeerCaller,
     member: Member,
     connection: WireConnection,
     clock: Pick<Clock, "now">,
+    missed: () => void,
   ) {
     this.#caller = caller;
     this.#member = member;
     this.#connection = connection;
     this.#clock = clock;
+    this.#missed = missed;
   }
 
   /** Calls `opened` when the challenge is there: the caller writes the body of a POST then. */
@@ -194,6 +212,8 @@ export class Conversation {
   /** Ends the present call without calling `done`. */
   close(): void {
     this.#connection.close();
+    this.#missed?.();
+    this.#missed = undefined;
   }
 
   #prove(
@@ -233,6 +253,7 @@ export class Conversation {
     }
     const { info, refusal } = told;
     const { id, incarnation } = this.#member;
+    if (info.id === id) this.#missed = undefined;
     if (refusal !== undefined) {
       const isWiped = refusal === "WRONG_TARGET" && info.id === id;
       return refused(isWiped ? OTHER_DISK : reasonOf(answer), refusal);
@@ -247,7 +268,9 @@ export class Conversation {
       this.#challenge = { text: next, untilMs: this.#clock.now() + CHALLENGE_LIFETIME_MS / 2 };
     }
     const { headers, body } = answer;
-    return { kind: "answered", info, headers, note: proof.noteOf(headers), body };
+    const note = proof.noteOf(headers);
+    if (note !== undefined) this.#caller.noted(info, note);
+    return { kind: "answered", info, headers, note, body };
   }
 }
 
@@ -266,6 +289,7 @@ function reasonOf({ status, headers }: WireAnswer): string {
     return `it supports versions ${headers[VERSIONS_HEADER]} of the peer protocol, this node ${own}`;
   }
   if (code === "WRONG_SECRET") return OTHER_SECRET;
+  if (code === "DUPLICATE_MEMBER") return DUPLICATE;
   if (typeof code === "string") return `${status} ${code}`;
   return `status ${status} without a proof: a proxy, or not a member`;
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
+import { MemberProcesses } from "../processes/member-processes.ts";
 import type { Caller, Claim } from "../transport.ts";
 import type { Headers } from "../wire.ts";
 import { HandshakeGate } from "./gate.ts";
@@ -45,7 +46,8 @@ function gateOf(
   claimed: (claim: Claim) => void = () => {},
 ): HandshakeGate {
   const self = { ...SELF, secrets };
-  return new HandshakeGate({ self, clock, membership, isFresh: () => false, claimed });
+  const processes = new MemberProcesses(clock, () => {});
+  return new HandshakeGate({ self, clock, processes, membership, isFresh: () => false, claimed });
 }
 
 function call(gate: HandshakeGate, change: Partial<Handshake> = {}, secret = "a secret"): Headers {
@@ -55,7 +57,7 @@ function call(gate: HandshakeGate, change: Partial<Handshake> = {}, secret = "a 
 }
 
 function verdict(gate: HandshakeGate, headers: Headers): string {
-  const check = gate.check(LINE, headers);
+  const check = gate.check(LINE, headers, "10.0.0.1");
   return check.kind === "accepted" ? "accepted" : `${check.status} ${check.code}`;
 }
 
@@ -100,7 +102,7 @@ test("whoever does not hold the secret learns which versions are spoken and noth
     call(gate, { from: 9 }, "another secret"),
   ];
   for (const headers of strangers) {
-    const check = gate.check(LINE, headers);
+    const check = gate.check(LINE, headers, "10.0.0.1");
     assert.equal(check.kind, "refused");
     assert.deepEqual(check.headers, { "x-raft-versions": "2-2" });
   }
@@ -152,7 +154,7 @@ test("a refused call tells which life of this node its caller means", () => {
   const claims: Claim[] = [];
   const gate = gateOf(new ManualClock(), SELF.secrets, (claim) => claims.push(claim));
   const told = (change: Partial<Handshake>, secret?: string): unknown[] => {
-    gate.check(LINE, call(gate, change, secret));
+    gate.check(LINE, call(gate, change, secret), "10.0.0.1");
     return claims.splice(0).map((claim) => [claim.clusterId, claim.incarnation, claim.isProven]);
   };
   assert.deepEqual(told({ clusterId: "another", toIncarnation: 9 }), [["another", 9, true]]);

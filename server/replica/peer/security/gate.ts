@@ -4,6 +4,7 @@
  * secret learns only which versions of the protocol this node speaks.
  */
 import type { Clock } from "../../../../raft/index.ts";
+import type { MemberProcesses } from "../processes/member-processes.ts";
 import type { Caller, Claim } from "../transport.ts";
 import type { CallLine, Headers, ReceivedHeaders } from "../wire.ts";
 import type { BareClaim } from "./bare-claim.ts";
@@ -53,6 +54,7 @@ interface Proven {
 export interface GateOptions {
   readonly self: LocalPeer;
   readonly clock: Pick<Clock, "now">;
+  readonly processes: Pick<MemberProcesses, "accepts" | "note">;
   membership(caller: Caller): Membership;
   isFresh(): boolean;
   /** Called for refused calls under this node's id that expect another cluster or another disk. */
@@ -73,17 +75,19 @@ export class HandshakeGate {
     return { [CHALLENGE_HEADER]: this.#challenges.issue() };
   }
 
-  check(line: CallLine, headers: ReceivedHeaders): GateCheck {
+  /** `source` is the IP address from which the call has come. */
+  check(line: CallLine, headers: ReceivedHeaders, source: string): GateCheck {
     const proven = this.#checkSecret(line, headers);
     if (proven.kind === "refused") return proven;
     const { handshake, proof } = proven;
-    const refusal = this.#refusalOf(handshake);
+    const refusal = this.#refusalOf(handshake, source);
     const answer = { ...this.#answer(proof, refusal), ...this.challenge() };
     if (refusal !== undefined) {
       this.#hear(handshake, true);
       return { kind: "refused", status: 403, code: refusal, headers: answer };
     }
-    return { kind: "accepted", handshake, keys: proof.keys, headers: answer };
+    const note = proof.provenNote(this.#options.processes.note());
+    return { kind: "accepted", handshake, keys: proof.keys, headers: { ...answer, ...note } };
   }
 
   /**
@@ -135,8 +139,8 @@ export class HandshakeGate {
     if (!isMeant) claimed({ clusterId, caller: callerOf(call), incarnation, isProven });
   }
 
-  #refusalOf(handshake: Handshake): ProvenRefusal | undefined {
-    const { self, membership } = this.#options;
+  #refusalOf(handshake: Handshake, source: string): ProvenRefusal | undefined {
+    const { self, membership, processes } = this.#options;
     const { from, to, toIncarnation } = handshake;
     if (handshake.clusterId !== self.clusterId) return "WRONG_CLUSTER";
     const isTarget = to === self.id && (toIncarnation === 0 || toIncarnation === self.incarnation);
@@ -144,7 +148,7 @@ export class HandshakeGate {
     switch (membership(callerOf(handshake))) {
       case "member":
       case "guest":
-        return undefined;
+        return processes.accepts(handshake, source) ? undefined : "DUPLICATE_MEMBER";
       case "unknown":
         return "UNKNOWN_MEMBER";
       case "wrong-incarnation":

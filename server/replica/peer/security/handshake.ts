@@ -96,7 +96,8 @@ export type ProvenRefusal =
   | "WRONG_CLUSTER"
   | "WRONG_TARGET"
   | "UNKNOWN_MEMBER"
-  | "WRONG_INCARNATION";
+  | "WRONG_INCARNATION"
+  | "DUPLICATE_MEMBER";
 
 const ACCEPTED = "ACCEPTED";
 const VERDICTS = [
@@ -105,6 +106,7 @@ const VERDICTS = [
   "WRONG_TARGET",
   "UNKNOWN_MEMBER",
   "WRONG_INCARNATION",
+  "DUPLICATE_MEMBER",
 ] as const satisfies readonly (ProvenRefusal | typeof ACCEPTED)[];
 
 /** What the callee says about itself and about the call. */
