@@ -112,14 +112,14 @@ test("what is compacted is let go of although nobody writes", () => {
   assert.ok(machine.memoryBytes < 2 * MIB, `${machine.memoryBytes} bytes`);
 });
 
-test("a snapshot that takes too long to write is given up, and its memory with it", () => {
+test("a backup that takes too long to write is given up, and its memory with it", () => {
   const { machine, lead, put } = start({ bytesMax: MIB });
   for (let n = 0; n < 1_000; n += 1) put(`key ${n}`, 1_000);
-  const capture = machine.capture();
+  const capture = machine.reader.capture();
   const chunks = capture.chunks();
   assert.equal(chunks.next().done, false);
-  // A disk may be so slow that not even the first piece has been requested.
-  const unread = machine.capture();
+  // A client may be so slow that not even the first piece has been requested.
+  const unread = machine.reader.capture();
   let most = 0;
   for (let n = 0; n < 30_000; n += 1) {
     put(`key ${n % 1_000}`, 1_000);

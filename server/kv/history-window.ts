@@ -71,6 +71,11 @@ export class HistoryWindow {
     return records.historyBytes > HELD_PART_MAX * this.#sizesFor(ageMsMax).bytesMax;
   }
 
+  /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */
+  roomOfSnapshot(stateBytes: number): number {
+    return Math.max(HELD_PART_MAX * this.#limits.bytesMax, stateBytes / 4);
+  }
+
   /**
    * Returns the used part of the limits on the size, up to 1, if history should be kept until a
    * client compacts it; 0 otherwise.

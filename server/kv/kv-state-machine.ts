@@ -44,7 +44,9 @@ import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-wind
 import { hasBudget, type KvState, PresentState } from "./present-state.ts";
 import { captureState, type HeldRecords } from "./snapshot/capture-state.ts";
 import { HashSum } from "./snapshot/hash-sum.ts";
+import { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
 import type { StateNumbers } from "./snapshot/snapshot-format.ts";
+import type { KvStateCapture } from "./snapshot/state-capture.ts";
 import { type StateHash, stateHash } from "./snapshot/state-hash.ts";
 import { type RestoredKvState, StateReader } from "./snapshot/state-reader.ts";
 import { ChangeHolder } from "./store/held-changes.ts";
@@ -71,8 +73,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #featureLevelMax: number;
   readonly #window: HistoryWindow;
   readonly #openStore: OpenStore;
-  /** Snapshots and exports that are being written. */
+  /** Backups, exports and large reads that are being written. */
   readonly #captures = new Set<Hold>();
+  readonly #snapshots = new Set<SnapshotCapture>();
   /** Changes that are about to be read. */
   readonly #heldChanges = new Set<ChangeHolder>();
   #sum = new HashSum();
@@ -106,7 +109,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     };
     this.#commands = new Commands(this.#state);
     this.reader = new PresentState(this.#state, {
-      capture: () => this.capture(),
+      capture: () => this.#captureForReader(),
       holdKeys: () => new HeldKeys(this.#executor, this.#captures),
       holdChanges: (after) => this.#holdChanges(after),
       fullness: () =>
@@ -249,6 +252,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#sessions.surplus(now, this.#system.setting(SESSIONS_MAX));
   }
 
+  /** See `ReplicatedMachine`. */
+  get isSnapshotBehind(): boolean {
+    for (const snapshot of this.#snapshots) if (snapshot.isBehind) return true;
+    return false;
+  }
+
   /** Releases compacted data, even if nobody writes. */
   tidy(): void {
     const { records, collections } = this.#executor;
@@ -257,7 +266,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
       collections.tidy(TRIMMED_PER_TICK);
     });
     records.tick?.();
-    if (this.#captures.size + this.#heldChanges.size === 0) return;
+    for (const snapshot of this.#snapshots) snapshot.tick();
+    // While a snapshot keeps the old versions, giving up other readers would free nothing.
+    if (this.#snapshots.size > 0 || this.#captures.size + this.#heldChanges.size === 0) return;
     // One revision may be larger than all the history, and its readers still get it.
     const history = historyOf(this.#executor);
     this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
@@ -295,11 +306,29 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   capture(): HeldState {
-    const revision = this.#keepsHistory ? this.#compactedRevision : this.revision;
-    return this.#capture({
-      ...holdAll(this.#executor, revision),
-      recordCount: this.#keepsHistory ? "not counted" : this.reader.keyCount,
+    const stores = this.#executor;
+    const oldBytes = () =>
+      historyOf(stores).historyBytes + stores.collections.elements.historyBytes;
+    const held = this.#captureAll(() => this.#snapshots.delete(snapshot));
+    const snapshot: SnapshotCapture = new SnapshotCapture(held, {
+      stateBytes: this.recordBytes + historyOf(stores).historyBytes,
+      roomBytes: this.#window.roomOfSnapshot(this.recordBytes),
+      oldBytes,
     });
+    this.#snapshots.add(snapshot);
+    return snapshot;
+  }
+
+  #captureForReader(): HeldState {
+    const capture: KvStateCapture = this.#captureAll(() => this.#captures.delete(capture));
+    this.#captures.add(capture);
+    return capture;
+  }
+
+  #captureAll(onRelease: () => void): KvStateCapture {
+    const revision = this.#keepsHistory ? this.#compactedRevision : this.revision;
+    const recordCount = this.#keepsHistory ? "not counted" : this.reader.keyCount;
+    return this.#capture({ ...holdAll(this.#executor, revision), recordCount }, onRelease);
   }
 
   /**
@@ -310,10 +339,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
   captureBesideRecords(): HeldState | undefined {
     const kept = keepAll(this.#executor, this.#state.featureLevel >= COLLECTIONS_LEVEL);
     if (kept === undefined) return undefined;
-    return this.#capture({ ...kept, recordCount: this.#keepsHistory ? "not counted" : 0 });
+    return this.#capture(
+      { ...kept, recordCount: this.#keepsHistory ? "not counted" : 0 },
+      () => {},
+    );
   }
 
-  #capture(held: HeldRecords): HeldState {
+  #capture(held: HeldRecords, onRelease: () => void): KvStateCapture {
     const parts = {
       summary: { ...this.#numbers, hash: this.hash },
       sessions: this.#sessions,
@@ -322,9 +354,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       book: this.#executor.book,
       system: this.#executor.system,
     };
-    const capture = captureState(parts, held, () => this.#captures.delete(capture));
-    this.#captures.add(capture);
-    return capture;
+    return captureState(parts, held, onRelease);
   }
 
   #holdChanges(after: number): HeldChanges {

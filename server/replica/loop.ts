@@ -111,6 +111,7 @@ export class Loop<Result> {
   close(): void {
     this.#parts.requests.endTurn(this.transport);
     this.#isClosed = true;
+    this.#parts.snapshotter.pace.startAll();
     this.#ticker.cancel();
     this.#commitNotice?.cancel();
     this.#parts.longWork.close();
@@ -230,8 +231,10 @@ export class Loop<Result> {
     if (!ready.hasPersist && messagesAfterSync.length === 0) return;
     const writes = hardState !== undefined || entries.length > 0;
     const batch = { hardState, mustSyncHardState, entries };
+    const start = (done: () => void): void =>
+      this.#parts.snapshotter.pace.admit(batch, () => this.#options.storage.persist(batch, done));
     this.#persists.push({
-      start: writes ? (done) => this.#options.storage.persist(batch, done) : undefined,
+      start: writes ? start : undefined,
       barrier: false,
       finish: () => {
         if (this.#isClosed) return;

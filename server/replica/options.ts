@@ -33,6 +33,8 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   isLong?(entry: Entry): boolean;
   /** Applies entries for a few milliseconds, and stops before a long one. Returns how many. */
   applyShort?(entries: readonly Entry[], answer: OnResult<Result>): number;
+  /** Whether writes leave old versions faster than the snapshot that keeps them is written. */
+  readonly isSnapshotBehind?: boolean;
   /** Does a little background work. Called on each tick; does not change the state. */
   tidy?(): void;
 }

@@ -95,6 +95,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     longWork,
     snapshotter: new Snapshotter({
       ...{ node, storage, machine, policy, log, now, askTurn },
+      electionTimeoutMs: options.timing.electionTimeoutMs,
       isKept: options.keeper !== undefined,
     }),
     leaderDuties,

@@ -29,6 +29,8 @@ export interface Growth {
   readonly isKept: boolean;
 }
 
+type Writes = Pick<Growth, "commands" | "entryBytes">;
+
 interface Rule {
   readonly reason: string;
   readonly isTriggered: (growth: Growth, policy: SnapshotPolicy) => boolean;
@@ -45,13 +47,18 @@ const REPLAY_MS_PER_BYTE = 3e-6;
 const REPLAY_MS_MAX = 1_000;
 const ELAPSED_PER_SAVING = 10;
 
-function replayMs({ commands, entryBytes }: Growth): number {
+function replayMs({ commands, entryBytes }: Writes): number {
   return commands * REPLAY_MS_PER_COMMAND + entryBytes * REPLAY_MS_PER_BYTE;
 }
 
 /** Long work counts like the commands that a start could replay in its time. */
 export function commandsWithin(durationMs: number): number {
   return Math.floor(durationMs / REPLAY_MS_PER_COMMAND);
+}
+
+/** Whether the writes since a snapshot began have taken more than half of its time. */
+export function isStarved(writes: Writes, elapsedMs: number): boolean {
+  return replayMs(writes) > REPLAY_MS_MAX + elapsedMs / 2;
 }
 
 function isSeldom({ elapsedMs, savingMs }: Growth): boolean {

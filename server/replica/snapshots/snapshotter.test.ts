@@ -19,6 +19,7 @@ import { donateSnapshot } from "../../../storage/testing/donor.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { SimulatedFileSystem } from "../../../storage/testing/simulated-file-system.ts";
 import type { ReplicatedMachine } from "../options.ts";
+import { commandsWithin } from "./snapshot-due.ts";
 import { Snapshotter } from "./snapshotter.ts";
 
 const CLUSTER = "cluster-1";
@@ -93,7 +94,7 @@ function setUp(
   const time = { ms: 0 };
   const now = () => time.ms;
   const parts = { node, storage, machine: { ...machine, capture }, policy, log, now, askTurn };
-  const snapshotter = new Snapshotter({ ...parts, isKept: false });
+  const snapshotter = new Snapshotter({ ...parts, isKept: false, electionTimeoutMs: 250 });
   return { fileSystem, storage, node, snapshotter, turns, time, state };
 }
 
@@ -132,6 +133,27 @@ test("a snapshot is due when enough was applied", () => {
   assert.equal(isDue(snapshotter, true), false);
   snapshotter.applied([ENTRY]);
   assert.equal(isDue(snapshotter, true), true);
+});
+
+test("long commands wait while they take more than half of the time of a snapshot", () => {
+  const parts = setUp(1, writtenLog(1));
+  const { fileSystem, snapshotter, time } = parts;
+  const waitsAfter = (longMs: number, restMs: number): boolean => {
+    snapshotter.applied([ENTRY], commandsWithin(longMs));
+    time.ms += longMs + restMs;
+    let isStarted = false;
+    snapshotter.pace.startAll();
+    snapshotter.pace.admit({ entries: [ENTRY], mustSyncHardState: false }, () => {
+      isStarted = true;
+    });
+    return !isStarted;
+  };
+  takeFirst(parts);
+  const waits = [150, 150, 150, 1_500, 150].map((restMs) => waitsAfter(1_000, restMs));
+  assert.deepEqual(waits, [false, false, true, true, true]);
+  assert.equal(waitsAfter(0, 2_000), false);
+  fileSystem.run();
+  assert.equal(waitsAfter(10_000, 0), false, "the snapshot is saved");
 });
 
 test("writes that share a command count like separate ones", () => {

@@ -21,7 +21,8 @@ import {
 import type { ReplicaLog, ReplicatedMachine, SnapshotPolicy } from "../options.ts";
 import { retention } from "./log-retention.ts";
 import { RetryPause } from "./retry-pause.ts";
-import { snapshotReason } from "./snapshot-due.ts";
+import { isStarved, snapshotReason } from "./snapshot-due.ts";
+import { WritePace } from "./write-pace.ts";
 
 interface Deps<Result> {
   readonly node: RaftNode;
@@ -30,6 +31,7 @@ interface Deps<Result> {
   readonly policy: SnapshotPolicy;
   readonly log: ReplicaLog;
   readonly now: () => MonotonicMs;
+  readonly electionTimeoutMs: number;
   /** See snapshot-due.ts. */
   readonly isKept: boolean;
   /** Asks for a turn, because the next snapshot may have become due while this one was saved. */
@@ -48,6 +50,8 @@ interface Since {
 }
 
 export class Snapshotter<Result> {
+  /** Every write to the log goes through it. */
+  readonly pace: WritePace;
   readonly #deps: Deps<Result>;
   #since: Since;
   #lastBeganMs: MonotonicMs;
@@ -65,6 +69,7 @@ export class Snapshotter<Result> {
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
+    this.pace = new WritePace({ ...deps, isBehind: () => this.#isBehind() });
     this.#lastBeganMs = deps.now();
     const { statistics } = deps.storage;
     this.#beganScattered = isScattered(statistics, deps.policy);
@@ -84,8 +89,9 @@ export class Snapshotter<Result> {
     return this.#limitHits;
   }
 
-  /** Removes the kept log once no follower needs it any more. */
+  /** Starts writes that have waited, and removes the kept log once no follower needs it. */
   tick(): void {
+    this.pace.tick();
     const held = this.#held;
     if (held === undefined || this.#isInstalling) return;
     const { node } = this.#deps;
@@ -199,6 +205,16 @@ export class Snapshotter<Result> {
         log.info({ index: metadata.index, term: metadata.term }, "installed a snapshot");
         done();
       },
+    );
+  }
+
+  #isBehind(): boolean {
+    if (!this.#isTaking) return false;
+    const { machine, now } = this.#deps;
+    const { commands, bytes: entryBytes } = this.#since.applied;
+    return (
+      machine.isSnapshotBehind === true ||
+      isStarved({ commands, entryBytes }, now() - this.#lastBeganMs)
     );
   }
 

@@ -5,6 +5,7 @@
 import { type Entry, type Member, type OnResult, SeededRandom } from "../../../raft/index.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
+import type { HistoryLimits } from "../../../server/kv/history-window.ts";
 import {
   BlockTrials,
   type Clocks,
@@ -172,7 +173,7 @@ export class GuardedNode {
     };
     const storage = openStorage(options);
     this.#storage = storage;
-    this.machine = new FallibleMachine();
+    this.machine = new FallibleMachine(undefined, undefined, this.#cluster.history);
     this.machine.onLongWork = () => clock.work(this.#cluster.longWorkMs);
     const ports: Port[] = [];
     const replica = new Replica<KvResult>({
@@ -293,6 +294,7 @@ export class GuardedCluster {
   /** The highest level that the nodes support. */
   readonly featureLevel: number;
   readonly keeper: StateKeeper | undefined;
+  readonly history: HistoryLimits | undefined;
   readonly members: readonly Member[];
   readonly nodes: readonly GuardedNode[];
   readonly #random: SeededRandom;
@@ -300,7 +302,14 @@ export class GuardedCluster {
   readonly lines: string[] = [];
   #written = 0;
 
-  constructor(seed: number, size = 3, featureLevel = FEATURE_LEVEL_MAX, keeper?: StateKeeper) {
+  constructor(
+    seed: number,
+    size = 3,
+    featureLevel = FEATURE_LEVEL_MAX,
+    keeper?: StateKeeper,
+    history?: HistoryLimits,
+  ) {
+    this.history = history;
     this.featureLevel = featureLevel;
     this.keeper = keeper;
     const random = new SeededRandom(seed);

@@ -167,6 +167,10 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     return this.#machine.wanted(now);
   }
 
+  get isSnapshotBehind(): boolean {
+    return this.#machine.isSnapshotBehind;
+  }
+
   tidy(): void {
     this.#machine.tidy();
   }
