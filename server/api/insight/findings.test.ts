@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { MemberView, Report } from "../../../clients/contract.ts";
+import { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK } from "../../replica/peer/index.ts";
 import type { BackupNote } from "../access/backup-notes.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { findingsOf } from "./findings.ts";
@@ -76,6 +77,28 @@ test("a healthy cluster has nothing to look at, and each trouble has its finding
     "no-quorum",
     "not-heard 3",
   ]);
+});
+
+/** The advice of node 1, if the other two do not answer for these reasons. */
+function adviceFor(...reasons: readonly (string | null)[]): string {
+  const others = reasons.map((reason, at) => member(at + 2, { isHeard: reason === null, reason }));
+  const members = [member(1), ...others];
+  const votersHeard = members.filter(({ isHeard }) => isHeard).length;
+  const cluster = { nodeId: 1, clusterId: "c", term: 1, leaderId: 1, needed: 2, voters: 3 };
+  const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
+  return findingsOf({ ...cluster, votersHeard, members, upgrade: null }, { ...known, wallMs: 1e12 })
+    .map(({ advice }) => advice)
+    .join("\n");
+}
+
+test("after the loss of most disks, the advice is to recover, and not to start or replace", () => {
+  for (const reason of [OTHER_DISK, EMPTY_DISK, OTHER_CLUSTER]) {
+    assert.match(adviceFor(reason, reason), /^Too many voters.*raft-kv recover/u);
+    assert.doesNotMatch(adviceFor(reason, reason), /Start|member replace|by itself/u);
+    assert.doesNotMatch(adviceFor(reason, null), /Start|recover/u);
+    assert.match(adviceFor(reason, "ECONNREFUSED"), /^Start the members.*raft-kv recover/u);
+  }
+  assert.match(adviceFor(OTHER_DISK, null), /^raft-kv member replace 2 2=/u);
 });
 
 test("a backup that failed or never came is a finding, which says neither where nor why", () => {

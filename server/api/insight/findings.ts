@@ -4,7 +4,7 @@
  */
 import type { Finding, MemberView, Report } from "../../../clients/contract.ts";
 import type { StartDoubt } from "../../replica/index.ts";
-import { OTHER_DISK, OTHER_SECRET } from "../../replica/peer/index.ts";
+import { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK, OTHER_SECRET } from "../../replica/peer/index.ts";
 import { type BackupNote, isMissed } from "../access/backup-notes.ts";
 import type { ClusterView } from "./cluster-view.ts";
 
@@ -21,6 +21,11 @@ const BEHIND = 10_000;
 const NEAR = 0.9;
 /** Before a leader begins to close sessions. */
 const CROWDED = 0.8;
+
+/** Why a member that runs does not have its data. */
+const WITHOUT_DATA: readonly (string | null)[] = [OTHER_DISK, EMPTY_DISK, OTHER_CLUSTER];
+const RECOVER =
+  "stop a node that has the data, make a backup of its disk with `raft-kv recover DIR FILE`, and restore that on empty disks.";
 
 const RULES: readonly Rule[] = [
   (member, { state }) =>
@@ -118,11 +123,12 @@ export interface Known {
 
 export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
   const { members } = cluster;
+  const isLost = known.startDoubt === undefined && hasLostMajority(cluster);
   const ofNodes = members.flatMap((member): Finding[] => {
     const { id, isHeard, reason, report } = member;
     if (!isHeard) {
       const text = `Node ${id} does not answer: ${reason}.`;
-      const advice = adviceForSilent(member);
+      const advice = adviceForSilent(member, isLost);
       return [{ level: "warning", code: "not-heard", nodeId: id, text, advice }];
     }
     if (report === null) return [];
@@ -151,9 +157,22 @@ function ofStart({ nodeId }: Judged, { text, advice }: StartDoubt): readonly Fin
   return [{ level: "error", code: "not-begun", nodeId, text: told, advice }];
 }
 
-function adviceForSilent({ id, reason, peerAddress, clientAddress }: MemberView): string {
+/** Whether too few voters would have their data even if all that are down came back. */
+function hasLostMajority({ members, voters, needed }: Judged): boolean {
+  const lost = members.filter((one) => one.role === "voter" && WITHOUT_DATA.includes(one.reason));
+  return voters - lost.length < needed;
+}
+
+function adviceForSilent(member: MemberView, isMajorityLost: boolean): string {
+  const { id, reason, peerAddress, clientAddress } = member;
+  if (isMajorityLost && WITHOUT_DATA.includes(reason)) {
+    return "Give it its old disk, if that still exists. Without a majority, no member can be replaced.";
+  }
   const replace = `raft-kv member replace ${id} ${id}=${peerAddress}/${clientAddress}`;
   if (reason === OTHER_DISK) return replace;
+  if (reason === EMPTY_DISK || reason === OTHER_CLUSTER) {
+    return "Check its --data. Its /readyz and its log say what it waits for; with --discover, an empty disk joins by itself.";
+  }
   if (reason === OTHER_SECRET) {
     return `Copy the peer secret of the other members to this node, and start it again. If it lost its disk: ${replace}`;
   }
@@ -165,7 +184,9 @@ function ofCluster(cluster: Judged): readonly Finding[] {
   const found: Omit<Finding, "nodeId">[] = [];
   if (votersHeard < needed) {
     const text = `There is no majority, so writes wait: ${votersHeard} of ${voters} voters answer, and ${needed} are needed.`;
-    const advice = "Start the members that are down. No acknowledged write is lost.";
+    const advice = hasLostMajority(cluster)
+      ? `Too many voters run without their data. If their disks are lost for good, ${RECOVER}`
+      : `Start the members that are down; then no acknowledged write is lost. If they are lost for good, ${RECOVER}`;
     found.push({ level: "error", code: "no-quorum", text, advice });
   } else if (leaderId === null) {
     const advice =

@@ -17,6 +17,8 @@ import {
   type Answer,
   type Applicant,
   type FoundingOrder,
+  NEIGHBOURS_MAX,
+  type Neighbour,
   questionSchema,
   type Standing,
 } from "./talk.ts";
@@ -55,6 +57,7 @@ export class Discovery {
   #isAssigning = false;
   #isClosed = false;
   #failure: Standing["failure"];
+  #neighbours: Neighbour[] | null = null;
   #waiting: Waiting | undefined;
   #doubt: StartDoubt | undefined;
   #noticeAtMs = 0;
@@ -76,7 +79,9 @@ export class Discovery {
     const { node } = this.#parts;
     const question = questionSchema.safeParse(parseJson(text)).data;
     if (question === undefined) return "";
-    const standing = { ...node.standing(), failure: this.#failure };
+    const own = node.standing();
+    const neighbours = own.clusterId === undefined ? this.#neighbours : undefined;
+    const standing = { ...own, neighbours, failure: this.#failure };
     if (question.kind === "found") this.#found(question.order, standing);
     const isAsked = question.kind === "join" && question.clusterId === standing.clusterId;
     const answer: Answer = {
@@ -133,6 +138,7 @@ export class Discovery {
   #apply(survey: Survey): void {
     const { node, surveyor } = this.#parts;
     const self = node.standing();
+    this.#neighbours = neighboursIn(survey);
     const leaders = new Map<string, string>();
     for (const { clusterId, leader } of survey.nodes) {
       if (clusterId !== undefined && leader !== undefined) leaders.set(clusterId, leader);
@@ -174,4 +180,13 @@ export class Discovery {
     this.#noticeAtMs = clock.now() + NOTICE_EVERY_MS;
     log.warn({ reason: waiting }, `${this.#doubt.text}. ${this.#doubt.advice}`);
   }
+}
+
+function neighboursIn({ nodes, withoutDiscover }: Survey): Neighbour[] {
+  const found = new Map<string | undefined, Neighbour>();
+  for (const address of withoutDiscover) found.set(undefined, { address });
+  for (const { address, clusterId } of nodes) {
+    if (clusterId !== undefined) found.set(clusterId, { address, clusterId });
+  }
+  return [...found.values()].slice(0, NEIGHBOURS_MAX);
 }

@@ -12,9 +12,11 @@ import { createHash } from "node:crypto";
 import type { Clock } from "../../../raft/index.ts";
 import { isOfCluster } from "../../../storage/index.ts";
 import type { Survey, Surveyor } from "./survey.ts";
-import type { FoundingOrder } from "./talk.ts";
+import type { FoundingOrder, Standing } from "./talk.ts";
 
 const LOOK_MS = 300;
+const KEEP_THE_DATA =
+  "Start its other members. If their disks are lost for good, make a backup of a remaining one with raft-kv recover, and restore it on empty disks. Only to give up the data, delete it on all nodes";
 
 export interface FoundingWish extends Pick<FoundingOrder, "restore" | "attempt"> {
   /** The first members have the ids from 1 to this. */
@@ -92,9 +94,11 @@ function nextStep(wish: FoundingWish, { nodes, silent }: Survey): Step {
   const bound = nodes.filter((node) => isOfAnother(node.clusterId, clusterId));
   if (bound.length > 0) {
     return wait(
-      `the disks of these nodes belong to a cluster without a leader: ${bound.map(({ id }) => id).join(", ")}. Start its other members; or, to give it up, delete the data of all nodes`,
+      `the disks of these nodes belong to a cluster without a leader: ${bound.map(({ id }) => id).join(", ")}. ${KEEP_THE_DATA}`,
     );
   }
+  const doubt = first.map((node) => doubtOf(node, clusterId)).find((text) => text !== undefined);
+  if (doubt !== undefined) return wait(doubt);
   for (let id = 1; id <= wish.nodes; id++) {
     const { length } = first.filter((node) => node.id === id);
     if (length !== 1) return wait(`${length === 0 ? "no" : "more than one"} node has the id ${id}`);
@@ -109,6 +113,16 @@ function nextStep(wish: FoundingWish, { nodes, silent }: Survey): Step {
   }
   const to = first.filter((node) => node.clusterId === undefined).map(({ address }) => address);
   return { kind: "order", order: { clusterId, founders, restore, attempt }, to };
+}
+
+/** The step may have been given fewer addresses than the nodes have. */
+function doubtOf({ id, neighbours }: Standing, own: string): string | undefined {
+  if (neighbours === null) return `node ${id} has not asked the addresses of its --discover yet`;
+  const other = neighbours?.find(
+    ({ clusterId }) => clusterId === undefined || isOfAnother(clusterId, own),
+  );
+  if (other === undefined) return undefined;
+  return `node ${id} finds a node of another cluster at ${other.address}, by its own --discover. ${KEEP_THE_DATA}`;
 }
 
 function isOfAnother(clusterId: string | undefined, own: string): boolean {

@@ -11,6 +11,7 @@ import { type Answer, answerSchema, type Question, type Standing } from "./talk.
 
 /** The time for resolving a name, and again for one question. */
 const PATIENCE_MS = 2_000;
+const WITHOUT_DISCOVER = silence("it runs without --discover");
 
 export interface SurveyNetwork {
   connect(address: string, claim: BareClaim): WireConnection | undefined;
@@ -37,6 +38,8 @@ export interface Survey {
   readonly nodes: readonly (Standing & { readonly address: string })[];
   /** The other addresses, each with its reason, as texts for people. */
   readonly silent: readonly string[];
+  /** Those of the other addresses at which a node with the secret runs without `--discover`. */
+  readonly withoutDiscover: readonly string[];
 }
 
 export class Surveyor {
@@ -63,14 +66,17 @@ export class Surveyor {
     const { names, network } = this.#parts;
     const nodes = new Map<number, Survey["nodes"][number]>();
     const silent: string[] = [];
+    const withoutDiscover: string[] = [];
     let open = names.length;
     const oneDone = (): void => {
       open -= 1;
-      if (open === 0)
-        done({ nodes: [...nodes.values()], silent: silent.toSorted((a, b) => a.localeCompare(b)) });
+      if (open > 0) return;
+      silent.sort((a, b) => a.localeCompare(b));
+      done({ nodes: [...nodes.values()], silent, withoutDiscover });
     };
     const look = (address: string): void => {
       this.ask(address, { kind: "look" }, (reply) => {
+        if (reply === WITHOUT_DISCOVER) withoutDiscover.push(address);
         if (reply.kind === "silent") silent.push(`${address}: ${reply.reason}`);
         else nodes.set(reply.standing.incarnation, { ...reply.standing, address });
         oneDone();
@@ -112,7 +118,7 @@ export class Surveyor {
 
   #replyOf(text = ""): Reply {
     const answer = answerSchema.safeParse(parseJson(text)).data;
-    if (answer === undefined) return silence("it runs without --discover");
+    if (answer === undefined) return WITHOUT_DISCOVER;
     const isOurs = answer.standing.token === this.#parts.token;
     return isOurs ? { kind: "answer", ...answer } : silence("it has another --token");
   }

@@ -19,6 +19,14 @@ const place = {
   clientAddress: address,
 };
 
+/** Keeps an answer within the limit for headers. */
+export const NEIGHBOURS_MAX = 4;
+
+/** A node that belongs to a cluster. One without `--discover` does not say to which. */
+const neighbourSchema = z.object({ address, clusterId: clusterId.optional() });
+
+export type Neighbour = z.output<typeof neighbourSchema>;
+
 const standingSchema = z.object({
   ...place,
   /** The `--token` of the node. */
@@ -29,6 +37,11 @@ const standingSchema = z.object({
   hasData: z.boolean(),
   /** The peer address of the leader that the node follows. */
   leader: address.optional(),
+  /**
+   * Only while the disk belongs to no cluster: a node of each cluster that the last survey of its
+   * own `--discover` has found, or null before the first survey.
+   */
+  neighbours: z.array(neighbourSchema).max(NEIGHBOURS_MAX).nullable().optional(),
   /** Why the node could not carry out an order to found a cluster. */
   failure: z.object({ attempt: z.string(), message: z.string() }).optional(),
 });

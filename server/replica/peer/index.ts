@@ -3,7 +3,7 @@ export type { AsideListener, AsideState, AsideTalk } from "./asides.ts";
 export { HttpNetwork } from "./http-network.ts";
 export { STRANGERS_MAX } from "./inbound/strangers.ts";
 export type { Reported } from "./member-reports.ts";
-export { OTHER_DISK, OTHER_SECRET } from "./outbound/member-calls.ts";
+export { EMPTY_DISK, OTHER_CLUSTER, OTHER_DISK, OTHER_SECRET } from "./outbound/member-calls.ts";
 export type {
   Busy,
   BusyNoted,

@@ -80,6 +80,10 @@ class Pods {
     }
   }
 
+  peerAddress(id: number): string {
+    return `127.0.0.1:${this.#ports[2 * id - 2]}`;
+  }
+
   get #environment(): NodeJS.ProcessEnv {
     return {
       ...process.env,
@@ -91,7 +95,7 @@ class Pods {
   }
 
   #place(id: number): string {
-    return `127.0.0.1:${this.#ports[2 * id - 2]}/127.0.0.1:${this.#ports[2 * id - 1]}`;
+    return `${this.peerAddress(id)}/127.0.0.1:${this.#ports[2 * id - 1]}`;
   }
 
   #url(id: number): string {
@@ -146,4 +150,25 @@ test("a cluster with a list of members changes to --discover, and replaces a los
   await pods.kill(1);
   assert.match(await pods.run("get", "key"), /^0 value/u);
   assert.match(await pods.run("member", "list"), /3 voters, 2 up/u);
+});
+
+test("beside the last disk of a cluster, doctor and found advise a recovery", async (t) => {
+  const pods = new Pods(t, serverScript(), await freePorts(6));
+  for (const id of FIRST) pods.start(id, { cluster: true });
+  await pods.says(FIRST, READY);
+  assert.match(await pods.run("put", "key", "value"), /^0 /u);
+  await Promise.all([pods.wipe(1), pods.wipe(2)]);
+  await pods.says([1, 2], /it runs without --discover/u);
+  const findings = await until(
+    { what: "doctor has heard both", limitMs: PATIENCE_MS },
+    async () => {
+      const said = await pods.run("doctor");
+      return said.match(/it runs with an empty disk/gu)?.length === 2 ? said : undefined;
+    },
+  );
+  assert.match(findings, /run without their data.*raft-kv recover/u);
+  assert.doesNotMatch(findings, /Start it again/u);
+  const empty = [1, 2].map((id) => pods.peerAddress(id)).join();
+  const refusal = await pods.run("found", "--nodes", "2", "--discover", empty, "--wait-ms", "1");
+  assert.match(refusal, /^1 .*finds a node of another cluster.*raft-kv recover/su);
 });

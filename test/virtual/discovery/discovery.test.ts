@@ -15,8 +15,8 @@ function installed(): { readonly set: StatefulSet; readonly pods: readonly [Pod,
   return { set, pods };
 }
 
-function reasonOf(set: StatefulSet, nodes: number): string {
-  const job = set.found(nodes);
+function reasonOf(set: StatefulSet, nodes: number, names?: string[]): string {
+  const job = set.found(nodes, undefined, names);
   set.until("the founding step ends", () => job.outcome !== undefined);
   return job.outcome?.kind === "failed" ? job.outcome.reason : `${job.outcome?.kind}`;
 }
@@ -41,12 +41,26 @@ test("after the loss of most volumes, no member is replaced and no step founds a
   const wiped = [set.wipe(pods[0]), set.wipe(pods[1])];
   set.runFor(LONG_MS);
   for (const { says } of wiped) assert.match(says, /the cluster has no leader/u);
-  assert.match(reasonOf(set, 3), /belong to a cluster without a leader: 3\./u);
+  assert.match(reasonOf(set, 3), /belong to a cluster without a leader: 3\..*raft-kv recover/u);
   set.wrongService = wiped.map(({ address }) => address);
   assert.match(reasonOf(set, 3), /no node has the id 3/u);
   set.wrongService = [...set.wrongService, "10.0.9.9:9001"];
   assert.match(reasonOf(set, 2), /not all addresses answer \(10\.0\.9\.9/u);
 });
+
+for (const pauseMs of [0, LONG_MS]) {
+  test(`empty pods that find a survivor are not founded, ${pauseMs} ms after their start`, () => {
+    const { set, pods } = installed();
+    const wiped = [set.wipe(pods[0]), set.wipe(pods[1])];
+    // The pods wait for this address in each survey, and the founding step does not.
+    set.wrongService = [...set.pods.map(({ address }) => address), "10.0.9.9:9001"];
+    for (const { address } of wiped) set.network.cut(address, "10.0.9.9:9001");
+    set.runFor(pauseMs);
+    const reason = reasonOf(set, 2, [nameOf(1), nameOf(2)]);
+    assert.match(reason, /node 1 finds a node of another cluster.*raft-kv recover/u);
+    for (const { says } of wiped) assert.match(says, /the cluster has no leader/u);
+  });
+}
 
 test("a doubled pod waits while the member answers, and replaces it once it is silent", () => {
   const { set, pods } = installed();

@@ -69,13 +69,13 @@ export function nameOf(id: number): string {
   return `pod${id}:9001`;
 }
 
-export function surveyorOn(host: VirtualHost, world: PodWorld): Surveyor {
+export function surveyorOn(host: VirtualHost, world: PodWorld, names = [SERVICE]): Surveyor {
   const { clock } = host;
   const network: SurveyNetwork = {
     connect: (name) => host.connect(world.resolve(name)[0] ?? name),
     resolve: (name, done) => clock.soon(() => done(world.resolve(name))),
   };
-  return new Surveyor({ network, clock, secrets: SECRETS, token: "", names: [SERVICE] });
+  return new Surveyor({ network, clock, secrets: SECRETS, token: "", names });
 }
 
 export class Pod {

@@ -82,14 +82,14 @@ export class StatefulSet implements PodWorld {
   }
 
   /** Runs `raft-kv found`. */
-  found(nodes: number, waitMs = 5_000): Job {
+  found(nodes: number, waitMs = 5_000, names = [SERVICE]): Job {
     const clock = new SimulatedClock(this.scheduler, {
       rate: 1,
       originMs: 0,
       guard: (run) => run(),
     });
     const attempt = this.#newAddress();
-    const surveyor = surveyorOn(this.network.host(attempt, clock), this);
+    const surveyor = surveyorOn(this.network.host(attempt, clock), this, names);
     const job: Job = { outcome: undefined, interrupt: () => clock.end() };
     const waits = (reason: string): void => this.trace.note(`found waits: ${reason}`);
     clock.deliver(() =>

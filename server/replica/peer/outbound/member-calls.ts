@@ -40,10 +40,11 @@ export const ANYBODY = 0;
 /** Why a member refuses calls that prove another secret than its own. */
 export const OTHER_SECRET = "it has another peer secret (--peer-secret-file)";
 
-/**
- * The same for a node that lost its disk. `raft-kv doctor` recognizes both texts and gives advice.
- */
+/** The same for a node that lost its disk. `raft-kv doctor` recognizes these texts. */
 export const OTHER_DISK = "the cluster knows it with another disk";
+/** A node with `--discover` that lost its disk belongs to no cluster. */
+export const EMPTY_DISK = "it runs with an empty disk, and not as a member of this cluster";
+export const OTHER_CLUSTER = "it runs with the data of another cluster";
 
 /** Why members refuse the calls of a process with a copy of another one's disk. */
 export const DUPLICATE =
@@ -255,8 +256,8 @@ export class Conversation {
     const { id, incarnation } = this.#member;
     if (info.id === id) this.#missed = undefined;
     if (refusal !== undefined) {
-      const isWiped = refusal === "WRONG_TARGET" && info.id === id;
-      return refused(isWiped ? OTHER_DISK : reasonOf(answer), refusal);
+      const disk = info.id === id ? aboutDisk(refusal, info) : undefined;
+      return refused(disk ?? reasonOf(answer), refusal);
     }
     if (id !== ANYBODY && info.id !== id) return refused("the answer is not from that member");
     if (incarnation !== 0 && info.incarnation !== incarnation) {
@@ -276,6 +277,12 @@ export class Conversation {
 
 function refused(reason: string, code?: ProvenRefusal): CallOutcome {
   return { kind: "refused", reason, code };
+}
+
+/** For the refusal of a node that has the id of the called member. */
+function aboutDisk(refusal: ProvenRefusal, { fresh }: PeerInfo): string | undefined {
+  if (refusal === "WRONG_CLUSTER") return fresh ? EMPTY_DISK : OTHER_CLUSTER;
+  return refusal === "WRONG_TARGET" ? OTHER_DISK : undefined;
 }
 
 /** Why a member refused a call, in words for an operator. */
