@@ -15,6 +15,8 @@ import { type ByteString, bigEndianIn, type Decoding, damaged, type Source } fro
 const ID_BYTES = 16;
 const TIME_BYTES = 8;
 const ENTRY_FLAGS = { deleted: 1, sameFields: 2 } as const;
+/** These are held all at once, so together they have the limit of one string. */
+const [TEXT_BYTES, PENDING_BYTES] = [32, 64];
 const UNKNOWN = 2n ** 64n - 1n;
 
 /** Milliseconds in the upper 64 bits, and a number in the lower ones. */
@@ -25,7 +27,7 @@ export function* streamParts(source: Source, version: number): Decoding<StreamPa
   for (let left = yield* source.whole(() => source.length()); left > 0; left -= 1) {
     const [base, packed] = yield* source.whole(() => [source.string(), source.string()] as const);
     if (base.length !== ID_BYTES) damaged();
-    for (const [id, fields] of entriesIn(bigEndianIn(base), packed)) {
+    for (const [id, fields] of entriesIn(source, bigEndianIn(base), packed)) {
       if (id <= newest) damaged();
       if (length === 0) oldest = id;
       [length, newest] = [length + 1, id];
@@ -48,7 +50,11 @@ export function* streamParts(source: Source, version: number): Decoding<StreamPa
 }
 
 /** The first entry of a listpack is no real one. It has the names that others may share. */
-function* entriesIn(base: Id, packed: Uint8Array): Generator<readonly [Id, readonly ByteString[]]> {
+function* entriesIn(
+  source: Source,
+  base: Id,
+  packed: Uint8Array,
+): Generator<readonly [Id, readonly ByteString[]]> {
   const items = inListpack(packed);
   const text = (): ByteString => items.next().value ?? damaged();
   const integer = (): string => {
@@ -56,6 +62,7 @@ function* entriesIn(base: Id, packed: Uint8Array): Generator<readonly [Id, reado
     return /^-?\d{1,19}$/u.test(digits) ? digits : damaged();
   };
   const texts = (count: number): ByteString[] => {
+    source.allowed(count * TEXT_BYTES);
     const found: ByteString[] = [];
     while (found.length < count) found.push(text());
     return found;
@@ -102,6 +109,7 @@ function* groupParts(
     read: read === UNKNOWN ? undefined : countOf(read),
   };
   const rawId = (): string => idText(bigEndianIn(source.take(ID_BYTES)));
+  source.allowed(count * PENDING_BYTES);
   const pending = new Map<
     string,
     { readonly deliveredAtMs: number; readonly deliveries: number }

@@ -1,7 +1,9 @@
 /** Decodes one command, checks its author, and hands it to the part that executes it. */
+
 import { type CommandEntry, unreachable } from "../../raft/index.ts";
 import { executeOnce } from "./answers/exactly-once.ts";
 import type { KvResult } from "./answers/result.ts";
+import { withBlanks, withRoom } from "./answers/result-room.ts";
 import { BudgetedCommands, NEEDS_LONG_ENTRY } from "./budget/budgeted-commands.ts";
 import { isLastPart, stage } from "./budget/staging.ts";
 import { type Command, decodeCommand } from "./command/command-decoder.ts";
@@ -21,6 +23,8 @@ const SESSION_CLOSED: KvResult = { kind: "session-closed" };
 export class Commands {
   readonly #state: Readonly<KvState>;
   readonly #budgeted: BudgetedCommands;
+  /** How much of the result of a long command is kept (answers/result-room.ts). */
+  roomBytes = Number.POSITIVE_INFINITY;
 
   constructor(state: Readonly<KvState>) {
     this.#state = state;
@@ -45,7 +49,11 @@ export class Commands {
     if (this.#budgeted.mustDefer(command)) return NEEDS_LONG_ENTRY;
     if (this.#executor.system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
     if (!("requestKey" in command) || command.requestKey === undefined) {
-      return this.#execute(command, entry);
+      // The results of other commands may be remembered, which makes them a part of the state.
+      const isOptional = command.kind === "run" || command.kind === "nested";
+      if (!this.#budgeted.isLong || !isOptional) return this.#execute(command, entry);
+      const { result, bytes } = withRoom(this.roomBytes, () => this.#execute(command, entry));
+      return bytes > this.roomBytes ? withBlanks(result) : result;
     }
     return command.kind === "settle"
       ? this.#state.keyedAnswers.settle(command.requestKey, entry)

@@ -22,6 +22,7 @@ export {
   budgetText,
   type CommandBudget,
   DEFAULT_BUDGET,
+  namedMaxOf,
   REPLY_EXCESS,
 } from "./budget/budget.ts";
 export { isBeyondLimits } from "./budget/budgeted-commands.ts";

@@ -169,7 +169,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#onHandOver = listener;
   }
 
-  apply(entries: readonly Entry[], answer: OnResult<KvResult>): void {
+  /** See `ReplicatedMachine`. */
+  apply(entries: readonly Entry[], answer: OnResult<KvResult>, roomBytes = Infinity): void {
+    this.#commands.roomBytes = roomBytes;
     const { records } = this.#executor;
     const [before, isLong] = [records.historyBytes, entries.some((entry) => this.isLong(entry))];
     records.batch(() => {

@@ -2,16 +2,18 @@
  * The newest state as protocols read it: copies that can be kept. It is the same object for as long
  * as its machine lives, whatever snapshots are installed.
  */
+
 import type { Int64 } from "../../storage/index.ts";
 import type { KeyedAnswers } from "./answers/keyed-answers.ts";
 import type { NestedDone } from "./answers/nested-result.ts";
-import type { Refused, RequestFate, TransactionDone } from "./answers/result.ts";
+import type { KvResult, Refused, RequestFate, TransactionDone } from "./answers/result.ts";
 import type { Sessions } from "./answers/sessions.ts";
-import { budgetIn, type CommandBudget } from "./budget/budget.ts";
-import { longNested } from "./budget/budgeted-commands.ts";
+import { budgetIn, type CommandBudget, overBudget, REPLY_EXCESS } from "./budget/budget.ts";
+import { longNested, nestedBytes, refusalOfResult } from "./budget/budgeted-commands.ts";
 import { Meter } from "./budget/meter.ts";
 import { keyReader } from "./collections/key-reader.ts";
 import type { HeldKeys } from "./collections/key-view.ts";
+import { decodeCommand } from "./command/command-decoder.ts";
 import type { NestedTransaction } from "./command/nested-transaction.ts";
 import type { Transaction } from "./command/operation.ts";
 import { locksAfter, lockView } from "./coordination/views.ts";
@@ -107,10 +109,16 @@ export class PresentState implements KvReader {
     return this.#state.clusterTime;
   }
 
-  draft(clusterTime: number, author: number, wallMs: number, isLong = false): Draft {
+  draft(
+    clusterTime: number,
+    author: number,
+    wallMs: number,
+    isLong = false,
+    roomBytes?: number,
+  ): Draft {
     const { budget } = this;
     const meter = budget && new Meter(budget, isLong ? "script" : "short");
-    return new Draft(this.#state.executor, clusterTime, author, wallMs, meter);
+    return new Draft(this.#state.executor, clusterTime, author, wallMs, meter, roomBytes);
   }
 
   get budget(): CommandBudget | undefined {
@@ -162,10 +170,17 @@ export class PresentState implements KvReader {
     return this.#state.executor.evaluate(transaction);
   }
 
-  evaluateNested(transaction: NestedTransaction, isLong = false): NestedDone | Refused {
+  refusalOfResult(command: Uint8Array, roomBytes: number): KvResult | undefined {
+    return refusalOfResult(this.#state.executor, decodeCommand(command), roomBytes);
+  }
+
+  evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused {
     const { executor } = this.#state;
     const evaluate = (): NestedDone | Refused => executor.evaluateNested(transaction);
-    return isLong && hasBudget(this.#state) ? longNested(executor, evaluate) : evaluate();
+    if (roomBytes === undefined || !hasBudget(this.#state)) return evaluate();
+    return roomBytes < REPLY_EXCESS.most && nestedBytes(executor, transaction) > roomBytes
+      ? overBudget({ limit: "reply", most: roomBytes })
+      : longNested(executor, evaluate);
   }
 
   pin(): PinnedReader {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { memoryLimits, STATE_BYTES_MAX, STATE_SHARE, stateBytesFor } from "./memory-share.ts";
+import { memoryLimits } from "../platform/memory.ts";
+import { STATE_BYTES_MAX, STATE_SHARE, stateBytesFor } from "./memory-share.ts";
 
 const GIB = 1024 ** 3;
 const NONE = Number.POSITIVE_INFINITY;

@@ -3,7 +3,7 @@
  * Without a limit the system would end the process, at the same entry on all nodes and again at
  * each start. The JavaScript heap sets none: records stand outside it.
  */
-import { totalmem } from "node:os";
+import type { MemoryLimits } from "../platform/memory.ts";
 
 /** Half of the maximum of the store, because garbage and old versions need the rest. */
 export const STATE_BYTES_MAX = 8 * 1024 ** 3;
@@ -11,26 +11,11 @@ export const STATE_BYTES_MAX = 8 * 1024 ** 3;
 /** The maximum for other engines: larger than any disk, and an exact number. */
 export const ENGINE_BYTES_MAX = 1024 ** 5;
 
-/** In bytes; infinite without a limit. */
-export interface MemoryLimits {
-  /** The limit of the container for this process. */
-  readonly process: number;
-  readonly machine: number;
-}
-
 /**
  * The old state stays in memory while a snapshot is installed, and the garbage collector also needs
  * space.
  */
 export const STATE_SHARE = 0.3;
-
-export function memoryLimits(): MemoryLimits {
-  const constrained = process.constrainedMemory();
-  return {
-    process: constrained > 0 ? constrained : Number.POSITIVE_INFINITY,
-    machine: totalmem(),
-  };
-}
 
 /**
  * `nodes` is the number of nodes on this machine, which share its memory and that of their

@@ -1,4 +1,5 @@
 /** The network between members, as a mode of the node opens it. */
+
 import type { Clock, Random } from "../../raft/index.ts";
 import type { Identity } from "../../storage/index.ts";
 import type { Insight } from "../api/insight/index.ts";
@@ -6,6 +7,7 @@ import type { Channels } from "../api/resp/index.ts";
 import { FEATURE_LEVEL_MAX } from "../kv/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import type { Logger } from "../platform/logger.ts";
+import { RESULT_BYTES_MAX } from "../platform/memory.ts";
 import type { MembershipView } from "../replica/index.ts";
 import {
   HttpNetwork,
@@ -60,6 +62,7 @@ export class PeerPort {
         incarnation,
         peerAddress: config.own.peer,
         featureLevel: FEATURE_LEVEL_MAX,
+        resultBytesMax: RESULT_BYTES_MAX,
         secrets: this.#secrets,
       },
       network: new HttpNetwork(clock, {

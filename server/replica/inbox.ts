@@ -217,6 +217,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     const { node, requests, bootstrap, featureLevels, linked, members } = this.#parts;
     linked.add(info.id);
     requests.writes.linkBack(info.id);
+    requests.room.peerUp(info);
     featureLevels.peerUp(info);
     bootstrap.peerUp(info);
     members.ownRemoval.peerUp(info.id);

@@ -29,6 +29,8 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   readonly featureLevel: number;
   /** Returns the commands that the state machine needs at this time. Called on a leader. */
   wanted?(now: ClusterTime): readonly Uint8Array[];
+  /** `roomBytes`: how much of the result of a long entry is needed on this node. */
+  apply(entries: readonly Entry[], answer: OnResult<Result>, roomBytes?: number): void;
   /** Whether applying this entry next is long work (long-work.ts). */
   isLong?(entry: Entry): boolean;
   /** Applies entries for a few milliseconds, and stops before a long one. Returns how many. */

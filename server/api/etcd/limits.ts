@@ -1,5 +1,7 @@
 /** The limits of the port for etcd's clients. */
+
 import { LIMITS } from "../../../clients/contract.ts";
+import { scaled } from "../../platform/memory.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -23,7 +25,7 @@ export const ETCD_LIMITS = {
   /** The size of the records in one answer. */
   answerBytesMax: 128 * MIB,
   /** The size of everything that waits on all connections, in both directions. */
-  allBytesMax: 512 * MIB,
+  allBytesMax: scaled(512 * MIB),
   /** The number of long answers that are read at the same time. */
-  longAnswersMax: 4,
+  longAnswersMax: scaled(4),
 } as const;

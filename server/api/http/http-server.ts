@@ -7,6 +7,7 @@
  *   closes the connection.
  * - A connection that is being closed executes no more requests.
  */
+
 import {
   createServer,
   IncomingMessage,
@@ -26,6 +27,7 @@ import {
   CONNECTIONS_PER_ADDRESS_MAX,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
+import { scaled } from "../../platform/memory.ts";
 import { type PortLimits, watchPlaces } from "../../platform/places.ts";
 import { listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
@@ -100,7 +102,7 @@ export const HTTP_TIMEOUTS: HttpTimeouts = {
 /** The interval at which clients are sent away. */
 const LOOK_MS = 10;
 const DISMISSAL_MS_MAX = 200;
-const ARRIVING_BYTES_MAX = 256 * 1024 * 1024;
+const ARRIVING_BYTES_MAX = scaled(256 * 1024 * 1024);
 /**
  * The maximum size of waiting requests behind an unfinished one on the same connection: 256 small
  * ones, or 28 with the largest possible URL and headers.

@@ -3,6 +3,7 @@
  * of the token. Commands are checked by their actions (action.ts) before they are executed or
  * queued, and run on the gateway of their caller.
  */
+
 import type { Clock } from "../../../raft/index.ts";
 import {
   type ByteString,
@@ -26,6 +27,7 @@ import { type Command, isKeyAt, lastKeyOf } from "./commands/command.ts";
 import { literalPrefix } from "./glob.ts";
 import { type LargeReadParts, LargeReads } from "./large-reads.ts";
 import { Outage, PatientStore } from "./patience.ts";
+import { ExecutedRequests } from "./request-size.ts";
 import { Runs } from "./runs.ts";
 import type { WrittenKeys } from "./scripts/call-leader.ts";
 import type { WorkClock } from "./scripts/work-limit.ts";
@@ -68,6 +70,7 @@ export class Accounts {
   readonly parts: AccountParts;
   /** How many keys that were read existed, and how many did not. */
   readonly lookups = { hits: 0, misses: 0 };
+  readonly executed = new ExecutedRequests();
   readonly #outage: Outage;
   readonly #largeReads: LargeReads;
   readonly #gateways = new WeakMap<Principal, Gateway>();
@@ -92,6 +95,7 @@ export class Accounts {
       waiting,
       written,
       largeReads: this.#largeReads,
+      executed: this.executed,
       hasGone,
       lookups: this.lookups,
     });

@@ -85,6 +85,8 @@ export type Action =
       readonly refusals?: Refusals;
       /** It may take several commands of the log. */
       readonly parts?: Parts;
+      /** The size of the texts in `step`, if they were packed in the command. */
+      readonly unpackedBytes?: number;
     }
   /** EXEC: executes everything atomically, unless a watched key has changed. */
   | Exec

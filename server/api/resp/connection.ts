@@ -10,7 +10,7 @@
 
 import type { ByteString } from "../../kv/index.ts";
 import { Account, type Accounts } from "./accounts.ts";
-import { type Action, weightOf } from "./action.ts";
+import { type Action, fail, weightOf } from "./action.ts";
 import { type AllUnread, Unread } from "./channels/unread.ts";
 import { ChosenDatabase } from "./chosen-database.ts";
 import type { CommandTable } from "./command-table.ts";
@@ -22,7 +22,15 @@ import { Output, type Port } from "./output.ts";
 import { CommandParser, memoryOf, type Parsed, type ParserLimits } from "./parser.ts";
 import { isRepeatedAlone } from "./parts/sending.ts";
 import { Reply } from "./reply.ts";
-import { type Budget, parserLimits, type Requests, refusalOfDropped } from "./request-size.ts";
+import {
+  type Budget,
+  isLongToCompile,
+  NO_MEMORY,
+  parserLimits,
+  type Requests,
+  refusalOfDropped,
+  unpackedMemoryOf,
+} from "./request-size.ts";
 import { isShort, isSlow, type Short, type Slow, type Way, wayOf } from "./runs.ts";
 import {
   type ClientInfo,
@@ -54,9 +62,6 @@ export interface ConnectionParts extends SubscriptionSources {
   readonly allUnread: AllUnread;
   readonly valueBytesMax: () => number;
 }
-
-/** Long values take so many times less time than their size in short arguments. */
-const LONG_VALUES = 4;
 
 export class Connection {
   readonly #parts: ConnectionParts;
@@ -92,6 +97,7 @@ export class Connection {
   #leaveQueue: ((isThere: boolean) => boolean) | undefined;
   #isPaused = false;
   #isOver = false;
+  #isClosed = false;
   #isStopping = false;
 
   constructor(parts: ConnectionParts) {
@@ -189,6 +195,8 @@ export class Connection {
   closed(): void {
     this.#leaveQueue?.(false);
     this.#account.close();
+    this.#hold(-this.#heldBytes);
+    this.#isClosed = true;
     this.#isOver = true;
     this.#pieces?.return?.();
     this.#pieces = undefined;
@@ -297,7 +305,7 @@ export class Connection {
 
   #done(answered: number): void {
     this.#parts.observer?.finished(this.#waiting, answered, this.#account.tokenName);
-    for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#heldBytes -= heldBytes;
+    for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#hold(-heldBytes);
     this.#isBusy = false;
     if (this.#replies === "skip" && answered > 0) {
       this.#skipsLeft -= 1;
@@ -405,20 +413,12 @@ export class Connection {
   /** Whether it has to wait for a feature level, or for an announcement. */
   #isEarly(command: Understood): boolean {
     const { table, opening } = this.#parts;
-    const isLong = !this.#isAnnounced && this.#isLongWork(command);
+    const isLong = !this.#isAnnounced && isLongToCompile(command, this.#session.transaction.heldBytes) && this.#account.isKnown;
     this.#isAnnounced = false;
     const isEarly = isLong || (table.needsLevel(command.words) && opening.wait(this.#continue));
     this.#early = isEarly ? command : undefined;
     if (isLong && this.#waiting.length === 0) this.#announce();
     return isEarly;
-  }
-
-  /** Whether to compile and encode it takes so long that the other nodes must know. */
-  #isLongWork({ words, bytes }: Understood): boolean {
-    const { transaction } = this.#session;
-    const isExec = words.length === 1 && words[0]?.toLowerCase() === "exec";
-    const size = isExec ? transaction.heldBytes : memoryOf(words.length, bytes / LONG_VALUES);
-    return size > memoryOf(RESP_LIMITS.longWorkArguments, 0) && this.#account.isKnown;
   }
 
   #announce(): void {
@@ -440,24 +440,34 @@ export class Connection {
     const queuedBytes = transaction.heldBytes;
     const action = compile(command, this.#session, this.#parts.table, this.#budget);
     const released = queuedBytes - transaction.heldBytes;
-    const heldBytes = released < 0 ? 0 : released + memoryOf(words.length, bytes);
+    const ownBytes = memoryOf(words.length, bytes) + unpackedMemoryOf(action);
+    const heldBytes = released < 0 ? 0 : released + ownBytes;
+    // An immediate reply may stand for something that is done already, such as DISCARD.
+    const fits = action.kind === "now" || this.#parts.accounts.executed.hasRoomFor(heldBytes);
+    if (!fits) return this.#keep(fail(NO_MEMORY), 0, words.slice(0, 1));
     return this.#keep(action, bytes, words, heldBytes);
   }
 
   #keep(action: Action, bytes: number, words: Sent["words"], heldBytes = 0): Waiting {
     const next = { action, bytes, words, heldBytes, database: databaseOfSession(this.#session) };
-    this.#heldBytes += heldBytes;
+    this.#hold(heldBytes);
     this.#waiting.push(next);
     return next;
+  }
+
+  /** A closed connection counts nothing, although its last run may still end. */
+  #hold(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#heldBytes += bytes;
+    this.#parts.accounts.executed.bytes += bytes;
   }
 
   #sendReplies(): void {
     const pieces = this.#reply.takePieces();
     if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
-    for (const piece of pieces) {
-      if (this.#replies !== "on" || this.#isOver) break;
-      this.#account.spend(piece.length);
-      this.#output.writePiece(piece);
+    if (pieces.length > 0 && this.#replies === "on" && !this.#isOver) {
+      for (const { length } of pieces) this.#account.spend(length);
+      if (!this.#output.writePieces(pieces)) this.#isOver = true;
     }
     this.#sendReply(this.#reply.take());
   }

@@ -20,7 +20,13 @@ import { RESP_LIMITS } from "./limits.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import { Reply } from "./reply.ts";
-import { isLongToEncode, refusalOfStep } from "./request-size.ts";
+import {
+  type ExecutedRequests,
+  isLongToEncode,
+  memoryOfStep,
+  NO_MEMORY,
+  refusalOfStep,
+} from "./request-size.ts";
 import type { WorkClock } from "./scripts/work-limit.ts";
 import { type Rest, stepsOf } from "./steps.ts";
 
@@ -35,6 +41,7 @@ export interface DerivingParts {
   readonly store: Store;
   readonly workClock: WorkClock;
   readonly largeReads: LargeReads;
+  readonly executed: ExecutedRequests;
   readonly hasGone: () => boolean;
 }
 
@@ -88,10 +95,13 @@ export function derive(
   done: (answer: Answer | undefined) => void,
   timesLeft = TIMES_MAX,
 ): void {
-  const { store } = parts;
+  const { store, executed } = parts;
   const fail = (text: string): void => done(errorOf(text));
-  const submit = (write: Write): void =>
-    store.submit(encodeRun([write.step], {}), true, (written) => {
+  const submit = (write: Write, heldBytes: number): void => {
+    const command = encodeRun([write.step], {});
+    executed.bytes += command.length;
+    store.submit(command, true, (written) => {
+      executed.bytes -= heldBytes + command.length;
       if (written.kind === "unknown") return fail(UNKNOWN);
       if (written.kind === "not-applied") return fail(refusalText(written.reason));
       const [result] = written.result.kind === "run" ? written.result.results : [];
@@ -102,12 +112,16 @@ export function derive(
       if (timesLeft === 0) return fail(CONTENDED);
       derive(parts, action, done, timesLeft - 1);
     });
+  };
   read(parts, action, (next) => {
     if (typeof next === "function") return done(next);
     const refusal = refusalOfStep(next.step, () => store.reader.budget);
-    if (refusal !== undefined) done(refusal.answer);
-    else if (isLongToEncode(next.step)) store.doLongWork(() => submit(next));
-    else submit(next);
+    if (refusal !== undefined) return done(refusal.answer);
+    const heldBytes = memoryOfStep(next.step);
+    if (!executed.hasRoomFor(heldBytes)) return fail(NO_MEMORY);
+    executed.bytes += heldBytes;
+    if (isLongToEncode(next.step)) store.doLongWork(() => submit(next, heldBytes));
+    else submit(next, heldBytes);
   });
 }
 

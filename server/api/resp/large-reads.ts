@@ -10,7 +10,7 @@ import type { PausableReader, Steps } from "../../kv/index.ts";
 import type { Step } from "../../platform/sliced-work.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { AllOutput } from "./output.ts";
-import type { Reply } from "./reply.ts";
+import { PIECE_BYTES, type Reply } from "./reply.ts";
 
 export interface LargeReadParts {
   readonly clock: Pick<Clock, "after" | "now">;
@@ -37,10 +37,11 @@ interface Paused extends Read {
 
 const MIB = 1024 * 1024;
 const FIRST_SLICE_BYTES = MIB;
-const PIECE_BYTES = 256 * 1024;
 const LATER_SLICE_MS = 1;
 const WAIT_MS = 10;
 const IN_PARTS = "read it in parts, with a range, COUNT or a SCAN command";
+
+export const NO_ROOM = "TRYAGAIN the replies of other clients fill the memory of this node";
 
 export class LargeReads {
   readonly #parts: LargeReadParts;
@@ -55,32 +56,51 @@ export class LargeReads {
 
   /**
    * Must be called within a granted read. Returns true if the read has ended before `untilMs`.
-   * Otherwise `done` is called later; with an error, the read has added nothing to its reply.
+   * Otherwise `done` is called, now or later. After an error, the reply is as it was before.
    */
   begin(read: Read, untilMs: number, done: (error: string | undefined) => void): boolean {
     const { reader, reply } = read;
     const earlierLength = reply.length;
-    const keptBytes = this.#advance(read, 0, untilMs, earlierLength + FIRST_SLICE_BYTES);
+    const keptBytes = this.#advance(
+      read,
+      0,
+      untilMs,
+      earlierLength + FIRST_SLICE_BYTES,
+      FIRST_SLICE_BYTES,
+    );
     if (keptBytes === undefined) return true;
+    if (this.isFull && reply.length - earlierLength + keptBytes > PIECE_BYTES) {
+      reply.addPieces([Buffer.concat(reply.takeAllPieces(), earlierLength)]);
+      done(NO_ROOM);
+      return false;
+    }
     reader.hold();
-    const text = reply.take();
-    const pieces = [Buffer.from(text, "latin1")];
+    const replyBytes = reply.length - earlierLength;
+    const pieces = [...reply.takeAllPieces()];
     const end = (error: string | undefined): void => {
       reader.release();
       this.#paused.delete(paused);
       this.#bytes -= paused.replyBytes + paused.keptBytes;
-      reply.addPieces(
-        error === undefined ? pieces : [Buffer.from(text.slice(0, earlierLength), "latin1")],
-      );
+      reply.addPieces(error === undefined ? pieces : [Buffer.concat(pieces, earlierLength)]);
       done(error);
     };
     const deadlineMs = this.#parts.clock.now() + RESP_LIMITS.heldMsMax;
-    const replyBytes = text.length - earlierLength;
     const paused: Paused = { ...read, pieces, deadlineMs, end, replyBytes, keptBytes };
     this.#paused.add(paused);
     this.#bytes += replyBytes + keptBytes;
     this.#resume(paused);
     return false;
+  }
+
+  /** Whether the memory has no room even for the beginning of another large reply. */
+  get isFull(): boolean {
+    return this.#parts.allOutput.bytes + this.#waitingBytes >= 2 * RESP_LIMITS.allReplyBytesMax;
+  }
+
+  /** The oldest read has limits of its own. */
+  get #waitingBytes(): number {
+    const [oldest] = this.#paused;
+    return oldest === undefined ? 0 : this.#bytes - oldest.replyBytes - oldest.keptBytes;
   }
 
   /** Returns the size of what the read keeps; undefined at its end. */
@@ -89,13 +109,15 @@ export class LargeReads {
     keptBytes: number,
     untilMs: number,
     lengthMax: number,
+    keptMax = Number.POSITIVE_INFINITY,
   ): number | undefined {
     let kept = keptBytes;
     for (let left = RESP_LIMITS.sliceStepsMax; left > 0; left -= 1) {
       const step = steps.next();
       if (step.done === true) return undefined;
       kept = Math.max(0, kept + step.value);
-      if (reply.length > lengthMax || this.#parts.workClock.now() > untilMs) break;
+      const isLarge = reply.length > lengthMax || kept > keptMax;
+      if (isLarge || this.#parts.workClock.now() > untilMs) break;
     }
     return kept;
   }
@@ -115,10 +137,10 @@ export class LargeReads {
   #slice(read: Paused): boolean {
     const untilMs = this.#parts.workClock.now() + LATER_SLICE_MS;
     const kept = this.#advance(read, read.keptBytes, untilMs, PIECE_BYTES);
-    const piece = Buffer.from(read.reply.take(), "latin1");
-    if (piece.length > 0) read.pieces.push(piece);
-    this.#bytes += piece.length + (kept ?? 0) - read.keptBytes;
-    read.replyBytes += piece.length;
+    const { length } = read.reply;
+    read.pieces.push(...read.reply.takeAllPieces());
+    this.#bytes += length + (kept ?? 0) - read.keptBytes;
+    read.replyBytes += length;
     read.keptBytes = kept ?? 0;
     if (kept === undefined) read.end(undefined);
     return kept === undefined;

@@ -1,6 +1,8 @@
-/** The limits of one connection, and of all together. */
+/** The limits of one connection, and of all together. Some depend on the memory of the node. */
+
 import { COMMAND_LIMITS } from "../../kv/index.ts";
 import { FRAME_BYTES_MAX, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import { RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -19,15 +21,17 @@ export const RESP_LIMITS = {
   runKeysMax: 2_000,
   /** To compile and encode more arguments than these may take more than 50 ms. */
   longWorkArguments: 40_000,
+  /** The memory for one transaction, with its watched keys. */
+  requestBytesMax: scaled(640 * MIB),
   /** The memory for the commands of all connections that are parsed, besides the largest one. */
-  allRequestBytesMax: 256 * MIB,
+  allRequestBytesMax: scaled(256 * MIB),
   /** The size of waiting commands during a run. Further ones stay in the client. */
   waitingBytesMax: 256 * KIB,
   /** The size of the commands that wait on all connections. */
-  allBytesMax: 128 * MIB,
+  allBytesMax: scaled(128 * MIB),
   /** The size of the replies that one client has not read yet, and of those of all clients. */
   replyBytesMax: 128 * MIB,
-  allReplyBytesMax: 256 * MIB,
+  allReplyBytesMax: scaled(256 * MIB),
   /** Beyond these, a client that reads nothing for so long is disconnected. */
   stalledMs: 10_000,
   /** How long the commands of one connection may keep the node from other work. */
@@ -38,7 +42,7 @@ export const RESP_LIMITS = {
    */
   toldBytesMax: 8 * MIB,
   toldBytesMin: 128 * KIB,
-  allToldBytesMax: 128 * MIB,
+  allToldBytesMax: scaled(128 * MIB),
   /** The size of all subscriptions to channels. Each other node keeps a copy of their names. */
   channelBytesMax: 4 * MIB,
   /** The same for patterns, with which each message is compared. */
@@ -49,12 +53,14 @@ export const RESP_LIMITS = {
   /** The size of the elements that one HSCAN examines. */
   cursorPageBytes: 4 * MIB,
   /** The size of what one read keeps besides its reply, such as the members of a union. */
-  keptBytesMax: 256 * MIB,
+  keptBytesMax: scaled(256 * MIB),
+  /** The same for the values of one command of a script, and for a script's messages. */
+  scriptKeptBytesMax: RESULT_BYTES_MAX,
   /** The same for the keys that SORT and the like look up in a script below level 6. */
   draftReadBytesMax: 16 * MIB,
   /** How long a read may hold its state, and the size of the changes that are kept for that. */
   heldMsMax: 60_000,
-  heldBytesMax: 256 * MIB,
+  heldBytesMax: scaled(256 * MIB),
   /** The size of the replies of scripts that another node has sent, which get one frame. */
   forwardedReplyBytesMax: FRAME_BYTES_MAX - KIB,
 } as const;

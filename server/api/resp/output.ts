@@ -3,9 +3,11 @@
  * here, so that a client that reads slowly can be told from one that does not read. Such a client
  * is disconnected once there is no room for more replies.
  */
+
 import type { Clock, Timer } from "../../../raft/index.ts";
 import type { ByteString } from "../../kv/index.ts";
 import { RESP_LIMITS } from "./limits.ts";
+import { PIECE_BYTES } from "./reply.ts";
 
 /** The socket of a connection. */
 export interface Port {
@@ -32,9 +34,8 @@ export interface OutputParts {
   readonly retry: () => void;
 }
 
-const PIECE_BYTES = 256 * 1024;
-/** Only a write with the budget, or a script, has a longer reply in one piece. */
-const LONG_BYTES = 8 * 1024 * 1024;
+/** Shorter replies of a run fit into the buffers of the socket. */
+const LONG_BYTES = 1024 * 1024;
 
 export class Output {
   readonly #parts: OutputParts;
@@ -65,11 +66,6 @@ export class Output {
   }
 
   write(text: ByteString): void {
-    // Reads wait for room, but the size of a write's reply is known only when it is there.
-    if (text.length > LONG_BYTES && this.#parts.all.bytes >= 2 * RESP_LIMITS.allReplyBytesMax) {
-      this.#parts.port.cutOff(this.#bytes + text.length);
-      return;
-    }
     for (let at = 0; at < text.length; at += PIECE_BYTES) {
       const piece = text.slice(at, at + PIECE_BYTES);
       if (this.#isFull) this.#keep(piece);
@@ -77,13 +73,22 @@ export class Output {
     }
   }
 
-  /** The same for a part of a large reply, which is not copied. */
-  writePiece(piece: Buffer): void {
-    if (this.#isFull) {
-      this.#closeNewest();
-      this.#pieces.push(piece);
-      this.#count(piece.length);
-    } else this.write(piece.toString("latin1"));
+  /** The same for large replies, which are not copied. Returns false if the client was cut off. */
+  writePieces(pieces: readonly Buffer[]): boolean {
+    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    // Reads wait for room, but the size of a write's reply is known only when it is there.
+    if (bytes > LONG_BYTES && this.#parts.all.bytes >= 2 * RESP_LIMITS.allReplyBytesMax) {
+      this.#parts.port.cutOff(this.#bytes + bytes);
+      return false;
+    }
+    for (const piece of pieces) {
+      if (this.#isFull) {
+        this.#closeNewest();
+        this.#pieces.push(piece);
+        this.#count(piece.length);
+      } else this.#send(piece.toString("latin1"));
+    }
+    return true;
   }
 
   /** The client has read what the socket had. */

@@ -9,20 +9,26 @@ import { textOfDouble } from "./doubles.ts";
 
 export type Protocol = 2 | 3;
 
+export const PIECE_BYTES = 256 * 1024;
 const NO_PIECES: readonly Buffer[] = [];
 
 export class Reply {
   protocol: Protocol = 2;
   #text = "";
-  /** A large reply, which comes before the text. */
-  #pieces: readonly Buffer[] = NO_PIECES;
+  /** What comes before the text, outside the heap, where joined texts take ten times their size. */
+  #pieces: Buffer[] | undefined;
+  #pieceBytes = 0;
 
   get length(): number {
-    return this.#text.length;
+    return this.#pieceBytes + this.#text.length;
   }
 
   /** Removes and returns the collected replies. */
   take(): ByteString {
+    if (this.#pieces !== undefined) {
+      this.#close();
+      return Buffer.concat(this.takePieces()).toString("latin1");
+    }
     const text = this.#text;
     this.#text = "";
     return text;
@@ -30,53 +36,81 @@ export class Reply {
 
   /** Must be called while there is no text. */
   addPieces(pieces: readonly Buffer[]): void {
-    this.#pieces = pieces;
+    for (const piece of pieces) {
+      this.#pieces ??= [];
+      this.#pieces.push(piece);
+      this.#pieceBytes += piece.length;
+    }
   }
 
+  /** Removes and returns the beginning of large replies. `take` then returns the rest. */
   takePieces(): readonly Buffer[] {
-    const pieces = this.#pieces;
-    this.#pieces = NO_PIECES;
+    const pieces = this.#pieces ?? NO_PIECES;
+    this.#pieces = undefined;
+    this.#pieceBytes = 0;
     return pieces;
   }
 
+  /** Removes and returns the collected replies, without joining them. */
+  takeAllPieces(): readonly Buffer[] {
+    this.#close();
+    return this.takePieces();
+  }
+
+  #add(text: ByteString): void {
+    // To join a long text with others would copy it within the heap.
+    if (text.length >= PIECE_BYTES) this.#close();
+    this.#text += text;
+    if (this.#text.length >= PIECE_BYTES) this.#close();
+  }
+
+  #close(): void {
+    const text = this.#text;
+    this.#text = "";
+    for (let at = 0; at < text.length; at += PIECE_BYTES) {
+      this.addPieces([Buffer.from(text.slice(at, at + PIECE_BYTES), "latin1")]);
+    }
+  }
+
   ok(): void {
-    this.#text += "+OK\r\n";
+    this.#add("+OK\r\n");
   }
 
   /** Replies that are complete already. */
   whole(text: ByteString): void {
-    this.#text += text;
+    this.#add(text);
   }
 
   simple(text: string): void {
-    this.#text += `+${text}\r\n`;
+    this.#add(`+${text}\r\n`);
   }
 
   /** `text` begins with a code in capitals, which clients use. */
   error(text: string): void {
-    this.#text += `-${text.replaceAll(/[\r\n]/gu, " ")}\r\n`;
+    this.#add(`-${text.replaceAll(/[\r\n]/gu, " ")}\r\n`);
   }
 
   integer(value: number | bigint): void {
-    this.#text += `:${value}\r\n`;
+    this.#add(`:${value}\r\n`);
   }
 
   flag(value: boolean): void {
-    this.#text += value ? ":1\r\n" : ":0\r\n";
+    this.#add(value ? ":1\r\n" : ":0\r\n");
   }
 
   bulk(value: ByteString): void {
-    this.#text += `$${value.length}\r\n${value}\r\n`;
+    if (value.length < PIECE_BYTES) this.#add(`$${value.length}\r\n${value}\r\n`);
+    else for (const part of [`$${value.length}\r\n`, value, "\r\n"]) this.#add(part);
   }
 
   /** A missing value. */
   none(): void {
-    this.#text += this.protocol === 3 ? "_\r\n" : "$-1\r\n";
+    this.#add(this.protocol === 3 ? "_\r\n" : "$-1\r\n");
   }
 
   /** Replaces the list of a transaction that was not executed. */
   noList(): void {
-    this.#text += this.protocol === 3 ? "_\r\n" : "*-1\r\n";
+    this.#add(this.protocol === 3 ? "_\r\n" : "*-1\r\n");
   }
 
   bulkOrNone(value: ByteString | undefined): void {
@@ -86,7 +120,7 @@ export class Reply {
 
   /** Begins a list. This many replies must follow. */
   list(length: number): void {
-    this.#text += `*${length}\r\n`;
+    this.#add(`*${length}\r\n`);
   }
 
   bulks(values: readonly ByteString[]): void {
@@ -96,7 +130,7 @@ export class Reply {
 
   /** Begins a map. This many pairs must follow. In RESP2 it is a list. */
   map(pairs: number): void {
-    this.#text += this.protocol === 3 ? `%${pairs}\r\n` : `*${2 * pairs}\r\n`;
+    this.#add(this.protocol === 3 ? `%${pairs}\r\n` : `*${2 * pairs}\r\n`);
   }
 
   /** Begins a list of pairs. In RESP2, their halves follow one another. */
@@ -110,22 +144,22 @@ export class Reply {
   }
 
   double(value: number, text = textOfDouble(value)): void {
-    if (this.protocol === 3) this.#text += `,${text}\r\n`;
+    if (this.protocol === 3) this.#add(`,${text}\r\n`);
     else this.bulk(text);
   }
 
   set(length: number): void {
-    this.#text += this.protocol === 3 ? `~${length}\r\n` : `*${length}\r\n`;
+    this.#add(this.protocol === 3 ? `~${length}\r\n` : `*${length}\r\n`);
   }
 
   /** Begins a message outside the order of replies. This many replies must follow. */
   push(length: number): void {
-    this.#text += this.protocol === 3 ? `>${length}\r\n` : `*${length}\r\n`;
+    this.#add(this.protocol === 3 ? `>${length}\r\n` : `*${length}\r\n`);
   }
 
   /** Text for people. */
   verbatim(text: ByteString): void {
-    if (this.protocol === 3) this.#text += `=${text.length + 4}\r\ntxt:${text}\r\n`;
+    if (this.protocol === 3) this.#add(`=${text.length + 4}\r\ntxt:${text}\r\n`);
     else this.bulk(text);
   }
 }

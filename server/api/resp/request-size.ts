@@ -2,6 +2,7 @@
  * How large a command or a transaction may be before the log sees it. From feature level 6 on, this
  * follows the budget of the cluster. Below it, writes have lower limits (`LEVEL_5_REQUESTS`).
  */
+import { packedElementsMax } from "./dump/payload.ts";
 import {
   budgetText,
   type CommandBudget,
@@ -12,7 +13,7 @@ import {
 } from "../../kv/index.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "./action.ts";
 import { LEVEL_5_REQUESTS, RESP_LIMITS } from "./limits.ts";
-import type { Parsed, ParserLimits } from "./parser.ts";
+import { memoryOf, type Parsed, type ParserLimits } from "./parser.ts";
 
 /** Undefined below level 6. */
 export type Budget = CommandBudget | undefined;
@@ -21,9 +22,14 @@ export type Budget = CommandBudget | undefined;
 const ARGUMENTS_PER_ELEMENT = 3;
 /** The name of a command, its key and its options. */
 const OTHER_ARGUMENTS = 16;
+/** Long values take so many times less time than their size in short arguments. */
+const LONG_VALUES = 4;
 
 export const NO_MEMORY =
   "TRYAGAIN other large commands fill the memory of this node; nothing was done";
+
+export const TOO_LARGE_FOR_NODE =
+  "ERR the transaction needs too much memory; nothing was done. Split it, or give the nodes more memory";
 
 /** A lower budget does not refuse here what level 5 accepts, such as a long script. */
 export function requestBudget(budget: Budget): CommandBudget {
@@ -66,9 +72,42 @@ export function refusalOfStep(step: Step<Bytes>, budgetOf: () => Budget): Now | 
   return overBudget({ limit: "elements", amount, most: budget.elementsMax });
 }
 
+/** Whether to compile and encode a command takes so long that the other nodes must know. */
+export function isLongToCompile(
+  { words, bytes }: Extract<Parsed, { kind: "command" }>,
+  transactionBytes: number,
+): boolean {
+  const isExec = words.length === 1 && words[0]?.toLowerCase() === "exec";
+  const count = words.length + packedElementsMax(words);
+  const size = isExec ? transactionBytes : memoryOf(count, bytes / LONG_VALUES);
+  return size > memoryOf(RESP_LIMITS.longWorkArguments, 0);
+}
+
 /** Whether to encode the step takes so long that the other nodes must know. */
 export function isLongToEncode(step: Step<Bytes>): boolean {
   return namedIn(step) > RESP_LIMITS.longWorkArguments;
+}
+
+/** About how much memory the keys and elements of a step use, besides their bytes. */
+export function memoryOfStep(step: Step<Bytes>): number {
+  return memoryOf(namedIn(step), 0);
+}
+
+/** Returns the memory of what a command has unpacked from its arguments. */
+export function unpackedMemoryOf(action: Action): number {
+  if (action.kind !== "write" || action.unpackedBytes === undefined) return 0;
+  return memoryOfStep(action.step) + action.unpackedBytes;
+}
+
+/** The memory of the commands of all connections that have arrived and are not answered. */
+export class ExecutedRequests {
+  bytes = 0;
+
+  /** Small commands always fit, and so does one large command alone. */
+  hasRoomFor(bytes: number): boolean {
+    const { runBytesMax, allRequestBytesMax } = RESP_LIMITS;
+    return bytes <= 4 * runBytesMax || this.bytes < allRequestBytesMax;
+  }
 }
 
 /** The memory of the commands that a connection has received and not answered. */

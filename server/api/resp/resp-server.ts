@@ -124,6 +124,9 @@ export class RespServer {
       get featureLevel() {
         return gateway.reader.featureLevel;
       },
+      get budget() {
+        return gateway.reader.budget;
+      },
       get valueBytesMax() {
         return options.valueBytesMax();
       },

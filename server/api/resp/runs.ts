@@ -32,10 +32,11 @@ import {
   isUnchanged,
   pausable,
 } from "./found.ts";
+import { NO_ROOM } from "./large-reads.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { PatientStore } from "./patience.ts";
 import { refusalText, WRONG_TYPE } from "./refusals.ts";
-import { Reply } from "./reply.ts";
+import { PIECE_BYTES, Reply } from "./reply.ts";
 import { callLeader, isCalling, type WrittenKeys } from "./scripts/call-leader.ts";
 import { finish, NOTHING_KEPT, type Rest } from "./steps.ts";
 import { FollowCall } from "./streams/follow-call.ts";
@@ -236,8 +237,13 @@ export class Runs {
     const shown = findOne(reader.withCollections, action.keys[0] ?? "", action);
     this.#count(shown);
     if (shown === "wrong-type") reply.error(WRONG_TYPE);
+    else if (this.#lacksRoomFor(shown?.value)) reply.error(NO_ROOM);
     else finish(action.answer([shown], reply, clocks));
     return true;
+  }
+
+  #lacksRoomFor(value: ByteString = ""): boolean {
+    return value.length > PIECE_BYTES && this.#parts.largeReads.isFull;
   }
 
   #count(record: unknown): void {

@@ -1,5 +1,5 @@
 /** The state of a connection, apart from its commands. */
-import type { Clocks } from "../../kv/index.ts";
+import type { Clocks, CommandBudget } from "../../kv/index.ts";
 import type { HostPort } from "../../platform/address.ts";
 import type { Activity } from "../insight/index.ts";
 import type { Account } from "./accounts.ts";
@@ -38,6 +38,8 @@ export interface NodeView {
   readonly version: string;
   /** The feature level of the log. */
   readonly featureLevel: number;
+  /** Undefined below feature level 6. */
+  readonly budget?: CommandBudget | undefined;
   /** The limit for a value that a client sends. */
   readonly valueBytesMax: number;
   /** Without one it can carry out nothing. */

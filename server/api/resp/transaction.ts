@@ -1,8 +1,9 @@
 /** MULTI and WATCH: the commands and keys that a connection collects until EXEC. */
 
-import type { ByteString } from "../../kv/index.ts";
+import { type ByteString, namedIn, namedMaxOf } from "../../kv/index.ts";
 import {
   type Action,
+  beyondLimit,
   type Call,
   fail,
   now,
@@ -12,10 +13,17 @@ import {
   weightOf,
 } from "./action.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
-import { LEVEL_5_REQUESTS } from "./limits.ts";
+import { LEVEL_5_REQUESTS, RESP_LIMITS } from "./limits.ts";
 import { memoryOf } from "./parser.ts";
 import { isRepeatedAlone } from "./parts/sending.ts";
-import { type Budget, NO_MEMORY, overBudget, requestBudget } from "./request-size.ts";
+import {
+  type Budget,
+  NO_MEMORY,
+  overBudget,
+  requestBudget,
+  TOO_LARGE_FOR_NODE,
+  unpackedMemoryOf,
+} from "./request-size.ts";
 import type { ScriptTexts } from "./scripts/script-texts.ts";
 import { nowOf } from "./streams/reading.ts";
 
@@ -46,6 +54,8 @@ export class TransactionState {
   #bytes = 0;
   #keys = 0;
   #arguments = 0;
+  /** The number of keys and elements that the log would have to decode. */
+  #named = 0;
   #watched = new Map<ByteString, number>();
 
   constructor(budget: () => Budget) {
@@ -84,6 +94,7 @@ export class TransactionState {
     this.#bytes = 0;
     this.#keys = 0;
     this.#arguments = 0;
+    this.#named = 0;
     this.#watched = new Map();
   }
 
@@ -101,14 +112,19 @@ export class TransactionState {
 
   /** The command is valid. EXEC returns its reply. */
   queue(action: Action, bytes: number, words: readonly ByteString[]): Action {
-    this.#bytes += bytes;
+    const unpackedBytes = action.kind === "write" ? action.unpackedBytes : undefined;
+    this.#bytes += Math.max(bytes, unpackedBytes ?? 0);
+    this.#named += action.kind === "write" ? namedIn(action.step) : namesOf(action, words);
     this.#keys += weightOf(action);
     this.#arguments += words.length;
     this.#hasWrites ||= !READING.has(action.kind);
     const excess = this.#excess();
     if (excess !== undefined) return this.refuse(excess);
     if (this.#abortion === DROPPED) return QUEUED;
-    this.#queuedBytes += memoryOf(words.length + COMMAND_ARGUMENTS, bytes);
+    const memory = memoryOf(words.length + COMMAND_ARGUMENTS, bytes) + unpackedMemoryOf(action);
+    if (this.heldBytes + memory > RESP_LIMITS.requestBytesMax)
+      return this.refuse(beyondLimit(TOO_LARGE_FOR_NODE));
+    this.#queuedBytes += memory;
     if (action.kind === "call") {
       this.#scripts = action.texts;
       this.#sent.push(...action.sent);
@@ -136,6 +152,8 @@ export class TransactionState {
     if (this.#arguments > ARGUMENTS_PER_ELEMENT * elementsMax) {
       return overBudget({ limit: "elements", most: elementsMax });
     }
+    const most = namedMaxOf({ elementsMax, bytesMax });
+    if (this.#hasWrites && this.#named > most) return overBudget({ limit: "elements", most });
     if (keys <= elementsMax) return undefined;
     return overBudget({ limit: "elements", amount: keys, most: elementsMax });
   }
@@ -177,6 +195,8 @@ export class TransactionState {
       if (budget !== undefined) return overBudget({ limit: "elements", amount, most });
       return fail(`ERR a connection can watch at most ${most} keys`);
     }
+    const bytes = keys.reduce((sum, key) => sum + memoryOf(1, key.length), this.#watchedBytes);
+    if (bytes > RESP_LIMITS.requestBytesMax) return beyondLimit(TOO_LARGE_FOR_NODE);
     for (const key of keys) {
       if (watched.has(key)) continue;
       watched.set(key, UNSEEN);
@@ -197,6 +217,11 @@ export class TransactionState {
     if (!this.isOpen) this.reset();
     return now((reply) => reply.ok());
   }
+}
+
+/** A read of elements may name one with each argument. */
+function namesOf(action: Action, words: readonly ByteString[]): number {
+  return action.kind === "ask" ? Math.max(1, words.length - 2) : weightOf(action);
 }
 
 /** `at-leader`: its writes depend on what the commands before it have done. */

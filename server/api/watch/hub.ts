@@ -9,8 +9,10 @@
  *   watcher is closed. Nothing is lost, since the history contains all changes.
  * - It only reads the state when the node may show it.
  */
+
 import type { Clock, Timer } from "../../../raft/index.ts";
 import { HISTORY_LEVEL, type KvReader } from "../../kv/index.ts";
+import { scaled } from "../../platform/memory.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Bookmark } from "./bookmark.ts";
@@ -37,7 +39,7 @@ export interface HubLimits {
 }
 
 const MIB = 1024 * 1024;
-const LIMITS: HubLimits = { tailBytes: 16 * MIB, unsentBytes: 128 * MIB };
+const LIMITS: HubLimits = { tailBytes: 16 * MIB, unsentBytes: scaled(128 * MIB) };
 /** The interval at which silent connections are checked. */
 const LOOK_MS = 1_000;
 /** The delay before the next attempt after the node refused a read. */

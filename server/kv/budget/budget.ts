@@ -31,6 +31,14 @@ export function budgetIn(system: Pick<SystemReader, "setting">): CommandBudget {
   };
 }
 
+/**
+ * Returns how many keys and elements a transaction or the effects of scripts may name, changed or
+ * not. Every replica decodes all of them before its meter counts the first.
+ */
+export function namedMaxOf({ elementsMax }: CommandBudget): number {
+  return 3 * Math.max(elementsMax, DEFAULT_BUDGET.elementsMax);
+}
+
 export const REPLY_EXCESS: Excess = { limit: "reply", most: REPLY_BYTES_MAX };
 
 export function overBudget(excess: Excess): Refused {
@@ -52,7 +60,9 @@ export function budgetText({ limit, most, amount }: Excess): string {
       return `the command writes ${beyond("bytes")}; ${advice("command-bytes")}`;
     case "examined":
       return `the command examines ${beyond("records")}; ${advice("command-elements")}`;
-    case "reply":
-      return `the reply has ${beyond("bytes")}; nothing was done. Ask for less at a time`;
+    case "reply": {
+      const orMemory = most < REPLY_BYTES_MAX ? ", or give the nodes more memory" : "";
+      return `the reply has ${beyond("bytes")}; nothing was done. Ask for less at a time${orMemory}`;
+    }
   }
 }

@@ -9,8 +9,10 @@
  * An ordinary entry only does a few milliseconds of work. A command that needs more is deferred: it
  * does nothing, and the leader proposes it again (server/replica/requests/long-commands.ts).
  */
+
 import type { NestedDone } from "../answers/nested-result.ts";
 import type { BlockDone, Deferred, Refused, RunDone, StepResult } from "../answers/result.ts";
+import { type Measured, withRoom } from "../answers/result-room.ts";
 import { type Command, leaseEndedBy } from "../command/command-decoder.ts";
 import type { NestedTransaction } from "../command/nested-transaction.ts";
 import type { Block, Run, Step } from "../command/operation.ts";
@@ -18,7 +20,7 @@ import { Overlay } from "../draft/overlay.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { limitMetInBlock } from "../transaction/limit-met.ts";
 import { limitsOf, withLimits } from "../transaction/limits.ts";
-import { boundOf, namedIn } from "./bounds.ts";
+import { boundOf, mayShowMuch, namedIn } from "./bounds.ts";
 import { budgetIn, type CommandBudget, overBudget, REPLY_EXCESS } from "./budget.ts";
 import { BYTES_PER_WORK, Meter, shortWorkOf, WORK } from "./meter.ts";
 
@@ -79,7 +81,7 @@ export class BudgetedCommands {
     const execute = (): NestedDone | Refused => executor.nested(transaction, author);
     if (this.isLong) return longNested(executor, execute);
     const result = withLimits(limitsOf(budget, false), execute);
-    const { keys, answerBytes, writtenBytes } = executor.nestedSpent;
+    const { keys, answerBytes, writtenBytes } = executor.nesting.spent;
     const copiedBytes = result.kind === "refused" ? 0 : answerBytes + writtenBytes;
     this.work += keys * WORK.change + Math.floor(copiedBytes / BYTES_PER_WORK);
     return isBeyondLimits(result) ? NEEDS_LONG_ENTRY : result;
@@ -109,7 +111,7 @@ export class BudgetedCommands {
     if (!this.isLong && namedIn(part) * WORK.change > shortWorkOf(budget)) return "long";
     const isOneStep = part.kind !== "block" || part.steps.length === 1;
     const meter = new Meter(budget, this.isLong ? "long" : "short", isOneStep);
-    const result = new Overlay(executor, executor.moment, 0, meter).try(part, author, meter);
+    const { result } = tried(executor, part, author, meter);
     this.work += meter.work;
     if (result === undefined)
       return typeof meter.stop === "object" ? overBudget(meter.stop) : "long";
@@ -117,6 +119,41 @@ export class BudgetedCommands {
     const reason = limitMetInBlock(part, result);
     return reason && { kind: "refused", reason, at: 0 };
   }
+}
+
+/** Executes a step on an overlay of its own, for its outcome and the size of its result. */
+function tried(
+  executor: RecordExecutor,
+  part: Step | Block,
+  author: number,
+  meter: Meter,
+): Measured<StepResult | BlockDone | undefined> {
+  return withRoom(0, () =>
+    new Overlay(executor, executor.moment, 0, meter).try(part, author, meter),
+  );
+}
+
+/** Returns the refusal of a long command whose result would now be larger than `roomBytes`. */
+export function refusalOfResult(
+  executor: RecordExecutor,
+  command: Command,
+  roomBytes: number,
+): RunDone | Refused | undefined {
+  const refusal = overBudget({ limit: "reply", most: roomBytes });
+  if (command.kind === "nested") {
+    return nestedBytes(executor, command.transaction) > roomBytes ? refusal : undefined;
+  }
+  // The first step has made the command a long one, and fills its entry.
+  const [part] = command.kind === "run" ? command.run : [];
+  if (command.kind !== "run" || part === undefined || !mayShowMuch(part)) return undefined;
+  const meter = new Meter(budgetIn(executor.system), "long");
+  const { bytes } = tried(executor, part, command.author, meter);
+  return bytes > roomBytes ? { kind: "run", results: [refusal] } : undefined;
+}
+
+export function nestedBytes(executor: RecordExecutor, transaction: NestedTransaction): number {
+  const limits = limitsOf(budgetIn(executor.system), true);
+  return withLimits(limits, () => executor.nesting.resultBytesOf(transaction));
 }
 
 /** Executes a nested transaction as long work, with the whole budget. */
@@ -130,7 +167,7 @@ export function longNested(
   const { elementsMax, bytesMax } = budget;
   if (result.reason === "too-many-keys")
     return overBudget({ limit: "elements", most: elementsMax });
-  const isWritten = executor.nestedSpent.writtenBytes > bytesMax;
+  const isWritten = executor.nesting.spent.writtenBytes > bytesMax;
   return overBudget(isWritten ? { limit: "bytes", most: bytesMax } : REPLY_EXCESS);
 }
 

@@ -1,6 +1,8 @@
 /** What a leader has to know about long commands (server/replica/requests/long-commands.ts). */
+
 import type { Entry } from "../../../raft/index.ts";
 import type { KvResult } from "../answers/result.ts";
+import { hasBlanks } from "../answers/result-room.ts";
 import { isCall } from "../command/call.ts";
 import { isBudgeted } from "../command/wide-command.ts";
 import type { KvReader } from "../store/reader.ts";
@@ -17,11 +19,13 @@ const SHORT_CALL_BYTES_MAX = 512 * 1024;
 const BUSY_MS = 15_000;
 const SLOWER_ON_DISK = 4;
 
+type Reader = Pick<KvReader, "budget" | "refusalOfResult">;
+
 export class LongRules {
-  readonly #reader: Pick<KvReader, "budget">;
+  readonly #reader: Reader;
   readonly #isOnDisk: boolean;
 
-  constructor(reader: Pick<KvReader, "budget">, isOnDisk = false) {
+  constructor(reader: Reader, isOnDisk = false) {
     this.#reader = reader;
     this.#isOnDisk = isOnDisk;
   }
@@ -41,6 +45,14 @@ export class LongRules {
   deferralOf(result: KvResult): "long" | "next" | undefined {
     if (result.kind !== "deferred") return undefined;
     return result.isLong ? "long" : "next";
+  }
+
+  refusalOfResult(command: Uint8Array, roomBytes: number): KvResult | undefined {
+    return this.#reader.refusalOfResult(command, roomBytes);
+  }
+
+  hasBlanks(result: KvResult): boolean {
+    return hasBlanks(result);
   }
 
   partsOf(command: Uint8Array): readonly Uint8Array[] {

@@ -88,6 +88,10 @@ export class Meter {
     );
   }
 
+  spendBytes(bytes: number): void {
+    this.spend(Math.floor(bytes / BYTES_PER_WORK));
+  }
+
   /** Counts a scan. The store ends it as usual before the command is stopped. */
   scan(scan: (visit: Visit) => void, visit: Visit): void {
     const wasGuarded = this.#isGuarded;

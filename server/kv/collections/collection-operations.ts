@@ -5,7 +5,9 @@
  * - An operation that cannot be executed changes nothing and returns the reason.
  * - A collection without elements does not exist.
  */
+
 import type { OperationResult, Refused } from "../answers/result.ts";
+import { keptElement, keptValue } from "../answers/result-room.ts";
 import type {
   AddToElementOperation,
   ElementOf,
@@ -82,7 +84,7 @@ export class CollectionOperations {
     let isMore = false;
     visitPicked(elements, head, pick, shows === "all", (element) => {
       isMore = !this.#takeAnswerBytes(element);
-      if (!isMore) items.push(shownOf(head, element));
+      if (!isMore) items.push(element && keptElement(shownOf(head, element)));
       return !isMore;
     });
     isMore ||= items.length < wanted;
@@ -184,12 +186,12 @@ export class CollectionOperations {
     visitPicked(elements, head, pick, shows === "all", (element) => {
       const isLast = found.length === most && !budget.isWhole;
       isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, budget.canTell));
-      return !isCut && found.push(element) > 0;
+      return !isCut && found.push(isAnswered ? element && keptValue(element) : element) > 0;
     });
     if (isCut && isAll) return TOO_LARGE;
     if (isEmptied && !isCut) {
       this.#drop(key, revision, moment);
-      const items = found.map((one) => shownOf(head, one));
+      const items = found.map((one) => one && shownOf(head, one));
       return { kind: "elements", length: 0, count: wanted, items, isMore: false };
     }
     found.splice(removable);
@@ -203,7 +205,7 @@ export class CollectionOperations {
     const isMore = isByName ? found.length < pick.names.length : count < wanted;
     // Whoever asks again also sends again what follows, so nothing of that may happen now.
     if (isMore) budget.elements = Math.min(budget.elements, 0);
-    const answered = isAnswered ? items.map((one) => shownOf(head, one)) : [];
+    const answered = isAnswered ? items.map((one) => one && shownOf(head, one)) : [];
     return { kind: "elements", length: head.length, count, items: answered, isMore };
   }
 
@@ -310,8 +312,8 @@ function isPermitted(
 }
 
 /** The items of a list are stored under names that nobody else knows (place.ts). */
-function shownOf({ kind }: Head, element: Element | undefined): Element | undefined {
-  if (kind !== "list" || element === undefined) return element;
+function shownOf({ kind }: Head, element: Element): Element {
+  if (kind !== "list") return element;
   return { name: "", value: element.value, score: element.score };
 }
 

@@ -2,7 +2,9 @@
  * Executes the operations on the groups of a stream. An entry that a consumer got belongs to it
  * until it acknowledges the entry, or another consumer claims it.
  */
+
 import { type ClusterTime, unreachable } from "../../../raft/index.ts";
+import { keptValue } from "../answers/result-room.ts";
 import type { EntryId, StreamChange } from "../command/stream-operation.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
@@ -275,6 +277,6 @@ export class GroupOperations {
     if (budget.answerBytes <= 0) return undefined;
     const text: ByteString = value === undefined ? "" : textOf(value);
     budget.answerBytes -= ENTRY_ANSWER_BYTES + text.length;
-    return { name: id, value: text, score: value === undefined ? GONE : 0 };
+    return keptValue({ name: id, value: text, score: value === undefined ? GONE : 0 });
   }
 }

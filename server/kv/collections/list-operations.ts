@@ -2,8 +2,10 @@
  * Executes the operations on lists (command/list-operation.ts). An item is stored like the field of
  * a hash, under its place as the name (place.ts).
  */
+
 import { assert } from "../../../raft/index.ts";
 import type { OperationResult, Refused } from "../answers/result.ts";
+import { keptElement } from "../answers/result-room.ts";
 import type {
   InsertItemOperation,
   ListEnd,
@@ -88,7 +90,7 @@ export class ListOperations {
       this.#append(target, end, [value]);
       this.#save(to, target, revision, moment);
     }
-    const items = [{ name: "", value: textOf(value), score: 0 }];
+    const items = [keptElement({ name: "", value: textOf(value), score: 0 })];
     return { kind: "elements", length: source.length, count: 1, items, isMore: false };
   }
 

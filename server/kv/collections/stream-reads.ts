@@ -1,5 +1,7 @@
 /** Reads what a stream has besides its entries. Answers have the records as they are. */
+
 import type { ElementsResult } from "../answers/result.ts";
+import { keptElement } from "../answers/result-room.ts";
 import type { ReadStreamOperation, StreamPart } from "../command/stream-operation.ts";
 import { type ByteRange, textOf, wholeOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
@@ -47,7 +49,7 @@ export function readStream(
     isMore = budget.answerBytes <= 0;
     if (isMore) return false;
     budget.answerBytes -= ITEM_ANSWER_BYTES + item.name.length + item.value.length;
-    return items.push(item) > 0;
+    return items.push(keptElement(item)) > 0;
   });
   return { ...elementsOf(head.length, items.length, items), isMore: isMore || isCut };
 }

@@ -51,7 +51,7 @@ test("what a draft did to a collection happens in the log, if nobody changed it"
   draft.keep();
   draft.do(step(scored("d", 9)));
   draft.undo();
-  draft.do(step(scored("e", 0)));
+  const added = draft.do(step(scored("e", 0)));
   const read = step({ kind: "elements", key: "z", of: "sorted-set", pick: ALL, shows: "names" });
   const seen = draft.do(read);
   assert(seen.kind === "elements");
@@ -68,7 +68,8 @@ test("what a draft did to a collection happens in the log, if nobody changed it"
   const done = log.apply(effects.command);
   assert(done.kind === "run" && done.results[0]?.kind === "block");
   assert.ok(done.results[0].succeeded);
-  assert.deepEqual(done.results[0].results, effects.results);
+  assert.deepEqual(done.results[0].results, [taken, added]);
+  assert.deepEqual(effects.kinds, [taken.kind, added.kind]);
   assert.deepEqual(log.apply(encodeRun([read], {})), { kind: "run", results: [seen] });
 
   const again = log.apply(effects.command);

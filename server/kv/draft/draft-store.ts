@@ -30,6 +30,8 @@ import { MergedScan, textRangeOf } from "./merged-scan.ts";
 /** Gets each record that comes or goes. */
 type Count = (record: StoredRecord, sign: 1 | -1) => void;
 
+const SEEN_BYTES = 192;
+
 export class DraftStore implements LoadedStore {
   readonly revision: number;
   readonly compactedRevision: number;
@@ -43,6 +45,8 @@ export class DraftStore implements LoadedStore {
   hasReadRanges = false;
   /** The revisions of the records that were looked at, before any change; 0 without a record. */
   readonly seen = new Map<ByteString, number>();
+  /** About how much memory `seen` uses, with the conditions that it becomes. */
+  seenBytes = 0;
   protected readonly meter: Meter | undefined;
   readonly #base: RecordStore;
   readonly #now: ClusterTime;
@@ -94,7 +98,9 @@ export class DraftStore implements LoadedStore {
   }
 
   protected see(key: ByteString, record: StoredRecord | undefined): void {
+    const { size } = this.seen;
     this.seen.set(key, record?.revision ?? 0);
+    if (this.seen.size > size) this.seenBytes += SEEN_BYTES + 2 * key.length;
   }
 
   /** The revision of a record before any change; 0 without one. */

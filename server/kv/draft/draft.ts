@@ -4,9 +4,12 @@
  *
  * It is only valid until the next entry is applied.
  */
+
 import type { ClusterTime } from "../../../raft/index.ts";
 import type { RunDone, StepResult } from "../answers/result.ts";
-import { REPLY_EXCESS } from "../budget/budget.ts";
+import { withRoom } from "../answers/result-room.ts";
+import { namedIn } from "../budget/bounds.ts";
+import { namedMaxOf, REPLY_EXCESS } from "../budget/budget.ts";
 import type { Meter } from "../budget/meter.ts";
 import { keyReader } from "../collections/key-reader.ts";
 import type { Block, Bytes, Compare, Run, Step } from "../command/operation.ts";
@@ -45,8 +48,8 @@ const STOPPED: StepResult = { kind: "refused", reason: "too-large", at: 0 };
 /** What has to happen in the log, and what is expected of it. */
 export interface Effects {
   readonly command: Buffer;
-  /** Its steps, and how each of them ended here. */
-  readonly results: readonly StepResult[];
+  /** How each of its steps ended here. */
+  readonly kinds: readonly StepResult["kind"][];
 }
 
 export class Draft {
@@ -61,19 +64,31 @@ export class Draft {
   /** The use of quotas with the steps that are kept. */
   readonly #keptUsage = new Usage();
   readonly #author: number;
+  /** What the memory of the members allows for the result of a step, and for the conditions. */
+  readonly #roomBytes: number;
   /** What streams use as the time, here and in the log. */
   readonly #now: StreamTime;
   readonly #steps = new DraftSteps();
-  readonly #results: StepResult[] = [];
+  readonly #kinds: StepResult["kind"][] = [];
   /** The most that the log may have to answer and to write for all steps. */
   readonly #size: BlockSize;
   /** The length of the encoded steps. */
   #bytes = 0;
+  /** The number of keys and elements that they name. */
+  #named = 0;
   /** What they really used, which is more if they change what others of them added or moved. */
   #spent: Spent = { answerBytes: 0, writtenBytes: 0, elements: 0, compared: 0 };
 
   /** With a meter, steps are executed as from feature level 6 on. */
-  constructor(executor: RecordExecutor, time: ClusterTime, author = 0, wallMs = 0, meter?: Meter) {
+  constructor(
+    executor: RecordExecutor,
+    time: ClusterTime,
+    author = 0,
+    wallMs = 0,
+    meter?: Meter,
+    roomBytes = Number.POSITIVE_INFINITY,
+  ) {
+    this.#roomBytes = roomBytes < REPLY_EXCESS.most ? roomBytes : Number.POSITIVE_INFINITY;
     this.#now = { time, wallMs };
     const overlay = new Overlay(executor, { time, wallMs, index: 0, author }, time, meter);
     this.#overlay = overlay;
@@ -94,6 +109,11 @@ export class Draft {
   get keyCount(): number {
     this.#store.hasReadRanges = true;
     return this.#store.size;
+  }
+
+  /** Whether the keys that were looked at are too many to become the conditions of the effects. */
+  get hasSeenTooMuch(): boolean {
+    return Math.max(this.#store.seenBytes, this.#heads.seenBytes) > 2 * this.#roomBytes;
   }
 
   /** Whether it is more than one command of the log can do. */
@@ -189,15 +209,22 @@ export class Draft {
     const result = meter === undefined ? this.#doAtLevel5(block) : this.#try(block, meter);
     if (result === STOPPED || this.#changes() === changes) return result;
     this.#bytes += this.#steps.add(step);
-    this.#results.push(result);
+    this.#kinds.push(result.kind);
     this.#countSpent();
     if (meter === undefined) this.#size.add(step);
-    else this.#limitEffects(meter);
+    else this.#limitEffects(meter, step);
     return result;
   }
 
   #try(block: Block, meter: Meter): StepResult {
-    const done = this.#overlay.try(block, this.#author, meter);
+    const most = this.#roomBytes;
+    const { result: done, bytes } = withRoom(most, () =>
+      this.#overlay.try(block, this.#author, meter),
+    );
+    if (bytes > most) {
+      meter.stop ??= { limit: "reply", most };
+      return STOPPED;
+    }
     return (done?.kind === "block" ? done.results[0] : undefined) ?? STOPPED;
   }
 
@@ -209,7 +236,10 @@ export class Draft {
   }
 
   /** The log executes all steps as one block, which must fit into its entries and its result. */
-  #limitEffects(meter: Meter): void {
+  #limitEffects(meter: Meter, step: Step): void {
+    this.#named += namedIn(step);
+    const most = namedMaxOf(meter.budget);
+    if (this.#named > most) meter.stop ??= { limit: "elements", most };
     const isShort = meter.extent === "short";
     if (this.#bytes > (isShort ? SHORT_EFFECTS_BYTES_MAX : EFFECTS_BYTES_MAX)) {
       meter.stop ??= isShort ? "long" : { limit: "bytes", most: EFFECTS_BYTES_MAX };
@@ -255,7 +285,7 @@ export class Draft {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.undo();
     this.#overlay.usage.copyFrom(this.#keptUsage);
     this.#steps.undo();
-    this.#results.length = this.#steps.count;
+    this.#kinds.length = this.#steps.count;
     this.meter?.restart();
   }
 
@@ -275,6 +305,6 @@ export class Draft {
     }
     const context = this.#author === 0 ? {} : { principal: this.#author };
     const command = encodeEffects(compares, this.#steps, context, this.meter !== undefined);
-    return { command, results: this.#results };
+    return { command, kinds: this.#kinds };
   }
 }

@@ -1,7 +1,7 @@
 /** An executor whose changes are only tried: its stores lie over those of the state. */
 import type { BlockDone, StepResult } from "../answers/result.ts";
 import { REPLY_EXCESS } from "../budget/budget.ts";
-import { BYTES_PER_WORK, type Meter } from "../budget/meter.ts";
+import type { Meter } from "../budget/meter.ts";
 import { Collections } from "../collections/collections.ts";
 import { bytesOfCollection } from "../collections/head.ts";
 import type { Block, Step } from "../command/operation.ts";
@@ -45,7 +45,7 @@ export class Overlay {
     const limits = limitsOf(meter.budget, meter.extent !== "short");
     const done = meter.guard(() => withLimits(limits, () => executor.executeAlone(part, author)));
     if (done === undefined) return undefined;
-    meter.spend(Math.floor(executor.left.spentBytes / BYTES_PER_WORK));
+    meter.spendBytes(executor.left.spentBytes);
     // A delivery ends with the entry that fills the reply, and lacks nothing.
     const beyond = executor.left.spent.answerBytes - limits.answerBytesMax;
     const met = limitMet(part, done);

@@ -1,8 +1,9 @@
 /** Read access to the state of this node for protocols. Synchronous, without changes. */
+
 import type { StateCapture } from "../../../raft/index.ts";
 import type { Int64 } from "../../../storage/index.ts";
 import type { NestedDone } from "../answers/nested-result.ts";
-import type { Refused, RequestFate, TransactionDone } from "../answers/result.ts";
+import type { KvResult, Refused, RequestFate, TransactionDone } from "../answers/result.ts";
 import type { CommandBudget } from "../budget/budget.ts";
 import type { HeldKeys, KeyView } from "../collections/key-view.ts";
 import type { NestedTransaction } from "../command/nested-transaction.ts";
@@ -164,8 +165,10 @@ export interface KvReader extends RevisionReader {
   readonly expiring: Expiring;
   /** Executes a transaction that only reads. */
   evaluate(transaction: Transaction): TransactionDone | Refused;
-  /** `isLong`: as long work (`Gateway.doLongWork`), which has the whole budget. */
-  evaluateNested(transaction: NestedTransaction, isLong?: boolean): NestedDone | Refused;
+  /** With room for its result, it is long work (`Gateway.doLongWork`) and has the whole budget. */
+  evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused;
+  /** Tries a long command, as long work. Returns its refusal if the result needs more room. */
+  refusalOfResult(command: Uint8Array, roomBytes: number): KvResult | undefined;
   /** How much one command may do; undefined below feature level 6. */
   readonly budget: CommandBudget | undefined;
   /** The feature level of the log. Newer features are refused until it has risen. */
@@ -175,7 +178,13 @@ export interface KvReader extends RevisionReader {
   /** The latest time on the wall clocks of the leaders that this node has seen in the log. */
   readonly wallTimeMs: number;
   /** Tries commands on the newest state without changing it. Only valid during this turn. */
-  draft(clusterTime: number, author: number, wallMs: number, isLong?: boolean): Draft;
+  draft(
+    clusterTime: number,
+    author: number,
+    wallMs: number,
+    isLong?: boolean,
+    roomBytes?: number,
+  ): Draft;
   lease(id: Int64): LeaseView | undefined;
   lock(name: ByteString): LockView | undefined;
   /** Returns leases after this id, sorted; all of them after 0. */

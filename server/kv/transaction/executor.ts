@@ -45,7 +45,7 @@ import { holds } from "./compare.ts";
 import { allLeft, refusalOf } from "./feasible.ts";
 import { PAGED_LIMITS, withLimits } from "./limits.ts";
 import type { Moment } from "./moment.ts";
-import { type NestedSpent, NestedTransactions } from "./nested-transactions.ts";
+import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
 import { versionsIn, versionsInNested } from "./written-versions.ts";
 
@@ -332,8 +332,9 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#operations.left;
   }
 
-  get nestedSpent(): NestedSpent {
-    return this.#nested.spent;
+  /** What nested transactions need. */
+  get nesting(): Pick<NestedTransactions, "resultBytesOf" | "spent"> {
+    return this.#nested;
   }
 
   nested(transaction: NestedTransaction, author: number): NestedDone | Refused {

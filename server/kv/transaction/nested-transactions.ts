@@ -6,10 +6,12 @@
  * 2. These are checked against the records before all of them.
  * 3. They are executed in order, as one revision.
  */
+
 import { unreachable } from "../../../raft/index.ts";
 import type { Int64 } from "../../../storage/index.ts";
 import type { NestedDone, NestedResult } from "../answers/nested-result.ts";
 import type { Refused } from "../answers/result.ts";
+import { BLANK_ITEM, BLANK_RECORD, keeps, keptItem, withRoom } from "../answers/result-room.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { WholeKeys } from "../collections/whole-keys.ts";
 import type {
@@ -56,7 +58,7 @@ interface Left extends KeysLeft {
   readonly attached: Map<Int64, number>;
 }
 
-export interface NestedSpent {
+interface NestedSpent {
   /** The number of keys that were examined, written or deleted. */
   readonly keys: number;
   readonly answerBytes: number;
@@ -81,6 +83,18 @@ export class NestedTransactions {
   }
 
   execute(transaction: NestedTransaction, moment: Moment): NestedDone | Refused {
+    // The checks count the result, too, but build nothing.
+    const { result: chosen } = withRoom(0, () => this.#check(transaction));
+    return "parts" in chosen ? this.#execute(chosen, this.#records.revision + 1, moment) : chosen;
+  }
+
+  /** Returns the size that the result would have now (../answers/result-room.ts). */
+  resultBytesOf(transaction: NestedTransaction): number {
+    const { result, bytes } = withRoom(0, () => this.#check(transaction));
+    return "parts" in result ? bytes : 0;
+  }
+
+  #check(transaction: NestedTransaction): Chosen | Refused {
     const left: Left = {
       keys: COMMAND_LIMITS.nestedKeysMax,
       answerBytes: COMMAND_LIMITS.answerBytesMax,
@@ -98,8 +112,7 @@ export class NestedTransactions {
       answerBytes: COMMAND_LIMITS.answerBytesMax - left.answerBytes,
       writtenBytes: COMMAND_LIMITS.nestedBytesMax - left.writtenBytes,
     };
-    if (refusal !== undefined) return refusal;
-    return this.#execute(chosen, this.#records.revision + 1, moment);
+    return refusal ?? chosen;
   }
 
   // ---- 1. Conditions ---------------------------------------------------------------------------
@@ -179,18 +192,27 @@ export class NestedTransactions {
         const current = this.#records.find(operation.key);
         const length = current === undefined ? 0 : lengthOf(current.valueBytes);
         if (operation.value === undefined) left.writtenBytes -= length;
-        if (operation.wantPrevious) left.answerBytes -= length;
+        if (!operation.wantPrevious) break;
+        left.answerBytes -= length;
+        keeps(length);
         break;
       }
       case "delete":
-        this.#count(this.#records, operation.keys, operation.wantPrevious, left);
+        this.#count(
+          this.#records,
+          operation.keys,
+          operation.wantPrevious ? "records" : "count",
+          left,
+        );
         break;
       case "read": {
         const isNewest = operation.revision === 0;
         const view = isNewest ? this.#records : this.#records.at(operation.revision);
-        const isShown = operation.wants === "records";
-        this.#count(view, operation.keys, isShown, left, operation.limit);
-        if (isShown && isNewest) left.answerBytes -= written.weightIn(operation.keys);
+        this.#count(view, operation.keys, operation.wants, left, operation.limit);
+        if (operation.wants !== "records" || !isNewest) break;
+        const ownBytes = written.weightIn(operation.keys);
+        left.answerBytes -= ownBytes;
+        keeps(ownBytes);
         break;
       }
       default:
@@ -200,11 +222,15 @@ export class NestedTransactions {
     return left.answerBytes < 0 || left.writtenBytes < 0 ? "too-large" : undefined;
   }
 
-  #count(view: RecordView, keys: Keys, isShown: boolean, left: Left, limit = 0): void {
+  #count(view: RecordView, keys: Keys, wants: NestedRead["wants"], left: Left, limit = 0): void {
     let shownLeft = limit === 0 ? Number.POSITIVE_INFINITY : limit;
-    visit(view, keys, ({ valueBytes }) => {
+    visit(view, keys, ({ key, valueBytes }) => {
       left.keys -= 1;
-      if (isShown && shownLeft > 0) left.answerBytes -= lengthOf(valueBytes);
+      if (wants !== "count" && shownLeft > 0) {
+        const bytes = wants === "records" ? lengthOf(valueBytes) : 0;
+        left.answerBytes -= bytes;
+        keeps(lengthOf(key) + bytes);
+      }
       shownLeft -= 1;
       return left.keys >= 0 && left.answerBytes >= 0;
     });
@@ -255,7 +281,9 @@ export class NestedTransactions {
         : { lease, expiresAt: 0 };
     this.#whole.remove(key, revision, { cause: "write", time, principal: author });
     this.#records.put(key, value, { type, revision, time, principal: author, ...ending });
-    return { kind: "put", revision, previous: wantPrevious ? current : undefined };
+    const previous = wantPrevious ? current : undefined;
+    const isKept = previous === undefined || keeps(previous.value.length);
+    return { kind: "put", revision, previous: isKept ? previous : BLANK_RECORD };
   }
 
   #delete(
@@ -268,7 +296,7 @@ export class NestedTransactions {
     visit(this.#records, keys, (record) => {
       // Copies the key, because the next steps write.
       found.push(copyOf(record.key));
-      if (wantPrevious) previous.push(record.copyWithKey());
+      if (wantPrevious) previous.push(keptItem(record));
       return true;
     });
     for (const key of found) {
@@ -288,7 +316,8 @@ export class NestedTransactions {
     visit(revision === 0 ? this.#records : this.#records.at(revision), keys, (record) => {
       count += 1;
       if (wants !== "count" && (limit === 0 || count <= limit)) {
-        items.push(wants === "keys" ? withoutValue(record) : record.copyWithKey());
+        if (wants === "records") items.push(keptItem(record));
+        else items.push(keeps(lengthOf(record.key)) ? withoutValue(record) : BLANK_ITEM);
       }
       return true;
     });

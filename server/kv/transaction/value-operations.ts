@@ -9,6 +9,7 @@ import { isUtf8 } from "node:buffer";
 import { unreachable } from "../../../raft/index.ts";
 import type { Int64 } from "../../../storage/index.ts";
 import type { AnsweredRecord, OperationResult, Refused } from "../answers/result.ts";
+import { keptItem, keptRecord } from "../answers/result-room.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import { WholeKeys } from "../collections/whole-keys.ts";
 import type {
@@ -185,7 +186,7 @@ export class ValueOperations {
     this.#records.scan(operation, (record) => {
       const hasRoom = items.length < limit && this.#takeAnswerBytes(record);
       isMore = !hasRoom;
-      if (hasRoom) items.push(withName(record.copyWithKey()));
+      if (hasRoom) items.push(withName(keptItem(record)));
       return hasRoom;
     });
     return { kind: "range", items, isMore };
@@ -334,7 +335,7 @@ export class ValueOperations {
 
   #shown(record: StoredRecord | undefined): AnsweredRecord {
     if (record === undefined) return undefined;
-    return this.#takeAnswerBytes(record) ? record.copy() : "omitted";
+    return this.#takeAnswerBytes(record) ? keptRecord(record) : "omitted";
   }
 
   /** The last one may be too much: what a command asks for first is always answered. */

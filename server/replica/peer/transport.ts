@@ -15,6 +15,8 @@ export interface PeerInfo {
   readonly fresh: boolean;
   /** The highest feature level of the log that its version supports. */
   readonly featureLevel: number;
+  /** The largest result that its memory allows. Releases up to 0.3.0 do not say. */
+  readonly resultBytesMax?: number | undefined;
 }
 
 /** The facts that a caller names about itself in its handshake. */

@@ -23,6 +23,7 @@ function setUp() {
     },
   };
   const calls = new Calls<number>({
+    room: { bytes: Number.POSITIVE_INFINITY },
     ...NOTHING_LONG,
     runner,
     answer: (waiter, outcome) => {
@@ -100,6 +101,7 @@ test("calls without effects that do not fit together run in turns of their own",
   };
   let [answered, turns] = [0, 0];
   const calls = new Calls({
+    room: { bytes: Number.POSITIVE_INFINITY },
     ...NOTHING_LONG,
     runner,
     answer: () => answered++,

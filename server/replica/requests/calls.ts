@@ -10,10 +10,12 @@
  *   (long-commands.ts). In its turn it runs alone, as long work.
  * - Commands that need a trial (trials.ts) wait in the same queue, so that neither kind starves.
  */
+
 import { assert, type MonotonicMs } from "../../../raft/index.ts";
 import type { LongWork } from "../long-work.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Waiter } from "./pending-proposals.ts";
+import type { ResultRoom } from "./result-room.ts";
 
 /** What some calls did on a state that has not changed yet. */
 export interface CallsRun<Result> {
@@ -41,12 +43,13 @@ export interface CallRunner<Result> {
   /**
    * Runs the first call, and others that can share a command with it. `isAlone`: everything before
    * the effects is applied. If it is needed and missing, the result is "alone". It is "long" if
-   * the first call has to run again with `isLong`.
+   * the first call has to run again with `isLong`. `roomBytes` limits an answer (result-room.ts).
    */
   run(
     calls: readonly Call[],
     isAlone: boolean,
     isLong?: boolean,
+    roomBytes?: number,
   ): CallsRun<Result> | "alone" | "long";
 }
 
@@ -68,6 +71,7 @@ export interface Effects<Result> {
 interface Deps<Result> {
   readonly runner: CallRunner<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt">;
+  readonly room: Pick<ResultRoom, "bytes">;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
   /** Gets a call that is long work. */
   readonly defer: (command: Uint8Array, waiter: Waiter<Result>) => void;
@@ -146,12 +150,13 @@ export class Calls<Result> {
     isAlone: boolean,
     isLong: boolean,
   ): Effects<Result> | undefined {
-    const { runner, defer, askTurn } = this.#deps;
+    const { runner, room, defer, askTurn } = this.#deps;
     assert(runner !== undefined, "only a runner takes a command for a call");
     const run = runner.run(
       first.map(({ command, waiter }) => ({ command, isForwarded: waiter.kind === "forwarded" })),
       isAlone,
       isLong,
+      room.bytes,
     );
     this.#needsAlone = run === "alone";
     if (run === "alone") return undefined;

@@ -19,15 +19,17 @@
  * number is above all earlier ones of the same process. So copies and late messages are not
  * executed.
  */
+
 import type { Entry, LogIndex, MonotonicMs, NodeId, Term } from "../../../raft/index.ts";
 import { GATHERED_BYTES_MAX } from "../../platform/limits.ts";
+import { scaled } from "../../platform/memory.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults } from "../peer/index.ts";
 import { type CommandRules, PassedEntries } from "./passed-entries.ts";
 import { SlidingWindow } from "./sliding-window.ts";
 
 /** The amount that a leader accepts before it has committed any of it. */
-const FORWARDED_BYTES_MAX = 64 * 1024 * 1024;
+const FORWARDED_BYTES_MAX = scaled(64 * 1024 * 1024);
 
 /** How long a replaced leader that still works may take to answer its last calls. */
 const LAST_ANSWER_MS = 100;

@@ -2,10 +2,12 @@
  * Holds writes that must not be forwarded while leadership changes. Shortly afterwards this node
  * leads or knows the leader, so clients need not search for it.
  */
+
 import type { MonotonicMs } from "../../../raft/index.ts";
+import { scaled } from "../../platform/memory.ts";
 import type { Milestones, WriteOutcome } from "../outcome.ts";
 
-const BYTES_MAX = 64 * 1024 * 1024;
+const BYTES_MAX = scaled(64 * 1024 * 1024);
 
 export interface HeldWrite<Result> {
   readonly command: Uint8Array;

@@ -6,13 +6,20 @@
  * waits for one long command at most. A command is staged in parts, each after the one before is
  * applied, so that it takes neither the room of small writes nor more than the followers can store.
  */
+
 import type { Entry, MonotonicMs } from "../../../raft/index.ts";
-import { COMMAND_BYTES_MAX, LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import {
+  COMMAND_BYTES_MAX,
+  LONG_COMMAND_BYTES_MAX,
+  REPLY_BYTES_MAX,
+} from "../../platform/limits.ts";
+import { scaled } from "../../platform/memory.ts";
 import type { LongWork } from "../long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Calls, Waiting } from "./calls.ts";
 import type { CommandIdentity } from "./passed-entries.ts";
 import type { Waiter } from "./pending-proposals.ts";
+import type { ResultRoom } from "./result-room.ts";
 import type { Service } from "./service.ts";
 
 /** What the state machine says about long commands. */
@@ -23,6 +30,10 @@ export interface LongRules<Result> {
   isLarge(command: Uint8Array): boolean;
   /** Whether a command did nothing, because it needs a long entry, or merely the next one. */
   deferralOf(result: Result): "long" | "next" | undefined;
+  /** Tries a command, as long work. Returns its refusal if the result needs more room. */
+  refusalOfResult(command: Uint8Array, roomBytes: number): Result | undefined;
+  /** Whether a result lacks parts, because it needed more room than it was given. */
+  hasBlanks(result: Result): boolean;
   /** Returns the commands to propose, each in its own entry. The last one executes the command. */
   partsOf(command: Uint8Array): readonly Uint8Array[];
   /** Identifies the long command that an entry executes. */
@@ -38,6 +49,7 @@ interface Deps<Result> {
   readonly service: Pick<Service, "writeRefusal">;
   /** Why the leader does not append a long command. */
   readonly refusalOf: (command: Uint8Array) => Refusal | undefined;
+  readonly room: Pick<ResultRoom, "bytes">;
   /** Appends an entry with this part alone. */
   readonly propose: (part: Uint8Array, done: Done<Result>) => void;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
@@ -51,7 +63,9 @@ interface Staging<Result> {
   isWaiting: boolean;
 }
 
-const WAITING_BYTES_MAX = 256 * 1024 * 1024;
+const WAITING_BYTES_MAX = scaled(256 * 1024 * 1024);
+/** Other writes may enlarge a result between its trial and its entry. */
+const ROOM_AFTER_TRIAL = 1.5;
 /** A slow disk needs a second for each part. */
 const SLOW_BYTES_PER_MS = 1024;
 
@@ -70,6 +84,17 @@ export class LongCommands<Result> {
     return this.#waiting.length + (this.#current === undefined ? 0 : 1);
   }
 
+  /** The room for the result of the next long entry. Nobody needs that of a script's effects. */
+  get roomBytes(): number {
+    if (this.#current === undefined) return 0;
+    return this.#needsTrial ? ROOM_AFTER_TRIAL * this.#deps.room.bytes : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the log allows a larger result than the memory of the members does. */
+  get #needsTrial(): boolean {
+    return this.#deps.room.bytes < REPLY_BYTES_MAX;
+  }
+
   /** Whether a command fits neither into one entry nor into parts. */
   isTooLarge(command: Uint8Array): boolean {
     if (command.length <= COMMAND_BYTES_MAX) return false;
@@ -84,7 +109,7 @@ export class LongCommands<Result> {
   add(write: Waiting<Result>): void {
     const { answer, service, askTurn } = this.#deps;
     const bytes = this.#waiting.reduce((sum, { command }) => sum + command.length, 0);
-    if (bytes + write.command.length > WAITING_BYTES_MAX) {
+    if (bytes > 0 && bytes + write.command.length > WAITING_BYTES_MAX) {
       answer(write.waiter, service.writeRefusal("overloaded"));
       return;
     }
@@ -94,11 +119,11 @@ export class LongCommands<Result> {
 
   /** Called in each turn of a leader. */
   advance(): void {
-    const { calls, longWork } = this.#deps;
+    const { calls, longWork, rules } = this.#deps;
     const [next] = this.#waiting;
     if (this.#current === undefined && next !== undefined && !calls.hasLong && longWork.isRested) {
       if (calls.isCall(next.command)) calls.addLong(this.#waiting.shift() ?? next);
-      else if (this.#deps.rules?.isLarge(next.command) !== true) this.#begin(next);
+      else if (rules?.isLarge(next.command) !== true && !this.#needsTrial) this.#begin(next);
       else longWork.attempt(() => this.#begin(next));
     }
     if (this.#current?.isWaiting === false) this.#proposeNext(this.#current);
@@ -151,10 +176,13 @@ export class LongCommands<Result> {
   }
 
   #begin(write: Waiting<Result>): void {
-    const { rules, refusalOf, answer, service } = this.#deps;
+    const { rules, refusalOf, room, answer, service } = this.#deps;
     this.#waiting.shift();
     const refusal = refusalOf(write.command);
+    const needsTrial = refusal === undefined && this.#needsTrial;
+    const result = needsTrial ? rules?.refusalOfResult(write.command, room.bytes) : undefined;
     if (refusal !== undefined) answer(write.waiter, service.writeRefusal(refusal));
+    else if (result !== undefined) answer(write.waiter, { kind: "applied", result });
     else {
       const parts = [...(rules?.partsOf(write.command) ?? [])];
       this.#current = { write, parts, isWaiting: false };
@@ -162,7 +190,7 @@ export class LongCommands<Result> {
   }
 
   #proposeNext(staging: Staging<Result>): void {
-    const { propose, answer, service, askTurn } = this.#deps;
+    const { propose, rules, answer, service, askTurn } = this.#deps;
     const part = staging.parts.shift() ?? staging.write.command;
     const isLast = staging.parts.length === 0;
     staging.isWaiting = true;
@@ -173,6 +201,10 @@ export class LongCommands<Result> {
       if (!isLast && outcome.kind === "applied") return;
       this.#current = undefined;
       this.#hasLeftovers ||= outcome.kind !== "applied";
+      if (outcome.kind === "applied" && rules?.hasBlanks(outcome.result) === true) {
+        answer(staging.write.waiter, { kind: "unknown", reason: "timeout" });
+        return;
+      }
       // Without its last part, the command has done nothing, whatever became of this one.
       const isKnown = isLast || outcome.kind === "not-applied";
       answer(staging.write.waiter, isKnown ? outcome : service.writeRefusal("no-leader"));

@@ -2,6 +2,7 @@
  * Manages the requests of clients: writes and reads. Belongs to the loop, which reports the start
  * and the end of each turn and what was applied.
  */
+
 import type { Clock, Entry, LogIndex, Member, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
 import type { Trust } from "../health/state-guard.ts";
@@ -11,6 +12,7 @@ import type { Transport } from "../peer/index.ts";
 import type { CallRunner } from "./calls.ts";
 import type { LongRules } from "./long-commands.ts";
 import { Reads } from "./reads.ts";
+import { ResultRoom } from "./result-room.ts";
 import { Service } from "./service.ts";
 import type { TrialRunner } from "./trials.ts";
 import { Writes } from "./writes.ts";
@@ -50,13 +52,15 @@ export interface Backlog {
 
 export class Requests<Result> {
   readonly service: Service;
+  readonly room: ResultRoom;
   readonly writes: Writes<Result>;
   readonly reads: Reads;
 
   constructor(deps: Deps<Result>) {
     this.service = new Service(deps.node, deps.settings, deps.requestTimeoutMs);
     const shared = { ...deps, service: this.service, requestClock: deps.longWork.requestClock };
-    this.writes = new Writes(shared);
+    this.room = new ResultRoom(() => deps.node.configuration.members);
+    this.writes = new Writes({ ...shared, room: this.room });
     this.reads = new Reads(shared);
   }
 

@@ -35,6 +35,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
       return { kind: "appended", id: { term: node.term, index: proposed.length } };
     },
   } as { -readonly [Name in keyof Node]: Node[Name] };
+  const room = { bytes: Number.POSITIVE_INFINITY };
   const writes = new Writes<string>({
     node,
     storage: { hasRoom: () => true },
@@ -55,6 +56,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     accepts: ([name = 0], level) => level >= 3 || name < 100,
     quota: undefined,
     service,
+    room,
     longRules,
     calls,
     trials: { mayChangeQuotas: () => false, isNeeded: () => false, begin: () => assert.fail() },
@@ -63,7 +65,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
   const submit = (name: number) =>
     writes.submit(Uint8Array.of(name), true, ({ kind }) => log.push(`${name}: ${kind}`));
   const turn = () => writes.startTurn({ forward: (message) => sent.push(message) > 0 });
-  return { node, service, writes, proposed, sent, log, submit, turn };
+  return { node, service, room, writes, proposed, sent, log, submit, turn };
 }
 
 test("a write that comes back is done before those that waited until this node led", () => {
@@ -254,10 +256,42 @@ test("a long command that waited is refused once the states of the members diffe
     deferralOf: () => undefined,
     partsOf: (command) => [command],
     endedBy: () => undefined,
+    refusalOfResult: () => undefined,
+    hasBlanks: () => false,
   });
   Object.assign(node, { role: "leader", leaderId: 2 });
   submit(1);
   service.trustChanged("disputed");
   turn();
   assert.deepEqual([proposed, log], [[], ["1: not-applied"]]);
+});
+
+function withLittleRoom(rules: Partial<LongRules<string>>) {
+  const parts = setUp(6, {
+    ...{ busyMs: 1_000, isLarge: () => true, deferralOf: () => undefined },
+    ...{ partsOf: (command) => [command], endedBy: () => undefined },
+    ...{ refusalOfResult: () => undefined, hasBlanks: () => false, ...rules },
+  });
+  parts.room.bytes = 100;
+  Object.assign(parts.node, { role: "leader", leaderId: 2 });
+  return parts;
+}
+
+test("A long command whose result has no room is refused before the log gets it", () => {
+  const { writes, proposed, turn } = withLittleRoom({ refusalOfResult: (_, room) => `${room}` });
+  const outcomes: unknown[] = [];
+  writes.submit(Uint8Array.of(1), true, (outcome) => outcomes.push(outcome));
+  turn();
+  assert.deepEqual([proposed, outcomes], [[], [{ kind: "applied", result: "100" }]]);
+});
+
+test("A result has room only where a client waits, and no client gets one with blanks", () => {
+  const { writes, log, submit, turn } = withLittleRoom({ hasBlanks: () => true });
+  assert.equal(writes.longRoomBytes, 0);
+  submit(1);
+  turn();
+  assert.equal(writes.longRoomBytes, 150);
+  const data = encodeCommands([Uint8Array.of(1)], 0);
+  writes.commandApplied({ type: "command", group: 0, term: 4, index: 1, time: 0, data }, 0, "");
+  assert.deepEqual([log, writes.longRoomBytes], [["1: unknown"], 0]);
 });

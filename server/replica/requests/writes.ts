@@ -4,6 +4,7 @@
  *
  * Invariant: every callback is called exactly once, with a true outcome.
  */
+
 import {
   type Clock,
   type CommandEntry,
@@ -28,6 +29,7 @@ import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
 import { HeldWrites } from "./held-writes.ts";
 import { LongCommands, type LongRules } from "./long-commands.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
+import type { ResultRoom } from "./result-room.ts";
 import type { Service } from "./service.ts";
 import { type TrialRunner, Trials } from "./trials.ts";
 
@@ -52,6 +54,7 @@ interface Deps<Result> {
   /** For timeouts (../long-work.ts). */
   readonly requestClock: Pick<Clock, "now">;
   readonly service: Service;
+  readonly room: Pick<ResultRoom, "bytes">;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }
@@ -87,12 +90,12 @@ export class Writes<Result> {
     this.#appliedIndex = deps.appliedIndex;
     const answer = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void =>
       this.#answer(waiter, outcome);
-    const { longRules: rules, longWork, service, askTurn } = deps;
+    const { longRules: rules, longWork, room, service, askTurn } = deps;
     const defer = (command: Uint8Array, waiter: Waiter<Result>): void =>
       this.#addLong(command, waiter);
-    this.#calls = new Calls({ runner: deps.calls, longWork, answer, defer, askTurn });
+    this.#calls = new Calls({ runner: deps.calls, longWork, room, answer, defer, askTurn });
     this.#long = new LongCommands({
-      ...{ rules, longWork, calls: this.#calls, service, answer, askTurn },
+      ...{ rules, longWork, calls: this.#calls, room, service, answer, askTurn },
       refusalOf: (command) => service.distrust ?? this.#refusalOf(command, LONG_COMMAND_BYTES_MAX),
       propose: (part, done) => this.#proposeAlone(part, done),
     });
@@ -114,6 +117,10 @@ export class Writes<Result> {
   /** The number of processes whose forwarded writes are counted. */
   get remembered(): number {
     return this.#intake.remembered;
+  }
+
+  get longRoomBytes(): number {
+    return this.#long.roomBytes;
   }
 
   // ---- From clients and peers ------------------------------------------------------------------

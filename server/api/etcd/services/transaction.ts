@@ -1,4 +1,5 @@
 /** Txn: comparisons, and the operations of one of two branches as one revision. */
+
 import {
   encodeNested,
   isBeyondLimits,
@@ -8,6 +9,7 @@ import {
   readsOnly,
   writesTwice,
 } from "../../../kv/index.ts";
+import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import { missingForNested } from "../../access/needs.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
@@ -86,5 +88,5 @@ function evaluate(
 ): void {
   const result = gateway.reader.evaluateNested(transaction);
   if (!isBeyondLimits(result) || gateway.reader.budget === undefined) done(result);
-  else gateway.doLongWork(() => done(gateway.reader.evaluateNested(transaction, true)));
+  else gateway.doLongWork(() => done(gateway.reader.evaluateNested(transaction, RESULT_BYTES_MAX)));
 }

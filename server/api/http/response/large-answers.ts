@@ -9,8 +9,9 @@
  *   time was not short. Otherwise the new answer is refused.
  * - A client that reads nothing at all is closed by the server's timeout (http-server.ts).
  */
-import { getHeapStatistics } from "node:v8";
+
 import type { Clock } from "../../../../raft/index.ts";
+import { MEMORY_BYTES } from "../../../platform/memory.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { BACKUPS_MAX } from "../../backup.ts";
 import type { RequestView } from "../request/request-view.ts";
@@ -34,7 +35,7 @@ export interface LargeAnswerLimits {
 
 const LARGE_ANSWER_LIMITS: LargeAnswerLimits = {
   lists: 16,
-  bytes: Math.min(256 * 1024 * 1024, getHeapStatistics().heap_size_limit / 8),
+  bytes: Math.min(256 * 1024 * 1024, MEMORY_BYTES / 16),
   patienceMs: 2_000,
 };
 

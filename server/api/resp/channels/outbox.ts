@@ -14,9 +14,13 @@ interface Message {
   readonly text: ByteString;
 }
 
+const MESSAGE_BYTES = 128;
+
 export class Outbox implements PublishChannels {
   readonly #channels: Channels;
   #messages: Message[] = [];
+  /** About how much memory the messages use. */
+  bytes = 0;
 
   constructor(channels: Channels) {
     this.#channels = channels;
@@ -28,6 +32,7 @@ export class Outbox implements PublishChannels {
 
   publish(to: Message["to"], channel: ByteString, text: ByteString): number {
     this.#messages.push({ to, channel, text });
+    this.bytes += MESSAGE_BYTES + channel.length + text.length;
     return this.#channels.receivers(to, channel);
   }
 
@@ -42,6 +47,7 @@ export class Outbox implements PublishChannels {
   /** Forgets the messages: what came before them was undone. */
   clear(): void {
     this.#messages = [];
+    this.bytes = 0;
   }
 
   send(): void {

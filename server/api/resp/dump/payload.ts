@@ -22,6 +22,10 @@ const LISTPACK_HEADER_BYTES = 6;
 /** A listpack with this count has any number of items. */
 const UNCOUNTED = 0xffff;
 
+/** LZF makes up to 88 bytes of one, and an item of a listpack has at least two. */
+const ELEMENTS_PER_BYTE_MAX = 44;
+const UNPACKED_AT_ONCE_BYTES = 512;
+
 export interface Payload {
   readonly type: number;
   readonly value: Buffer;
@@ -42,6 +46,13 @@ export function openPayload(text: ByteString): Payload | undefined {
     value: bytes.subarray(1, versionAt),
     version: bytes.readUInt16LE(versionAt),
   };
+}
+
+/** Returns how many elements a command may unpack from its arguments: none unless it is RESTORE. */
+export function packedElementsMax(words: readonly ByteString[]): number {
+  const payload = words[3] ?? "";
+  if (payload.length < UNPACKED_AT_ONCE_BYTES || words[0]?.toLowerCase() !== "restore") return 0;
+  return payload.charCodeAt(0) === PLAIN_TYPES.string ? 0 : ELEMENTS_PER_BYTE_MAX * payload.length;
 }
 
 export function* payloadOf(kind: ValueKind, value: readonly ByteString[]): Steps<ByteString> {

@@ -22,11 +22,11 @@ import {
   type StreamChange,
   typeOfBytes,
 } from "../../../kv/index.ts";
-import { BUDGET_CEILING } from "../../../platform/limits.ts";
 import { type Action, beyondLimit, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { durationOf, expiryIn, MILLISECONDS, UNIX_MILLISECONDS } from "../expiry.ts";
 import { safeInteger } from "../numbers.ts";
 import { refusalText } from "../refusals.ts";
+import { overBudget, requestBudget } from "../request-size.ts";
 import type { NodeView, Session } from "../session.ts";
 import { idFrom, ZERO_ID } from "../streams/ids.ts";
 import { openPayload, type Payload } from "./payload.ts";
@@ -38,8 +38,6 @@ const TOO_LARGE = beyondLimit(
 );
 const BUSY = "BUSYKEY Target key name already exists.";
 const FREQUENCY_MAX = 255;
-/** About what a part takes in a command besides its texts. */
-const PART_BYTES = 16;
 
 type Change = Operation<ByteString>;
 type Options = Readonly<Record<"replaces" | "isMoment", boolean>>;
@@ -88,6 +86,7 @@ function restoration(
   return {
     kind: "write",
     step: { kind: "transaction", transaction: { compares, whenMet, otherwise: [] } },
+    unpackedBytes: value.bytes,
     answer: (result, reply) =>
       result.kind === "transaction" && !result.succeeded ? reply.error(BUSY) : reply.ok(),
   };
@@ -123,14 +122,16 @@ function optionsIn(words: readonly ByteString[]): Action | Options {
 interface Value {
   readonly of: ValueKind;
   readonly parts: readonly Part[];
+  readonly bytes: number;
 }
 
-/** A small payload can unpack to gigabytes, so this stops at the highest budget. */
+/** A small payload can unpack to gigabytes, so this stops as soon as it passes the budget. */
 function valueIn({ type, value, version }: Payload, node: NodeView): Value | Action {
   const encoding = encodingOf(type, version);
   if (encoding === undefined) return BAD_FORMAT;
-  let room: number = BUDGET_CEILING.bytesMax;
-  const source = new Source(room);
+  const { elementsMax, bytesMax } = requestBudget(node.budget);
+  let bytes = 0;
+  const source = new Source(bytesMax);
   source.add(value);
   const check = new ValueCheck(node.valueBytesMax);
   const parts: Part[] = [];
@@ -140,9 +141,10 @@ function valueIn({ type, value, version }: Payload, node: NodeView): Value | Act
       const what = check.unsupported(part);
       if (what !== undefined)
         return beyondLimit(`ERR raft-kv cannot store ${what}; nothing was done`);
-      room -= PART_BYTES + textBytesOf(part);
-      if (room < 0) return TOO_LARGE;
-      parts.push(part);
+      bytes += textBytesOf(part);
+      if (bytes > bytesMax) return TOO_LARGE;
+      if (parts.push(part) > elementsMax)
+        return overBudget({ limit: "elements", most: elementsMax });
     }
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
@@ -151,10 +153,11 @@ function valueIn({ type, value, version }: Payload, node: NodeView): Value | Act
   const { kind: of } = encoding;
   return of === undefined || parts.length === 0 || source.unread.length > 0
     ? BAD_FORMAT
-    : { of, parts };
+    : { of, parts, bytes };
 }
 
 function textBytesOf(part: Part): number {
+  if (part.part === "string") return part.value.length;
   if (part.part === "element") return part.name.length + part.value.length;
   if (part.part === "entry") return part.fields.reduce((sum, text) => sum + 1 + text.length, 0);
   if (part.part === "pending") return part.group.length + part.consumer.length;

@@ -62,9 +62,14 @@ export function encodeCallText(call: CallText): ByteString {
     }
   }
   if (wantsKeys) words.push(KEYS);
-  let lengths = "";
-  for (const { length } of words) lengths += `${length},`;
-  return `${lengths};${words.join("")}`;
+  return `${words.map(({ length }) => length).join()},;${words.join("")}`;
+}
+
+export function wordCountOf(text: ByteString): number {
+  const end = text.indexOf(";");
+  let count = 0;
+  for (let at = 0; at < end; at += 1) if (text[at] === ",") count += 1;
+  return count;
 }
 
 /** Database 0 is left out, as by releases without others. */

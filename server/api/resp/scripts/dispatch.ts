@@ -9,6 +9,7 @@ import {
   type ByteString,
   type Clocks,
   type Draft,
+  ITEM_BYTES,
   type Keys,
   type KvRecord,
   LEVEL_6,
@@ -92,6 +93,8 @@ export class Dispatcher {
   limitsMet = 0;
   /** A command was given up after some of its parts, so the draft must be undone. */
   isHalfDone = false;
+  /** About how much memory the written keys use, if they are collected. */
+  writtenBytes = 0;
   readonly #table: CommandTable;
   readonly #draft: Draft;
   readonly #caller: Caller;
@@ -106,7 +109,13 @@ export class Dispatcher {
     this.#caller = caller;
     this.#clocks = clocks;
     const database = new ChosenDatabase({}, (number) => sees(caller, number));
-    this.#session = scriptSession(clocks, table.featureLevel, outbox, database);
+    this.#session = scriptSession(
+      clocks,
+      table.featureLevel,
+      outbox,
+      database,
+      draft.meter?.budget,
+    );
   }
 
   /** A SELECT within `work` has no effect afterwards. */
@@ -198,20 +207,30 @@ export class Dispatcher {
   #read(action: Extract<Action, { kind: "read" }>, reply: Reply): void {
     const { withCollections } = this.#draft;
     const found: (KvRecord | undefined)[] = [];
+    let bytes = 0;
     for (const key of action.keys) {
       const shown = shownOf(withCollections.get(key), action);
       if (shown === "wrong-type") {
         reply.error(WRONG_TYPE);
         return;
       }
-      found.push(shown);
+      if (action.keysOnly !== true) bytes += shown?.value.length ?? 0;
+      if (bytes > RESP_LIMITS.scriptKeptBytesMax) {
+        this.limitsMet += 1;
+        reply.error(TOO_MUCH_TO_READ);
+        return;
+      }
+      found.push(action.keysOnly === true && shown !== undefined ? { ...shown, value: "" } : shown);
     }
     finish(action.answer(found, reply, this.#clocks));
   }
 
   #do(step: Write["step"]): StepResult {
     const result = this.#draft.do(step);
-    if (this.#written !== undefined) for (const keys of writtenKeys(step)) this.#written.push(keys);
+    for (const keys of this.#written === undefined ? [] : writtenKeys(step)) {
+      this.#written?.push(keys);
+      this.writtenBytes += ITEM_BYTES + ("key" in keys ? keys.key : keys.start).length;
+    }
     if (limitMetBy(step, result) !== undefined) this.limitsMet += 1;
     return result;
   }

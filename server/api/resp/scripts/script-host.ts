@@ -2,6 +2,7 @@
  * Executes scripts on the leader (server/replica/requests/calls.ts): those that arrived together
  * run one after the other on a draft of the newest state, and the log gets what all of them did.
  */
+
 import {
   answerToCall,
   type ByteString,
@@ -13,16 +14,25 @@ import {
   type Keys,
   type KvReader,
   type KvResult,
-  REPLY_EXCESS,
   type StepResult,
 } from "../../../kv/index.ts";
+import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { Call, CallRunner, CallsRun } from "../../../replica/index.ts";
 import { type Caller, Keyring } from "../../access/keyring.ts";
 import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { type CallText, decodeCallText, keysLine, NEEDS_SCRIPTS, type Unit } from "./call-text.ts";
+import { memoryOf } from "../parser.ts";
+import { TOO_LARGE_FOR_NODE } from "../request-size.ts";
+import {
+  type CallText,
+  decodeCallText,
+  keysLine,
+  NEEDS_SCRIPTS,
+  type Unit,
+  wordCountOf,
+} from "./call-text.ts";
 import { Interpreter } from "./interpreter.ts";
 import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
 import { ScriptTexts } from "./script-texts.ts";
@@ -113,13 +123,14 @@ export class ScriptHost implements CallRunner<KvResult> {
     calls: readonly Call[],
     isAlone: boolean,
     isLong = false,
+    roomBytes = RESULT_BYTES_MAX,
   ): CallsRun<KvResult> | "alone" | "long" {
     const { reader, clocks } = this.#parts;
     const decoded = calls.map(({ command }) => decodeCall(command));
     const author = decoded[0]?.author ?? 0;
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
-    const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong);
+    const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong, roomBytes);
     const [ran, answers]: [number[], (readonly Answered[])[]] = [[], []];
     this.#steps = 0;
     this.#work = 0;
@@ -128,9 +139,13 @@ export class ScriptHost implements CallRunner<KvResult> {
       // The log has one author for all effects.
       if (call !== undefined && call.author !== author) continue;
       if (ran.length > 0 && (this.#isMuch || draft.isFull)) break;
-      const text = decodeCallText(call?.payload ?? "");
-      const room = roomFor(draft, calls[at]?.isForwarded === true);
-      const answered = this.#answer(text, draft, caller, ran.length === 0, room);
+      const payload = call?.payload ?? "";
+      const room = roomFor(draft, calls[at]?.isForwarded === true, roomBytes);
+      // A node with more memory may have accepted the call.
+      const answered =
+        memoryOf(wordCountOf(payload), payload.length) > RESP_LIMITS.requestBytesMax
+          ? [{ text: `-${TOO_LARGE_FOR_NODE}\r\n`, end: draft.stepCount, outbox: undefined }]
+          : this.#answer(decodeCallText(payload), draft, caller, ran.length === 0, room);
       if (draft.needsAlone && !isAlone) return "alone";
       if (answered === undefined && ran.length === 0) return "long";
       if (answered === undefined) break;
@@ -143,7 +158,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     return {
       ran,
       command: effects?.command,
-      answers: (result) => answersFor(answers, effects?.results ?? [], result),
+      answers: (result) => answersFor(answers, effects?.kinds ?? [], result),
     };
   }
 
@@ -165,10 +180,12 @@ export class ScriptHost implements CallRunner<KvResult> {
       if (answered.length > 0 && this.#isMuch) break;
       const outbox = new Outbox(this.#parts.channels);
       let { text, isUndone, keys } =
-        caller === undefined ? UNAUTHORIZED : this.#runUnit(unit, call, draft, caller, outbox);
+        caller === undefined
+          ? UNAUTHORIZED
+          : this.#runUnit(unit, call, draft, caller, outbox, room);
       replyBytes += keys.length + text.length + REPLY_HEAD_BYTES;
       this.#work += draft.meter?.work ?? 0;
-      const problem = problemOf(draft, text, replyBytes > room);
+      const problem = problemOf(draft, text, replyBytes > room ? room : undefined);
       if (problem !== undefined || isUndone) {
         draft.undo();
         outbox.clear();
@@ -203,6 +220,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     draft: Draft,
     caller: Caller,
     outbox: Outbox,
+    replyBytesMax: number,
   ): { readonly text: ByteString; readonly isUndone: boolean; readonly keys: ByteString } {
     const { reader, clocks, log } = this.#parts;
     const wallUs = Math.max(clocks.wallTimeMs, reader.wallTimeMs) * 1_000;
@@ -212,6 +230,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     const written: Keys<ByteString>[] | undefined = wantsKeys ? [] : undefined;
     const run = new UnitRun({
       written,
+      replyBytesMax,
       stepsMax: isLong ? Number.MAX_SAFE_INTEGER : STEPS_MAX,
       draft,
       caller,
@@ -249,18 +268,24 @@ export class ScriptHost implements CallRunner<KvResult> {
 }
 
 /** Returns the size that the replies to one call may have. */
-function roomFor({ meter }: Draft, isForwarded: boolean): number {
-  if (meter === undefined) return isForwarded ? RESP_LIMITS.forwardedReplyBytesMax : Infinity;
-  return meter.extent === "short" ? SHORT_REPLY_BYTES_MAX : REPLY_EXCESS.most;
+function roomFor({ meter }: Draft, isForwarded: boolean, roomBytes: number): number {
+  if (meter === undefined) return isForwarded ? RESP_LIMITS.forwardedReplyBytesMax : roomBytes;
+  return meter.extent === "short" ? SHORT_REPLY_BYTES_MAX : roomBytes;
 }
 
 /** Returns the error of a unit that did too much, or "long" if it may do that as long work. */
-function problemOf(draft: Draft, reply: ByteString, isTooLong: boolean): ByteString | undefined {
+function problemOf(
+  draft: Draft,
+  reply: ByteString,
+  passedRoom: number | undefined,
+): ByteString | undefined {
+  const isTooLong = passedRoom !== undefined;
   const { meter } = draft;
   if (meter === undefined) {
     return draft.isFull ? `-${TOO_MUCH}\r\n` : isTooLong ? TOO_LONG_REPLY : undefined;
   }
-  const stop = meter.stop ?? (isTooLong ? REPLY_EXCESS : undefined);
+  const stop =
+    meter.stop ?? (isTooLong ? ({ limit: "reply", most: passedRoom } as const) : undefined);
   if (meter.extent === "short") {
     const isLate = reply.startsWith("-") && reply.includes(TOO_LONG);
     return stop !== undefined || isLate ? "long" : undefined;
@@ -275,7 +300,7 @@ function hasScripts({ commands }: Unit): boolean {
 /** Undefined if something had changed, so that the log did nothing. */
 function answersFor(
   answers: readonly (readonly Answered[])[],
-  expected: readonly StepResult[],
+  expected: readonly StepResult["kind"][],
   result: KvResult | undefined,
 ): readonly KvResult[] | undefined {
   const block = result?.kind === "run" ? result.results[0] : undefined;
@@ -288,7 +313,7 @@ function answersFor(
     const texts = units.map(({ text, end, outbox }) => {
       const isOther = results
         .slice(from, end)
-        .some((one, place) => one.kind === "refused" && expected[from + place]?.kind !== one.kind);
+        .some((one, place) => one.kind === "refused" && expected[from + place] !== one.kind);
       from = end;
       // The draft is meant to exclude this. If it ever fails to, the reply must not hide that.
       if (isOther) return HALF_DONE;

@@ -1,6 +1,6 @@
 /** What commands find instead of a connection when a script calls them. */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type { Clocks } from "../../../kv/index.ts";
+import type { Clocks, CommandBudget } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { ChosenDatabase } from "../chosen-database.ts";
 import { ClockOffset } from "../expiry.ts";
@@ -21,6 +21,7 @@ export function scriptSession(
   featureLevel: number,
   channels: PublishChannels,
   database: ChosenDatabase,
+  budget?: CommandBudget,
 ): Session {
   return {
     reply: new Reply(),
@@ -31,6 +32,7 @@ export function scriptSession(
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
       featureLevel,
+      budget,
       valueBytesMax: LIMITS.valueBytesMax,
       clients: [],
       replicas: 0,

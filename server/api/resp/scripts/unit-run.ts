@@ -1,15 +1,17 @@
 /** Executes one script, or a transaction with scripts, on a draft of the state. */
+
 import type { ByteString, Clocks, Draft, KvReader } from "../../../kv/index.ts";
 import type { Caller } from "../../access/keyring.ts";
 import type { Outbox } from "../channels/outbox.ts";
 import type { CommandTable } from "../command-table.ts";
 import { isUnchanged } from "../found.ts";
+import { RESP_LIMITS } from "../limits.ts";
 import { type Protocol, Reply } from "../reply.ts";
 
 import type { Unit } from "./call-text.ts";
 import { Dispatcher, type DispatcherParts, type DispatchOptions } from "./dispatch.ts";
 import type { Interpreter } from "./interpreter.ts";
-import { STEPS_PER_CALL, TOO_LONG } from "./lua/budget.ts";
+import { STEPS_PER_CALL, TOO_LARGE, TOO_LONG } from "./lua/budget.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 import { shebangOf } from "./shebang.ts";
 import type { WorkLimit } from "./work-limit.ts";
@@ -28,6 +30,7 @@ interface UnitRunParts extends Pick<DispatcherParts, "written"> {
   readonly limit: WorkLimit;
   /** The limit on the steps of Lua. */
   readonly stepsMax: number;
+  readonly replyBytesMax: number;
   readonly log: (text: ByteString) => void;
   /** The time that scripts see, in microseconds since 1970. */
   readonly timeUs: number;
@@ -72,6 +75,8 @@ export class UnitRun {
     for (const command of commands) {
       reply.whole(this.#one(command));
       if (this.excess !== undefined) return this.excess;
+      // The host refuses such a reply, so the other commands need not add to it.
+      if (reply.length > this.#parts.replyBytesMax) break;
     }
     return reply.take();
   }
@@ -111,10 +116,16 @@ export class UnitRun {
 
   /** Ends the unit behind a command with which it did too much. */
   #carryOut(words: readonly ByteString[], options: DispatchOptions): ByteString {
-    const { draft, limit, interpreter } = this.#parts;
+    const { draft, limit, interpreter, outbox } = this.#parts;
+    const before = outbox.bytes;
     const reply = this.#dispatcher.carryOut(words, options);
+    // The messages of all scripts that run together wait for one entry.
+    draft.meter?.spendBytes(outbox.bytes - before);
     const isMuch = draft.isFull || this.#dispatcher.isHalfDone;
-    const excess = isMuch ? TOO_MUCH : limit.isOver ? TOO_LONG : undefined;
+    const isLarge =
+      draft.hasSeenTooMuch ||
+      outbox.bytes + this.#dispatcher.writtenBytes > RESP_LIMITS.scriptKeptBytesMax;
+    const excess = isMuch ? TOO_MUCH : isLarge ? TOO_LARGE : limit.isOver ? TOO_LONG : undefined;
     if (excess !== undefined) {
       this.excess = `-${excess}\r\n`;
       interpreter.end(excess);

@@ -98,6 +98,9 @@ export class Talker {
         get featureLevel() {
           return gateway.reader.featureLevel;
         },
+        get budget() {
+          return gateway.reader.budget;
+        },
         get hasLeader() {
           return gateway.leader() !== undefined;
         },

@@ -69,6 +69,8 @@ export interface LocalPeer {
   readonly peerAddress: string;
   /** The highest feature level of the log that this build understands. */
   readonly featureLevel: number;
+  /** See `PeerInfo`. */
+  readonly resultBytesMax?: number;
   /** The cluster's secret; two while it is being replaced. */
   readonly secrets: readonly string[];
 }
@@ -121,6 +123,8 @@ export const VERSIONS_HEADER = "x-raft-versions";
 export const FROM_HEADER = "x-raft-from";
 const PROOF_HEADER = "x-raft-proof";
 const NOTE_HEADER = "x-raft-note";
+/** Outside the proof, which older releases compute without it. It can only lower a limit. */
+const RESULT_BYTES_HEADER = "x-raft-result-bytes";
 
 const HEADER = {
   versions: VERSIONS_HEADER,
@@ -174,6 +178,7 @@ const answerSchema = z.object({
   [ANSWER_HEADER.fresh]: flag,
   [ANSWER_HEADER.featureLevel]: unsigned,
   [ANSWER_HEADER.verdict]: z.enum(VERDICTS),
+  [RESULT_BYTES_HEADER]: unsigned.optional(),
 });
 
 /**
@@ -292,6 +297,9 @@ export function answerHeaders({ info, refusal }: Answer): Headers {
     [ANSWER_HEADER.fresh]: String(info.fresh),
     [ANSWER_HEADER.featureLevel]: String(swapProvisional(info.featureLevel)),
     [ANSWER_HEADER.verdict]: refusal ?? ACCEPTED,
+    ...(info.resultBytesMax !== undefined && {
+      [RESULT_BYTES_HEADER]: String(info.resultBytesMax),
+    }),
   };
 }
 
@@ -299,12 +307,14 @@ export function readAnswer(headers: ReceivedHeaders): Answer | undefined {
   const parsed = answerSchema.safeParse(headers);
   if (!parsed.success) return undefined;
   const verdict = parsed.data[ANSWER_HEADER.verdict];
+  const resultBytesMax = parsed.data[RESULT_BYTES_HEADER];
   return {
     info: {
       id: parsed.data[ANSWER_HEADER.from],
       incarnation: parsed.data[ANSWER_HEADER.fromIncarnation],
       fresh: parsed.data[ANSWER_HEADER.fresh],
       featureLevel: swapProvisional(parsed.data[ANSWER_HEADER.featureLevel]),
+      ...(resultBytesMax !== undefined && { resultBytesMax }),
     },
     refusal: verdict === ACCEPTED ? undefined : verdict,
   };

@@ -98,11 +98,16 @@ export class JudgedReader implements KvReader {
     return this.#reader.evaluate(transaction);
   }
 
+  /** A trial shows nothing to a client. */
+  refusalOfResult(command: Uint8Array, roomBytes: number): ReturnType<KvReader["refusalOfResult"]> {
+    return this.#reader.refusalOfResult(command, roomBytes);
+  }
+
   evaluateNested(
     transaction: NestedTransaction,
-    isLong?: boolean,
+    roomBytes?: number,
   ): ReturnType<KvReader["evaluateNested"]> {
-    return this.#reader.evaluateNested(transaction, isLong);
+    return this.#reader.evaluateNested(transaction, roomBytes);
   }
 
   holdKeys(): ReturnType<KvReader["holdKeys"]> {

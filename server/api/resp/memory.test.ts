@@ -1,0 +1,114 @@
+/** What one request builds is counted before it is built. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LEVEL_6 } from "../../kv/index.ts";
+import { length } from "./dump/payload.ts";
+import { RESP_LIMITS } from "./limits.ts";
+import { PIECE_BYTES, Reply } from "./reply.ts";
+import { useRespLimits } from "./testing/limits.ts";
+import { encode, Talker } from "./testing/talker.ts";
+
+const MIB = 1024 * 1024;
+
+function client(): Talker {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(LEVEL_6);
+  return talker;
+}
+
+/** The DUMP of a list whose items follow from these bytes, without a checksum. */
+function listPayload(count: number, items: string): string {
+  return `\x01${length(count)}${items}\x09${"\x00".repeat(9)}`;
+}
+
+/** A string of equal bytes, which LZF packs to an 88th. */
+function packed(pieces: number): string {
+  const bytes = `\x00x${"\xe0\xff\x00".repeat(pieces)}`;
+  return `\xc3${length(bytes.length)}${length(1 + 264 * pieces)}${bytes}`;
+}
+
+test("A script whose messages need too much memory does nothing", async (context) => {
+  useRespLimits(context, { scriptKeptBytesMax: 100_000 });
+  const talker = client();
+  const publishing = (count: number, bytes: number): Promise<string> =>
+    talker.command(
+      "EVAL",
+      `redis.call('incr','k') for i=1,${count} do redis.call('publish','c',string.rep('x',${bytes})) end`,
+      "0",
+    );
+  assert.equal(await publishing(50, 1_000), "$-1\r\n");
+  assert.match(await publishing(101, 1_000), /^-ERR the script needs too much memory/u);
+  assert.match(await publishing(1_000, 0), /^-ERR the script needs too much memory/u);
+  assert.equal(await talker.command("GET", "k"), "$1\r\n1\r\n");
+});
+
+test("A script cannot read one value more often than its memory allows", async (context) => {
+  useRespLimits(context, { scriptKeptBytesMax: 2_500 });
+  const talker = client();
+  await talker.command("SET", "k", "v".repeat(1_000));
+  const counting = (call: string) => talker.command("EVAL", `return redis.call(${call})`, "0");
+  assert.match(await counting("'mget','k','k'"), /^\*2/u);
+  assert.match(await counting("'mget','k','k','k'"), /^-ERR the command reads too much data/u);
+  assert.equal(await counting("'exists','k','k','k'"), ":3\r\n");
+});
+
+test("RESTORE stops unpacking at the first element beyond the budget", async () => {
+  // The payload is damaged behind that element, which only a further look would find.
+  const payload = listPayload(300_000, "\x00".repeat(200_001));
+  const reply = await client().command("RESTORE", "k", "0", payload, "REPLACE");
+  assert.match(reply, /^-ERR the command needs more than 200000 keys or elements/u);
+});
+
+test("A transaction counts what its RESTOREs unpack", async () => {
+  const restore = encode([
+    "RESTORE",
+    "k",
+    "0",
+    listPayload(12, packed(3_900).repeat(12)),
+    "REPLACE",
+  ]);
+  const replies = await client().say(encode(["MULTI"]) + restore.repeat(3) + encode(["EXEC"]));
+  assert.match(
+    replies,
+    /^\+OK\r\n(\+QUEUED\r\n){2}-ERR the command writes \d+ bytes.*\r\n-EXECABORT/u,
+  );
+});
+
+test("A transaction that needs more memory than the node has is refused", async (context) => {
+  useRespLimits(context, { requestBytesMax: 1_000 });
+  const replies = await client().say("MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n");
+  assert.match(
+    replies,
+    /^\+OK\r\n\+QUEUED\r\n-ERR the transaction needs too much memory.*\r\n-EXECABORT/u,
+  );
+});
+
+test("While other commands fill the memory, only large ones are refused", async () => {
+  const talker = client();
+  const { executed } = talker.accounts;
+  const large = (): Promise<string> => talker.command("SET", "k", "v".repeat(MIB));
+  executed.bytes += RESP_LIMITS.allRequestBytesMax;
+  assert.match(await large(), /^-TRYAGAIN other large commands fill the memory/u);
+  assert.equal(await talker.command("SET", "k", "v"), "+OK\r\n");
+  executed.bytes -= RESP_LIMITS.allRequestBytesMax;
+  assert.deepEqual([await large(), executed.bytes], ["+OK\r\n", 0]);
+});
+
+test("While unread replies fill the memory, only large reads are refused", async () => {
+  const talker = client();
+  await talker.command("MSET", "large", "v".repeat(MIB), "small", "v");
+  talker.allOutput.bytes += 2 * RESP_LIMITS.allReplyBytesMax;
+  const replies = await talker.say("GET large\r\nGET small\r\nMGET large large\r\nGET small\r\n");
+  assert.match(replies, /^(-TRYAGAIN the replies of other clients.*\r\n\$1\r\nv\r\n){2}$/u);
+});
+
+test("A long reply is kept outside the heap", () => {
+  const reply = new Reply();
+  const values = [...Array<string>(100_000).fill("v"), "w".repeat(MIB), "v"];
+  reply.bulks(values);
+  const { length: bytes } = reply;
+  const [pieces, rest] = [reply.takePieces(), reply.take()];
+  assert.ok(rest.length < PIECE_BYTES && pieces.every(({ length }) => length <= PIECE_BYTES));
+  const text = Buffer.concat(pieces).toString("latin1") + rest;
+  assert.ok(text === encode(values) && bytes === text.length);
+});
