@@ -120,7 +120,7 @@ export async function loadState(file: string, open: OpenStore = openMemoryStore)
   try {
     const isEtcd = await isOfEtcd(file);
     const archive = isEtcd
-      ? loadEtcdSnapshot(file, machine, records)
+      ? await loadEtcdSnapshot(file, machine, records)
       : await loadArchive(file, machine);
     return { machine, archive };
   } catch (error) {
@@ -202,7 +202,7 @@ export async function holdsOtherData(file: string, place: Place): Promise<boolea
 async function isFrom(file: string, storage: Place, found: Identity): Promise<boolean> {
   try {
     const isEtcd = await isOfEtcd(file);
-    const mark = isEtcd ? markOfEtcdSnapshot(file) : (await readDescription(file)).mark;
+    const mark = isEtcd ? await markOfEtcdSnapshot(file) : (await readDescription(file)).mark;
     return found.clusterId === restoredId(storage, mark);
   } catch (error) {
     if (!isMissing(error)) throw error;

@@ -4,12 +4,20 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
 import { keyValueOf } from "../../../api/etcd/services/keys.ts";
 import { JSON_FORM } from "../../../api/etcd/wire/form.ts";
-import { RANGE_RESPONSE } from "../../../api/etcd/wire/kv-messages.ts";
+import { KEY_VALUE, RANGE_RESPONSE } from "../../../api/etcd/wire/kv-messages.ts";
+import { ProtobufWriter } from "../../../api/etcd/wire/protobuf.ts";
 import { SkipListEngine } from "../../../kv/engines/skip-list.ts";
-import { EngineStore, encodeLease, KvStateMachine, type OpenStore } from "../../../kv/index.ts";
+import {
+  EngineStore,
+  encodeLease,
+  KvStateMachine,
+  type OpenStore,
+  openMemoryStore,
+} from "../../../kv/index.ts";
 import { loadState } from "../restore.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "raft-kv-etcd-snapshot-"));
@@ -103,3 +111,66 @@ test("a database that was damaged before it got its checksum is refused or read"
   }
   assert(refused >= 20, `${refused} were refused`);
 });
+
+/** A leaf of bbolt with the page number 2 (bolt-file.ts), on a page of any size. */
+function leaf(entries: readonly (readonly [Buffer, Buffer])[]): Buffer {
+  const head = Buffer.alloc(16 + 16 * entries.length);
+  head.writeUInt8(2, 0);
+  head.writeUInt16LE(2, 8);
+  head.writeUInt16LE(entries.length, 10);
+  let end = head.length;
+  for (const [index, [key, value]] of entries.entries()) {
+    const at = 16 + 16 * index;
+    head.writeUInt32LE(end - at, at + 4);
+    head.writeUInt32LE(key.length, at + 8);
+    head.writeUInt32LE(value.length, at + 12);
+    end += key.length + value.length;
+  }
+  return Buffer.concat([head, ...entries.flat()]);
+}
+
+/** A snapshot whose only bucket lies within its root page. */
+function snapshotOf(keys: number, valueBytes: number): Buffer {
+  const writer = new ProtobufWriter();
+  const changes = Array.from({ length: keys }, (_, at) => {
+    const place = Buffer.alloc(17);
+    place.writeUInt32BE(2 + at, 4);
+    const revisions = { create_revision: 2 + at, mod_revision: 2 + at, version: 1 };
+    const stored = { key: `key${at}`, value: "v".repeat(valueBytes), ...revisions };
+    return [place, Buffer.from(writer.encode(KEY_VALUE, stored, 0))] as const;
+  });
+  const root = leaf([[Buffer.from("key"), Buffer.concat([Buffer.alloc(16), leaf(changes)])]]);
+  const pages = Math.ceil(root.length / 4096);
+  root.writeUInt32LE(pages - 1, 12);
+  const database = Buffer.alloc((2 + pages) * 4096);
+  saved("3.7.db").copy(database, 0, 0, 32);
+  database.writeUInt8(2, 32);
+  root.copy(database, 2 * 4096);
+  return Buffer.concat([database, createHash("sha256").update(database).digest()]);
+}
+
+for (const [keys, valueBytes, keysPerTurnMax] of [
+  [5_000, 10, 1_000],
+  [40, 256 * 1024, 4],
+] as const) {
+  test(`probes are answered while ${keys} keys of ${valueBytes} bytes are loaded`, async () => {
+    let store: ReturnType<OpenStore> | undefined;
+    let isLoading = true;
+    const loading = load(snapshotOf(keys, valueBytes), (sum, ends) => {
+      store = openMemoryStore(sum, ends);
+      return store;
+    }).finally(() => {
+      isLoading = false;
+    });
+    let most = 0;
+    for (let before = 0; isLoading; ) {
+      await nextTurn();
+      // Each key has a revision of its own, from 2 on.
+      const count = Math.max(0, (store?.revision ?? 0) - 1);
+      most = Math.max(most, count - before);
+      before = count;
+    }
+    assert.equal((await loading).archive.keys, keys);
+    assert.ok(most > 0 && most <= keysPerTurnMax, `${most} keys in one turn`);
+  });
+}

@@ -9,6 +9,7 @@
  * - Keys keep their revisions, versions and leases. Leases get their whole time again, as in an
  *   etcd that was restored. Earlier versions are left out, since a restore ends all history.
  * - The state depends on the file alone, so all first members begin with the same one.
+ * - The event loop gets a turn after each small step, because a node answers its probes meanwhile.
  */
 import { createHash } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
@@ -29,14 +30,15 @@ import {
 } from "../../../kv/index.ts";
 import { type Archive, describeArchive, markOf, SUM_BYTES } from "../../../kv/snapshot/archive.ts";
 import type { LoadedStore } from "../../../kv/store/record-store.ts";
+import { SystemClock } from "../../../platform/clock.ts";
 import { BoltFile, type Bytes } from "./bolt-file.ts";
 
 const LEASE = message({ id: id(1), seconds: int(2) });
 const REVISION_BYTES = 17;
 /** etcd raises a shorter time of a lease to this. */
 const LEASE_SECONDS_MIN = 2;
-const HASHED_BYTES = 1024 * 1024;
-const CHANGES_PER_BATCH = 1_000;
+const BYTES_PER_STEP = 1024 * 1024;
+const CHANGES_PER_STEP = 1_000;
 const NAMED_MAX = 10;
 const SHOWN_CHARACTERS = 100;
 /** Where the log begins. Its time is any fixed one that leaves room for idle times before it. */
@@ -48,8 +50,8 @@ export interface EtcdSnapshot extends Archive {
 }
 
 /** Returns the mark of a snapshot without checking the file. */
-export function markOfEtcdSnapshot(file: string): string {
-  return withFile(file, (bytes) => markOf(sumIn(bytes)));
+export function markOfEtcdSnapshot(file: string): Promise<string> {
+  return withFile(file, async (bytes) => markOf(sumIn(bytes)));
 }
 
 /** Checks a whole snapshot, and loads it into a new machine whose store is `records`. */
@@ -57,13 +59,13 @@ export function loadEtcdSnapshot(
   file: string,
   machine: KvStateMachine,
   records: LoadedStore,
-): EtcdSnapshot {
-  return withFile(file, (bytes, savedAt) => {
-    const database = new BoltFile(checked(bytes));
+): Promise<EtcdSnapshot> {
+  return withFile(file, async (bytes, savedAt) => {
+    const database = new BoltFile(await checked(bytes));
     if (!database.has("key")) throw new MalformedError("its database has no keys of etcd");
     machine.apply([{ ...FOUNDING, type: "feature-level", level: FEATURE_LEVEL_MAX }], () => {});
-    const leases = loadLeases(database, machine);
-    const revision = Math.max(loadKeys(database, leases, records), compactedIn(database));
+    const leases = await loadLeases(database, machine);
+    const revision = Math.max(await loadKeys(database, leases, records), compactedIn(database));
     machine.leap(revision);
     const { hash, featureLevel, reader } = machine;
     const description = describeArchive({
@@ -76,7 +78,10 @@ export function loadEtcdSnapshot(
   });
 }
 
-function withFile<Result>(file: string, use: (bytes: Bytes, savedAt: Date) => Result): Result {
+async function withFile<Result>(
+  file: string,
+  use: (bytes: Bytes, savedAt: Date) => Promise<Result>,
+): Promise<Result> {
   const descriptor = openSync(file, "r");
   const read = (at: number, length: number): Buffer => {
     const bytes = Buffer.allocUnsafe(length);
@@ -85,13 +90,17 @@ function withFile<Result>(file: string, use: (bytes: Bytes, savedAt: Date) => Re
   };
   try {
     const { size, mtime } = fstatSync(descriptor);
-    return use({ size, read }, mtime);
+    return await use({ size, read }, mtime);
   } catch (error) {
     if (!(error instanceof MalformedError || error instanceof WireError)) throw error;
     throw new Error(`${file} cannot be restored as a snapshot of etcd: ${error.message}`);
   } finally {
     closeSync(descriptor);
   }
+}
+
+function nextTurn(): Promise<void> {
+  return new Promise((resolve) => new SystemClock().soon(resolve));
 }
 
 function sumIn({ size, read }: Bytes): Buffer {
@@ -103,18 +112,22 @@ function sumIn({ size, read }: Bytes): Buffer {
 }
 
 /** Returns the database, if it has the checksum that follows it. */
-function checked(bytes: Bytes): Bytes {
+async function checked(bytes: Bytes): Promise<Bytes> {
   const sum = sumIn(bytes);
   const size = bytes.size - SUM_BYTES;
   const hash = createHash("sha256");
-  for (let at = 0; at < size; at += HASHED_BYTES) {
-    hash.update(bytes.read(at, Math.min(HASHED_BYTES, size - at)));
+  for (let at = 0; at < size; at += BYTES_PER_STEP) {
+    hash.update(bytes.read(at, Math.min(BYTES_PER_STEP, size - at)));
+    await nextTurn();
   }
   if (!hash.digest().equals(sum)) throw new MalformedError("it is damaged: its checksum is wrong");
   return { size, read: bytes.read };
 }
 
-function loadLeases(database: BoltFile, machine: KvStateMachine): ReadonlySet<Int64> {
+async function loadLeases(
+  database: BoltFile,
+  machine: KvStateMachine,
+): Promise<ReadonlySet<Int64>> {
   const leases = new Set<Int64>();
   for (const [, value] of database.entries("lease")) {
     const { id: lease, seconds } = decodeProtobuf(LEASE, value);
@@ -128,12 +141,17 @@ function loadLeases(database: BoltFile, machine: KvStateMachine): ReadonlySet<In
       throw new MalformedError(`${name} is one too many: raft-kv holds ${machine.leaseCount}`);
     });
     leases.add(lease);
+    if (leases.size % CHANGES_PER_STEP === 0) await nextTurn();
   }
   return leases;
 }
 
 /** Repeats all changes in their order. Returns the revision of the last one. */
-function loadKeys(database: BoltFile, leases: ReadonlySet<Int64>, records: LoadedStore): number {
+async function loadKeys(
+  database: BoltFile,
+  leases: ReadonlySet<Int64>,
+  records: LoadedStore,
+): Promise<number> {
   const tooLarge = new Set<ByteString>();
   let last = 1;
   const repeat = (place: Buffer, stored: Buffer): void => {
@@ -159,15 +177,23 @@ function loadKeys(database: BoltFile, leases: ReadonlySet<Int64>, records: Loade
   const changes = database.entries("key");
   for (let isOver = false; !isOver; ) {
     records.batch(() => {
-      for (let count = 0; count < CHANGES_PER_BATCH && !isOver; count += 1) {
+      for (
+        let count = 0, bytes = 0;
+        count < CHANGES_PER_STEP && bytes < BYTES_PER_STEP;
+        count += 1
+      ) {
         const next = changes.next();
-        if (next.done === true) isOver = true;
-        else repeat(...next.value);
+        isOver = next.done === true;
+        if (next.done === true) break;
+        const [place, stored] = next.value;
+        repeat(place, stored);
+        bytes += stored.length;
       }
       // The last revision may have more changes.
       records.compact(Math.max(records.compactedRevision, records.revision - 1));
-      records.trim(2 * CHANGES_PER_BATCH);
+      records.trim(2 * CHANGES_PER_STEP);
     });
+    await nextTurn();
   }
   if (tooLarge.size > 0) throw new MalformedError(aboutTooLarge([...tooLarge]));
   return last;
