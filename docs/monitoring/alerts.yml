@@ -23,6 +23,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} does not answer."
+      - alert: RaftKvMemberMissing
+        # A pod that is pending has no address, so Prometheus has no target that could be down.
+        expr: max by (job, peer) (raft_kv_peer_heard) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader does not hear from node {{ $labels.peer }}."
       - alert: RaftKvNotReady
         expr: raft_kv_ready == 0
         for: 1m

@@ -89,6 +89,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
     ['up{job="raft-kv",instance="b:1"}', "1x60", "0x60"],
   ],
   RaftKvNodeDown: [[`up{${AT}}`, "1x60", "0x60"]],
+  RaftKvMemberMissing: [[`raft_kv_peer_heard{${AT},peer="2"}`, "1x60", "0x60"]],
   RaftKvNotReady: [[`raft_kv_ready{${AT}}`, "1x60", "0x60"]],
   RaftKvNeedsAttention: [[`raft_kv_state{${AT},state="fenced"}`, "0x60", "1x60"]],
   RaftKvManyElections: [[`raft_kv_term{${AT}}`, "7x60", "7+1x60"]],

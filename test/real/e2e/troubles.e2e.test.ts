@@ -72,6 +72,7 @@ test("nodes that die, stand still, or elect again and again", async () => {
     await complains(cluster.endpoints, "not-heard");
     await complains(cluster.endpoints, "unreachable");
     await alerts(cluster, calm, "RaftKvNodeDown");
+    await alerts(cluster, calm, "RaftKvMemberMissing");
     await cluster.end(2, "SIGKILL");
     await complains(cluster.endpoints, "no-quorum");
     await alerts(cluster, calm, "RaftKvNoLeader");
