@@ -6,7 +6,8 @@
 # RAFT_KV_INSECURE lets everybody in who reaches the port. docs/deploy/kubernetes.yaml does without.
 
 # What is built runs on any machine, so that an image for another kind needs no emulation.
-FROM --platform=$BUILDPLATFORM node:24-slim AS build
+# Docker without buildx sets neither BUILDPLATFORM nor TARGETARCH, and builds for its own machine.
+FROM --platform=${BUILDPLATFORM:-linux} node:24-slim AS build
 WORKDIR /build
 COPY . .
 RUN npm ci && mkdir /data
@@ -15,7 +16,8 @@ RUN npm ci && mkdir /data
 ARG TARGETARCH
 WORKDIR /disk
 RUN cp /build/package-lock.json . && echo {} > package.json && \
-  npm install --ignore-scripts --os=linux --cpu="$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
+  npm install --ignore-scripts --os=linux \
+    --cpu="$(echo "${TARGETARCH:-$(node -p process.arch)}" | sed s/amd64/x64/)" \
     "lmdb@$(node -p "require('/build/package.json').devDependencies.lmdb")"
 
 FROM node:24-slim

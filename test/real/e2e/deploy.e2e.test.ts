@@ -16,6 +16,7 @@ import { PATIENCE_MS, ROOT, serverScript, until } from "../support/cluster-proce
 const DEPLOY = join(ROOT, "docs", "deploy");
 const dockerfile = readFileSync(join(ROOT, "Dockerfile"), "utf8").replaceAll("\\\n", "");
 const manifest = readFileSync(join(DEPLOY, "kubernetes.yaml"), "utf8");
+const unit = readFileSync(join(DEPLOY, "raft-kv.service"), "utf8");
 const hasSystemd = spawnSync("systemd-analyze", ["--version"]).status === 0;
 
 test("a node takes the settings of the Kubernetes manifest", () => {
@@ -63,7 +64,6 @@ test("each probe allows for a minute of long work", () => {
 });
 
 test("the unit works without its file of variables, as that of the last release did", () => {
-  const unit = readFileSync(join(DEPLOY, "raft-kv.service"), "utf8");
   assert.match(unit, /^Environment=READY=http:\/\/127\.0\.0\.1:8001\/readyz$/mu);
   assert.doesNotMatch(unit, /^EnvironmentFile=[^-]/mu);
 });
@@ -71,13 +71,36 @@ test("the unit works without its file of variables, as that of the last release 
 test("systemd takes the unit", {
   skip: hasSystemd ? false : "needs systemd-analyze",
 }, () => {
-  const unit = join(DEPLOY, "raft-kv.service");
-  const { status, stderr } = spawnSync("systemd-analyze", ["verify", unit], { encoding: "utf8" });
+  const file = join(DEPLOY, "raft-kv.service");
+  const { status, stderr } = spawnSync("systemd-analyze", ["verify", file], { encoding: "utf8" });
   assert.deepEqual([status, stderr], [0, ""]);
-  assert.match(
-    readFileSync(unit, "utf8"),
-    /^StartLimitIntervalSec=0$/mu,
-    "it gives up after a while",
+  assert.match(unit, /^StartLimitIntervalSec=0$/mu, "it gives up after a while");
+});
+
+test("the unit stops waiting for a node that has ended", async () => {
+  const [port] = await freePorts(1);
+  const { pid } = spawnSync("true");
+  const env = { ...process.env, MAINPID: `${pid}`, READY: `http://127.0.0.1:${port}/readyz` };
+  assert.equal(awaitReady(env), 1);
+});
+
+/** Runs the unit's ExecStartPost, and returns its exit code. */
+function awaitReady(env: NodeJS.ProcessEnv): number | null {
+  const [, wait = ""] = /^ExecStartPost=(.*)$/mu.exec(unit) ?? [];
+  return spawnSync("sh", ["-c", `exec ${wait}`], { env, timeout: PATIENCE_MS }).status;
+}
+
+test("the image is built for this machine without the variables of buildx", () => {
+  const [, platform] = /^FROM --platform=(\S+)/mu.exec(dockerfile) ?? [];
+  const [, cpu] = /--cpu=("\$\(.*?x64\/\)")/u.exec(dockerfile) ?? [];
+  const expanded = (variables: NodeJS.ProcessEnv): string => {
+    const env = { PATH: process.env["PATH"], ...variables };
+    return spawnSync("sh", ["-c", `echo ${platform} ${cpu}`], { env, encoding: "utf8" }).stdout;
+  };
+  assert.equal(expanded({}), `linux ${process.arch}\n`);
+  assert.equal(
+    expanded({ BUILDPLATFORM: "linux/arm64", TARGETARCH: "amd64" }),
+    "linux/arm64 x64\n",
   );
 });
 
@@ -154,14 +177,12 @@ test("the image is well with TLS and the disk engine, and the unit sees that it 
   const isWell = async () => (isHealthy(env) ? true : undefined);
   await until({ what: "the node is well", limitMs: PATIENCE_MS }, isWell);
 
-  const unit = readFileSync(join(DEPLOY, "raft-kv.service"), "utf8");
-  const [, wait = ""] = /^ExecStartPost=(.*)$/mu.exec(unit) ?? [];
   const [, file = ""] = /^EnvironmentFile=-(.*)$/mu.exec(unit) ?? [];
   const manual = readFileSync(join(ROOT, "docs", "operations.md"), "utf8");
   const [, ready = ""] = new RegExp(`^echo READY=(\\S+) > ${file}$`, "mu").exec(manual) ?? [];
-  const own = { ...process.env, READY: ready.replace("10.0.0.1:8001", `127.0.0.1:${client}`) };
-  assert.equal(
-    spawnSync("sh", ["-c", `exec ${wait}`], { env: own, timeout: PATIENCE_MS }).status,
-    0,
-  );
+  const own = {
+    MAINPID: `${process.pid}`,
+    READY: ready.replace("10.0.0.1:8001", `127.0.0.1:${client}`),
+  };
+  assert.equal(awaitReady({ ...process.env, ...own }), 0);
 });
