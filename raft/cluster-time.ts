@@ -6,6 +6,7 @@
  * Every node keeps a reading: the cluster time at a moment of its own monotonic clock. No wall
  * clock enters after the first stamp of the log. The time stands still while nobody can renew a
  * lease: without a leader, while the leader's process is suspended, and while it cannot commit.
+ * Long work is no such time (busy.ts).
  *
  * Invariants: no stamp is smaller than the one before it; a reading comes from a leader, never from
  * this node's own log of an earlier life, which cannot say how much time has passed since.
@@ -61,13 +62,21 @@ export function tickTime(state: NodeState, leader: LeaderRole): void {
   const { log, nowMs, term } = state;
   const time = exactTime(state);
   state.timeReading = { time, atMs: nowMs, term };
-  const waitingSince = log.entry(log.commitIndex + 1)?.time ?? time;
+  const waitingSince = Math.max(log.entry(log.commitIndex + 1)?.time ?? time, leader.workedUntil);
   leader.isTimeStopped = time - waitingSince >= stallMsMax(state);
 }
 
 export function stopTime(state: NodeState, leader: LeaderRole): void {
   state.timeReading = { time: exactTime(state), atMs: state.nowMs, term: state.term };
   leader.isTimeStopped = true;
+}
+
+/** The time that passes beyond the limit is never made up, so that nothing expires early. */
+export function limitTime(state: NodeState, leader: LeaderRole, limit: ClusterTime): void {
+  if (limit > leader.timeLimit) {
+    state.timeReading = { time: exactTime(state), atMs: state.nowMs, term: state.term };
+  }
+  leader.timeLimit = Math.max(limit, state.timeReading?.time ?? limit);
 }
 
 /** Leaves out a long pause of this process, which ends `now`. */
@@ -80,8 +89,9 @@ export function skipPause(state: NodeState, now: MonotonicMs): void {
 
 function exactTime({ timeReading: reading, nowMs, log, role }: NodeState): number {
   if (reading === undefined) return log.lastTime;
-  const isStopped = role.kind === "leader" && role.isTimeStopped;
-  return isStopped ? reading.time : reading.time + (nowMs - reading.atMs);
+  const time = reading.time + (nowMs - reading.atMs);
+  if (role.kind !== "leader") return time;
+  return role.isTimeStopped ? reading.time : Math.min(time, role.timeLimit);
 }
 
 function stallMsMax({ config }: NodeState): number {

@@ -3,35 +3,48 @@
  * they share an entry with its header, its checksum, and its place in the log and in messages.
  *
  *     2 (1) | 0 (1) | count (2) | wall clock (8) | count x { length (4) | command }
+ *     2 (1) | 1 (1) | count (2) | wall clock (8) | leases end by (8) | count x { ... }
  *
  * The wall clock is the leader's, in milliseconds. It is shown to people, and new ids in streams
  * have it unless that would make them lower than earlier ones. Nothing else depends on it, since
- * clocks jump.
+ * clocks jump. The second form names a cluster time before the entry's stamp: leases with a later
+ * deadline do not end yet, because their renewals may be waiting.
  *
  * Numbers are little-endian. A payload that begins with another byte is a single command. A host
  * that proposes such payloads must not have commands that begin with a 2.
  */
 import { assert } from "./assert.ts";
-import type { Entry } from "./types.ts";
+import type { ClusterTime, CommandEntry, Entry } from "./types.ts";
 
 const LIST = 2;
+const FORM_AT = 1;
 const COUNT_AT = 2;
 const WALL_CLOCK_AT = 4;
 const HEADER_BYTES = 12;
+const TIME_BYTES = 8;
 const LENGTH_BYTES = 4;
 /** The largest number that the count field can hold. */
 const COUNT_MAX = 0xffff;
 
-export function encodeCommands(commands: readonly Uint8Array[], wallMs: number): Uint8Array {
+export function encodeCommands(
+  commands: readonly Uint8Array[],
+  wallMs: number,
+  leasesEndBy?: ClusterTime,
+): Uint8Array {
   assert(commands.length <= COUNT_MAX, "a list of commands is short");
-  let bytes = HEADER_BYTES;
+  let at = leasesEndBy === undefined ? HEADER_BYTES : HEADER_BYTES + TIME_BYTES;
+  let bytes = at;
   for (const command of commands) bytes += LENGTH_BYTES + command.length;
   const data = new Uint8Array(bytes);
   data[0] = LIST;
   data[COUNT_AT] = commands.length;
   data[COUNT_AT + 1] = commands.length >>> 8;
-  new DataView(data.buffer, data.byteOffset).setFloat64(WALL_CLOCK_AT, wallMs, true);
-  let at = HEADER_BYTES;
+  const view = new DataView(data.buffer, data.byteOffset);
+  view.setFloat64(WALL_CLOCK_AT, wallMs, true);
+  if (leasesEndBy !== undefined) {
+    data[FORM_AT] = 1;
+    view.setFloat64(HEADER_BYTES, leasesEndBy, true);
+  }
   for (const command of commands) {
     const { length } = command;
     data[at] = length;
@@ -58,6 +71,12 @@ export function wallClockOf(entry: Entry): number {
   return new DataView(buffer, byteOffset).getFloat64(WALL_CLOCK_AT, true);
 }
 
+/** Returns the time up to which a list of commands ends leases; at most its stamp. */
+export function leasesEndByOf({ data, time }: CommandEntry): ClusterTime {
+  if (data[0] !== LIST || data[FORM_AT] !== 1) return time;
+  return Math.min(time, new DataView(data.buffer, data.byteOffset).getFloat64(HEADER_BYTES, true));
+}
+
 /** Calls `see` with each command, in order. The argument is a view of `data`. */
 export function forEachCommand(
   data: Uint8Array,
@@ -68,7 +87,7 @@ export function forEachCommand(
     return;
   }
   const count = commandCount(data);
-  let at = HEADER_BYTES;
+  let at = data[FORM_AT] === 1 ? HEADER_BYTES + TIME_BYTES : HEADER_BYTES;
   for (let ordinal = 0; ordinal < count; ordinal += 1) {
     const from = at + LENGTH_BYTES;
     at = from + lengthAt(data, at);

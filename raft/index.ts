@@ -15,7 +15,13 @@
  * experimental, and may change in any release.
  */
 export { assert, InvariantError, unreachable } from "./assert.ts";
-export { commandCount, encodeCommands, forEachCommand, wallClockOf } from "./command-list.ts";
+export {
+  commandCount,
+  encodeCommands,
+  forEachCommand,
+  leasesEndByOf,
+  wallClockOf,
+} from "./command-list.ts";
 export { DEFAULT_RAFT_CONFIG, type RaftConfig, validateRaftConfig } from "./config.ts";
 export type { IndexedConfiguration } from "./configuration-history.ts";
 export type { TransferStarted } from "./leader.ts";

@@ -20,6 +20,7 @@ import type { Random } from "./random.ts";
 import { FollowerReads, type LeaderReads } from "./read-index.ts";
 import { Timekeeping } from "./timekeeping.ts";
 import type {
+  ClusterTime,
   Configuration,
   HardState,
   LogIndex,
@@ -77,6 +78,10 @@ export interface LeaderRole {
   overdueSinceMs: MonotonicMs | undefined;
   /** Whether the cluster time stands still until the next tick (cluster-time.ts). */
   isTimeStopped: boolean;
+  /** The cluster time stands still when it has reached this. */
+  timeLimit: ClusterTime;
+  /** When long work of some member last delayed commits (busy.ts). */
+  workedUntil: ClusterTime;
   /** The patience with its followers, which says nothing about a later leader. */
   readonly patience: Patience;
   uncommittedBytes: number;

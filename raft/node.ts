@@ -5,9 +5,9 @@
  * describes what the host must do, and in which order).
  */
 import { assert } from "./assert.ts";
-import { excuse } from "./busy.ts";
+import { excuse, worked } from "./busy.ts";
 import { countOwnVote, tickCandidate } from "./candidate.ts";
-import { clusterTime, skipPause, stopTime } from "./cluster-time.ts";
+import { clusterTime, limitTime, skipPause, stopTime } from "./cluster-time.ts";
 import type { RaftConfig } from "./config.ts";
 import type { IndexedConfiguration } from "./configuration-history.ts";
 import { receive } from "./dispatch.ts";
@@ -172,9 +172,12 @@ export class RaftNode {
     else tickCandidate(state);
   }
 
-  /** Proposes a command. `data` belongs to the node from now on. */
-  propose(data: Uint8Array, now: MonotonicMs): Proposed {
-    return propose(this.#observe(now), { type: "command", data });
+  /**
+   * Proposes a command. `data` belongs to the node from now on. `asOf`: an earlier stamp, for a
+   * command that was computed from the state at that time.
+   */
+  propose(data: Uint8Array, now: MonotonicMs, asOf?: ClusterTime): Proposed {
+    return propose(this.#observe(now), { type: "command", data }, asOf);
   }
 
   /** Appends an entry that advances cluster time without other traffic. */
@@ -186,6 +189,17 @@ export class RaftNode {
   stopTime(now: MonotonicMs): void {
     const state = this.#observe(now);
     if (state.role.kind === "leader") stopTime(state, state.role);
+  }
+
+  /** Stops the cluster time of this leader at `limit`, until another limit is set. */
+  limitTime(limit: ClusterTime): void {
+    const state = this.#state;
+    if (state.role.kind === "leader") limitTime(state, state.role, limit);
+  }
+
+  /** Called during this node's long work, so that the work does not count as a pause (busy.ts). */
+  worked(durationMs: number, now: MonotonicMs): void {
+    worked(this.#observe(now), durationMs);
   }
 
   /** The member is in long work, so its silence until now does not count (busy.ts). */

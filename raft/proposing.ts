@@ -60,12 +60,12 @@ const CATCH_UP_LAG_ENTRIES_MAX = 256;
 const OVERLOADED: Proposed = { kind: "overloaded" };
 const TRANSFERRING = { kind: "transferring" } as const satisfies Proposed;
 
-export function propose(state: NodeState, payload: Payload): Proposed {
+export function propose(state: NodeState, payload: Payload, asOf?: ClusterTime): Proposed {
   const { role } = state;
   if (role.kind !== "leader") return { kind: "not-leader", leaderId: leaderIdOf(state) };
   if (role.transfer !== undefined) return TRANSFERRING;
   if (role.uncommittedBytes >= state.config.uncommittedBytesMax) return OVERLOADED;
-  return { kind: "appended", id: appendEntry(state, role, payload) };
+  return { kind: "appended", id: appendEntry(state, role, payload, asOf) };
 }
 
 export function proposeConfChange(state: NodeState, change: ConfChange): ConfChangeProposed {
@@ -106,13 +106,18 @@ export function checkConfChange(state: NodeState, change: ConfChange): ConfChang
 }
 
 /** Appends to the leader's own log. All entries are created here. */
-export function appendEntry(state: NodeState, leader: LeaderRole, payload: Payload): EntryId {
+export function appendEntry(
+  state: NodeState,
+  leader: LeaderRole,
+  payload: Payload,
+  asOf = Number.POSITIVE_INFINITY,
+): EntryId {
   const { log, term, config } = state;
   const entry = entryOf(payload, {
     group: config.group,
     term,
     index: log.lastIndex + 1,
-    time: clusterTime(state),
+    time: Math.max(log.lastTime, Math.min(asOf, clusterTime(state))),
   });
   log.append(entry);
   leader.uncommittedBytes += entryBytes(entry);

@@ -129,6 +129,8 @@ export function becomeLeader(state: NodeState, election: Election): void {
     heartbeatSentMs: state.nowMs,
     overdueSinceMs: undefined,
     isTimeStopped: false,
+    timeLimit: Number.POSITIVE_INFINITY,
+    workedUntil: 0,
     patience,
     uncommittedBytes: uncommittedBytes(state),
     transfer: undefined,

@@ -35,7 +35,7 @@ export {
   sortedAt,
   writeSorted,
 } from "./encoding/int64.ts";
-export { isOfOtherMeaning, swapProvisional } from "./encoding/provisional-level.ts";
+export { otherMeaningOf, swapProvisional } from "./encoding/provisional-level.ts";
 export * from "./errors.ts";
 export type { FileSystem } from "./file-system/file-system.ts";
 export { NodeFileSystem } from "./file-system/node-file-system.ts";

@@ -7,6 +7,7 @@
 
 import { assert } from "../../raft/index.ts";
 import { type Int64, int64At, setInt64, viewOf } from "../../storage/index.ts";
+import { progressed, stepsFor } from "../platform/progress.ts";
 import { SnapshotFormatError } from "./errors.ts";
 import { type ByteRange, copyRange } from "./store/byte-range.ts";
 import type { ByteString } from "./store/record.ts";
@@ -107,12 +108,14 @@ export class ByteWriter {
   }
 
   bytes(value: ByteString): void {
+    progressed(stepsFor(value.length));
     const at = this.#extend(value.length);
     writeBytes(this.#buffer, value, at);
   }
 
   /** Writes the bytes of a range without a length. */
   range(source: ByteRange): void {
+    progressed(stepsFor(source.to - source.from));
     const at = this.#extend(source.to - source.from);
     copyRange(source, this.#buffer, at);
   }
@@ -253,6 +256,7 @@ export class ByteReader {
 
   /** Returns the position of the next bytes and skips them. */
   range(count: number): ByteRange {
+    progressed();
     const from = this.#advance(count);
     // If one position arrives as a boxed number, V8 boxes those of every range from then on.
     return { bytes: this.#buffer, from: from >>> 0, to: (from + count) >>> 0 };
@@ -260,6 +264,7 @@ export class ByteReader {
 
   /** Returns a new string that does not keep the buffer in memory. */
   bytes(count: number): ByteString {
+    progressed(stepsFor(count));
     const at = this.#advance(count);
     return this.#buffer.toString("latin1", at, at + count);
   }

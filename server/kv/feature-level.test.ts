@@ -9,7 +9,14 @@ import {
 import { LEVEL_FLAGS } from "./command/operation-codec.ts";
 import { isKnownWide } from "./command/wide-command.ts";
 import { SkipListEngine } from "./engines/skip-list.ts";
-import { EngineStore, KvStateMachine, LEVEL_6, type OpenStore } from "./index.ts";
+import {
+  checkFeatureLevel,
+  EngineStore,
+  KvStateMachine,
+  LEVEL_6,
+  LEVEL_7,
+  type OpenStore,
+} from "./index.ts";
 import { LogWriter, restoreFrom } from "./testing/entries.ts";
 
 test("a command with the flag of level 6 is proposed only at that level", () => {
@@ -35,6 +42,15 @@ test("a log entry raises the level to 6 only with the meaning of release 0.3.0",
   assert.equal(applyStored(612), LEVEL_6);
   assert.equal(applyStored(5), 5);
   for (const stored of OTHERS) assert.throws(() => applyStored(stored), REFUSAL);
+});
+
+test("the provisional level 7 is refused with any other meaning than that of this build", () => {
+  const own = swapProvisional(LEVEL_7);
+  assert.equal(swapProvisional(own), LEVEL_7);
+  for (const stored of [own - 1, own + 1, LEVEL_7]) {
+    const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_7);
+    assert.throws(check, /level 7 as another build defined it/u);
+  }
 });
 
 test("a snapshot, a backup or an engine's state with another meaning of level 6 is refused", () => {

@@ -12,6 +12,7 @@
  */
 import { assert } from "../../raft/index.ts";
 import type { Int64 } from "../../storage/index.ts";
+import { progressed } from "../platform/progress.ts";
 import type { ByteReader, ByteWriter } from "./bytes.ts";
 import type { Bytes } from "./command/operation.ts";
 import type { ByteRange } from "./store/byte-range.ts";
@@ -135,12 +136,18 @@ export function list<Read, Written, R, W>(
   return {
     write(writer, items) {
       count.write(writer, items.length);
-      for (const one of items) item.write(writer, one);
+      for (const one of items) {
+        progressed();
+        item.write(writer, one);
+      }
     },
     read(reader) {
       // Memory is only allocated for items that exist, not for the claimed count.
       const items: Read[] = [];
-      for (let left = count.read(reader); left > 0; left -= 1) items.push(item.read(reader));
+      for (let left = count.read(reader); left > 0; left -= 1) {
+        progressed();
+        items.push(item.read(reader));
+      }
       return items;
     },
   };

@@ -112,7 +112,7 @@ export { writesTwice } from "./command/written-twice.ts";
 export type { HandOver } from "./coordination/coordinator.ts";
 export { Draft } from "./draft/draft.ts";
 export { UnsupportedFeatureLevelError } from "./errors.ts";
-export { checkFeatureLevel, LEVEL_6 } from "./feature-level.ts";
+export { checkFeatureLevel, LEVEL_6, LEVEL_7 } from "./feature-level.ts";
 export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
 export { BlockTrials } from "./level-5/trial.ts";

@@ -54,12 +54,12 @@ import { openMemoryStore } from "./store/memory/memory-store.ts";
 import type { HeldChanges, HeldState, KvReader } from "./store/reader.ts";
 import type { OpenStore } from "./store/record-store.ts";
 import { HISTORY_MS, SESSIONS_MAX, type SystemReader } from "./system/system-space.ts";
-import { bringsTimeAlone } from "./time-entry.ts";
+import { bringsTimeAlone, leasesEndBy } from "./time-entry.ts";
 import { emptyRecords, HISTORY_LEVEL, RecordExecutor } from "./transaction/executor.ts";
 import { growthOfCommand, notesWork } from "./transaction/growth.ts";
 
 /** The newest feature level that this build supports (docs/design/kv.md). */
-export const FEATURE_LEVEL_MAX = 6;
+export const FEATURE_LEVEL_MAX = 7;
 
 /** Half a millisecond if all of them are deletions. */
 const TRIMMED_PER_TICK = 200;
@@ -198,7 +198,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
   /** Whether applying this entry next is long work. */
   isLong(entry: Entry): boolean {
     if (!hasBudget(this.#state)) return false;
-    return this.#executor.lessor.isLargeDue(entry.time) || lastPartIn(entry) !== undefined;
+    return (
+      this.#executor.lessor.isLargeDue(leasesEndBy(entry, this.featureLevel)) ||
+      lastPartIn(entry) !== undefined
+    );
   }
 
   /** Applies one entry, without the commands after the one that creates this revision. */
@@ -216,7 +219,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#sessions.removeExpired(entry.time, isTimeAlone);
     if (isTimeAlone) this.#keyedAnswers.removeDue(entry);
     const { time, index } = entry;
-    this.#executor.begin({ time, wallMs: wallClockOf(entry), index, author: 0 });
+    const moment = { time, wallMs: wallClockOf(entry), index, author: 0 };
+    this.#executor.begin(moment, leasesEndBy(entry, this.featureLevel));
     switch (entry.type) {
       case "command":
         forEachCommand(entry.data, (command, ordinal) => {
@@ -284,6 +288,12 @@ export class KvStateMachine implements StateMachine<KvResult> {
       const isOld = isOverrun && capture.heldRevision < this.#compactedRevision;
       if (isOld || isCrowded) capture.giveUp();
     }
+  }
+
+  /** See `ReplicatedMachine`. */
+  get nextLeaseDeadline(): ClusterTime {
+    const { leases, book } = this.#executor;
+    return Math.min(leases.nextDeadline ?? Infinity, book.next ?? Infinity);
   }
 
   nextDeadline(): number | undefined {

@@ -1,6 +1,17 @@
-/** Entries that only advance the time. A leader proposes them because something must expire. */
-import { commandCount, type Entry } from "../../raft/index.ts";
+/** How entries advance the time. */
+import { type ClusterTime, commandCount, type Entry, leasesEndByOf } from "../../raft/index.ts";
+import { LEVEL_7 } from "./feature-level.ts";
 
+/** A leader proposes such an entry because something must expire. */
 export function bringsTimeAlone(entry: Entry): boolean {
   return entry.type === "command" ? commandCount(entry.data) === 0 : entry.type === "time";
+}
+
+/**
+ * Returns the time up to which an entry ends leases and locks. From level 7 on, the leader decides
+ * that, since renewals may be waiting. The entries in which it cannot say so end none.
+ */
+export function leasesEndBy(entry: Entry, featureLevel: number): ClusterTime {
+  if (featureLevel < LEVEL_7 || entry.type === "time") return entry.time;
+  return entry.type === "command" ? leasesEndByOf(entry) : 0;
 }

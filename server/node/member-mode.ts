@@ -19,6 +19,7 @@ import { formatCluster } from "../platform/address.ts";
 import { wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
 import { memoryLimits } from "../platform/memory.ts";
+import { onProgress } from "../platform/progress.ts";
 import { type Quota, Replica, type ReplicatedMachine, type StateKeeper } from "../replica/index.ts";
 import { KeptState } from "./kept-state.ts";
 import { memberStatus } from "./member-status.ts";
@@ -120,6 +121,7 @@ export function serveMachine(
     log,
     promotesLearners: true,
     onRemoved: () => endAsRemoved(context),
+    onProgress,
     onLongWork: insight.workedLong,
     onDiverged: diverged,
     onCalledBack: calledBack,

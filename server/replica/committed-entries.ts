@@ -1,10 +1,10 @@
 /**
  * The committed entries that are not applied yet. A turn applies a few milliseconds of them. A long
- * entry waits until the peers know of it (long-work.ts), and is applied alone.
+ * entry waits until the followers know that it is committed (long-work/), and is applied alone.
  */
 import type { Entry } from "../../raft/index.ts";
 import { cutAtPoints } from "./health/state-guard.ts";
-import type { LongWork } from "./long-work.ts";
+import type { LongWork } from "./long-work/long-work.ts";
 
 export interface Applier {
   isLong(entry: Entry): boolean;
@@ -42,7 +42,7 @@ export class CommittedEntries {
     if (!this.#applier.isLong(first)) count = this.#applier.apply(piece, false);
     else {
       const isApplied = this.#longWork.attempt(() => {
-        this.#longWork.expectFollowers();
+        this.#longWork.announcements.expectFollowers();
         this.#applier.apply([first], true);
       });
       if (!isApplied) return;

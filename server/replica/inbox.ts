@@ -7,7 +7,7 @@ import type { ReceivedSnapshot } from "../../storage/index.ts";
 import type { Loop } from "./loop.ts";
 import type { ReplicaOptions, ReplicaTiming } from "./options.ts";
 import type { Parts } from "./parts.ts";
-import type { Claim, PeerInfo, PeerMessage, TransportEvents } from "./peer/index.ts";
+import type { Claim, PeerInfo, PeerMessage, TransportEvents, Vouch } from "./peer/index.ts";
 import { LENT_TERM } from "./repair/lender.ts";
 import type { TickedReplica } from "./ticker.ts";
 
@@ -156,10 +156,10 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         members.questions.answered(message, this.#clock.now());
         return;
       case "busy":
-        if (!isGuest) this.#parts.longWork.announced(message);
+        if (!isGuest) this.#parts.longWork.announcements.announced(message);
         return;
       case "busy-noted":
-        this.#parts.longWork.noted(message);
+        this.#parts.longWork.announcements.noted(message);
         return;
       case "repair-answer":
         // A late answer: this node asked before it became a replica again.
@@ -192,6 +192,12 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     node.step(envelope, nowMs);
   }
 
+  vouched(vouch: Vouch): void {
+    if (this.#loop.isClosed || this.#parts.acceptedCallers.isGuest(vouch.from)) return;
+    this.#parts.longWork.vouched(vouch);
+    this.#loop.askTurn();
+  }
+
   isBusy(id: number): boolean {
     return this.#parts.longWork.isBusy(id);
   }
@@ -216,6 +222,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   peerUp(info: PeerInfo): void {
     const { node, requests, bootstrap, featureLevels, linked, members } = this.#parts;
     linked.add(info.id);
+    this.#parts.longWork.announcements.peerUp(info);
     requests.writes.linkBack(info.id);
     requests.room.peerUp(info);
     featureLevels.peerUp(info);
@@ -240,6 +247,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   peerDown(id: number): void {
     const { node, requests, featureLevels, linked } = this.#parts;
     linked.delete(id);
+    this.#parts.longWork.peerDown(id);
     featureLevels.peerDown(id);
     requests.writes.linkLost(id);
     node.reportUnreachable(id);

@@ -55,6 +55,7 @@ export class Loop<Result> {
   readonly #inbox: Inbox<Result>;
   readonly #ticker: Ticker;
   readonly #memberLog: MemberLog;
+  readonly #unsubscribe: (() => void) | undefined;
   #appliedIndex: LogIndex;
   #appliedChecksum: number;
   /** The applied index of which the listeners know. */
@@ -87,6 +88,7 @@ export class Loop<Result> {
     this.transport = options.openTransport(this.#inbox, member);
     this.transport.setMembers(parts.acceptedCallers.members);
     this.#ticker = new Ticker(options.clock, options.timing, this.#inbox);
+    this.#unsubscribe = options.onProgress?.(parts.longWork.own.progressed);
   }
 
   get appliedIndex(): LogIndex {
@@ -112,6 +114,7 @@ export class Loop<Result> {
     this.#parts.requests.endTurn(this.transport);
     this.#isClosed = true;
     this.#parts.snapshotter.pace.startAll();
+    this.#unsubscribe?.();
     this.#ticker.cancel();
     this.#commitNotice?.cancel();
     this.#parts.longWork.close();
@@ -131,10 +134,11 @@ export class Loop<Result> {
   turn(): void {
     if (this.#isClosed) return;
     const { node, requests, acceptedCallers, longWork } = this.#parts;
+    longWork.startTurn();
     requests.startTurn(this.transport);
     if (node.hasReady()) this.#handle(node.ready());
     else this.#committed.applySome();
-    longWork.turn();
+    longWork.endTurn();
     if (acceptedCallers.haveChanged) this.transport.setMembers(acceptedCallers.members);
     requests.endTurn(this.transport);
     this.#saveState();

@@ -31,7 +31,9 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   wanted?(now: ClusterTime): readonly Uint8Array[];
   /** `roomBytes`: how much of the result of a long entry is needed on this node. */
   apply(entries: readonly Entry[], answer: OnResult<Result>, roomBytes?: number): void;
-  /** Whether applying this entry next is long work (long-work.ts). */
+  /** The first deadline of a lease or a lock; Infinity if there is none (long-work/). */
+  readonly nextLeaseDeadline?: ClusterTime;
+  /** Whether applying this entry next is long work (long-work/). */
   isLong?(entry: Entry): boolean;
   /** Applies entries for a few milliseconds, and stops before a long one. Returns how many. */
   applyShort?(entries: readonly Entry[], answer: OnResult<Result>): number;
@@ -169,6 +171,8 @@ export interface ReplicaOptions<Result> {
   readonly trials?: TrialRunner | undefined;
   /** Undefined for a state machine without long commands. */
   readonly longRules?: LongRules<Result> | undefined;
+  /** Subscribes to the steps of this node's work (platform/progress.ts). */
+  readonly onProgress?: ((listener: () => void) => () => void) | undefined;
   /** Called after each piece of long work. */
   readonly onLongWork?: ((durationMs: number) => void) | undefined;
   /** Undefined: the state may grow without limit. */

@@ -4,7 +4,7 @@ import { foundingIndexOf } from "../../storage/index.ts";
 import { CommitWatch } from "./health/commit-watch.ts";
 import { LeaderDuties } from "./health/leader-duties.ts";
 import { type Divergence, StateGuard } from "./health/state-guard.ts";
-import { LongWork } from "./long-work.ts";
+import { LongWork } from "./long-work/long-work.ts";
 import { AcceptedCallers } from "./members/accepted-callers.ts";
 import { Bootstrap, type BootstrapParts } from "./members/bootstrap.ts";
 import { FeatureLevels } from "./members/feature-levels.ts";
@@ -12,12 +12,12 @@ import { Members } from "./members/members.ts";
 import { MembershipChanges } from "./members/membership-changes.ts";
 import { type CalledBack, RecallWatch } from "./members/recall.ts";
 import type { ReplicaOptions } from "./options.ts";
-import type { ReplicaMessage } from "./peer/index.ts";
+import type { ReplicaMessage, Vouching } from "./peer/index.ts";
 import { raftConfig } from "./raft-config.ts";
 import { Lender } from "./repair/lender.ts";
 import { Requests } from "./requests/requests.ts";
 import type { Service } from "./requests/service.ts";
-import { Checkpoints, hasBacklog } from "./snapshots/checkpoints.ts";
+import { Checkpoints } from "./snapshots/checkpoints.ts";
 import { restoreMachine, Snapshotter } from "./snapshots/snapshotter.ts";
 
 /** How long an outvoted leader looks for a successor. */
@@ -48,6 +48,9 @@ export interface Parts<Result> {
 /** The functions of the replica that its parts may call. */
 export interface Owner {
   readonly askTurn: () => void;
+  /** Asks for a turn if ticks are rare now. */
+  readonly wake: () => void;
+  readonly vouch: (vouching: Vouching | undefined) => void;
   readonly tell: (message: ReplicaMessage) => void;
   readonly reaches: (id: NodeId) => boolean;
   /** Called when the majority has another state. */
@@ -74,10 +77,11 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     requests.writes.submit(command, false, done);
   };
   const { wallClock } = options;
+  const { grace } = longWork;
   const trustsState = (): boolean => stateGuard.trustsState;
   const isCaughtUp = (): boolean => requests.reads.isCaughtUp;
   const isServing = (): boolean => isCaughtUp() && trustsState();
-  const forDuties = { node, storage, machine, wallClock, isServing, isLinked, submit };
+  const forDuties = { node, storage, machine, wallClock, grace, isServing, isLinked, submit };
   const leaderDuties = new LeaderDuties(forDuties);
   const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
@@ -170,16 +174,14 @@ function restoreState<Result>({
 }
 
 function buildLongWork<Result>(
-  { storage, clock, timing, longRules, onLongWork, keeper }: ReplicaOptions<Result>,
-  { reaches, tell, askTurn }: Owner,
+  { storage, machine, clock, timing, longRules, onLongWork }: ReplicaOptions<Result>,
+  owner: Owner,
   node: RaftNode,
   linked: ReadonlySet<NodeId>,
 ): LongWork {
   const self = storage.identity.nodeId;
   const busyMs = (): number => longRules?.busyMs ?? 0;
-  const peers = { linked, reaches, tell };
-  const work = { busyMs, hasBacklog: () => keeper !== undefined && hasBacklog(keeper), onLongWork };
-  return new LongWork({ node, self, clock, timing, ...work, ...peers, askTurn });
+  return new LongWork({ ...owner, node, machine, self, clock, timing, busyMs, linked, onLongWork });
 }
 
 function buildRequests<Result>(

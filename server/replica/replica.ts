@@ -36,6 +36,10 @@ export class Replica<Result> implements MembershipView {
     this.#startedAtMs = options.clock.now();
     this.#parts = buildParts(options, {
       askTurn: () => this.#loop.askTurn(),
+      wake: () => {
+        if (this.#loop.isResting) this.#loop.askTurn();
+      },
+      vouch: (vouching) => this.#loop.transport.vouch?.(vouching),
       tell: (message) => this.#loop.transport.tell(message),
       reaches: (id) => this.#loop.transport.reaches(id),
       fence: (divergence) => this.#ending.fence(divergence),

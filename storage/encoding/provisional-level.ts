@@ -3,18 +3,21 @@
  * handshakes do not contain the level, but a number for its meaning. To a build with another
  * meaning, that number is a level which it does not know. A release keeps the number for ever.
  */
-const LEVEL = 6;
-
-/** Final: release 0.3.0 stores and sends this number. */
-const MEANING = 612;
+const MEANINGS: ReadonlyMap<number, number> = new Map([
+  // Final: release 0.3.0 stores and sends this number.
+  [6, 612],
+  // Raise it by one with each change of what level 7 means.
+  [7, 701],
+]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */
 export function swapProvisional(level: number): number {
-  if (level === LEVEL) return MEANING;
-  return level === MEANING ? LEVEL : level;
+  const own = Math.floor(level / 100);
+  return MEANINGS.get(level) ?? (MEANINGS.get(own) === level ? own : level);
 }
 
-/** Whether a converted number came from a build before 0.3.0 with another meaning of level 6. */
-export function isOfOtherMeaning(level: number): boolean {
-  return Math.floor(level / 100) === LEVEL;
+/** Returns the level of a converted number that came from a build with another meaning of it. */
+export function otherMeaningOf(level: number): number | undefined {
+  const own = Math.floor(level / 100);
+  return MEANINGS.has(own) ? own : undefined;
 }

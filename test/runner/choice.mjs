@@ -105,6 +105,7 @@ const SLOW = [
   "test/virtual/discovery/discovery.test.ts",
   "test/virtual/divergence.test.ts",
   "test/virtual/failover.test.ts",
+  "test/virtual/limits/long-work-expiry.test.ts",
   "test/virtual/limits/long-work.test.ts",
   "test/virtual/locks/locks.test.ts",
   "test/virtual/locks/outages.test.ts",

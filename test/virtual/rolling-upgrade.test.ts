@@ -25,6 +25,7 @@ const RUNS = [
   { seed: 4, old: 3, next: 4 },
   { seed: 5, old: 4, next: 5 },
   { seed: 6, old: 4, next: 5 },
+  { seed: 7, old: 6, next: 7 },
 ] as const;
 const POLITE = { duplicate: 0, badSequence: 0 };
 /** Long enough for the level to rise if a member proposed that. */

@@ -15,6 +15,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["lost the connection to a member", "link-lost"],
   ["a member refuses the connection", "call-refused"],
   ["closed a connection that violated the protocol", "protocol-error"],
+  ["cannot vouch for long work", "vouching-failed"],
   ["refusing a copy of a member", "member-duplicated"],
   ["the members have changed", "members-changed"],
   ["a new member has all data", "member-promoted"],

@@ -8,7 +8,9 @@
  * - Input of other protocols (from a web browser or a TLS client) is detected and never executed: a
  *   page that makes a browser send a request must have no effect.
  */
+
 import type { ByteString } from "../../kv/index.ts";
+import { progressed } from "../../platform/progress.ts";
 import { splitInline } from "./inline.ts";
 
 /** They are asked for each command, because settings may change. */
@@ -162,6 +164,7 @@ export class CommandParser {
       }
       command.bytes += length;
       command.left -= 1;
+      progressed();
     }
   }
 

@@ -4,7 +4,9 @@
  *
  * One character is one byte, as in keys and values.
  */
+
 import type { ByteString } from "../../kv/index.ts";
+import { progressed } from "../../platform/progress.ts";
 import { textOfDouble } from "./doubles.ts";
 
 export type Protocol = 2 | 3;
@@ -99,6 +101,7 @@ export class Reply {
   }
 
   bulk(value: ByteString): void {
+    progressed();
     if (value.length < PIECE_BYTES) this.#add(`$${value.length}\r\n${value}\r\n`);
     else for (const part of [`$${value.length}\r\n`, value, "\r\n"]) this.#add(part);
   }

@@ -4,6 +4,7 @@
  * numbers of this file are part of the meaning of the log.
  */
 import { REPLY_BYTES_MAX } from "../../platform/limits.ts";
+import { progressed } from "../../platform/progress.ts";
 import type { Excess } from "../answers/result.ts";
 import { isKeyByScore, nameInKey } from "../collections/element-key.ts";
 import { type ByteRange, lengthOf } from "../store/byte-range.ts";
@@ -79,6 +80,7 @@ export class Meter {
   }
 
   spend(work: number): void {
+    progressed();
     this.work += work;
     if (this.work <= this.#workMax) return;
     this.#end(

@@ -36,6 +36,8 @@ export class Coordinator {
   readonly #lessor: Lessor;
   readonly #records: RecordStore;
   readonly #onHandOver: (handOver: HandOver) => void;
+  /** The time up to which the current entry ends leases, locks and the waits for them. */
+  #dueBy = 0;
 
   constructor(
     book: Book,
@@ -50,18 +52,19 @@ export class Coordinator {
   }
 
   /**
-   * Ends everything that has expired, in one revision. Returns the rest of `budget`. The earliest
-   * deadlines come first, and leases before locks.
+   * Ends everything that is due by `time`, in one revision. Returns the rest of `budget`. The
+   * earliest deadlines come first, and leases before locks.
    */
-  expire(moment: Moment, revision: number, budget: number): number {
+  expire(moment: Moment, time: number, revision: number, budget: number): number {
+    this.#dueBy = time;
     let left = budget;
-    const isLong = this.#lessor.isLargeDue(moment.time);
+    const isLong = this.#lessor.isLargeDue(time);
     for (; left > 0; left -= 1) {
       const nextLease = this.#lessor.table.nextDeadline ?? Number.POSITIVE_INFINITY;
       const nextLock = this.book.next ?? Number.POSITIVE_INFINITY;
-      if (Math.min(nextLease, nextLock) > moment.time) break;
+      if (Math.min(nextLease, nextLock) > time) break;
       // A large lease is the first to end in the next entry, which replicas then know to be long.
-      if (nextLease <= nextLock && !isLong && this.#lessor.isLargeDue(moment.time)) break;
+      if (nextLease <= nextLock && !isLong && this.#lessor.isLargeDue(time)) break;
       if (nextLease <= nextLock) left -= this.#lessor.endFirstDue(moment, revision);
       else this.#expireLock(revision, moment);
     }
@@ -159,7 +162,7 @@ export class Coordinator {
   /** Passes a lock from its holder to the first client that still waits. */
   #handOver(name: ByteString, revision: number, moment: Moment): void {
     this.book.remove({ kind: "holder", name }, revision);
-    const first = this.book.firstWaiter(name, moment.time);
+    const first = this.book.firstWaiter(name, this.#dueBy);
     if (first === undefined) return;
     const { place, entry } = first;
     this.book.remove({ kind: "waiter", name, place }, revision);

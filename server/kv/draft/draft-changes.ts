@@ -2,6 +2,7 @@
  * The keys that a draft has changed, with what is needed to undo that. They are found by their
  * hash, and only sorted when somebody reads a range, which most commands never do.
  */
+import { progressed } from "../../platform/progress.ts";
 import type { ByteString } from "../store/record.ts";
 import type { StoredRecord } from "../store/record-store.ts";
 import { ChangeNode, withNode } from "./change-tree.ts";
@@ -35,6 +36,7 @@ export class DraftChanges {
   get tree(): ChangeNode | undefined {
     if (this.#unsorted.length === 0) return this.#tree;
     for (const change of this.#unsorted) {
+      progressed();
       change.isSorted = true;
       this.#tree = withNode(this.#tree, change);
     }

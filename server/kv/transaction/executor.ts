@@ -187,7 +187,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   /** Begins an entry. Expired records are removed before anything else happens. */
-  begin(moment: Moment): void {
+  begin(moment: Moment, leasesEndBy = moment.time): void {
     this.#moment = moment;
     const revision = this.revision + 1;
     const { wallMs: time, author: principal } = moment;
@@ -199,6 +199,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const ending = this.#beginCollections(revision, EXPIRED_PER_ENTRY - due.length);
     const left = this.#coordinator.expire(
       moment,
+      leasesEndBy,
       revision,
       EXPIRED_PER_ENTRY - due.length - ending,
     );

@@ -9,6 +9,7 @@
 import { url as debuggerUrl } from "node:inspector";
 import { Worker } from "node:worker_threads";
 import type { Clock } from "../../../raft/index.ts";
+import { onProgress } from "../../platform/progress.ts";
 
 export interface Block {
   readonly durationMs: number;
@@ -27,7 +28,10 @@ export function watchForBlocks(
   // A breakpoint would look like a blocked thread, and only one debugger can be connected.
   if (debuggerUrl() !== undefined) return () => {};
   const beats = new Int32Array(new SharedArrayBuffer(4));
-  const timer = clock.every(BEAT_MS, () => void Atomics.add(beats, 0, 1));
+  const beat = (): void => void Atomics.add(beats, 0, 1);
+  const timer = clock.every(BEAT_MS, beat);
+  // The node vouches for its own work.
+  const unsubscribe = onProgress(beat);
   // Some compilers wrap functions in a helper, which does not exist in the worker.
   const code = `const __name = (value) => value; (${observe.toString()})(require);`;
   // The program's own flags might transform the code, or load the whole program again.
@@ -39,6 +43,7 @@ export function watchForBlocks(
   worker.unref();
   return () => {
     timer.cancel();
+    unsubscribe();
     void worker.terminate();
   };
 }

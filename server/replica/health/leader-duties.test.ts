@@ -56,6 +56,7 @@ class Bench {
           return "started";
         },
       },
+      grace: { leasesEndBy: undefined },
       storage: { hasRoom: () => this.hasRoom },
       machine: {
         nextDeadline: () => 50,

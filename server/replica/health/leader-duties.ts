@@ -13,6 +13,7 @@ import {
   type Term,
 } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
+import type { LeaseGrace } from "../long-work/lease-grace.ts";
 import type { ReplicatedMachine } from "../options.ts";
 import { LIST_LEVEL } from "../requests/command-batch.ts";
 
@@ -33,6 +34,7 @@ interface Deps<Result> {
   readonly storage: Pick<Storage, "hasRoom">;
   readonly machine: Pick<ReplicatedMachine<Result>, "nextDeadline" | "featureLevel" | "wanted">;
   readonly wallClock: () => number;
+  readonly grace: Pick<LeaseGrace, "leasesEndBy">;
   /** False while the node catches up after its start, or the states of the members differ. */
   readonly isServing: () => boolean;
   /** Proposes a command. `done` is called once its outcome is known. */
@@ -114,7 +116,7 @@ export class LeaderDuties<Result> {
    * does not.
    */
   #carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { node, machine, wallClock } = this.#deps;
+    const { node, machine, wallClock, grace } = this.#deps;
     const deadline = machine.nextDeadline();
     if (deadline === undefined) return;
     const time = node.clusterTime(nowMs);
@@ -124,7 +126,7 @@ export class LeaderDuties<Result> {
     const proposed =
       machine.featureLevel < LIST_LEVEL
         ? node.proposeTime(nowMs)
-        : node.propose(encodeCommands([], wallClock()), nowMs);
+        : node.propose(encodeCommands([], wallClock(), grace.leasesEndBy), nowMs);
     if (proposed.kind === "appended") this.#timeIndex = proposed.id.index;
   }
 }

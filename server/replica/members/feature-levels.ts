@@ -20,7 +20,7 @@ import type {
   RaftNode,
   Term,
 } from "../../../raft/index.ts";
-import { isOfOtherMeaning } from "../../../storage/index.ts";
+import { otherMeaningOf } from "../../../storage/index.ts";
 import type { ReplicatedMachine } from "../options.ts";
 import type { WaitingUpgrade } from "../outcome.ts";
 import type { PeerInfo } from "../peer/index.ts";
@@ -61,8 +61,9 @@ export class FeatureLevels<Result> {
   }
 
   peerUp({ id, featureLevel }: PeerInfo): void {
-    // With another meaning of the newest level, only the level before it is common.
-    this.#known.set(id, isOfOtherMeaning(featureLevel) ? this.#deps.own - 1 : featureLevel);
+    // With another meaning of a level, only the level before it is common.
+    const other = otherMeaningOf(featureLevel);
+    this.#known.set(id, other === undefined ? featureLevel : other - 1);
   }
 
   peerDown(id: NodeId): void {

@@ -115,7 +115,7 @@ export interface LeaderAnswer {
   readonly text: string;
 }
 
-/** The announcement of long work (../long-work.ts). From feature level 6 on. */
+/** The announcement of long work, to and from release 0.3.0 (../long-work/announcements.ts). */
 export interface Busy {
   readonly kind: "busy";
   readonly from: number;

@@ -33,6 +33,8 @@ import { HandshakeGate } from "./security/gate.ts";
 import type { ChannelName, LocalPeer, Membership } from "./security/handshake.ts";
 import { type SnapshotDestination, SnapshotReceiver } from "./snapshots/snapshot-receiver.ts";
 import type { Caller, Transport, TransportEvents } from "./transport.ts";
+import type { Vouching } from "./vouching/vouch.ts";
+import { Voucher } from "./vouching/voucher.ts";
 import type { ByteStream } from "./wire.ts";
 
 const TICK_MS = 1_000;
@@ -49,6 +51,8 @@ export type TransportNotice =
   | { readonly kind: "link-lost"; readonly id: number; readonly reason: string }
   /** A second process of the member is refused from now on. */
   | { readonly kind: "duplicate"; readonly id: number; readonly reason: string }
+  /** The thread that vouches has ended, so long work may cost an election. */
+  | { readonly kind: "cannot-vouch"; readonly id: number; readonly reason: string }
   /** A connection ended because the member broke the protocol. */
   | { readonly kind: "protocol-error"; readonly id: number; readonly reason: string };
 
@@ -102,6 +106,8 @@ export class PeerTransport implements Transport {
   readonly reports: MemberReports;
   /** Tells other members what is not part of Raft. */
   readonly asides: Asides;
+  /** Only a replica has one. */
+  readonly #voucher: Voucher | undefined;
   readonly #ticker: Timer;
   #addresses: readonly string[];
   #droppedMessages = 0;
@@ -144,6 +150,9 @@ export class PeerTransport implements Transport {
       if (!isTaken) snapshots.discardSnapshot(received);
       else events.snapshotReceived(envelope, received);
     });
+    const failed = ({ message: reason }: Error): void =>
+      options.notice({ kind: "cannot-vouch", id: self.id, reason });
+    this.#voucher = events.vouched && new Voucher({ network, caller, heartbeatMs, failed });
     this.#ticker = clock.every(TICK_MS, () => this.#tick());
   }
 
@@ -171,6 +180,9 @@ export class PeerTransport implements Transport {
       stream: (accepted, stream) => this.#acceptStream(accepted, stream),
       message: (message) => {
         if (!this.#isClosed) events.message(message);
+      },
+      vouched: (vouch) => {
+        if (!this.#isClosed) events.vouched?.(vouch);
       },
       snapshot: (incoming, call) => this.#receiver.receive(incoming, call),
     };
@@ -225,6 +237,10 @@ export class PeerTransport implements Transport {
     if (this.#links.get(message.to)?.tell(message) !== true) this.#droppedMessages += 1;
   }
 
+  vouch(vouching: Vouching | undefined): void {
+    this.#voucher?.vouch(vouching);
+  }
+
   sendSnapshot(envelope: Envelope, source: SnapshotSource): void {
     if (this.#links.get(envelope.to)?.sendSnapshot(envelope, source) === true) return;
     source.close();
@@ -249,6 +265,7 @@ export class PeerTransport implements Transport {
 
   #removeLink(id: number, link: PeerLink): void {
     this.#links.delete(id);
+    this.#voucher?.peerDown(id);
     const { wasUp, wasSendingSnapshot } = link.close();
     if (wasSendingSnapshot) this.#snapshotFailed(id);
     if (wasUp) this.#options.events.peerDown(id);
@@ -266,8 +283,12 @@ export class PeerTransport implements Transport {
       this.#filled.push(channel);
       if (this.#filled.length === 1) this.#options.network.afterCallback(this.#flush);
     },
-    up: (_member, info) => this.#options.events.peerUp(info),
+    up: (member, info) => {
+      this.#voucher?.peerUp(member, info);
+      this.#options.events.peerUp(info);
+    },
     down: (member, reason) => {
+      this.#voucher?.peerDown(member.id);
       this.#options.notice({ kind: "link-lost", id: member.id, reason });
       this.#options.events.peerDown(member.id);
     },
@@ -293,6 +314,7 @@ export class PeerTransport implements Transport {
     for (const stream of this.#inbound) if (isDue(stream.handshake.from)) stream.tick();
     this.asides.tick(isDue);
     this.#receiver.tick();
+    this.#voucher?.tick();
   }
 
   #acceptStream(accepted: AcceptedStream, incoming: ByteStream): void {

@@ -6,6 +6,7 @@ import type { Envelope, Member } from "../../../raft/index.ts";
 import type { ReceivedSnapshot, SnapshotSource } from "../../../storage/index.ts";
 import type { KvResult } from "../../kv/index.ts";
 import type { Forward, ForwardResults, PeerMessage, ReplicaMessage } from "./peer-message.ts";
+import type { Vouch, Vouching } from "./vouching/vouch.ts";
 
 /** The facts about another member from its handshake. */
 export interface PeerInfo {
@@ -51,7 +52,8 @@ export interface TransportEvents<Result = KvResult> {
   /** The outcome of `sendSnapshot`. */
   snapshotSent(to: number, ok: boolean): void;
   peerUp(info: PeerInfo): void;
-  /** Whether the member has announced long work, so that its silence closes no connection. */
+  vouched?(vouch: Vouch): void;
+  /** Whether the member is in long work, so that its silence closes no connection. */
   isBusy?(id: number): boolean;
   /**
    * The member refuses this node, and has proven that it is a member: it has recorded the
@@ -80,6 +82,8 @@ export interface Transport<Result = KvResult> {
   forwardResults(message: ForwardResults<Result>): void;
   /** Sends the message, which may get lost like an envelope. */
   tell(message: ReplicaMessage): void;
+  /** Vouches for this node even while its event loop is held. Undefined ends the last order. */
+  vouch?(vouching: Vouching | undefined): void;
   /** Sends the snapshot separately from all other messages, and reports `snapshotSent`. */
   sendSnapshot(envelope: Envelope, source: SnapshotSource): void;
   close(done: () => void): void;

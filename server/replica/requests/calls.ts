@@ -12,7 +12,7 @@
  */
 
 import { assert, type MonotonicMs } from "../../../raft/index.ts";
-import type { LongWork } from "../long-work.ts";
+import type { LongWork } from "../long-work/long-work.ts";
 import type { WriteOutcome } from "../outcome.ts";
 import type { Waiter } from "./pending-proposals.ts";
 import type { ResultRoom } from "./result-room.ts";

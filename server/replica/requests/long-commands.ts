@@ -1,5 +1,5 @@
 /**
- * The leader's queue of commands that are long work (../long-work.ts): those that are too large for
+ * The leader's queue of commands that are long work (../long-work/): those that are too large for
  * one entry, those that the state machine has deferred, and scripts that need more time.
  *
  * One of them runs at a time, and other writes get their turn before the next one. So a small write
@@ -7,14 +7,14 @@
  * applied, so that it takes neither the room of small writes nor more than the followers can store.
  */
 
-import type { Entry, MonotonicMs } from "../../../raft/index.ts";
+import type { ClusterTime, Entry, MonotonicMs } from "../../../raft/index.ts";
 import {
   COMMAND_BYTES_MAX,
   LONG_COMMAND_BYTES_MAX,
   REPLY_BYTES_MAX,
 } from "../../platform/limits.ts";
 import { scaled } from "../../platform/memory.ts";
-import type { LongWork } from "../long-work.ts";
+import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Calls, Waiting } from "./calls.ts";
 import type { CommandIdentity } from "./passed-entries.ts";
@@ -44,14 +44,14 @@ type Done<Result> = (outcome: WriteOutcome<Result>) => void;
 
 interface Deps<Result> {
   readonly rules: LongRules<Result> | undefined;
-  readonly longWork: Pick<LongWork, "attempt" | "isRested">;
+  readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
   readonly calls: Pick<Calls<Result>, "isCall" | "addLong" | "hasLong">;
   readonly service: Pick<Service, "writeRefusal">;
   /** Why the leader does not append a long command. */
   readonly refusalOf: (command: Uint8Array) => Refusal | undefined;
   readonly room: Pick<ResultRoom, "bytes">;
   /** Appends an entry with this part alone. */
-  readonly propose: (part: Uint8Array, done: Done<Result>) => void;
+  readonly propose: (part: Uint8Array, done: Done<Result>, asOf?: ClusterTime) => void;
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
   readonly askTurn: () => void;
 }
@@ -131,10 +131,13 @@ export class LongCommands<Result> {
 
   /**
    * Proposes the effects of a long script. Its parts follow each other at once, since no other
-   * write may come between the state that the script saw and its effects.
+   * write may come between the state that the script saw and its effects. For the same reason, they
+   * get the time at which the script began: no key expires in the middle of a script.
    */
   proposeEffects(command: Uint8Array, done: Done<Result>): void {
-    const { rules, refusalOf, service, propose } = this.#deps;
+    const { rules, refusalOf, service, longWork } = this.#deps;
+    const propose = (part: Uint8Array, ended: Done<Result>): void =>
+      this.#deps.propose(part, ended, longWork.beganAt);
     const refusal = refusalOf(command);
     let failure: WriteOutcome<Result> | undefined = refusal && service.writeRefusal(refusal);
     const parts = [...(rules?.partsOf(command) ?? [])];

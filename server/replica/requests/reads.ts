@@ -20,7 +20,7 @@ interface Deps {
   readonly node: RaftNode;
   readonly machine: { readonly revision: number };
   readonly clock: Clock;
-  /** For timeouts (../long-work.ts). */
+  /** For timeouts (../long-work/). */
   readonly requestClock: Pick<Clock, "now">;
   readonly requestTimeoutMs: number;
   readonly hasLease: boolean;

@@ -6,7 +6,7 @@
 import type { Clock, Entry, LogIndex, Member, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
 import type { Trust } from "../health/state-guard.ts";
-import type { LongWork } from "../long-work.ts";
+import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Transport } from "../peer/index.ts";
 import type { CallRunner } from "./calls.ts";
@@ -58,7 +58,8 @@ export class Requests<Result> {
 
   constructor(deps: Deps<Result>) {
     this.service = new Service(deps.node, deps.settings, deps.requestTimeoutMs);
-    const shared = { ...deps, service: this.service, requestClock: deps.longWork.requestClock };
+    const { requestClock, grace } = deps.longWork;
+    const shared = { ...deps, service: this.service, requestClock, grace };
     this.room = new ResultRoom(() => deps.node.configuration.members);
     this.writes = new Writes({ ...shared, room: this.room });
     this.reads = new Reads(shared);

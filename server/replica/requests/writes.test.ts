@@ -42,7 +42,9 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     machine: { featureLevel },
     clock: { now: () => 0 },
     requestClock: { now: () => 0 },
+    grace: { leasesEndBy: undefined },
     longWork: {
+      beganAt: 0,
       attempt: (work) => {
         work();
         return true;

@@ -18,7 +18,7 @@ import {
 } from "../../../raft/index.ts";
 import type { Storage } from "../../../storage/index.ts";
 import { COMMAND_BYTES_MAX, LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
-import type { LongWork } from "../long-work.ts";
+import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Milestones, Refusal, WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
@@ -50,8 +50,9 @@ interface Deps<Result> {
   readonly calls?: CallRunner<Result> | undefined;
   readonly trials?: TrialRunner | undefined;
   readonly longRules?: LongRules<Result> | undefined;
-  readonly longWork: Pick<LongWork, "attempt" | "isRested">;
-  /** For timeouts (../long-work.ts). */
+  readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
+  readonly grace: Pick<LongWork["grace"], "leasesEndBy">;
+  /** For timeouts (../long-work/). */
   readonly requestClock: Pick<Clock, "now">;
   readonly service: Service;
   readonly room: Pick<ResultRoom, "bytes">;
@@ -97,7 +98,7 @@ export class Writes<Result> {
     this.#long = new LongCommands({
       ...{ rules, longWork, calls: this.#calls, room, service, answer, askTurn },
       refusalOf: (command) => service.distrust ?? this.#refusalOf(command, LONG_COMMAND_BYTES_MAX),
-      propose: (part, done) => this.#proposeAlone(part, done),
+      propose: (part, done, asOf) => this.#proposeAlone(part, done, asOf),
     });
     this.#trials = new Trials(deps.trials);
     this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, {
@@ -453,22 +454,22 @@ export class Writes<Result> {
     askTurn();
   }
 
-  #proposeAlone(command: Uint8Array, done: Done<Result>): void {
+  #proposeAlone(command: Uint8Array, done: Done<Result>, asOf?: number): void {
     this.#propose();
     this.#add(command, { kind: "local", forward: false, done });
-    this.#propose();
+    this.#propose(asOf);
   }
 
   /** Proposes the accepted commands as one entry. */
-  #propose(): void {
+  #propose(asOf?: number): void {
     if (this.#batch.size === 0) return;
     const { node, machine, clock, requestClock, wallClock, requestTimeoutMs, service } = this.#deps;
     const { commands, waiters } = this.#batch.take();
     const [only] = commands;
     const isOld = machine.featureLevel < LIST_LEVEL && only !== undefined;
     const nowMs = clock.now();
-    const data = isOld ? only : encodeCommands(commands, wallClock());
-    const proposed = node.propose(data, nowMs);
+    const data = isOld ? only : encodeCommands(commands, wallClock(), this.#deps.grace.leasesEndBy);
+    const proposed = node.propose(data, nowMs, asOf);
     if (proposed.kind === "appended") {
       const { index, term } = proposed.id;
       this.#trials.proposed(proposed.id);

@@ -28,11 +28,6 @@ interface Deps {
   readonly everyCommands: number;
 }
 
-/** Whether an engine has more changes in memory than it should. */
-export function hasBacklog({ unkeptBytes }: StateKeeper): boolean {
-  return unkeptBytes >= BYTES_MAX;
-}
-
 export class Checkpoints {
   readonly #deps: Deps;
   #commands = 0;
@@ -82,7 +77,7 @@ export class Checkpoints {
     if (this.#isKeeping || this.#deps.now() < this.#notBeforeMs) return false;
     if (this.#isWanted || this.#commands === 0) return this.#isWanted;
     const { keeper, now, everyCommands } = this.#deps;
-    if (hasBacklog(keeper)) return true;
+    if (keeper.unkeptBytes >= BYTES_MAX) return true;
     const elapsedMs = now() - this.#lastBeganMs;
     if (elapsedMs < PAUSE_PER_KEEPING * this.#lastTookMs) return false;
     return this.#commands >= everyCommands || elapsedMs >= PAUSE_MS_MAX;

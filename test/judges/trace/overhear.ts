@@ -65,6 +65,8 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   whole: same({ kind: "trusted" }),
   transferLeadership: other("hands over"),
   stopTime: other("stops the time"),
+  limitTime: other("limits the time"),
+  worked: other("has worked"),
   excuse: other("excuses a busy member"),
   applied: other("has applied"),
   tellCommit: other("tells what is committed"),

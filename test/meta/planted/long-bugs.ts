@@ -2,6 +2,7 @@
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
 const SCENES = testFile("test/virtual/simulation/long-commands.test.ts");
+const GRACE = "server/replica/long-work/lease-grace.ts";
 
 export const LONG_BUGS: readonly PlantedBug[] = [
   {
@@ -55,7 +56,7 @@ export const LONG_BUGS: readonly PlantedBug[] = [
   },
   {
     number: 187,
-    title: "the announcement of a follower counts as its answer to a heartbeat",
+    title: "the vouch of a follower counts as its answer to a heartbeat",
     edits: [
       {
         file: "raft/busy.ts",
@@ -73,8 +74,44 @@ export const LONG_BUGS: readonly PlantedBug[] = [
   },
   {
     number: 188,
-    title: "cluster time runs during the long work of a leader, and leases end",
-    edits: [{ file: "server/replica/long-work.ts", find: "node.stopTime(fromMs);", replace: "" }],
+    title: "a lease ends although its renewal waits behind long work",
+    edits: [
+      {
+        file: GRACE,
+        find: "return Number.isFinite(this.#behindSince) ? this.#behindSince : undefined;",
+        replace: "return undefined;",
+      },
+    ],
     finders: [SCENES],
+  },
+  {
+    number: 192,
+    title: "cluster time makes up for its wait, so deadlines of that time end early",
+    edits: [
+      {
+        file: "raft/cluster-time.ts",
+        find: "  state.timeReading = { time, atMs: nowMs, term };\n  const waitingSince",
+        replace:
+          "  if (time < leader.timeLimit) state.timeReading = { time, atMs: nowMs, term };\n  const waitingSince",
+      },
+      {
+        file: "raft/cluster-time.ts",
+        find: "if (limit > leader.timeLimit) {",
+        replace: "if (limit < 0) {",
+      },
+    ],
+    finders: [SCENES],
+  },
+  {
+    number: 193,
+    title: "the effects of a long script get a later time than the script saw",
+    edits: [
+      {
+        file: "server/replica/requests/long-commands.ts",
+        find: "this.#deps.propose(part, ended, longWork.beganAt);",
+        replace: "this.#deps.propose(part, ended, longWork.beganAt + 1e9);",
+      },
+    ],
+    finders: [testFile("test/virtual/limits/long-work-expiry.test.ts")],
   },
 ];

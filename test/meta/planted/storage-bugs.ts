@@ -24,7 +24,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/replica/loop.ts",
-        find: "start: writes ? (done) => this.#options.storage.persist(batch, done) : undefined,",
+        find: "start: writes ? start : undefined,",
         replace:
           "start: writes ? (done) => {\n" +
           "        const isAlone = this.#parts.node.configuration.members.length === 1;\n" +

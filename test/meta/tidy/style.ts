@@ -25,7 +25,8 @@ const mayTellTime = (path: string): boolean =>
   path === "server/platform/clock.ts" ||
   path === "clients/clock.ts" ||
   path === "ui/dashboard/clock.ts" ||
-  // Half of this file runs in another thread, which gets it as text.
+  // Half of each of these two files runs in another thread, which gets it as text.
+  path === "server/replica/peer/vouching/vouch-thread.ts" ||
   path === "server/node/embed/block-watch.ts" ||
   path.startsWith("server/node/dev/") ||
   path.startsWith("loadtest/");

@@ -17,7 +17,7 @@ import {
   LongRules,
 } from "../../../server/kv/index.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
-import type { CallRunner, StateKeeper } from "../../../server/replica/index.ts";
+import type { CallRunner } from "../../../server/replica/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import { Replica } from "../../../server/replica/replica.ts";
 import {
@@ -35,6 +35,7 @@ import { Wire } from "../simulation/environment/wire.ts";
 import { Tally } from "../simulation/tally.ts";
 
 const DIRECTORY = "/data";
+const HEARTBEAT_MS = 30;
 const SEGMENT_BYTES = 64 * 1024;
 const WALL_CLOCK_MS = 1_700_000_000_000;
 
@@ -174,7 +175,7 @@ export class GuardedNode {
     const storage = openStorage(options);
     this.#storage = storage;
     this.machine = new FallibleMachine(undefined, undefined, this.#cluster.history);
-    this.machine.onLongWork = () => clock.work(this.#cluster.longWorkMs);
+    this.machine.onLongWork = () => clock.workLong(this.#cluster.longWorkMs);
     const ports: Port[] = [];
     const replica = new Replica<KvResult>({
       initialConfiguration: { members: this.#founders },
@@ -184,7 +185,7 @@ export class GuardedNode {
       processIncarnation: this.#random.below(2 ** 31),
       timing: {
         tickMs: 10,
-        heartbeatMs: 30,
+        heartbeatMs: HEARTBEAT_MS,
         electionTimeoutMs: 200,
         requestTimeoutMs: 1_000,
         leaseDriftBound: undefined,
@@ -201,18 +202,18 @@ export class GuardedNode {
       random: this.#random,
       storage,
       machine: this.machine,
-      keeper: this.#cluster.keeper,
       acceptsCommand: isSupportedCommand,
       calls: this.#scriptHost(clock),
       trials: new BlockTrials(this.machine.reader, this.clocks),
       longRules: new LongRules(this.machine.reader),
+      onProgress: clock.onProgress,
       featureLevelMax: this.#cluster.featureLevel,
       openTransport: (events, member) => {
         const port: Port = {
           id: this.id,
           address: addressOf(this.id),
           incarnation: storage.identity.incarnation,
-          featureLevel: this.#cluster.featureLevel,
+          featureLevel: this.#cluster.buildLevel,
           clock,
           events,
           member,
@@ -224,7 +225,7 @@ export class GuardedNode {
           refusedBy: new Set(),
         };
         ports.push(port);
-        return new SimulatedTransport(network, port);
+        return new SimulatedTransport(network, port, HEARTBEAT_MS);
       },
       log: {
         info: (_fields, message) => this.#note(message),
@@ -256,7 +257,7 @@ export class GuardedNode {
       log: (text) => this.#note(text),
     });
     const loading = (): void => {
-      if (host.load !== undefined) clock.work(this.#cluster.luaLoadMs);
+      if (host.load !== undefined) clock.workLong(this.#cluster.luaLoadMs);
       host.load?.();
     };
     return {
@@ -266,8 +267,9 @@ export class GuardedNode {
       isCall: (command) => host.isCall(command),
       run: (calls, isAlone, isLong) => {
         loading();
-        if (isLong === true) clock.work(this.#cluster.longWorkMs);
-        return host.run(calls, isAlone, isLong);
+        const run = host.run(calls, isAlone, isLong);
+        if (isLong === true) clock.workLong(this.#cluster.longWorkMs);
+        return run;
       },
     };
   }
@@ -291,9 +293,10 @@ export class GuardedCluster {
   longWorkMs = 0;
   readonly network: SimulatedNetwork;
   luaLoadMs = 0;
-  /** The highest level that the nodes support. */
+  /** The level that the cluster reaches. */
   readonly featureLevel: number;
-  readonly keeper: StateKeeper | undefined;
+  /** The level that the nodes name in their handshakes, which is higher during an upgrade. */
+  readonly buildLevel: number;
   readonly history: HistoryLimits | undefined;
   readonly members: readonly Member[];
   readonly nodes: readonly GuardedNode[];
@@ -306,12 +309,12 @@ export class GuardedCluster {
     seed: number,
     size = 3,
     featureLevel = FEATURE_LEVEL_MAX,
-    keeper?: StateKeeper,
+    buildLevel = featureLevel,
     history?: HistoryLimits,
   ) {
     this.history = history;
     this.featureLevel = featureLevel;
-    this.keeper = keeper;
+    this.buildLevel = buildLevel;
     const random = new SeededRandom(seed);
     this.#random = random;
     this.network = new SimulatedNetwork(this.scheduler, random, new Tally(), new Wire());

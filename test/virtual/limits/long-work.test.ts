@@ -1,18 +1,23 @@
 /** Long work on three replicas in virtual time, where each piece of it takes four seconds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeLease, encodeRun, type KvResult, LEVEL_6 } from "../../../server/kv/index.ts";
-import type { WriteOutcome } from "../../../server/replica/outcome.ts";
+import { encodeLease, LEVEL_7 } from "../../../server/kv/index.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
+import {
+  GENERATIONS,
+  LONG_SCRIPT,
+  MANY,
+  PUSH_MANY,
+  pushOf,
+  resultOf,
+  submit,
+} from "./long-work.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const WORK_MS = 4_000;
-const MANY = 3_500;
-const PUSH_MANY = ["RPUSH", "list", ...Array<string>(MANY).fill("x")];
-const LONG_SCRIPT = ["EVAL", "for i = 1, 1500 do redis.call('INCR', 'n') end return 1", "0"];
 
-function open(seed = 1): RedisCluster {
-  const cluster = new RedisCluster(seed, LEVEL_6);
+function open(seed = 1, level = LEVEL_7, buildLevel = level): RedisCluster {
+  const cluster = new RedisCluster(seed, level, buildLevel);
   cluster.longWorkMs = WORK_MS;
   return cluster;
 }
@@ -21,34 +26,9 @@ function termsOf({ nodes }: RedisCluster): readonly number[] {
   return nodes.map(({ replica }) => replica.term);
 }
 
-function submit(node: GuardedNode, command: Uint8Array): readonly WriteOutcome[] {
-  const outcomes: WriteOutcome[] = [];
-  node.clock.deliver(() => node.replica.submit(command, true, (one) => outcomes.push(one)));
-  return outcomes;
-}
-
-function resultOf(cluster: GuardedCluster, node: GuardedNode, command: Uint8Array): KvResult {
-  const outcomes = submit(node, command);
-  cluster.until("the command is answered", () => outcomes.length > 0);
-  const [outcome] = outcomes;
-  assert(outcome?.kind === "applied", JSON.stringify(outcome));
-  return outcome.result;
-}
-
 /** Pushes five megabytes, which are more than one entry holds. */
 function largeCommand(): Uint8Array {
   return pushOf(Array<string>(5).fill("v".repeat(1_000_000)));
-}
-
-function pushOf(values: readonly string[]): Uint8Array {
-  const operation = {
-    kind: "push",
-    key: "large",
-    end: "last",
-    values,
-    onlyExisting: false,
-  } as const;
-  return encodeRun([{ kind: "operation", operation }], {});
 }
 
 function lengthAt({ machine }: GuardedNode, key: string): number {
@@ -72,17 +52,19 @@ function msUntilReplaced(cluster: GuardedCluster, former: GuardedNode): number {
   return cluster.scheduler.nowMs - fromMs;
 }
 
-test("ten long scripts and ten long commands through a follower cost no election", () => {
-  const cluster = open();
-  const terms = termsOf(cluster);
-  for (let times = 1; times <= 10; times += 1) {
-    assert.equal(cluster.ask(cluster.follower, LONG_SCRIPT), ":1");
-    assert.equal(cluster.ask(cluster.follower, PUSH_MANY), `:${times * MANY}`);
-  }
-  assert.equal(cluster.ask(cluster.follower, ["GET", "n"]), "$15000");
-  cluster.until("all states are equal", () => cluster.areEqual());
-  assert.deepEqual(termsOf(cluster), terms);
-});
+for (const [generation, level, buildLevel] of GENERATIONS) {
+  test(`ten long scripts and commands through a follower cost no election, ${generation}`, () => {
+    const cluster = open(1, level, buildLevel);
+    const terms = termsOf(cluster);
+    for (let times = 1; times <= 10; times += 1) {
+      assert.equal(cluster.ask(cluster.follower, LONG_SCRIPT), ":1");
+      assert.equal(cluster.ask(cluster.follower, PUSH_MANY), `:${times * MANY}`);
+    }
+    assert.equal(cluster.ask(cluster.follower, ["GET", "n"]), "$15000");
+    cluster.until("all states are equal", () => cluster.areEqual());
+    assert.deepEqual(termsOf(cluster), terms);
+  });
+}
 
 for (const [what, long, longMs] of [
   ["command", PUSH_MANY, WORK_MS],
@@ -107,29 +89,15 @@ for (const [what, long, longMs] of [
   });
 }
 
-test("a lease does not end because its renewal waits behind long work", () => {
-  const cluster = open();
-  resultOf(cluster, cluster.follower, encodeLease({ kind: "grant", lease: 7, ttlMs: 1_000 }));
-  for (const long of [LONG_SCRIPT, PUSH_MANY, LONG_SCRIPT]) {
-    const replies = cluster.send(cluster.leader, [long]);
-    cluster.run(600);
-    const renewed = resultOf(cluster, cluster.follower, encodeLease({ kind: "renew", lease: 7 }));
-    assert.equal(renewed.kind, "lease");
-    cluster.until("the long work has ended", () => replies.length > 0);
-  }
-  cluster.run(WORK_MS + 2_000);
-  assert.equal(cluster.leader.machine.leaseCount, 0);
-});
-
 /** Returns a cluster whose last followers need nearly twice as long as the other nodes. */
 function withSlowFollowers(nodes: number, slow: number, workMs = WORK_MS): GuardedCluster {
   const cluster = new GuardedCluster(1, nodes);
   cluster.longWorkMs = workMs;
-  cluster.until("all nodes have level 6", () =>
-    cluster.nodes.every(({ machine }) => machine.featureLevel === LEVEL_6),
+  cluster.until("all nodes have level 7", () =>
+    cluster.nodes.every(({ machine }) => machine.featureLevel === LEVEL_7),
   );
   for (const { machine, clock } of cluster.followers.slice(-slow)) {
-    machine.onLongWork = () => clock.work(1.8 * workMs);
+    machine.onLongWork = () => clock.workLong(1.8 * workMs);
   }
   return cluster;
 }
@@ -162,11 +130,6 @@ test("a lease does not end because its renewal waits at a slower follower", () =
 test("a client of a slower follower waits for one long command, and not for the next", () => {
   const cluster = withSlowFollowers(3, 1);
   const [, slow = assert.fail()] = cluster.followers;
-  // The leader gets the follower's announcement only after its own work.
-  cluster.network.conduct = (message) =>
-    message.kind === "busy" && message.from === slow.id
-      ? { isLost: false, delayMs: 20 }
-      : undefined;
   submit(cluster.leader, pushOf(Array<string>(MANY).fill("x")));
   beginLongEntry(cluster);
   const fromMs = cluster.scheduler.nowMs;
@@ -196,7 +159,7 @@ for (const [speed, fastMs] of [
   test(`a long command through a follower ${speed} the leader waits for a slower follower`, () => {
     const cluster = withSlowFollowers(3, 1, 2 * WORK_MS);
     const [fast = assert.fail()] = cluster.followers;
-    fast.machine.onLongWork = () => fast.clock.work(fastMs);
+    fast.machine.onLongWork = () => fast.clock.workLong(fastMs);
     const many = pushOf(Array<string>(MANY).fill("x"));
     resultOf(cluster, fast, many);
     const outcomes = submit(fast, many);
@@ -224,11 +187,67 @@ test("a leader that is killed in long work is replaced as fast as any other", ()
   assert.ok(msUntilReplaced(cluster, leader) < 1_000);
 });
 
-test("a leader that hangs in long work is replaced when its announcement ends", () => {
+for (const [what, long] of [
+  ["script", LONG_SCRIPT],
+  ["command", PUSH_MANY],
+] as const) {
+  for (const fault of ["stopped", "cut off"]) {
+    test(`a leader that is ${fault} in a long ${what} is replaced as fast as any other`, () => {
+      for (const [, level, buildLevel] of GENERATIONS.slice(0, 2)) {
+        const cluster = open(level, level, buildLevel);
+        const { leader, follower } = cluster;
+        cluster.send(leader, [long]);
+        cluster.run(1_000);
+        assert.ok(leader.clock.isStalled);
+        if (fault === "stopped") leader.clock.stall(cluster.scheduler.nowMs + 100_000);
+        // A stopped process does not send what its step has computed in advance, either.
+        if (fault === "cut off" || what === "command") cluster.switchLinks(leader, "cut");
+        cluster.until("the follower has applied its entry", () => !follower.clock.isStalled);
+        assert.ok(msUntilReplaced(cluster, leader) < 1_000);
+      }
+    });
+  }
+}
+
+for (const [generation, level, buildLevel] of GENERATIONS) {
+  test(`a leader whose work never ends is replaced at the bound, ${generation}`, () => {
+    const cluster = open(1, level, buildLevel);
+    cluster.longWorkMs = 100_000;
+    const tookMs = msUntilReplaced(cluster, holdLeader(cluster));
+    assert.ok(tookMs > 10_000 && tookMs < 16_000, `${tookMs}`);
+  });
+}
+
+test("a leader whose long entry makes no progress is replaced after a second", () => {
   const cluster = open();
-  cluster.longWorkMs = 100_000;
-  const tookMs = msUntilReplaced(cluster, holdLeader(cluster));
-  assert.ok(tookMs > 10_000 && tookMs < 16_000, `${tookMs}`);
+  const { leader } = cluster;
+  cluster.longWorkMs = 0;
+  leader.machine.onLongWork = () => leader.clock.work(100_000);
+  cluster.send(leader, [PUSH_MANY]);
+  assert.ok(msUntilReplaced(cluster, leader) < 2_000);
+});
+
+test("work that nobody predicted costs no election and no timeout, on any node", () => {
+  const cluster = open();
+  const terms = termsOf(cluster);
+  for (const busy of [[cluster.leader], cluster.followers]) {
+    const outcomes = cluster.nodes.map((node) => submit(node, pushOf(["x"])));
+    for (const { clock } of busy) clock.deliver(() => clock.workLong(WORK_MS));
+    cluster.until("all are answered", () => outcomes.every(({ length }) => length > 0));
+    assert.deepEqual(new Set(outcomes.flat().map(({ kind }) => kind)), new Set(["applied"]));
+    cluster.run(WORK_MS);
+  }
+  assert.deepEqual(termsOf(cluster), terms);
+});
+
+test("a leader whose host program blocks after some work is replaced as fast as any other", () => {
+  const cluster = open();
+  const { leader } = cluster;
+  leader.clock.deliver(() => {
+    leader.clock.workLong(1);
+    leader.clock.work(100_000);
+  });
+  assert.ok(msUntilReplaced(cluster, leader) < 600);
 });
 
 test("a leader that hangs after its long work is replaced as fast as any other", () => {
@@ -236,28 +255,6 @@ test("a leader that hangs after its long work is replaced as fast as any other",
   const { leader } = cluster;
   assert.equal(cluster.ask(leader, LONG_SCRIPT), ":1");
   cluster.run(WORK_MS + 1_000);
-  leader.clock.stall(cluster.scheduler.nowMs + 100_000);
-  assert.ok(msUntilReplaced(cluster, leader) < 1_500);
-});
-
-test("peers wait for a node until its engine has saved the changes of its long work", () => {
-  const never = (): void => {};
-  const calls = { resume: never, discard: never, keep: never, hurry: never, close: never };
-  const keeper = { found: undefined, unkeptBytes: 0, ...calls };
-  const cluster = new GuardedCluster(1, 3, LEVEL_6, keeper);
-  cluster.until("all nodes have level 6", () =>
-    cluster.nodes.every(({ machine }) => machine.featureLevel === LEVEL_6),
-  );
-  const { leader } = cluster;
-  const { term } = leader.replica;
-  keeper.unkeptBytes = 100_000_000;
-  resultOf(cluster, leader, pushOf(Array<string>(MANY).fill("x")));
-  cluster.run(3_000);
-  leader.clock.stall(cluster.scheduler.nowMs + 2_000);
-  cluster.run(3_000);
-  assert.equal(leader.replica.term, term);
-  keeper.unkeptBytes = 0;
-  cluster.run(1_000);
   leader.clock.stall(cluster.scheduler.nowMs + 100_000);
   assert.ok(msUntilReplaced(cluster, leader) < 1_500);
 });

@@ -23,8 +23,8 @@ export class RedisCluster extends GuardedCluster {
     this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock)] as const),
   );
 
-  constructor(seed: number, featureLevel = COLLECTIONS_LEVEL) {
-    super(seed, 3, featureLevel);
+  constructor(seed: number, featureLevel = COLLECTIONS_LEVEL, buildLevel = featureLevel) {
+    super(seed, 3, featureLevel, buildLevel);
     this.until("all nodes have the feature level", () =>
       this.nodes.every(({ machine }) => machine.featureLevel === featureLevel),
     );

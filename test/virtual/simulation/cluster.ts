@@ -10,6 +10,7 @@ import { HistoryRecorder } from "../../judges/linearizability/index.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
 import { QueueHistory } from "../../judges/queues/queue-history.ts";
 import { Believers } from "./checks/believers.ts";
+import { EarlyExpiry } from "./checks/early-expiry.ts";
 import { Ledger } from "./checks/ledger.ts";
 import { MembershipLedger } from "./checks/membership-ledger.ts";
 import { require } from "./checks/violation.ts";
@@ -33,6 +34,7 @@ export class Cluster {
   readonly scheduler = new Scheduler();
   readonly tally = new Tally();
   readonly trace: Trace;
+  readonly earlyExpiry = new EarlyExpiry(this.scheduler);
   readonly ledger: Ledger;
   readonly network: SimulatedNetwork;
   readonly longSteps: LongSteps;
@@ -70,7 +72,7 @@ export class Cluster {
     this.shape = shape;
     this.trace = new Trace(keepsLines);
     this.trace.nowMs = () => this.scheduler.nowMs;
-    this.ledger = new Ledger(shape.sessionLimits);
+    this.ledger = new Ledger(shape.sessionLimits, this.earlyExpiry);
     this.#random = fork(seed, "cluster");
     this.longSteps = new LongSteps(shape.long?.workMs ?? 0, fork(seed, "long steps"), this.tally);
     const wire = shape.usesWire ? new Wire() : undefined;

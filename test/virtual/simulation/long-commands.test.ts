@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lastPartIn } from "../../../server/kv/budget/staging.ts";
-import { LEVEL_6 } from "../../../server/kv/index.ts";
-import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
+import { LEVEL_6, LEVEL_7 } from "../../../server/kv/index.ts";
+import type { ReadOutcome } from "../../../server/replica/outcome.ts";
 import { fork } from "./environment/chance.ts";
 import type { SimulatedNode } from "./node/node.ts";
 import { Scene } from "./scene.ts";
@@ -18,29 +18,39 @@ const WORK_MS = 1_500;
 const TTL_MS = 1_000;
 const LOST = { isLost: true, delayMs: 0 };
 
-function longScene(seed: number, changes: Partial<Shape> = {}): Scene {
+function longScene(seed: number, changes: Partial<Shape> = {}, level = LEVEL_7): Scene {
   const { timing } = drawShape(seed);
-  const scene = new Scene(seed, {
-    timing: { ...timing, tickMs: 25, requestTimeoutMs: 800, leaseDriftBound: undefined },
-    long: { largeBytes: 4_096, partBytes: 1_024, workMs: WORK_MS },
-    ...changes,
-  });
-  scene.until("all nodes have level 6", () =>
-    scene.cluster.nodes.every(({ process }) => process?.machine.featureLevel === LEVEL_6),
+  const scene = new Scene(
+    seed,
+    {
+      timing: { ...timing, tickMs: 25, requestTimeoutMs: 800, leaseDriftBound: undefined },
+      long: { largeBytes: 4_096, partBytes: 1_024, workMs: WORK_MS },
+      ...changes,
+    },
+    level,
+  );
+  scene.until("all nodes have the level", () =>
+    scene.cluster.nodes.every(({ process }) => process?.machine.featureLevel === level),
   );
   return scene;
 }
 
-function write(scene: Scene, node: SimulatedNode, intent: Intent): string {
-  const { cluster } = scene;
+/** The returned list gets the kind of the result, or the reason why there is none. */
+function send({ cluster }: Scene, node: SimulatedNode, intent: Intent): readonly string[] {
   const attempt = cluster.ledger.begin(intent, cluster.ledger.seen);
-  const outcomes: WriteOutcome[] = [];
+  const outcomes: string[] = [];
   const command = encode(intent, attempt.id, fork(cluster.seed, "writes"));
-  cluster.submit(node, command, true, (outcome) => outcomes.push(outcome));
+  cluster.submit(node, command, true, (outcome) => {
+    cluster.ledger.told(attempt, outcome);
+    outcomes.push(outcome.kind === "applied" ? outcome.result.kind : outcome.reason);
+  });
+  return outcomes;
+}
+
+function write(scene: Scene, node: SimulatedNode, intent: Intent): string | undefined {
+  const outcomes = send(scene, node, intent);
   scene.until("the write is answered", () => outcomes.length > 0);
-  const [outcome = assert.fail()] = outcomes;
-  cluster.ledger.told(attempt, outcome);
-  return outcome.kind === "applied" ? outcome.result.kind : outcome.reason;
+  return outcomes[0];
 }
 
 function read({ cluster }: Scene, node: SimulatedNode): readonly ReadOutcome[] {
@@ -49,13 +59,14 @@ function read({ cluster }: Scene, node: SimulatedNode): readonly ReadOutcome[] {
   return outcomes;
 }
 
-for (const [seed, nodes] of [
-  [1, 1],
-  [2, 3],
-  [3, 5],
+for (const [seed, nodes, level] of [
+  [1, 1, LEVEL_7],
+  [2, 3, LEVEL_7],
+  [3, 5, LEVEL_7],
+  [4, 3, LEVEL_6],
 ] as const) {
-  test(`long work on ${nodes} nodes costs no election, timeout or lease (seed ${seed})`, () => {
-    const scene = longScene(seed, { nodes });
+  test(`long work on ${nodes} nodes at level ${level} costs no election, timeout or lease (seed ${seed})`, () => {
+    const scene = longScene(seed, { nodes }, level);
     const { cluster, leader } = scene;
     const { tally, ledger } = cluster;
     const { terms } = ledger;
@@ -64,14 +75,17 @@ for (const [seed, nodes] of [
     write(scene, node, { kind: "lease", request: grant });
     const client = new LargeClient(1, cluster);
     const reads: (readonly ReadOutcome[])[] = [];
+    const renewals: (readonly string[])[] = [];
     while (tally.of("long entry") < 12 * nodes || tally.of("long script") < 2) {
       reads.push(read(scene, node));
-      const renewal = write(scene, node, { kind: "lease", request: { kind: "renew", lease: 7 } });
-      assert.equal(renewal, "lease");
+      renewals.push(send(scene, node, { kind: "lease", request: { kind: "renew", lease: 7 } }));
       scene.run(TTL_MS / 4);
     }
     client.stop();
-    scene.until("all reads are answered", () => reads.every(({ length }) => length > 0));
+    scene.until("all are answered", () =>
+      [...reads, ...renewals].every(({ length }) => length > 0),
+    );
+    assert.deepEqual([...new Set(renewals.flat())], ["lease"]);
     assert.deepEqual([...new Set(reads.flat().map(({ kind }) => kind))], ["granted"]);
     assert.doesNotMatch(tally.report(), /large command unknown/);
     assert.equal(ledger.terms, terms);
@@ -80,15 +94,12 @@ for (const [seed, nodes] of [
 
 for (const leaseDriftBound of [undefined, 0.1]) {
   const what = leaseDriftBound === undefined ? "confirms no read" : "extends no leader's lease";
-  test(`an announcement keeps a leader in office, but ${what}`, () => {
+  test(`a vouch keeps a leader in office, but ${what}`, () => {
     const scene = longScene(4, { timing: { ...drawShape(4).timing, leaseDriftBound } });
     const { cluster, leader } = scene;
-    const client = new LargeClient(1, cluster);
-    cluster.longSteps.workMs = 0;
-    scene.until("a long entry is applied", () => cluster.tally.of("long entry") === 3);
-    client.stop();
-    // The followers never withdraw their announcements.
-    cluster.network.conduct = () => LOST;
+    for (const { process } of cluster.nodes.filter((node) => node !== leader)) {
+      process?.clock.deliver(() => process.clock.workLong(2_000));
+    }
     scene.run(1_000);
     const outcomes = read(scene, leader);
     scene.run(500);
@@ -108,8 +119,7 @@ for (const [origin, reason] of [
     let isCut = false;
     cluster.network.conduct = (message) => {
       const { from, to } = message.kind === "raft" ? message.envelope : message;
-      // Without the announcement, the followers elect another leader at once.
-      if (message.kind === "busy" || (isCut && [from, to].includes(leader.id))) return LOST;
+      if (isCut && [from, to].includes(leader.id)) return LOST;
       const body = message.kind === "raft" ? message.envelope.message : undefined;
       if (body?.kind === "append-entries" && body.entries.some(lastPartIn)) {
         cluster.scheduler.after(0, () => {

@@ -3,6 +3,7 @@
  * begins.
  */
 import assert from "node:assert/strict";
+import { FEATURE_LEVEL_MAX } from "../../../server/kv/index.ts";
 import { Cluster } from "./cluster.ts";
 import type { SimulatedNode } from "./node/node.ts";
 import { drawShape, type Shape } from "./shape.ts";
@@ -13,7 +14,7 @@ const STEP_MS = 1;
 export class Scene {
   readonly cluster: Cluster;
 
-  constructor(seed: number, changes: Partial<Shape> = {}) {
+  constructor(seed: number, changes: Partial<Shape> = {}, featureLevelMax = FEATURE_LEVEL_MAX) {
     const drawn = drawShape(seed);
     const timing = { ...drawn.timing, tickMs: 10, leaseDriftBound: undefined };
     const shape = {
@@ -26,6 +27,7 @@ export class Scene {
       ...changes,
     };
     this.cluster = new Cluster(seed, shape, false);
+    for (const node of this.cluster.nodes) node.featureLevelMax = featureLevelMax;
     this.until("a leader", () => this.cluster.leader !== undefined);
   }
 

@@ -2,7 +2,9 @@
  * Reads and writes messages as etcd's JSON: bytes as base64, 64-bit integers as texts, enums by
  * name, and without the fields that have their initial value.
  */
+
 import { int64Of } from "../../../kv/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 import { type Given, type MessageType, type NamedField, safeOf } from "./message.ts";
 import { WireError } from "./wire-error.ts";
 
@@ -152,6 +154,7 @@ export class LongJson<Message> {
 }
 
 function writeMessage(type: MessageType<unknown>, message: unknown): string {
+  progressed();
   const members = presentFields(type, message).map(([field, value]) => {
     const text = writeMember(field, value);
     return field.isList ? `"${field.name}":[${text}]` : `"${field.name}":${text}`;

@@ -6,7 +6,9 @@
  * - What arrives is untrusted: parts within parts and the elements of lists are limited, and a
  *   length never leads beyond the message.
  */
+
 import { type Int64, int64Of } from "../../../kv/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 import { type Given, type MessageType, type NamedField, safeOf } from "./message.ts";
 import { WireError } from "./wire-error.ts";
 
@@ -45,6 +47,7 @@ class Reader {
     this.#parts += 1;
     if (this.#parts > PARTS_MAX) throw new WireError("a message has too many parts");
     const message = type.create();
+    progressed();
     while (this.#at < end) {
       const tag = this.#int(end);
       const field = type.byNumber(Math.trunc(tag / 8));
@@ -187,6 +190,7 @@ export class ProtobufWriter {
   }
 
   #message(type: MessageType<unknown>, message: unknown): void {
+    progressed();
     // The caller's type has exactly the fields of the description.
     const values = message as Readonly<Record<string, unknown>>;
     for (let at = type.fields.length - 1; at >= 0; at -= 1) {

@@ -3,6 +3,7 @@
  * Only CPU time counts, so that no script fails because the machine is busy.
  */
 import type { Clock } from "../../../../raft/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 
 export interface WorkClock extends Pick<Clock, "now"> {
   /** The CPU time of this thread, which takes longer to read than `now`. */
@@ -26,6 +27,8 @@ export const TOGETHER_TIME: TimeLimit = { mostMs: 100, farMs: 100 };
 const WALL_MS_MAX = 12_000;
 /** Reading the CPU time is a call of the system, so short scripts share one reading. */
 const FRESH_MS = 2;
+/** Between two checks, a script has run a command or thousands of instructions. */
+const STEPS_PER_CHECK = 8;
 
 export class WorkLimit {
   readonly #clock: WorkClock;
@@ -55,6 +58,7 @@ export class WorkLimit {
   }
 
   #hasTaken(ms: number): boolean {
+    progressed(STEPS_PER_CHECK);
     const nowMs = this.#clock.now();
     const wallMs = nowMs - this.#sinceMs;
     return wallMs > WALL_MS_MAX || (wallMs > ms && this.#cpuMsAt(nowMs) - this.#sinceCpuMs > ms);

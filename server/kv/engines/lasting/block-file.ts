@@ -8,7 +8,9 @@
  *     1 | key      the block whose range begins with this key
  *     2 | number   a long value
  */
+
 import { checksum } from "../../../../storage/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 import { asBuffer } from "../../bytes.ts";
 import type { EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import { type ApartValue, type Block, encodeBlock, readBlock } from "./block.ts";
@@ -38,6 +40,8 @@ const STARTING_CHANGES = 20_000;
 /** A tenth of the time, so that requests are served. */
 const PROVEN_PER_TURN = 80;
 const PROVING_PAUSE_MS = 4;
+/** A block may have to be read from the disk. */
+const STEPS_PER_BLOCK = 8;
 
 /** Data in the file has changed or is missing. */
 export class RottenFileError extends Error {
@@ -197,6 +201,7 @@ export class BlockFile implements BlockSource {
   }
 
   #checked(start: Buffer, bytes: Buffer | undefined): Block {
+    progressed(STEPS_PER_BLOCK);
     if (bytes === undefined) return this.#rot("a block is missing");
     const block = readBlock(start, bytes);
     if (block === undefined) return this.#rot("a block is not what was written");

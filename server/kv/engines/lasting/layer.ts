@@ -2,7 +2,9 @@
  * The newest writes to an engine that are not in its file yet: the last value of each key, sorted
  * by key.
  */
+
 import sortedBtree from "sorted-btree";
+import { progressed } from "../../../platform/progress.ts";
 import { asBuffer } from "../../bytes.ts";
 import type { EngineRange, PassingBytes } from "../engine.ts";
 
@@ -27,6 +29,7 @@ export class Layer {
   }
 
   get(key: string): Uint8Array | undefined {
+    progressed();
     return this.#values.get(key) ?? this.#deletions.get(key);
   }
 
@@ -41,6 +44,7 @@ export class Layer {
 
   /** Stores `value` itself, not a copy. */
   set(key: string, value: Uint8Array): void {
+    progressed();
     const [to, from] =
       value === DELETED ? [this.#deletions, this.#values] : [this.#values, this.#deletions];
     // To look is much less work than to delete what is not there.
@@ -76,6 +80,7 @@ function nextIn(
   { start, end, reverse }: TextRange,
   after: string | undefined,
 ): Change | undefined {
+  progressed();
   if (reverse) {
     const found = tree.nextLowerPair(after ?? end);
     return found !== undefined && found[0] >= start ? found : undefined;

@@ -19,6 +19,7 @@
  * - Each write trims and cleans in proportion to its length.
  */
 import { assert } from "../../../../raft/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 import type { Summing } from "../../snapshot/hash-sum.ts";
 import { type ByteRange, compareRanges, wholeOf } from "../byte-range.ts";
 import { Holds } from "../holds.ts";
@@ -183,6 +184,7 @@ export class MemoryStore implements LoadedStore {
   }
 
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
+    progressed();
     const item = writeItem(this.#cleaner, key, value, valueTypeCode(numbers.type), numbers);
     setHash(item);
     this.#keys.add(item, true);
@@ -238,6 +240,7 @@ export class MemoryStore implements LoadedStore {
     visit: (change: RecordChange, item: Item) => boolean,
   ): void {
     const visitItem = (item: Item): boolean => {
+      progressed();
       // The record was replaced within the same revision.
       if (item.isDead) return true;
       const previous = this.#items.previousOf(item);
@@ -403,6 +406,7 @@ export class MemoryStore implements LoadedStore {
 
   /** Also returns a deletion, as long as the key has a slot. */
   #newestOf(key: ByteRange): Item | undefined {
+    progressed();
     const slot = this.#keys.find(key);
     return slot === 0 ? undefined : this.#items.newestOf(slot);
   }

@@ -10,7 +10,9 @@
  *   grows would split and join the same nodes again and again (Johnson and Shasha, "B-trees with
  *   inserts and deletes", 1993).
  */
+
 import { assert } from "../../../../raft/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 import { type ByteRange, sharedLength } from "../byte-range.ts";
 import type { KeyOfSlot } from "./slots.ts";
 import { ENTRIES_MAX, TreeNode } from "./tree-node.ts";
@@ -200,6 +202,7 @@ export class KeyTree {
     }
     const last = (end === undefined ? node.count : node.countBelow(end, false, 0)) - 1;
     for (let passed = 0; passed <= last - first; passed += 1) {
+      progressed();
       const index = reverse === true ? last - passed : first + passed;
       const child = node.children?.[index];
       if (!node.livesAt(index) && (child ?? node).lastDeletion <= revision) continue;

@@ -6,9 +6,11 @@ import type { IncomingMessage } from "node:http";
 import type { PeerMessage } from "../peer-message.ts";
 import type { BareClaim } from "../security/bare-claim.ts";
 import type { HandshakeGate } from "../security/gate.ts";
-import type { ChannelName, Handshake } from "../security/handshake.ts";
+import type { ChannelName, Handshake, OpenCall } from "../security/handshake.ts";
 import type { SessionKeys } from "../security/seal.ts";
 import type { SnapshotAnswer } from "../snapshots/snapshot-receiver.ts";
+import type { Vouch } from "../vouching/vouch.ts";
+import type { RepeatedCalls } from "../vouching/vouch-thread.ts";
 import type { ByteStream, WireConnection } from "../wire.ts";
 
 /** A call that passed the gate. */
@@ -44,9 +46,13 @@ export interface PeerDoor {
   discovery?(question: string): string;
   stream(accepted: AcceptedStream, stream: ByteStream): void;
   message(message: PeerMessage): void;
+  vouched?(vouch: Vouch): void;
   /** Reads the whole body, which is one piece of a snapshot. */
   snapshot(incoming: IncomingMessage, call: AcceptedCall): Promise<SnapshotAnswer>;
 }
+
+/** Each order replaces the previous one. */
+export type Repeat = (order: RepeatedCalls<OpenCall & { readonly address: string }>) => void;
 
 export interface PeerNetwork {
   /**
@@ -56,6 +62,8 @@ export interface PeerNetwork {
   connect(address: string, claim: BareClaim): WireConnection | undefined;
   /** Listens at `address`, and passes all requests to `door`. */
   listen(address: string, door: PeerDoor, done: (error: Error | undefined) => void): void;
+  /** Starts a thread that makes calls even while the event loop is held. */
+  repeater?(failed: (error: Error) => void): Repeat;
   /** Calls `run` as soon as the current callback of the event loop has returned. */
   afterCallback(run: () => void): void;
   close(done: () => void): void;

@@ -1,8 +1,8 @@
 /**
  * Handles the requests of the peer port: for a challenge, a stream, messages in a POST, a piece of
- * a snapshot, the status of this node, its clients, and discovery. There are no client routes here.
- * A caller that has not proven the secret gets a challenge and the versions of the protocol, but
- * learns nothing about this node.
+ * a snapshot, a vouch, the status of this node, its clients, and discovery. There are no client
+ * routes here. A caller that has not proven the secret gets a challenge and the versions of the
+ * protocol, but learns nothing about this node.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -17,6 +17,7 @@ import { MESSAGES_PATH } from "../outbound/post-carrier.ts";
 import { UPGRADE_PROTOCOL } from "../security/handshake.ts";
 import { REFUSAL_HEADER } from "../security/refusal-header.ts";
 import { SNAPSHOT_HEADER, SNAPSHOT_PATH } from "../snapshots/snapshot-piece.ts";
+import { VOUCH_PATH, vouchIn } from "../vouching/vouch.ts";
 import type { Headers } from "../wire.ts";
 import type { AcceptedCall, PeerDoor, PeerRefusal } from "./peer-door.ts";
 import { UpgradeResponse } from "./upgrade-response.ts";
@@ -73,6 +74,8 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
 
   app.get(CLIENTS_PATH, shakeHands, (context) => context.text(door.clients?.() ?? ""));
 
+  app.get(VOUCH_PATH, shakeHands, (context) => vouched(context, door));
+
   app.get(DISCOVERY_PATH, (context) => discovery(context, door));
 
   app.post(MESSAGES_PATH, plainBody, shakeHands, async (context) => {
@@ -96,6 +99,12 @@ export function peerRoutes(door: PeerDoor, proven: (socket: Socket) => void): Ho
     return refuse(context, { status: 500, code: "INTERNAL" });
   });
   return app;
+}
+
+function vouched(context: PeerContext, door: PeerDoor): Response {
+  const vouch = vouchIn(context.env.incoming.url ?? "", context.get("call").handshake.from);
+  if (vouch !== undefined) door.vouched?.(vouch);
+  return taken(context);
 }
 
 function discovery(context: PeerContext, door: PeerDoor): Response {

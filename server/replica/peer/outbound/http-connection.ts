@@ -31,6 +31,8 @@ export interface HttpConnectionParts {
   readonly misunderstood: () => void;
   /** Called if the other end may not know this node's key. */
   readonly unknown: () => void;
+  /** Called with the IP address from which an answer has come. */
+  readonly reached: (host: string | undefined) => void;
 }
 
 export class HttpConnection implements WireConnection {
@@ -46,7 +48,7 @@ export class HttpConnection implements WireConnection {
   }
 
   request({ method, path, headers }: WireRequest, events: RequestEvents): OutgoingBody {
-    const { address, lookup, encryption, misunderstood, unknown } = this.#parts;
+    const { address, lookup, encryption, misunderstood, unknown, reached } = this.#parts;
     const options = { ...address, method, path, headers, agent: this.#agent, lookup };
     const call =
       encryption === undefined ? request(options) : encryptedRequest({ ...options, ...encryption });
@@ -78,12 +80,14 @@ export class HttpConnection implements WireConnection {
     call.on("upgrade", (response, socket, head) => {
       // The socket belongs to the stream now, so closing this connection must not affect it.
       this.#request = undefined;
+      reached(socket.remoteAddress);
       const stream = new SocketStream(socket, head);
       if (this.#isClosed) stream.close();
       else finish(() => events.upgraded(answerOf(response), stream));
     });
     call.on("response", (response) => {
       response.on("error", fail);
+      reached(response.socket.remoteAddress);
       if (response.headers[REFUSAL_HEADER] === ENCRYPTED_ONLY) misunderstood();
       readAnswer(response, (answer) => finish(() => events.answered(answer)));
     });

@@ -15,6 +15,7 @@ import {
   formatVersions,
   handshakeHeaders,
   type LocalPeer,
+  type OpenCall,
   PROTOCOL_VERSIONS,
   type ProvenRefusal,
   readAnswer,
@@ -144,6 +145,17 @@ export class PeerCaller {
     const secret = self.secrets[turn % self.secrets.length] ?? "";
     const proof = new CallProof(secret, call, headers);
     return [proof, { ...NOT_FROM_A_PAGE, ...call.headers, ...proof.proven(headers) }];
+  }
+
+  openCallFor(member: Member, path: string): OpenCall {
+    const placeholder = randomUUID();
+    const [proof, headers] = this.proofFor(
+      member,
+      { method: "GET", path, headers: {} },
+      placeholder,
+    );
+    const challenge = { challengePath: CHALLENGE_PATH, challengeHeader: CHALLENGE_HEADER };
+    return { path, headers, ...challenge, ...proof.openAt(placeholder) };
   }
 
   /** While the secret is being replaced, the member may know only the other one. */

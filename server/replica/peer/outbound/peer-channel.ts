@@ -47,7 +47,7 @@ export interface ChannelContext {
   readonly random: Random;
   readonly outboxBytesMax: number;
   readonly heartbeatMs: number;
-  /** Whether a member has announced long work, so that a new connection would not answer either. */
+  /** Whether a member is in long work, so that a new connection would not answer either. */
   readonly isBusy?: (id: number) => boolean;
 }
 

@@ -35,6 +35,16 @@ interface PresharedKey {
   readonly identity: string;
 }
 
+/** The options of a caller as plain data, for another thread. */
+export interface PresharedOptions {
+  readonly options: typeof COMMON;
+  readonly key: PresharedKey;
+}
+
+export function presharedOptions(secret: string): PresharedOptions {
+  return { options: COMMON, key: keyOf(secret) };
+}
+
 export function callerOptions(secret: string): ConnectionOptions {
   return optionsWith(keyOf(secret));
 }

@@ -181,6 +181,18 @@ const answerSchema = z.object({
   [RESULT_BYTES_HEADER]: unsigned.optional(),
 });
 
+/** A call for which another thread fetches the challenge, and computes the proof. */
+export interface OpenCall {
+  readonly path: string;
+  readonly headers: Headers;
+  readonly challengePath: string;
+  readonly challengeHeader: string;
+  readonly proofHeader: string;
+  readonly secret: string;
+  /** The proof is the HMAC of these texts with the challenge between them. */
+  readonly proofText: readonly string[];
+}
+
 /**
  * The proofs of one call and its answer. The text under each HMAC begins with its purpose, so a
  * proof made for one purpose is invalid for any other.
@@ -202,6 +214,12 @@ export class CallProof {
   /** The headers of the call, with their proof. */
   proven(headers: Headers): Headers {
     return { ...headers, [PROOF_HEADER]: this.#text("call") };
+  }
+
+  /** Returns what proves the same call with another challenge in place of this one. */
+  openAt(challenge: string): Pick<OpenCall, "proofHeader" | "secret" | "proofText"> {
+    const proofText = this.#proofText("call").split(challenge);
+    return { proofHeader: PROOF_HEADER, secret: this.#secret, proofText };
   }
 
   isAnswerProven(headers: ReceivedHeaders): boolean {
@@ -241,7 +259,11 @@ export class CallProof {
   }
 
   #derive(use: string): Buffer {
-    return createHmac("sha256", this.#secret).update(`raft-kv ${use}\n${this.#call}`).digest();
+    return createHmac("sha256", this.#secret).update(this.#proofText(use)).digest();
+  }
+
+  #proofText(use: string): string {
+    return `raft-kv ${use}\n${this.#call}`;
   }
 }
 

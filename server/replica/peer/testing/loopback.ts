@@ -12,6 +12,7 @@ import { PeerTransport, type TransportNotice } from "../peer-transport.ts";
 import type { PeerEncryption } from "../security/encryption.ts";
 import type { Membership } from "../security/handshake.ts";
 import type { Caller, Claim, PeerInfo } from "../transport.ts";
+import type { Vouch } from "../vouching/vouch.ts";
 import { MemorySnapshotStore } from "./memory-snapshots.ts";
 
 export type LoopbackEvent =
@@ -23,6 +24,7 @@ export type LoopbackEvent =
     }
   | { readonly kind: "snapshot-sent"; readonly to: number; readonly ok: boolean }
   | { readonly kind: "up"; readonly info: PeerInfo }
+  | { readonly kind: "vouch"; readonly vouch: Vouch }
   | { readonly kind: "down"; readonly id: number }
   | { readonly kind: "refused"; readonly by: number; readonly code: string }
   | { readonly kind: "notice"; readonly notice: TransportNotice };
@@ -83,6 +85,7 @@ export class LoopbackNode {
     secrets: readonly string[] = [SECRET],
     encryption: PeerEncryption = "off",
     clusterId = "loopback",
+    featureLevel = 2,
   ) {
     this.id = id;
     this.network = new HttpNetwork(this.clock, { encryption, secrets });
@@ -92,7 +95,7 @@ export class LoopbackNode {
         incarnation,
         clusterId,
         peerAddress: listenAddress,
-        featureLevel: 2,
+        featureLevel,
         secrets,
       },
       network: this.network,
@@ -111,6 +114,7 @@ export class LoopbackNode {
         snapshotReceived: (announcement, received) =>
           this.#record({ kind: "snapshot-received", envelope: announcement, received }),
         snapshotSent: (to, ok) => this.#record({ kind: "snapshot-sent", to, ok }),
+        vouched: (vouch) => this.#record({ kind: "vouch", vouch }),
         peerUp: (info) => this.#record({ kind: "up", info }),
         refusedBy: (by, code) => this.#record({ kind: "refused", by, code }),
         claimed: (claim) => this.claimed(claim),

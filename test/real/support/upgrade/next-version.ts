@@ -29,10 +29,10 @@ export const NEXT_EDITS: readonly Edit[] = [
   // Lists of commands begin with a 3, which the current build treats as an unknown command.
   {
     file: "server/replica/requests/writes.ts",
-    find: "const proposed = node.propose(data, nowMs);",
+    find: "const proposed = node.propose(data, nowMs, asOf);",
     replace:
       `if (machine.featureLevel >= ${NEXT_LEVEL}) data[0] = 3;\n` +
-      "    const proposed = node.propose(data, nowMs);",
+      "    const proposed = node.propose(data, nowMs, asOf);",
   },
   {
     file: COMMAND_LIST,
@@ -42,6 +42,7 @@ export const NEXT_EDITS: readonly Edit[] = [
   },
   { file: COMMAND_LIST, find: "return data[0] === LIST ?", replace: "return isList(data) ?" },
   { file: COMMAND_LIST, find: "|| entry.data[0] !== LIST", replace: "|| !isList(entry.data)" },
+  { file: COMMAND_LIST, find: "if (data[0] !== LIST ||", replace: "if (!isList(data) ||" },
   { file: COMMAND_LIST, find: "if (data[0] !== LIST) {", replace: "if (!isList(data)) {" },
   // One section of snapshots has a new version.
   {

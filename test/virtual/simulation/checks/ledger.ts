@@ -12,6 +12,7 @@ import {
   type CommandEntry,
   type Entry,
   forEachCommand,
+  leasesEndByOf,
   wallClockOf,
 } from "../../../../raft/index.ts";
 import { decodeCommand } from "../../../../server/kv/command/command-decoder.ts";
@@ -24,6 +25,7 @@ import {
   type KvRecord,
   type KvResult,
   KvStateMachine,
+  LEVEL_7,
   type SessionLimits,
 } from "../../../../server/kv/index.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
@@ -34,6 +36,7 @@ import { PlainStaging } from "../specification/staging.ts";
 import type { Page, PageRequest, ShownPage, ShownRecord } from "../specification/versions.ts";
 import { type Attempt, type Intent, jsonOf } from "../workload/operation.ts";
 import { BANK, requireBalance } from "../workload/store-wishes.ts";
+import type { EarlyExpiry } from "./early-expiry.ts";
 import { promised, require, Violation } from "./violation.ts";
 
 interface Line {
@@ -61,6 +64,7 @@ export class Ledger {
   readonly specification: Specification;
   readonly staging = new PlainStaging();
   readonly #limits: SessionLimits;
+  readonly #earlyExpiry: EarlyExpiry | undefined;
   readonly #attempts = new Map<number, Attempt>();
   readonly #lines: Line[] = [];
   readonly #leaders = new Map<number, number>();
@@ -73,7 +77,8 @@ export class Ledger {
   #seen = 0;
   #judged = 0;
 
-  constructor(limits: SessionLimits) {
+  constructor(limits: SessionLimits, earlyExpiry?: EarlyExpiry) {
+    this.#earlyExpiry = earlyExpiry;
     this.#limits = limits;
     this.specification = new Specification(limits);
   }
@@ -121,6 +126,7 @@ export class Ledger {
     const open = { outcome: "pending", index: 0, ordinal: 0 } as const;
     const attempt: Attempt = { id, intent, author, floor, ...open };
     this.#attempts.set(id, attempt);
+    this.#earlyExpiry?.sent(id);
     return attempt;
   }
 
@@ -158,6 +164,7 @@ export class Ledger {
     const before = this.#lines.at(-1);
     require(before === undefined || before.entry.time <= entry.time, () =>
       `cluster time runs back at ${index}: ${before?.entry.time} to ${entry.time}`);
+    this.#earlyExpiry?.applied(entry);
     this.#lines.push({
       entry,
       checksum,
@@ -239,6 +246,7 @@ export class Ledger {
       () =>
         `attempt ${attempt.id} takes effect at ${entry.index}, it was begun after ${attempt.floor}`,
     );
+    this.#earlyExpiry?.stamped(attempt.id, entry);
     attempt.index = entry.index;
     attempt.ordinal = this.#lineAt(entry.index).results.length;
     const { intent, author } = attempt;
@@ -276,7 +284,9 @@ export class Ledger {
 
   #momentOf(entry: Entry): Moment {
     const level = this.#levels.findLast(({ index }) => index < entry.index)?.level ?? 0;
-    return { time: entry.time, wallMs: wallClockOf(entry), level };
+    const named = entry.type === "command" ? leasesEndByOf(entry) : 0;
+    const leasesEndBy = level < LEVEL_7 || entry.type === "time" ? undefined : named;
+    return { time: entry.time, wallMs: wallClockOf(entry), level, leasesEndBy };
   }
 
   /** Checks the state of a node that has applied all entries up to `index`. */

@@ -159,6 +159,10 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     this.#appliedIndex = entry.index;
   }
 
+  get nextLeaseDeadline(): number {
+    return this.#machine.nextLeaseDeadline;
+  }
+
   nextDeadline(): number | undefined {
     return this.#machine.nextDeadline();
   }

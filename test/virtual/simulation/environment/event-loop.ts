@@ -64,7 +64,7 @@ export class EventLoop {
     return this.#workMs;
   }
 
-  /** The part of it that is announced long work. */
+  /** The part of it that is long work. */
   get longWorkMs(): number {
     return this.#longWorkMs;
   }

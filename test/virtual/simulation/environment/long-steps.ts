@@ -7,7 +7,7 @@ import type { Tally } from "../tally.ts";
 import { between } from "./chance.ts";
 import type { SimulatedClock } from "./simulated-clock.ts";
 
-/** The duration that nodes announce: more than any long step takes, also on a fast clock. */
+/** How long nodes vouch for one step: more than any long step takes, also on a fast clock. */
 export const BUSY_MS = 3_000;
 /** Nodes are not equally fast. */
 const SLOWER_MAX = 1.5;

@@ -19,6 +19,8 @@ export interface ClockSettings {
   readonly guard: (run: () => void) => void;
 }
 
+const PROGRESS_MS = 20;
+
 export class SimulatedClock implements Clock {
   readonly #scheduler: Scheduler;
   readonly #loop: EventLoop;
@@ -30,6 +32,8 @@ export class SimulatedClock implements Clock {
   #ownMs: number;
   #sinceMs: number;
   readonly #alarms = new Set<Alarm>();
+  #onProgress: (() => void) | undefined;
+  #stalledUntilMs = 0;
 
   constructor(scheduler: Scheduler, { rate, originMs, guard }: ClockSettings) {
     this.#scheduler = scheduler;
@@ -84,9 +88,25 @@ export class SimulatedClock implements Clock {
     this.#loop.work(durationMs);
   }
 
-  /** The same for work that the process has announced, which may take any time. */
+  /** The same for work that reports its steps, which may take any time. */
   workLong(durationMs: number): void {
-    this.#loop.workLong(durationMs);
+    for (let leftMs = durationMs; leftMs > 0; leftMs -= PROGRESS_MS) {
+      this.#onProgress?.();
+      this.#loop.workLong(Math.min(leftMs, PROGRESS_MS));
+    }
+  }
+
+  /** See server/platform/progress.ts. */
+  readonly onProgress = (listener: () => void): (() => void) => {
+    this.#onProgress = listener;
+    return () => {
+      if (this.#onProgress === listener) this.#onProgress = undefined;
+    };
+  };
+
+  /** Whether the other threads of the process run now. */
+  get isScheduled(): boolean {
+    return this.#scheduler.nowMs < this.endedAtMs && this.#scheduler.nowMs >= this.#stalledUntilMs;
   }
 
   /** Changes the rate from now on. Running timers keep their time on this clock. */
@@ -99,6 +119,7 @@ export class SimulatedClock implements Clock {
 
   /** Runs nothing in this process before `untilMs` of virtual time. */
   stall(untilMs: number): void {
+    this.#stalledUntilMs = Math.max(this.#stalledUntilMs, untilMs);
     this.#loop.pause(untilMs);
   }
 

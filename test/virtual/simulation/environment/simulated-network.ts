@@ -12,12 +12,14 @@
  * one of them has connections of its own.
  */
 import type { Envelope, SeededRandom } from "../../../../raft/index.ts";
+import { LEVEL_7 } from "../../../../server/kv/index.ts";
 import type { MembershipView } from "../../../../server/replica/options.ts";
 import type {
   Caller,
   Membership,
   PeerMessage,
   TransportEvents,
+  Vouching,
 } from "../../../../server/replica/peer/index.ts";
 import type { SnapshotSink } from "../../../../storage/index.ts";
 import type { Tally } from "../tally.ts";
@@ -227,6 +229,25 @@ export class SimulatedNetwork {
       this.carry(from, to, true, (port) => hear(port, copy));
     }
     return true;
+  }
+
+  /** Vouches have their own connections, so they keep no order with messages. */
+  vouch(from: Port, { leadsIn, behindSince }: Vouching): void {
+    const { drop, delay, delayMsMax } = this.faults;
+    for (const id of from.isOpen ? from.links : []) {
+      if ((this.port(id)?.featureLevel ?? 0) < LEVEL_7) continue;
+      this.#tally.count("vouch");
+      if (chance(this.#random, drop)) continue;
+      const lateMs = chance(this.#random, delay) ? between(this.#random, 0, delayMsMax) : 0;
+      this.scheduler.after(this.#latencyMs() + lateMs, () => {
+        const port = this.port(id);
+        if (port === undefined || this.isCut(from.id, id) || this.isCut(id, from.id)) return;
+        port.clock.deliver(() => {
+          if (!port.isOpen || !isHeard(standingOf(from, port))) return;
+          port.events.vouched?.({ from: from.id, leadsIn, behindSince });
+        });
+      });
+    }
   }
 
   /** Sends something over a link, which may lose it, delay it and, if allowed, copy it. */

@@ -5,6 +5,7 @@ import type {
   ForwardResults,
   ReplicaMessage,
   Transport,
+  Vouching,
 } from "../../../../server/replica/peer/index.ts";
 import type { SnapshotSink, SnapshotSource } from "../../../../storage/index.ts";
 import type { Port, SimulatedNetwork } from "./simulated-network.ts";
@@ -12,8 +13,12 @@ import type { Port, SimulatedNetwork } from "./simulated-network.ts";
 export class SimulatedTransport implements Transport {
   readonly #network: SimulatedNetwork;
   readonly #port: Port;
+  readonly #heartbeatMs: number;
+  /** The order that the thread for vouches has at present. */
+  #vouching: Vouching | undefined;
 
-  constructor(network: SimulatedNetwork, port: Port) {
+  constructor(network: SimulatedNetwork, port: Port, heartbeatMs = 50) {
+    this.#heartbeatMs = heartbeatMs;
     this.#network = network;
     this.#port = port;
   }
@@ -44,6 +49,22 @@ export class SimulatedTransport implements Transport {
 
   tell(message: ReplicaMessage): void {
     this.#network.post(this.#port, message.to, message);
+  }
+
+  /** The thread gets the order in the middle of a step, and runs beside the event loop. */
+  vouch(vouching: Vouching | undefined): void {
+    const { scheduler } = this.#network;
+    const { clock } = this.#port;
+    const untilMs = clock.virtualMs + (vouching?.forMs ?? 0);
+    const round = (): void => {
+      if (vouching === undefined || vouching !== this.#vouching) return;
+      if (clock.isScheduled) this.#network.vouch(this.#port, vouching);
+      if (scheduler.nowMs + this.#heartbeatMs < untilMs) scheduler.after(this.#heartbeatMs, round);
+    };
+    scheduler.at(clock.virtualMs, () => {
+      this.#vouching = vouching;
+      if (vouching !== undefined) scheduler.after(vouching.afterMs, round);
+    });
   }
 
   sendSnapshot(envelope: Envelope, source: SnapshotSource): void {

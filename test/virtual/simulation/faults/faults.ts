@@ -287,6 +287,7 @@ export class Faults {
     const { nodes, shape, tally } = this.#cluster;
     const hasLease = shape.timing.leaseDriftBound !== undefined;
     const driftMax = hasLease ? LEASE_DRIFT_BOUND / 2.2 : DRIFT_MAX;
+    this.#cluster.earlyExpiry.rateMax = 1 + driftMax;
     for (const node of nodes) {
       node.setClockRate(1 + between(random, -driftMax, driftMax));
       tally.count("drift");

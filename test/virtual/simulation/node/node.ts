@@ -331,6 +331,7 @@ export class SimulatedNode {
       }),
       longRules: longRulesOf(machine.reader, long),
       calls: long && scriptRunner(() => longSteps.work("script", this.id, clock)),
+      onProgress: clock.onProgress,
       featureLevelMax: this.featureLevelMax,
       promotesLearners: this.settings.promotesLearners,
       openTransport: (events, member) => {
@@ -338,7 +339,7 @@ export class SimulatedNode {
         const sink = () => storage.receiveSnapshot();
         const port = this.#port(clock, incarnation, events, member, sink);
         opened.port = port;
-        return new SimulatedTransport(network, port);
+        return new SimulatedTransport(network, port, timing.heartbeatMs);
       },
       log: { info: this.#watch.log, warn: this.#watch.log, error: this.#watch.log },
       onDiverged: (divergence) => this.#beginAgain(clock, divergence),

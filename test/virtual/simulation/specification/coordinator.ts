@@ -70,20 +70,20 @@ export class PlainCoordinator {
     return this.#locks.get(name)?.holder.token === token;
   }
 
-  /** Begins an entry with this stamp. All leases and locks that are due expire at this revision. */
-  expire(time: number, revision: number, isQuiet: boolean): void {
+  /** Begins an entry with this stamp. The leases and locks that are due by `dueBy` expire. */
+  expire(time: number, dueBy: number, revision: number, isQuiet: boolean): void {
     for (const [id, { expiresAt }] of this.#leases) {
-      if (expiresAt > time) continue;
+      if (expiresAt > dueBy) continue;
       this.#endLease(id, revision);
       if (!isQuiet) this.#versions.advance(revision);
     }
     for (const [name, { holder, waiters }] of this.#locks) {
-      const left = waiters.filter(({ expiresAt }) => expiresAt > time);
+      const left = waiters.filter(({ expiresAt }) => expiresAt > dueBy);
       if (left.length < waiters.length) {
         this.#locks.set(name, { holder, waiters: left });
         this.#versions.advance(revision);
       }
-      if (holder.expiresAt <= time) this.#passOn(name, revision, time);
+      if (holder.expiresAt <= dueBy) this.#passOn(name, revision, time);
     }
   }
 

@@ -43,6 +43,8 @@ interface Session {
 /** The stamp and the feature level, on which the effect of an entry depends. */
 export interface Moment extends Stamp {
   readonly level: number;
+  /** Undefined if leases and locks end by the stamp. */
+  readonly leasesEndBy?: number | undefined;
 }
 
 /**
@@ -164,12 +166,12 @@ export class Specification {
   }
 
   /** Begins an entry with this stamp. Returns the number of records that expire with it. */
-  begin({ time, level }: Moment): number {
+  begin({ time, level, leasesEndBy = time }: Moment): number {
     this.#expire(time);
     const revision = this.revision + 1;
     const records = this.#versions.expire(time, revision);
     const expired = records + this.#collections.expire(time, revision);
-    this.#coordinator.expire(time, revision, level >= QUIET_LEASES_FROM_LEVEL);
+    this.#coordinator.expire(time, leasesEndBy, revision, level >= QUIET_LEASES_FROM_LEVEL);
     this.#system.expire(time, revision);
     this.#forget(level);
     return expired;

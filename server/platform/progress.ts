@@ -1,0 +1,33 @@
+/**
+ * Shows that this thread does the work of a node while its event loop is held. Every loop that can
+ * run for long reports its steps here, and the replica then vouches for the node to its peers
+ * (server/replica/long-work/own-work.ts). The state is that of the thread, like the event loop.
+ */
+
+/** Listeners read the clock, which costs more than most steps. */
+const STEPS_PER_CALL = 32;
+
+const listeners = new Set<() => void>();
+let stepsLeft = STEPS_PER_CALL;
+
+/** Reports one record, word or message. Slower work counts as several steps. */
+export function progressed(steps = 1): void {
+  stepsLeft -= steps;
+  if (stepsLeft > 0) return;
+  stepsLeft = STEPS_PER_CALL;
+  for (const listener of listeners) listener();
+}
+
+/** Returns the steps that stand for copying so many bytes. */
+export function stepsFor(bytes: number): number {
+  return 1 + (bytes >>> 14);
+}
+
+/**
+ * `listener` runs in the middle of the work, so it must not touch the state machine. Returns a
+ * function that removes it.
+ */
+export function onProgress(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => void listeners.delete(listener);
+}

@@ -1,0 +1,234 @@
+/**
+ * Long work holds the event loop for longer than peers wait for a heartbeat: a long entry, a long
+ * script, the encoding of a large command. This file decides when such work begins, and what waits
+ * for it.
+ *
+ * - While a node works, a second thread vouches for it (own-work.ts), and its peers start no
+ *   election (busy-peers.ts). Work that nobody predicted is vouched for, too.
+ * - The timeouts of requests stand still while long work keeps the cluster from answering.
+ * - No lease or lock ends while its renewal may wait behind the work (lease-grace.ts).
+ *
+ * Invariant: a vouch only moves timers (raft/busy.ts). One that is lost, late or wrong costs time
+ * or an election, and never safety.
+ */
+import type {
+  Clock,
+  ClusterTime,
+  LogIndex,
+  MonotonicMs,
+  NodeId,
+  RaftNode,
+} from "../../../raft/index.ts";
+import type { ReplicaTiming, ReplicatedMachine } from "../options.ts";
+import type { ReplicaMessage, Vouch, Vouching } from "../peer/index.ts";
+import { Announcements } from "./announcements.ts";
+import { BusyPeers } from "./busy-peers.ts";
+import { LeaseGrace } from "./lease-grace.ts";
+import { OwnWork } from "./own-work.ts";
+
+/** After long work, other requests get this part of its time, and at most these heartbeats. */
+const REST_PART = 1 / 4;
+const REST_HEARTBEATS_MAX = 3;
+/** The bound of a hold for a state machine or a feature level without long commands. */
+const BOUND_MS = 15_000;
+
+export interface LongWorkDeps {
+  readonly node: RaftNode;
+  readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel" | "nextLeaseDeadline">;
+  readonly self: NodeId;
+  readonly clock: Pick<Clock, "now">;
+  readonly timing: ReplicaTiming;
+  /** How long the longest work may take; 0 at a feature level without long commands. */
+  readonly busyMs: () => number;
+  readonly linked: ReadonlySet<NodeId>;
+  readonly reaches: (id: NodeId) => boolean;
+  readonly tell: (message: ReplicaMessage) => void;
+  readonly vouch: (vouching: Vouching | undefined) => void;
+  readonly askTurn: () => void;
+  /** Ends a rest of the ticks, without calling the replica back. */
+  readonly wake: () => void;
+  readonly onLongWork: ((durationMs: number) => void) | undefined;
+}
+
+/**
+ * Messages leave when their turn has ended. So work begins in the turn after the one that `told`
+ * the followers what is committed, and they apply a long entry at the same time as their leader.
+ */
+type Beginning =
+  | { readonly kind: "none" | "told" | "free" }
+  | { readonly kind: "asked"; readonly commitIndex: LogIndex; readonly untilMs: MonotonicMs };
+
+export class LongWork {
+  /** The clock for the timeouts of requests. */
+  readonly requestClock: Pick<Clock, "now"> = {
+    now: () => this.#deps.clock.now() - this.#skippedMs,
+  };
+  readonly own: OwnWork;
+  readonly announcements: Announcements;
+  readonly grace: LeaseGrace;
+  readonly #deps: LongWorkDeps;
+  readonly #peers: BusyPeers;
+  /** The work of protocols, in order. */
+  readonly #queued: (() => void)[] = [];
+  #beginning: Beginning = { kind: "none" };
+  #skippedMs = 0;
+  #tickedMs: MonotonicMs = 0;
+  #restsUntilMs: MonotonicMs = 0;
+  #last = { beganAt: 0, endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+
+  constructor(deps: LongWorkDeps) {
+    this.#deps = deps;
+    this.#peers = new BusyPeers(deps.timing);
+    const readUpTo = (): ClusterTime =>
+      Math.min(this.own.behindSince, deps.node.clusterTime(deps.clock.now()));
+    this.announcements = new Announcements({ ...deps, readUpTo }, this.#peers);
+    this.grace = new LeaseGrace(deps);
+    this.own = new OwnWork({
+      ...deps,
+      boundMs: () => deps.busyMs() || BOUND_MS,
+      held: (durationMs) => {
+        this.#skippedMs += durationMs;
+        this.#tickedMs += durationMs;
+        this.#updateGrace();
+      },
+    });
+  }
+
+  get isAtRest(): boolean {
+    const isIdle = this.#beginning.kind === "none" && this.#peers.size === 0;
+    return isIdle && this.own.isAtRest && this.announcements.isAtRest;
+  }
+
+  /** Whether the requests that waited behind the last long work have had their turn. */
+  get isRested(): boolean {
+    return this.#deps.clock.now() >= this.#restsUntilMs;
+  }
+
+  /** When the last long work of this node began. */
+  get beganAt(): ClusterTime {
+    return this.#last.beganAt;
+  }
+
+  // ---- The work of this node -------------------------------------------------------------------
+
+  /** Does the work if this turn may. Otherwise returns false, and asks for a turn that may. */
+  attempt(work: () => void): boolean {
+    const { node, clock, timing, askTurn, onLongWork } = this.#deps;
+    const fromMs = clock.now();
+    if (this.#beginning.kind === "none") {
+      const untilMs = fromMs + timing.heartbeatMs;
+      this.#beginning = { kind: "asked", commitIndex: node.commitIndex, untilMs };
+      this.announcements.announce();
+      askTurn();
+    }
+    if (this.#beginning.kind !== "free") return false;
+    this.#beginning = { kind: "none" };
+    this.grace.look();
+    const beganAt = node.clusterTime(fromMs);
+    this.own.run(work);
+    const endedMs = clock.now();
+    this.#last = { beganAt, endedMs, tookMs: endedMs - fromMs };
+    this.#rest(endedMs);
+    onLongWork?.(endedMs - fromMs);
+    return true;
+  }
+
+  queue(work: () => void): void {
+    this.#queued.push(work);
+    this.#deps.askTurn();
+  }
+
+  startTurn(): void {
+    const beginning = this.#beginning;
+    if (beginning.kind === "told") this.#beginning = { kind: "free" };
+    if (beginning.kind !== "asked") return;
+    const { node, clock, linked, askTurn } = this.#deps;
+    node.tellCommit();
+    // A follower that is still flushing the entry would otherwise begin when its leader has ended.
+    const isLate = [...linked].some((id) => node.awaitsCommit(id, beginning.commitIndex));
+    if ((isLate && clock.now() < beginning.untilMs) || !this.announcements.isNoted) return;
+    this.#beginning = { kind: "told" };
+    askTurn();
+  }
+
+  /** Does one piece of the queued work. */
+  endTurn(): void {
+    this.grace.look();
+    if (this.#queued.length > 0 && this.isRested) this.attempt(() => this.#queued.shift()?.());
+    if (this.#beginning.kind === "free") this.#beginning = { kind: "none" };
+  }
+
+  /** The replica ends, so no peer waits for it any more. */
+  close(): void {
+    for (const work of this.#queued.splice(0)) work();
+  }
+
+  #rest(nowMs: MonotonicMs): void {
+    const restMsMax = REST_HEARTBEATS_MAX * this.#deps.timing.heartbeatMs;
+    const untilMs = nowMs + Math.min(REST_PART * this.#last.tookMs, restMsMax);
+    this.#restsUntilMs = Math.max(this.#restsUntilMs, untilMs);
+  }
+
+  // ---- The work of peers -----------------------------------------------------------------------
+
+  isBusy(id: NodeId): boolean {
+    return this.#peers.has(id);
+  }
+
+  vouched(vouch: Vouch): void {
+    if (this.#peers.size === 0) this.#tickedMs = this.#deps.clock.now();
+    this.#peers.vouched(vouch);
+    this.#updateGrace();
+  }
+
+  heard(id: NodeId, nowMs: MonotonicMs): void {
+    this.#peers.heard(id);
+    this.announcements.heard(id, nowMs);
+  }
+
+  peerDown(id: NodeId): void {
+    this.#peers.forget(id);
+    this.announcements.peerDown(id);
+  }
+
+  // ---- Ticks -----------------------------------------------------------------------------------
+
+  /** Called before the node's own tick. */
+  excuse(nowMs: MonotonicMs): void {
+    this.announcements.tick(nowMs);
+    this.#peers.excuse(this.#deps.node, nowMs);
+  }
+
+  tick(nowMs: MonotonicMs): void {
+    this.own.tick();
+    this.grace.look();
+    this.#updateGrace();
+    if (this.#queued.length > 0 || this.#beginning.kind === "asked") this.#deps.askTurn();
+    if (this.#peers.size > 0) this.#waitForPeers(nowMs);
+    this.#tickedMs = nowMs;
+  }
+
+  #updateGrace(): void {
+    this.grace.update(Math.min(this.own.behindSince, this.#peers.behindSince));
+  }
+
+  /** Stops the clock of requests for as long as they wait for the long work of peers. */
+  #waitForPeers(nowMs: MonotonicMs): void {
+    const { node, self, linked, busyMs } = this.#deps;
+    const voters = node.configuration.members.filter(({ role }) => role === "voter");
+    const { working } = this.#peers;
+    const answering = voters.filter(
+      ({ id }) => id === self || (linked.has(id) && !working.has(id)),
+    );
+    const isStuck =
+      working.has(node.leaderId) ||
+      (voters.some(({ id }) => working.has(id)) && 2 * answering.length <= voters.length);
+    // A leader begins no long command while a follower needs up to twice as long for the last one.
+    // Other followers do not know how long the leader needed, so they assume the most.
+    const isLeader = node.role === "leader";
+    const awaitedMs = isLeader ? this.#last.tookMs : 2 * busyMs();
+    const isAwaited = working.size > 0 && nowMs - this.#last.endedMs < awaitedMs;
+    if (isAwaited && isLeader) this.#rest(nowMs);
+    if (isStuck || isAwaited) this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
+  }
+}

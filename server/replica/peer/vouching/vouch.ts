@@ -1,0 +1,45 @@
+/**
+ * A vouch tells a member that the caller is alive and working (../../long-work/own-work.ts). It is
+ * an ordinary call with the handshake, whose proof also covers the query. So it needs no upgrade,
+ * and passes wherever POSTs do.
+ *
+ * The same call without a query says nothing. It keeps the connection open and a challenge fresh,
+ * so that the first vouch needs no round trip, however far away the member is.
+ */
+import type { ClusterTime, NodeId, Term } from "../../../../raft/index.ts";
+import { otherMeaningOf } from "../../../../storage/index.ts";
+import type { PeerInfo } from "../transport.ts";
+
+export const VOUCH_PATH = "/raft/vouch";
+/** Builds that support this feature level accept vouches, at any level of the cluster. */
+const VOUCHING_LEVEL = 7;
+const QUERY = /^[^?]+\?leads-in=([0-9]{1,15})&behind-since=([0-9]{1,15})$/;
+
+export interface Vouch {
+  readonly from: NodeId;
+  /** The term in which the member leads; 0 if it does not. */
+  readonly leadsIn: Term;
+  /** The member may have unread requests from this time on. */
+  readonly behindSince: ClusterTime;
+}
+
+/** An order to vouch once after `afterMs`, and then at each heartbeat until `forMs` have passed. */
+export interface Vouching extends Omit<Vouch, "from"> {
+  readonly afterMs: number;
+  readonly forMs: number;
+}
+
+export function acceptsVouches({ featureLevel }: PeerInfo): boolean {
+  return (otherMeaningOf(featureLevel) ?? featureLevel) >= VOUCHING_LEVEL;
+}
+
+export function vouchPathOf({ leadsIn, behindSince }: Omit<Vouch, "from">): string {
+  return `${VOUCH_PATH}?leads-in=${leadsIn}&behind-since=${behindSince}`;
+}
+
+/** Returns undefined if the path is not that of a vouch. */
+export function vouchIn(path: string, from: NodeId): Vouch | undefined {
+  const [, leadsIn, behindSince] = QUERY.exec(path) ?? [];
+  if (leadsIn === undefined) return undefined;
+  return { from, leadsIn: Number(leadsIn), behindSince: Number(behindSince) };
+}

@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { PeerCaller } from "../outbound/member-calls.ts";
+import type { PeerEncryption } from "../security/encryption.ts";
+import { LoopbackNode, SECRET } from "../testing/loopback.ts";
+import type { Claim } from "../transport.ts";
+import { vouchPathOf } from "./vouch.ts";
+import { VouchThread } from "./vouch-thread.ts";
+
+const SELF = { id: 1, incarnation: 101, clusterId: "other", peerAddress: "a:1", featureLevel: 7 };
+const VOUCHING = { leadsIn: 7, behindSince: 1_700_000_000_000, afterMs: 0, forMs: 0 };
+
+async function pair(
+  context: TestContext,
+  encryption: PeerEncryption = "off",
+): Promise<readonly [LoopbackNode, LoopbackNode]> {
+  const open = (id: number): LoopbackNode =>
+    new LoopbackNode(id, 100 + id, "127.0.0.1:0", [SECRET], encryption, "loopback", 7);
+  const nodes = [open(1), open(2)] as const;
+  context.after(() => Promise.all(nodes.map((node) => node.close())));
+  await Promise.all(nodes.map((node) => node.listen()));
+  for (const node of nodes) node.transport.setMembers(nodes.map(({ member }) => member));
+  await nodes[0].untilUp(2);
+  return nodes;
+}
+
+function vouchesAt({ events }: LoopbackNode): readonly unknown[] {
+  return events.flatMap((event) => (event.kind === "vouch" ? [event.vouch] : []));
+}
+
+for (const encryption of ["off", "on"] as const) {
+  test(`vouches are repeated for their time, with encryption ${encryption}`, async (context) => {
+    const [first, second] = await pair(context, encryption);
+    first.transport.vouch({ ...VOUCHING, forMs: 600_000 });
+    await second.until(() => vouchesAt(second).length >= 3);
+    const { leadsIn, behindSince } = VOUCHING;
+    assert.deepEqual(vouchesAt(second)[2], { from: 1, leadsIn, behindSince });
+  });
+}
+
+test("a vouch arrives although its challenge has become stale", async (context) => {
+  const [first, second] = await pair(context);
+  first.transport.vouch(VOUCHING);
+  await second.until(() => vouchesAt(second).length === 1);
+  for (let ticks = 0; ticks < 11; ticks += 1) second.clock.tick();
+  first.transport.vouch({ ...VOUCHING, leadsIn: 8, forMs: 600_000 });
+  await second.until((event) => event.kind === "vouch" && event.vouch.leadsIn === 8);
+});
+
+test("neither a keep-alive nor a caller that is no member vouches", async (context) => {
+  const [first, second] = await pair(context);
+  const called = (membership: "member" | "unknown"): Promise<void> =>
+    new Promise((resolve) => {
+      second.membership = () => {
+        setImmediate(resolve);
+        return membership;
+      };
+    });
+  const keptAlive = called("member");
+  first.clock.tick();
+  await keptAlive;
+  const refused = called("unknown");
+  first.transport.vouch({ ...VOUCHING, forMs: 600_000 });
+  await refused;
+  assert.deepEqual(vouchesAt(second), []);
+});
+
+test("a vouch with another secret is refused", async (context) => {
+  const [, second] = await pair(context);
+  const caller = new PeerCaller({
+    self: { ...SELF, secrets: ["another secret"] },
+    ...{ clock: second.clock, connect: () => undefined },
+    ...{ isFresh: () => false, configurationIndex: () => 0 },
+  });
+  const call = caller.openCallFor(second.member, vouchPathOf(VOUCHING));
+  const thread = new VouchThread(assert.ifError);
+  context.after(() => thread.close());
+  const claimed = new Promise<Claim>((resolve) => {
+    second.claimed = resolve;
+  });
+  const calls = [{ ...call, host: "127.0.0.1", port: second.port, encryption: undefined }];
+  thread.order({ calls, afterMs: 0, everyMs: 50, forMs: 0 });
+  assert.equal((await claimed).isProven, false);
+  assert.deepEqual(vouchesAt(second), []);
+});
