@@ -1,0 +1,135 @@
+/** One cluster under one load: an upgrade if it is wanted, a calm time, and then the faults. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { createCluster } from "../../../../loadtest/cluster.ts";
+import { SeededRandom } from "../../../../raft/index.ts";
+import { ask, type Cluster, clientOf, serverScript, until } from "../../support/cluster-process.ts";
+import { between, PeerNetwork } from "../../support/proxy/peer-network.ts";
+import { type LOADS, Load } from "./load.ts";
+
+const PATIENCE_MS = 120_000;
+/** Longer than one piece of work, so that a fault may come at any moment of it. */
+const BETWEEN_FAULTS_MS = 3_000;
+
+interface Options {
+  readonly engine: string;
+  readonly load: (typeof LOADS)[number];
+  readonly minutes: number;
+  readonly faults: number;
+  readonly upgradeFrom: string | undefined;
+  readonly seed: number;
+}
+
+interface Calm {
+  readonly answered: number;
+  readonly elections: number;
+  readonly errors: ReadonlyMap<string, number>;
+}
+
+/** The elections that the nodes have logged. Busy nodes cannot be asked for their status. */
+type Wins = { readonly id: number; readonly atMs: number }[];
+
+export async function runSteady(
+  options: Options,
+): Promise<{ readonly calm: Calm; readonly failoversMs: readonly number[] }> {
+  const network = new PeerNetwork();
+  const wins: Wins = [];
+  const cluster = await createCluster({
+    ...{ script: serverScript(), nodes: 3, flags: ["--engine", options.engine] },
+    standBefore: (...place) => network.standBefore(...place),
+    onLine: (id, line) => {
+      if (line.includes("won the election")) wins.push({ id, atMs: performance.now() });
+    },
+  });
+  for (const { id } of cluster.nodes) cluster.install(id, options.upgradeFrom);
+  cluster.startAll();
+  await everybodyReady(cluster);
+  const load = new Load(cluster);
+  try {
+    await load.start(options.load);
+    const before = wins.length;
+    const handOvers = options.upgradeFrom === undefined ? 0 : await upgrade(cluster, load, wins);
+    await sleep(options.minutes * 60_000);
+    const elections = wins.length - before - handOvers;
+    const calm = { answered: load.answered, elections, errors: new Map(load.errors) };
+    if (elections > 0) printCauses(cluster);
+    const random = new SeededRandom(options.seed);
+    const failoversMs: number[] = [];
+    for (let fault = 0; fault < options.faults; fault += 1) {
+      await answers(load, 2);
+      await sleep(random.below(BETWEEN_FAULTS_MS));
+      failoversMs.push(await loseLeader(cluster, fault % 2 === 0 ? undefined : network, wins));
+      await everybodyReady(cluster);
+    }
+    return { calm, failoversMs };
+  } finally {
+    await load.stop();
+    await cluster.endAll("SIGKILL");
+    cluster.dispose();
+    network.close();
+  }
+}
+
+/**
+ * Stops the leader, or cuts it off in this network. Returns the time until another one is elected,
+ * from the moment at which the others have applied their current entry.
+ */
+async function loseLeader(
+  cluster: Cluster,
+  network: PeerNetwork | undefined,
+  wins: Wins,
+): Promise<number> {
+  const { length } = wins;
+  const leader = wins.at(-1)?.id ?? 0;
+  const others = cluster.nodes.map(({ id }) => id).filter((id) => id !== leader);
+  if (network === undefined) cluster.process(leader).signal("SIGSTOP");
+  else network.set(between([leader], others), { kind: "held" });
+  await Promise.all(others.map((id) => ask(cluster, id, "/livez")));
+  const freeMs = performance.now();
+  const patience = { what: "another node leads", limitMs: PATIENCE_MS };
+  const { atMs } = await until(patience, async () => wins[length]);
+  cluster.process(leader).signal("SIGCONT");
+  network?.heal();
+  return Math.max(0, atMs - freeMs);
+}
+
+/** Replaces the nodes one by one. Returns how many of them had to hand their leadership over. */
+async function upgrade(cluster: Cluster, load: Load, wins: Wins): Promise<number> {
+  let handOvers = 0;
+  for (const { id } of cluster.nodes) {
+    await answers(load, 18);
+    if (wins.at(-1)?.id === id) handOvers += 1;
+    await cluster.end(id, "SIGTERM");
+    cluster.install(id, undefined);
+    cluster.start(id);
+    await everybodyReady(cluster);
+    console.log(`  node ${id} is upgraded; node ${wins.at(-1)?.id} leads`);
+  }
+  await answers(load, 18);
+  const client = clientOf(cluster);
+  await client.members.finishUpgrade({ timeout: `${PATIENCE_MS}ms` });
+  await client.close();
+  console.log("  the upgrade is finished");
+  return handOvers;
+}
+
+async function answers(load: Load, count: number): Promise<void> {
+  const wanted = load.answered + count;
+  const patience = { what: "the load is answered", limitMs: PATIENCE_MS, everyMs: 50 };
+  await until(patience, async () => (load.answered >= wanted ? true : undefined));
+}
+
+async function everybodyReady(cluster: Cluster): Promise<void> {
+  for (const { id } of cluster.nodes) {
+    await until({ what: `node ${id} is ready`, limitMs: PATIENCE_MS, everyMs: 50 }, async () => {
+      cluster.assertAlive();
+      const answer = await ask(cluster, id, "/readyz").catch(() => undefined);
+      return answer?.status === 200 ? true : undefined;
+    });
+  }
+}
+
+function printCauses(cluster: Cluster): void {
+  for (const { id } of cluster.nodes) {
+    for (const line of cluster.process(id).lines) if (line.includes('"cause"')) console.log(line);
+  }
+}
