@@ -32,6 +32,7 @@ import {
   historyOf,
   holdAll,
   keepAll,
+  oldBytesOf,
 } from "./collections/all-stores.ts";
 import { HeldKeys, type Hold } from "./collections/key-view.ts";
 import { COLLECTIONS_LEVEL } from "./command/collection-operation.ts";
@@ -319,13 +320,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   capture(): HeldState {
     const stores = this.#executor;
-    const oldBytes = () =>
-      historyOf(stores).historyBytes + stores.collections.elements.historyBytes;
     const held = this.#captureAll(() => this.#snapshots.delete(snapshot));
     const snapshot: SnapshotCapture = new SnapshotCapture(held, {
       stateBytes: this.recordBytes + historyOf(stores).historyBytes,
       roomBytes: this.#window.roomOfSnapshot(this.recordBytes),
-      oldBytes,
+      oldBytes: () => oldBytesOf(stores),
     });
     this.#snapshots.add(snapshot);
     return snapshot;

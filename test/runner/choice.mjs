@@ -107,6 +107,7 @@ const SLOW = [
   "test/virtual/failover.test.ts",
   "test/virtual/limits/long-work-expiry.test.ts",
   "test/virtual/limits/long-work.test.ts",
+  "test/virtual/limits/snapshots.test.ts",
   "test/virtual/locks/locks.test.ts",
   "test/virtual/locks/outages.test.ts",
   "test/virtual/network/peer-links.test.ts",

@@ -29,6 +29,16 @@ export function historyOf({ records, collections: { heads } }: KeyStores): Histo
   };
 }
 
+/**
+ * Returns a number that rises and falls with the size of the old versions. History also has the
+ * newest versions, so what they add to the records is subtracted.
+ */
+export function oldBytesOf({ records, collections }: KeyStores): number {
+  const { heads, elements } = collections;
+  const historyBytes = records.historyBytes + heads.historyBytes + elements.historyBytes;
+  return historyBytes - records.recordBytes - collections.recordBytes;
+}
+
 /** Makes older revisions unreadable. */
 export function compactAll({ records, collections }: KeyStores, revision: number): void {
   records.compact(revision);

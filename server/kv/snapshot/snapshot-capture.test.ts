@@ -65,6 +65,13 @@ for (const [store, open] of Object.entries(STORES)) {
       assert.deepEqual(restored.hash, hash);
     });
 
+    test(`new ${what} do not put a snapshot behind (${store})`, () => {
+      const { machine, overwrite } = start(open, write);
+      machine.capture();
+      for (let n = 0; n < 300; n += 1) overwrite(`new ${n}`);
+      assert.equal(machine.isSnapshotBehind, false);
+    });
+
     test(`overwritten ${what} end neither a snapshot nor a read during it (${store})`, () => {
       const { machine, overwrite } = start(open, write);
       const [snapshot, checkpoint] = [machine.capture(), machine.captureBesideRecords()];

@@ -13,7 +13,7 @@ export interface CaptureSizes {
   readonly stateBytes: number;
   /** By how much the old versions may have grown when it is written. */
   readonly roomBytes: number;
-  /** The present size of all old versions. */
+  /** Rises and falls with the size of all old versions. */
   readonly oldBytes: () => number;
 }
 
