@@ -168,6 +168,85 @@ describe("collections over HTTP", () => {
     assert.equal(store.gateway.reader.revision, revision);
   });
 
+  test("replacing all elements keeps the expiry, and counts what was removed and added", async () => {
+    const elementOf = {
+      hash: (name: string) => ({ name, value: "new" }),
+      list: (value: string) => ({ value }),
+      set: (name: string) => ({ name }),
+      "sorted-set": (name: string) => ({ name, score: 2 }),
+    };
+    const fill = {
+      hash: "HSET k 0 old",
+      list: "RPUSH k 0",
+      set: "SADD k 0",
+      "sorted-set": "ZADD k 1 0",
+    };
+    for (const type of ["hash", "list", "set", "sorted-set"] as const) {
+      for (const [removed, added, changed] of [
+        ["0", "1", 2],
+        ["0", "0", type === "set" ? 1 : 2],
+        ["01", "1", 2],
+        ["100", "12", 3],
+      ] as const) {
+        for (const command of ["DEL k", fill[type], "PEXPIRE k 5000"]) await store.redis(command);
+        const remove = [...removed].map((name) => (type === "list" ? { value: name } : { name }));
+        const add = [...added].map((name) => elementOf[type](name));
+        const body = JSON.stringify({ type, remove, add });
+        const answer = await post("/v1/collections/k", body);
+        assert.deepEqual([answer.length, answer.changed], [add.length, changed], body);
+        const page = await store.kv.elements("k");
+        assert.deepEqual([page?.elements, page?.ttlMs], [add, 5_000], body);
+      }
+    }
+  });
+
+  test("a list loses the first of equal items, and never one that the same call adds", async () => {
+    const items = (values: string) => [...values].map((value) => ({ value }));
+    const change = { type: "list", remove: items("aab"), add: items("ba") } as const;
+    for (const [before, after] of [
+      ["", "ba"],
+      ["a0aca", "0caba"],
+    ] as const) {
+      await store.redis("DEL k");
+      if (before !== "") await store.redis("RPUSH k", ...before);
+      await store.kv.changeElements("k", change);
+      assert.deepEqual((await store.kv.elements("k"))?.elements, items(after));
+    }
+  });
+
+  test("a change that would meet a limit of its stream half-way changes nothing", async (t) => {
+    const kv = openKv(":memory:");
+    t.after(() => kv.close());
+    const type = "stream";
+    const groupsOf = (names: readonly string[]) => names.map((name) => ({ name, lastId: "0-0" }));
+    const consumersOf = (names: readonly string[]) => names.map((name) => ({ group: "0", name }));
+    const fields = [["a", "b"]] as const;
+    const add = [{ id: "18446744073709551615-18446744073709551614", fields }];
+    await kv.changeElements("s", { type, add, groups: groupsOf(numbers(999)) });
+    const names = numbers(19_999);
+    for (let at = 0; at < names.length; at += 1_000) {
+      await kv.changeElements("s", { type, consumers: consumersOf(names.slice(at, at + 1_000)) });
+    }
+    const pending = ["x", "y"].map((consumer) => {
+      return { group: "0", consumer, id: "1-0", idleMs: 0, deliveries: 1 };
+    });
+    const before = await kv.elements("s");
+    for (const change of [
+      { groups: groupsOf(["x", "y"]) },
+      { consumers: consumersOf(["x", "y"]) },
+      { pending },
+      { add: [{ fields }, { fields }] },
+    ]) {
+      await assert.rejects(kv.changeElements("s", { type, maxLength: 0, ...change }), {
+        code: "TOO_MANY_KEYS",
+      });
+      assert.deepEqual(await kv.elements("s"), before);
+    }
+    const fitting = { groups: groupsOf(["0", "x"]), consumers: consumersOf(["0", "x"]) };
+    const done = await kv.changeElements("s", { type, ...fitting });
+    assert.equal(done.ok && done.changed, 2);
+  });
+
   test("one call takes a thousand entries", async () => {
     const add = numbers(1_000).map((text) => ({ fields: [["n", text] as const] }));
     const done = await store.kv.changeElements(

@@ -402,6 +402,12 @@ export function isSystemWrite(command: Uint8Array): boolean {
   return command[1] === BODIES.system.code && command[0] === WIDE_VERSION;
 }
 
+/** Whether it is a transaction with operations of the levels that have streams. */
+export function mayChangeStreamInSteps(command: Uint8Array): boolean {
+  if (command[1] !== BODIES.transaction.code || command[0] !== WIDE_VERSION) return false;
+  return ((command[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
+}
+
 /** Whether it is a run whose first step is a block. Runs have no session and no lock. */
 export function beginsWithBlock(command: Uint8Array): boolean {
   if (command[1] !== BODIES.run.code || command[0] !== WIDE_VERSION) return false;

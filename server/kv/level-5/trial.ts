@@ -5,17 +5,21 @@
  * meet a limit or a quota, and the log then goes on with the next one: the read of a list fails,
  * and its deletion is done. That is the meaning of such entries, so the leader keeps them out of
  * the log.
+ *
+ * At every level, it does the same with a transaction that may meet a limit of a stream half-way.
  */
 import type { Refused, RunDone } from "../answers/result.ts";
 import { recordsPerElement } from "../collections/picked.ts";
-import { decodeCommand } from "../command/command-decoder.ts";
-import type { Block, Operation, Run } from "../command/operation.ts";
-import { beginsWithBlock, isSystemWrite } from "../command/wide-command.ts";
+import { mayMeetStreamLimit } from "../collections/stream-trial.ts";
+import { type Command, decodeCommand } from "../command/command-decoder.ts";
+import type { Block, Operation, Run, Transaction } from "../command/operation.ts";
+import { beginsWithBlock, isSystemWrite, mayChangeStreamInSteps } from "../command/wide-command.ts";
+import type { Draft } from "../draft/draft.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { KvReader } from "../store/reader.ts";
 import type { Clocks } from "../text/value.ts";
 import { limitMetInBlock } from "../transaction/limit-met.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import { COMMAND_LIMITS, PAGED_LIMITS, withLimits } from "../transaction/limits.ts";
 
 type Refusal = "over-quota" | "too-large";
 
@@ -34,9 +38,15 @@ export class BlockTrials {
 
   /** Redis connections put a block first in its run, so that other runs are not decoded here. */
   isNeeded(command: Uint8Array, areQuotasKnown: boolean): boolean {
+    if (mayChangeStreamInSteps(command)) {
+      const decoded = decodeCommand(command);
+      return (
+        decoded.kind === "transaction" && mayMeetStreamLimit(decoded.transaction, this.#reader)
+      );
+    }
     if (!beginsWithBlock(command) || this.#reader.budget !== undefined) return false;
     const isPredictable = areQuotasKnown && this.#reader.quotas.length === 0;
-    return runIn(command).run.some(
+    return runIn(decodeCommand(command)).run.some(
       (part) => part.kind === "block" && hasSeveralSteps(part) && !(isPredictable && isFixed(part)),
     );
   }
@@ -45,12 +55,19 @@ export class BlockTrials {
   begin(): { readonly isFull: boolean; refusalOf(command: Uint8Array): Refusal | undefined } {
     const { clusterTime, wallTimeMs } = this.#clocks;
     const draft = this.#reader.draft(clusterTime, 0, wallTimeMs);
+    // The draft does not know whether the log will execute a transaction, or repeat its answer.
+    let hasTransaction = false;
     return {
       get isFull() {
-        return draft.isFull;
+        return hasTransaction || draft.isFull;
       },
       refusalOf: (command) => {
-        const { run, author } = runIn(command);
+        const decoded = decodeCommand(command);
+        if (decoded.kind === "transaction") {
+          hasTransaction = true;
+          return isDoneInPart(draft, decoded.transaction) ? "too-large" : undefined;
+        }
+        const { run, author } = runIn(decoded);
         const reason = limitInBlocks(run, draft.run(run, author));
         if (reason === undefined) draft.keep();
         else draft.undo();
@@ -61,9 +78,16 @@ export class BlockTrials {
 }
 
 /** A malformed command does nothing. */
-function runIn(command: Uint8Array): { readonly run: Run; readonly author: number } {
-  const decoded = decodeCommand(command);
-  return decoded.kind === "run" ? decoded : { run: [], author: 0 };
+function runIn(command: Command): { readonly run: Run; readonly author: number } {
+  return command.kind === "run" ? command : { run: [], author: 0 };
+}
+
+/** A transaction that is refused as a whole goes into the log, which remembers that answer. */
+function isDoneInPart(draft: Draft, transaction: Transaction): boolean {
+  const run = [{ kind: "transaction", transaction }] as const;
+  const [done] = withLimits(PAGED_LIMITS, () => draft.run(run, 0)).results;
+  if (done?.kind !== "transaction" || done.results === "omitted") return false;
+  return done.results.some(({ kind }) => kind === "refused");
 }
 
 function limitInBlocks(run: Run, { results }: RunDone): Refused["reason"] | undefined {

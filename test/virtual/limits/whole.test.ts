@@ -1,6 +1,7 @@
 /** A command does all that it says, or nothing: one example for each way in which that can fail. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { COLLECTIONS_LEVEL, encodeTransaction, LEVEL_6 } from "../../../server/kv/index.ts";
 import { type CommandLimits, setCommandLimits } from "../../../server/kv/testing/limits.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
@@ -198,5 +199,26 @@ for (const read of ["'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'get
     assert.doesNotMatch(String(cluster.ask(leader, script)), /^-/u);
     cluster.switchLinks(leader, "cut");
     assert.match(String(cluster.ask(leader, script)), /^-(?:CLUSTERDOWN|ERR outcome unknown)/u);
+  });
+}
+
+for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
+  test(`new groups that meet their limit half-way are refused together (level ${level})`, () => {
+    const cluster = new RedisCluster(1, level);
+    const { clock, replica } = cluster.follower;
+    const outcomes: string[] = [];
+    // All are sent at once, so only the leader can know the state that each will meet.
+    for (const [prefix, count] of Object.entries({ a: 997, b: 2, c: 2 })) {
+      const whenMet = Array.from({ length: count }, (_, at) => {
+        const place = { group: `${prefix}${at}`, after: undefined, read: undefined };
+        const change = { does: "create-group", ...place, makesStream: true } as const;
+        return { kind: "change-stream", key: "s", change } as const;
+      });
+      const command = encodeTransaction({ compares: [], whenMet, otherwise: [] }, {});
+      clock.deliver(() => replica.submit(command, true, ({ kind }) => outcomes.push(kind)));
+    }
+    cluster.until("all transactions are answered", () => outcomes.length === 3);
+    assert.deepEqual(outcomes, ["applied", "applied", "not-applied"]);
+    assert.equal(cluster.leader.machine.reader.withCollections.view().stream("s")?.groups, 999);
   });
 }

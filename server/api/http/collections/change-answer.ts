@@ -9,6 +9,8 @@ import {
   type TransactionDone,
   textOfId,
 } from "../../../kv/index.ts";
+import { COMMAND_BYTES_MAX } from "../../../platform/limits.ts";
+import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { type Answer, jsonAnswer, writeHeaders } from "../response/answer.ts";
 import {
   commandRefusedResponse,
@@ -24,6 +26,17 @@ const OF_COLLECTIONS: ReadonlySet<OperationResult["kind"]> = new Set([
 ]);
 
 const PARTLY_CHANGED = "The stream reached a limit during the change, of which a part was made.";
+
+/** The leader refuses a change that would meet a limit of its stream half-way. */
+export function trialAnswer(outcome: WriteOutcome, command: Uint8Array): Answer | undefined {
+  if (outcome.kind !== "not-applied" || outcome.reason !== "too-large") return undefined;
+  // Nodes of release 0.3.0 know no other reason, so the size tells the two apart.
+  if (command.length > COMMAND_BYTES_MAX) return undefined;
+  return errorResponse(
+    "TOO_MANY_KEYS",
+    "The stream would exceed the maximum number of groups or consumers, or the highest id. Nothing changed.",
+  );
+}
 
 /** Returns undefined for a result that is answered like those of values. */
 export function changeAnswer(
@@ -67,9 +80,10 @@ function changedAnswer({ succeeded, revision, results }: TransactionDone): Answe
   const headers = writeHeaders(revision);
   if (results === "omitted")
     return jsonAnswer(`{"revision":${revision},"omitted":"results"}`, headers);
-  let [length, changed] = [0, 0];
+  // The placeholder of a list, which a description precedes, is added and removed (change-body.ts).
+  let [length, changed] = [0, results.length > 1 && results[0]?.kind === "described" ? -2 : 0];
   for (const result of results) {
-    // Limits that only the operations together exceed, such as that of groups, are met too late.
+    // A leader of release 0.3.0 does not try a change first.
     if (result.kind === "refused") return errorResponse("OUTCOME_UNKNOWN", PARTLY_CHANGED);
     if (result.kind === "changed") changed += result.created + result.changed;
     if (result.kind === "elements") changed += result.count;

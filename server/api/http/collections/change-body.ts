@@ -1,7 +1,9 @@
 /**
  * Converts the body of `POST /v1/collections/{key}` to the operations of one transaction. The log
  * checks each of them against the state before the first, so whatever would make one operation
- * refuse a later one is refused here.
+ * refuse a later one is refused here, or by the leader if it depends on the state.
+ *
+ * A collection is never empty between two operations, because it would lose its expiry.
  */
 import {
   collectionChangeSchema,
@@ -96,23 +98,44 @@ class Converter {
         ...changes.map((change): Change => ({ kind: "change-stream", key, change })),
       ];
     }
-    if (of === "list") {
-      const values = add.map(({ value }) => this.#bytes(value));
-      const removals = remove.map(
-        ({ value }): Change => ({ kind: "remove-items", key, value: this.#bytes(value), count: 1 }),
-      );
-      const push: Change = { kind: "push", key, end: "last", values, onlyExisting: false };
-      return [...removals, values.length > 0 ? push : this.#typeCheck(key)];
-    }
-    const pick = { by: "name", names: remove.map(({ name }) => this.#bytes(name)) } as const;
+    if (of === "list") return this.#items();
     const elements = add.map(({ name, value, score = 0 }) => ({
       name: this.#bytes(name),
       value: this.#bytes(value),
       score: typeof score === "number" ? score : Number(score.replace("inf", "Infinity")),
     }));
+    const names = new Set(remove.map(({ name }) => this.#bytes(name)));
+    // An element that is added again is only counted as removed.
+    const replaced = elements.map(({ name }) => name).filter((name) => names.delete(name));
     return [
-      { kind: "take", key, of, pick, shows: "count" },
+      { kind: "elements", key, of, pick: { by: "name", names: replaced }, shows: "count" },
       { kind: "set-elements", key, of, when: "always", than: "any", elements },
+      { kind: "take", key, of, pick: { by: "name", names: [...names] }, shows: "count" },
+    ];
+  }
+
+  /** New items could be taken for those to remove, so a placeholder keeps the list meanwhile. */
+  #items(): readonly Change[] {
+    const key = this.#key;
+    const { add = [], remove = [] } = this.#change;
+    const removed = remove.map(({ value }) => this.#bytes(value));
+    const removals = removed.map(
+      (value): Change => ({ kind: "remove-items", key, value, count: 1 }),
+    );
+    if (add.length === 0) return [...removals, this.#typeCheck(key)];
+    const values = add.map(({ value }) => this.#bytes(value));
+    const push = { kind: "push", key, end: "last", values, onlyExisting: false } as const;
+    if (removed.length === 0) return [push];
+    const taken = new Set(removed);
+    let placeholder = 0;
+    while (taken.has(String(placeholder))) placeholder += 1;
+    const first = { by: "rank", first: 0, last: 0, reverse: false } as const;
+    return [
+      { kind: "describe", key },
+      { ...push, end: "first", values: [String(placeholder)] },
+      ...removals,
+      push,
+      { kind: "take", key, of: "list", pick: first, shows: "count" },
     ];
   }
 

@@ -16,7 +16,7 @@ import {
 } from "../../../kv/index.ts";
 import type { Milestones, WriteOutcome } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
-import { changeAnswer } from "../collections/change-answer.ts";
+import { changeAnswer, trialAnswer } from "../collections/change-answer.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, jsonAnswer, plainHeaders, writeHeaders } from "../response/answer.ts";
 import {
@@ -59,7 +59,8 @@ export function runWrite(
     const response =
       outcome.kind === "applied"
         ? resultAnswer(outcome.result, writer)
-        : writeFailedResponse(outcome);
+        : ((writer.changes === "collection" ? trialAnswer(outcome, command) : undefined) ??
+          writeFailedResponse(outcome));
     if (milestones !== undefined) {
       response.headers["Server-Timing"] = writeTiming(milestones);
     }

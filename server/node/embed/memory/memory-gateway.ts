@@ -6,6 +6,7 @@
 import { type Entry, encodeCommands, type Member } from "../../../../raft/index.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../../api/gateway.ts";
 import {
+  BlockTrials,
   type Clocks,
   FEATURE_LEVEL_MAX,
   inOnePart,
@@ -82,6 +83,12 @@ export class MemoryGateway implements NodeGateway {
   ): void {
     if (!this.#quota.admits(command, 0)) {
       done({ kind: "not-applied", reason: "over-quota", leader: MEMBER });
+      return;
+    }
+    const trials = new BlockTrials(this.reader, this.clocks);
+    const reason = trials.isNeeded(command, true) ? trials.begin().refusalOf(command) : undefined;
+    if (reason !== undefined) {
+      done({ kind: "not-applied", reason, leader: MEMBER });
       return;
     }
     if (milestones !== undefined) {

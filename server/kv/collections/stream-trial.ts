@@ -1,0 +1,32 @@
+/**
+ * The log checks each operation of a transaction against the state before the first one. So several
+ * new groups, consumers or entries of a stream may meet its limit half-way, and the log goes on
+ * with the rest. That is the meaning of such entries, so the leader tries them first
+ * (../level-5/trial.ts).
+ */
+import type { Operation, Transaction } from "../command/operation.ts";
+import { textOf } from "../store/byte-range.ts";
+import type { KvReader } from "../store/reader.ts";
+import { LAST_ID } from "./stream-id.ts";
+
+/** Behind any id that does not begin so, there are more ids than one transaction has entries. */
+const LAST_IDS = LAST_ID.slice(0, -4);
+
+export function mayMeetStreamLimit({ whenMet }: Transaction, reader: KvReader): boolean {
+  const creating = whenMet.filter(createsInStream).length;
+  const [first, second] = whenMet.filter((one) => one.kind === "change-stream").filter(isAdding);
+  if (creating > 1 || first === undefined || second === undefined) return creating > 1;
+  const [key, view] = [textOf(first.key), reader.withCollections.view()];
+  if (view.get(key)?.collection?.kind !== "stream") return false;
+  return view.stream(key)?.last.startsWith(LAST_IDS) === true;
+}
+
+function createsInStream(operation: Operation): boolean {
+  if (operation.kind !== "change-stream") return false;
+  const { does } = operation.change;
+  return does === "create-group" || does === "create-consumer" || does === "set-pending";
+}
+
+function isAdding({ change }: Extract<Operation, { readonly kind: "change-stream" }>): boolean {
+  return change.does === "add";
+}
