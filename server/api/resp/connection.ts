@@ -105,11 +105,11 @@ export class Connection {
     const { client, node } = parts;
     this.#parser = new CommandParser(() => this.#parserLimits);
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
-    this.#unread = new Unread(parts.allUnread);
     const { port } = parts;
     const { clock, allOutput: all } = parts.accounts.parts;
     const retry = (): void => this.#useRoom();
     this.#output = new Output({ port, clock, all, retry });
+    this.#unread = new Unread(parts.allUnread, this.#output, (text) => this.#send(text));
     this.#account = new Account(parts.accounts, address, () => this.stop());
     const account = this.#account;
     const transaction = new TransactionState(this.#budget);
@@ -177,7 +177,7 @@ export class Connection {
   /** The client has read the written data. */
   drained(): void {
     this.#output.drained();
-    if (!this.#output.isFull) this.#unread.clear();
+    this.#unread.sendDue();
     this.#useRoom();
   }
 
@@ -202,7 +202,6 @@ export class Connection {
     this.#pieces = undefined;
     this.#session.subscriptions.close();
     this.#output.clear();
-    this.#unread.take();
     this.#unread.clear();
   }
 
@@ -210,6 +209,7 @@ export class Connection {
   #tell(text: ByteString): void {
     if (this.#isOver) return;
     if (!this.#unread.add(text)) {
+      this.#unread.clear();
       this.#output.clear();
       this.#end();
     } else if (!this.#hasToldSome) {
@@ -222,8 +222,7 @@ export class Connection {
   #sendTold(): void {
     if (this.#pieces !== undefined) return;
     this.#hasToldSome = false;
-    this.#send(this.#unread.take());
-    if (!this.#output.isFull) this.#unread.clear();
+    this.#unread.markDue();
   }
 
   get #hasMuchInput(): boolean {
@@ -338,6 +337,7 @@ export class Connection {
   }
 
   #sendPieces(pieces: Iterator<ByteString>): void {
+    this.#unread.sendAllDue();
     this.#pieces = pieces;
     this.#needsRoom = false;
     this.#parts.accounts.parts.work(() => {
@@ -413,7 +413,10 @@ export class Connection {
   /** Whether it has to wait for a feature level, or for an announcement. */
   #isEarly(command: Understood): boolean {
     const { table, opening } = this.#parts;
-    const isLong = !this.#isAnnounced && isLongToCompile(command, this.#session.transaction.heldBytes) && this.#account.isKnown;
+    const isLong =
+      !this.#isAnnounced &&
+      isLongToCompile(command, this.#session.transaction.heldBytes) &&
+      this.#account.isKnown;
     this.#isAnnounced = false;
     const isEarly = isLong || (table.needsLevel(command.words) && opening.wait(this.#continue));
     this.#early = isEarly ? command : undefined;
@@ -463,6 +466,7 @@ export class Connection {
   }
 
   #sendReplies(): void {
+    this.#unread.sendAllDue();
     const pieces = this.#reply.takePieces();
     if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
     if (pieces.length > 0 && this.#replies === "on" && !this.#isOver) {

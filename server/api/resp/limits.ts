@@ -40,7 +40,7 @@ export const RESP_LIMITS = {
    * The size of the messages that a client has not read yet, and of those of all clients. Beyond
    * that limit, each client may only have `toldBytesMin`.
    */
-  toldBytesMax: 8 * MIB,
+  toldBytesMax: 32 * MIB,
   toldBytesMin: 128 * KIB,
   allToldBytesMax: scaled(128 * MIB),
   /** The size of all subscriptions to channels. Each other node keeps a copy of their names. */

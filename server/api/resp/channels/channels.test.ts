@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { Talker } from "../testing/talker.ts";
+import { PIECE_BYTES } from "../reply.ts";
+import { encode, Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
 
 const NEWS = "*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$2\r\nhi\r\n";
@@ -94,10 +95,63 @@ test("a client that does not read its messages is disconnected", async () => {
   slow.isTaking = false;
   const text = "x".repeat(512 * 1024);
   const times = RESP_LIMITS.toldBytesMax / text.length;
-  for (let sent = 1; sent < times; sent += 1) await one.command("PUBLISH", "news", text);
+  // The socket has taken the first one.
+  for (let sent = 0; sent < times; sent += 1) await one.command("PUBLISH", "news", text);
   assert.ok(!slow.isEnded);
   await one.command("PUBLISH", "news", text);
   assert.ok(slow.isEnded);
+});
+
+function subscriberBeside({ gateway, accounts, channels, allUnread }: Talker): Talker {
+  return new Talker(gateway, accounts, channels, allUnread);
+}
+
+test("a burst of 12 MB reaches each of twenty subscribers that read", async () => {
+  const one = new Talker();
+  const subscribers = Array.from({ length: 20 }, () => subscriberBeside(one));
+  for (const subscriber of subscribers) await subscriber.command("SUBSCRIBE", "news");
+  for (const subscriber of subscribers) Object.assign(subscriber, { isTaking: false, sent: "" });
+  const text = "x".repeat(100_000);
+  await one.say(`MULTI\r\n${encode(["PUBLISH", "news", text]).repeat(120)}EXEC\r\n`);
+  for (const subscriber of subscribers) {
+    subscriber.isTaking = true;
+    subscriber.connection.drained();
+    assert.equal(subscriber.sent.length, 120 * encode(["message", "news", text]).length);
+    subscriber.sent = "";
+  }
+  assert.equal(one.allUnread.bytes, 0);
+});
+
+test("a subscriber that keeps reading stays connected, although it never catches up", async () => {
+  const one = new Talker();
+  const slow = subscriberBeside(one);
+  await slow.command("SUBSCRIBE", "news");
+  slow.isTaking = false;
+  const text = "x".repeat(PIECE_BYTES - 100);
+  for (let sent = 0; sent < 200; sent += 1) {
+    one.channels.publish("channel", "news", `${sent}${text}`);
+    await Promise.resolve();
+    if (sent >= 10) slow.connection.drained();
+    slow.sent = "";
+  }
+  assert.ok(!slow.isEnded);
+  slow.connection.closed();
+  assert.equal(one.allUnread.bytes, 0);
+});
+
+test("a reply does not overtake the messages that wait for the socket", async () => {
+  const one = new Talker();
+  one.gateway.raiseLevel(3);
+  const slow = subscriberBeside(one);
+  await slow.say("HELLO 3\r\nSUBSCRIBE news\r\n");
+  one.gateway.isHolding = true;
+  await slow.command("INCR", "n");
+  Object.assign(slow, { isTaking: false, sent: "" });
+  for (const text of ["first", "second"]) await one.command("PUBLISH", "news", text);
+  one.gateway.release();
+  slow.isTaking = true;
+  slow.connection.drained();
+  assert.match(slow.sent, /first.*second\r\n:1\r\n$/su);
 });
 
 test("a connection that ends while it subscribes leaves nothing behind", async () => {

@@ -1,45 +1,101 @@
 /**
  * The messages that a client has not read yet. As in Redis, a client that falls too far behind is
  * disconnected: messages are never left out in the middle.
+ *
+ * Messages wait here until the socket has room. All subscribers share the text of a message, so it
+ * counts once towards the limit of the port.
  */
 import type { ByteString } from "../../../kv/index.ts";
 import { RESP_LIMITS } from "../limits.ts";
+import type { Output } from "../output.ts";
+import { PIECE_BYTES } from "../reply.ts";
+
+interface Message {
+  readonly text: ByteString;
+  /** The number of clients for which it waits. */
+  holders: number;
+}
 
 /** The unread messages of all clients of a port. */
 export interface AllUnread {
   bytes: number;
+  /** A message is given to one subscriber after the other. */
+  newest?: Message | undefined;
 }
+
+/** The memory of a place in the queue of one client. */
+const PLACE_BYTES = 8;
 
 export class Unread {
   readonly #all: AllUnread;
-  /** What was not written to the socket yet. */
-  #text = "";
+  readonly #output: Pick<Output, "isFull">;
+  readonly #send: (text: ByteString) => void;
+  readonly #messages: Message[] = [];
   #bytes = 0;
+  /** So many of the first messages come before any further reply. */
+  #due = 0;
 
-  constructor(all: AllUnread) {
+  constructor(all: AllUnread, output: Pick<Output, "isFull">, send: (text: ByteString) => void) {
     this.#all = all;
+    this.#output = output;
+    this.#send = send;
   }
 
   /** Returns false if the client has to be disconnected. */
   add(text: ByteString): boolean {
-    this.#text += text;
+    const all = this.#all;
+    if (all.newest?.text !== text) {
+      all.newest = { text, holders: 0 };
+      all.bytes += text.length;
+    }
+    all.newest.holders += 1;
+    all.bytes += PLACE_BYTES;
+    this.#messages.push(all.newest);
     this.#bytes += text.length;
-    this.#all.bytes += text.length;
     const { toldBytesMax, toldBytesMin, allToldBytesMax } = RESP_LIMITS;
-    const most = this.#all.bytes > allToldBytesMax ? toldBytesMin : toldBytesMax;
-    return this.#bytes <= most;
+    return this.#bytes <= (all.bytes > allToldBytesMax ? toldBytesMin : toldBytesMax);
   }
 
-  /** Returns what is to be written to the socket. */
-  take(): ByteString {
-    const text = this.#text;
-    this.#text = "";
-    return text;
+  /** The replies before all present messages are sent, so the messages may follow. */
+  markDue(): void {
+    this.#due = this.#messages.length;
+    this.sendDue();
   }
 
-  /** The client has read everything that was written. */
+  /** Sends as much as the socket has room for. */
+  sendDue(): void {
+    while (this.#due > 0 && !this.#output.isFull) this.#sendPiece();
+  }
+
+  /** Must be called before a reply is sent. */
+  sendAllDue(): void {
+    while (this.#due > 0) this.#sendPiece();
+  }
+
   clear(): void {
-    this.#all.bytes -= this.#bytes - this.#text.length;
-    this.#bytes = this.#text.length;
+    this.#due = this.#messages.length;
+    this.#remove(this.#due);
+  }
+
+  #sendPiece(): void {
+    let [text, count] = ["", 0];
+    for (const message of this.#messages) {
+      if (count === this.#due || text.length >= PIECE_BYTES) break;
+      text += message.text;
+      count += 1;
+    }
+    this.#remove(count);
+    this.#send(text);
+  }
+
+  #remove(count: number): void {
+    const all = this.#all;
+    this.#due -= count;
+    for (const message of this.#messages.splice(0, count)) {
+      this.#bytes -= message.text.length;
+      message.holders -= 1;
+      all.bytes -= PLACE_BYTES + (message.holders === 0 ? message.text.length : 0);
+      if (message.holders === 0 && all.newest === message) all.newest = undefined;
+    }
   }
 }

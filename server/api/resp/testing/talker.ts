@@ -7,6 +7,7 @@ import { settingOr } from "../../access/settings.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Accounts } from "../accounts.ts";
 import type { Channels } from "../channels/channels.ts";
+import type { AllUnread } from "../channels/unread.ts";
 import { CommandTable } from "../command-table.ts";
 import { Connection } from "../connection.ts";
 import { ClockOffset } from "../expiry.ts";
@@ -30,11 +31,18 @@ export class Talker {
   isTaking = true;
 
   readonly allOutput: { bytes: number };
+  readonly allUnread: AllUnread;
   readonly accounts: Accounts;
   readonly channels: Channels;
 
   /** `accounts` and `channels` are those of a port that several clients share. */
-  constructor(gateway = new FakeGateway(), accounts?: Accounts, channels?: Channels) {
+  constructor(
+    gateway = new FakeGateway(),
+    accounts?: Accounts,
+    channels?: Channels,
+    allUnread: AllUnread = { bytes: 0 },
+  ) {
+    this.allUnread = allUnread;
     this.gateway = gateway;
     const { clock } = gateway;
     this.clock = clock;
@@ -110,7 +118,7 @@ export class Talker {
       channels: this.channels,
       notifications: new Notifications(gateway, work),
       opening: new Opening(gateway, clock),
-      allUnread: { bytes: 0 },
+      allUnread: this.allUnread,
       valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
     });
   }
