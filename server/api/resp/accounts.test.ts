@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../kv/index.ts";
+import { COLLECTIONS_LEVEL, keyIn, LEVEL_6 } from "../../kv/index.ts";
 import { setLimits } from "../access/limits.ts";
 import type { Decide } from "../access/system-change.ts";
 import { asNode, changeSystem } from "../access/system-change.ts";
@@ -67,6 +67,44 @@ test("the patterns and targets of derived commands need rights, too", async () =
     ...["PFADD bank:1 a", "BITOP NOT bank:1 shop:1", "GEORADIUS shop:map 1 1 1 km STORE bank:1"],
   ]) {
     assert.match(await client.say(`${command}\r\n`), /^-NOPERM/u, command);
+  }
+});
+
+test("a transaction is discarded if a command may not write its destination", async () => {
+  gateway.raiseLevel(LEVEL_6);
+  const roles = [
+    { prefix: keyIn(1, "own:"), may: ["read", "write"] },
+    { prefix: keyIn(1, "read:"), may: ["read"] },
+    { prefix: keyIn(1, "write:"), may: ["write"] },
+  ] as const;
+  const [token] = await give({ name: "worker", roles });
+  const client = new Talker(gateway);
+  await client.say(
+    `AUTH ${token}\r\nSELECT 1\r\nSET own:a a\r\nSADD own:s 1\r\nGEOADD own:z 1 1 m\r\n`,
+  );
+  const ofValues = ["BITOP NOT @ own:a"];
+  const others = [
+    ...["BITFIELD @ SET u8 0 1", "PFADD @ a", "PFMERGE @", "SMOVE own:s @ 1", "SORT own:s STORE @"],
+    ...[
+      "SUNIONSTORE @ own:s",
+      "SINTERSTORE @ own:s",
+      "SDIFFSTORE @ own:s",
+      "ZRANGESTORE @ own:z 0 1",
+    ],
+    ...["ZUNIONSTORE @ 1 own:z", "ZINTERSTORE @ 1 own:z", "ZDIFFSTORE @ 1 own:z"],
+    ...["GEORADIUS own:z 1 1 9 km STORE @", "GEORADIUSBYMEMBER own:z m 9 km STOREDIST @"],
+    "GEOSEARCHSTORE @ own:z FROMLONLAT 1 1 BYRADIUS 9 km",
+  ];
+  for (const command of [...ofValues, ...others]) {
+    for (const place of ["other:", "read:", "write:", "own:"]) {
+      const line = command.replace("@", `${place}to`);
+      await client.say("DEL own:to own:n\r\nSADD own:s 1\r\n");
+      const replies = await client.say(
+        `MULTI\r\nINCR own:n\r\n${line}\r\nEXEC\r\nEXISTS own:n\r\n`,
+      );
+      const isAllowed = place === "own:" || (place === "write:" && ofValues.includes(command));
+      assert.match(replies, isAllowed ? /^[^-]*:1\r\n$/u : /NOPERM.*EXECABORT.*:0\r\n$/su, line);
+    }
   }
 });
 

@@ -322,10 +322,10 @@ export function mayDo(
       return action.keys.every((key) => areReadable(caller, [action.operation(key)]));
     case "follow":
       return areReadable(caller, action.attempt().operations);
-    // Its write is checked when it is known.
     case "derived":
       return (
         areReadable(caller, action.reads) &&
+        action.needs.every((need) => may(caller, need)) &&
         (action.prefixes ?? []).every((prefix) => may(caller, readsFrom(prefix)))
       );
     case "write":

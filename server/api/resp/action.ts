@@ -17,6 +17,7 @@ import type {
   StepResult,
   Steps,
 } from "../../kv/index.ts";
+import type { Need } from "../access/principal.ts";
 import type { Parts } from "./parts/in-parts.ts";
 import type { Reply } from "./reply.ts";
 import type { ScriptTexts } from "./scripts/script-texts.ts";
@@ -117,6 +118,8 @@ export type Write = Extract<Action, { kind: "write" }>;
 export interface Derived {
   readonly kind: "derived";
   readonly reads: readonly Operation<Bytes>[];
+  /** The rights for what it may write. A transaction is discarded without them. */
+  readonly needs: readonly Need[];
   /** The prefixes of the keys that `readMore` may get, besides the keys of `reads`. */
   readonly prefixes?: readonly ByteString[];
   /**

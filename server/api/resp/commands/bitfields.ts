@@ -15,7 +15,7 @@ import {
 import { integer, safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Commands } from "./command.ts";
-import { unchanged, valuesIn, writeIf } from "./derived.ts";
+import { toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
 import { TOO_LONG } from "./strings.ts";
 
 type Overflow = "WRAP" | "SAT" | "FAIL";
@@ -159,6 +159,7 @@ function bitfield(isReadOnly: boolean) {
     if (end > VALUE_BYTES_CEILING) return beyondLimit(TOO_LONG);
     return {
       kind: "derived",
+      needs: toWrite(key),
       reads: [{ kind: "get", key }],
       then: (results, revision) => {
         const values = valuesIn(results);

@@ -3,7 +3,7 @@ import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
 import { placeIn, safeInteger } from "../numbers.ts";
 import type { Commands } from "./command.ts";
-import { deletionOf, unchanged, valuesIn, writeIf } from "./derived.ts";
+import { deletionOf, toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
 import { put } from "./strings.ts";
 
 /** The limit of Redis. Values here are much shorter. */
@@ -185,6 +185,7 @@ function combineBits([how = "", to = "", ...keys]: readonly ByteString[]): Actio
   }
   return {
     kind: "derived",
+    needs: toWrite(to),
     reads: keys.map((key) => ({ kind: "get", key })),
     then: (results, revision) => {
       const values = valuesIn(results)?.map((found) => found ?? "");

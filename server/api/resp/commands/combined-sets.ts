@@ -5,7 +5,7 @@ import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } fro
 import { placeIn, safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import { eachOf, keepSome } from "../steps.ts";
-import { store } from "./derived.ts";
+import { store, toStore } from "./derived.ts";
 import { ALL, type Element } from "./elements.ts";
 
 export type Combination = "inter" | "union" | "diff";
@@ -73,6 +73,7 @@ export function combineSets(how: Combination, keys: readonly ByteString[]): Acti
 export function storeSets(how: Combination, to: ByteString, keys: readonly ByteString[]): Action {
   return {
     kind: "derived",
+    needs: toStore(to),
     reads: readNames("set", keys),
     *then(results, revision) {
       const elements = yield* combine(how, results);

@@ -7,7 +7,7 @@ import { safeInteger } from "../numbers.ts";
 import { eachOf, sorted } from "../steps.ts";
 import { type Combination, combine, countShared, tooMuch } from "./combined-sets.ts";
 import type { Commands } from "./command.ts";
-import { store } from "./derived.ts";
+import { store, toStore } from "./derived.ts";
 import { ALL, type Element } from "./elements.ts";
 import { answerElement, beginElements } from "./sorted-sets.ts";
 
@@ -121,6 +121,7 @@ function storeCombined(how: Combination, command: string) {
     const { keys } = sources;
     return {
       kind: "derived",
+      needs: toStore(to),
       reads: readAll(sources),
       *then(results, revision) {
         const elements = yield* combined(how, sources, results);

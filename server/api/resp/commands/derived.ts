@@ -13,6 +13,7 @@ import {
   type OperationResult,
   prefixEnd,
 } from "../../../kv/index.ts";
+import type { Need } from "../../access/principal.ts";
 import type { Action, Bytes, Write } from "../action.ts";
 import type { Reply } from "../reply.ts";
 import type { Element } from "./elements.ts";
@@ -24,6 +25,15 @@ export function rangeOfOne(key: ByteString): {
 } {
   const isShort = nameOf(key).length < LIMITS.keyBytesMax;
   return { start: key, end: isShort ? `${key}\0` : prefixEnd(key) };
+}
+
+export function toWrite(key: ByteString): readonly Need[] {
+  return [{ right: "write", key }];
+}
+
+/** Operations on collections also need the right to read. Without a key, nothing is stored. */
+export function toStore(key: ByteString | undefined): readonly Need[] {
+  return key === undefined ? [] : [...toWrite(key), { right: "read", key }];
 }
 
 /** Conditions that none of the keys was written after the revision. */

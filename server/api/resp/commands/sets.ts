@@ -8,7 +8,7 @@ import type { Reply } from "../reply.ts";
 import { eachElement, eachItem, type Rest, sizeOf } from "../steps.ts";
 import { combineSets, countShared, storeSets } from "./combined-sets.ts";
 import type { Commands } from "./command.ts";
-import { unchanged } from "./derived.ts";
+import { toWrite, unchanged } from "./derived.ts";
 import { ALL, answerCount, answerLength, ask, named, setAll, takeOrAdd } from "./elements.ts";
 import { drawElements, randomSeed } from "./random-elements.ts";
 import { scanElements } from "./scan-elements.ts";
@@ -53,6 +53,7 @@ function move([key = "", to = "", name = ""]: readonly ByteString[]): Action {
   const pick = named([name]);
   return {
     kind: "derived",
+    needs: [key, to].flatMap(toWrite),
     reads: [
       { kind: "elements", of, key, pick, shows: "names" },
       { kind: "describe", key: to },

@@ -20,7 +20,7 @@ import { placeIn } from "../numbers.ts";
 import { WRONG_TYPE } from "../refusals.ts";
 import { eachOf, keepSome, sorted } from "../steps.ts";
 import { type Commands, refusalOfKey, storedKeyFrom } from "./command.ts";
-import { deletionOf, valuesIn, writeIf } from "./derived.ts";
+import { deletionOf, toStore, valuesIn, writeIf } from "./derived.ts";
 import { ALL, named, type Picked } from "./elements.ts";
 
 /** Names a key, or a field of a hash, with an element in place of the `*`: `user:*->name`. */
@@ -233,6 +233,7 @@ function sort(mayStore: boolean) {
     const { by, gets, to } = options;
     return {
       kind: "derived",
+      needs: toStore(to),
       reads: [{ kind: "describe", key }],
       prefixes: [by, ...gets].flatMap((one) => (typeof one === "string" ? [] : [one.prefix])),
       isAtLeader: to !== undefined,

@@ -4,7 +4,7 @@ import type { ByteString } from "../../../kv/index.ts";
 import { type Action, TOO_MUCH_TO_READ } from "../action.ts";
 import { collect } from "../steps.ts";
 import type { Commands } from "./command.ts";
-import { store } from "./derived.ts";
+import { store, toStore } from "./derived.ts";
 import { answerCount, ask, takeOrAdd } from "./elements.ts";
 import { type Fixed, type Order, pickBetween, rangeOf, WHOLE } from "./score-ranges.ts";
 import { answerElements } from "./sorted-sets.ts";
@@ -28,6 +28,7 @@ function storeRange([to = "", key = "", ...words]: readonly ByteString[]): Actio
   const { pick } = options;
   return {
     kind: "derived",
+    needs: toStore(to),
     reads: [{ kind: "elements", of, key, pick, shows: "all" }],
     *then([found], revision) {
       if (found?.kind !== "elements" || found.isMore) {

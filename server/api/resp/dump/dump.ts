@@ -41,6 +41,7 @@ const FORMS: Readonly<Record<Exclude<CollectionKind, "stream">, (element: Elemen
 export function dump([key = ""]: readonly ByteString[], { node }: Session): Action {
   return {
     kind: "derived",
+    needs: [],
     reads: [{ kind: "describe", key }],
     *then([described], _revision, readMore): Steps<Derivation> {
       const record = described?.kind === "described" ? described.record : undefined;

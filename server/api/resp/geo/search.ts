@@ -10,7 +10,7 @@ import {
   SYNTAX_ERROR,
 } from "../action.ts";
 import { refusalOfKey } from "../commands/command.ts";
-import { store } from "../commands/derived.ts";
+import { store, toStore } from "../commands/derived.ts";
 import { named } from "../commands/elements.ts";
 import { EVERYTHING } from "../commands/score-ranges.ts";
 import { double } from "../doubles.ts";
@@ -188,7 +188,8 @@ function answerFound(found: readonly Found[], flags: ReadonlySet<string>, reply:
 
 /** `command` is the name for errors. */
 function actionOf(key: ByteString, options: Options, command: string): Action {
-  const { centre, shape, count, to, flags } = options;
+  const { centre, shape, count, flags } = options;
+  const to = options.to === undefined ? undefined : keyIn(databaseOf(key), nameOf(options.to));
   if (to !== undefined && DETAILS.some((name) => flags.has(name))) {
     const what = command === "GEORADIUS" ? "STORE option in GEORADIUS" : command;
     return fail(`ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);
@@ -212,9 +213,14 @@ function actionOf(key: ByteString, options: Options, command: string): Action {
     const elements = found.map(({ name, score, distance }) => ({
       ...{ name, value: "", score: flags.has("STOREDIST") ? distance : score },
     }));
-    return store({ of, to: keyIn(databaseOf(key), nameOf(to)), elements, keys: [key], revision });
+    return store({ of, to, elements, keys: [key], revision });
   };
-  return { kind: "derived", reads: [{ kind: "elements", of, key, pick, shows: "all" }], then };
+  return {
+    kind: "derived",
+    needs: toStore(to),
+    reads: [{ kind: "elements", of, key, pick, shows: "all" }],
+    then,
+  };
 }
 
 export function searchRadius(from: "position" | "member", mayStore: boolean) {

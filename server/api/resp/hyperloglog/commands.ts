@@ -2,7 +2,7 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Derivation, TOO_MUCH_TO_READ } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
-import { valuesIn, writeIf } from "../commands/derived.ts";
+import { toWrite, valuesIn, writeIf } from "../commands/derived.ts";
 import { put } from "../commands/strings.ts";
 import type { Reply } from "../reply.ts";
 import {
@@ -39,6 +39,7 @@ function unionOf(values: Values): Registers | string {
 function update(keys: readonly ByteString[], then: (values: Values) => Derivation): Action {
   return {
     kind: "derived",
+    needs: keys.slice(0, 1).flatMap(toWrite),
     isAtLeader: true,
     reads: keys.map((key) => ({ kind: "get", key })),
     then: (results) => {

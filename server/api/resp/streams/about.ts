@@ -137,6 +137,7 @@ function aboutAll(key: ByteString, limit: number, { node }: Session): Action {
   const oldest = endOf(key, false);
   return {
     kind: "derived",
+    needs: [],
     reads: [stateOf(key)],
     *then([state], _revision, read): Steps<Derivation> {
       if (firstOf(state) === undefined) return NO_SUCH_KEY["no-such-key"];
