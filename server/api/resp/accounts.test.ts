@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { COLLECTIONS_LEVEL, keyIn, LEVEL_6 } from "../../kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../kv/index.ts";
 import { setLimits } from "../access/limits.ts";
 import type { Decide } from "../access/system-change.ts";
 import { asNode, changeSystem } from "../access/system-change.ts";
@@ -72,12 +72,14 @@ test("the patterns and targets of derived commands need rights, too", async () =
 
 test("a transaction is discarded if a command may not write its destination", async () => {
   gateway.raiseLevel(LEVEL_6);
-  const roles = [
-    { prefix: keyIn(1, "own:"), may: ["read", "write"] },
-    { prefix: keyIn(1, "read:"), may: ["read"] },
-    { prefix: keyIn(1, "write:"), may: ["write"] },
-  ] as const;
-  const [token] = await give({ name: "worker", roles });
+  const [token] = await give({
+    name: "worker",
+    roles: [
+      { prefix: "own:", db: 1, may: ["read", "write"] },
+      { prefix: "read:", db: 1, may: ["read"] },
+      { prefix: "write:", db: 1, may: ["write"] },
+    ],
+  });
   const client = new Talker(gateway);
   await client.say(
     `AUTH ${token}\r\nSELECT 1\r\nSET own:a a\r\nSADD own:s 1\r\nGEOADD own:z 1 1 m\r\n`,
@@ -105,6 +107,52 @@ test("a transaction is discarded if a command may not write its destination", as
       const isAllowed = place === "own:" || (place === "write:" && ofValues.includes(command));
       assert.match(replies, isAllowed ? /^[^-]*:1\r\n$/u : /NOPERM.*EXECABORT.*:0\r\n$/su, line);
     }
+  }
+});
+
+test("only an admin can flush the scripts", async () => {
+  const client = new Talker(gateway);
+  await client.command("AUTH", shop);
+  const sha = (await client.command("SCRIPT", "LOAD", "return 1")).split("\r\n")[1] ?? "";
+  assert.match(await client.command("script", "Flush"), /^-NOPERM/u);
+  assert.match(await client.say("MULTI\r\nSCRIPT FLUSH\r\nEXEC\r\n"), /NOPERM.*EXECABORT/su);
+  assert.equal(await client.command("EVALSHA", sha, "0"), ":1\r\n");
+  await client.say(`AUTH ${admin}\r\nSCRIPT FLUSH\r\n`);
+  assert.match(await client.command("EVALSHA", sha, "0"), /^-NOSCRIPT/u);
+});
+
+test("a token switches events on, and only its own ones off", async () => {
+  gateway.raiseLevel(LEVEL_6);
+  const [backup] = await give({ name: "nightly", roles: [], backup: true });
+  const client = new Talker(gateway);
+  for (const [token, letters, reply, shown] of [
+    [admin, "Kg", "+OK", "gK"],
+    [shop, "Ex", "+OK", "gxKE"],
+    [shop, "", "+OK", "gK"],
+    [backup, "", "-NOPERM", "gK"],
+    [backup, "AKE", "-NOPERM", "gK"],
+    [shop, "Ex", "+OK", "gxKE"],
+    [admin, "", "+OK", ""],
+  ] as const) {
+    await client.command("AUTH", token);
+    const set = await client.command("CONFIG", "SET", "notify-keyspace-events", letters);
+    const got = await client.command("CONFIG", "GET", "notify-keyspace-events");
+    assert.deepEqual([set.split(/\s/u)[0], got.split("\r\n")[4]], [reply, shown]);
+  }
+});
+
+test("INFO counts the keys of a database only for a token with a right in it", async () => {
+  gateway.raiseLevel(LEVEL_6);
+  const [cache] = await give({ name: "cache", roles: [{ prefix: "", db: 1, may: ["read"] }] });
+  const [backup] = await give({ name: "nightly", roles: [], backup: true });
+  const client = new Talker(gateway);
+  for (const [token, databases] of [
+    [shop, "0"],
+    [cache, "1"],
+    [backup, ""],
+  ] as const) {
+    await client.command("AUTH", token);
+    assert.equal((await client.command("INFO")).split("\r\n")[1], databases);
   }
 });
 

@@ -42,6 +42,8 @@ export const NO_CHANNEL = fail(
 );
 const NO_CLIENTS = fail("NOPERM this user has no permissions to run the 'client' command");
 const NO_SLOWLOG = fail("NOPERM this user has no permissions to run the 'slowlog' command");
+const NO_FLUSH = fail("NOPERM this user has no permissions to run the 'script|flush' command");
+const NO_CONFIG = fail("NOPERM this user has no permissions to run the 'config|set' command");
 const EVERYTHING: Need = { right: "read", start: "", end: undefined };
 /** Commands that identify the caller, or reset the connection. */
 const BEFORE_ALL: ReadonlySet<string> = new Set(["auth", "hello", "quit", "reset"]);
@@ -150,6 +152,16 @@ export class Account {
 
   sees(database: number): boolean {
     return this.#caller !== undefined && sees(this.#caller, database);
+  }
+
+  /** Whether the token has any right in the database. */
+  uses(database: number): boolean {
+    return this.#caller !== undefined && uses(this.#caller, database);
+  }
+
+  /** Undefined for an admin, and without tokens. */
+  get limitedName(): string | undefined {
+    return this.#principal?.isAdmin === true ? undefined : this.#principal?.name;
   }
 
   mayRead(key: ByteString): boolean {
@@ -271,6 +283,13 @@ export class Account {
     switch (name) {
       case "client":
         return ABOUT_OTHERS.has(words[1]?.toLowerCase() ?? "") ? NO_CLIENTS : undefined;
+      case "script":
+        return words[1]?.toLowerCase() === "flush" ? NO_FLUSH : undefined;
+      // The only setting is that of events, which nobody gets without a right to read.
+      case "config": {
+        const mayRead = caller.roles.some((role) => role.may.includes("read"));
+        return words[1]?.toLowerCase() === "set" && !mayRead ? NO_CONFIG : undefined;
+      }
       case "slowlog":
         return NO_SLOWLOG;
       case "watch":
@@ -295,7 +314,11 @@ export class Account {
 
 /** A token sees database 0, and those that its roles name. */
 export function sees(caller: Caller, database: number): boolean {
-  if (database === 0 || caller === EVERYBODY || caller.isAdmin) return true;
+  return database === 0 || uses(caller, database);
+}
+
+function uses(caller: Caller, database: number): boolean {
+  if (caller === EVERYBODY || caller.isAdmin) return true;
   return caller.roles.some(({ prefix }) => databaseOf(prefix) === database);
 }
 

@@ -29,6 +29,7 @@ const BEGINNINGS = [...KEYSPACE, ...KEYEVENT];
 const NAMES_EVENTS = /__|keyspace|keyevent/u;
 /** The letters that `A` stands for in `notify-keyspace-events`. */
 const ALL_CLASSES = "g$lshzxetd";
+const LETTERS = [...`${ALL_CLASSES}nKEm`];
 /** The letter of each event, but for the generic ones. */
 const CLASSES: Readonly<Record<string, string>> = {
   ...{ set: "$", expired: "x", hset: "h", hdel: "h", rpush: "l", lpop: "l", lset: "l" },
@@ -81,6 +82,8 @@ export class Notifications {
   #isHooked = false;
   /** The letters of `notify-keyspace-events`, which choose the events of patterns such as `*`. */
   #letters: string | undefined;
+  /** The part of them that each token has chosen. */
+  readonly #choices = new Map<string | undefined, string>();
 
   constructor(
     gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">,
@@ -93,12 +96,16 @@ export class Notifications {
   /** Until it is set, it says what subscriptions get that name events. */
   get setting(): string {
     const letters = this.#letters ?? `${ALL_CLASSES}KE`;
-    const ordered = [...`${ALL_CLASSES}nKEm`].filter((letter) => letters.includes(letter));
+    const ordered = LETTERS.filter((letter) => letters.includes(letter));
     return ordered.join("").replace(ALL_CLASSES, "A");
   }
 
-  set setting(letters: string) {
-    this.#letters = letters.replace("A", ALL_CLASSES);
+  /** A token replaces only its own choice. Without its name, all choices are replaced. */
+  choose(letters: string, tokenName: string | undefined): void {
+    if (tokenName === undefined) this.#choices.clear();
+    const chosen = letters.replace("A", ALL_CLASSES);
+    this.#choices.set(tokenName, LETTERS.filter((letter) => chosen.includes(letter)).join(""));
+    this.#letters = [...this.#choices.values()].join("");
   }
 
   /** Tells of what comes behind the present revision. */

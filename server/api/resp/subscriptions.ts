@@ -126,7 +126,7 @@ export class Subscriptions implements EventSubscriber {
   }
 
   /** Has `notify-keyspace-events` of this node. */
-  get events(): Pick<Notifications, "setting"> {
+  get events(): Pick<Notifications, "setting" | "choose"> {
     return this.#sources.notifications;
   }
 

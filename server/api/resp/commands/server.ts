@@ -35,7 +35,7 @@ function config([what = "", ...rest]: readonly ByteString[], session: Session): 
       // Subscriptions that name keyspace events get them whatever this says.
       if (rest.length === 2 && rest[0]?.toLowerCase() === "notify-keyspace-events") {
         return now((reply) => {
-          session.subscriptions.events.setting = rest[1] ?? "";
+          session.subscriptions.events.choose(rest[1] ?? "", session.account.limitedName);
           reply.ok();
         });
       }
@@ -178,12 +178,12 @@ export function serverCommands(all: AllCommands): Commands {
       ...server,
       arity: -1,
       summary: "Returns information about the node.",
-      compile: (sections, { node, database }) =>
+      compile: (sections, { node, account }) =>
         now((reply) =>
           reply.verbatim(
             node.info(
               sections.map((name) => name.toLowerCase()),
-              database.isVisible,
+              (database) => account.uses(database),
             ),
           ),
         ),

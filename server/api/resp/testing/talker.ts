@@ -1,6 +1,7 @@
 /** A client with one connection, without a socket, and with a gateway that has no cluster. */
 
 import type { ManualClock } from "../../../../storage/testing/manual-clock.ts";
+import { DATABASES } from "../../../kv/index.ts";
 import { Keyring } from "../../access/keyring.ts";
 import { LongCalls } from "../../access/long-calls.ts";
 import { settingOr } from "../../access/settings.ts";
@@ -113,7 +114,7 @@ export class Talker {
           return gateway.leader() !== undefined;
         },
         runId: "7".repeat(40),
-        info: () => "",
+        info: (_sections, isVisible) => DATABASES.filter(isVisible).join(),
       },
       channels: this.channels,
       notifications: new Notifications(gateway, work),
