@@ -43,10 +43,8 @@ class Cursor {
 
 /** The sizes of integers in a listpack, by their first byte from 0xf1 on. */
 const LISTPACK_INTEGERS = [2, 3, 4, 8];
-/** Behind each item is its size, which has one more byte from each of these sizes on. */
-export const LISTPACK_STEPS = [128, 16_383, 2_097_151, 268_435_455];
 
-/** Since Redis 7, and in all streams: size 4 | count 2 | items | end. */
+/** Since Redis 7, and in all streams: size 4 | count 2 | items, each before its size | end. */
 export const inListpack: Unpack = function* (packed) {
   const cursor = new Cursor(packed);
   if (cursor.size() !== packed.length) damaged();
@@ -55,7 +53,9 @@ export const inListpack: Unpack = function* (packed) {
     const start = cursor.at - 1;
     const item = listpackItem(first, cursor);
     const size = cursor.at - start;
-    cursor.at += size < 128 ? 1 : 1 + LISTPACK_STEPS.filter((step) => size >= step).length;
+    // Before Redis 8.8 and Valkey 9.1, a size that just fills its bytes has a zero before it.
+    if (cursor.byte() === 0) cursor.at += 1;
+    for (let rest = size >>> 7; rest > 0; rest >>>= 7) cursor.at += 1;
     yield item;
   }
   cursor.end();

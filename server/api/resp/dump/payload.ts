@@ -5,12 +5,7 @@
  *
  * The writer uses the plainest encoding of each type, and the oldest version that has it.
  */
-import {
-  crc64,
-  LISTPACK_STEPS,
-  PLAIN_TYPES,
-  type ValueKind,
-} from "../../../../clients/rdb/index.ts";
+import { crc64, PLAIN_TYPES, type ValueKind } from "../../../../clients/rdb/index.ts";
 import type { ByteString, Steps } from "../../../kv/index.ts";
 import { eachOf } from "../steps.ts";
 
@@ -19,6 +14,12 @@ const CHECKSUM_BYTES = 8;
 /** Those of Redis 5 and of Redis 7.0. */
 const [PLAIN_VERSION, STREAM_VERSION] = [9, 10];
 const LISTPACK_HEADER_BYTES = 6;
+/**
+ * The size behind an item has one more byte from each of these sizes on. For Redis 8.8 and Valkey
+ * 9.1, the last three are one higher. No form of those three sizes is valid for both them and
+ * earlier versions, so this is the form of Redis 7.0, whose version the payload has.
+ */
+const LISTPACK_STEPS = [128, 16_383, 2_097_151, 268_435_455];
 /** A listpack with this count has any number of items. */
 const UNCOUNTED = 0xffff;
 
