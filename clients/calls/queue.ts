@@ -11,20 +11,20 @@ import { CALL, CLAIM, QUEUE } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { wellFormed, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
-import { CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
+import { CONTENT_TYPES, isBuffer, toBody, toJson } from "../encoding/value-body.ts";
 import { fromBase64 } from "../entry.ts";
 import type { CallOptions, ClaimOptions, GuardedOptions, QueueOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 
 export interface Job<Value> {
   readonly id: string;
-  /** Other programs can also add a string or a Uint8Array. */
+  /** Bytes are returned as a Uint8Array. Other programs can also add a string. */
   readonly value: Value;
   /** 1 for the first delivery. A job that fails again and again has a high number. */
   readonly deliveries: number;
 }
 
-/** `Value` is the type of the jobs, which are stored as JSON. It is not checked. */
+/** `Value` is the type of the jobs, which are stored as bytes or as JSON. It is not checked. */
 export class Queue<Value = unknown> {
   readonly #caller: ClusterCaller;
   readonly #path: string;
@@ -40,8 +40,10 @@ export class Queue<Value = unknown> {
   /** Returns the id of the job; undefined if the call was repeated too late for its answer. */
   async add(value: Value, options: GuardedOptions = {}): Promise<string | undefined> {
     CALL.check(options);
-    const headers = { "content-type": CONTENT_TYPES.json };
-    const write = { method: "POST", path: this.#path, body: toJson(value), headers } as const;
+    const isBinary = ArrayBuffer.isView(value) || isBuffer(value);
+    const headers = { "content-type": CONTENT_TYPES[isBinary ? "binary" : "json"] };
+    const body = isBinary ? toBody(value) : toJson(value);
+    const write = { method: "POST", path: this.#path, body, headers } as const;
     return decode(jobAddedSchema, (await this.#caller.write(write, options)).body, "unknown").id;
   }
 

@@ -1,7 +1,6 @@
 /** Converts the value of a write to the bytes or the text to send. */
 
 import { InvalidArgumentError } from "../errors.ts";
-import type { Value } from "../options.ts";
 import type { Body } from "../transport/http-try.ts";
 import { isBytes, shown } from "./any-value.ts";
 import { refuseValue } from "./arguments.ts";
@@ -14,7 +13,7 @@ export const CONTENT_TYPES = {
 } as const;
 
 /** Copies bytes, since the caller may reuse the buffer while the write is retried. */
-export function toBody(value: Value): Body {
+export function toBody(value: unknown): Body {
   if (typeof value === "string") return wellFormed(value);
   if (isBytes(value) || isBuffer(value) || isListOfBytes(value)) return new Uint8Array(value);
   return refuseValue(value);
@@ -35,10 +34,10 @@ export function toJson(value: unknown): string {
 }
 
 /** JSON.stringify writes these as an empty object, such as a promise that was not awaited. */
-const HOLDS_MORE = /^\[object (?:Map|Set|Promise)\]$/u;
+const HOLDS_MORE = /^\[object (?:Map|Set|Promise|ArrayBuffer|DataView)\]$/u;
 
 /** Recognises buffers of any realm. */
-function isBuffer(value: unknown): value is ArrayBuffer {
+export function isBuffer(value: unknown): value is ArrayBuffer {
   return Object.prototype.toString.call(value) === "[object ArrayBuffer]";
 }
 

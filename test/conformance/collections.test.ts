@@ -503,6 +503,20 @@ describe("a queue", () => {
     assert.equal((await late)?.deliveries, 2);
   });
 
+  test("returns the bytes that the client has added", async () => {
+    const queue = store.kv.queue("images");
+    const bytes = Uint8Array.of(1, 2, 255);
+    const view = Uint8Array.of(0, ...bytes, 0).subarray(1, 4);
+    for (const job of [bytes, view, Buffer.from(bytes), bytes.buffer]) {
+      await queue.add(job);
+      assert.deepEqual((await queue.claim())?.value, bytes);
+    }
+    await assert.rejects(queue.add(Float32Array.of(1)), /not Float32Array/u);
+    await assert.rejects(store.kv.putJson("k", bytes.buffer), /JSON cannot hold/u);
+    await queue.add([...bytes]);
+    assert.deepEqual((await queue.claim())?.value, [...bytes]);
+  });
+
   test("that is empty adds nothing to the log", async () => {
     assert.deepEqual(await post("/v1/queues/q/claim?waitMs=10"), { status: 200, jobs: [] });
     assert.equal(store.gateway.submitted, 0);
