@@ -2,7 +2,7 @@
  * How large a command or a transaction may be before the log sees it. From feature level 6 on, this
  * follows the budget of the cluster. Below it, writes have lower limits (`LEVEL_5_REQUESTS`).
  */
-import { packedElementsMax } from "./dump/payload.ts";
+
 import {
   budgetText,
   type CommandBudget,
@@ -12,6 +12,7 @@ import {
   type Step,
 } from "../../kv/index.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "./action.ts";
+import { packedElementsMax } from "./dump/payload.ts";
 import { LEVEL_5_REQUESTS, RESP_LIMITS } from "./limits.ts";
 import { memoryOf, type Parsed, type ParserLimits } from "./parser.ts";
 
