@@ -40,6 +40,8 @@ tls:
 # Members are named without their namespace, as in kubernetes.yaml. Never change this after the installation.
 shortNames: false
 clusterDomain: cluster.local
+# For pods with IPv6 addresses, alone or beside IPv4. The nodes then listen on both.
+ipv6: false
 
 service:
   type: ClusterIP

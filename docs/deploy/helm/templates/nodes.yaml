@@ -3,14 +3,15 @@
 {{- fail "The name of the release may have 45 characters, because longer names are made of it." }}
 {{- end }}
 {{- $members := include "raft-kv.members" . }}
+{{- $any := .Values.ipv6 | default false | ternary "[::]" "0.0.0.0" }}
 {{- $own := dict
   "RAFT_KV_ADVERTISE" (printf "$(RAFT_KV_ID).%s:9001/$(RAFT_KV_ID).%s:8001" $members $members)
   "RAFT_KV_DISCOVER" (printf "%s:9001" $members)
   "RAFT_KV_DATA" "/data"
-  "RAFT_KV_LISTEN" "0.0.0.0:8001"
-  "RAFT_KV_PEER_LISTEN" "0.0.0.0:9001"
-  "RAFT_KV_REDIS_LISTEN" "0.0.0.0:6379"
-  "RAFT_KV_ETCD_LISTEN" "0.0.0.0:2379"
+  "RAFT_KV_LISTEN" (printf "%s:8001" $any)
+  "RAFT_KV_PEER_LISTEN" (printf "%s:9001" $any)
+  "RAFT_KV_REDIS_LISTEN" (printf "%s:6379" $any)
+  "RAFT_KV_ETCD_LISTEN" (printf "%s:2379" $any)
   "RAFT_KV_PEER_SECRET_FILE" "/secrets/peer-secret"
   "RAFT_KV_ADMIN_TOKEN_FILE" "/secrets/admin-token"
   "RAFT_KV_TLS_CERT" "/tls/tls.crt"

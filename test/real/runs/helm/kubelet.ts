@@ -71,11 +71,11 @@ export class Kubelet {
     }
   }
 
-  /** A pod whose volumes are not all there is tried again with the next sync. */
+  /** A pod whose image or volumes are not all there is tried again with the next sync. */
   async #start(pod: Pod): Promise<void> {
     const { namespace, name, uid } = pod.metadata;
     const image = this.images.get(pod.spec.containers[0].image);
-    if (image === undefined) throw new Error(`there is no image ${pod.spec.containers[0].image}`);
+    if (image === undefined) return;
     const directory = join(this.#directory, uid);
     const volumes = new Map<string, string>();
     // No pod calls the API server, so the token of its service account is left out.

@@ -106,9 +106,9 @@ export class Load {
     );
   }
 
-  /** Waits until each of these protocols has had another write acknowledged. */
-  async progress(protocols: readonly string[] = Object.keys(PROTOCOLS)): Promise<void> {
-    for (const writer of this.#writers.filter(({ protocol }) => protocols.includes(protocol))) {
+  /** Waits until each protocol has had another write acknowledged. */
+  async #progress(): Promise<void> {
+    for (const writer of this.#writers) {
       const before = writer.acknowledged.length;
       await until({ what: `a write over ${writer.protocol} succeeds`, ...PROGRESS }, () =>
         writer.acknowledged.length > before ? true : undefined,
@@ -132,7 +132,7 @@ export class Load {
 
   /** Fails if an acknowledged write is missing. Returns a line for the report. */
   async check(): Promise<string> {
-    await this.progress();
+    await this.#progress();
     const missing = new Set(this.acknowledged());
     const total = missing.size;
     const client = clientOf(this.#access);

@@ -92,27 +92,22 @@ export async function withManifest(
   );
   await operator.type("raft-kv init");
   images.set("raft-kv", current);
-  await operator.type(APPLY);
-  await podsRun(operator);
-  await operator.type("found --nodes 3\n");
-  await assertVoters(operator, 3);
-  operator.report("the manifest", "founded by hand");
-  await operator.run(`${APPLY.replace("apply", "delete")}\n${DELETE_VOLUMES}`);
+  await repairWrongImage(operator);
 
   images.set("raft-kv", old);
-  await operator.run(
-    `kubectl apply --filename '${checkout}/docs/deploy/kubernetes.yaml'\n${ROLLOUT}`,
-  );
+  await operator.type(APPLY, { "docs/": `'${checkout}'/docs/` });
+  await podsRun(operator);
+  await operator.type("found --nodes 3\n");
+  await operator.run(ROLLOUT);
   const access = { ca: operator.read("node.pem"), token: operator.read("secrets/admin-token") };
   const load = new Load({ host: "raft-kv", prefix: "shop/", ...access });
   const check = async (step: string): Promise<void> => {
     await assertVoters(operator, 3);
     operator.report(step, await load.check());
   };
-  // That manifest has no port for etcd, whose writer begins with the first new pod.
-  await load.progress(["HTTP", "Redis"]);
+  await check("the manifest of the release");
   images.set("raft-kv", current);
-  await operator.run(`${APPLY}\n${ROLLOUT}`);
+  await operator.run(`${APPLY}\nkubectl rollout restart statefulset/raft-kv\n${ROLLOUT}`);
   assert.ok(nodesOf(operator).every(({ sandbox }) => sandbox.image === current));
   await check("a rolling upgrade from the release");
   await loseDisk(operator);
@@ -143,6 +138,19 @@ export async function withManifest(
   await assertVoters(operator, 4);
   operator.report("Helm takes over, with backups to a volume", await load.check());
   await load.stop();
+}
+
+async function repairWrongImage(operator: Operator): Promise<void> {
+  await operator.run(`helm install raft-kv docs/deploy/helm \\
+    --set found=true,image=wrong,existingSecret=raft-kv,tls.existingSecret=raft-kv-tls,shortNames=true
+    kubectl wait --for create pod/raft-kv-0 pod/raft-kv-1 pod/raft-kv-2`);
+  const said = await operator.type("delete pods", { "registry.example.com/raft-kv:1": "raft-kv" });
+  assert.match(said, /No pod was ready before this upgrade/u);
+  await podsRun(operator);
+  await operator.type("found --nodes 3\n");
+  await assertVoters(operator, 3);
+  operator.report("a wrong image", "corrected, and founded by hand");
+  await operator.run(`helm uninstall raft-kv --wait\n${DELETE_VOLUMES}`);
 }
 
 function nodesOf({ world, namespace }: Operator): readonly PodWorker[] {
@@ -186,7 +194,7 @@ async function loseDisk(operator: Operator): Promise<void> {
     nodesOf(operator).find(({ sandbox }) => sandbox.pod.metadata.name === "raft-kv-1");
   const lost = second();
   lost?.kill();
-  await operator.type("--wait=false");
+  await operator.type("delete pvc data-raft-kv-1");
   const disks = [lost, second()].map((worker) => worker?.sandbox.volumes.get("data"));
   assert.ok(!disks.includes(undefined) && disks[0] !== disks[1]);
 }
