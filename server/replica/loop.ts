@@ -43,6 +43,8 @@ const COMMIT_NOTICE_MS = 1;
 /** After this many commands at once it waits for the tick, since their clients will send more. */
 const BUSY_COMMANDS = 4;
 
+const ROOM_LOOK_MS = 2;
+
 export class Loop<Result> {
   readonly transport: Transport<Result>;
   readonly #options: ReplicaOptions<Result>;
@@ -65,6 +67,7 @@ export class Loop<Result> {
   #commitNotice: Timer | undefined;
   #isBusy = false;
   #isClosed = false;
+  #isAwaitingRoom = false;
 
   constructor(options: ReplicaOptions<Result>, parts: Parts<Result>, member: MembershipView) {
     this.#options = options;
@@ -137,7 +140,7 @@ export class Loop<Result> {
     longWork.startTurn();
     requests.startTurn(this.transport);
     if (node.hasReady()) this.#handle(node.ready());
-    else this.#committed.applySome();
+    else this.#applySome();
     longWork.endTurn();
     if (acceptedCallers.haveChanged) this.transport.setMembers(acceptedCallers.members);
     requests.endTurn(this.transport);
@@ -196,11 +199,23 @@ export class Loop<Result> {
     if (ready.snapshot !== undefined) this.#install(ready.snapshot.index);
     this.#persist(ready);
     this.#committed.add(ready.committedEntries);
-    this.#committed.applySome();
+    this.#applySome();
     for (const read of ready.logReads) this.#readBack(read);
     requests.reads.ready(ready);
     if (ready.becameWhole) this.#becomeWhole();
     if (ready.overruledAt !== undefined) this.#parts.stateGuard.overruled(ready.overruledAt);
+  }
+
+  /** A small command may have a large result, so a leader applies no faster than it can answer. */
+  #applySome(): void {
+    if (this.transport.isBehindWithResults?.() !== true) this.#committed.applySome();
+    else if (!this.#isAwaitingRoom) {
+      this.#isAwaitingRoom = true;
+      this.#options.clock.after(ROOM_LOOK_MS, () => {
+        this.#isAwaitingRoom = false;
+        this.askTurn();
+      });
+    }
   }
 
   #send(messages: readonly Envelope[]): void {

@@ -168,6 +168,7 @@ test("answers to forwarded writes wait for room in a full outbox", TIMEOUT, asyn
     first.transport.forwardResults({ kind: "forward-results", ...ends, results });
   }
   assert.equal(first.transport.statistics.droppedMessages, 0);
+  assert.equal(first.transport.isBehindWithResults(), true);
   while (second.messages.length < 12) {
     second.transport.send([envelope(2, 1, { kind: "heartbeat-response", readRound: 0 })]);
     await new Promise((resolve) => setImmediate(resolve));
@@ -176,6 +177,7 @@ test("answers to forwarded writes wait for room in a full outbox", TIMEOUT, asyn
     second.messages.map((message) => message.kind === "forward-results" && message.results[0]?.id),
     Array.from({ length: 12 }, (_, at) => at + 1),
   );
+  assert.equal(first.transport.isBehindWithResults(), false);
 });
 
 test("a lost link is reported, comes back, and repeats no forward", TIMEOUT, async () => {

@@ -233,6 +233,11 @@ export class PeerTransport implements Transport {
     if (link?.forwardResults(message) !== true) this.#droppedMessages += 1;
   }
 
+  isBehindWithResults(): boolean {
+    for (const link of this.#links.values()) if (link.isBehindWithResults()) return true;
+    return false;
+  }
+
   tell(message: ReplicaMessage): void {
     if (this.#links.get(message.to)?.tell(message) !== true) this.#droppedMessages += 1;
   }

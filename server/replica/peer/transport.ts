@@ -80,6 +80,8 @@ export interface Transport<Result = KvResult> {
    */
   forward(message: Forward): boolean;
   forwardResults(message: ForwardResults<Result>): void;
+  /** Whether large results wait for a peer that answers. More of them would fill the memory. */
+  isBehindWithResults?(): boolean;
   /** Sends the message, which may get lost like an envelope. */
   tell(message: ReplicaMessage): void;
   /** Vouches for this node even while its event loop is held. Undefined ends the last order. */

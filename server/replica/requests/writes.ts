@@ -248,7 +248,7 @@ export class Writes<Result> {
     if (this.#held.size > 0 || (this.#origin.hasWaiting && node.leaderId !== 0)) askTurn();
   }
 
-  startTurn(transport: Pick<Transport<Result>, "forward">): void {
+  startTurn(transport: Pick<Transport<Result>, "forward" | "isBehindWithResults">): void {
     const { node } = this.#deps;
     this.#giveBackStale();
     this.#releaseHeld();
@@ -256,7 +256,8 @@ export class Writes<Result> {
       if (!this.#isSettling) {
         this.#takeWaiting();
         if (this.#long.size > 0) this.#long.advance();
-        this.#runCalls();
+        // The loop asks for another turn meanwhile.
+        if (this.#calls.size > 0 && transport.isBehindWithResults?.() !== true) this.#runCalls();
       }
       this.#propose();
     } else if (node.role !== "leader")
@@ -400,7 +401,6 @@ export class Writes<Result> {
 
   /** Runs calls. If they need it, other writes wait until everything in the log is applied. */
   #runCalls(): void {
-    if (this.#calls.size === 0) return;
     const { node } = this.#deps;
     const isAlone = this.#batch.size === 0 && this.#trials.isAllApplied(node, this.#appliedIndex);
     if (isAlone) this.#trials.allApplied(node.term);

@@ -17,6 +17,11 @@ import type { AcceptedStream } from "./peer-door.ts";
 
 /** The dialling side sends a keep-alive at least every fourth tick (stream-carrier.ts). */
 const SILENT_TICKS_MAX = 10;
+/**
+ * A keep-alive may wait behind a large frame. So many bytes get an answer unasked, or the sender
+ * would give the connection up, with the results that wait for it.
+ */
+const UNANSWERED_BYTES_MAX = 256 * 1024;
 
 export interface InboundStreamEvents {
   /** Returns this node's current term. */
@@ -39,6 +44,7 @@ export class InboundStream {
   readonly #frames = new FrameReader(FRAMES);
   readonly #sealer: RecordSealer;
   #silentTicks = 0;
+  #unansweredBytes = 0;
 
   constructor(accepted: AcceptedStream, stream: ByteStream, events: InboundStreamEvents) {
     this.handshake = accepted.handshake;
@@ -71,6 +77,8 @@ export class InboundStream {
   #receive(chunk: Buffer): void {
     this.#silentTicks = 0;
     this.#events.heard();
+    this.#unansweredBytes += chunk.length;
+    if (this.#unansweredBytes >= UNANSWERED_BYTES_MAX) this.#answerKeepAlive();
     this.#records.push(chunk);
     // Messages are handled outside of `try`, so that a broken invariant is not caught.
     for (;;) {
@@ -116,6 +124,7 @@ export class InboundStream {
   }
 
   #answerKeepAlive(): void {
+    this.#unansweredBytes = 0;
     const record = keepAliveRecord();
     this.#sealer.seal(record);
     this.#stream.write(record);

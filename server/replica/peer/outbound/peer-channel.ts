@@ -15,8 +15,10 @@
  * - The channel prefers an upgraded connection. If upgrades are refused repeatedly, POSTs transport
  *   the same frames until an upgrade succeeds.
  */
+
 import type { Clock, Envelope, Member, Random, Timer } from "../../../../raft/index.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
+import { GATHERED_BYTES_MAX } from "../../../platform/limits.ts";
 import { encodeEnvelope, encodeMessage, encodeResultsFrame } from "../encoding/peer-codec.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "../peer-message.ts";
 import type { ChannelName } from "../security/handshake.ts";
@@ -68,6 +70,7 @@ export class PeerChannel {
   readonly #outbox = new ByteWriter(CARRIER_PREFIX_BYTES, OUTBOX_BYTES);
   /** Answers that are not in the outbox yet, each from its result `next` on. */
   #results: { readonly message: ForwardResults; next: number }[] = [];
+  #wasResultLarge = false;
   #member: Member;
   #carrier: Carrier | undefined;
   /** A new connection, to be used when the last POST has arrived. */
@@ -100,6 +103,12 @@ export class PeerChannel {
   /** Whether there is a connection, and the peer answered the last keep-alive on it. */
   get isAnswering(): boolean {
     return this.#carrier !== undefined && !this.#carrier.isSilent;
+  }
+
+  /** Sends what has room. Returns whether results still wait behind large ones. */
+  isBehindWithResults(): boolean {
+    this.#encodeResults();
+    return this.#results.length > 0 && this.#wasResultLarge && this.isAnswering;
   }
 
   /** Takes effect with the next connection, because the current one has completed its handshake. */
@@ -194,7 +203,9 @@ export class PeerChannel {
 
   #encodeResults(): void {
     for (let first = this.#results[0]; first && this.#hasRoom(); first = this.#results[0]) {
+      const { length } = this.#outbox;
       first.next = encodeResultsFrame(this.#outbox, first.message, first.next);
+      this.#wasResultLarge = this.#outbox.length - length > GATHERED_BYTES_MAX;
       if (first.next === first.message.results.length) this.#results.shift();
       this.#filled(true);
     }

@@ -69,6 +69,10 @@ export class PeerLink {
     return this.#entries.forwardResults(message);
   }
 
+  isBehindWithResults(): boolean {
+    return this.#entries.isBehindWithResults();
+  }
+
   /** Most of these messages may carry entries, so they must not delay a heartbeat. */
   tell(message: ReplicaMessage): boolean {
     const isUrgent = message.kind === "busy" || message.kind === "busy-noted";

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { InboundStream } from "../inbound/inbound-stream.ts";
+import type { AcceptedStream } from "../inbound/peer-door.ts";
 import { RECORD_PREFIX_BYTES, RecordSealer } from "../security/seal.ts";
 import type { ByteStream, StreamEvents } from "../wire.ts";
 import { keepAliveRecord, StreamCarrier } from "./stream-carrier.ts";
@@ -69,4 +71,30 @@ test("a peer that does not answer is given up as soon after a message as ever", 
   assert.equal(seen.lost, "");
   carrier.tick();
   assert.equal(seen.lost, "keep-alives stay unanswered");
+});
+
+test("A connection stays while a large frame arrives in front of its keep-alives", () => {
+  const queued: Buffer[] = [];
+  const listeners: StreamEvents[] = [];
+  const streamTo = (write: (record: Buffer) => unknown): ByteStream => ({
+    ...{ queuedBytes: 0, isClosed: false, close: () => {} },
+    listen: (events) => void listeners.push(events),
+    write: (record) => void write(Buffer.from(record)),
+  });
+  const events = { alive: () => {}, lost: assert.fail };
+  const carrier = new StreamCarrier(streamTo((record) => queued.push(record)), KEYS, events);
+  const [fail, pass] = [() => assert.fail(), () => {}];
+  new InboundStream(
+    { keys: KEYS, channel: "entries" } as AcceptedStream,
+    streamTo((record) => listeners[0]?.data(record)),
+    { term: () => 1, heard: pass, message: fail, aside: fail, protocolError: fail, closed: fail },
+  ).start();
+  const frame = Buffer.alloc(8 * 1024 * 1024);
+  frame.writeUInt32LE(frame.length - RECORD_PREFIX_BYTES - 4, RECORD_PREFIX_BYTES);
+  carrier.send(frame);
+  for (const record of queued.splice(0, 2 * TICKS_OF_THE_OTHER_END)) {
+    carrier.tick();
+    listeners[1]?.data(record);
+    assert.equal(carrier.isAwaiting, false);
+  }
 });
