@@ -106,7 +106,9 @@ export class EtcdServer {
     this.#visitors = new Visitors({ ...options, keyring, opening: this.#opening });
     const { logger, version } = options;
     const watches = watchPlaces(options);
-    const longReads = new Turns(ETCD_LIMITS.longAnswersMax);
+    const longReads = new Turns(ETCD_LIMITS.longAnswersMax, (start) =>
+      this.#memory.whenRoom(clock, start),
+    );
     const parts = {
       gateway,
       identity,

@@ -3,6 +3,13 @@
  * answers that their clients do not read. Beyond the limit, the connection with the most is closed.
  */
 import type { Socket } from "node:net";
+import type { Clock } from "../../../raft/index.ts";
+
+const LOOK_MS = 10;
+/** A client that reads nothing for so long keeps nobody waiting, and may be closed instead. */
+const STALLED_MS = 2_000;
+/** A long answer begins only while less than this part of the memory is used. */
+const ROOM_PART = 1 / 8;
 
 /** What waits on one connection. */
 export interface Held {
@@ -17,6 +24,18 @@ export class HeldMemory {
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
+  }
+
+  /** Calls `start`, now or later, when clients have read enough to make room for a long answer. */
+  whenRoom(clock: Pick<Clock, "after" | "now">, start: () => void): void {
+    let [leastBytes, sinceMs] = [this.#bytes, clock.now()];
+    const look = (): void => {
+      if (this.#bytes < leastBytes) [leastBytes, sinceMs] = [this.#bytes, clock.now()];
+      const isStalled = clock.now() - sinceMs >= STALLED_MS;
+      if (isStalled || this.#bytes < ROOM_PART * this.#bytesMax) start();
+      else clock.after(LOOK_MS, look);
+    };
+    look();
   }
 
   of(socket: Socket): Held {

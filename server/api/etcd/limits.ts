@@ -25,7 +25,7 @@ export const ETCD_LIMITS = {
   /** The size of the records in one answer. */
   answerBytesMax: 128 * MIB,
   /** The size of everything that waits on all connections, in both directions. */
-  allBytesMax: scaled(512 * MIB),
+  allBytesMax: 128 * MIB + scaled(384 * MIB),
   /** The number of long answers that are read at the same time. */
   longAnswersMax: scaled(4),
 } as const;

@@ -30,7 +30,7 @@ export function kvMethods(parts: RangeParts): Record<string, Method> {
       deleteRange(identity, visitor, asked, answer),
     ),
     Txn: unary(TRANSACTION_REQUEST, TRANSACTION_RESPONSE, (visitor, asked, answer) =>
-      transact(identity, visitor, asked, answer),
+      transact(parts, visitor, asked, answer),
     ),
     Compact: unary(COMPACTION_REQUEST, HEADER_ONLY, (visitor, asked, answer) =>
       compact(identity, visitor, asked, answer),

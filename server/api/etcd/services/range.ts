@@ -61,9 +61,9 @@ export function range(
     const { longReads } = parts;
     longReads.take(() => {
       const ended = (answered: readonly Buffer[] | Status): void => {
-        longReads.ended();
         if (answered instanceof Status) answer(answered);
         else long.give({ pieces: answered });
+        longReads.ended();
       };
       if (!long.caller.isWaiting) return ended(GIVEN_UP);
       readAt(parts, gateway, request, (again) => {

@@ -12,7 +12,6 @@ import {
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import { missingForNested } from "../../access/needs.ts";
 import type { Gateway } from "../../gateway.ts";
-import type { Identity } from "../identity.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import type { Answer } from "../method.ts";
 import {
@@ -25,12 +24,13 @@ import {
 import type { Visitor } from "../visitors.ts";
 import type { TransactionRequest, TransactionResponse } from "../wire/kv-messages.ts";
 import { isSerializable, refusalOf, transactionOf } from "./operations.ts";
+import type { RangeParts } from "./range.ts";
 import { responseOf } from "./results.ts";
 import { submit, unexpected } from "./submit.ts";
 import { refusalOfCost } from "./transaction-cost.ts";
 
 export function transact(
-  identity: Identity,
+  { identity, longReads }: RangeParts,
   { gateway }: Visitor,
   request: TransactionRequest,
   answer: Answer<TransactionResponse>,
@@ -76,17 +76,26 @@ export function transact(
   const minRevision = consistency === "stale" ? identity.revision : 0;
   gateway.read({ consistency, minRevision, forward: true }, (outcome) => {
     if (outcome.kind === "refused") done(statusOfRefusal(outcome.reason));
-    else evaluate(gateway, transaction, done);
+    else evaluate(gateway, longReads, transaction, done);
   });
 }
 
 /** A transaction that reads much is long work. By then, the state is only newer. */
 function evaluate(
   gateway: Gateway,
+  longReads: RangeParts["longReads"],
   transaction: NestedTransaction,
   done: (result: NestedDone | Refused) => void,
 ): void {
   const result = gateway.reader.evaluateNested(transaction);
-  if (!isBeyondLimits(result) || gateway.reader.budget === undefined) done(result);
-  else gateway.doLongWork(() => done(gateway.reader.evaluateNested(transaction, RESULT_BYTES_MAX)));
+  if (!isBeyondLimits(result) || gateway.reader.budget === undefined) {
+    done(result);
+    return;
+  }
+  longReads.take(() =>
+    gateway.doLongWork(() => {
+      done(gateway.reader.evaluateNested(transaction, RESULT_BYTES_MAX));
+      longReads.ended();
+    }),
+  );
 }

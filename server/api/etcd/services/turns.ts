@@ -2,10 +2,13 @@
 export class Turns {
   readonly #atOnce: number;
   readonly #waiting: (() => void)[] = [];
+  readonly #whenRoom: (start: () => void) => void;
   #running = 0;
 
-  constructor(atOnce: number) {
+  /** `whenRoom` may delay a task whose turn has come. */
+  constructor(atOnce: number, whenRoom: (start: () => void) => void) {
     this.#atOnce = atOnce;
+    this.#whenRoom = whenRoom;
   }
 
   /** Calls `start` now or later; `ended` must be called once the task is complete. */
@@ -15,12 +18,12 @@ export class Turns {
       return;
     }
     this.#running += 1;
-    start();
+    this.#whenRoom(start);
   }
 
   ended(): void {
     const next = this.#waiting.shift();
     if (next === undefined) this.#running -= 1;
-    else next();
+    else this.#whenRoom(next);
   }
 }

@@ -32,7 +32,7 @@ export function openInnerPort(gateway = new FakeGateway()) {
     work,
     hub,
     visitors,
-    longReads: new Turns(1),
+    longReads: new Turns(1, (start) => start()),
     watches: watchPlaces({}),
   };
   const about = { clock, logger: { info: () => {} }, version: "0.0.0" };
