@@ -8,9 +8,11 @@
 
 import { SystemClock, whileAlive } from "../platform/clock.ts";
 import { createLogger, type Logger } from "../platform/logger.ts";
+import { MEMORY_BYTES } from "../platform/memory.ts";
 import { LEAVING_ELECTION_TIMEOUTS } from "../replica/index.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
 import { whenSupervisorIsGone } from "./dev/lifeline.ts";
+import { collectGarbage, collectNearLimit } from "./garbage.ts";
 import { serverHelp } from "./settings/cli-help.ts";
 import { loadServerConfig, type ServerConfig } from "./settings/config.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "./settings/options.ts";
@@ -59,9 +61,16 @@ export async function runServer(sources: OptionSources): Promise<number> {
   });
   try {
     const server = await startNode(config, { log, version: readVersion(), fail, removed: end });
+    const stopCollecting = collectNearLimit({
+      clock: new SystemClock(),
+      memoryBytes: MEMORY_BYTES,
+      residentBytes: process.memoryUsage.rss,
+      collect: collectGarbage,
+    });
     // Until here a signal ends the process at once. Reading a log blocks the event loop, so Node
     // would hear of it only afterwards, and a start may be cut short anywhere.
     await Promise.race([stopSignal(log), removed]);
+    stopCollecting();
     const handOverMs = LEAVING_ELECTION_TIMEOUTS * config.electionTimeoutMs;
     await stopServer(server, handOverMs + STOP_PATIENCE_MS, log);
     return 0;

@@ -34,8 +34,8 @@ export interface OutputParts {
   readonly retry: () => void;
 }
 
-/** Shorter replies of a run fit into the buffers of the socket. */
-const LONG_BYTES = 1024 * 1024;
+/** A run of small commands ends before its replies are this long. */
+const LONG_BYTES = 2 * 1024 * 1024;
 
 export class Output {
   readonly #parts: OutputParts;

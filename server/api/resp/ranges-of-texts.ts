@@ -5,11 +5,24 @@ import {
   rangeOf,
   type StreamPart,
   wholeOf,
+  writeBytes,
 } from "../../kv/index.ts";
 import type { Bytes } from "./action.ts";
 
 function rangeIn(text: Bytes): ByteRange {
   return typeof text === "string" ? rangeOf(text) : wholeOf(Buffer.from(text));
+}
+
+/** The names share one buffer, since a buffer for each would take three times the memory. */
+function namesIn(names: readonly Bytes[]): readonly ByteRange[] {
+  const bytes = Buffer.allocUnsafe(names.reduce((sum, { length }) => sum + length, 0));
+  let to = 0;
+  return names.map((name) => {
+    const from = to;
+    to += name.length;
+    writeBytes(bytes, name, from);
+    return { bytes, from, to };
+  });
 }
 
 function optional(text: Bytes | undefined): ByteRange | undefined {
@@ -36,7 +49,7 @@ export function inRanges(operation: Operation<Bytes>): Operation {
       const key = rangeIn(operation.key);
       switch (pick.by) {
         case "name":
-          return { ...operation, key, pick: { ...pick, names: pick.names.map(rangeIn) } };
+          return { ...operation, key, pick: { ...pick, names: namesIn(pick.names) } };
         case "after":
           return { ...operation, key, pick: { ...pick, name: optional(pick.name) } };
         case "lex": {

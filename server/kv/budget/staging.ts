@@ -6,12 +6,14 @@
  * A leader stages one command at a time. The first part of the next one drops what is left of an
  * incomplete command, and so does the first entry of the next leader.
  */
+
 import { commandCount, type Entry, forEachCommand } from "../../../raft/index.ts";
 import { checksum } from "../../../storage/index.ts";
+import { LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import type { Collections } from "../collections/collections.ts";
 import { STAGED, stagedKey } from "../collections/element-key.ts";
 import { decodePart, encodePart, type Part } from "../command/wide-command.ts";
-import { type ByteRange, copyOf, lengthOf } from "../store/byte-range.ts";
+import { type ByteRange, copyOf, copyRange, lengthOf } from "../store/byte-range.ts";
 
 const PART_BYTES = 1024 * 1024;
 
@@ -53,15 +55,19 @@ export function stage(collections: Collections, part: Part): Uint8Array | undefi
     collections.putElement(stagedKey(part.offset), part.bytes, false);
     return undefined;
   }
-  const pieces: Buffer[] = [];
-  const add = (bytes: ByteRange): boolean => pieces.push(copyOf(bytes).bytes) > 0;
+  // No leader stages a longer command, and a damaged length must not exhaust the memory.
+  const command = Buffer.allocUnsafe(Math.min(part.length, LONG_COMMAND_BYTES_MAX));
+  let length = 0;
+  const add = (bytes: ByteRange): boolean => {
+    if (length + lengthOf(bytes) <= command.length) copyRange(bytes, command, length);
+    length += lengthOf(bytes);
+    return true;
+  };
   collections.elements.scan(STAGED, ({ valueBytes }) => add(valueBytes));
   add(part.bytes);
   dropStaged(collections);
-  const command = Buffer.concat(pieces);
-  return command.length === part.length && checksum(command) === part.checksum
-    ? command
-    : undefined;
+  const isWhole = length === part.length && length === command.length;
+  return isWhole && checksum(command) === part.checksum ? command : undefined;
 }
 
 export function dropStaged(collections: Collections): void {

@@ -47,6 +47,7 @@ export class DraftStore implements LoadedStore {
   readonly seen = new Map<ByteString, number>();
   /** About how much memory `seen` uses, with the conditions that it becomes. */
   seenBytes = 0;
+  #keptSeen = { count: 0, bytes: 0 };
   protected readonly meter: Meter | undefined;
   readonly #base: RecordStore;
   readonly #now: ClusterTime;
@@ -68,6 +69,17 @@ export class DraftStore implements LoadedStore {
     this.recordBytes = base.recordBytes;
     this.#keptSize = this.size;
     this.#keptBytes = this.recordBytes;
+    this.#keptSeen = { count: this.seen.size, bytes: this.seenBytes };
+  }
+
+  /** Forgets the keys that were first seen since `keep`. Nothing may depend on them any more. */
+  forgetSeen(): void {
+    let place = 0;
+    for (const key of this.seen.keys()) {
+      place += 1;
+      if (place > this.#keptSeen.count) this.seen.delete(key);
+    }
+    this.seenBytes = this.#keptSeen.bytes;
   }
 
   /** Makes all changes until now final. */

@@ -283,6 +283,7 @@ export class Draft {
   /** Undoes the steps since `keep`. */
   undo(): void {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.undo();
+    if (this.hasSeenTooMuch) for (const store of [this.#store, this.#heads]) store.forgetSeen();
     this.#overlay.usage.copyFrom(this.#keptUsage);
     this.#steps.undo();
     this.#kinds.length = this.#steps.count;

@@ -3,7 +3,7 @@
  * place wherever it runs. Work that is done in one step, such as copying a long text, counts as
  * many. The time is checked as well, for work whose cost cannot be known before.
  */
-import { scaled } from "../../../../platform/memory.ts";
+import { MEMORY_BYTES } from "../../../../platform/memory.ts";
 
 /** About a tenth of a second. Meanwhile the node does nothing else. */
 export const STEPS_MAX = 5_000_000;
@@ -12,12 +12,15 @@ export const STEPS_PER_CALL = 600;
 const BYTES_PER_STEP = 32;
 /** A function that counts its work checks the time after so many steps. */
 const STEPS_UNTIMED_MAX = 20_000;
+const MIB = 1024 * 1024;
+/** What a small node needs besides its scripts. */
+const OTHER_BYTES = 320 * MIB;
 /** Room for the largest reply of a command, and for the garbage that Lua has not collected yet. */
-const MEMORY_BYTES_MAX = scaled(512 * 1024 * 1024);
+const MEMORY_BYTES_MAX = Math.min(512 * MIB, Math.floor((MEMORY_BYTES - OTHER_BYTES) / 3));
 /** V8 collects its own garbage whenever the memory grows, so the memory grows in large steps. */
 const GROWTH = 1.5;
 /** What one function, or the script's result, may copy out of Lua's memory. */
-const COPIED_BYTES_MAX = scaled(256 * 1024 * 1024);
+const COPIED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
 
 export const TOO_LONG = "ERR the script runs too long; nothing was done";
 export const TOO_LARGE = "ERR the script needs too much memory; nothing was done";

@@ -1,6 +1,8 @@
 /** The library `cjson`: https://github.com/mpx/lua-cjson, as Redis configures it. */
+
 import type { ByteString } from "../../../../kv/index.ts";
 import { argumentAt, textArgument } from "./arguments.ts";
+import { JoinedText } from "./joined-text.ts";
 import { JsonParser } from "./json-parser.ts";
 import {
   DEFAULT_SETTINGS,
@@ -28,7 +30,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 
 function quoted(lua: Lua, text: ByteString): ByteString {
-  let result = '"';
+  const result = new JoinedText(lua);
   let from = 0;
   for (let at = 0; at < text.length; at += 1) {
     const code = text.charCodeAt(at);
@@ -36,10 +38,10 @@ function quoted(lua: Lua, text: ByteString): ByteString {
     if (isPlain && code !== 0x5c) continue;
     lua.spend(1);
     const escaped = ESCAPES[text[at] ?? ""] ?? `\\u${code.toString(16).padStart(4, "0")}`;
-    result += text.slice(from, at) + escaped;
+    result.add(text.slice(from, at) + escaped);
     from = at + 1;
   }
-  return `${result}${text.slice(from)}"`;
+  return `"${result.end(text.slice(from))}"`;
 }
 
 /** Returns the value on top as JSON, and leaves it there. */

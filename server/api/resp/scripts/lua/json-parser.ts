@@ -1,5 +1,7 @@
 /** Reads JSON into values of Lua, with the errors of cjson, which some scripts show. */
+
 import type { ByteString } from "../../../../kv/index.ts";
+import { JoinedText } from "./joined-text.ts";
 import { DEPTH_MAX, type JsonSettings } from "./json-settings.ts";
 import { type Lua, LuaError } from "./lua.ts";
 
@@ -166,21 +168,23 @@ export class JsonParser {
     const invalid = (place: number, problem: string): Token => ({
       ...{ kind: "invalid", at: place, text: problem, number: 0 },
     });
-    let value = "";
+    const value = new JoinedText(this.#lua);
     this.#at += 1;
     for (;;) {
       this.#lua.spend(1);
       PLAIN.lastIndex = this.#at;
       const [plain = ""] = PLAIN.exec(text) ?? [];
-      value += plain;
       this.#at += plain.length;
       const sign = text[this.#at];
       if (sign === undefined) return invalid(this.#at, "unexpected end of string");
-      if (sign === '"') break;
+      if (sign === '"') {
+        this.#at += 1;
+        return { kind: "string", at, text: value.end(plain), number: 0 };
+      }
       const escaped = text[this.#at + 1] ?? "";
       const simple = SIMPLE[escaped];
       if (simple !== undefined) {
-        value += simple;
+        value.add(plain + simple);
         this.#at += 2;
       } else {
         const code = escaped === "u" ? this.#codePoint() : undefined;
@@ -188,11 +192,9 @@ export class JsonParser {
           const problem = escaped === "u" ? "invalid unicode escape code" : "invalid escape code";
           return invalid(this.#at, problem);
         }
-        value += Buffer.from(String.fromCodePoint(code)).toString("latin1");
+        value.add(plain + Buffer.from(String.fromCodePoint(code)).toString("latin1"));
       }
     }
-    this.#at += 1;
-    return { kind: "string", at, text: value, number: 0 };
   }
 
   /** Reads `\u` with four digits, and the second half of a pair. */

@@ -1,5 +1,7 @@
 /** Replaces parts of a script's text. `replaceAll` could not be ended among millions of matches. */
+
 import type { ByteString } from "../../../../kv/index.ts";
+import { JoinedText } from "./joined-text.ts";
 import type { Lua } from "./lua.ts";
 
 /** `pattern` is global, and matches no empty text. */
@@ -9,14 +11,15 @@ export function replaced(
   pattern: RegExp,
   replacementOf: (found: RegExpExecArray) => ByteString,
 ): ByteString {
-  let [result, from] = ["", 0];
+  const result = new JoinedText(lua);
+  let from = 0;
   pattern.lastIndex = 0;
   for (let found = pattern.exec(text); found !== null; found = pattern.exec(text)) {
     const replacement = replacementOf(found);
     lua.spend(1);
     lua.spendBytes(replacement.length);
-    result += text.slice(from, found.index) + replacement;
+    result.add(text.slice(from, found.index) + replacement);
     from = pattern.lastIndex;
   }
-  return result + text.slice(from);
+  return result.end(text.slice(from));
 }

@@ -1,6 +1,8 @@
 /** Lua's functions with patterns: find, match, gmatch and gsub. */
+
 import type { ByteString } from "../../../../kv/index.ts";
 import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
+import { JoinedText } from "./joined-text.ts";
 import { type HostFunction, type Lua, LuaError, TYPE } from "./lua.ts";
 import { type Capture, type Match, Pattern } from "./patterns.ts";
 import { replaced } from "./replacing.ts";
@@ -123,21 +125,22 @@ function replaceAll(lua: Lua): number {
   const countMax = lua.typeAt(4) <= TYPE.nil ? text.length + 1 : numberArgument(lua, 4, "gsub");
   const isAnchored = pattern.startsWith("^");
   const matcher = new Pattern(text, pattern, lua.budget);
-  let [result, at, count] = ["", 0, 0];
+  const result = new JoinedText(lua);
+  let [at, count] = [0, 0];
   while (count < countMax) {
     const match = matcher.matchAt(at, isAnchored ? 1 : 0);
     if (match !== undefined) {
       count += 1;
-      result += replacement(lua, text, match, type);
+      result.add(replacement(lua, text, match, type));
     }
     if (match !== undefined && match.to > at) at = match.to;
     else if (at < text.length) {
-      result += text[at] ?? "";
+      result.add(text[at] ?? "");
       at += 1;
     } else break;
     if (isAnchored) break;
   }
-  lua.pushText(result + text.slice(at));
+  lua.pushText(result.end(text.slice(at)));
   lua.pushNumber(count);
   return 2;
 }

@@ -1,6 +1,8 @@
 /** The library `struct`: numbers and texts as bytes (http://www.inf.puc-rio.br/~roberto/struct). */
+
 import type { ByteString } from "../../../../kv/index.ts";
 import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
+import { JoinedText } from "./joined-text.ts";
 import { type HostFunction, type Lua, LuaError } from "./lua.ts";
 
 const INTEGER_BYTES_MAX = 32;
@@ -98,18 +100,19 @@ function fractionBytes(value: number, { size, isLittle }: Field): ByteString {
 
 function pack(lua: Lua): number {
   const format = new Format(lua, "pack");
-  let [text, at] = ["", 2];
+  const text = new JoinedText(lua);
+  let at = 2;
   for (let field = format.next(0); field !== undefined; field = format.next(text.length)) {
-    text += "\0".repeat(field.padding);
-    if (field.option === "x") text += "\0";
+    text.add("\0".repeat(field.padding));
+    if (field.option === "x") text.add("\0");
     else {
-      text += packed(lua, field, at);
+      text.add(packed(lua, field, at));
       at += 1;
     }
     lua.spend(1);
     lua.spendBytes(field.size);
   }
-  lua.pushText(text);
+  lua.pushText(text.end(""));
   return 1;
 }
 
