@@ -131,6 +131,7 @@ const HEAVY_END_TO_END = [
   "test/real/e2e/long-work.e2e.test.ts",
   "test/real/e2e/chaos.e2e.test.ts",
   "test/real/e2e/redis-large.e2e.test.ts",
+  "test/real/e2e/small-nodes.e2e.test.ts",
   "test/real/e2e/redis-queues.e2e.test.ts",
 ];
 

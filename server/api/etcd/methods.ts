@@ -29,7 +29,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
 };
 
 /** Where JSON finds the methods of each service. */
-const REST_PATHS: Readonly<Record<string, readonly string[]>> = {
+export const REST_PATHS: Readonly<Record<string, readonly string[]>> = {
   "KV/Range": ["/v3/kv/range"],
   "KV/Put": ["/v3/kv/put"],
   "KV/DeleteRange": ["/v3/kv/deleterange"],
@@ -80,6 +80,11 @@ const REST_PATHS: Readonly<Record<string, readonly string[]>> = {
   "Auth/RoleRevokePermission": ["/v3/auth/role/revoke"],
 };
 
+/** `name` is a service and one of its methods, such as `KV/Range`. */
+export function grpcPathOf(name: string): string {
+  return `/${PACKAGES[name.slice(0, name.indexOf("/"))] ?? "etcdserverpb"}.${name}`;
+}
+
 const WRITES =
   /^(?:KV\/(?:Put|DeleteRange|Txn|Compact)|Lease\/Lease(?:Grant|Revoke)|Lock\/.*|Election\/(?:Campaign|Proclaim|Resign)|Maintenance\/MoveLeader)$/u;
 
@@ -115,7 +120,7 @@ export class Methods {
     const name = `${service}/${own}`;
     const effect = WRITES.test(name) ? "write" : name === "KV/Range" ? "read" : "none";
     const listed = { method, meter: this.#activity.meters.named("etcd", name, effect) };
-    this.#byPath.set(`/${PACKAGES[service] ?? "etcdserverpb"}.${name}`, listed);
+    this.#byPath.set(grpcPathOf(name), listed);
     for (const path of REST_PATHS[name] ?? []) this.#byPath.set(path, listed);
   }
 

@@ -1,0 +1,40 @@
+/** The worst requests of `npm run long -- memory`, through a follower of 512 MiB. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { VALUE_BYTES } from "../runs/memory/attempt.ts";
+import { startWithMemories, takePeakMiB } from "../runs/memory/nodes.ts";
+import { requestOf, send } from "../runs/memory/redis.ts";
+import { serverScript } from "../support/cluster-process.ts";
+
+const skip = process.platform !== "linux" && "the peak of a process is read from /proc";
+/** Other tests share the machine. */
+const TIMEOUT_MS = 60_000;
+const PUBLISHING =
+  "local v=string.rep('x',100000) for i=1,20000 do redis.call('publish','c',v) end";
+
+function reading(times: number): string[][] {
+  const reads = Array.from({ length: times }, () => ["get", "k"]);
+  return [["multi"], ["incr", "done"], ...reads, ["exec"]];
+}
+
+for (const leaderMiB of [512, 2048]) {
+  test(`No request ends a node, with a leader of ${leaderMiB} MiB`, { skip }, async (context) => {
+    const cluster = await startWithMemories(serverScript(), [leaderMiB, 512, 512], TIMEOUT_MS);
+    context.after(() => cluster.dispose());
+    const ask = (commands: string[][]) => send(cluster.node(2), requestOf(commands), 100);
+    await ask([["set", "k", "v".repeat(VALUE_BYTES)]]);
+    assert.match((await ask(reading(31))).text, /^ERR the reply has more than 33554432 bytes/u);
+    assert.match((await ask([["eval", PUBLISHING, "0"]])).text, /needs too much memory/u);
+    // Together, these results are larger than a small leader.
+    const clients = leaderMiB === 512 ? 20 : 1;
+    const outcomes = await Promise.all(Array.from({ length: clients }, () => ask(reading(7))));
+    assert.deepEqual(new Set(outcomes.map(({ kind, text }) => kind + text)), new Set(["answered"]));
+    assert.match((await ask([["incr", "done"]])).reply, new RegExp(`^:${clients + 1}\r`, "u"));
+    cluster.assertAlive();
+    const peaks = cluster.nodes.map(({ id }) => takePeakMiB(cluster.process(id).pid));
+    assert.ok(
+      peaks.every((peak, at) => peak <= (at === 0 ? leaderMiB : 512)),
+      `${peaks} MiB`,
+    );
+  });
+}

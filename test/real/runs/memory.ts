@@ -1,0 +1,118 @@
+/**
+ * Sends every request at its largest size to a follower of a cluster with little memory. Each has
+ * to be answered or refused, and no node may end or pass its memory.
+ */
+import { count, list, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
+import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
+import { type Attempt, type Outcome, WAYS } from "./memory/attempt.ts";
+import { startWithMemories, takePeakMiB } from "./memory/nodes.ts";
+import { redisAttempts } from "./memory/redis.ts";
+import { GROUPS } from "./memory/redis-cases.ts";
+import { etcdAttempts, httpAttempts } from "./memory/web.ts";
+
+/** The memory of each node in MiB. The first one leads. */
+const CLUSTERS = { small: [512, 512, 512], mixed: [2048, 512, 512] } as const;
+const SHAPES = ["small", "mixed"] as const;
+const PARTS = [...Object.keys(GROUPS), "etcd", "http"];
+const CROWD = 20;
+
+export const RUN = program({
+  details:
+    "Prints the peak of each node's resident memory, for which it needs Linux. Ends with code 1 " +
+    "if a request got no answer, or a node ended or passed its memory.",
+  options: {
+    clusters: list("small: three nodes of 512 MiB; mixed: the leader has 2 GiB", oneOf(SHAPES)),
+    parts: list(`only these: ${PARTS.join()}`, oneOf(PARTS)),
+    ways: list(`only these: ${WAYS.join()}`, oneOf(WAYS)),
+    match: text("PATTERN", "only the requests whose titles match this regular expression"),
+    timeout: count("--request-timeout-ms of the nodes; a busy machine needs more", 5_000),
+    leader: onOff("sends the requests to the leader"),
+  },
+  run: async ({ clusters = SHAPES, parts = PARTS, ways = WAYS, match = "", leader, timeout }) => {
+    const isWanted = ({ title, way }: Attempt): boolean =>
+      ways.includes(way) && new RegExp(match, "u").test(title);
+    const script = serverScript();
+    const totals = { attempts: 0, faults: 0, peakMiB: 0 };
+    for (const shape of clusters) {
+      for (const part of parts) {
+        console.log(`-- ${shape}: ${part}`);
+        await runPart(CLUSTERS[shape], { script, timeout, part, isWanted, to: leader ? 1 : 2 }, totals);
+      }
+    }
+    const { attempts, faults, peakMiB } = totals;
+    console.log(
+      `${attempts} attempts, ${faults} faults; a node of 512 MiB used ${peakMiB} at most`,
+    );
+    return faults === 0 && attempts > 0 ? 0 : 1;
+  },
+});
+
+interface Choice {
+  readonly script: string;
+  readonly timeout: number;
+  readonly part: string;
+  readonly isWanted: (attempt: Attempt) => boolean;
+  readonly to: number;
+}
+
+async function runPart(
+  memories: readonly number[],
+  { script, timeout, part, isWanted, to }: Choice,
+  totals: Record<"attempts" | "faults" | "peakMiB", number>,
+): Promise<void> {
+  const cluster = await startWithMemories(script, memories, timeout);
+  const node = cluster.node(to);
+  const attempts = { etcd: etcdAttempts, http: httpAttempts }[part] ?? redisAttempts;
+  try {
+    for await (const attempt of attempts(node, part)) {
+      if (!isWanted(attempt)) continue;
+      await attempt.prepare();
+      const sinceMs = performance.now();
+      const clients = attempt.way === "crowd" ? CROWD : 1;
+      const outcomes = await Promise.all(Array.from({ length: clients }, attempt.send));
+      await allApplied(cluster, attempt);
+      const peaks = cluster.nodes.map(({ id }) => takePeakMiB(cluster.process(id).pid));
+      const isFault =
+        peaks.some((peak, at) => peak > (memories[at] ?? 0)) ||
+        outcomes.some(({ kind }) => kind === "lost");
+      totals.attempts += 1;
+      totals.faults += isFault ? 1 : 0;
+      totals.peakMiB = Math.max(totals.peakMiB, ...peaks.filter((_, at) => memories[at] === 512));
+      const ms = performance.now() - sinceMs;
+      if (!isFault && ms < 100) continue;
+      const figures = `${ms.toFixed(0).padStart(6)} ms  ${peaks.join(" ")} MiB`;
+      const verdict = `${isFault ? "FAULT " : ""}${summary(outcomes)}`;
+      console.log(`${figures}  ${attempt.way.padEnd(6)} ${attempt.title}: ${verdict}`);
+    }
+  } catch (error) {
+    totals.faults += 1;
+    console.log(`FAULT ${error}`);
+  } finally {
+    await cluster.endAll("SIGKILL");
+    cluster.dispose();
+  }
+}
+
+/** A follower's peak may come after the reply. */
+async function allApplied(cluster: Cluster, { way, title }: Attempt): Promise<void> {
+  const what = `all nodes have applied ${title} (${way})`;
+  await until({ what, limitMs: 3 * PATIENCE_MS, everyMs: 10 }, async () => {
+    try {
+      cluster.assertAlive();
+    } catch (cause) {
+      throw new Error(`${title} (${way}): ${cause}`, { cause });
+    }
+    const statuses = await Promise.all(cluster.nodes.map(({ id }) => cluster.status(id)));
+    const revisions = new Set(statuses.map((status) => status?.revision));
+    return revisions.size === 1 && !revisions.has(undefined) ? true : undefined;
+  });
+}
+
+function summary(outcomes: readonly Outcome[]): string {
+  const counts = new Map<string, number>();
+  for (const { kind, text } of outcomes) {
+    const name = `${kind} ${text.slice(0, 60)}`.trim();
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+  }
+  return [...counts].map(([name, count]) => (count > 1 ? `${count} ${name}` : name)).join("; ");
+}

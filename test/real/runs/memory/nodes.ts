@@ -1,0 +1,37 @@
+/** Three nodes with the heap and the limit on the state that containers would give them. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { createCluster } from "../../../../loadtest/cluster.ts";
+import { STATE_SHARE } from "../../../../server/node/memory-share.ts";
+import { type Cluster, PATIENCE_MS, until } from "../../support/cluster-process.ts";
+
+const MIB = 1024 * 1024;
+
+/** Node.js gives the heap half of a container's memory. Node 1 leads. */
+export async function startWithMemories(
+  script: string,
+  memories: readonly number[],
+  timeoutMs: number,
+): Promise<Cluster> {
+  const stateBytes = Math.floor(Math.min(...memories) * MIB * STATE_SHARE);
+  const flags = ["--state-bytes-max", `${stateBytes}`, "--election-timeout-ms", "2000"];
+  flags.push("--request-timeout-ms", `${timeoutMs}`);
+  const options = { script, nodes: 3, etcd: true, flags, nodeFlags: [] };
+  const cluster = await createCluster(options);
+  for (const [at, memory] of memories.entries()) {
+    cluster.start(at + 1, [], [`--max-old-space-size=${memory / 2}`]);
+  }
+  await until({ what: "node 1 leads", limitMs: PATIENCE_MS }, async () => {
+    if ((await cluster.settled(PATIENCE_MS)).nodeId === 1) return true;
+    const body = JSON.stringify({ to: 1 });
+    await (await fetch(`${cluster.urlOf(1)}/v1/cluster/transfer`, { method: "POST", body })).text();
+    return undefined;
+  });
+  return cluster;
+}
+
+/** Returns the peak since the last call. */
+export function takePeakMiB(pid: number): number {
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  writeFileSync(`/proc/${pid}/clear_refs`, "5");
+  return Math.ceil(Number(/^VmHWM:\s+(\d+)/mu.exec(status)?.[1]) / 1024);
+}
