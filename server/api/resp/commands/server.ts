@@ -178,12 +178,13 @@ export function serverCommands(all: AllCommands): Commands {
       ...server,
       arity: -1,
       summary: "Returns information about the node.",
-      compile: (sections, { node, account }) =>
+      compile: (sections, session) =>
         now((reply) =>
           reply.verbatim(
-            node.info(
+            session.node.info(
               sections.map((name) => name.toLowerCase()),
-              (database) => account.uses(database),
+              // A script has no account, and its INFO has no databases.
+              (database) => session.account.uses(database),
             ),
           ),
         ),
