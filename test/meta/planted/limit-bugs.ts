@@ -161,4 +161,16 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     ],
     finders: [EXAMPLES],
   },
+  {
+    number: 194,
+    title: "a change of a stream goes on behind a group for which there is no room",
+    edits: [
+      {
+        file: "server/kv/collections/stream-trial.ts",
+        find: "whenMet.filter(createsInStream).length;",
+        replace: "0 * whenMet.filter(createsInStream).length;",
+      },
+    ],
+    finders: [EXAMPLES],
+  },
 ];
