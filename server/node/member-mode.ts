@@ -122,6 +122,7 @@ export function serveMachine(
     promotesLearners: true,
     onRemoved: () => endAsRemoved(context),
     onProgress,
+    cpuMs: threadCpuMs,
     onLongWork: insight.workedLong,
     onDiverged: diverged,
     onCalledBack: calledBack,

@@ -173,6 +173,8 @@ export interface ReplicaOptions<Result> {
   readonly longRules?: LongRules<Result> | undefined;
   /** Subscribes to the steps of this node's work (platform/progress.ts). */
   readonly onProgress?: ((listener: () => void) => () => void) | undefined;
+  /** The CPU time of this thread. Undefined: the clock stands for it. */
+  readonly cpuMs?: (() => number) | undefined;
   /** Called after each piece of long work. */
   readonly onLongWork?: ((durationMs: number) => void) | undefined;
   /** Undefined: the state may grow without limit. */

@@ -174,14 +174,23 @@ function restoreState<Result>({
 }
 
 function buildLongWork<Result>(
-  { storage, machine, clock, timing, longRules, onLongWork }: ReplicaOptions<Result>,
+  {
+    storage,
+    machine,
+    clock,
+    timing,
+    longRules,
+    onLongWork,
+    cpuMs = () => clock.now(),
+  }: ReplicaOptions<Result>,
   owner: Owner,
   node: RaftNode,
   linked: ReadonlySet<NodeId>,
 ): LongWork {
   const self = storage.identity.nodeId;
   const busyMs = (): number => longRules?.busyMs ?? 0;
-  return new LongWork({ ...owner, node, machine, self, clock, timing, busyMs, linked, onLongWork });
+  const times = { clock, cpuMs, timing, busyMs };
+  return new LongWork({ ...owner, ...times, node, machine, self, linked, onLongWork });
 }
 
 function buildRequests<Result>(

@@ -37,6 +37,7 @@ export interface LongWorkDeps {
   readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel" | "nextLeaseDeadline">;
   readonly self: NodeId;
   readonly clock: Pick<Clock, "now">;
+  readonly cpuMs: () => number;
   readonly timing: ReplicaTiming;
   /** How long the longest work may take; 0 at a feature level without long commands. */
   readonly busyMs: () => number;

@@ -12,6 +12,8 @@ import type { Vouching } from "../peer/index.ts";
 
 /** Work that is known to be long has stretches without steps, such as a collection of garbage. */
 const STRETCH_ELECTION_TIMEOUTS = 4;
+/** On a busy machine, a hold may take longer than its bound, but not longer than this. */
+const BUSY_MACHINE_MS = 60_000;
 /** A request is read in one pass of the event loop, and proposed or forwarded in a later one. */
 const CATCH_UP_TICKS_MIN = 3;
 
@@ -19,7 +21,9 @@ interface Deps {
   readonly node: Pick<RaftNode, "role" | "term" | "clusterTime" | "worked">;
   readonly clock: Pick<Clock, "now">;
   readonly timing: ReplicaTiming;
-  /** How long one hold may be vouched for. */
+  /** The CPU time of this thread. */
+  readonly cpuMs: () => number;
+  /** How much CPU time of one hold may be vouched for. */
   readonly boundMs: () => number;
   readonly vouch: (vouching: Vouching | undefined) => void;
   /** Called when a hold begins, so that a tick follows its end soon. */
@@ -35,6 +39,8 @@ interface Hold {
   /** Includes the hold before this one if the node has not caught up in between. */
   readonly behindSince: ClusterTime;
   countedMs: MonotonicMs;
+  /** The CPU time at the first vouch. */
+  fromCpuMs?: number;
   isLong: boolean;
 }
 
@@ -106,9 +112,13 @@ export class OwnWork {
     node.worked(durationMs, nowMs);
   }
 
-  #vouch({ fromMs, behindSince, isLong }: Hold, nowMs: MonotonicMs, afterMs: number): void {
+  #vouch(hold: Hold, nowMs: MonotonicMs, afterMs: number): void {
     const { node, timing, boundMs, vouch } = this.#deps;
-    const leftMs = fromMs + boundMs() - nowMs;
+    const { fromMs, behindSince, isLong } = hold;
+    const cpuMs = this.#deps.cpuMs();
+    hold.fromCpuMs ??= cpuMs;
+    const untilMs = fromMs + Math.max(boundMs(), BUSY_MACHINE_MS);
+    const leftMs = Math.min(hold.fromCpuMs + boundMs() - cpuMs, untilMs - nowMs);
     if (leftMs < 0) return;
     const stretchMs = isLong ? STRETCH_ELECTION_TIMEOUTS * timing.electionTimeoutMs : 0;
     const leadsIn = node.role === "leader" ? node.term : 0;

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { Hono } from "hono";
+import Redis from "ioredis";
 import { freePorts } from "../../../loadtest/free-ports.ts";
 import { until } from "../../../loadtest/until.ts";
 import { createNode, type KvNode } from "../../../server/node/embed/node/create-node.ts";
@@ -154,10 +155,14 @@ class Program {
   }
 }
 
-test("a leader whose program blocks loses its place, and is told by what", async (context) => {
+test("a leader whose program blocks loses its place, but not by its own work", async (context) => {
   serverScript();
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-blocked-"));
-  const programs = (await membersOf(directory)).map((options) => new Program(options));
+  const redisPorts = await freePorts(IDS.length);
+  const programs = (await membersOf(directory)).map((options, at) => {
+    const settings = { ...options.settings, redisListen: `127.0.0.1:${redisPorts[at]}` };
+    return new Program({ ...options, settings });
+  });
   context.after(() => {
     for (const each of programs) each.process.kill("SIGKILL");
     rmSync(directory, { recursive: true, force: true });
@@ -168,6 +173,13 @@ test("a leader whose program blocks loses its place, and is told by what", async
   const leader = programs.find((each) => each.said("won the election")) ?? assert.fail("no leader");
   const others = programs.filter((each) => each !== leader);
   const hasSuccessor = () => others.some((each) => each.said("won the election"));
+  const redis = new Redis.Redis(redisPorts[programs.indexOf(leader)] ?? 0, "127.0.0.1");
+  context.after(() => redis.disconnect());
+  await until({ what: "scripts may be long", limitMs: PATIENCE_MS }, () =>
+    redis.select(1).catch(() => undefined),
+  );
+  await assert.rejects(redis.eval("while true do end", 0), /runs too long/u);
+  assert.equal(hasSuccessor(), false);
   for (let block = 0; !(hasSuccessor() && leader.said("blocked the event loop")); block += 1) {
     assert(block < BLOCKS_MAX, leader.output);
     leader.process.stdin?.write(String(BLOCK_MS));

@@ -16,7 +16,7 @@ import {
 
 /** Long enough for a busy machine. The endless script takes more than four times as long. */
 const TIMING = ["--election-timeout-ms", "1000"];
-/** Less than the time for which a node announces its work. */
+/** Less than the time for which a node may vouch for its work. */
 const REPLACED_MS = 10_000;
 const ENDLESS = "while true do end";
 
@@ -58,7 +58,7 @@ function refusingUpgrades(context: TestContext): Pick<TestClusterOptions, "stand
 }
 
 for (const how of ["encrypted connections", "POSTs"]) {
-  test(`long work costs no election and no connection, over ${how}`, (context) => {
+  test(`long work costs no election and delays no failover, over ${how}`, (context) => {
     const lost: string[] = [];
     const options =
       how === "POSTs"
@@ -94,8 +94,10 @@ for (const how of ["encrypted connections", "POSTs"]) {
       await until({ what: "the leader is busy", limitMs: REPLACED_MS }, async () =>
         (await cluster.status(leaderId)) === undefined ? true : undefined,
       );
-      await cluster.end(leaderId, "SIGKILL");
+      // A stopped process keeps its connections, like a machine that has lost its power.
+      cluster.process(leaderId).signal("SIGSTOP");
       assert.notEqual((await cluster.leader(REPLACED_MS)).nodeId, leaderId);
+      await cluster.end(leaderId, "SIGKILL");
       await broken;
     });
   });

@@ -207,6 +207,7 @@ export class GuardedNode {
       trials: new BlockTrials(this.machine.reader, this.clocks),
       longRules: new LongRules(this.machine.reader),
       onProgress: clock.onProgress,
+      cpuMs: () => clock.now() * this.#cluster.cpuShare,
       featureLevelMax: this.#cluster.featureLevel,
       openTransport: (events, member) => {
         const port: Port = {
@@ -293,6 +294,8 @@ export class GuardedCluster {
   longWorkMs = 0;
   readonly network: SimulatedNetwork;
   luaLoadMs = 0;
+  /** The part of the time for which the machine runs a node. */
+  cpuShare = 1;
   /** The level that the cluster reaches. */
   readonly featureLevel: number;
   /** The level that the nodes name in their handshakes, which is higher during an upgrade. */

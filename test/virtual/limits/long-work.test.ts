@@ -218,6 +218,17 @@ for (const [generation, level, buildLevel] of GENERATIONS) {
   });
 }
 
+test("a command that outlasts the bound only because the machines are busy is answered", () => {
+  const cluster = open();
+  cluster.longWorkMs = 0;
+  cluster.cpuShare = 1 / 4;
+  const { leader, follower } = cluster;
+  const terms = termsOf(cluster);
+  leader.machine.onLongWork = () => leader.clock.workLong(25_000);
+  assert.equal(cluster.ask(follower, PUSH_MANY), `:${MANY}`);
+  assert.deepEqual(termsOf(cluster), terms);
+});
+
 test("a leader whose long entry makes no progress is replaced after a second", () => {
   const cluster = open();
   const { leader } = cluster;
