@@ -17,7 +17,7 @@ function* state(clock: ManualClock, chunkMs: number): IterableIterator<Uint8Arra
 }
 
 /** Returns the number of completions for which the writer waited. */
-function passesFor(chunkMs: number): number {
+function passesFor(chunkMs: number, passMs = 0): number {
   const fileSystem = new SimulatedFileSystem();
   fileSystem.makeDirectorySync(DIRECTORY);
   const clock = new ManualClock();
@@ -36,7 +36,10 @@ function passesFor(chunkMs: number): number {
     },
   );
   let passes = 0;
-  for (; fileSystem.completionsDue > 0; passes += 1) fileSystem.deliver();
+  for (; fileSystem.completionsDue > 0; passes += 1) {
+    clock.nowMs += passMs;
+    fileSystem.deliver();
+  }
   assert.equal(written, fileSystem.bytesOf(path).length);
   assert.ok(written > CHUNKS * CHUNK_BYTES);
   return passes;
@@ -50,4 +53,10 @@ test("several chunks that take little time wait for one pass of the event loop",
 test("a chunk that takes long is the only one of its step", () => {
   const passes = passesFor(5);
   assert.ok(passes > CHUNKS, `${passes} passes for ${CHUNKS} chunks`);
+});
+
+test("a step is longer if the event loop has few passes, but never longer than 20 ms", () => {
+  const [busy, blocked] = [passesFor(5, 60), passesFor(5, 5_000)];
+  assert.ok(busy < CHUNKS / 2, `${busy} passes for ${CHUNKS} chunks`);
+  assert.equal(blocked, busy);
 });

@@ -23,6 +23,9 @@ const READ_BACK_BYTES = 512 * 1024;
  */
 const STEP_MS = 2;
 const STEP_CHUNKS_MAX = 4;
+/** After a long wait for its write, a step is up to so many times longer: a third of the wait. */
+const STEP_TIMES_MAX = 10;
+const WAIT_MS_PER_TIME = 3 * STEP_MS;
 /** An empty chunk only offers a pause. */
 const STEP_PAUSES_MAX = 32;
 
@@ -70,6 +73,8 @@ class SnapshotWriter {
   readonly #frames = new FrameWriter();
   #at = 0;
   #syncedTo = 0;
+  /** How long the last write took, including the wait for the event loop. */
+  #waitedMs = 0;
 
   constructor(file: File, source: Source, isReadBack: boolean, done: Written) {
     this.#file = file;
@@ -88,11 +93,12 @@ class SnapshotWriter {
       this.#finish(cancelled());
       return;
     }
-    const endMs = (clock?.now() ?? 0) + STEP_MS;
+    const times = Math.min(Math.max(1, this.#waitedMs / WAIT_MS_PER_TIME), STEP_TIMES_MAX);
+    const endMs = (clock?.now() ?? 0) + times * STEP_MS;
     const frames: Buffer[] = [];
     let pauses = 0;
     const hasRoom = (): boolean =>
-      frames.length - pauses < STEP_CHUNKS_MAX && pauses < STEP_PAUSES_MAX;
+      frames.length - pauses < times * STEP_CHUNKS_MAX && pauses < times * STEP_PAUSES_MAX;
     do {
       const chunk = this.#nextChunk();
       if (chunk instanceof Error) {
@@ -132,7 +138,10 @@ class SnapshotWriter {
   #write(frames: readonly Buffer[], next: () => void): void {
     const [first] = frames;
     const bytes = frames.length === 1 && first !== undefined ? first : Buffer.concat(frames);
+    const { clock } = this.#source;
+    const sinceMs = clock?.now() ?? 0;
     this.#file.write(bytes, this.#at, (error) => {
+      this.#waitedMs = (clock?.now() ?? 0) - sinceMs;
       this.#at += bytes.length;
       if (error !== undefined) this.#finish(error);
       else if (this.#at - this.#syncedTo < SYNC_STEP_BYTES) next();
