@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LEVEL_6 } from "../../kv/index.ts";
+import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { PIECE_BYTES, Reply } from "./reply.ts";
@@ -111,4 +112,21 @@ test("A long reply is kept outside the heap", () => {
   assert.ok(rest.length < PIECE_BYTES && pieces.every(({ length }) => length <= PIECE_BYTES));
   const text = Buffer.concat(pieces).toString("latin1") + rest;
   assert.ok(text === encode(values) && bytes === text.length);
+});
+
+test("RESTORE shows progress while it unpacks, so that peers wait", async (context) => {
+  let signs = 0;
+  context.after(
+    onProgress(() => {
+      signs += 1;
+    }),
+  );
+  await client().command(
+    "RESTORE",
+    "k",
+    "0",
+    listPayload(300_000, "\x00".repeat(200_001)),
+    "REPLACE",
+  );
+  assert.ok(signs >= 1_000, `${signs} signs of progress`);
 });

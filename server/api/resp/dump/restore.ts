@@ -2,6 +2,7 @@
  * RESTORE: creates a key from the payload of a DUMP, in one transaction. The payload is checked
  * completely first, so that no operation can be refused after another one was executed.
  */
+
 import {
   encodingOf,
   MORE,
@@ -22,6 +23,7 @@ import {
   type StreamChange,
   typeOfBytes,
 } from "../../../kv/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 import { type Action, beyondLimit, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import { durationOf, expiryIn, MILLISECONDS, UNIX_MILLISECONDS } from "../expiry.ts";
 import { safeInteger } from "../numbers.ts";
@@ -138,6 +140,7 @@ function valueIn({ type, value, version }: Payload, node: NodeView): Value | Act
   try {
     for (const part of encoding.parts(source)) {
       if (part === MORE) return BAD_FORMAT;
+      progressed();
       const what = check.unsupported(part);
       if (what !== undefined)
         return beyondLimit(`ERR raft-kv cannot store ${what}; nothing was done`);
