@@ -55,7 +55,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
   const items = times(1_000, (at) => ({ name: `${at}`, value: "v".repeat(4_000) }));
   const cases: (readonly [method: string, path: string, body?: string])[] = [
     ["GET", `/v1/kv/${large(0)}`],
-    ["PUT", `/v1/kv/${large(0)}?previous=true`, VALUE],
+    ["PUT", `/v1/kv/${large(0)}`, VALUE],
     ["GET", `/v1/kv/${large(0)}?history=true`],
     ...["kv", "keys", "export"].map((name) => ["GET", `/v1/${name}?prefix=large/`] as const),
     ...["kv", "keys"].map((name) => ["GET", `/v1/${name}?prefix=small/&limit=10000`] as const),
