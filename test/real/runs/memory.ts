@@ -36,7 +36,11 @@ export const RUN = program({
     for (const shape of clusters) {
       for (const part of parts) {
         console.log(`-- ${shape}: ${part}`);
-        await runPart(CLUSTERS[shape], { script, timeout, part, isWanted, to: leader ? 1 : 2 }, totals);
+        await runPart(
+          CLUSTERS[shape],
+          { script, timeout, part, isWanted, to: leader ? 1 : 2 },
+          totals,
+        );
       }
     }
     const { attempts, faults, peakMiB } = totals;

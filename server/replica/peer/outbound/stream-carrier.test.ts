@@ -82,7 +82,11 @@ test("A connection stays while a large frame arrives in front of its keep-alives
     write: (record) => void write(Buffer.from(record)),
   });
   const events = { alive: () => {}, lost: assert.fail };
-  const carrier = new StreamCarrier(streamTo((record) => queued.push(record)), KEYS, events);
+  const carrier = new StreamCarrier(
+    streamTo((record) => queued.push(record)),
+    KEYS,
+    events,
+  );
   const [fail, pass] = [() => assert.fail(), () => {}];
   new InboundStream(
     { keys: KEYS, channel: "entries" } as AcceptedStream,
