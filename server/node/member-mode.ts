@@ -76,9 +76,8 @@ export function serveMachine(
   { machine, keeper, store, acceptsCommand, quota, stateBytesMax }: Served,
 ): Mode {
   const { config, clock, random, log, insight, channels, discovery } = context;
-  const { identity } = storage;
   const parts = { config, clock, random, log, insight, channels, discovery, fail: context.fail };
-  const port = new PeerPort({ ...parts, identity, snapshots: storage });
+  const port = new PeerPort({ ...parts, identity: storage.identity, snapshots: storage });
   const clocks: Clocks = {
     get clusterTime() {
       return replica.clusterTime;

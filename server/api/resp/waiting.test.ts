@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, encodeSystemWrite, QUOTAS, quotaToValue } from "../../kv/index.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
+import { RESP_LIMITS } from "./limits.ts";
 import { Talker } from "./testing/talker.ts";
 import { cluster } from "./testing/wires.ts";
 
@@ -74,7 +75,10 @@ test("a client that is disconnected takes nothing while its connection ends", as
   await waiting.command("BLPOP", "jobs", "0");
   waiting.isTaking = false;
   const text = "x".repeat(1024 * 1024 - 100);
-  for (let sent = 0; sent < 10; sent += 1) await pushing.command("PUBLISH", "news", text);
+  // The socket takes the first message.
+  for (let unread = -text.length; unread <= RESP_LIMITS.toldBytesMax; unread += text.length) {
+    await pushing.command("PUBLISH", "news", text);
+  }
   assert(waiting.isEnded);
   await pushing.command("RPUSH", "jobs", "1");
   assert.equal(await pushing.command("LLEN", "jobs"), ":1\r\n");
