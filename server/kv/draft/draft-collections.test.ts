@@ -133,3 +133,14 @@ test("the log cannot check how many keys a draft saw", () => {
   assert.equal(draft.withCollections.keyCount, 1);
   assert.ok(draft.hasReadRanges);
 });
+
+test("A script that has seen too many keys leaves the conditions of earlier scripts", () => {
+  const log = opened();
+  const draft = log.machine.reader.draft(log.time, 0, log.time, false, 1_000);
+  draft.do(step(scored("d", 9)));
+  draft.keep();
+  const before = draft.effects()?.command;
+  for (let at = 0; !draft.hasSeenTooMuch; at += 1) draft.withCollections.get(`key${at}`);
+  draft.undo();
+  assert.deepEqual(draft.effects()?.command, before);
+});

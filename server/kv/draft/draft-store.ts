@@ -69,7 +69,6 @@ export class DraftStore implements LoadedStore {
     this.recordBytes = base.recordBytes;
     this.#keptSize = this.size;
     this.#keptBytes = this.recordBytes;
-    this.#keptSeen = { count: this.seen.size, bytes: this.seenBytes };
   }
 
   /** Forgets the keys that were first seen since `keep`. Nothing may depend on them any more. */
@@ -85,6 +84,7 @@ export class DraftStore implements LoadedStore {
   /** Makes all changes until now final. */
   keep(): void {
     this.#changed.keep();
+    this.#keptSeen = { count: this.seen.size, bytes: this.seenBytes };
     this.#keptSize = this.size;
     this.#keptBytes = this.recordBytes;
   }
