@@ -34,6 +34,6 @@ export async function requireNoCollection(
   const range = { start: key, end: afterKey(key), ...options };
   if ((await countCollections(caller, range)) === 0) return;
   throw new InvalidArgumentError(
-    "the key has a collection, such as a hash or a list, which only Redis clients and changeElements can change",
+    "the key has a collection: change it with changeElements or a Redis client",
   );
 }

@@ -34,7 +34,7 @@ export function toJson(value: unknown): string {
 }
 
 /** JSON.stringify writes these as an empty object, such as a promise that was not awaited. */
-const HOLDS_MORE = /^\[object (?:Map|Set|Promise|ArrayBuffer|DataView)\]$/u;
+const HOLDS_MORE = / (Map|Set|Promise|ArrayBuffer|DataView)\]/u;
 
 /** Recognises buffers of any realm. */
 export function isBuffer(value: unknown): value is ArrayBuffer {
@@ -42,7 +42,7 @@ export function isBuffer(value: unknown): value is ArrayBuffer {
 }
 
 function isListOfBytes(value: unknown): value is readonly number[] {
-  const isByte = (each: unknown) =>
-    Number.isInteger(each) && Number(each) >= 0 && Number(each) < 256;
-  return Array.isArray(value) && value.every(isByte);
+  return (
+    Array.isArray(value) && value.every((each) => Number.isInteger(each) && each >= 0 && each < 256)
+  );
 }
