@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
 import { StateGivenUpError } from "../../storage/index.ts";
+import { inOnePart } from "./budget/staging.ts";
 import { encodeDelete, encodePut } from "./command/command.ts";
 import type { Operation } from "./command/operation.ts";
 import {
   encodeCompactBefore,
+  encodeRun,
   encodeSystemWrite,
   encodeTransaction,
 } from "./command/wide-command.ts";
@@ -249,3 +251,29 @@ test("without a maximum age, history goes only at a higher limit on its size", (
   assert.ok(machine.reader.compactedRevision > 0);
   assert.ok(machine.reader.historyFullness < 1);
 });
+
+const LARGE_WRITES: Readonly<Record<string, (key: string) => Operation<string>>> = {
+  values: (key) => ({
+    ...{ kind: "put", key, value: "v", type: "text", wantPrevious: false },
+    ...{ expiry: { kind: "none" }, condition: { kind: "none" } },
+  }),
+  collections: (key) => ({ kind: "push", key, end: "last", values: [""], onlyExisting: false }),
+};
+
+for (const [what, operationOf] of Object.entries(LARGE_WRITES)) {
+  test(`Large commands on ${what} remove old versions as fast as they write new ones`, () => {
+    const { machine, log, lead } = start({ bytesMax: MIB / 4 });
+    log.raiseLevel(6);
+    const steps = Array.from(
+      { length: 3_000 },
+      (_, at) => ({ kind: "operation", operation: operationOf(`${at}`.padEnd(300)) }) as const,
+    );
+    const command = inOnePart(encodeRun([{ kind: "block", compares: [], steps }], {}));
+    for (let round = 0; round < 15; round += 1) {
+      log.apply(command);
+      lead();
+    }
+    assert.equal(machine.revision, 15);
+    assert.ok(machine.memoryBytes < 9 * MIB, `${machine.memoryBytes} bytes`);
+  });
+}

@@ -83,7 +83,7 @@ export interface RecordState {
  * removed soon after it.
  */
 const TRIMMED_PER_WRITE = 4;
-/** A large deletion leaves the rest to the writes after it. */
+/** Or half as many again as it wrote, since old versions would otherwise pile up without end. */
 const TRIMMED_PER_COMMAND = 1_000;
 /**
  * The number of expired records that one entry removes. If there are more, the leader proposes
@@ -460,7 +460,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** Removes old versions after this many were written. */
   #forgetHistory(written = 1): void {
     if (!this.#keepsHistory) this.records.compact(this.revision);
-    const versions = Math.min(written * TRIMMED_PER_WRITE, TRIMMED_PER_COMMAND);
+    const most = Math.max(TRIMMED_PER_COMMAND, Math.ceil(1.5 * written));
+    const versions = Math.min(written * TRIMMED_PER_WRITE, most);
     this.records.trim(versions);
     if (this.#hasCollections) this.collections.heads.trim(versions);
   }

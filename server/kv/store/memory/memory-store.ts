@@ -296,6 +296,7 @@ export class MemoryStore implements LoadedStore {
       if (settled !== undefined) this.#cleaner.settle(settled);
       const item = this.#log.oldest;
       if (item === undefined || item.revision > readable) return;
+      progressed();
       this.#log.pass(item.byteCount);
       if (!item.isDead) this.#settle(item);
     }
