@@ -5,19 +5,50 @@ import { collectNearLimit } from "./garbage.ts";
 
 const MIB = 1024 * 1024;
 
-test("Garbage is collected near the limit, and again only after the process has grown", () => {
+/** A process of 512 MiB whose living objects have 100 MiB. Sizes are in MiB. */
+function watched() {
   const clock = new ManualClock();
+  const process = { resident: 0, allocated: 100, progressed: (): void => {} };
   const collected: number[] = [];
-  let resident = 0;
   const stop = collectNearLimit({
     clock,
+    onProgress: (listener) => {
+      process.progressed = listener;
+      return () => {};
+    },
     memoryBytes: 512 * MIB,
-    residentBytes: () => resident * MIB,
-    collect: () => collected.push(resident),
+    residentBytes: () => process.resident * MIB,
+    allocatedBytes: () => process.allocated * MIB,
+    collect: () => {
+      process.progressed();
+      collected.push(process.allocated);
+      process.allocated = 100;
+    },
   });
-  for (resident of [100, 280, 300, 310, 330, 330, 290, 320]) clock.advance(100);
+  return { clock, process, collected, stop };
+}
+
+test("Garbage is collected only near the limit", () => {
+  const { clock, process, collected, stop } = watched();
+  for (process.resident of [100, 280, 300]) {
+    process.allocated = process.resident;
+    clock.advance(100);
+  }
   stop();
-  resident = 500;
+  process.allocated = 500;
   clock.advance(1_000);
-  assert.deepEqual(collected, [300, 330, 320]);
+  assert.deepEqual(collected, [300]);
+});
+
+test("New garbage is collected before the resident memory grows again", () => {
+  const { clock, process, collected } = watched();
+  process.resident = 460;
+  for (process.allocated of [300, 110, 120, 100, 130]) clock.advance(100);
+  assert.deepEqual(collected, [300, 120, 130]);
+});
+
+test("Garbage is collected within long work", () => {
+  const { process, collected } = watched();
+  Object.assign(process, { resident: 460, allocated: 300 }).progressed();
+  assert.deepEqual(collected, [300]);
 });

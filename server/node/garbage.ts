@@ -2,47 +2,69 @@
  * Collects garbage when the process nears its memory. V8 looks at its heap alone, which may be half
  * empty while data, garbage and dead buffers together fill the container.
  */
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Clock } from "../../raft/index.ts";
+import { pausing } from "../platform/progress.ts";
 
 const MIB = 1024 * 1024;
 /** What the largest request may need at once. */
 const RESERVE_BYTES = 224 * MIB;
 /** Less growth since the last collection is not worth another one. */
-const GROWTH_BYTES = 24 * MIB;
-const LOOK_MS = 100;
-/** Collections get a tenth of the time at most. */
-const PAUSE_TIMES = 9;
+const GROWTH_BYTES = 16 * MIB;
+const IDLE_LOOK_MS = 100;
+/** Within work, so much time is enough to copy tens of megabytes. */
+const LOOK_MS = 10;
+/** Collections get a third of the time at most. */
+const PAUSE_TIMES = 2;
 
 export interface GarbageParts {
-  readonly clock: Pick<Clock, "after" | "now">;
+  readonly clock: Pick<Clock, "every" | "now">;
+  /** One command makes most of its garbage before any timer can run. */
+  readonly onProgress: (listener: () => void) => () => void;
   readonly memoryBytes: number;
   readonly residentBytes: () => number;
+  /** The heap and the buffers. Unlike the resident memory, they shrink with each collection. */
+  readonly allocatedBytes: () => number;
   readonly collect: () => void;
 }
 
 /** Returns a function that ends it. */
 export function collectNearLimit(parts: GarbageParts): () => void {
-  const { clock, memoryBytes, residentBytes, collect } = parts;
-  let leastBytes = 0;
+  const { clock, onProgress, memoryBytes, residentBytes, allocatedBytes, collect } = parts;
+  let [leastBytes, nextMs] = [0, 0];
   const look = (): void => {
-    const [bytes, sinceMs] = [residentBytes(), clock.now()];
+    const sinceMs = clock.now();
+    if (sinceMs < nextMs) return;
+    const freeBytes = memoryBytes - residentBytes();
+    nextMs = sinceMs + (freeBytes > 2 * RESERVE_BYTES ? IDLE_LOOK_MS : LOOK_MS);
+    if (freeBytes > RESERVE_BYTES) return;
+    const bytes = allocatedBytes();
     leastBytes = Math.min(leastBytes, bytes);
-    if (bytes > Math.max(memoryBytes - RESERVE_BYTES, leastBytes + GROWTH_BYTES)) {
-      collect();
-      leastBytes = bytes;
-    }
-    timer = clock.after(Math.max(LOOK_MS, PAUSE_TIMES * (clock.now() - sinceMs)), look);
+    if (bytes - leastBytes < Math.max(GROWTH_BYTES, freeBytes / 4)) return;
+    // A collection reports its own beginning as progress.
+    nextMs = Number.POSITIVE_INFINITY;
+    collect();
+    leastBytes = allocatedBytes();
+    nextMs = clock.now() + PAUSE_TIMES * (clock.now() - sinceMs);
   };
-  let timer = clock.after(LOOK_MS, look);
-  return () => timer.cancel();
+  const [timer, unsubscribe] = [clock.every(IDLE_LOOK_MS, look), onProgress(look)];
+  return () => {
+    timer.cancel();
+    unsubscribe();
+  };
+}
+
+export function allocatedBytes(): number {
+  const { total_heap_size: heap, external_memory: buffers } = getHeapStatistics();
+  return heap + buffers;
 }
 
 let collector: (() => void) | undefined;
 
 /** Sets the flag only when it is needed, since Node.js then stops using its precompiled modules. */
 export function collectGarbage(): void {
+  pausing();
   if (collector === undefined) {
     setFlagsFromString("--expose-gc");
     collector = runInNewContext("gc");

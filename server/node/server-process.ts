@@ -9,10 +9,11 @@
 import { SystemClock, whileAlive } from "../platform/clock.ts";
 import { createLogger, type Logger } from "../platform/logger.ts";
 import { MEMORY_BYTES } from "../platform/memory.ts";
+import { onProgress } from "../platform/progress.ts";
 import { LEAVING_ELECTION_TIMEOUTS } from "../replica/index.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
 import { whenSupervisorIsGone } from "./dev/lifeline.ts";
-import { collectGarbage, collectNearLimit } from "./garbage.ts";
+import { allocatedBytes, collectGarbage, collectNearLimit } from "./garbage.ts";
 import { serverHelp } from "./settings/cli-help.ts";
 import { loadServerConfig, type ServerConfig } from "./settings/config.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "./settings/options.ts";
@@ -65,6 +66,8 @@ export async function runServer(sources: OptionSources): Promise<number> {
       clock: new SystemClock(),
       memoryBytes: MEMORY_BYTES,
       residentBytes: process.memoryUsage.rss,
+      allocatedBytes,
+      onProgress,
       collect: collectGarbage,
     });
     // Until here a signal ends the process at once. Reading a log blocks the event loop, so Node

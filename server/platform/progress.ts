@@ -7,7 +7,10 @@
 /** Listeners read the clock, which costs more than most steps. */
 const STEPS_PER_CALL = 32;
 
-const listeners = new Set<() => void>();
+/** `isPausing`: no step may follow for a while. */
+export type ProgressListener = (isPausing?: boolean) => void;
+
+const listeners = new Set<ProgressListener>();
 let stepsLeft = STEPS_PER_CALL;
 
 /** Reports one record, word or message. Slower work counts as several steps. */
@@ -16,6 +19,11 @@ export function progressed(steps = 1): void {
   if (stepsLeft > 0) return;
   stepsLeft = STEPS_PER_CALL;
   for (const listener of listeners) listener();
+}
+
+/** Reports that a stretch without steps begins, such as a collection of garbage. */
+export function pausing(): void {
+  for (const listener of listeners) listener(true);
 }
 
 /** Returns the steps that stand for copying so many bytes. */
@@ -27,7 +35,7 @@ export function stepsFor(bytes: number): number {
  * `listener` runs in the middle of the work, so it must not touch the state machine. Returns a
  * function that removes it.
  */
-export function onProgress(listener: () => void): () => void {
+export function onProgress(listener: ProgressListener): () => void {
   listeners.add(listener);
   return () => void listeners.delete(listener);
 }

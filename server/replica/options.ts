@@ -1,4 +1,5 @@
 /** The options of a replica, including all its connections to the outside. */
+
 import type {
   Clock,
   ClusterTime,
@@ -12,6 +13,7 @@ import type {
 } from "../../raft/index.ts";
 import type { Recall, Storage } from "../../storage/index.ts";
 import type { StateHash } from "../kv/index.ts";
+import type { ProgressListener } from "../platform/progress.ts";
 import type { Divergence } from "./health/state-guard.ts";
 import type { CalledBack } from "./members/recall.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
@@ -172,7 +174,7 @@ export interface ReplicaOptions<Result> {
   /** Undefined for a state machine without long commands. */
   readonly longRules?: LongRules<Result> | undefined;
   /** Subscribes to the steps of this node's work (platform/progress.ts). */
-  readonly onProgress?: ((listener: () => void) => () => void) | undefined;
+  readonly onProgress?: ((listener: ProgressListener) => () => void) | undefined;
   /** The CPU time of this thread. Undefined: the clock stands for it. */
   readonly cpuMs?: (() => number) | undefined;
   /** Called after each piece of long work. */

@@ -63,7 +63,8 @@ export class OwnWork {
     return this.#behind?.hold.behindSince ?? Number.POSITIVE_INFINITY;
   }
 
-  readonly progressed = (): void => {
+  readonly progressed = (isPausing = false): void => {
+    if (isPausing) this.#beginStretch();
     const { clock, timing } = this.#deps;
     const nowMs = clock.now();
     const hold = this.#hold ?? this.#begin(nowMs);
@@ -74,13 +75,18 @@ export class OwnWork {
 
   /** Does work that is known to be long. */
   run(work: () => void): void {
+    const hold = this.#beginStretch();
+    work();
+    this.#count(hold, this.#deps.clock.now());
+  }
+
+  #beginStretch(): Hold {
     const { clock, timing } = this.#deps;
     const nowMs = clock.now();
     const hold = this.#hold ?? this.#begin(nowMs);
     hold.isLong = true;
     this.#vouch(hold, nowMs, Math.max(0, hold.countedMs + timing.heartbeatMs - nowMs));
-    work();
-    this.#count(hold, clock.now());
+    return hold;
   }
 
   /** The event loop turns. */
