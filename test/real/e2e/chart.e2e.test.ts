@@ -66,3 +66,9 @@ test("with ipv6, every port listens on both families", { skip }, () => {
   assert.deepEqual(listening(`${OWN_SECRETS},ipv6=true`), new Array(4).fill("[::]"));
   assert.deepEqual(listening(OWN_SECRETS), new Array(4).fill("0.0.0.0"));
 });
+
+test("Only a pod with 1 GiB or more gets a large young generation", { skip }, () => {
+  const isLarge = (memory: string): boolean =>
+    render(`${OWN_SECRETS},resources.limits.memory=${memory}`).stdout.includes("semi-space");
+  assert.deepEqual(["512Mi", "0.5Gi", "1024Mi", "2Gi"].map(isLarge), [false, false, true, true]);
+});
