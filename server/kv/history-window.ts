@@ -8,6 +8,7 @@
  *   higher, and only protect the nodes from clients that never do.
  */
 import type { ClusterTime } from "../../raft/index.ts";
+import { scaled } from "../platform/memory.ts";
 import type { History } from "./collections/all-stores.ts";
 
 const MIB = 1024 * 1024;
@@ -73,7 +74,7 @@ export class HistoryWindow {
 
   /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */
   roomOfSnapshot(stateBytes: number): number {
-    return Math.max(HELD_PART_MAX * this.#limits.bytesMax, stateBytes / 4);
+    return Math.max(scaled(HELD_PART_MAX * this.#limits.bytesMax), stateBytes / 4);
   }
 
   /**

@@ -9,11 +9,11 @@ import type { NestedDone } from "./answers/nested-result.ts";
 import type { KvResult, Refused, RequestFate, TransactionDone } from "./answers/result.ts";
 import type { Sessions } from "./answers/sessions.ts";
 import { budgetIn, type CommandBudget, overBudget, REPLY_EXCESS } from "./budget/budget.ts";
-import { longNested, nestedBytes, refusalOfResult } from "./budget/budgeted-commands.ts";
+import { longNested, nestedBytes } from "./budget/budgeted-commands.ts";
+import { refusalByMemory } from "./budget/memory-trial.ts";
 import { Meter } from "./budget/meter.ts";
 import { keyReader } from "./collections/key-reader.ts";
 import type { HeldKeys } from "./collections/key-view.ts";
-import { decodeCommand } from "./command/command-decoder.ts";
 import type { NestedTransaction } from "./command/nested-transaction.ts";
 import type { Transaction } from "./command/operation.ts";
 import { locksAfter, lockView } from "./coordination/views.ts";
@@ -170,8 +170,8 @@ export class PresentState implements KvReader {
     return this.#state.executor.evaluate(transaction);
   }
 
-  refusalOfResult(command: Uint8Array, roomBytes: number): KvResult | undefined {
-    return refusalOfResult(this.#state.executor, decodeCommand(command), roomBytes);
+  refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined {
+    return refusalByMemory(this.#state, command, roomBytes);
   }
 
   evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused {

@@ -44,3 +44,27 @@ export function scaled(most: number, memoryBytes = MEMORY_BYTES): number {
 
 /** The size of the result of a write or a script, which is built in one piece. */
 export const RESULT_BYTES_MAX = scaled(REPLY_BYTES_MAX);
+
+/** Returns a limit that requests share, besides the largest one: an eighth of it with 512 MiB. */
+export function pooled(most: number): number {
+  const spareBytes = MEMORY_BYTES - 0.75 * SMALLEST_BYTES;
+  return Math.min(scaled(most), scaled(2 * most, spareBytes));
+}
+
+/** How large one command may be for a member with little memory. */
+export interface CommandRoom {
+  /** On their way into the store, these bytes are copied about eight times. */
+  readonly argumentBytes: number;
+  /** The command as the log has it. */
+  readonly encodedBytes: number;
+  /** Its changes, first on an overlay and then in the store. */
+  readonly changeBytes: number;
+}
+
+/** Members name their memory by their limit on a result. */
+export function commandRoomOf(resultBytesMax: number): CommandRoom {
+  const least = scaled(REPLY_BYTES_MAX, SMALLEST_BYTES);
+  const bytes = resultBytesMax < REPLY_BYTES_MAX ? Math.max(least, resultBytesMax) : Infinity;
+  const argumentBytes = bytes - 0.75 * least;
+  return { argumentBytes, encodedBytes: 1.5 * argumentBytes, changeBytes: 3 * bytes };
+}

@@ -106,7 +106,10 @@ export function derive(
       if (written.kind === "not-applied") return fail(refusalText(written.reason));
       const [result] = written.result.kind === "run" ? written.result.results : [];
       if (result === undefined || result.kind === "block") return fail(UNKNOWN);
-      const isStale = result.kind === "transaction" && !result.succeeded;
+      const isStale =
+        result.kind === "refused"
+          ? result.reason === "compacted"
+          : result.kind === "transaction" && !result.succeeded;
       if (!isStale) return done((reply) => answerWrite(write, result, reply));
       if (action.call !== undefined) return done(undefined);
       if (timesLeft === 0) return fail(CONTENDED);

@@ -2,7 +2,7 @@
 
 import { COMMAND_LIMITS } from "../../kv/index.ts";
 import { FRAME_BYTES_MAX, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
-import { RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
+import { commandRoomOf, pooled, RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -21,10 +21,12 @@ export const RESP_LIMITS = {
   runKeysMax: 2_000,
   /** To compile and encode more arguments than these may take more than 50 ms. */
   longWorkArguments: 40_000,
+  /** The size of one command or transaction, whatever the budget allows. */
+  commandBytesMax: commandRoomOf(RESULT_BYTES_MAX).argumentBytes,
   /** The memory for one transaction, with its watched keys. */
   requestBytesMax: scaled(640 * MIB),
   /** The memory for the commands of all connections that are parsed, besides the largest one. */
-  allRequestBytesMax: scaled(256 * MIB),
+  allRequestBytesMax: pooled(256 * MIB),
   /** The size of waiting commands during a run. Further ones stay in the client. */
   waitingBytesMax: 256 * KIB,
   /** The size of the commands that wait on all connections. */

@@ -6,6 +6,7 @@ import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { PIECE_BYTES, Reply } from "./reply.ts";
+import { decodeCallText, encodeCallText } from "./scripts/call-text.ts";
 import { useRespLimits } from "./testing/limits.ts";
 import { encode, Talker } from "./testing/talker.ts";
 
@@ -129,4 +130,51 @@ test("RESTORE shows progress while it unpacks, so that peers wait", async (conte
     "REPLACE",
   );
   assert.ok(signs >= 1_000, `${signs} signs of progress`);
+});
+
+test("BITOP counts the values that it reads", async (context) => {
+  useRespLimits(context, { keptBytesMax: 4 * MIB });
+  const talker = client();
+  await talker.command("SET", "k", "v".repeat(MIB));
+  const combining = (count: number): Promise<string> =>
+    talker.command("BITOP", "AND", "d", ...Array<string>(count).fill("k"));
+  assert.equal(await combining(3), `:${MIB}\r\n`);
+  assert.match(await combining(8), /^-ERR the command needs more than 4 MiB of memory/u);
+});
+
+test("A small node refuses a large command or transaction, and names its memory", async (context) => {
+  useRespLimits(context, { commandBytesMax: MIB });
+  const [talker, value] = [client(), "v".repeat(MIB / 2)];
+  const refusal = /-ERR the command is too large for the memory.*give the nodes more memory/u;
+  assert.match(await talker.command("MSET", "a", value, "b", value), refusal);
+  const writes = encode(["SET", "a", value]).repeat(2);
+  assert.match(await talker.say(`MULTI\r\n${writes}EXEC\r\n`), refusal);
+  assert.equal(await talker.command("DBSIZE"), ":0\r\n");
+});
+
+test("A RESTORE that is refused while its payload arrives keeps its connection", async () => {
+  const talker = client();
+  const request = encode(["RESTORE", "k", "0", "v".repeat(2 * MIB)]);
+  await talker.say(request.slice(0, MIB));
+  talker.connection.requests.refuse();
+  assert.match(await talker.say(`${request.slice(MIB)}PING\r\n`), /^-TRYAGAIN.*\r\n\+PONG/u);
+});
+
+/** More than one call of a function can take as its arguments. */
+const BEYOND_STACK = 140_000;
+
+test("BITFIELD takes more writes than the stack could hold", async () => {
+  const writes = Array.from({ length: BEYOND_STACK }, () => ["SET", "u1", "0", "1"]).flat();
+  assert.match(await client().say(encode(["BITFIELD", "k", ...writes])), /^\*140000\r/u);
+});
+
+test("A script takes more flags than the stack could hold", async () => {
+  const script = `#!lua flags=${",".repeat(BEYOND_STACK)}\nreturn 1`;
+  assert.equal(await client().command("EVAL", script, "0"), ":1\r\n");
+});
+
+test("A call takes more scripts than the stack could hold", () => {
+  const scripts = Array<string>(BEYOND_STACK).fill("s");
+  const call = { protocol: 2, isLastTry: true, scripts, units: [], wantsKeys: false } as const;
+  assert.equal(decodeCallText(encodeCallText(call)).scripts.length, BEYOND_STACK);
 });

@@ -149,7 +149,9 @@ export class CommandParser {
       const length = this.#length(buffer, Number.MAX_SAFE_INTEGER, "bulk");
       if (typeof length !== "number") return length;
       const most = limits.bulkBytesMax;
-      if (length > most && !isPayloadNext(command.words)) {
+      // A dropped command may have been a RESTORE.
+      const isSkipped = command.words === undefined && length <= limits.commandBytesMax;
+      if (length > most && !isSkipped && !isPayloadNext(command.words)) {
         return broken(`invalid bulk length: ${length} bytes, and a value has at most ${most} here`);
       }
       if (command.bytes + length > limits.commandBytesMax) command.words = undefined;

@@ -37,7 +37,7 @@ export function requestBudget(budget: Budget): CommandBudget {
   const { elementsMax, bytesMax } = budget ?? DEFAULT_BUDGET;
   return {
     elementsMax: Math.max(elementsMax, LEVEL_5_REQUESTS.keysMax),
-    bytesMax: Math.max(bytesMax, LEVEL_5_REQUESTS.bytesMax),
+    bytesMax: Math.min(Math.max(bytesMax, LEVEL_5_REQUESTS.bytesMax), RESP_LIMITS.commandBytesMax),
   };
 }
 
@@ -62,7 +62,13 @@ export function refusalOfDropped(
     return beyondLimit(`ERR ${beyond}; nothing was done. ${advice}`);
   }
   if (bytes <= commandBytesMax) return beyondLimit(NO_MEMORY);
-  return overBudget({ limit: "bytes", amount: bytes, most: commandBytesMax });
+  return refusalOfSize(bytes, commandBytesMax);
+}
+
+/** `most` is the size in `requestBudget`. A higher budget does not help a small node. */
+export function refusalOfSize(amount: number, most: number): Now {
+  const limit = most === RESP_LIMITS.commandBytesMax ? "memory" : "bytes";
+  return overBudget({ limit, amount, most });
 }
 
 /** Refuses a step that names too many keys or elements, which the log would first have to try. */

@@ -133,8 +133,8 @@ export class Subscriptions implements EventSubscriber {
   /** The connection was reset. */
   clear(): void {
     for (const kind of NAME_KINDS) {
-      const names = [...this.#names[kind]];
-      if (this.#prepared?.kind === kind) names.push(...this.#prepared.names);
+      const prepared = this.#prepared?.kind === kind ? this.#prepared.names : [];
+      const names = [...this.#names[kind], ...prepared];
       this.#names[kind].clear();
       this.#sources.channels.unsubscribe(kind, names, this);
       for (const name of names) {

@@ -20,6 +20,7 @@ import {
   type Budget,
   NO_MEMORY,
   overBudget,
+  refusalOfSize,
   requestBudget,
   TOO_LARGE_FOR_NODE,
   unpackedMemoryOf,
@@ -148,7 +149,7 @@ export class TransactionState {
       if (keys > keysMax) return fail(`ERR a transaction can have at most ${keysMax} keys`);
     }
     const { elementsMax, bytesMax } = requestBudget(budget);
-    if (bytes > bytesMax) return overBudget({ limit: "bytes", amount: bytes, most: bytesMax });
+    if (bytes > bytesMax) return refusalOfSize(bytes, bytesMax);
     if (this.#arguments > ARGUMENTS_PER_ELEMENT * elementsMax) {
       return overBudget({ limit: "elements", most: elementsMax });
     }

@@ -114,7 +114,7 @@ const REASON = choice(
   "no-such-group",
   "over-budget",
 );
-const LIMIT = choice("elements", "bytes", "examined", "reply");
+const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 
 const REFUSED: PortableFormat<Refused> = {
   write(writer, { reason, at, excess }) {

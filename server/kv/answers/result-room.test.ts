@@ -105,8 +105,8 @@ for (const [what, command] of Object.entries(COMMANDS)) {
   test(`A leader learns without a change whether there is room for ${what}`, () => {
     const { machine } = filled();
     const { hash } = machine;
-    assert.equal(machine.reader.refusalOfResult(command, 5_000), undefined);
-    const refusal = JSON.stringify(machine.reader.refusalOfResult(command, 999));
+    assert.equal(machine.reader.refusalByMemory(command, 5_000), undefined);
+    const refusal = JSON.stringify(machine.reader.refusalByMemory(command, 999));
     assert.match(refusal, /"over-budget".*"limit":"reply","most":999/u);
     assert.deepEqual(machine.hash, hash);
   });

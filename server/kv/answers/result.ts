@@ -169,7 +169,8 @@ export interface Refused {
 
 /** The limit that a command exceeds (budget/budget.ts). */
 export interface Excess {
-  readonly limit: "elements" | "bytes" | "examined" | "reply";
+  /** Only a leader refuses for `memory`, before the log has the command. */
+  readonly limit: "elements" | "bytes" | "examined" | "reply" | "memory";
   readonly most: number;
   /** Unknown for a command that was stopped when it passed the limit. */
   readonly amount?: number | undefined;

@@ -33,14 +33,6 @@ export function boundOf(part: Step | Block): number {
   return bound.values > VALUES_MAX ? Infinity : bound.work;
 }
 
-/** Returns false if the result of a step or block is small whatever the store has. */
-export function mayShowMuch(part: Step | Block): boolean {
-  if (part.kind === "block") return part.steps.some(mayShowMuch);
-  const bound: Bound = { work: 0, values: 0, mayMeetLimit: false };
-  addStep(bound, part);
-  return bound.values > 0 || bound.work === Infinity;
-}
-
 /** Returns how many keys and elements a step or block names, whatever the store has. */
 export function namedIn<Text>(part: Step<Text> | Block<Text>): number {
   if (part.kind === "block") return part.steps.reduce((sum, step) => sum + namedIn(step), 0);

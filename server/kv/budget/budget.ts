@@ -60,6 +60,8 @@ export function budgetText({ limit, most, amount }: Excess): string {
       return `the command writes ${beyond("bytes")}; ${advice("command-bytes")}`;
     case "examined":
       return `the command examines ${beyond("records")}; ${advice("command-elements")}`;
+    case "memory":
+      return `the command is too large for the memory of a node: ${beyond("bytes")}; nothing was done. Split it, or give the nodes more memory`;
     case "reply": {
       const orMemory = most < REPLY_BYTES_MAX ? ", or give the nodes more memory" : "";
       return `the reply has ${beyond("bytes")}; nothing was done. Ask for less at a time${orMemory}`;

@@ -20,7 +20,7 @@ import { Overlay } from "../draft/overlay.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { limitMetInBlock } from "../transaction/limit-met.ts";
 import { limitsOf, withLimits } from "../transaction/limits.ts";
-import { boundOf, mayShowMuch, namedIn } from "./bounds.ts";
+import { boundOf, namedIn } from "./bounds.ts";
 import { budgetIn, type CommandBudget, overBudget, REPLY_EXCESS } from "./budget.ts";
 import { BYTES_PER_WORK, Meter, shortWorkOf, WORK } from "./meter.ts";
 
@@ -122,7 +122,7 @@ export class BudgetedCommands {
 }
 
 /** Executes a step on an overlay of its own, for its outcome and the size of its result. */
-function tried(
+export function tried(
   executor: RecordExecutor,
   part: Step | Block,
   author: number,
@@ -131,24 +131,6 @@ function tried(
   return withRoom(0, () =>
     new Overlay(executor, executor.moment, 0, meter).try(part, author, meter),
   );
-}
-
-/** Returns the refusal of a long command whose result would now be larger than `roomBytes`. */
-export function refusalOfResult(
-  executor: RecordExecutor,
-  command: Command,
-  roomBytes: number,
-): RunDone | Refused | undefined {
-  const refusal = overBudget({ limit: "reply", most: roomBytes });
-  if (command.kind === "nested") {
-    return nestedBytes(executor, command.transaction) > roomBytes ? refusal : undefined;
-  }
-  // The first step has made the command a long one, and fills its entry.
-  const [part] = command.kind === "run" ? command.run : [];
-  if (command.kind !== "run" || part === undefined || !mayShowMuch(part)) return undefined;
-  const meter = new Meter(budgetIn(executor.system), "long");
-  const { bytes } = tried(executor, part, command.author, meter);
-  return bytes > roomBytes ? { kind: "run", results: [refusal] } : undefined;
 }
 
 export function nestedBytes(executor: RecordExecutor, transaction: NestedTransaction): number {

@@ -19,7 +19,7 @@ const SHORT_CALL_BYTES_MAX = 512 * 1024;
 const BUSY_MS = 15_000;
 const SLOWER_ON_DISK = 4;
 
-type Reader = Pick<KvReader, "budget" | "refusalOfResult">;
+type Reader = Pick<KvReader, "budget" | "refusalByMemory">;
 
 export class LongRules {
   readonly #reader: Reader;
@@ -47,8 +47,8 @@ export class LongRules {
     return result.isLong ? "long" : "next";
   }
 
-  refusalOfResult(command: Uint8Array, roomBytes: number): KvResult | undefined {
-    return this.#reader.refusalOfResult(command, roomBytes);
+  refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined {
+    return this.#reader.refusalByMemory(command, roomBytes);
   }
 
   hasBlanks(result: KvResult): boolean {

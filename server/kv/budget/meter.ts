@@ -38,6 +38,8 @@ export class Meter {
   stop: Stop | undefined;
   /** The work since `restart`. */
   work = 0;
+  /** The memory for the changes of a command. Only a leader limits it, never the log. */
+  heldBytesMax = Number.POSITIVE_INFINITY;
   readonly budget: CommandBudget;
   readonly extent: Extent;
   readonly #workMax: number;
@@ -45,6 +47,7 @@ export class Meter {
   #keys = 0;
   #elements = 0;
   #bytes = 0;
+  #heldBytes = 0;
   #isGuarded = false;
 
   /** Only of one step is it known how much it would have needed. */
@@ -64,6 +67,7 @@ export class Meter {
     this.#keys = 0;
     this.#elements = 0;
     this.#bytes = 0;
+    this.#heldBytes = 0;
   }
 
   /** Returns undefined if `execute` was stopped. Outside of it, the meter only counts. */
@@ -120,6 +124,13 @@ export class Meter {
       const name = Math.max(0, lengthOf(nameInKey(key)));
       this.#changed(this.#elements, value === undefined ? 0 : name + lengthOf(value));
     }
+  }
+
+  /** The changes need so much more memory. */
+  hold(bytes: number): void {
+    this.#heldBytes += bytes;
+    const most = this.heldBytesMax;
+    if (this.#heldBytes > most) this.#end({ limit: "memory", most });
   }
 
   /** Stops a command before it collects more elements than it may change. */

@@ -16,7 +16,7 @@ export class DraftChange extends ChangeNode {
   period = -1;
 }
 
-interface Former extends Pick<DraftChange, "record" | "isHiding" | "isUndone"> {
+interface Former extends Pick<DraftChange, "record" | "isHiding"> {
   readonly change: DraftChange;
 }
 
@@ -24,7 +24,9 @@ export class DraftChanges {
   readonly #byKey = new Map<ByteString, DraftChange>();
   #tree: ChangeNode | undefined;
   #unsorted: DraftChange[] = [];
-  /** The state at the beginning of this period of each key that was changed in it. */
+  /** The keys that were first changed in this period. */
+  #fresh: DraftChange[] = [];
+  /** The state at the beginning of this period of each other key that was changed in it. */
   #former: Former[] = [];
   #period = 0;
 
@@ -62,8 +64,8 @@ export class DraftChanges {
   set(change: DraftChange, record: StoredRecord | undefined, isHiding: boolean): void {
     if (change.period !== this.#period) {
       change.period = this.#period;
-      const { isUndone } = change;
-      this.#former.push({ change, record: change.record, isHiding: change.isHiding, isUndone });
+      if (change.isUndone) this.#fresh.push(change);
+      else this.#former.push({ change, record: change.record, isHiding: change.isHiding });
     }
     change.isUndone = false;
     this.#assign(change, record, isHiding);
@@ -71,16 +73,18 @@ export class DraftChanges {
 
   /** Makes all changes until now final. */
   keep(): void {
+    this.#fresh = [];
     this.#former = [];
     this.#period += 1;
   }
 
   /** Undoes the changes since `keep`. */
   undo(): void {
-    for (const { change, record, isHiding, isUndone } of this.#former) {
-      change.isUndone = isUndone;
-      this.#assign(change, record, isHiding);
+    for (const change of this.#fresh) {
+      change.isUndone = true;
+      this.#assign(change, undefined, false);
     }
+    for (const { change, record, isHiding } of this.#former) this.#assign(change, record, isHiding);
     this.keep();
   }
 

@@ -1,54 +1,85 @@
-/** A record that is only tried: it has its own copy of key and value. */
-import { type ByteRange, copyOf, copyRange, rangeIn, textOf } from "../store/byte-range.ts";
+/**
+ * A record that is only tried: it has its own copy of key and value. One command may create 400,000
+ * of them, so they share their buffers and their numbers.
+ */
+import { type ByteRange, copyRange, lengthOf, rangeIn, textOf } from "../store/byte-range.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../store/record-store.ts";
 
 const SHARED_BYTES = 16 * 1_024;
 let shared = Buffer.alloc(0);
 let used = 0;
-
-/** Short copies share their buffers, since a `Buffer` for each takes more than its bytes. */
-function sharedCopyOf(range: ByteRange): ByteRange {
-  const length = range.to - range.from;
-  if (length > SHARED_BYTES / 8) return copyOf(range);
-  if (used + length > shared.length) {
-    shared = Buffer.allocUnsafeSlow(SHARED_BYTES);
-    used = 0;
-  }
-  copyRange(range, shared, used);
-  used += length;
-  return rangeIn(range.database ?? 0, { bytes: shared, from: used - length, to: used });
-}
+let lastNumbers: RecordNumbers | undefined;
 
 export class DraftRecord implements StoredRecord {
-  readonly key: ByteRange;
-  readonly valueBytes: ByteRange;
-  readonly type;
-  readonly revision;
-  readonly createRevision;
-  readonly version;
-  readonly lease;
-  readonly expiresAt;
-  readonly time;
-  readonly principal;
-  #value: ByteString | undefined;
+  readonly #bytes: Buffer;
+  readonly #keyAt: number;
+  readonly #valueAt: number;
+  readonly #end: number;
+  readonly #database: number;
+  readonly #numbers: RecordNumbers;
 
   constructor(key: ByteRange, value: ByteRange, numbers: RecordNumbers) {
-    this.key = sharedCopyOf(key);
-    this.valueBytes = sharedCopyOf(value);
-    this.type = numbers.type;
-    this.revision = numbers.revision;
-    this.createRevision = numbers.createRevision;
-    this.version = numbers.version;
-    this.lease = numbers.lease;
-    this.expiresAt = numbers.expiresAt;
-    this.time = numbers.time;
-    this.principal = numbers.principal;
+    const length = lengthOf(key) + lengthOf(value);
+    const isShort = length <= SHARED_BYTES / 8;
+    if (isShort && used + length > shared.length) {
+      shared = Buffer.allocUnsafeSlow(SHARED_BYTES);
+      used = 0;
+    }
+    this.#bytes = isShort ? shared : Buffer.allocUnsafe(length);
+    this.#keyAt = isShort ? used : 0;
+    this.#valueAt = this.#keyAt + lengthOf(key);
+    this.#end = this.#keyAt + length;
+    if (isShort) used += length;
+    copyRange(key, this.#bytes, this.#keyAt);
+    copyRange(value, this.#bytes, this.#valueAt);
+    this.#database = key.database ?? 0;
+    if (lastNumbers === undefined || !areSame(numbers, lastNumbers)) lastNumbers = numbers;
+    this.#numbers = lastNumbers;
+  }
+
+  get key(): ByteRange {
+    return rangeIn(this.#database, { bytes: this.#bytes, from: this.#keyAt, to: this.#valueAt });
+  }
+
+  get valueBytes(): ByteRange {
+    return { bytes: this.#bytes, from: this.#valueAt, to: this.#end };
   }
 
   get value(): ByteString {
-    this.#value ??= textOf(this.valueBytes);
-    return this.#value;
+    return textOf(this.valueBytes);
+  }
+
+  get type(): RecordNumbers["type"] {
+    return this.#numbers.type;
+  }
+
+  get revision(): number {
+    return this.#numbers.revision;
+  }
+
+  get createRevision(): number {
+    return this.#numbers.createRevision;
+  }
+
+  get version(): number {
+    return this.#numbers.version;
+  }
+
+  get lease(): RecordNumbers["lease"] {
+    return this.#numbers.lease;
+  }
+
+  get expiresAt(): number {
+    return this.#numbers.expiresAt;
+  }
+
+  get time(): number {
+    return this.#numbers.time;
+  }
+
+  get principal(): number {
+    return this.#numbers.principal;
   }
 
   copy(): KvRecord {
@@ -60,4 +91,17 @@ export class DraftRecord implements StoredRecord {
   copyWithKey(): KeyedRecord {
     return { key: textOf(this.key), record: this.copy() };
   }
+}
+
+function areSame(one: RecordNumbers, other: RecordNumbers): boolean {
+  return (
+    one.type === other.type &&
+    one.revision === other.revision &&
+    one.createRevision === other.createRevision &&
+    one.version === other.version &&
+    one.lease === other.lease &&
+    one.expiresAt === other.expiresAt &&
+    one.time === other.time &&
+    one.principal === other.principal
+  );
 }

@@ -30,7 +30,10 @@ import { MergedScan, textRangeOf } from "./merged-scan.ts";
 /** Gets each record that comes or goes. */
 type Count = (record: StoredRecord, sign: 1 | -1) => void;
 
-const SEEN_BYTES = 192;
+/** The memory of the objects for a key that was looked at, a changed key, and its record. */
+const [SEEN_BYTES, CHANGE_BYTES, RECORD_BYTES] = [192, 192, 80];
+/** A key that was looked at goes through the log as a condition. */
+const SEEN_COPIES = 6;
 
 export class DraftStore implements LoadedStore {
   readonly revision: number;
@@ -112,7 +115,7 @@ export class DraftStore implements LoadedStore {
   protected see(key: ByteString, record: StoredRecord | undefined): void {
     const { size } = this.seen;
     this.seen.set(key, record?.revision ?? 0);
-    if (this.seen.size > size) this.seenBytes += SEEN_BYTES + 2 * key.length;
+    if (this.seen.size > size) this.seenBytes += SEEN_BYTES + SEEN_COPIES * key.length;
   }
 
   /** The revision of a record before any change; 0 without one. */
@@ -245,6 +248,8 @@ export class DraftStore implements LoadedStore {
     before: StoredRecord | undefined,
     record: StoredRecord | undefined,
   ): void {
+    const keyBytes = change.isUndone ? CHANGE_BYTES + change.key.length : 0;
+    this.meter?.hold(keyBytes + memoryOf(record) - memoryOf(change.record));
     this.size += (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
     this.recordBytes += bytesOf(record) - bytesOf(before);
     if (before !== undefined) this.#count?.(before, -1);
@@ -282,4 +287,10 @@ function bytesOf(record: StoredRecord | undefined): number {
   if (record === undefined) return 0;
   const { key, valueBytes } = record;
   return recordBytes(key.to - key.from, valueBytes.to - valueBytes.from);
+}
+
+/** The draft has one copy of the bytes, and the store gets another. */
+function memoryOf(record: StoredRecord | undefined): number {
+  if (record === undefined) return 0;
+  return RECORD_BYTES + 2 * (lengthOf(record.key) + lengthOf(record.valueBytes));
 }

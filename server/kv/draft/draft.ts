@@ -6,6 +6,7 @@
  */
 
 import type { ClusterTime } from "../../../raft/index.ts";
+import { commandRoomOf } from "../../platform/memory.ts";
 import type { RunDone, StepResult } from "../answers/result.ts";
 import { withRoom } from "../answers/result-room.ts";
 import { namedIn } from "../budget/bounds.ts";
@@ -66,6 +67,8 @@ export class Draft {
   readonly #author: number;
   /** What the memory of the members allows for the result of a step, and for the conditions. */
   readonly #roomBytes: number;
+  /** The same for the encoded steps. */
+  readonly #effectsBytesMax: number;
   /** What streams use as the time, here and in the log. */
   readonly #now: StreamTime;
   readonly #steps = new DraftSteps();
@@ -89,6 +92,9 @@ export class Draft {
     roomBytes = Number.POSITIVE_INFINITY,
   ) {
     this.#roomBytes = roomBytes < REPLY_EXCESS.most ? roomBytes : Number.POSITIVE_INFINITY;
+    const { changeBytes, encodedBytes } = commandRoomOf(roomBytes);
+    if (meter !== undefined) meter.heldBytesMax = changeBytes;
+    this.#effectsBytesMax = encodedBytes;
     this.#now = { time, wallMs };
     const overlay = new Overlay(executor, { time, wallMs, index: 0, author }, time, meter);
     this.#overlay = overlay;
@@ -243,6 +249,9 @@ export class Draft {
     const isShort = meter.extent === "short";
     if (this.#bytes > (isShort ? SHORT_EFFECTS_BYTES_MAX : EFFECTS_BYTES_MAX)) {
       meter.stop ??= isShort ? "long" : { limit: "bytes", most: EFFECTS_BYTES_MAX };
+    }
+    if (this.#bytes > this.#effectsBytesMax) {
+      meter.stop ??= { limit: "memory", most: this.#effectsBytesMax };
     }
     if (this.#spent.answerBytes >= REPLY_EXCESS.most) meter.stop ??= REPLY_EXCESS;
   }

@@ -15,6 +15,7 @@ import {
   type ByteRange,
   compareRanges,
   keyRangeOf,
+  lengthOf,
   passingRangeOf,
   textOf,
 } from "../store/byte-range.ts";
@@ -122,6 +123,7 @@ export class PausableReader {
     const record = head ?? records.find(key);
     switch (operation.kind) {
       case "get":
+        room.bytes -= record === undefined ? 0 : lengthOf(record.valueBytes);
         return head === undefined ? { kind: "record", record: record?.copy() } : "wrong-type";
       case "describe":
         return { kind: "described", record: record && describe(record, head) };

@@ -167,8 +167,8 @@ export interface KvReader extends RevisionReader {
   evaluate(transaction: Transaction): TransactionDone | Refused;
   /** With room for its result, it is long work (`Gateway.doLongWork`) and has the whole budget. */
   evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused;
-  /** Tries a long command, as long work. Returns its refusal if the result needs more room. */
-  refusalOfResult(command: Uint8Array, roomBytes: number): KvResult | undefined;
+  /** Tries a long command, as long work. Returns its refusal if a small member lacks the memory. */
+  refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined;
   /** How much one command may do; undefined below feature level 6. */
   readonly budget: CommandBudget | undefined;
   /** The feature level of the log. Newer features are refused until it has risen. */

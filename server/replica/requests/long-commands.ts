@@ -13,7 +13,7 @@ import {
   LONG_COMMAND_BYTES_MAX,
   REPLY_BYTES_MAX,
 } from "../../platform/limits.ts";
-import { scaled } from "../../platform/memory.ts";
+import { pooled } from "../../platform/memory.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Calls, Waiting } from "./calls.ts";
@@ -30,8 +30,8 @@ export interface LongRules<Result> {
   isLarge(command: Uint8Array): boolean;
   /** Whether a command did nothing, because it needs a long entry, or merely the next one. */
   deferralOf(result: Result): "long" | "next" | undefined;
-  /** Tries a command, as long work. Returns its refusal if the result needs more room. */
-  refusalOfResult(command: Uint8Array, roomBytes: number): Result | undefined;
+  /** Tries a command, as long work. Returns its refusal if a small member lacks the memory. */
+  refusalByMemory(command: Uint8Array, roomBytes: number): Result | undefined;
   /** Whether a result lacks parts, because it needed more room than it was given. */
   hasBlanks(result: Result): boolean;
   /** Returns the commands to propose, each in its own entry. The last one executes the command. */
@@ -63,7 +63,7 @@ interface Staging<Result> {
   isWaiting: boolean;
 }
 
-const WAITING_BYTES_MAX = scaled(256 * 1024 * 1024);
+const WAITING_BYTES_MAX = pooled(256 * 1024 * 1024);
 /** Other writes may enlarge a result between its trial and its entry. */
 const ROOM_AFTER_TRIAL = 1.5;
 /** A slow disk needs a second for each part. */
@@ -183,7 +183,7 @@ export class LongCommands<Result> {
     this.#waiting.shift();
     const refusal = refusalOf(write.command);
     const needsTrial = refusal === undefined && this.#needsTrial;
-    const result = needsTrial ? rules?.refusalOfResult(write.command, room.bytes) : undefined;
+    const result = needsTrial ? rules?.refusalByMemory(write.command, room.bytes) : undefined;
     if (refusal !== undefined) answer(write.waiter, service.writeRefusal(refusal));
     else if (result !== undefined) answer(write.waiter, { kind: "applied", result });
     else {

@@ -258,7 +258,7 @@ test("a long command that waited is refused once the states of the members diffe
     deferralOf: () => undefined,
     partsOf: (command) => [command],
     endedBy: () => undefined,
-    refusalOfResult: () => undefined,
+    refusalByMemory: () => undefined,
     hasBlanks: () => false,
   });
   Object.assign(node, { role: "leader", leaderId: 2 });
@@ -272,7 +272,7 @@ function withLittleRoom(rules: Partial<LongRules<string>>) {
   const parts = setUp(6, {
     ...{ busyMs: 1_000, isLarge: () => true, deferralOf: () => undefined },
     ...{ partsOf: (command) => [command], endedBy: () => undefined },
-    ...{ refusalOfResult: () => undefined, hasBlanks: () => false, ...rules },
+    ...{ refusalByMemory: () => undefined, hasBlanks: () => false, ...rules },
   });
   parts.room.bytes = 100;
   Object.assign(parts.node, { role: "leader", leaderId: 2 });
@@ -280,7 +280,7 @@ function withLittleRoom(rules: Partial<LongRules<string>>) {
 }
 
 test("A long command whose result has no room is refused before the log gets it", () => {
-  const { writes, proposed, turn } = withLittleRoom({ refusalOfResult: (_, room) => `${room}` });
+  const { writes, proposed, turn } = withLittleRoom({ refusalByMemory: (_, room) => `${room}` });
   const outcomes: unknown[] = [];
   writes.submit(Uint8Array.of(1), true, (outcome) => outcomes.push(outcome));
   turn();

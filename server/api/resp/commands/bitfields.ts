@@ -2,8 +2,10 @@
  * BITFIELD: integers of any number of bits within a value. Writes replace only the bytes that they
  * concern, if the value has not changed meanwhile.
  */
+
 import type { ByteString } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { progressed } from "../../../platform/progress.ts";
 import {
   type Action,
   beyondLimit,
@@ -71,11 +73,14 @@ function parse(words: readonly ByteString[], isReadOnly: boolean): readonly Part
     if (length === 0 || at + length > words.length) return SYNTAX_ERROR;
     const field = fieldOf(words[at + 1], words[at + 2]);
     if ("kind" in field) return field;
-    if (name === "GET") parts.push({ ...field, kind: "get" });
+    progressed();
+    // A spread would give each part a table of properties, which is several times as large.
+    const { isSigned, bits, offset } = field;
+    if (name === "GET") parts.push({ isSigned, bits, offset, kind: "get" });
     else {
       const value = integer(words[at + 3]);
       if (value === undefined) return NOT_AN_INTEGER;
-      parts.push({ ...field, kind: name === "SET" ? "set" : "add", value, overflow });
+      parts.push({ isSigned, bits, offset, kind: name === "SET" ? "set" : "add", value, overflow });
     }
     at += length;
   }
@@ -116,6 +121,7 @@ function fitting(field: Field, value: bigint, overflow: Overflow): bigint | unde
 /** Executes all parts in `bytes`, and returns what the reply contains. */
 function execute(parts: readonly Part[], bytes: Buffer): readonly (bigint | undefined)[] {
   return parts.map((part) => {
+    progressed();
     const before = read(bytes, part);
     if (part.kind === "get") return before;
     const { isSigned, value, overflow } = part;
@@ -155,7 +161,9 @@ function bitfield(isReadOnly: boolean) {
         answer: ([record], reply) => answerAll(read(record?.value ?? ""), reply),
       };
     }
-    const end = Math.max(...writes.map((part) => Math.ceil((part.offset + part.bits) / 8)));
+    const firstBit = writes.reduce((least, { offset }) => Math.min(least, offset), OFFSET_MAX);
+    const endBit = writes.reduce((most, { offset, bits }) => Math.max(most, offset + bits), 0);
+    const [offset, end] = [Math.floor(firstBit / 8), Math.ceil(endBit / 8)];
     if (end > VALUE_BYTES_CEILING) return beyondLimit(TOO_LONG);
     return {
       kind: "derived",
@@ -166,7 +174,6 @@ function bitfield(isReadOnly: boolean) {
         if (values === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
         const bytes = bytesOf(values[0] ?? "", end);
         const numbers = execute(parts, bytes);
-        const offset = Math.floor(Math.min(...writes.map((part) => part.offset)) / 8);
         const changed = bytes.toString("latin1", offset, end);
         const whenMet = [{ kind: "set-range", key, offset, value: changed }] as const;
         return writeIf(unchanged([key], revision), whenMet, (reply) => answerAll(numbers, reply));

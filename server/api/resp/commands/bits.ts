@@ -1,5 +1,7 @@
 /** Bit commands. The first bit is the highest one of the first byte. Reads need the whole value. */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
 import { placeIn, safeInteger } from "../numbers.ts";
 import type { Commands } from "./command.ts";
@@ -163,6 +165,7 @@ function combined(
   bytes.write(first, "latin1");
   if (combine === undefined) return Buffer.from(bytes.map((byte) => ~byte)).toString("latin1");
   for (const other of others) {
+    progressed(stepsFor(other.length));
     for (let at = 0; at < other.length; at += 1) {
       bytes[at] = combine(bytes[at] ?? 0, other.charCodeAt(at));
     }

@@ -1,5 +1,7 @@
 /** PFADD, PFCOUNT and PFMERGE: estimates of the number of distinct elements, kept in strings. */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { progressed } from "../../../platform/progress.ts";
 import { type Action, type Derivation, TOO_MUCH_TO_READ } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import { toWrite, valuesIn, writeIf } from "../commands/derived.ts";
@@ -26,6 +28,7 @@ const CORRUPTED = "INVALIDOBJ Corrupted HLL object detected";
 function unionOf(values: Values): Registers | string {
   let union: Registers | undefined;
   for (const value of new Set(values)) {
+    progressed();
     if (value !== undefined && !isHyperLogLog(value)) return OTHER_STRING;
     const registers = decode(value ?? EMPTY);
     if (registers === undefined) return CORRUPTED;

@@ -49,7 +49,8 @@ export const NEEDS_SCRIPTS = "";
 export function encodeCallText(call: CallText): ByteString {
   const { protocol, isLastTry, scripts, units, wantsKeys } = call;
   const words: ByteString[] = [String(protocol), isLastTry ? "1" : "0", String(scripts.length)];
-  words.push(...scripts, String(units.length));
+  for (const script of scripts) words.push(script);
+  words.push(String(units.length));
   for (const { database, commands, watched } of units) {
     words.push(withDatabase(watched?.size ?? "-", database));
     for (const [key, revision] of watched ?? []) {

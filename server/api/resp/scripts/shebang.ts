@@ -15,13 +15,13 @@ export function shebangOf(text: ByteString): Heading | string {
   if (end === -1) return "ERR Invalid script shebang";
   const [engine = "", ...options] = text.slice(0, end).trim().split(/\s+/u);
   if (engine !== "#!lua") return `ERR Unexpected engine in script shebang: ${engine}`;
-  const flags: string[] = [];
+  const flags = new Set<string>();
   for (const option of options) {
     if (!option.startsWith("flags=")) return `ERR Unknown lua shebang option: ${option}`;
-    flags.push(...option.slice("flags=".length).split(","));
+    for (const flag of option.slice("flags=".length).split(",")) flags.add(flag);
   }
-  const unknown = flags.find((flag) => flag !== "" && !FLAGS.includes(flag));
+  const unknown = [...flags].find((flag) => flag !== "" && !FLAGS.includes(flag));
   if (unknown !== undefined) return `ERR Unexpected flag in script shebang: ${unknown}`;
   // The line break stays, so that errors name the right line.
-  return { isReadOnly: flags.includes("no-writes"), program: text.slice(end) };
+  return { isReadOnly: flags.has("no-writes"), program: text.slice(end) };
 }

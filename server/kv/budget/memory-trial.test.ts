@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Step } from "../command/operation.ts";
+import { encodeRun } from "../command/wide-command.ts";
+import { LEVEL_6, LEVEL_7 } from "../feature-level.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
+import type { KvReader } from "../store/reader.ts";
+import { LogWriter } from "../testing/entries.ts";
+
+const MIB = 1024 * 1024;
+/** The limits on a result with 512 MiB and with 1 GiB. */
+const [SMALL, MEDIUM] = [32 * MIB, 64 * MIB];
+
+function readerAt(level: number): KvReader {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(level);
+  return log.machine.reader;
+}
+
+function pushing(megabytes: number): Step<string> {
+  const values = Array<string>(megabytes).fill("v".repeat(MIB));
+  const operation = { kind: "push", key: "k", end: "last", values, onlyExisting: false } as const;
+  return { kind: "operation", operation };
+}
+
+function limitOf(step: Step<string>, roomBytes: number, level = LEVEL_7): string | undefined {
+  const result = readerAt(level).refusalByMemory(encodeRun([step], {}), roomBytes);
+  const refusal = result?.kind === "run" ? result.results[0] : result;
+  return refusal?.kind === "refused" ? refusal.excess?.limit : refusal?.kind;
+}
+
+test("A command with too many bytes for the smallest member is refused", () => {
+  assert.equal(limitOf(pushing(8), SMALL), undefined);
+  assert.equal(limitOf(pushing(13), SMALL), "memory");
+  assert.equal(limitOf(pushing(13), MEDIUM), undefined);
+});
+
+test("At level 6, the refusal names a limit that release 0.3.0 can read", () => {
+  assert.equal(limitOf(pushing(13), SMALL, LEVEL_6), "bytes");
+});
+
+test("A command with too many changes for the smallest member is refused", () => {
+  const elements = Array.from({ length: 200_000 }, (_, score) => {
+    return { name: `${score}`, value: "", score };
+  });
+  const adding = { kind: "set-elements", of: "sorted-set", when: "always", than: "any" } as const;
+  const operation = { ...adding, key: "k", elements };
+  assert.equal(limitOf({ kind: "operation", operation }, SMALL), "memory");
+});
+
+test("A script is stopped when its effects are too large for the smallest member", () => {
+  const draft = readerAt(LEVEL_6).draft(0, 0, 0, true, SMALL);
+  draft.do(pushing(8));
+  assert.equal(draft.isFull, false);
+  draft.do(pushing(5));
+  assert.deepEqual(draft.meter?.stop, { limit: "memory", most: 12 * MIB });
+});
