@@ -1,10 +1,12 @@
 /** The limits of the port for etcd's clients. */
 
 import { LIMITS } from "../../../clients/contract.ts";
-import { scaled } from "../../platform/memory.ts";
+import { REPLY_BYTES_MAX } from "../../platform/limits.ts";
+import { RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
+const ANSWER_BYTES_MAX = Math.min(128 * MIB, scaled(256 * MIB));
 
 export const ETCD_LIMITS = {
   keyBytesMax: LIMITS.keyBytesMax,
@@ -23,9 +25,11 @@ export const ETCD_LIMITS = {
   /** The number of watches on one stream. */
   watchesMax: 10_000,
   /** The size of the records in one answer. */
-  answerBytesMax: 128 * MIB,
+  answerBytesMax: ANSWER_BYTES_MAX,
   /** The size of everything that waits on all connections, in both directions. */
-  allBytesMax: 128 * MIB + scaled(384 * MIB),
+  allBytesMax: ANSWER_BYTES_MAX + scaled(384 * MIB),
   /** The number of long answers that are read at the same time. */
   longAnswersMax: scaled(4),
+  /** On a node with less than 2 GiB, a write with a larger result counts as a long answer. */
+  unpacedResultBytesMax: RESULT_BYTES_MAX < REPLY_BYTES_MAX ? 2 * MIB : Infinity,
 } as const;

@@ -27,6 +27,7 @@ import type { Turns } from "./turns.ts";
 const LINEARIZABLE: ReadRequest = { consistency: "linearizable", minRevision: 0, forward: true };
 /** The number of sorted records that are encoded in one step. */
 const ENCODED_PER_STEP = 500;
+const ENCODED_BYTES_PER_STEP = 1024 * 1024;
 
 export interface RangeParts {
   readonly identity: Identity;
@@ -113,8 +114,11 @@ function readLong(
     const { kvs, more, count } = reading.rest;
     let at = 0;
     work.add(() => {
-      message.add({ kvs: kvs.slice(at, at + ENCODED_PER_STEP) });
-      at += ENCODED_PER_STEP;
+      const [from, end] = [at, Math.min(kvs.length, at + ENCODED_PER_STEP)];
+      for (let bytes = 0; at < end && bytes < ENCODED_BYTES_PER_STEP; at += 1) {
+        bytes += kvs[at]?.value?.length ?? 0;
+      }
+      message.add({ kvs: kvs.slice(from, at) });
       if (at < kvs.length) return false;
       message.add({ more, count });
       done(message.end());

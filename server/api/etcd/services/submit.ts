@@ -1,8 +1,10 @@
 /** Sends a command to the log, and turns every way in which it can fail into a status. */
+
 import type { KvResult } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { REQUEST_TOO_LARGE, type Status, statusOfFailure, statusOfWrite } from "../status.ts";
+import type { Turns } from "./turns.ts";
 
 type Applied = Exclude<KvResult, { kind: "refused" }>;
 
@@ -26,4 +28,27 @@ export function submit(
 /** The store answers each command with the result of its kind. */
 export function unexpected({ kind }: { readonly kind: string }): Error {
   return new Error(`the store answered a command with ${kind}`);
+}
+
+/**
+ * Submits a write that may return records. Results arrive whether or not clients have read the
+ * earlier ones, so on a small node, a write with a long result waits for its turn like a long read.
+ */
+export function submitInTurn(
+  longReads: Turns,
+  gateway: Gateway,
+  command: Buffer,
+  done: Parameters<typeof submit>[2],
+): void {
+  const { unpacedResultBytesMax: most } = ETCD_LIMITS;
+  if (most === Infinity || gateway.reader.refusalByMemory(command, most) === undefined) {
+    submit(gateway, command, done);
+    return;
+  }
+  longReads.take(() =>
+    submit(gateway, command, (result) => {
+      done(result);
+      longReads.ended();
+    }),
+  );
 }

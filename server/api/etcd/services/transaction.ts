@@ -26,7 +26,7 @@ import type { TransactionRequest, TransactionResponse } from "../wire/kv-message
 import { isSerializable, refusalOf, transactionOf } from "./operations.ts";
 import type { RangeParts } from "./range.ts";
 import { responseOf } from "./results.ts";
-import { submit, unexpected } from "./submit.ts";
+import { submitInTurn, unexpected } from "./submit.ts";
 import { refusalOfCost } from "./transaction-cost.ts";
 
 export function transact(
@@ -59,7 +59,7 @@ export function transact(
     answer({ ...responseOf(request, result), header: identity.header(result.revision) });
   };
   if (!readsOnly(transaction)) {
-    submit(gateway, encodeNested(transaction), (result) => {
+    submitInTurn(longReads, gateway, encodeNested(transaction), (result) => {
       if (!(result instanceof Status) && result.kind !== "nested") throw unexpected(result);
       done(result);
     });

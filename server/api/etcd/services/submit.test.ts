@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { encodeNested, encodePut, LEVEL_6 } from "../../../kv/index.ts";
+import { FakeGateway } from "../../http/testing/fake-gateway.ts";
+import { ETCD_LIMITS } from "../limits.ts";
+import { submit, submitInTurn } from "./submit.ts";
+import { Turns } from "./turns.ts";
+
+test("On a small node, only a write with a long result waits for room", async (context) => {
+  const before = { ...ETCD_LIMITS };
+  context.after(() => Object.assign(ETCD_LIMITS, before));
+  Object.assign(ETCD_LIMITS, { unpacedResultBytesMax: 500 });
+  const gateway = new FakeGateway();
+  gateway.raiseLevel(LEVEL_6);
+  const put = encodePut({ key: "long", value: "v".repeat(1_000), type: "text" });
+  await new Promise((done) => submit(gateway, put, done));
+  const waiting: (() => void)[] = [];
+  const turns = new Turns(1, (start) => waiting.push(start));
+  const take = (start: string): Promise<unknown> => {
+    const keys = { start, end: `${start}~` };
+    const whenMet = [{ kind: "delete", keys, wantPrevious: true }] as const;
+    const command = encodeNested({ compares: [], whenMet, otherwise: [] });
+    return new Promise((done) => submitInTurn(turns, gateway, command, done));
+  };
+  const long = take("long");
+  await take("short");
+  assert.deepEqual([waiting.length, gateway.reader.keyCount], [1, 1]);
+  waiting[0]?.();
+  await long;
+  assert.equal(gateway.reader.keyCount, 0);
+});
