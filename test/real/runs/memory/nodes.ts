@@ -16,6 +16,8 @@ export async function startWithMemories(
   const flags = ["--state-bytes-max", `${stateBytes}`, "--election-timeout-ms", "2000"];
   flags.push("--request-timeout-ms", `${timeoutMs}`);
   const options = { script, nodes: 3, etcd: true, flags, nodeFlags: [] };
+  // As in the image (Dockerfile).
+  Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: MIB, MALLOC_TRIM_THRESHOLD_: 8 * MIB });
   const cluster = await createCluster(options);
   for (const [at, memory] of memories.entries()) {
     cluster.start(at + 1, [], [`--max-old-space-size=${memory / 2}`]);

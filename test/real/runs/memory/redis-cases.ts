@@ -15,53 +15,59 @@ export interface Group {
   readonly writes: readonly string[];
 }
 
-const BALLAST = "mset {7:ballast# $V}";
+/** A node of 512 MiB takes two such values in one command. */
+function values(prefix: string, count: number): readonly string[] {
+  return Array.from({ length: count }, (_, at) => `set ${prefix}${at} $V`);
+}
+
+const BALLAST = values("ballast", 7);
 const OF_COLLECTIONS = ["copy k d", "restore d 0 $D replace", "del k"];
 
 export const GROUPS: Readonly<Record<string, Group>> = {
   values: {
-    fill: ["mset {7:k# $V}", "mset {7:l# $V}", "mset {7:m# $V}", "set k $V"],
-    check: "exists k k0 k6",
+    fill: [...values("ballast", 21), "set k $V"],
+    check: "exists k",
     times: [7, 31],
     reads: [
-      ...["get k", "getrange k 0 -1", "substr k 0 -1", "dump k", "getex k", "lcs k k0"],
-      ...["mget {7:k#}", "mget {31:k}", "mget {k}", "bitcount k", "bitpos k 0", "echo $V"],
+      ...["get k", "getrange k 0 -1", "substr k 0 -1", "dump k", "getex k", "lcs k ballast0"],
+      ...["mget {7:ballast#}", "mget {31:k}", "mget {k}", "bitcount k", "bitpos k 0", "echo $V"],
       ...["bitfield_ro k {get u8 #}", "publish c $V", "spublish c $V", "ping $V"],
     ],
     writes: [
       ...["set k $V get", "getset k $V", "getdel k", "append d $V", "setrange d 0 $V"],
-      ...["mset {7:k# $V}", "msetnx {7:k# $V}", "setbit k 33554431 1", "bitop xor d {21:k}"],
+      ...["mset {7:ballast# $V}", "mset {2:ballast# $V}", "msetnx {2:ballast# $V}"],
+      ...["setbit d 33554431 1", "bitop xor d {15:k}"],
       ...[
         "bitop and d {k}",
-        "bitfield k {100000:set u8 # 1}",
+        "bitfield k {150000:set u8 # 1}",
         "copy k d",
         "restore d 0 $D replace",
       ],
     ],
   },
   keys: {
-    fill: ["mset {k# v}", BALLAST],
+    fill: ["mset {k# v}", ...BALLAST],
     check: "exists k0 k199999",
     times: [2, 8],
     reads: [
       ...["mget {k#}", "exists {k#}", "touch {k#}", "keys *", "scan 0 count 1000000"],
-      ...["mget {30000:#$K}", "watch {k#}", "pfcount {d#}", "sunion {d#}", "pubsub numsub {c#}"],
+      ...["mget {8000:#$K}", "watch {k#}", "pfcount {d#}", "sunion {d#}", "pubsub numsub {c#}"],
       ...["subscribe {c#}", "psubscribe {c#*}", "ssubscribe {c#}", "unsubscribe {c#}"],
     ],
     writes: ["mset {k# w}", "del {k#}", "unlink {k#}", "pfadd d {#}", "pfmerge d {d#}", "flushdb"],
   },
   hash: {
-    fill: ["hset k {f# v}", BALLAST],
+    fill: ["hset k {f# v}", ...BALLAST],
     check: "hlen k",
     times: [2, 8],
     reads: [
       ...["hgetall k", "hkeys k", "hvals k", "hmget k {f#}", "hmget k {600000:f#}", "dump k"],
       ...["hrandfield k -3000000 withvalues", "hscan k 0 count 1000000"],
     ],
-    writes: ["hset k {f# w}", "hmset d {7:f# $V}", "hdel k {f#}", ...OF_COLLECTIONS],
+    writes: ["hset k {f# w}", "hmset d {2:f# $V}", "hdel k {f#}", ...OF_COLLECTIONS],
   },
   list: {
-    fill: ["rpush k {#}", BALLAST],
+    fill: ["rpush k {#}", ...BALLAST],
     check: "llen k",
     times: [2, 8],
     reads: ["lrange k 0 -1", "lpos k 1 count 0", "sort_ro k", "sort_ro k by nosort {50:get d*}"],
@@ -72,14 +78,14 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     ],
   },
   "long-items": {
-    fill: ["rpush k {7:$V}", "rpush k {7:$V}", "rpush k {7:$V}"],
+    fill: Array<string>(21).fill("rpush k $V"),
     check: "llen k",
     times: [1],
     reads: ["lrange k 0 -1", "lrange k 0 6", "lindex k 0", "dump k", "sort_ro k alpha"],
     writes: ["lpop k 21", "lpop k 7", "lmove k k left right", "lset k 0 $V", "copy k d"],
   },
   set: {
-    fill: ["sadd k {#}", BALLAST],
+    fill: ["sadd k {#}", ...BALLAST],
     check: "scard k",
     times: [2, 8],
     reads: [
@@ -110,12 +116,19 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       "geosearchstore d k fromlonlat 0 0 byradius 30000 km",
     ],
   },
+  "long-names": {
+    fill: [..."abcd"].map((letter) => `zadd k {8000:1 ${letter}#$K}`),
+    check: "zcard k",
+    times: [1],
+    reads: ["zrange k 0 -1", "zunion 2 k k", "dump k"],
+    writes: ["zadd k {8000:2 a#$K}", "zunionstore d 1 k", "copy k d", "zpopmin k 30000"],
+  },
   stream: {
     fill: [
       "eval for\ti=1,ARGV[1]\tdo\tredis.call('xadd','k',i..'-1','f','v')\tend 0 100000",
       "xgroup create k g 0",
       "xreadgroup group g c count 50000 streams k >",
-      BALLAST,
+      ...BALLAST,
     ],
     check: "xpending k g",
     times: [2, 8],
@@ -130,7 +143,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     ],
   },
   scripts: {
-    fill: ["mset {7:k# $V}", "mset {7:l# $V}", "mset {7:m# $V}"],
+    fill: values("k", 21),
     check: "exists k0",
     times: [],
     reads: [
@@ -147,11 +160,14 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       "local v=string.rep('x',1000) for i=1,1e9 do redis.call('get',v..i) end",
       "local t={} for i=1,7000 do t[i]='k0' end return redis.call('mget',unpack(t))",
       "for i=1,1e9 do redis.call('append','d',string.rep('x',1000)) end",
+      "local v=string.rep('x',1e6) for i=1,31 do redis.call('set','d',v) end",
+      "local v=string.rep('x',1e6) for i=1,12 do redis.call('set','d',v) end",
+      "for i=1,200000 do redis.call('zadd','d',i,i) end",
       "for i=1,200000 do redis.call('set','d',i) end",
       "local t={} for i=1,7000 do t[i]=0 end for i=1,1e9 do t[1]=i redis.call('sadd','d',unpack(t)) end",
     ].map((script) => `eval ${script.replaceAll(" ", "\t")} 0`),
-    writes: ["eval return\t#ARGV 0 {600000:#}", "eval return\tARGV 0 {7:$V}", "script load --$S"],
+    writes: ["eval return\t#ARGV 0 {600000:#}", "eval return\tARGV 0 {2:$V}", "script load --$S"],
   },
   /** Every command that no other group has gets the largest value for each of its arguments. */
-  others: { fill: [BALLAST], check: "exists ballast0", times: [7], reads: [], writes: [] },
+  others: { fill: BALLAST, check: "exists ballast0", times: [7], reads: [], writes: [] },
 };

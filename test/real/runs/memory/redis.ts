@@ -9,8 +9,8 @@ import { GROUPS, type Group } from "./redis-cases.ts";
 
 type Words = readonly string[];
 
-/** An element has this size together with its name. */
-const VALUE = "v".repeat(VALUE_BYTES - 16);
+/** An element has this size together with its name, and so has its DUMP. */
+const VALUE = "v".repeat(VALUE_BYTES - 512);
 const END = "the-end-of-the-replies";
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
 /** Lua passes 8,000 values to a function, so a script sends the repeated words in portions. */
@@ -65,12 +65,12 @@ function inMulti(words: Words, times: number): Words[] {
   return [["multi"], ["set", "written", "1"], ...repeated, ["exec"]];
 }
 
-/** A transaction has 32 MiB, and a command with many arguments is large enough alone. */
+/** A transaction has 8 MiB on a small node, and a command with many arguments is large enough alone. */
 function fitting(words: Words, times: number): number {
   const bytes = words.reduce((sum, { length }) => sum + length, 0);
   return words.length > 1_000
     ? 1
-    : Math.max(1, Math.min(times, Math.floor((7.5 * VALUE_BYTES) / bytes)));
+    : Math.max(1, Math.min(times, Math.floor((2 * VALUE_BYTES) / bytes)));
 }
 
 /** The data of a group, which is created again after a command has changed it. */
@@ -173,8 +173,11 @@ export function send(
       );
     });
     socket.on("timeout", () => end("lost", "no reply"));
-    socket.on("error", ({ message }) => end("lost", message));
-    socket.on("close", () => end("lost", "the connection was closed"));
+    // As in Redis, the connection ends behind this refusal.
+    const closed = (text: string): void =>
+      error.startsWith("ERR Protocol error") ? end("refused", error) : end("lost", text);
+    socket.on("error", ({ message }) => closed(message));
+    socket.on("close", () => closed("the connection was closed"));
     socket.write(request);
   });
 }

@@ -10,9 +10,9 @@ import { ROUTES } from "../../../../server/api/http/routes.ts";
 import type { ClusterNode } from "../../support/cluster-process.ts";
 import { type Attempt, MANY, type Outcome, SILENCE_MS, VALUE_BYTES } from "./attempt.ts";
 
-/** A stream never ends, so it counts as answered after so much silence. */
+/** Streams and waits for a lock need not end, so they count as answered after this silence. */
 const QUIET_MS = 300;
-const STREAMS = /watch|observe|keepalive/iu;
+const STREAMS = /watch|observe|keepalive|campaign|lock\/lock/iu;
 /** Escapes make these six times as long in JSON. */
 const VALUE = "\x01".repeat(VALUE_BYTES - 16);
 const LARGE_VALUES = 14;
@@ -153,7 +153,7 @@ function ask(
     const request = httpRequest(`http://${address}${path}`, {
       method,
       agent: false,
-      timeout: SILENCE_MS,
+      timeout: STREAMS.test(path) ? QUIET_MS : SILENCE_MS,
     });
     const end = (kind: Outcome["kind"], text: string): void => {
       resolve({ kind, text });
@@ -170,9 +170,8 @@ function ask(
         end(statusCode === 504 ? "lost" : isRefused ? "refused" : "answered", text);
       response.on("end", done);
       response.on("error", ({ message }) => end("lost", message));
-      if (STREAMS.test(path)) request.removeAllListeners("timeout").setTimeout(QUIET_MS, done);
     });
-    request.on("timeout", () => end("lost", "no answer"));
+    request.on("timeout", () => end(STREAMS.test(path) ? "answered" : "lost", "silence"));
     request.on("error", ({ message }) => end("lost", message));
     request.end(body);
   });

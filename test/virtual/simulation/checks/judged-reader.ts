@@ -99,8 +99,8 @@ export class JudgedReader implements KvReader {
   }
 
   /** A trial shows nothing to a client. */
-  refusalOfResult(command: Uint8Array, roomBytes: number): ReturnType<KvReader["refusalOfResult"]> {
-    return this.#reader.refusalOfResult(command, roomBytes);
+  refusalByMemory(command: Uint8Array, roomBytes: number): ReturnType<KvReader["refusalByMemory"]> {
+    return this.#reader.refusalByMemory(command, roomBytes);
   }
 
   evaluateNested(
