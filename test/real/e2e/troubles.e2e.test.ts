@@ -214,17 +214,16 @@ test("first members that wait for one another", async () => {
   const cluster = await createCluster({ nodes: 3, script: serverScript() });
   const nobodyLeads = ["--election-timeout-ms", "600000"];
   try {
-    cluster.start(1, nobodyLeads);
-    await complains([cluster.node(1).client], "not-begun");
-    for (const id of [2, 3]) cluster.start(id, nobodyLeads);
-    const patience = { what: "all have met", limitMs: PATIENCE_MS };
-    await until(patience, async () => {
-      const views = await Promise.all(
-        cluster.nodes.map(({ id }) => ask(cluster, id, "/v1/cluster").catch(() => undefined)),
-      );
-      const members = views.flatMap((view) => view && JSON.parse(view.body).members);
-      return members.every((member) => member?.isHeard) || undefined;
-    });
+    for (const id of [1, 2]) cluster.start(id, nobodyLeads);
+    for (const id of [1, 2]) await complains([cluster.node(id).client], "not-begun");
+    cluster.start(3, nobodyLeads);
+    // A member answers questions before its link is up, so only the finding shows that they met.
+    for (const id of [1, 2]) {
+      await until({ what: `node ${id} has met the others`, limitMs: PATIENCE_MS }, async () => {
+        const { findings } = JSON.parse((await ask(cluster, id, "/v1/cluster")).body);
+        return findings.every(({ code }: { code: string }) => code !== "not-begun") || undefined;
+      });
+    }
     await cluster.endAll("SIGTERM");
 
     // Two of three nodes can elect a leader, but the third one's supported feature level is
