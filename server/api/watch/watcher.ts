@@ -9,6 +9,7 @@
  */
 import { assert } from "../../../raft/index.ts";
 import type { KvReader } from "../../kv/index.ts";
+import { progressed, stepsFor } from "../../platform/progress.ts";
 import { Bookmark } from "./bookmark.ts";
 import { ChangeText } from "./change-text.ts";
 import type { Feed } from "./feed.ts";
@@ -174,6 +175,7 @@ export class Watcher {
     if (messages.isWithinRevision) place.keep(reader);
     else place.release();
     if (bytes !== undefined) {
+      progressed(stepsFor(bytes.length));
       const complete = messages.isWithinRevision ? undefined : revision;
       this.#told(this.subscriber.changes(bytes, complete), nowMs);
     }
@@ -213,6 +215,7 @@ export class Watcher {
       this.#revision = snapshot.revision;
       this.#sync(nowMs);
     } else {
+      progressed(stepsFor(portion.length));
       this.#told(this.subscriber.records(portion), nowMs);
     }
     return "more";

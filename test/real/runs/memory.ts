@@ -115,7 +115,7 @@ async function allApplied(cluster: Cluster, { way, title }: Attempt): Promise<vo
 function summary(outcomes: readonly Outcome[]): string {
   const counts = new Map<string, number>();
   for (const { kind, text } of outcomes) {
-    const name = `${kind} ${text.slice(0, 60)}`.trim();
+    const name = `${kind} ${text.slice(0, 120)}`.trim();
     counts.set(name, (counts.get(name) ?? 0) + 1);
   }
   return [...counts].map(([name, count]) => (count > 1 ? `${count} ${name}` : name)).join("; ");

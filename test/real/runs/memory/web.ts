@@ -40,7 +40,9 @@ async function fill({ client }: ClusterNode): Promise<void> {
     if (kind !== "answered") throw new Error(`${method} ${path}: ${text}`);
   };
   for (let at = 0; at < LARGE_VALUES; at += 1) {
-    if (!(await has(`large/${at}/`))) await write("PUT", `/v1/kv/large/${at}/`, VALUE);
+    // Escapes take long, and memory is held for one value at a time.
+    const value = at < 2 ? VALUE : "v".repeat(VALUE.length);
+    if (!(await has(`large/${at}/`))) await write("PUT", `/v1/kv/large/${at}/`, value);
   }
   if (await has("small/0/")) return;
   for (let from = 0; from < MANY / 2; from += 1_000) {
@@ -63,7 +65,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
     ["POST", "/v1/txn", json({ then: times(1_000, (at) => ({ op: "get", key: large(at) })) })],
     [
       "POST",
-      "/v1/txn?",
+      "/v1/txn",
       json({
         then: [
           { op: "put", key: "d", value: times(2_000_000, () => 0) },
@@ -71,10 +73,10 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
         ],
       }),
     ],
-    ["POST", "/v1/txn??", json({ then: times(1_300_000, () => ({})) })],
+    ["POST", "/v1/txn", json({ then: times(1_300_000, () => ({})) })],
     ["POST", "/v1/collections/hash", json({ type: "hash", add: items })],
     ["GET", "/v1/collections/hash?limit=10000"],
-    ["POST", "/v1/queues/jobs?", "v".repeat(VALUE_BYTES / 4)],
+    ["POST", "/v1/queues/jobs", "v".repeat(VALUE_BYTES / 4)],
     ["POST", "/v1/queues/jobs/claim?count=100"],
     ["DELETE", "/v1/kv?prefix=small/"],
   ];
@@ -86,7 +88,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
   }
   for (const [method, path, content = ""] of cases) {
     const send = (): Promise<Outcome> => ask(node.client, method, path, content);
-    yield* inBothWays(`${method} ${path}`, () => fill(node), send);
+    yield* inBothWays(`${method} ${path} (${content.length} bytes)`, () => fill(node), send);
   }
 }
 
