@@ -1,6 +1,6 @@
 /**
  * Public types that 0.2.0 extended in a way that programs for 8e742f3 did not compile with. These
- * forms accept most programs of both releases; docs/upgrading.md lists the rest.
+ * forms accept most programs of both releases; CHANGELOG.md lists the rest.
  */
 import type { TokenRole } from "./contract.ts";
 import type { ImportProgress as Reported } from "./import/import-lines.ts";

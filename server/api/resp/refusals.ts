@@ -43,7 +43,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
   overflow: "ERR increment or decrement would overflow",
   "too-large": "ERR string exceeds maximum allowed size (proto-max-bulk-len)",
   "too-many-keys":
-    "ERR the command has too many keys or elements (the limits are in docs/redis.md); " +
+    "ERR the command has too many keys or elements (the limits are in docs/limits.md); " +
     "nothing was done",
   "over-budget": "ERR the command exceeds the budget; nothing was done",
   "lock-lost": "ERR the lock is lost",

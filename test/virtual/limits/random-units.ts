@@ -129,7 +129,7 @@ export class RandomClient extends Drawing {
   }
 }
 
-/** Consumers get as many entries as the limits allow, which is one at least (docs/redis.md). */
+/** Consumers get as many entries as the limits allow, which is one at least (docs/limits.md). */
 function withOneEntry(words: Words): Words {
   const [name = ""] = words;
   const streams = words.indexOf("STREAMS");
