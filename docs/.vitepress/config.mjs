@@ -12,7 +12,7 @@ const docs = new URL("../", import.meta.url);
 const sourceUrl = process.env.SOURCE_URL;
 
 /** The order of the sidebar. Every page that is not named here is under "Look up". */
-const USE = ["index", "guarantees", "recipes", "embedding", "coming-from", "moving"];
+const USE = ["index", "guarantees", "limits", "recipes", "embedding", "coming-from", "moving"];
 const RUN = [
   ...["three-machines", "kubernetes", "sizing", "operations", "backup", "settings", "access"],
   ...["upgrading", "dashboard", "monitoring", "engines"],
@@ -34,7 +34,7 @@ export default withMermaid({
   markdown: { config: (markdown) => markdown.core.ruler.push("source-links", linkSource) },
 });
 
-/** Lists every page under its title, except for those that only point to a new place. */
+/** Lists every page under its title. */
 function sidebar() {
   const named = [...USE, ...RUN, ...UNDERSTAND];
   const groups = {
@@ -45,7 +45,7 @@ function sidebar() {
     "Design decisions": pagesIn("design/"),
   };
   return Object.entries(groups).map(([text, pages]) => {
-    return { text, items: pages.map(itemOf).filter((item) => item.text !== "Moved") };
+    return { text, items: pages.map(itemOf) };
   });
 }
 
@@ -75,12 +75,14 @@ function versionMenu() {
   return items.length < 2 ? { text: own, link: "/" } : { text: own, items };
 }
 
-function linkSource({ tokens }) {
+function linkSource({ tokens, env }) {
+  // From a page in design/, one step up is still within docs/.
+  const out = "../".repeat((env.relativePath ?? "").split("/").length);
   for (const { children } of tokens) {
     for (const [at, token] of (children ?? []).entries()) {
-      if (token.type !== "link_open" || !token.attrGet("href")?.startsWith("../")) continue;
+      if (token.type !== "link_open" || !token.attrGet("href")?.startsWith(out)) continue;
       if (sourceUrl !== undefined) {
-        token.attrSet("href", new URL(token.attrGet("href").slice(3), sourceUrl).href);
+        token.attrSet("href", new URL(token.attrGet("href").slice(out.length), sourceUrl).href);
         continue;
       }
       const end = children.findIndex((other, index) => index > at && other.type === "link_close");
