@@ -17,9 +17,9 @@ import { deliveredMax } from "./stream-sizes.ts";
 
 type Reason = Refused["reason"];
 
-const GROUPS_MAX = 1_000;
+export const GROUPS_MAX = 1_000;
 /** Of one group. */
-const CONSUMERS_MAX = 20_000;
+export const CONSUMERS_MAX = 20_000;
 
 export function refusalOfWrite(
   keys: KeyStores,

@@ -42,7 +42,7 @@ import { atTime } from "./step-time.ts";
 const COUNT_MAX = 60_000;
 /** With their conditions, these fit into one entry, and into what a leader leaves uncommitted. */
 const SHORT_EFFECTS_BYTES_MAX = 3 * 1024 * 1024;
-const EFFECTS_BYTES_MAX = 56 * 1024 * 1024;
+export const EFFECTS_BYTES_MAX = 56 * 1024 * 1024;
 /** Nobody sees this result: the script ends, and `meter.stop` says why. */
 const STOPPED: StepResult = { kind: "refused", reason: "too-large", at: 0 };
 

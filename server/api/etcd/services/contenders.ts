@@ -16,7 +16,7 @@ import { WATCH_REQUEST, WATCH_RESPONSE, type WatchCreate } from "../wire/watch-m
 import { keyValueOf, refusalOfKey } from "./keys.ts";
 
 const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
-const MOST = { limit: 5_000, bytesMax: 4 * 1024 * 1024 };
+export const CONTENDERS_MAX = { limit: 5_000, bytesMax: 4 * 1024 * 1024 };
 const TOO_MANY = new Status(
   CODES.resourceExhausted,
   "raft-kv: a lock or an election can have at most 5,000 keys, with 4 MiB together",
@@ -47,7 +47,7 @@ export function findContenders(
   gateway.read(PRESENT, (outcome) => {
     if (outcome.kind === "refused") return done(statusOfRefusal(outcome.reason));
     const { reader } = gateway;
-    const { items, next } = reader.list({ start, end, ...MOST, reverse: false });
+    const { items, next } = reader.list({ start, end, ...CONTENDERS_MAX, reverse: false });
     if (next !== undefined) return done(TOO_MANY);
     const contenders = items.map(({ key, record }) => keyValueOf(key, record));
     contenders.sort((one, other) => one.create_revision - other.create_revision);

@@ -15,7 +15,7 @@ import type { Reply } from "../reply.ts";
 import type { Commands } from "./command.ts";
 
 /** The number of compared pairs of bytes, as for two values of 2,048 bytes. */
-const PAIRS_MAX = 2 ** 22;
+export const PAIRS_MAX = 2 ** 22;
 /** The number of pairs in one step, which takes a few hundred microseconds. */
 const STEP_PAIRS = 2 ** 17;
 

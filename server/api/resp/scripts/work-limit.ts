@@ -24,7 +24,7 @@ export const LONG_TIME: TimeLimit = { mostMs: 5_000, farMs: 5_000 };
 /** After this, the scripts that came together go on in another turn. */
 export const TOGETHER_TIME: TimeLimit = { mostMs: 100, farMs: 100 };
 /** Even on a busy machine, a script ends while the peers still wait (kv/budget/long-rules.ts). */
-const WALL_MS_MAX = 12_000;
+export const WALL_MS_MAX = 12_000;
 /** Reading the CPU time is a call of the system, so short scripts share one reading. */
 const FRESH_MS = 2;
 /** Between two checks, a script has run a command or thousands of instructions. */

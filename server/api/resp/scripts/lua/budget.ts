@@ -16,7 +16,7 @@ const MIB = 1024 * 1024;
 /** What a small node needs besides its scripts. */
 const OTHER_BYTES = 320 * MIB;
 /** Room for the largest reply of a command, and for the garbage that Lua has not collected yet. */
-const MEMORY_BYTES_MAX = Math.min(512 * MIB, Math.floor((MEMORY_BYTES - OTHER_BYTES) / 3));
+export const MEMORY_BYTES_MAX = Math.min(512 * MIB, Math.floor((MEMORY_BYTES - OTHER_BYTES) / 3));
 /** V8 collects its own garbage whenever the memory grows, so the memory grows in large steps. */
 const GROWTH = 1.5;
 /** What one function, or the script's result, may copy out of Lua's memory. */

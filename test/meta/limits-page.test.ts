@@ -1,0 +1,135 @@
+/** Compares every number in the column "limit" of docs/limits.md with its constant in the code. */
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { z } from "zod";
+import { LIMITS } from "../../clients/contract.ts";
+import { HEADER_LIST_BYTES_MAX } from "../../server/api/etcd/http2/header-decoder.ts";
+import { ETCD_LIMITS } from "../../server/api/etcd/limits.ts";
+import { CONTENDERS_MAX } from "../../server/api/etcd/services/contenders.ts";
+import { PAIRS_MAX } from "../../server/api/resp/commands/lcs.ts";
+import { RESP_LIMITS } from "../../server/api/resp/limits.ts";
+import { LONG_TIME, WALL_MS_MAX } from "../../server/api/resp/scripts/work-limit.ts";
+import { SESSION_LIMITS } from "../../server/kv/answers/sessions.ts";
+import { ANSWER_BYTES_MAX } from "../../server/kv/answers/whole-answer.ts";
+import { DEFAULT_BUDGET, namedMaxOf } from "../../server/kv/budget/budget.ts";
+import { CONSUMERS_MAX, GROUPS_MAX } from "../../server/kv/collections/stream-refusals.ts";
+import { COORDINATION_LIMITS } from "../../server/kv/coordination/limits.ts";
+import { EFFECTS_BYTES_MAX } from "../../server/kv/draft/draft.ts";
+import { historyLimits } from "../../server/kv/history-window.ts";
+import { STATE_BYTES_MAX, STATE_SHARE } from "../../server/node/memory-share.ts";
+import {
+  BUDGET_CEILING,
+  BUDGET_FLOOR,
+  CONNECTIONS_MAX,
+  CONNECTIONS_PER_ADDRESS_MAX,
+  REPLY_BYTES_MAX,
+  VALUE_BYTES_CEILING,
+  WATCHES_MAX,
+} from "../../server/platform/limits.ts";
+import { UNWRITTEN_MAX } from "../../server/replica/requests/pending-reads.ts";
+import { ROOT } from "./planted/source-tree.ts";
+
+type Row = readonly [what: string, numbers: readonly number[]];
+
+const MIB = 1024 * 1024;
+const UNITS: Readonly<Record<string, number>> = {
+  KiB: 1024,
+  MiB: MIB,
+  GiB: 1024 * MIB,
+  s: 1_000,
+  min: 60_000,
+};
+const BUDGETS = [DEFAULT_BUDGET, BUDGET_FLOOR, BUDGET_CEILING];
+const [SMALL, LARGE] = [historyLimits(0), historyLimits(STATE_BYTES_MAX)];
+
+const FIXED: Readonly<Record<string, readonly number[]>> = {
+  key: [LIMITS.keyBytesMax],
+  "value, or element with its name": [VALUE_BYTES_CEILING],
+  "all data, as counted": [100 * STATE_SHARE, STATE_BYTES_MAX],
+  stream: [GROUPS_MAX, CONSUMERS_MAX, LIMITS.groupBytesMax],
+  leases: [COORDINATION_LIMITS.leasesMax],
+  "holders and waiters of locks": [
+    COORDINATION_LIMITS.locksMax,
+    COORDINATION_LIMITS.waitersPerLockMax,
+  ],
+  sessions: [SESSION_LIMITS.sessionsMax],
+  "answer to an Idempotency-Key": [LIMITS.answersKeptMsDefault],
+  age: [SMALL.ageMsMax],
+  size: [SMALL.revisionsMax, SMALL.bytesMax, LARGE.bytesMax],
+  "size with history=kept": [
+    SMALL.endless.revisionsMax,
+    SMALL.endless.bytesMax,
+    LARGE.endless.bytesMax,
+  ],
+  "keys or elements changed": BUDGETS.map(({ elementsMax }) => elementsMax),
+  "bytes written": BUDGETS.map(({ bytesMax }) => bytesMax),
+  "bytes written by a script, at any budget": [EFFECTS_BYTES_MAX],
+  "keys or elements named by a writing MULTI or script, changed or not": [
+    namedMaxOf(DEFAULT_BUDGET),
+  ],
+  connections: [CONNECTIONS_MAX],
+  "connections per address": [CONNECTIONS_PER_ADDRESS_MAX],
+  "watches, or subscribed Redis connections": [WATCHES_MAX],
+  URL: [LIMITS.urlBytesMax],
+  headers: [LIMITS.headerBytesMax, LIMITS.headersMax],
+  "page of a list": [LIMITS.listItemsMax, LIMITS.listBytesMax],
+  transaction: [LIMITS.transactionStepsMax, LIMITS.transactionBytesMax],
+  "keys in a transaction's ranges, or a range delete": [LIMITS.rangeKeysMax],
+  "page or change of a collection": [LIMITS.elementsMax, LIMITS.transactionBytesMax],
+  "call of a queue": [LIMITS.jobsMax, LIMITS.claimWaitMsMax],
+  "wait for a lock": [LIMITS.lockWaitMsMax],
+  "reads waiting for a future minRevision": [UNWRITTEN_MAX],
+  "results remembered for a retry": [ANSWER_BYTES_MAX],
+  read: [REPLY_BYTES_MAX, RESP_LIMITS.heldMsMax],
+  script: [LONG_TIME.mostMs, WALL_MS_MAX],
+  "unread replies of one client": [RESP_LIMITS.replyBytesMax],
+  "unread messages of a subscriber": [RESP_LIMITS.toldBytesMax],
+  "LCS: product of both lengths": [PAIRS_MAX],
+  request: [ETCD_LIMITS.requestBytesMax, HEADER_LIST_BYTES_MAX],
+  answer: [ETCD_LIMITS.answerBytesMax],
+  "operations of a transaction": [ETCD_LIMITS.operationsMax, ETCD_LIMITS.nestedOperationsMax],
+  "keys that a transaction's ranges cover": [ETCD_LIMITS.ownKeysReadMax, ETCD_LIMITS.keysPassedMax],
+  "watches per stream": [ETCD_LIMITS.watchesMax],
+  "contenders for a lock or election": [CONTENDERS_MAX.limit],
+};
+
+const PAGE = readFileSync(join(ROOT, "docs", "limits.md"), "utf8");
+const [BY_MEMORY = ""] = /^## Limits that depend on memory$.*?(?=^## )/msu.exec(PAGE) ?? [];
+
+/** Returns the rows of all tables, without markup, in bytes and milliseconds. */
+function rowsOf(text: string): readonly Row[] {
+  return Array.from(
+    text.matchAll(/^\| (?!what \|)(.*?) \| (.*?) \|/gmu),
+    ([, what = "", limit = ""]) => [
+      what.replaceAll(/[`[]|\]\(.*?\)/gu, ""),
+      Array.from(
+        limit.matchAll(/(\d[\d,.]*)(?: (\w+))?/gu),
+        ([, digits = "", unit = ""]) => Number(digits.replaceAll(",", "")) * (UNITS[unit] ?? 1),
+      ),
+    ],
+  );
+}
+
+/** These limits are fixed when a process starts, so each size of memory needs its own process. */
+function limitsWith(memoryMib: number): readonly (readonly [string, number])[] {
+  const heap = [`--max-old-space-size=${memoryMib / 2}`, "--max-semi-space-size=16"];
+  const args = [...heap, "--import", "tsx", "test/meta/print-memory-limits.ts"];
+  const printed = execFileSync(process.execPath, args, { cwd: ROOT, encoding: "utf8" });
+  return Object.entries(z.record(z.string(), z.number()).parse(JSON.parse(printed)));
+}
+
+test("docs/limits.md has the fixed limits of the code", () => {
+  assert.deepEqual(rowsOf(PAGE.replace(BY_MEMORY, "")), Object.entries(FIXED));
+});
+
+for (const [column, memoryMib] of [512, 1024, 2048].entries()) {
+  test(`docs/limits.md has the limits of a node with ${memoryMib} MiB`, () => {
+    assert.deepEqual(
+      rowsOf(BY_MEMORY).map(([what, numbers]) => [what, numbers[column]]),
+      limitsWith(memoryMib).map(([what, bytes]) => [what, MIB * Math.floor(bytes / MIB)]),
+    );
+  });
+}
