@@ -15,7 +15,14 @@ const TIMED_OUT = 28;
 
 /** Returns the commands as written. One may have several lines. */
 function commands(): readonly string[] {
-  const pages = ["http.md", "http-answers.md", "http-admin.md"];
+  const pages = [
+    "http.md",
+    "http-answers.md",
+    "http-admin.md",
+    "collections.md",
+    "queues.md",
+    "monitoring.md",
+  ];
   const markdown = pages.map((page) => readFileSync(join(ROOT, "docs", page), "utf8")).join("");
   const blocks = Array.from(
     markdown.matchAll(/^```(?:sh|bash)\n(.*?)^```\n/gmsu),

@@ -3,10 +3,10 @@
  * the commands on the pages for users of Redis.
  */
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { openBrowser, skip as skipsBrowser } from "../support/browser.ts";
-import { PATIENCE_MS, ROOT, until } from "../support/cluster-process.ts";
+import { PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
 import { type Newcomer, newcomer, START, skip } from "../support/newcomer.ts";
 import { snippetsOf } from "../support/snippets.ts";
 
@@ -92,3 +92,26 @@ test("the lines for redis-cli and redis-benchmark work as they stand in the docu
     if (text.includes("get greeting")) assert.match(printed, /^OK\nhello\n/u);
   }
 });
+
+test(
+  "the lines of docs/redis-queues.md pass a job through a list and a stream",
+  {
+    skip: skipsRedis,
+  },
+  () =>
+    withCluster({ nodes: 3 }, async (cluster) => {
+      const [list = "", stream = ""] = snippetsOf("docs/redis-queues.md")
+        .filter(({ language }) => language === "sh")
+        .map(({ text }) =>
+          text.replaceAll(
+            /-p 6379(\d)/gu,
+            (_, id) => `-u redis://${cluster.node(Number(id)).redis}`,
+          ),
+        )
+        .map((text) =>
+          execFileSync("sh", ["-ec", text], { encoding: "utf8", timeout: PATIENCE_MS }),
+        );
+      assert.equal(list, "1\nsend mail 7\n1\n");
+      assert.match(stream, /^OK\n(\d+-0)\njobs\n\1\nkind\nmail\nto\nann\n0\n0-0\n+$/u);
+    }),
+);
