@@ -265,7 +265,7 @@ export const COMMANDS = {
       keep: "remove all but the newest N backups of this cluster",
       verify: "read each backup back; a damaged one counts as failed",
       journal: "also save all changes at this interval, so that `rewind` can restore any moment",
-      stale: "read what the node has now; a survivor needs this",
+      stale: "read what the node has now; required for a node with --survivor",
     },
     examples: [
       "backup today.backup",

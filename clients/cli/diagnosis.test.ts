@@ -116,7 +116,7 @@ test("when nobody is there at all, one sentence says how to start a cluster on t
     "no node is running there",
   ]);
   assert.deepEqual(await diagnose(["http://localhost"], ports), [
-    "no node is running there: this is port 80; give that of the node, such as localhost:8001",
+    "no node is running there: this is port 80; add the node's port, such as localhost:8001",
   ]);
 });
 

@@ -54,7 +54,7 @@ function portOf(endpoints: readonly string[]): string | undefined {
   const bare = endpoints.map((each) => new URL(each)).find(({ port }) => port === "");
   if (bare === undefined) return undefined;
   const used = bare.protocol === "https:" ? 443 : 80;
-  return `: this is port ${used}; give that of the node, such as ${bare.hostname}:8001`;
+  return `: this is port ${used}; add the node's port, such as ${bare.hostname}:8001`;
 }
 
 function howToStart(endpoints: readonly string[], { devEndpoints = [] }: DiagnosisPorts): string {

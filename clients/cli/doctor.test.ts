@@ -86,6 +86,6 @@ test("an address that belongs to another cluster is named", async () => {
   const [code, output] = await run("doctor");
   assert.equal(code, EXIT.notApplied);
   const expected =
-    /^http:\/\/n1:8001 belongs to another cluster, anew, than http:\/\/n2:8002, old\..*\n {4}.*\nraft-kv 1\.2\.3 runs on node 2\.\n$/u;
+    /^http:\/\/n1:8001 belongs to cluster anew, not to cluster old of http:\/\/n2:8002\..*\n {4}.*\nraft-kv 1\.2\.3 runs on node 2\.\n$/u;
   assert.match(output, expected);
 });

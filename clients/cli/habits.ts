@@ -51,7 +51,7 @@ const COMMAND_HABITS: Readonly<Record<string, string>> = {
   exists: "get KEY, whose exit code is 1 when there is none",
   ...{ expire: "put KEY VALUE --ttl 30s", lease: LEASE },
   ...{ compact: NOT_NEEDED, compaction: NOT_NEEDED, defrag: NOT_NEEDED, config: "settings" },
-  ttl: "get KEY -o json, which has what is left",
+  ttl: "get KEY -o json, whose ttlMs is the remaining time",
   ...{ flushall: "del --all", flushdb: "del --all" },
   ...{ subscribe: "watch KEY --key", psubscribe: "watch PREFIX" },
   ...{ monitor: "watch", elect: "lock NAME -- PROGRAM" },

@@ -32,8 +32,8 @@ export function findOtherClusters(places: readonly Place[]): readonly Finding[] 
     .filter(({ clusterId }) => clusterId !== main && !UNASSIGNED.test(clusterId))
     .map(({ endpoint, clusterId }) => ({
       ...({ level: "error", code: "other-cluster", nodeId: null } as const),
-      text: `${endpoint} belongs to another cluster, ${clusterId}, than ${others}, ${main}. New clients with all these addresses fail.`,
+      text: `${endpoint} belongs to cluster ${clusterId}, not to cluster ${main} of ${others}. New clients with all these addresses fail.`,
       advice:
-        "Take the address from your clients. If it is a removed node that was started again, stop it, and delete its data.",
+        "Remove this address from your clients. If a removed node was restarted there, stop that node and delete its data.",
     }));
 }

@@ -115,7 +115,7 @@ export async function undo(
     const before = { start: key, end: afterKey(key), revision: revision - 1, signal };
     if (entry === undefined && (await client.admin.countCollections(before)) > 0) {
       return await refuse(
-        `${shown(key)} had ${A_COLLECTION}, which only a backup has; nothing changed`,
+        `${shown(key)} had ${A_COLLECTION}, which only a backup can restore; nothing changed`,
       );
     }
   }

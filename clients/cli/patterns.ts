@@ -15,5 +15,5 @@ export function starsIn(
   const prefixes = [...(typed === undefined || values.key ? [] : [typed]), ...rights];
   return prefixes
     .filter((prefix) => prefix.endsWith("*"))
-    .map((prefix) => `${prefix} is a prefix with a star; did you mean ${prefix.slice(0, -1)}?`);
+    .map((prefix) => `${prefix} is a prefix, not a pattern; did you mean ${prefix.slice(0, -1)}?`);
 }

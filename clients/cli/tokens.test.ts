@@ -37,7 +37,7 @@ test("a role or a prefix that matches nothing is named, and the token is made", 
   const [code, token, said] = await run("token create bob --role stafff --role staff");
   assert.deepEqual([code, token], [EXIT.ok, "rkv_x\n"]);
   assert.match(said, /^there is no role stafff yet[^\n]*\n$/u);
-  const star = "shop/* is a prefix with a star; did you mean shop/?\n";
+  const star = "shop/* is a prefix, not a pattern; did you mean shop/?\n";
   assert.equal((await run("token create zed --allow read:shop/*"))[2], star);
   cluster.fault = () => ({ status: 200, body: { items: [], revision: 1 } });
   assert.deepEqual(await run("list shop/*"), [EXIT.ok, "", star]);
@@ -105,7 +105,7 @@ test("a token that no header could carry is refused by name", async () => {
     [EXIT.usage, "raft-kv: the token in RAFT_KV_TOKEN stands in quotes\n"],
   );
   const [, , misread] = await run(`get a --token-file ${file}`);
-  assert.match(misread, /has no token, but other text; if it is a file, save it as UTF-8\n$/u);
+  assert.match(misread, /is not a valid token; if it is a file, save it as UTF-8\n$/u);
   writeFileSync(file, "\uFEFFrkv_x\r\n");
   await run(`get a --token-file ${file}`);
   assert.equal(cluster.seen.at(-1)?.headers.get("authorization"), "Bearer rkv_x");

@@ -29,7 +29,7 @@ function checkToken(origin: string, token: string | undefined): string | undefin
   if (token === undefined || token === "") return undefined;
   if (/^(["']).*\1$/u.test(token)) throw new UsageError(`the token in ${origin} stands in quotes`);
   if (/^[\x21-\x7e]+$/u.test(token)) return token;
-  throw new UsageError(`${origin} has no token, but other text; if it is a file, save it as UTF-8`);
+  throw new UsageError(`${origin} is not a valid token; if it is a file, save it as UTF-8`);
 }
 
 export function token(
@@ -91,7 +91,7 @@ async function tellOfMissingRoles({ client, io }: Context, names: readonly strin
   } catch (error) {
     // The token exists, and its line is printed: a failure here must not look like one of that.
     if (!(error instanceof KvClientError)) throw error;
-    await say(io, `whether the roles exist is not known: ${error.message}`);
+    await say(io, `could not check whether the roles exist: ${error.message}`);
   }
 }
 

@@ -92,7 +92,7 @@ test("an update of a key with a collection fails at once", async () => {
 test("undo does not say that a collection is back which a value has replaced", async () => {
   await addMember("replaced");
   const { revision } = await client.put("replaced", "gone");
-  const refused = `replaced had ${OTHERS}, which only a backup has; nothing changed\n`;
+  const refused = `replaced had ${OTHERS}, which only a backup can restore; nothing changed\n`;
   assert.deepEqual(await type("undo", String(revision)), [1, "", refused]);
   assert.equal((await client.get("replaced"))?.value, "gone");
 });

@@ -157,10 +157,10 @@ test("the verdict says who may fail, and never guesses", () => {
     return `${headline} ${detail}`;
   };
   assert.match(verdict(clusterOf(5, 5, 2)), /^Healthy\. Node 2 leads\. Any two nodes may fail/u);
-  assert.match(verdict(clusterOf(3, 2, 2)), /No other node may fail/u);
+  assert.match(verdict(clusterOf(3, 2, 2)), /If another node fails, writes stop/u);
   assert.match(verdict(clusterOf(3, 2, null)), /^Electing/u);
   const lost = verdict(clusterOf(3, 2, 3));
-  assert.match(lost, /^Node 3 led and is not heard\. Electing/u);
+  assert.match(lost, /^Node 3 was the leader and does not answer\. Electing/u);
   assert.doesNotMatch(lost, /leads/u);
   assert.match(verdict(clusterOf(3, 1, null)), /^No quorum.*not lost|^No quorum.*is lost/u);
   assert.match(verdict(clusterOf(3, 3, 1), true), /lost node 1\. What you see is 5 s old/u);

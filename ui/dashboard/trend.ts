@@ -98,7 +98,7 @@ function table(trend: readonly Sample[]): ComponentChild {
       h(
         "caption",
         {},
-        "Each row stands for ten seconds: what came in one of them, and the longest times.",
+        "Each row covers ten seconds: average rates per second, and the highest latencies.",
       ),
       headOf({ names: ["From", ...names] }),
       h("tbody", {}, rows),

@@ -28,7 +28,7 @@ export function verdictOf({ cluster, isLost, heardMs, refusal }: World, nowMs: n
     return {
       ...{ tone: "bad", word: "Not heard" },
       headline: `This page has lost node ${cluster.nodeId}.`,
-      detail: `What you see is ${duration(nowMs - heardMs)} old. The cluster may be well: ask another node.`,
+      detail: `What you see is ${duration(nowMs - heardMs)} old. The cluster may be healthy: open another node.`,
     };
   }
   return judge(cluster);
@@ -48,14 +48,14 @@ function judge(cluster: ClusterResponse): Verdict {
   }
   if (!isLed(cluster)) {
     const detail = `${heard} This usually takes less than a second.`;
-    const why = leaderId === null ? "" : `Node ${leaderId} led and is not heard. `;
+    const why = leaderId === null ? "" : `Node ${leaderId} was the leader and does not answer. `;
     const headline = `${why}Electing a leader. Writes wait.`;
     return { tone: "warn", word: "Electing", headline, detail };
   }
   const spare = votersHeard - needed;
   const next =
     spare === 0
-      ? "No other node may fail, or writes wait."
+      ? "If another node fails, writes stop."
       : `Any ${spare === 1 ? "one node" : `${spelled(spare)} nodes`} may fail and writes go on.`;
   const detail = `${voters === 1 ? "There is one node: while it is away, nothing works." : next} ${heard}`;
   const [first] = findings;

@@ -166,7 +166,7 @@ function hasLostMajority({ members, voters, needed }: Judged): boolean {
 function adviceForSilent(member: MemberView, isMajorityLost: boolean): string {
   const { id, reason, peerAddress, clientAddress } = member;
   if (isMajorityLost && WITHOUT_DATA.includes(reason)) {
-    return "Give it its old disk, if that still exists. Without a majority, no member can be replaced.";
+    return "Reattach the node's old disk, if that disk still exists. Without a majority, no member can be replaced.";
   }
   const replace = `raft-kv member replace ${id} ${id}=${peerAddress}/${clientAddress}`;
   if (reason === OTHER_DISK) return replace;
@@ -236,7 +236,7 @@ function ofQuotas(warned: number): readonly Finding[] {
 
 function ofSessions(crowdedness: number): readonly Finding[] {
   if (crowdedness < CROWDED) return [];
-  const text = `Clients from one address use ${percent(crowdedness)} of its sessions. When all are used, the longest idle ones are closed.`;
+  const text = `Clients from one address use ${percent(crowdedness)} of the sessions allowed for that address. At the limit, the longest idle sessions are closed.`;
   const advice =
     "Close each client after use, or share one within a program. Behind a proxy: raft-kv server … --trusted-proxies ADDRESS";
   return [{ level: "warning", code: "sessions", nodeId: null, text, advice }];

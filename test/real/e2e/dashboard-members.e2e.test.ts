@@ -55,11 +55,11 @@ test("members are added, moved, promoted and removed, each after a look at what 
     assert.equal(await page.getByLabel("Its id").inputValue(), "4");
     await page.getByLabel("Address for the other nodes").fill("nowhere");
     await page.getByLabel("Address for clients").fill(PLACE.client);
-    await page.getByLabel("It only observes").check();
-    await button("See what it does").click();
+    await page.getByLabel("Observer: gets all data").check();
+    await button("Preview the change").click();
     await page.getByRole("alert").filter({ hasText: "such as 10.0.0.4:9004" }).waitFor();
     await page.getByLabel("Address for the other nodes").fill(PLACE.peer);
-    await button("See what it does").click();
+    await button("Preview the change").click();
     await button("Add node 4").click();
     await page.getByText(/^raft-kv join \S+$/u).waitFor();
     await page.getByRole("row", { name: /^Node 4 Not heard/u }).waitFor();
@@ -71,7 +71,7 @@ test("members are added, moved, promoted and removed, each after a look at what 
     await page.getByRole("alert").filter({ hasText: "does not have all data yet" }).waitFor();
     await button("Move… Node 4").click();
     await page.getByLabel("Address for clients").fill("127.0.0.1:27393");
-    await button("See what it does").click();
+    await button("Preview the change").click();
     await button("Move node 4").click();
     await page.getByRole("row", { name: /^Node 4.*127\.0\.0\.1:27393/u }).waitFor();
     await button("Remove… Node 4").click();

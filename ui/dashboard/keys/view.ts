@@ -46,7 +46,7 @@ export function keysView({ prefix, target }: KeysProps): ComponentChild {
       return h(newKey, { prefix, made });
     }
     if (target !== undefined) return h(keyView, { target, changed, key: target });
-    const words = "Choose a key to see what it holds, to change it, or to see what it was.";
+    const words = "Choose a key to view or edit its value, or to see its history.";
     return h("p", { class: "card empty" }, words);
   }
 }

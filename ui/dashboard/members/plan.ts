@@ -76,7 +76,7 @@ export function plan({ members, chosen, changed }: PlanProps): ComponentChild {
         "form",
         { onSubmit },
         fieldsOf(change, members, edit),
-        h("button", { disabled: step.at === "asking" }, "See what it does"),
+        h("button", { disabled: step.at === "asking" }, "Preview the change"),
       ),
       h("div", { class: "effect", role: "status" }, effect(step, run)),
     ),
@@ -130,7 +130,7 @@ function fieldsOf(change: Change, members: readonly MemberView[], edit: Edit): C
           checked: change.isObserver,
           onChange: () => edit({ isObserver: !change.isObserver }),
         }),
-        "It only observes until somebody lets it vote",
+        "Observer: gets all data, but no vote until promoted",
       ),
   ];
 }
@@ -175,7 +175,8 @@ function effect(step: Step, run: Run): ComponentChild {
       return h("p", { class: "empty" }, "Asking the leader.");
     case "refused": {
       const { message, outcome } = step.refused;
-      const doubt = outcome === "unknown" ? " Look at the members below: it may be done." : "";
+      const doubt =
+        outcome === "unknown" ? " The change may have been applied; check the members below." : "";
       return h("p", { class: "banner", role: "alert" }, h("b", {}, "Refused. "), message, doubt);
     }
     case "planned":
