@@ -7,7 +7,7 @@ import type { Member } from "../../../raft/index.ts";
 import { type AsideContext, AsideLink } from "./outbound/aside-link.ts";
 
 /** The number of bytes that may wait for one member. */
-export const ASIDE_BYTES_MAX = 32 * 1024 * 1024;
+export const ASIDE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** `opening` is the state before the end of the first attempt. */
 export type AsideState = "opening" | "open" | "closed";
