@@ -89,7 +89,6 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "unread messages of a subscriber": [RESP_LIMITS.toldBytesMax],
   "LCS: product of both lengths": [PAIRS_MAX],
   request: [ETCD_LIMITS.requestBytesMax, HEADER_LIST_BYTES_MAX],
-  answer: [ETCD_LIMITS.answerBytesMax],
   "operations of a transaction": [ETCD_LIMITS.operationsMax, ETCD_LIMITS.nestedOperationsMax],
   "keys that a transaction's ranges cover": [ETCD_LIMITS.ownKeysReadMax, ETCD_LIMITS.keysPassedMax],
   "watches per stream": [ETCD_LIMITS.watchesMax],
@@ -114,11 +113,11 @@ function rowsOf(text: string): readonly Row[] {
 }
 
 /** These limits are fixed when a process starts, so each size of memory needs its own process. */
-function limitsWith(memoryMib: number): readonly (readonly [string, number])[] {
+function limitsWith(memoryMib: number): readonly (readonly [string, number | null])[] {
   const heap = [`--max-old-space-size=${memoryMib / 2}`, "--max-semi-space-size=16"];
   const args = [...heap, "--import", "tsx", "test/meta/print-memory-limits.ts"];
   const printed = execFileSync(process.execPath, args, { cwd: ROOT, encoding: "utf8" });
-  return Object.entries(z.record(z.string(), z.number()).parse(JSON.parse(printed)));
+  return Object.entries(z.record(z.string(), z.number().nullable()).parse(JSON.parse(printed)));
 }
 
 test("docs/limits.md has the fixed limits of the code", () => {
@@ -128,8 +127,8 @@ test("docs/limits.md has the fixed limits of the code", () => {
 for (const [column, memoryMib] of [512, 1024, 2048].entries()) {
   test(`docs/limits.md has the limits of a node with ${memoryMib} MiB`, () => {
     assert.deepEqual(
-      rowsOf(BY_MEMORY).map(([what, numbers]) => [what, numbers[column]]),
-      limitsWith(memoryMib).map(([what, bytes]) => [what, MIB * Math.floor(bytes / MIB)]),
+      rowsOf(BY_MEMORY).map(([what, numbers]) => [what, numbers[column] ?? null]),
+      limitsWith(memoryMib).map(([what, bytes]) => [what, bytes && MIB * Math.floor(bytes / MIB)]),
     );
   });
 }
