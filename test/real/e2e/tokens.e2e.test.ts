@@ -204,7 +204,8 @@ test("each token does what docs/access.md says, over HTTP and as a Redis client"
 test("a token that asks without an end gets what it may, and costs no more than that", async () => {
   await withGuardedCluster(async (cluster, admin) => {
     const roles = [{ prefix: "", may: ["read", "write"] }] as const;
-    const limits = { requestsPerSecond: 50 };
+    // Low enough for a busy machine to reach.
+    const limits = { requestsPerSecond: 5 };
     const noisy = await admin.admin.createToken({ name: "noisy", roles, limits });
     const answers = new Map<number, number>();
     let isOver = false;
@@ -221,7 +222,7 @@ test("a token that asks without an end gets what it may, and costs no more than 
     await Promise.all(loops);
     const seconds = (performance.now() - beganMs) / 1_000;
     assert.deepEqual([...answers.keys()].sort(byNumber), [200, 429]);
-    assert.ok((answers.get(200) ?? 0) <= 50 * (seconds + 1), "no more than it may");
+    assert.ok((answers.get(200) ?? 0) <= 5 * (seconds + 1), "no more than it may");
     // Each of the token's connections gets at most ten such refusals per second.
     assert.ok((answers.get(429) ?? 0) <= 20 * 10 * (seconds + 1), "its refusals are few");
     await admin.admin.limitToken(noisy.id, {});
