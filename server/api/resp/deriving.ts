@@ -26,6 +26,7 @@ import {
   memoryOfStep,
   NO_MEMORY,
   refusalOfStep,
+  refusalToStore,
 } from "./request-size.ts";
 import type { WorkClock } from "./scripts/work-limit.ts";
 import { type Rest, stepsOf } from "./steps.ts";
@@ -118,7 +119,8 @@ export function derive(
   };
   read(parts, action, (next) => {
     if (typeof next === "function") return done(next);
-    const refusal = refusalOfStep(next.step, () => store.reader.budget);
+    const refusal =
+      refusalOfStep(next.step, () => store.reader.budget) ?? refusalToStore(next.step);
     if (refusal !== undefined) return done(refusal.answer);
     const heldBytes = memoryOfStep(next.step);
     if (!executed.hasRoomFor(heldBytes)) return fail(NO_MEMORY);

@@ -61,7 +61,13 @@ export class LargeReads {
   begin(read: Read, untilMs: number, done: (error: string | undefined) => void): boolean {
     const { reader, reply } = read;
     const earlierLength = reply.length;
-    const keptBytes = this.#advance(read, 0, untilMs, earlierLength + FIRST_SLICE_BYTES);
+    const keptBytes = this.#advance(
+      read,
+      0,
+      untilMs,
+      earlierLength + FIRST_SLICE_BYTES,
+      FIRST_SLICE_BYTES,
+    );
     if (keptBytes === undefined) return true;
     if (this.isFull && reply.length - earlierLength + keptBytes > PIECE_BYTES) {
       reply.addPieces([Buffer.concat(reply.takeAllPieces(), earlierLength)]);
@@ -103,13 +109,14 @@ export class LargeReads {
     keptBytes: number,
     untilMs: number,
     lengthMax: number,
+    keptMax = Number.POSITIVE_INFINITY,
   ): number | undefined {
     let kept = keptBytes;
     for (let left = RESP_LIMITS.sliceStepsMax; left > 0; left -= 1) {
       const step = steps.next();
       if (step.done === true) return undefined;
       kept = Math.max(0, kept + step.value);
-      const isLarge = reply.length > lengthMax || kept > keptBytes + FIRST_SLICE_BYTES;
+      const isLarge = reply.length > lengthMax || kept > keptMax;
       if (isLarge || this.#parts.workClock.now() > untilMs) break;
     }
     return kept;

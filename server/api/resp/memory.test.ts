@@ -135,11 +135,11 @@ test("RESTORE shows progress while it unpacks, so that peers wait", async (conte
 test("BITOP counts the values that it reads", async (context) => {
   useRespLimits(context, { keptBytesMax: 4 * MIB });
   const talker = client();
-  await talker.command("SET", "k", "v".repeat(MIB));
+  await talker.command("SET", "k", "v".repeat(MIB / 32));
   const combining = (count: number): Promise<string> =>
     talker.command("BITOP", "AND", "d", ...Array<string>(count).fill("k"));
-  assert.equal(await combining(3), `:${MIB}\r\n`);
-  assert.match(await combining(8), /^-ERR the command needs more than 4 MiB of memory/u);
+  assert.equal(await combining(100), `:${MIB / 32}\r\n`);
+  assert.match(await combining(600), /^-ERR the command needs more than 4 MiB of memory/u);
 });
 
 test("A small node refuses a large command or transaction, and names its memory", async (context) => {
@@ -177,4 +177,34 @@ test("A call takes more scripts than the stack could hold", () => {
   const scripts = Array<string>(BEYOND_STACK).fill("s");
   const call = { protocol: 2, isLastTry: true, scripts, units: [], wantsKeys: false } as const;
   assert.equal(decodeCallText(encodeCallText(call)).scripts.length, BEYOND_STACK);
+});
+
+for (const [fill, read] of [
+  [["SADD", "k"], "SMEMBERS k"],
+  [["ZADD", "k", "1"], "ZRANGE k 0 0"],
+  [["HSET", "k", "f"], "HGET k f"],
+] as const) {
+  test(`${read} copies no element once its transaction's reply is full`, async (context) => {
+    const talker = client();
+    await talker.command(...fill, "v".repeat(MIB - 100));
+    const copies = { count: 0 };
+    const { toString: original } = Buffer.prototype;
+    context.after(() => Object.assign(Buffer.prototype, { toString: original }));
+    // A mock would keep every copy.
+    Buffer.prototype.toString = function (this: Buffer, ...range: readonly unknown[]): string {
+      const text: string = original.apply(this, range);
+      if (text.length > MIB / 2) copies.count += 1;
+      return text;
+    };
+    const replies = await talker.say(`MULTI\r\nINCR n\r\n${`${read}\r\n`.repeat(600)}EXEC\r\n`);
+    assert.match(replies, /-ERR the reply has more than/u);
+    assert.ok(copies.count > 100 && copies.count < 300, `${copies.count} copies`);
+  });
+}
+
+test("A small node refuses to store a large result before it encodes the write", async (context) => {
+  useRespLimits(context, { commandBytesMax: MIB });
+  const talker = client();
+  for (const letter of "abc") await talker.command("SADD", "k", letter.repeat(MIB / 2));
+  assert.match(await talker.command("SUNIONSTORE", "d", "k"), /too large for the memory/u);
 });

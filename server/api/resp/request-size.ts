@@ -79,6 +79,17 @@ export function refusalOfStep(step: Step<Bytes>, budgetOf: () => Budget): Now | 
   return overBudget({ limit: "elements", amount, most: budget.elementsMax });
 }
 
+/** Refuses a derived write that a small node lacks the memory to encode. */
+export function refusalToStore(step: Step<Bytes>): Now | undefined {
+  let bytes = 0;
+  for (const operation of step.kind === "transaction" ? step.transaction.whenMet : []) {
+    if (operation.kind !== "set-elements") continue;
+    for (const { name } of operation.elements) bytes += name.length;
+  }
+  const most = RESP_LIMITS.commandBytesMax;
+  return bytes > most ? refusalOfSize(bytes, most) : undefined;
+}
+
 /** Whether to compile and encode a command takes so long that the other nodes must know. */
 export function isLongToCompile(
   { words, bytes }: Extract<Parsed, { kind: "command" }>,

@@ -22,7 +22,7 @@ export const BLANK_RECORD: KvRecord = {
   principal: 0,
 };
 export const BLANK_ITEM: KeyedRecord = { key: "", record: BLANK_RECORD };
-const BLANK_ELEMENT: Element = { name: "", value: "", score: 0 };
+export const BLANK_ELEMENT: Element = { name: "", value: "", score: 0 };
 
 let room = { bytesMax: Number.POSITIVE_INFINITY, bytes: 0 };
 

@@ -82,7 +82,9 @@ export class CollectionOperations {
       return { kind: "elements", length, count: wanted, items, isMore: false };
     }
     let isMore = false;
-    visitPicked(elements, head, pick, shows === "all", (element) => {
+    // The meter does not count the element at which a full answer ends, so it must cost nothing.
+    const copied = this.#budget.answerBytes > 0 ? shows : "nothing";
+    visitPicked(elements, head, pick, copied, (element) => {
       isMore = !this.#takeAnswerBytes(element);
       if (!isMore) items.push(element && keptElement(shownOf(head, element)));
       return !isMore;
@@ -183,7 +185,7 @@ export class CollectionOperations {
     if (isAll && wanted > most) return TOO_MANY;
     if (isAnswered && wanted > 0 && !budget.canTell) return TOO_LARGE;
     let isCut = false;
-    visitPicked(elements, head, pick, shows === "all", (element) => {
+    visitPicked(elements, head, pick, isAnswered ? shows : "names", (element) => {
       const isLast = found.length === most && !budget.isWhole;
       isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, budget.canTell));
       return !isCut && found.push(isAnswered ? element && keptValue(element) : element) > 0;

@@ -79,13 +79,18 @@ export function elementByScore(
   elements: Pick<RecordView, "find">,
   id: CollectionId,
   { key, type }: StoredRecord,
+  hasLongName = true,
 ): Element {
   const score = scoreInKey(key);
   const name = nameInKey(key);
   if (type !== "text") return { name: textOf(name), value: "", score };
   // The key is that of the other record, which has the whole name.
   const record = elements.find(keyByStoredName(id, name));
-  return { name: record === undefined ? "" : textOf(partsOf(record).name), value: "", score };
+  return {
+    name: record === undefined || !hasLongName ? "" : textOf(partsOf(record).name),
+    value: "",
+    score,
+  };
 }
 
 /** For a name as the key of another record has it. */

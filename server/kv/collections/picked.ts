@@ -3,6 +3,7 @@
  * a rank nor a count costs a visit of the elements before it.
  */
 import { unreachable } from "../../../raft/index.ts";
+import { BLANK_ELEMENT } from "../answers/result-room.ts";
 import type {
   ElementPick,
   ElementsOperation,
@@ -43,14 +44,16 @@ export function visitPicked(
   elements: Elements,
   head: Head,
   pick: ElementPick<ByteRange>,
-  hasValues: boolean,
+  copied: "all" | "names" | "nothing",
   visit: Visit,
 ): void {
   const { kind, id } = head;
+  const copy = (record: StoredRecord): Element =>
+    copied === "nothing" ? BLANK_ELEMENT : elementOf(kind, record, copied === "all");
   if (pick.by === "name") {
     for (const name of pick.names) {
       const record = elements.find(keyByName(id, name));
-      const element = record === undefined ? undefined : elementOf(kind, record, hasValues);
+      const element = record === undefined ? undefined : copy(record);
       if (!visit(element)) return;
     }
     return;
@@ -60,14 +63,14 @@ export function visitPicked(
     const find = finderOf(elements, rangeOfCollection(id, "name"), head, ranks);
     for (const rank of ranks) {
       const record = find(rank);
-      if (record !== undefined && !visit(elementOf(kind, record, hasValues))) return;
+      if (record !== undefined && !visit(copy(record))) return;
     }
     return;
   }
   const span = spanOf(head, pick.by === "random" ? ALL : pick);
   const isByScore = span.order === "score";
   visitSpan(elements, span, (record) =>
-    visit(isByScore ? elementByScore(elements, id, record) : elementOf(kind, record, hasValues)),
+    visit(isByScore ? elementByScore(elements, id, record, copied !== "nothing") : copy(record)),
   );
 }
 

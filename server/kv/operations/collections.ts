@@ -210,7 +210,7 @@ function bytesTaken(collections: Collections, { key, pick, shows }: OperationOf<
   const head = collections.headOf(key);
   let bytes = 0;
   if (head === undefined || shows === "count") return bytes;
-  visitPicked(collections.elements, head, pick, shows === "all", (element) => {
+  visitPicked(collections.elements, head, pick, shows, (element) => {
     bytes += ELEMENT_ANSWER_BYTES + (element?.name.length ?? 0) + (element?.value.length ?? 0);
     return bytes <= COMMAND_LIMITS.answerBytesMax;
   });

@@ -197,7 +197,7 @@ function* resultOf(
     for (const source of gets) {
       const found = yield* lookUp(source, element, read);
       bytes += PART_BYTES + (found?.length ?? 0);
-      if (bytes > RESP_LIMITS.replyBytesMax) return undefined;
+      if (bytes > Math.min(RESP_LIMITS.replyBytesMax, RESP_LIMITS.keptBytesMax)) return undefined;
       result.push(found);
       yield PART_BYTES;
     }

@@ -1,7 +1,8 @@
 /**
  * The commands that can name or return much, by the data that they need. In a command, `{…}` is
  * repeated 200,000 times, or `{N:…}` times, with a counter for `#`. `$V` is a value of 4 MiB, `$K`
- * pads a key to 1,000 bytes, and `$D` is the DUMP of the key `k`. Commands may write the key `d`.
+ * pads a key to 1,000 bytes, and `$D` is the DUMP of the key `k`. `$#` is a plain `#`. Commands may
+ * write the key `d`.
  */
 
 export interface Group {
@@ -140,6 +141,26 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       ...["xadd d * {290000:f v}", "xreadgroup group g c streams k >", "xack k g {#-1}"],
       ...["xclaim k g b 0 {60000:#-1}", "xautoclaim k g b 0 0 count 60000", "xdel k {#-1}"],
       ...["xtrim k maxlen 1", "restore d 0 $D replace"],
+    ],
+  },
+  /** Little data, which a command names again and again. */
+  repeats: {
+    fill: [
+      ...["hset k f $V", "sadd s $V", "zadd z 1 $V", "xadd x * f $V", "xgroup create x g 0"],
+      ...["rpush l {2000:#}", "set v $V"],
+    ],
+    check: "exists k",
+    times: [1],
+    reads: [
+      ...["hmget k {500:f}", "hrandfield k -500 withvalues", "srandmember s -500"],
+      ...["zrandmember z -500", "sunion {500:s}", "sinter {500:s}", "zunion 500 {500:z}"],
+      ...["sort_ro s alpha {500:get $#}", "sort_ro l {100000:get $#}", "pfcount {500:v}"],
+      ...["command info {600000:set}", "command docs {600000:set}", "config get {*}"],
+      `xread streams ${"x ".repeat(500)}{500:0}`,
+    ],
+    writes: [
+      ...["sort s alpha store d {15:get $#}", "sunionstore d {500:s}", "pfmerge d {500:v}"],
+      `xreadgroup group g c streams ${"x ".repeat(500)}> {499:0}`,
     ],
   },
   scripts: {

@@ -127,7 +127,12 @@ async function otherCommands(node: ClusterNode): Promise<readonly string[]> {
 }
 
 function wordsOf(line: string, dump: string): Words {
-  const special: Readonly<Record<string, string>> = { $V: VALUE, $D: dump, "--$S": `--${VALUE}` };
+  const special: Readonly<Record<string, string>> = {
+    $V: VALUE,
+    "$#": "#",
+    $D: dump,
+    "--$S": `--${VALUE}`,
+  };
   const wordOf = (word: string, at: number): string =>
     special[word] ??
     (line.startsWith("eval") && word !== "#"
