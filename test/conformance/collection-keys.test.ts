@@ -85,7 +85,10 @@ test("an update of a key with a collection fails at once", async () => {
     calls += 1;
     return String(calls);
   });
-  await assert.rejects(update, { code: "INVALID_ARGUMENT", message: /which only Redis clients/u });
+  await assert.rejects(update, {
+    code: "INVALID_ARGUMENT",
+    message: /change it with changeElements or a Redis client/u,
+  });
   assert.equal(calls, 1);
 });
 

@@ -65,7 +65,7 @@ function inMulti(words: Words, times: number): Words[] {
   return [["multi"], ["set", "written", "1"], ...repeated, ["exec"]];
 }
 
-/** A transaction has 8 MiB on a small node, and a command with many arguments is large enough alone. */
+/** A small node takes transactions of 8 MiB. A command with many arguments is large alone. */
 function fitting(words: Words, times: number): number {
   const bytes = words.reduce((sum, { length }) => sum + length, 0);
   return words.length > 1_000
