@@ -94,6 +94,7 @@ export class LargeReads {
 
   /** Whether the memory has no room even for the beginning of another large reply. */
   get isFull(): boolean {
+    if (this.#waitingBytes >= RESP_LIMITS.waitingReadBytesMax) return true;
     return this.#parts.allOutput.bytes + this.#waitingBytes >= 2 * RESP_LIMITS.allReplyBytesMax;
   }
 
@@ -150,7 +151,7 @@ export class LargeReads {
     const [oldest] = this.#paused;
     // The other reads share half of the memory, since the oldest one may still grow.
     const used = this.#parts.allOutput.bytes + (read === oldest ? 0 : 2 * this.#bytes);
-    return used < RESP_LIMITS.allReplyBytesMax;
+    return used < Math.min(RESP_LIMITS.allReplyBytesMax, RESP_LIMITS.waitingReadBytesMax);
   }
 
   #errorOf({ reader, replyBytes, keptBytes, deadlineMs, hasGone }: Paused): string | undefined {

@@ -34,6 +34,8 @@ export const RESP_LIMITS = {
   /** The size of the replies that one client has not read yet, and of those of all clients. */
   replyBytesMax: 128 * MIB,
   allReplyBytesMax: scaled(256 * MIB),
+  /** The memory of the large reads behind the oldest one. Further ones are refused. */
+  waitingReadBytesMax: pooled(256 * MIB),
   /** Beyond these, a client that reads nothing for so long is disconnected. */
   stalledMs: 10_000,
   /** How long the commands of one connection may keep the node from other work. */

@@ -208,3 +208,17 @@ test("A small node refuses to store a large result before it encodes the write",
   for (const letter of "abc") await talker.command("SADD", "k", letter.repeat(MIB / 2));
   assert.match(await talker.command("SUNIONSTORE", "d", "k"), /too large for the memory/u);
 });
+
+test("A large read is refused while other reads that wait fill their memory", async (context) => {
+  useRespLimits(context, { waitingReadBytesMax: MIB });
+  const first = client();
+  await first.command("SET", "k", "v".repeat(MIB));
+  // The oldest read then waits, too.
+  first.allOutput.bytes += MIB;
+  const replies: string[] = [];
+  for (let count = 0; count < 3; count += 1) {
+    const reply = await new Talker(first.gateway, first.accounts).say("MGET k k k\r\n");
+    replies.push(reply.slice(0, 9));
+  }
+  assert.deepEqual(replies, ["", "", "-TRYAGAIN"]);
+});

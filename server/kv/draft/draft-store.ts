@@ -249,7 +249,9 @@ export class DraftStore implements LoadedStore {
     record: StoredRecord | undefined,
   ): void {
     const keyBytes = change.isUndone ? CHANGE_BYTES + change.key.length : 0;
-    this.meter?.hold(keyBytes + memoryOf(record) - memoryOf(change.record));
+    // A command collects the names that it removes, and the store keeps each deletion for a while.
+    const removedBytes = change.isUndone && record === undefined ? 2 * change.key.length : 0;
+    this.meter?.hold(keyBytes + removedBytes + memoryOf(record) - memoryOf(change.record));
     this.size += (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
     this.recordBytes += bytesOf(record) - bytesOf(before);
     if (before !== undefined) this.#count?.(before, -1);

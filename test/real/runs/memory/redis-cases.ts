@@ -122,7 +122,13 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     check: "zcard k",
     times: [1],
     reads: ["zrange k 0 -1", "zunion 2 k k", "dump k"],
-    writes: ["zadd k {8000:2 a#$K}", "zunionstore d 1 k", "copy k d", "zpopmin k 30000"],
+    writes: [
+      "zadd k {8000:2 a#$K}",
+      "zunionstore d 1 k",
+      "copy k d",
+      "zpopmin k 30000",
+      "zpopmax k 15000",
+    ],
   },
   stream: {
     fill: [
