@@ -3,6 +3,8 @@
  * a test can run a minute of retries instantly and deterministically.
  */
 export interface ClientClock {
+  /** Only a test moves the time, so `update` repeats without a pause, which would never end. */
+  readonly isManual?: boolean;
   /** Returns milliseconds that never decrease. Their origin has no meaning. */
   now(): number;
   /**

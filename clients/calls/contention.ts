@@ -63,7 +63,7 @@ export class Contention {
           if (next !== undefined) return next;
           const leftMs = operation.remainingMs();
           const boundMs = pauseMsMax({ attemptMs, repeats: losses - 1, leftMs, limitMs });
-          await operation.pause(this.#random() * boundMs);
+          await operation.pause(this.#clock.isManual ? 0 : this.#random() * boundMs);
         }
       });
     } catch (cause) {

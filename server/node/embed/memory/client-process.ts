@@ -12,6 +12,7 @@ export class ClientProcess {
 
   constructor(clock: MovedClock) {
     this.clock = {
+      isManual: true,
       now: () => clock.now(),
       after: (delayMs, run) => {
         let isCancelled = false;

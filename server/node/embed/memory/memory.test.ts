@@ -13,6 +13,17 @@ test("time passes to the millisecond, and only when it is moved", async () => {
   assert.equal(await kv.get("a"), undefined);
 });
 
+test("an update that loses several times succeeds while time stands still", async () => {
+  const kv = openKv(":memory:");
+  let attempts = 0;
+  await kv.update("a", async () => {
+    attempts += 1;
+    if (attempts < 4) await kv.put("a", "other");
+    return "own";
+  });
+  assert.deepEqual([attempts, (await kv.get("a"))?.value], [4, "own"]);
+});
+
 test("a client that runs keeps its lock, and one that stands still loses it", async () => {
   const kv = openKv(":memory:");
   const lock = await kv.elect("l");
