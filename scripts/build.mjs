@@ -20,7 +20,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, posix, relative } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { buildCommand, LUA } from "./build-command.mjs";
 import { playgroundOptions } from "./build-playground.mjs";
@@ -67,6 +67,13 @@ const objectsApart = {
   },
 };
 
+/** Packages of the older format ask for Node's modules by `require`. */
+const WITH_REQUIRE = {
+  js:
+    'import { createRequire as requireFrom } from "node:module";' +
+    "const require = requireFrom(import.meta.url);",
+};
+
 remove(next);
 const compiled = spawnSync(
   process.execPath,
@@ -88,12 +95,7 @@ const library = await build({
   metafile: true,
   logLevel: "warning",
   plugins: [clientApart, objectsApart],
-  // Packages of the older format ask for Node's modules by `require`.
-  banner: {
-    js:
-      'import { createRequire as requireFrom } from "node:module";' +
-      "const require = requireFrom(import.meta.url);",
-  },
+  banner: WITH_REQUIRE,
 });
 
 await build({
@@ -120,17 +122,18 @@ replaceFolders();
 
 /** What a node shows besides its data (server/api/http/pages.ts). */
 async function buildPages() {
-  const { outputFiles } = await build({
+  const generator = join(next, "document.mjs");
+  await build({
     absWorkingDir: root,
     entryPoints: ["server/api/http/openapi/document.ts"],
     bundle: true,
     format: "esm",
     platform: "node",
     target: "node20",
-    write: false,
+    outfile: generator,
+    banner: WITH_REQUIRE,
   });
-  const source = Buffer.from(outputFiles[0].contents).toString("base64");
-  const { apiDocument } = await import(`data:text/javascript;base64,${source}`);
+  const { apiDocument } = await import(pathToFileURL(generator).href);
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   mkdirSync(join(next, "bin/pages"));
   await build({

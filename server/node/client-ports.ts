@@ -156,6 +156,7 @@ export class ClientPorts {
         trustedProxies,
         readPage,
         insight,
+        fastPath: config.httpFastPath,
       }),
       clock,
       logger: log,

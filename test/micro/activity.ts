@@ -4,6 +4,7 @@ import type { Clock } from "../../raft/index.ts";
 import { openInnerPort } from "../../server/api/etcd/testing/inner-port.ts";
 import { MESSAGE_HEAD_BYTES, PROTOBUF } from "../../server/api/etcd/wire/form.ts";
 import { PUT_REQUEST } from "../../server/api/etcd/wire/kv-messages.ts";
+import { PATHS } from "../../server/api/http/app.ts";
 import { RequestRecord, RequestRecords } from "../../server/api/http/request/request-record.ts";
 import { AuditLog } from "../../server/api/insight/audit-log.ts";
 import { Activity } from "../../server/api/insight/index.ts";
@@ -34,7 +35,7 @@ export function redisActivity(times: number, length: number): () => void {
 }
 
 export function httpActivity(times: number): () => void {
-  const records = new RequestRecords(new Activity(new SystemClock()), [{ path: "/v1/kv/" }]);
+  const records = new RequestRecords(new Activity(new SystemClock()), PATHS);
   const client = records.clientOf(new Socket());
   return () => {
     for (let left = times; left > 0; left -= 1) {

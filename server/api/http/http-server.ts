@@ -7,21 +7,18 @@
  *   closes the connection.
  * - A connection that is being closed executes no more requests.
  */
-
 import {
   createServer,
-  IncomingMessage,
+  type IncomingMessage,
   type Server,
   type ServerOptions,
-  ServerResponse,
+  type ServerResponse,
 } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { getRequestListener } from "@hono/node-server";
-import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response";
 import { LIMITS } from "../../../clients/contract.ts";
-import { assert, type Clock } from "../../../raft/index.ts";
+import type { Clock } from "../../../raft/index.ts";
 import {
   CONNECTIONS_MAX,
   CONNECTIONS_PER_ADDRESS_MAX,
@@ -36,21 +33,17 @@ import { Activity } from "../insight/index.ts";
 import { ArrivingBodies } from "./admission/arriving-bodies.ts";
 import { Connections } from "./admission/connections.ts";
 import { Origins } from "./admission/origins.ts";
-import { isPreflight, RequestGate } from "./admission/request-gate.ts";
+import { type Listener, portListener } from "./admission/port-app.ts";
+import { RequestGate } from "./admission/request-gate.ts";
 import { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
 import { Streams } from "./admission/streams.ts";
-import type { App } from "./app.ts";
+import { type App, PATHS } from "./app.ts";
 import { AnswerHeads } from "./direct/answer-head.ts";
 import { DirectConnections } from "./direct/direct-connections.ts";
 import type { HttpLogger } from "./logger.ts";
-import { NodeRequest, type Shared } from "./request/node-request.ts";
 import { RequestRecords } from "./request/request-record.ts";
-import { isAboutNode } from "./request/target.ts";
-import { type Answering, toResponse } from "./response/answer.ts";
 import { clientResponse } from "./response/client-response.ts";
-import { errorResponse, internalErrorResponse } from "./response/error-response.ts";
 import type { NodeHeaders } from "./response/node-headers.ts";
-import { ALREADY_SENT } from "./response/open-stream.ts";
 import {
   answerBrokenSocket,
   answerInFlight,
@@ -65,6 +58,7 @@ import {
   requestTimeout,
   urlTooLong,
 } from "./response/refusal.ts";
+import { pathOf } from "./routing/paths.ts";
 
 export interface HttpServerOptions extends SiteOptions, Partial<PortLimits> {
   readonly app: App;
@@ -111,7 +105,8 @@ const PIPELINED_BYTES_MAX = 512 * 1024;
 /** The memory that node:http needs for a request, besides its strings. */
 const REQUEST_BYTES = 2 * 1024;
 
-type Listener = (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void>;
+/** Supervisors and monitoring are answered even if there is no room for their connection. */
+const NODE_PATHS: ReadonlySet<string> = new Set(["/livez", "/readyz", "/v1/status"]);
 
 export function createHttpServer(options: HttpServerOptions): HttpServer {
   return new HttpServer(options);
@@ -127,7 +122,7 @@ export class HttpServer {
   readonly #requests: RequestRecords;
   readonly #portSockets: PortSockets;
   /** Connections with ordinary requests, which need no node:http. */
-  readonly #direct: DirectConnections;
+  readonly #direct: DirectConnections | undefined;
   readonly #streams: Streams;
   /** Callbacks of requests whose answer may take long. */
   readonly #waiting = new Set<() => void>();
@@ -151,10 +146,7 @@ export class HttpServer {
     };
     this.#connections = new Connections(limits, options.clock);
     this.#streams = new Streams(watchPlaces(limits), this.#connections);
-    this.#requests = new RequestRecords(
-      options.activity ?? new Activity(options.clock),
-      options.app.routes,
-    );
+    this.#requests = new RequestRecords(options.activity ?? new Activity(options.clock), PATHS);
     this.#listener = this.#createListener();
     const timeouts = options.timeouts ?? HTTP_TIMEOUTS;
     this.#server = this.#createServer(timeouts);
@@ -214,7 +206,7 @@ export class HttpServer {
     this.#streams.end();
     for (const stop of this.#waiting) stop();
     for (const socket of this.#connections.all()) this.#retire(socket);
-    this.#direct.retire();
+    this.#direct?.retire();
   }
 
   #retire(socket: Socket): void {
@@ -231,21 +223,16 @@ export class HttpServer {
   }
 
   #createListener(): Listener {
-    const { app, arrivingBytesMax } = this.#options;
-    const bodies = new ArrivingBodies(arrivingBytesMax ?? ARRIVING_BYTES_MAX);
-    const shared = { bodies, streams: this.#streams, waiting: this.#waiting };
-    return getRequestListener((_request, env) => respond(app.answer(viewOf(env, shared))), {
-      // An HTTP/1.0 client need not send Host.
-      hostname: "localhost",
-      errorHandler: (error) => {
-        // Only refusals of the adapter arrive here; the application has its own error handler.
-        if (error instanceof Error && error.name === "RequestError") {
-          const message = "The request target or the Host header is invalid.";
-          return toResponse(errorResponse("BAD_REQUEST", message));
-        }
-        this.#options.logger.error({ error: String(error) }, "The HTTP adapter failed.");
-        return toResponse(internalErrorResponse());
-      },
+    const { app, logger, arrivingBytesMax = ARRIVING_BYTES_MAX } = this.#options;
+    return portListener({
+      app,
+      logger,
+      gate: this.#gate,
+      origins: this.#origins,
+      bodies: new ArrivingBodies(arrivingBytesMax),
+      streams: this.#streams,
+      waiting: this.#waiting,
+      checkCertificate: ({ socket, url }) => this.#checkCertificate(socket, url),
     });
   }
 
@@ -318,7 +305,7 @@ export class HttpServer {
   }
 
   /** Takes new connections before node:http, which gets those with other requests. */
-  #readDirectly(limits: HttpTimeouts): DirectConnections {
+  #readDirectly(limits: HttpTimeouts): DirectConnections | undefined {
     const { app, clock, node, certificate } = this.#options;
     const event = certificate === undefined ? "connection" : "secureConnection";
     const server: Server | SecureServer = this.#server;
@@ -327,14 +314,15 @@ export class HttpServer {
       for (const listener of listeners) listener.call(server, socket);
     };
     const parts = {
-      ...{ app, clock, node, limits, handOver },
+      ...{ clock, node, limits, handOver },
       ...{ connections: this.#connections, gate: this.#gate, origins: this.#origins },
       heads: new AnswerHeads(clock, limits.keepAliveMs),
       requests: this.#requests,
       isClosing: () => this.#isDraining,
       refuse: (socket: Socket, refusal: RequestRefusal) => this.#refuse(socket, refusal),
     };
-    const direct = new DirectConnections(parts, limits.checkMs);
+    const { accelerator } = app;
+    const direct = accelerator && new DirectConnections({ ...parts, accelerator }, limits.checkMs);
     server.removeAllListeners(event);
     server.on(event, (socket: Socket) => {
       // node:http closes connections with destroySoon(), which does not wait for the client.
@@ -342,7 +330,7 @@ export class HttpServer {
       this.#connections.open(socket);
       const isOrdinary =
         !this.#connections.isSpare(socket) && this.#checkCertificate(socket) === undefined;
-      if (isOrdinary) direct.open(socket);
+      if (isOrdinary && direct !== undefined) direct.open(socket);
       else handOver(socket);
     });
     return direct;
@@ -384,7 +372,7 @@ export class HttpServer {
     if (!incoming.socket.writable) return;
     const refusal = this.#connections.admit(incoming.socket);
     if (refusal !== undefined) outgoing.shouldKeepAlive = false;
-    if (refusal === undefined || isAboutNode(incoming.url ?? "")) {
+    if (refusal === undefined || NODE_PATHS.has(pathOf(incoming.url ?? ""))) {
       this.#answer(incoming, outgoing);
     } else {
       const message = `${refusal} Try again, or open fewer.`;
@@ -407,10 +395,8 @@ export class HttpServer {
   #answer(incoming: IncomingMessage, outgoing: ServerResponse): void {
     if (!incoming.socket.writable) return;
     if (this.#isDraining) outgoing.shouldKeepAlive = false;
-    const refusal =
-      this.#gate.check(incoming) ?? this.#checkCertificate(incoming.socket, incoming.url);
+    const refusal = this.#gate.checkHead(incoming);
     if (refusal !== undefined) answerRefusal(incoming, outgoing, refusal);
-    else if (isPreflight(incoming)) answerPreflight(incoming, outgoing, this.#origins);
     else void this.#listener(incoming, outgoing);
   }
 }
@@ -420,40 +406,11 @@ function isHealthCheck(target: string): boolean {
   return target === "/livez" || target === "/readyz";
 }
 
-/** Answers the browser of a page whose origin the gate has accepted. */
-function answerPreflight(
-  incoming: IncomingMessage,
-  outgoing: ServerResponse,
-  origins: Origins,
-): void {
-  incoming.resume();
-  outgoing.writeHead(204, origins.preflightHeaders()).end();
-}
-
-/** The adapter reads the fields of such a Response directly, so it costs little. */
-function respond(answer: Answering): Response | Promise<Response> {
-  if (answer instanceof Promise) return answer.then(respond);
-  return answer === ALREADY_SENT ? RESPONSE_ALREADY_SENT : toResponse(answer);
-}
-
 /** Returns the memory that a waiting request needs. */
 function bytesOf({ url, rawHeaders }: IncomingMessage): number {
   let bytes = REQUEST_BYTES + (url ?? "").length;
   for (const text of rawHeaders) bytes += text.length;
   return bytes;
-}
-
-/**
- * Converts the objects of the adapter. Its types include HTTP/2, which this server does not
- * support.
- */
-function viewOf(
-  { incoming, outgoing }: { readonly incoming: unknown; readonly outgoing: unknown },
-  shared: Shared,
-): NodeRequest {
-  assert(incoming instanceof IncomingMessage, "a request is one of node:http");
-  assert(outgoing instanceof ServerResponse, "an answer is one of node:http");
-  return new NodeRequest(incoming, outgoing, shared);
 }
 
 /**

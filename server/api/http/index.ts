@@ -5,6 +5,7 @@
 
 export { SiteCheck, type SiteOptions } from "./admission/site-check.ts";
 export { type App, type AppOptions, createApp } from "./app.ts";
+export { answerLocally, type LocalRequest } from "./direct/local-request.ts";
 export {
   createHttpServer,
   HTTP_TIMEOUTS,
@@ -12,7 +13,4 @@ export {
   type HttpServerOptions,
 } from "./http-server.ts";
 export { answerFetch, type Received } from "./request/fetch-request.ts";
-export { answerLocally, type LocalRequest } from "./request/local-request.ts";
-export type { RequestView } from "./request/request-view.ts";
-export { toResponse } from "./response/answer.ts";
 export { NodeHeaders, type NodeName } from "./response/node-headers.ts";

@@ -2,36 +2,27 @@
  * Static files of a node: the dashboard, the API document with its page, and the playground. The
  * build creates them, and they contain no data of the cluster.
  */
-
-import { parseQuery } from "./request/query.ts";
-import type { RequestView } from "./request/request-view.ts";
-import { type Answer, plainHeaders } from "./response/answer.ts";
-import { errorResponse, refuse } from "./response/error-response.ts";
-import { RequestRefusal } from "./response/refusal.ts";
+import { welcome } from "./admin/status-routes.ts";
+import { plainHeaders, toResponse } from "./response/answer.ts";
+import { respondError } from "./response/error-response.ts";
+import { Resource } from "./routing/resource.ts";
 
 /** Returns the bytes of a file; undefined if this build does not have it. */
 export type ReadPage = (name: string) => Uint8Array | undefined;
 
-interface File {
-  readonly name: string;
-  readonly type: string;
-}
-
-/** The page for browsers at `/`. Other clients get a list of calls. */
-export const DASHBOARD: File = { name: "dashboard.html", type: "text/html; charset=utf-8" };
-
 /** By path. The pages refer to the other files relative to their own URL. */
-export const PAGES: ReadonlyMap<string, File> = new Map([
-  ["/openapi.json", { name: "openapi.json", type: "application/json" }],
-  ["/docs", { name: "index.html", type: "text/html; charset=utf-8" }],
-  ["/docs/page.css", { name: "page.css", type: "text/css; charset=utf-8" }],
-  ["/docs/page.js", { name: "page.js", type: "text/javascript; charset=utf-8" }],
-  ["/dashboard/page.css", { name: "dashboard.css", type: "text/css; charset=utf-8" }],
-  ["/dashboard/page.js", { name: "dashboard.js", type: "text/javascript; charset=utf-8" }],
-  ["/playground", { name: "playground.html", type: "text/html; charset=utf-8" }],
-  ["/playground/page.css", { name: "playground.css", type: "text/css; charset=utf-8" }],
-  ["/playground/page.js", { name: "playground.js", type: "text/javascript; charset=utf-8" }],
-]);
+const FILES = [
+  ["/docs", "index.html", "text/html"],
+  ["/docs/page.css", "page.css", "text/css"],
+  ["/docs/page.js", "page.js", "text/javascript"],
+  ["/dashboard/page.css", "dashboard.css", "text/css"],
+  ["/dashboard/page.js", "dashboard.js", "text/javascript"],
+  ["/playground", "playground.html", "text/html"],
+  ["/playground/page.css", "playground.css", "text/css"],
+  ["/playground/page.js", "playground.js", "text/javascript"],
+] as const;
+const DASHBOARD = "dashboard.html";
+const PAGE = { method: "GET", id: undefined, right: "public", answers: [] } as const;
 
 /** Only scripts and styles of this node may run, and no text may become markup. */
 const POLICY = [
@@ -39,7 +30,39 @@ const POLICY = [
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
 ].join("; ");
 
-const NO_PARAMETERS: ReadonlySet<string> = new Set();
+export const pageRoutes = new Resource("Nodes");
+
+pageRoutes.add(
+  {
+    method: "GET",
+    path: "/openapi.json",
+    id: "getDocument",
+    summary: "This document",
+    right: "public",
+    answers: [{ status: 200, says: "OpenAPI 3.1.", content: { "application/json": "text" } }],
+  },
+  (c) => c.var.deps.pages.respond("openapi.json", "application/json"),
+);
+
+for (const [path, name, type] of FILES) {
+  pageRoutes.add({ ...PAGE, path, summary: name }, (c) =>
+    c.var.deps.pages.respond(name, `${type}; charset=utf-8`),
+  );
+}
+
+pageRoutes.add(
+  {
+    ...PAGE,
+    path: "/",
+    summary: "The dashboard for browsers, and a list of calls for other clients",
+    middleware: async (c, next) => {
+      const { pages, version } = c.var.deps;
+      const isBrowser = c.req.header("accept")?.includes("text/html") === true;
+      return isBrowser && pages.has(DASHBOARD) ? next() : toResponse(welcome(version));
+    },
+  },
+  (c) => c.var.deps.pages.respond(DASHBOARD, "text/html; charset=utf-8"),
+);
 
 export class Pages {
   readonly #read: ReadPage;
@@ -49,16 +72,14 @@ export class Pages {
     this.#read = read;
   }
 
-  has({ name }: File): boolean {
+  has(name: string): boolean {
     return this.#bytesOf(name) !== undefined;
   }
 
-  answer(request: RequestView, { name, type }: File): Answer {
-    const query = parseQuery(request.target, NO_PARAMETERS);
-    if (query instanceof RequestRefusal) return refuse(request, query);
+  respond(name: string, type: string): Response {
     const bytes = this.#bytesOf(name);
     if (bytes === undefined) {
-      return errorResponse("NO_SUCH_ROUTE", "This node was built without its web pages.");
+      return respondError("NO_SUCH_ROUTE", "This node was built without its web pages.");
     }
     const headers = {
       ...plainHeaders(),
@@ -67,7 +88,7 @@ export class Pages {
       "X-Content-Type-Options": "nosniff",
       "Referrer-Policy": "no-referrer",
     };
-    return { status: 200, headers, body: bytes };
+    return new Response(bytes, { headers });
   }
 
   /** Reads each file once. */

@@ -4,6 +4,7 @@ import { describe, test } from "node:test";
 import type { Clock } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { PATHS } from "../http/app.ts";
 import { RequestRecords } from "../http/request/request-record.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { FIGURES } from "./figures.ts";
@@ -80,7 +81,7 @@ describe("the flight recorder", () => {
 describe("the figures", () => {
   test("are read when they are asked for, and have a label for each route and none for a key", async () => {
     const insight = newInsight();
-    const records = new RequestRecords(insight.activity, [{ path: "/v1/kv/" }]);
+    const records = new RequestRecords(insight.activity, PATHS);
     const gateway = new FakeGateway();
     insight.start({
       ...NOTHING,
@@ -94,7 +95,7 @@ describe("the figures", () => {
       ["/made/up", "GET"],
       ["/x", "BREW"],
     ]) {
-      const meter = records.meterOf(route ?? "", method ?? "");
+      const meter = records.meterOf(PATHS.patternOf(route ?? ""), method ?? "");
       meter.byClass[2] = 1;
       meter.seconds.observe(0.0015);
     }

@@ -146,6 +146,11 @@ export const serverSchema = z.strictObject({
     description:
       "Where clients of etcd find this node. Default: the host of the address for clients, with the port of --etcd-listen.",
   }),
+  httpFastPath: choice(["on", "off"]).default("on").meta({
+    title: "MODE",
+    description:
+      "Whether frequent HTTP calls (keys, transactions, sessions, leases) bypass node:http and Hono, which saves CPU time: on or off. The answers are the same.",
+  }),
   peerEncryption: choice(["on", "accepted", "off"]).optional().meta({
     title: "MODE",
     description:

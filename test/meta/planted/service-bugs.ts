@@ -100,9 +100,9 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "a DELETE is carried out before the end of its request, which may never come",
     edits: [
       {
-        file: "server/api/http/keys/kv-routes.ts",
-        find: "withBody(request, deps.valueBytesMax(), (_body, respond) => {",
-        replace: "new Promise((respond) => {",
+        file: "server/api/http/routing/validator.ts",
+        find: "this.#body && readBody(this.#body, deps, request)",
+        replace: 'request.method !== "DELETE" && this.#body && readBody(this.#body, deps, request)',
       },
     ],
     finders: [testFile("server/api/http/hostile-input.test.ts")],
@@ -161,8 +161,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/http/keys/kv-routes.ts",
-        find: 'request.header("content-range") !== undefined',
-        replace: 'request.header("content-range") === ""',
+        find: '"Content-Range": unsupported(',
+        replace: '"Other-Range": unsupported(',
       },
     ],
     finders: [testFile("server/api/http/keys/kv-routes.test.ts")],
@@ -173,8 +173,8 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/http/keys/conditions.ts",
-        find: 'if (request.header("if-unmodified-since") !== undefined) {',
-        replace: 'if (request.header("if-unmodified-since") === "") {',
+        find: '"If-Unmodified-Since": unsupported(',
+        replace: '"If-Other-Since": unsupported(',
       },
     ],
     finders: [testFile("server/api/http/keys/conditions.test.ts")],

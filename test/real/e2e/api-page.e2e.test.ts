@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { CALLS } from "../../../server/api/http/openapi/calls.ts";
+import { CALLS } from "../../../server/api/http/openapi/document.ts";
 import { BROWSER, headline, skip, withPage } from "../support/browser.ts";
 import { ROOT, withCluster } from "../support/cluster-process.ts";
 

@@ -9,13 +9,17 @@ import type { KvClient } from "../../../clients/index.ts";
 import { conformance } from "../../conformance/suite.ts";
 import { type Cluster, clientOf, PATIENCE_MS, startCluster } from "../support/cluster-process.ts";
 
-describe("a real cluster", () => {
+for (const fastPath of ["on", "off"]) {
+  describe(`a real cluster with the fast path ${fastPath}`, () => onCluster(fastPath));
+}
+
+function onCluster(fastPath: string): void {
   let cluster: Cluster;
   let kv: KvClient | undefined;
   let other: KvClient | undefined;
 
   before(async () => {
-    cluster = await startCluster({ nodes: 3, flags: [] });
+    cluster = await startCluster({ nodes: 3, flags: ["--http-fast-path", fastPath] });
     await cluster.settled(PATIENCE_MS);
     kv = clientOf(cluster);
     other = clientOf(cluster);
@@ -33,4 +37,4 @@ describe("a real cluster", () => {
     ask: (target, init) => fetch(`http://${cluster.endpoints[0]}${target}`, init),
     pass: (durationMs) => pause(durationMs),
   }));
-});
+}

@@ -1,37 +1,35 @@
-/** Common parts of all admin calls: the check of the caller, and changes of the system space. */
-import type * as z from "zod";
+/** Common parts of the admin calls: reads and changes of the system space. */
 import type { TokenRole } from "../../../../clients/contract.ts";
-import { COMPACTION_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
+import { COMPACTION_LEVEL, type KvReader, LEVEL_6 } from "../../../kv/index.ts";
 import { type Changed, changeSystem, type Decide } from "../../access/system-change.ts";
 import type { TokenRefusal } from "../../access/tokens.ts";
-import type { Gateway } from "../../gateway.ts";
-import { parseForward, withFields } from "../coordination/call.ts";
-import { parsePlainRead, runRead } from "../keys/read.ts";
-import type { Query } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
+import { readOf, runRead } from "../keys/read.ts";
+import type { ForwardedCall } from "../keys/write.ts";
+import type { ReadQuery } from "../request/parameters.ts";
 import {
   type Answer,
-  type Answering,
   jsonAnswer,
   readHeaders,
+  respond,
+  respondJson,
+  toResponse,
   writeHeaders,
 } from "../response/answer.ts";
 import {
   errorResponse,
-  forbidden,
   readRefusedResponse,
-  refuse,
   writeFailedResponse,
 } from "../response/error-response.ts";
-import { RequestRefusal } from "../response/refusal.ts";
+import type { Call } from "../routing/route.ts";
 
-export function readByAdmin(gateway: Gateway, request: RequestView, show: () => object): Answering {
-  const read = parsePlainRead(request);
-  if (read instanceof RequestRefusal) return refuse(request, read);
-  const missing = gateway.guard?.missing("admin");
-  if (missing !== undefined) return forbidden(missing);
-  return runRead(gateway, read, ({ revision }, used) =>
-    jsonAnswer(JSON.stringify(show()), readHeaders(revision, used)),
+export function readSystem(
+  { gateway, query }: Call<{ readonly query: ReadQuery }>,
+  show: (reader: KvReader) => object,
+): Promise<Response> {
+  return respond(
+    runRead(gateway, readOf(query), (reader, used) =>
+      jsonAnswer(JSON.stringify(show(reader)), readHeaders(reader.revision, used)),
+    ),
   );
 }
 
@@ -41,47 +39,29 @@ export function levelOfRights(roles: readonly TokenRole[] = []): number {
   return roles.some(({ may }) => may.includes("compact")) ? COMPACTION_LEVEL : 0;
 }
 
-/** A change of the system space. */
-interface Change {
-  readonly decide: Decide<AdminRefusal>;
-  /** The feature level from which on all nodes can read it. */
+interface ChangeOptions {
+  /** The feature level from which on all nodes can read the change. */
   readonly level?: number;
   /** By default, the answer has only the revision. */
-  readonly answer?: (revision: number) => Answer;
+  readonly show?: () => object;
+  readonly status?: number;
 }
 
-interface AdminCall<Fields> {
-  readonly body: z.ZodType<Fields>;
-  readonly parameters?: readonly string[];
-  readonly need?: "admin" | "backup";
-}
-
-export function byAdmin<Fields>(
-  gateway: Gateway,
-  request: RequestView,
-  { body, parameters, need = "admin" }: AdminCall<Fields>,
-  changeOf: (fields: Fields, query: Query) => Change | RequestRefusal,
-): Answering {
-  const call = parseForward(request, parameters);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const missing = gateway.guard?.missing(need);
-  if (missing !== undefined) return forbidden(missing);
-  return withFields(request, body, (fields, respond) => {
-    const change = changeOf(fields, call.query);
-    if (change instanceof RequestRefusal) return respond(refuse(request, change));
-    const { decide, level = 0, answer = revisionAnswer } = change;
-    if (gateway.reader.featureLevel < level) return respond(writeFailedResponse(UPGRADING));
-    changeSystem(gateway, call.forward, decide, (changed) => {
-      respond(changed.kind === "changed" ? answer(changed.revision) : failed(changed));
-    });
-  });
+export async function writeSystem(
+  { gateway, query }: ForwardedCall,
+  decide: Decide<AdminRefusal>,
+  { level = 0, show, status }: ChangeOptions = {},
+): Promise<Response> {
+  if (gateway.reader.featureLevel < level) return toResponse(writeFailedResponse(UPGRADING));
+  const changed = await new Promise<Changed<AdminRefusal>>((resolve) =>
+    changeSystem(gateway, query.forward, decide, resolve),
+  );
+  if (changed.kind !== "changed") return toResponse(failed(changed));
+  const { revision } = changed;
+  return respondJson(show?.() ?? { revision }, writeHeaders(revision), status);
 }
 
 const UPGRADING = { kind: "not-applied", reason: "upgrading", leader: undefined } as const;
-
-function revisionAnswer(revision: number): Answer {
-  return jsonAnswer(`{"revision":${revision}}`, writeHeaders(revision));
-}
 
 const REFUSALS = {
   "no-such-token": ["NOT_FOUND", "There is no such token."],

@@ -1,44 +1,76 @@
 /** The results of backups, reported by the command that makes them, and shown to admins. */
+import * as z from "zod";
+import { textOf } from "../../../kv/utf8.ts";
 import { backupsIn, forgetBackups, tellBackup } from "../../access/backup-notes.ts";
-import type { Gateway } from "../../gateway.ts";
-import { nothing } from "../coordination/bodies.ts";
-import type { Query } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import type { Answering } from "../response/answer.ts";
-import { badRequest } from "../response/refusal.ts";
-import { byAdmin, readByAdmin } from "./admin-call.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, READING, WRITING } from "../openapi/call.ts";
+import { jsonFields } from "../request/json-fields.ts";
+import { forwardQuery, readQuery } from "../request/parameters.ts";
+import { respondError } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
+import { readSystem, writeSystem } from "./admin-call.ts";
 import { backupTold } from "./bodies.ts";
 
 /** The place is a part of a record's name. */
 const PLACE_BYTES_MAX = 1_000;
+const PLACE = `must be the place of the backups, with 1 to ${PLACE_BYTES_MAX} bytes`;
 
-export function listBackups(gateway: Gateway, request: RequestView): Answering {
-  return readByAdmin(gateway, request, () => ({ backups: backupsIn(gateway.reader.system) }));
-}
+const placeQuery = forwardQuery.extend({
+  place: z
+    .string(PLACE)
+    .min(1)
+    .max(PLACE_BYTES_MAX)
+    .transform(textOf)
+    .describe("The place of the backups."),
+});
 
-export function putBackupNote(gateway: Gateway, request: RequestView): Answering {
-  const call = { body: backupTold, parameters: ["place"], need: "backup" } as const;
-  return byAdmin(gateway, request, call, (told, query) => {
-    const place = placeIn(query);
-    if (place === undefined) return badRequest(PLACE);
-    if ((told.kept === undefined) === (told.failure === undefined)) {
-      return badRequest("Give either kept or failure.");
+export const backupNoteRoutes = new Resource("Access");
+
+backupNoteRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/backups",
+    id: "listBackups",
+    summary: "List the scheduled backups and their last results",
+    right: "admin",
+    query: readQuery,
+    answers: [json(schemas.backups, "The results, as the backup commands reported them.")],
+    errors: ["FORBIDDEN", ...READING],
+  },
+  (c) => readSystem(c.var, ({ system }) => ({ backups: backupsIn(system) })),
+);
+
+backupNoteRoutes.add(
+  {
+    method: "PUT",
+    path: "/v1/backups",
+    id: "putBackupNote",
+    summary: "Record the result of a backup",
+    right: "backup",
+    query: placeQuery,
+    body: jsonFields(backupTold),
+    answers: [json(schemas.changed, "The result is recorded.")],
+    errors: ["BAD_JSON", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
+  },
+  (c) => {
+    const { gateway, query, body } = c.var;
+    if ((body.kept === undefined) === (body.failure === undefined)) {
+      return respondError("BAD_REQUEST", "Give either kept or failure.");
     }
-    return { decide: tellBackup(place, told, gateway.clocks.wallTimeMs) };
-  });
-}
+    return writeSystem(c.var, tellBackup(query.place, body, gateway.clocks.wallTimeMs));
+  },
+);
 
-export function deleteBackupNote(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(gateway, request, { body: nothing, parameters: ["place"] }, (_fields, query) => {
-    const place = placeIn(query);
-    return place === undefined ? badRequest(PLACE) : { decide: forgetBackups(place) };
-  });
-}
-
-const PLACE = `Give the place of the backups as place=, with at most ${PLACE_BYTES_MAX} bytes.`;
-
-function placeIn(query: Query): string | undefined {
-  const bytes = query.get("place") ?? "";
-  const isPlace = bytes.length > 0 && bytes.length <= PLACE_BYTES_MAX;
-  return isPlace ? Buffer.from(bytes, "latin1").toString() : undefined;
-}
+backupNoteRoutes.add(
+  {
+    method: "DELETE",
+    path: "/v1/backups",
+    id: "deleteBackupNote",
+    summary: "Remove the schedule of a place",
+    right: "admin",
+    query: placeQuery,
+    answers: [json(schemas.changed, "The schedule is removed. Its backups are kept.")],
+    errors: ["BAD_JSON", "NOT_FOUND", "READ_TIMEOUT", ...WRITING],
+  },
+  (c) => writeSystem(c.var, forgetBackups(c.var.query.place)),
+);

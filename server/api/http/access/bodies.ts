@@ -1,7 +1,6 @@
 /**
  * The bodies of the admin calls. These schemas check them and describe them in the API document.
  */
-
 import * as z from "zod";
 import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
 import { BUDGET_CEILING, BUDGET_FLOOR, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
@@ -10,7 +9,7 @@ import { text, whole } from "../request/field-schemas.ts";
 const PREFIX = `is a string of at most ${LIMITS.keyBytesMax} bytes`;
 const MAY = `is a list of ${RIGHTS.join(", ")}`;
 
-export const databaseNumber = whole(0, LIMITS.databases - 1);
+const databaseNumber = whole(0, LIMITS.databases - 1);
 export const roleName = text(128);
 const ttlMs = whole(1, LIMITS.ttlMsMax);
 const prefix = z

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { LEVEL_6 } from "../../../kv/index.ts";
-import { CALLS } from "../openapi/calls.ts";
+import { CALLS } from "../openapi/document.ts";
 import {
   errorCode,
   type Fixture,
@@ -92,9 +92,9 @@ const QUERIES: Readonly<Record<string, string>> = {
 };
 
 test("every call of the document wants a token, and one that allows it", async () => {
-  for (const { id, method, path } of CALLS) {
-    const target = path.replace(/\{\w+\}/u, "1") + (QUERIES[id] ?? "");
-    const line = `${method.toUpperCase()} ${target}`;
+  for (const { id = "", method, path } of CALLS) {
+    const target = path.replace(/:\w+/u, "1") + (QUERIES[id] ?? "");
+    const line = `${method} ${target}`;
     const body = BODIES[id] ?? "";
     const stranger = await ask(line, "", body);
     const idler = await ask(line, "idler", body);

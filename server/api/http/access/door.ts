@@ -4,24 +4,23 @@
  *
  * While no token is needed, all callers share the same objects, and this costs a few comparisons.
  */
-
 import type { Clock } from "../../../../raft/index.ts";
 import { GuardedGateway } from "../../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
-import type { Principal } from "../../access/principal.ts";
 import type { Tickets } from "../../access/tickets.ts";
 import { isToken } from "../../access/token.ts";
 import type { Gateway } from "../../gateway.ts";
+import type { Deps } from "../deps.ts";
 import { DEFAULT_READ } from "../keys/read.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { routeOf, WATCH_PATH } from "../request/target.ts";
-import type { Answering } from "../response/answer.ts";
+import type { Answer } from "../response/answer.ts";
 import { NEEDS_TOKEN, readRefusedResponse, refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
-import { tooManyGuesses, tooMuch } from "./limited.ts";
+import type { Awaitable } from "../routing/awaitable.ts";
+import { pathOf } from "../routing/paths.ts";
+import { tooManyGuesses } from "./limited.ts";
 
-type Handler<Deps> = (deps: Deps, request: RequestView) => Answering;
-type Bind<Deps> = (gateway: Gateway, caller: Caller, ticket?: string) => Deps;
+type Bind = (gateway: Gateway, caller: Caller, ticket?: string) => Deps;
 
 interface Papers {
   readonly keyring: Keyring;
@@ -31,11 +30,6 @@ interface Papers {
   readonly addressOf: (request: RequestView) => string | undefined;
 }
 
-interface Known<Deps> {
-  readonly principal: Principal;
-  readonly deps: Deps;
-}
-
 /** The whole cache is cleared when it is full. */
 const KNOWN_MAX = 10_000;
 const TICKET_OVER =
@@ -43,18 +37,19 @@ const TICKET_OVER =
 const BEARER = /^Bearer +/iu;
 const NOT_KNOWN_YET = { kind: "refused", reason: "starting", leader: undefined } as const;
 
-export class Door<Deps> {
+export class Door {
   readonly #gateway: Gateway;
   readonly #keyring: Keyring;
   readonly #tickets: Tickets;
   readonly #clock: Papers["clock"];
   readonly #addressOf: Papers["addressOf"];
-  readonly #bind: Bind<Deps>;
-  readonly #everybodys: Deps;
+  readonly #bind: Bind;
+  /** For routes and clusters that need no token. */
+  readonly everybodys: Deps;
   /** By the unchanged header: the rights of a token do not change while it is valid. */
-  readonly #known = new Map<string, Known<Deps>>();
+  readonly #known = new Map<string, Deps>();
 
-  constructor(gateway: Gateway, papers: Papers, bind: Bind<Deps>) {
+  constructor(gateway: Gateway, papers: Papers, bind: Bind) {
     const { keyring, tickets, clock, addressOf } = papers;
     this.#gateway = gateway;
     this.#keyring = keyring;
@@ -62,61 +57,42 @@ export class Door<Deps> {
     this.#clock = clock;
     this.#addressOf = addressOf;
     this.#bind = bind;
-    this.#everybodys = this.#bound(EVERYBODY);
+    this.everybodys = this.#bound(EVERYBODY);
   }
 
-  /** Wraps a handler so that it only serves callers with a valid token. */
-  guard(handler: Handler<Deps>): (context: { readonly env: RequestView }) => Answering {
-    return ({ env: request }) => {
-      if (request.record !== undefined && request.header("x-forwarded-for") !== undefined) {
-        request.record.forwardedFor = this.#addressOf(request);
-      }
-      if (this.#keyring.isOpen) return handler(this.#everybodys, request);
-      const known = this.#known.get(request.header("authorization") ?? "");
-      if (known !== undefined && this.#keyring.isCurrent(known.principal)) {
-        return this.#serve(handler, known, request);
-      }
-      if (!this.#keyring.isReady) return readRefusedResponse(NOT_KNOWN_YET);
-      // The record that this node waited for may have arrived, and say that no token is needed.
-      if (this.#keyring.isOpen) return handler(this.#everybodys, request);
-      const found = this.#find(request);
-      return found === undefined
-        ? this.#lookAgain(handler, request)
-        : this.#serve(handler, found, request);
-    };
+  /** Returns the objects for the caller, or the answer to a request without a valid token. */
+  identify(request: RequestView): Awaitable<Deps | Answer> {
+    if (request.record !== undefined && request.header("x-forwarded-for") !== undefined) {
+      request.record.forwardedFor = this.#addressOf(request);
+    }
+    if (this.#keyring.isOpen) return this.everybodys;
+    const known = this.#known.get(request.header("authorization") ?? "");
+    if (known !== undefined && this.#keyring.isCurrent(known.caller)) return noted(known, request);
+    if (!this.#keyring.isReady) return readRefusedResponse(NOT_KNOWN_YET);
+    // The record that this node waited for may have arrived, and say that no token is needed.
+    if (this.#keyring.isOpen) return this.everybodys;
+    return this.#find(request) ?? this.#lookAgain(request);
   }
 
-  /** Serves the request unless the caller has exceeded its limits. */
-  #serve(
-    handler: Handler<Deps>,
-    { principal, deps }: Known<Deps>,
-    request: RequestView,
-  ): Answering {
-    if (request.record !== undefined) request.record.token = principal.name;
-    const allowance = this.#keyring.allowances.of(principal);
-    if (allowance === undefined) return handler(deps, request);
-    return tooMuch(allowance, request, this.#clock) ?? handler(deps, request);
-  }
-
-  #find(request: RequestView): Known<Deps> | undefined {
+  #find(request: RequestView): Deps | undefined {
     const ticket = ticketIn(request);
     if (ticket !== undefined) {
       const holder = this.#tickets.find(ticket);
-      return holder && { principal: holder, deps: this.#bound(holder, ticket) };
+      return holder && noted(this.#bound(holder, ticket), request);
     }
     const principal = this.#keyring.find(tokenIn(request));
     if (principal === undefined) return undefined;
-    const known = { principal, deps: this.#bound(principal) };
+    const known = this.#bound(principal);
     if (this.#known.size >= KNOWN_MAX) this.#known.clear();
     this.#known.set(request.header("authorization") ?? "", known);
-    return known;
+    return noted(known, request);
   }
 
   /**
    * Another node may have created the token just now, so this node checks again once it is up to
    * date.
    */
-  #lookAgain(handler: Handler<Deps>, request: RequestView): Answering {
+  #lookAgain(request: RequestView): Awaitable<Deps | Answer> {
     const refusal = refusalFor(request);
     const token = tokenIn(request);
     const isTicket = ticketIn(request) !== undefined;
@@ -128,7 +104,7 @@ export class Door<Deps> {
     return new Promise((resolve) => {
       this.#gateway.read(DEFAULT_READ, (outcome) => {
         const found = this.#find(request);
-        if (found !== undefined) resolve(this.#serve(handler, found, request));
+        if (found !== undefined) resolve(found);
         else if (outcome.kind === "granted") resolve(refuse(request, refusal));
         else resolve(readRefusedResponse(outcome));
       });
@@ -139,6 +115,11 @@ export class Door<Deps> {
     const own = new GuardedGateway(this.#gateway, this.#keyring, caller);
     return this.#bind(own, caller, ticket);
   }
+}
+
+function noted(deps: Deps, { record }: RequestView): Deps {
+  if (record !== undefined && deps.caller !== EVERYBODY) record.token = deps.caller.name;
+  return deps;
 }
 
 function refusalFor(request: RequestView): RequestRefusal {
@@ -154,7 +135,6 @@ function tokenIn(request: RequestView): string {
 
 /** Tickets are only valid for watches. */
 function ticketIn(request: RequestView): string | undefined {
-  if (!request.target.startsWith(WATCH_PATH)) return undefined;
-  if (routeOf(request.target) !== WATCH_PATH) return undefined;
+  if (pathOf(request.target) !== "/v1/watch") return undefined;
   return /[?&]ticket=([\w-]+)/u.exec(request.target)?.[1];
 }

@@ -2,10 +2,10 @@
  * The answer if a token has reached its limits at this node. It is delayed (access/allowances.ts),
  * and costs almost nothing, because the request is not examined.
  */
-
 import type { Clock } from "../../../../raft/index.ts";
-import { type Allowance, LATE_MS } from "../../access/allowances.ts";
+import { LATE_MS } from "../../access/allowances.ts";
 import type { Strangers } from "../../access/strangers.ts";
+import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
 import type { Answer } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
@@ -17,10 +17,11 @@ const TOO_MANY_WATCHES = "This token has the maximum number of open watches at t
 
 /** Returns undefined if the request is allowed, and counts it. */
 export function tooMuch(
-  allowance: Allowance,
+  { allowances, caller, clock }: Deps,
   request: RequestView,
-  clock: Pick<Clock, "now" | "after">,
 ): Promise<Answer> | undefined {
+  const allowance = allowances.of(caller);
+  if (allowance === undefined) return undefined;
   const waitMs = allowance.take(clock.now());
   if (waitMs > 0) return late(request, TOO_MUCH, waitMs, clock);
   if (allowance.countsBytes) {

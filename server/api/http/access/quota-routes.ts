@@ -1,11 +1,9 @@
 /** Quotas: limits for the keys with a prefix, and how much of them is used. */
-
-import type { QuotaInfo } from "../../../../clients/contract.ts";
+import * as z from "zod";
+import { LIMITS, type QuotaInfo } from "../../../../clients/contract.ts";
 import {
   ALL_QUOTAS,
   type ByteString,
-  DATABASE_COUNT,
-  DATABASES,
   databaseOf,
   isWarned,
   keyIn,
@@ -16,52 +14,87 @@ import {
   type Used,
 } from "../../../kv/index.ts";
 import type { Decide } from "../../access/system-change.ts";
-import type { Gateway } from "../../gateway.ts";
-import { nothing } from "../coordination/bodies.ts";
-import type { Query } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import type { Answering } from "../response/answer.ts";
-import { badKey, badRequest, RequestRefusal } from "../response/refusal.ts";
-import { byAdmin, readByAdmin } from "./admin-call.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, READING, WRITING } from "../openapi/call.ts";
+import { jsonFields } from "../request/json-fields.ts";
+import { forwardQuery, QUERY, readQuery } from "../request/parameters.ts";
+import { respondError } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
+import { readSystem, writeSystem } from "./admin-call.ts";
 import { quotaWanted } from "./bodies.ts";
 
 /** Every write checks all of them. */
 const QUOTAS_MAX = 100;
 /** The prefix is a part of a record's name. */
 const PREFIX_BYTES_MAX = 1_000;
-const PARAMETERS = ["db", "prefix"];
+
 const NO_LIMIT = "Give bytesMax, keysMax, bytesWarn or keysWarn; DELETE removes a quota.";
 
-export function listQuotas(gateway: Gateway, request: RequestView): Answering {
-  return readByAdmin(gateway, request, () => ({ quotas: gateway.reader.quotas.map(shown) }));
-}
+const quotaQuery = forwardQuery.extend({
+  db: QUERY.db,
+  prefix: z.string().default("").meta({
+    maxLength: LIMITS.keyBytesMax,
+    description: "The prefix of the keys; omit it for all keys.",
+  }),
+});
 
-export function setQuota(gateway: Gateway, request: RequestView): Answering {
-  const call = { body: quotaWanted, parameters: PARAMETERS };
-  return byAdmin(gateway, request, call, (limits, query) => {
-    const prefix = prefixIn(query);
-    if (prefix instanceof RequestRefusal) return prefix;
-    if (nameOf(prefix).length > PREFIX_BYTES_MAX) {
-      return badKey(`the prefix of a quota can have at most ${PREFIX_BYTES_MAX} bytes`);
+export const quotaRoutes = new Resource("Access");
+
+quotaRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/quotas",
+    id: "listQuotas",
+    summary: "List all quotas and their use",
+    right: "admin",
+    query: readQuery,
+    answers: [json(schemas.quotas, "All quotas, ordered by prefix.")],
+    errors: ["FORBIDDEN", ...READING],
+  },
+  (c) => readSystem(c.var, ({ quotas }) => ({ quotas: quotas.map(shown) })),
+);
+
+quotaRoutes.add(
+  {
+    method: "PUT",
+    path: "/v1/quotas",
+    id: "setQuota",
+    summary: "Limit the size of all keys with a prefix",
+    right: "admin",
+    audit: "always",
+    query: quotaQuery,
+    body: jsonFields(quotaWanted),
+    answers: [json(schemas.changed, "The quota applies from this revision on.")],
+    errors: ["BAD_KEY", "BAD_JSON", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
+  },
+  (c) => {
+    const { query, body } = c.var;
+    if (query.prefix.length > PREFIX_BYTES_MAX) {
+      return respondError(
+        "BAD_KEY",
+        `The prefix of a quota can have at most ${PREFIX_BYTES_MAX} bytes.`,
+      );
     }
-    if (Object.values(limits).every((each) => each === undefined)) return badRequest(NO_LIMIT);
-    const level = databaseOf(prefix) === 0 ? 0 : LEVEL_6;
-    return { decide: put(prefix, quotaToValue(limits)), level };
-  });
-}
+    if (Object.keys(body).length === 0) return respondError("BAD_REQUEST", NO_LIMIT);
+    const level = query.db === 0 ? 0 : LEVEL_6;
+    return writeSystem(c.var, put(keyIn(query.db, query.prefix), quotaToValue(body)), { level });
+  },
+);
 
-export function deleteQuota(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(gateway, request, { body: nothing, parameters: PARAMETERS }, (_fields, query) => {
-    const prefix = prefixIn(query);
-    return prefix instanceof RequestRefusal ? prefix : { decide: put(prefix, undefined) };
-  });
-}
-
-function prefixIn(query: Query): ByteString | RequestRefusal {
-  const database = DATABASES.find((one) => String(one) === (query.get("db") ?? "0"));
-  if (database === undefined) return badRequest(`db is from 0 to ${DATABASE_COUNT - 1}.`);
-  return keyIn(database, query.get("prefix") ?? "");
-}
+quotaRoutes.add(
+  {
+    method: "DELETE",
+    path: "/v1/quotas",
+    id: "deleteQuota",
+    summary: "Remove a quota",
+    right: "admin",
+    audit: "always",
+    query: quotaQuery,
+    answers: [json(schemas.changed, "The quota is removed.")],
+    errors: ["BAD_JSON", "NOT_FOUND", "READ_TIMEOUT", ...WRITING],
+  },
+  (c) => writeSystem(c.var, put(keyIn(c.var.query.db, c.var.query.prefix), undefined)),
+);
 
 function put(prefix: ByteString, value: ByteString | undefined): Decide<"too-many" | "no-quota"> {
   return (system) => {

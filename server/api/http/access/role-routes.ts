@@ -1,41 +1,69 @@
 /** Shared roles, for admins. */
+import * as z from "zod";
+import { textOf } from "../../../kv/utf8.ts";
 import { namedRolesIn, setRole } from "../../access/named-roles.ts";
-import type { Gateway } from "../../gateway.ts";
-import { nothing } from "../coordination/bodies.ts";
-import type { Query } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import type { Answering } from "../response/answer.ts";
-import { badRequest, RequestRefusal } from "../response/refusal.ts";
-import { byAdmin, levelOfRights, readByAdmin } from "./admin-call.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, READING, WRITING } from "../openapi/call.ts";
+import { jsonFields } from "../request/json-fields.ts";
+import { forwardQuery, readQuery } from "../request/parameters.ts";
+import { Resource } from "../routing/resource.ts";
+import { levelOfRights, readSystem, writeSystem } from "./admin-call.ts";
 import { roleName, roleWanted } from "./bodies.ts";
 
-export function listRoles(gateway: Gateway, request: RequestView): Answering {
-  return readByAdmin(gateway, request, () => ({ roles: namedRolesIn(gateway.reader.system) }));
-}
+const roleQuery = forwardQuery.extend({
+  name: z
+    .string("must name the role")
+    .transform(textOf)
+    .pipe(roleName)
+    .describe("The name of the role."),
+});
 
-export function putRole(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(
-    gateway,
-    request,
-    { body: roleWanted, parameters: ["name"] },
-    ({ roles }, query) => {
-      const name = nameIn(query);
-      if (name instanceof RequestRefusal) return name;
-      return { decide: setRole(name, roles), level: levelOfRights(roles) };
-    },
-  );
-}
+export const roleRoutes = new Resource("Access");
 
-export function deleteRole(gateway: Gateway, request: RequestView): Answering {
-  return byAdmin(gateway, request, { body: nothing, parameters: ["name"] }, (_fields, query) => {
-    const name = nameIn(query);
-    return name instanceof RequestRefusal ? name : { decide: setRole(name, undefined) };
-  });
-}
+roleRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/roles",
+    id: "listRoles",
+    summary: "List the roles that tokens share",
+    right: "admin",
+    query: readQuery,
+    answers: [json(schemas.roles, "All roles, ordered by name.")],
+    errors: ["FORBIDDEN", ...READING],
+  },
+  (c) => readSystem(c.var, ({ system }) => ({ roles: namedRolesIn(system) })),
+);
 
-function nameIn(query: Query): string | RequestRefusal {
-  const name = Buffer.from(query.get("name") ?? "", "latin1").toString();
-  return roleName.safeParse(name).success
-    ? name
-    : badRequest("Give the role as ?name=, with 1 to 128 characters.");
-}
+roleRoutes.add(
+  {
+    method: "PUT",
+    path: "/v1/roles",
+    id: "setRole",
+    summary: "Set the rights of all tokens with a role",
+    right: "admin",
+    audit: "always",
+    query: roleQuery,
+    body: jsonFields(roleWanted),
+    answers: [json(schemas.changed, "Each node applies them as soon as it learns of them.")],
+    errors: ["BAD_JSON", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
+  },
+  (c) => {
+    const { roles } = c.var.body;
+    return writeSystem(c.var, setRole(c.var.query.name, roles), { level: levelOfRights(roles) });
+  },
+);
+
+roleRoutes.add(
+  {
+    method: "DELETE",
+    path: "/v1/roles",
+    id: "deleteRole",
+    summary: "Remove a role, and its rights from all tokens",
+    right: "admin",
+    audit: "always",
+    query: roleQuery,
+    answers: [json(schemas.changed, "The role is removed.")],
+    errors: ["BAD_JSON", "NOT_FOUND", "READ_TIMEOUT", ...WRITING],
+  },
+  (c) => writeSystem(c.var, setRole(c.var.query.name, undefined)),
+);

@@ -1,45 +1,46 @@
 /** `POST /v1/tickets`: gives access to a browser's EventSource, which cannot send a token. */
-
-import { prefixEnd } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
-import type { Caller } from "../../access/keyring.ts";
 import { EVERYBODY } from "../../access/keyring.ts";
-import type { Tickets } from "../../access/tickets.ts";
-import type { Gateway } from "../../gateway.ts";
-import { parseForward, withFields } from "../coordination/call.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { type Answering, jsonAnswer, plainHeaders } from "../response/answer.ts";
-import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
-import { RequestRefusal } from "../response/refusal.ts";
+import type { Changed } from "../../access/system-change.ts";
+import { withPrefix } from "../keys/list-request.ts";
+import { toRead } from "../keys/read.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, WRITING } from "../openapi/call.ts";
+import { jsonFields } from "../request/json-fields.ts";
+import { forwardQuery } from "../request/parameters.ts";
+import { plainHeaders, respondJson, toResponse } from "../response/answer.ts";
+import { respondError } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
 import { changeFailed } from "./admin-call.ts";
 import { ticketWanted } from "./bodies.ts";
-
-interface TicketDeps {
-  readonly gateway: Gateway;
-  readonly caller: Caller;
-  readonly tickets: Tickets;
-}
 
 const FULL = "This token has 1,000 tickets, the maximum. They expire by themselves.";
 /** If no token is needed, any ticket is accepted, so a page works in both cases. */
 const NO_TOKEN = 0;
 
-export function createTicket(
-  { gateway, caller, tickets }: TicketDeps,
-  request: RequestView,
-): Answering {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  return withFields(request, ticketWanted, ({ prefix: text, ttlMs }, respond) => {
-    const prefix = bytesOf(text);
-    const need = { right: "read", start: prefix, end: prefixEnd(prefix) } as const;
-    const missing = gateway.guard?.missing(need);
-    if (missing !== undefined) return respond(forbidden(missing));
+export const ticketRoutes = new Resource("Access");
+
+ticketRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/tickets",
+    id: "createTicket",
+    summary: "Create a ticket, with which a browser's EventSource can watch",
+    right: ({ body }) => [toRead(withPrefix(bytesOf(body.prefix)))],
+    query: forwardQuery,
+    body: jsonFields(ticketWanted),
+    answers: [json(schemas.ticket, "Put it into the URL of the watch.", 201)],
+    errors: ["BAD_JSON", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
+  },
+  async (c) => {
+    const { caller, tickets } = c.var.deps;
+    const { prefix, ttlMs } = c.var.body;
     const number = caller === EVERYBODY ? NO_TOKEN : caller.number;
-    tickets.issue(number, { prefix, ttlMs }, (ticket, changed) => {
-      if (changed.kind === "decided-not-to") return respond(errorResponse("NO_ROOM", FULL));
-      if (changed.kind !== "changed") return respond(changeFailed(changed));
-      respond(jsonAnswer(JSON.stringify({ ticket, ttlMs }), plainHeaders(), 201));
-    });
-  });
-}
+    const [ticket, changed] = await new Promise<[string, Changed<"too-many">]>((resolve) =>
+      tickets.issue(number, { prefix: bytesOf(prefix), ttlMs }, (...issued) => resolve(issued)),
+    );
+    if (changed.kind === "decided-not-to") return respondError("NO_ROOM", FULL);
+    if (changed.kind !== "changed") return toResponse(changeFailed(changed));
+    return respondJson({ ticket, ttlMs }, plainHeaders(), 201);
+  },
+);

@@ -1,26 +1,42 @@
 /** `GET /v1/backup`: a backup (server/api/backup.ts), sent as fast as the client reads it. */
 import { ARCHIVE_TYPE, type KvReader } from "../../../kv/index.ts";
-import { type Backup, type BackupSource, beginBackup } from "../../backup.ts";
-import { parsePlainRead, runRead } from "../keys/read.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { type Answer, type Answering, readHeaders, type Used } from "../response/answer.ts";
-import { forbidden, refuse } from "../response/error-response.ts";
-import type { LargeAnswers } from "../response/large-answers.ts";
+import { type Backup, beginBackup } from "../../backup.ts";
+import { readOf, runRead } from "../keys/read.ts";
+import { READING } from "../openapi/call.ts";
+import { readQuery } from "../request/parameters.ts";
+import { type Answer, readHeaders, respond, type Used } from "../response/answer.ts";
+import { refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
+import type { Call } from "../routing/route.ts";
 
-export interface BackupDeps extends BackupSource {
-  readonly answers: LargeAnswers;
-}
+export const backupRoutes = new Resource("Nodes");
 
-export function backup(deps: BackupDeps, request: RequestView): Answering {
-  const read = parsePlainRead(request);
-  if (read instanceof RequestRefusal) return refuse(request, read);
-  const missing = deps.gateway.guard?.missing("backup");
-  if (missing !== undefined) return forbidden(missing);
-  return runRead(deps.gateway, read, (reader, used) => answer(deps, request, reader, used));
-}
+backupRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/backup",
+    id: "getBackup",
+    summary: "Download a backup of everything",
+    right: "backup",
+    audit: "always",
+    query: readQuery,
+    answers: [
+      {
+        status: 200,
+        says: "A file for `raft-kv verify` and `raft-kv server --restore`.",
+        content: { "application/vnd.raft-kv.backup": "bytes" },
+      },
+    ],
+    errors: READING,
+  },
+  (c) => {
+    const { gateway, query } = c.var;
+    return respond(runRead(gateway, readOf(query), (reader, used) => answer(c.var, reader, used)));
+  },
+);
 
-function answer(deps: BackupDeps, request: RequestView, reader: KvReader, used: Used): Answer {
+function answer({ deps, request }: Call, reader: KvReader, used: Used): Answer {
   let begun: Backup | undefined;
   const place = deps.answers.begin(request, "backup", 0, {
     ended: () => begun?.release(),

@@ -1,74 +1,106 @@
 /**
  * The state of the cluster, its clients, the events of this node, and the metrics for Prometheus.
  */
-import type { Gateway } from "../../gateway.ts";
+import * as z from "zod";
 import type { Insight } from "../../insight/index.ts";
-import { integerParameter, parseQuery } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { type Answer, jsonAnswer, plainHeaders } from "../response/answer.ts";
-import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
-import { RequestRefusal } from "../response/refusal.ts";
+import { json } from "../openapi/call.ts";
+import { clients, cluster, events } from "../openapi/insight-answers.ts";
+import { integer } from "../request/parameters.ts";
+import { plainHeaders, respondJson } from "../response/answer.ts";
+import { respondError } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
 
 const TEXT_FORMAT = "text/plain; version=0.0.4; charset=utf-8";
 
-export async function metrics(insight: Insight | undefined, request: RequestView): Promise<Answer> {
-  const query = parseQuery(request.target, new Set());
-  if (query instanceof RequestRefusal) return refuse(request, query);
-  const text = await insight?.metrics();
-  if (text === undefined) return notKept(insight);
-  return {
-    status: 200,
-    headers: { ...plainHeaders(), "Content-Type": TEXT_FORMAT },
-    body: text,
-  };
-}
+export const insightRoutes = new Resource("Nodes");
 
-export function events(insight: Insight | undefined, request: RequestView): Answer {
-  const after = numberOf(request, "after");
-  if (after instanceof RequestRefusal) return refuse(request, after);
-  if (insight === undefined) return notKept(insight);
-  return jsonAnswer(JSON.stringify({ events: insight.eventsAfter(after ?? 0) }));
-}
+insightRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/cluster",
+    id: "getCluster",
+    summary: "Read the state of all members, and findings",
+    right: "token",
+    query: z.object({
+      trend: integer(0)
+        .optional()
+        .describe("Add the measurements of this node for each second since this time."),
+    }),
+    answers: [json(cluster, "For members that do not answer, the last known state.")],
+    errors: ["STARTING"],
+  },
+  async (c) => {
+    const { insight } = c.var.deps;
+    const { request, query } = c.var;
+    // It waits for members that are down, and each open dashboard would fill the slow log.
+    if (request.record !== undefined) request.record.startedMs = undefined;
+    const view = await insight?.cluster();
+    if (insight === undefined || view === undefined) return notKept(insight);
+    const trend = query.trend === undefined ? undefined : insight.trendAfter(query.trend);
+    return respondJson({ ...view, lastEventId: insight.lastEventId, trend });
+  },
+);
 
-export async function cluster(insight: Insight | undefined, request: RequestView): Promise<Answer> {
-  const after = numberOf(request, "trend");
-  if (after instanceof RequestRefusal) return refuse(request, after);
-  // It waits for members that are down, and each open dashboard would fill the slow log.
-  if (request.record !== undefined) request.record.startedMs = undefined;
-  const view = await insight?.cluster();
-  if (insight === undefined || view === undefined) return notKept(insight);
-  const trend = after === undefined ? {} : { trend: insight.trendAfter(after) };
-  return jsonAnswer(JSON.stringify({ ...view, lastEventId: insight.lastEventId, ...trend }));
-}
+// Only admins see the addresses and the keys of others. It works without a leader, too.
+insightRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/clients",
+    id: "getClients",
+    summary: "List the clients, the slow requests and the commands of all nodes",
+    right: "admin",
+    answers: [json(clients, "What each member tells within two seconds. Only for admins.")],
+    errors: ["FORBIDDEN", "STARTING"],
+  },
+  async (c) => {
+    const { deps, request } = c.var;
+    // It waits for members that are down, and would fill the slow log that it shows.
+    if (request.record !== undefined) request.record.startedMs = undefined;
+    const nodes = await deps.insight?.clients();
+    return nodes === undefined ? notKept(deps.insight) : respondJson({ nodes });
+  },
+);
 
-/** Only admins see the addresses and the keys of others. It works without a leader, too. */
-export async function clients(
-  insight: Insight | undefined,
-  { guard }: Gateway,
-  request: RequestView,
-): Promise<Answer> {
-  const query = parseQuery(request.target, new Set());
-  if (query instanceof RequestRefusal) return refuse(request, query);
-  const missing = guard?.missing("admin");
-  if (missing !== undefined) return forbidden(missing);
-  // It waits for members that are down, and would fill the slow log that it shows.
-  if (request.record !== undefined) request.record.startedMs = undefined;
-  const nodes = await insight?.clients();
-  return nodes === undefined ? notKept(insight) : jsonAnswer(JSON.stringify({ nodes }));
-}
+insightRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/events",
+    id: "getEvents",
+    summary: "List the events of a node: elections, stalls, slow disks",
+    right: "token",
+    query: z.object({
+      after: integer(0).default(0).describe("Only events after the one with this id."),
+    }),
+    answers: [json(events, "The newest thousand events, oldest first.")],
+  },
+  (c) => {
+    const { insight } = c.var.deps;
+    if (insight === undefined) return notKept(insight);
+    return respondJson({ events: insight.eventsAfter(c.var.query.after) });
+  },
+);
 
-/** Returns the only supported parameter; undefined if it is missing. */
-function numberOf(request: RequestView, name: string): number | undefined | RequestRefusal {
-  const query = parseQuery(request.target, new Set([name]));
-  if (query instanceof RequestRefusal || !query.has(name)) {
-    return query instanceof RequestRefusal ? query : undefined;
-  }
-  return integerParameter(query, name, { absent: 0, min: 0, max: Number.MAX_SAFE_INTEGER });
-}
+insightRoutes.add(
+  {
+    method: "GET",
+    path: "/metrics",
+    id: "getMetrics",
+    summary: "Read the metrics for Prometheus",
+    right: "token",
+    answers: [{ status: 200, says: "As text.", content: { "text/plain": "text" } }],
+    errors: ["STARTING"],
+  },
+  async (c) => {
+    const { insight } = c.var.deps;
+    const text = await insight?.metrics();
+    if (text === undefined) return notKept(insight);
+    return new Response(text, { headers: { ...plainHeaders(), "Content-Type": TEXT_FORMAT } });
+  },
+);
 
 /** A store in memory for tests has no metrics, and neither has a node that is starting. */
-function notKept(insight: Insight | undefined): Answer {
+function notKept(insight: Insight | undefined): Response {
   return insight === undefined
-    ? errorResponse("NO_SUCH_ROUTE", "This store is not a node of a cluster and has no metrics.")
-    : errorResponse("STARTING", "This node is starting.");
+    ? respondError("NO_SUCH_ROUTE", "This store is not a node of a cluster and has no metrics.")
+    : respondError("STARTING", "This node is starting.");
 }

@@ -3,45 +3,58 @@
  * (server/node/backup/journal.ts). The client repeats the call after the last entry. Each entry
  * names the previous one, so a gap is always noticed.
  */
+import type { AppliedEntries } from "../../../replica/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { parseForward } from "../coordination/call.ts";
 import { DEFAULT_READ, runRead } from "../keys/read.ts";
-import { integerParameter } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { type Answering, plainHeaders } from "../response/answer.ts";
-import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
-import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import { UNSERVED } from "../openapi/call.ts";
+import { forwardQuery, integer } from "../request/parameters.ts";
+import { type Answer, plainHeaders, respond } from "../response/answer.ts";
+import { errorResponse } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
 
 const JOURNAL_TYPE = "application/vnd.raft-kv.journal";
-const INDEXES = { absent: -1, min: 0, max: Number.MAX_SAFE_INTEGER - 1 } as const;
 const GONE = "The log no longer has the next entry. Begin again with a new backup.";
 const NO_LOG = "This store is in memory and has no log.";
 
-export function journal(gateway: Gateway, request: RequestView): Answering {
-  const call = parseForward(request, ["after"]);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const after = integerParameter(call.query, "after", INDEXES);
-  if (after instanceof RequestRefusal) return refuse(request, after);
-  if (after < 0)
-    return refuse(request, badRequest("after must be the index of the last entry that you have."));
-  const missing = gateway.guard?.missing("backup");
-  if (missing !== undefined) return forbidden(missing);
-  // An empty answer must prove that there was no newer entry at the time of the request.
-  const read = { ...DEFAULT_READ, forward: call.forward };
-  return runRead(gateway, read, () => entriesAfter(gateway, after));
-}
+export const journalRoutes = new Resource("Nodes");
 
-function entriesAfter({ readLog }: Gateway, after: number): Answering {
+journalRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/journal",
+    id: "getJournal",
+    summary: "Download the log entries since a backup, to restore any moment",
+    right: "backup",
+    audit: "hourly",
+    query: forwardQuery.extend({
+      after: integer(0, Number.MAX_SAFE_INTEGER - 1).describe(
+        "Only entries after the one with this index.",
+      ),
+    }),
+    answers: [
+      {
+        status: 200,
+        says:
+          "Log entries for `raft-kv rewind`; empty if there are no " +
+          "newer ones. Their format is experimental, and may change.",
+        content: { "application/vnd.raft-kv.journal": "bytes" },
+      },
+    ],
+    errors: [...UNSERVED, "READ_TIMEOUT", "FORBIDDEN", "COMPACTED"],
+  },
+  (c) => {
+    const { gateway, query } = c.var;
+    // An empty answer must prove that there was no newer entry at the time of the request.
+    const read = { ...DEFAULT_READ, forward: query.forward };
+    return respond(runRead(gateway, read, () => entriesAfter(gateway, query.after)));
+  },
+);
+
+async function entriesAfter({ readLog }: Gateway, after: number): Promise<Answer> {
   if (readLog === undefined) return errorResponse("BAD_REQUEST", NO_LOG);
-  return new Promise((resolve) => {
-    readLog(after + 1, (entries) => {
-      if (entries === "compacted") {
-        resolve(errorResponse("COMPACTED", GONE));
-        return;
-      }
-      const headers = { ...plainHeaders(), "Content-Type": JOURNAL_TYPE };
-      const bytes = entries.map(({ encoded }) => encoded ?? new Uint8Array());
-      resolve({ status: 200, headers, body: Buffer.concat(bytes) });
-    });
-  });
+  const entries = await new Promise<AppliedEntries>((resolve) => readLog(after + 1, resolve));
+  if (entries === "compacted") return errorResponse("COMPACTED", GONE);
+  const headers = { ...plainHeaders(), "Content-Type": JOURNAL_TYPE };
+  const bytes = entries.map(({ encoded }) => encoded ?? new Uint8Array());
+  return { status: 200, headers, body: Buffer.concat(bytes) };
 }

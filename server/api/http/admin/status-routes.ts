@@ -5,20 +5,57 @@
 import type { StatusResponse } from "../../../../clients/contract.ts";
 import { NO_NODE } from "../../../../raft/index.ts";
 import type { WaitingUpgrade } from "../../../replica/outcome.ts";
-import type { Gateway, NodeGateway, RepairStatus } from "../../gateway.ts";
-import { parseQuery } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { type Answer, jsonAnswer } from "../response/answer.ts";
-import { errorResponse, readRefusedResponse, refuse } from "../response/error-response.ts";
-import { RequestRefusal } from "../response/refusal.ts";
+import type { Gateway, RepairStatus } from "../../gateway.ts";
+import type { Deps } from "../deps.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, UNSERVED } from "../openapi/call.ts";
+import { type Answer, respondJson, toResponse } from "../response/answer.ts";
+import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
 
-const NO_PARAMETERS: ReadonlySet<string> = new Set();
+export const statusRoutes = new Resource("Nodes");
 
-export function status(gateway: Gateway, version: string, request: RequestView): Answer {
-  const query = parseQuery(request.target, NO_PARAMETERS);
-  if (query instanceof RequestRefusal) return refuse(request, query);
+statusRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/status",
+    id: "getStatus",
+    summary: "Read the state of a node",
+    right: "token",
+    answers: [json(schemas.status, "The state of this node alone.")],
+  },
+  (c) => respondJson(statusOf(c.var.deps)),
+);
+
+statusRoutes.add(
+  {
+    method: "GET",
+    path: "/livez",
+    id: "getLive",
+    summary: "Whether the process answers",
+    right: "public",
+    answers: [json(schemas.live, "It does.")],
+  },
+  () => respondJson({ live: true }),
+);
+
+statusRoutes.add(
+  {
+    method: "GET",
+    path: "/readyz",
+    id: "getReady",
+    summary: "Whether the node can commit a write",
+    right: "public",
+    answers: [json(schemas.ready, "It would.")],
+    errors: [...UNSERVED, "STATE_DISPUTED"],
+  },
+  (c) =>
+    c.var.deps.isReady() ? respondJson({ ready: true }) : toResponse(notReady(c.var.gateway)),
+);
+
+function statusOf({ gateway, version }: Deps): StatusResponse {
   const now = gateway.status();
-  const body: StatusResponse = {
+  return {
     nodeId: now.nodeId,
     clusterId: now.clusterId,
     version,
@@ -47,7 +84,6 @@ export function status(gateway: Gateway, version: string, request: RequestView):
     storage: now.storage,
     uptimeMs: Math.floor(now.uptimeMs),
   };
-  return jsonAnswer(JSON.stringify(body));
 }
 
 /** Returns a copy for a public answer; undefined if there is no damage. */
@@ -61,17 +97,8 @@ function upgradeBody(upgrade: WaitingUpgrade | undefined): Pick<StatusResponse, 
   return upgrade === undefined ? {} : { upgrade };
 }
 
-/** The process can answer, and nothing more. */
-export function livez(request: RequestView): Answer {
-  const query = parseQuery(request.target, NO_PARAMETERS);
-  return query instanceof RequestRefusal ? refuse(request, query) : jsonAnswer('{"live":true}');
-}
-
-/** Succeeds only if this node can commit writes. */
-export function readyz(gateway: NodeGateway, request: RequestView): Answer {
-  const query = parseQuery(request.target, NO_PARAMETERS);
-  if (query instanceof RequestRefusal) return refuse(request, query);
-  if (gateway.isReady()) return jsonAnswer('{"ready":true}');
+/** Says why this node cannot commit writes. */
+function notReady(gateway: Gateway): Answer {
   const { state, stopping, caughtUp, startDoubt } = gateway.status();
   const leader = gateway.leader();
   if (state !== "running" && state !== "recovering") {

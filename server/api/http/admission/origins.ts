@@ -44,7 +44,7 @@ export class Origins {
     headers["Access-Control-Expose-Headers"] = EXPOSED_HEADERS;
   }
 
-  preflightHeaders(): OutgoingHttpHeaders {
+  preflightHeaders(): Record<string, string> {
     return { ...PREFLIGHT_HEADERS };
   }
 }

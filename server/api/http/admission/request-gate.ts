@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import { LIMITS } from "../../../../clients/contract.ts";
-import { ownBodyBytesMax } from "../request/target.ts";
+import { PATHS } from "../app.ts";
 import { pathMeant } from "../response/other-paths.ts";
 import {
   badRequest,
@@ -27,12 +27,12 @@ export class RequestGate {
     this.#bodyBytesMax = bodyBytesMax;
   }
 
-  /** Returns the reason for a refusal, or undefined. May change `incoming.url`. */
-  check(incoming: IncomingMessage): RequestRefusal | undefined {
-    return checkSizes(incoming) ?? normalizeTarget(incoming) ?? this.checkFields(incoming);
+  /** Refuses what cannot become a Fetch Request. May change `incoming.url`. */
+  checkHead(incoming: IncomingMessage): RequestRefusal | undefined {
+    return checkSizes(incoming) ?? normalizeTarget(incoming);
   }
 
-  /** The same for a short request whose target is a path. */
+  /** Returns the reason for a refusal, or undefined. The target must be a path. */
   checkFields(request: GatedRequest): RequestRefusal | undefined {
     return this.#checkHost(request) ?? this.#checkBody(request) ?? this.#checkOrigin(request);
   }
@@ -87,6 +87,11 @@ export class RequestGate {
     // A preflight always concerns another site.
     return this.#sites.checkOrigin(origin, isPreflight(incoming) ? undefined : host);
   }
+}
+
+/** Returns the limit for paths whose bodies may exceed a value; 0 for all others. */
+function ownBodyBytesMax(target: string): number {
+  return PATHS.routesOf(target).find(({ body }) => body?.mayExceedValue)?.body?.bytesMax ?? 0;
 }
 
 /**

@@ -1,62 +1,56 @@
 /** `POST /v1/collections/{key}`: one atomic change of a collection, as a transaction of the log. */
-import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
   type Compare,
   encodeTransaction,
+  keyIn,
   type Operation,
   type PlainCondition,
   type Transaction,
 } from "../../../kv/index.ts";
-import { parseLock, parseWriteCondition, UNCONDITIONAL } from "../keys/conditions.ts";
-import type { KvDeps } from "../keys/kv-routes.ts";
+import { conditionalHeaders, conditionOf, guardsOf } from "../keys/conditions.ts";
 import { runWrite } from "../keys/write.ts";
-import { checkJson, withBody } from "../request/body.ts";
-import { booleanParameter, NO_QUERY, parseQuery, timeParameter } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import type { Answering } from "../response/answer.ts";
+import { GUARDED, json } from "../openapi/call.ts";
+import { change, changed } from "../openapi/collection-answers.ts";
+import { jsonText } from "../request/body.ts";
+import { atMostOne, TTL, writeQuery } from "../request/parameters.ts";
+import { respond, toResponse } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
-import { Parts, RequestRefusal } from "../response/refusal.ts";
-import { NO_REPEATS, parseRepeats } from "../sessions/repeats.ts";
+import { RequestRefusal } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
 import { parseChange } from "./change-body.ts";
-import { parseCollectionKey } from "./read-routes.ts";
+import { COLLECTION_KEY } from "./read-routes.ts";
 
-const PARAMETERS: ReadonlySet<string> = new Set([
-  "key",
-  "db",
-  "ttl",
-  "ttlMs",
-  "forward",
-  "explain",
-]);
-const TTL_BOUNDS = { absent: 0, min: 1, max: LIMITS.ttlMsMax } as const;
+export const changeRoutes = new Resource("Collections");
 
-export function changeCollection(deps: KvDeps, request: RequestView): Answering {
-  const { gateway, answers, work } = deps;
-  const parts = new Parts();
-  const query = parts.take(parseQuery(request.target, PARAMETERS), NO_QUERY);
-  const call = parts.finish({
-    key: parts.take(parseCollectionKey(request, query), ""),
-    ttlMs: parts.take(timeParameter(query, "ttl", TTL_BOUNDS), 0),
-    condition: parts.take(parseWriteCondition(request), UNCONDITIONAL),
-    repeats: parts.take(parseRepeats(request, deps.repeats), NO_REPEATS),
-    lock: parts.take(parseLock(request), undefined),
-    forward: parts.take(booleanParameter(query, "forward", true), true),
-    explain: parts.take(booleanParameter(query, "explain", false), false),
-  });
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const { key, ttlMs, condition, repeats, lock, forward, explain } = call;
-  return withBody(request, LIMITS.transactionBytesMax, (body, respond) => {
-    checkJson(work, request, body, respond, (json) => {
-      const changes = parseChange(key, json);
-      if (changes instanceof RequestRefusal) return respond(refuse(request, changes));
-      const transaction = transactionOf(key, changes, condition, ttlMs);
-      const command = encodeTransaction(transaction, { ...repeats, lock });
-      const writer = { request, answers, key, explain, changes: "collection" } as const;
-      runWrite(gateway, command, forward, writer, respond);
-    });
-  });
-}
+changeRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/collections/:key",
+    id: "changeCollection",
+    summary: "Add and remove elements",
+    right: "command",
+    ...COLLECTION_KEY,
+    query: writeQuery.extend(TTL).check(atMostOne("ttl", "ttlMs")),
+    header: conditionalHeaders,
+    body: jsonText(change),
+    answers: [json(changed, "The change is durable on a majority.")],
+    errors: [
+      ...(["BAD_KEY", "BAD_JSON", "NOT_FOUND", "WRONG_TYPE", "CONDITION_FAILED"] as const),
+      ...(["WRITE_TOO_LARGE", "TOO_MANY_KEYS", "NO_ROOM", ...GUARDED] as const),
+    ],
+  },
+  (c) => {
+    const { param, query, header, body, request } = c.var;
+    const key = keyIn(query.db, param);
+    const changes = parseChange(key, body);
+    if (changes instanceof RequestRefusal) return toResponse(refuse(request, changes));
+    const ttlMs = query.ttl ?? query.ttlMs ?? 0;
+    const transaction = transactionOf(key, changes, conditionOf(header), ttlMs);
+    const command = encodeTransaction(transaction, guardsOf(c.var));
+    return respond(runWrite(c.var, command, { key, changes: "collection" }));
+  },
+);
 
 /**
  * The answer learns from the descriptions how long the collection is, or which condition failed. A

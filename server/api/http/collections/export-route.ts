@@ -6,6 +6,7 @@
  * Elements have no history, so the state is pinned while the client reads. If the writes meanwhile
  * keep too much memory, the connection is closed, and the client can continue as of then.
  */
+import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
@@ -19,16 +20,16 @@ import {
   type PageQuery,
 } from "../../../kv/index.ts";
 import type { Range } from "../keys/cursor.ts";
-import type { KvDeps } from "../keys/kv-routes.ts";
-import { EVERYTHING, parseRange } from "../keys/list-request.ts";
+import { ONE_RANGE, rangeAsked, rangeQuery } from "../keys/list-request.ts";
 import { linesOf, STREAM_BYTES } from "../keys/list-stream.ts";
-import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
-import { booleanParameter, NO_QUERY, parseQuery, type Query } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { type Answering, readHeaders } from "../response/answer.ts";
-import { forbidden, refuse } from "../response/error-response.ts";
+import { readOf, runRead, toRead } from "../keys/read.ts";
+import { READING } from "../openapi/call.ts";
+import { flag, readQuery } from "../request/parameters.ts";
+import { readHeaders, toResponse } from "../response/answer.ts";
+import { refuse } from "../response/error-response.ts";
 import { type Cut, LARGE_BYTES } from "../response/large-answers.ts";
-import { badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
+import { RequestRefusal } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
 import {
   descriptionToJson,
   jsonBytes,
@@ -39,49 +40,65 @@ import {
 } from "./collection-json.ts";
 import { readableDatabases } from "./read-routes.ts";
 
-const RANGE_PARAMETERS = ["db", "prefix", "start", "end"];
-const PARAMETERS: ReadonlySet<string> = new Set([
-  "allDatabases",
-  ...RANGE_PARAMETERS,
-  ...READ_PARAMETERS,
-]);
 const SLICE_KEYS = 250;
 const LINE_END = 0x0a;
 
-export function exportKeys({ gateway, answers }: KvDeps, request: RequestView): Answering {
-  const parts = new Parts();
-  const query = parts.take(parseQuery(request.target, PARAMETERS), NO_QUERY);
-  const { start, end } = parts.take(parseRange(query), EVERYTHING);
-  const isAll = parts.take(parseAllDatabases(query), false);
-  const read = parts.finish(parts.take(parseRead(query), DEFAULT_READ));
-  if (read instanceof RequestRefusal) return refuse(request, read);
-  const missing = gateway.guard?.missing({ right: "read", start, end });
-  if (missing !== undefined) return forbidden(missing);
-  return runRead(gateway, read, (reader, used) => {
-    const held = reader.holdKeys();
-    const answer = answers.begin(request, "list", STREAM_BYTES, { ended: () => held.giveUp() });
-    if (answer instanceof RequestRefusal) {
-      held.giveUp();
-      return refuse(request, answer);
-    }
-    const { clusterTime, wallTimeMs, nameOf } = gateway.clocks;
-    const databases = isAll ? readableDatabases(gateway, reader) : undefined;
-    const clocks = { clusterTime, wallTimeMs, nameOf };
-    const lines = allLines(held.view, { start, end }, databases, clocks);
-    const headers = {
-      ...readHeaders(reader.revision, used),
-      "Content-Type": "application/x-ndjson",
-    };
-    return answer.send(headers, whileHeld(held, lines));
-  });
-}
+const exportQuery = z
+  .object({
+    ...rangeQuery.shape,
+    allDatabases: flag.describe("All keys of each database that the token may read."),
+    ...readQuery.shape,
+  })
+  .refine(
+    ({ allDatabases, db, prefix, start, end }) =>
+      !allDatabases || (db ?? prefix ?? start ?? end) === undefined,
+    "Give either allDatabases, or a db and a range.",
+  )
+  .check(ONE_RANGE);
 
-function parseAllDatabases(query: Query): boolean | RequestRefusal {
-  const isAll = booleanParameter(query, "allDatabases", false);
-  return isAll === true && RANGE_PARAMETERS.some((name) => query.has(name))
-    ? badRequest("Give either allDatabases, or a db and a range.")
-    : isAll;
-}
+export const exportRoutes = new Resource("Collections");
+
+exportRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/export",
+    id: "exportKeys",
+    summary: "Read the keys of all types with their contents, at one moment",
+    right: ({ query }) => [toRead(rangeAsked(query))],
+    query: exportQuery,
+    answers: [
+      {
+        status: 200,
+        says: "A line with the revision, then lines that `raft-kv import` takes.",
+        content: { "application/x-ndjson": "text" },
+      },
+    ],
+    errors: ["BAD_KEY", "TOO_MANY_LISTS", ...READING],
+  },
+  async (c) => {
+    const { deps, gateway, request, query } = c.var;
+    const exported = await runRead(gateway, readOf(query), (reader, used) => {
+      const held = reader.holdKeys();
+      const answer = deps.answers.begin(request, "list", STREAM_BYTES, {
+        ended: () => held.giveUp(),
+      });
+      if (answer instanceof RequestRefusal) {
+        held.giveUp();
+        return refuse(request, answer);
+      }
+      const { clusterTime, wallTimeMs, nameOf } = gateway.clocks;
+      const databases = query.allDatabases ? readableDatabases(gateway, reader) : undefined;
+      const clocks = { clusterTime, wallTimeMs, nameOf };
+      const lines = allLines(held.view, rangeAsked(query), databases, clocks);
+      const headers = {
+        ...readHeaders(reader.revision, used),
+        "Content-Type": "application/x-ndjson",
+      };
+      return answer.send(headers, whileHeld(held, lines));
+    });
+    return toResponse(exported);
+  },
+);
 
 /** Joins short lines, since each piece of an answer costs a pass of the event loop. */
 function* whileHeld(held: HeldKeys, lines: Iterator<Buffer>): Generator<Buffer, Cut | undefined> {

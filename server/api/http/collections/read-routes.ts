@@ -2,6 +2,7 @@
  * The keys of all types, and the elements of one collection. Elements have no history, so each page
  * shows the present.
  */
+import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
@@ -13,29 +14,26 @@ import {
   keyIn,
   type PageQuery,
 } from "../../../kv/index.ts";
-import { type KvDeps, parseKey } from "../keys/kv-routes.ts";
+import type { Gateway } from "../../gateway.ts";
 import { pageEnd } from "../keys/list-page.ts";
-import { EVERYTHING, parseRest } from "../keys/list-request.ts";
-import { DEFAULT_READ, parseRead, READ_PARAMETERS, runRead } from "../keys/read.ts";
-import {
-  booleanParameter,
-  integerParameter,
-  NO_QUERY,
-  parseQuery,
-  type Query,
-} from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { COLLECTION_PATH, restOfPath } from "../request/target.ts";
+import { listingQuery, ONE_RANGE, withListing } from "../keys/list-request.ts";
+import { readOf, runRead, toRead, toReadKey } from "../keys/read.ts";
+import { json, READING } from "../openapi/call.ts";
+import { collectionPage, keyPage } from "../openapi/collection-answers.ts";
+import { keyInPath, limitOf, QUERY, readQuery } from "../request/parameters.ts";
 import {
   type Answer,
-  type Answering,
   jsonAnswer,
   readHeaders,
   recordHeaders,
+  toResponse,
 } from "../response/answer.ts";
-import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
-import { LARGE_BYTES, type LargeAnswers } from "../response/large-answers.ts";
-import { badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
+import { errorResponse, refuse } from "../response/error-response.ts";
+import { LARGE_BYTES } from "../response/large-answers.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
+import type { Call } from "../routing/route.ts";
+import { refusing } from "../routing/schemas.ts";
 import {
   descriptionToJson,
   jsonBytes,
@@ -45,89 +43,120 @@ import {
   jsonStreamState,
 } from "./collection-json.ts";
 
-const PAGE_PARAMETERS = ["db", "limit", "cursor", "reverse", ...READ_PARAMETERS];
-const LIST_PARAMETERS: ReadonlySet<string> = new Set([
-  "prefix",
-  "start",
-  "end",
-  "delimiter",
-  ...PAGE_PARAMETERS,
-]);
-const GET_PARAMETERS: ReadonlySet<string> = new Set(["key", "group", ...PAGE_PARAMETERS]);
-const PAGE_BOUNDS = { absent: 100, min: 1, max: LIMITS.elementsMax } as const;
 /** The values of a page are copied in order to measure them. */
 const LISTED_BYTES_MAX = 4 * 1024 * 1024;
 const MOST: PageQuery = { limit: LIMITS.elementsMax };
 
-export function listAllKeys({ gateway, answers }: KvDeps, request: RequestView): Answering {
-  const parts = new Parts();
-  const query = parts.take(parseQuery(request.target, LIST_PARAMETERS), NO_QUERY);
-  const asked = parts.finish({
-    listing: parts.take(parseRest(query), EVERYTHING),
-    limit: parts.take(integerParameter(query, "limit", PAGE_BOUNDS), 0),
-    read: parts.take(parseRead(query), DEFAULT_READ),
-  });
-  if (asked instanceof RequestRefusal) return refuse(request, asked);
-  const { listing, limit, read } = asked;
-  const missing = gateway.guard?.missing({ right: "read", start: listing.start, end: listing.end });
-  if (missing !== undefined) return forbidden(missing);
-  return runRead(gateway, read, ({ withCollections, revision }, used) => {
-    const grouping = listing.grouping && { ...listing.grouping, isAnyByte: true };
-    const page = withCollections.list({ ...listing, grouping, limit, bytesMax: LISTED_BYTES_MAX });
-    const items = page.items.map(({ key, record }) =>
-      descriptionToJson(key, record, gateway.clocks),
-    );
-    const databases = readableDatabases(gateway, { withCollections });
-    const json = `{"databases":[${databases.join()}],"items":[${items.join()}${pageEnd({ ...page, revision }, listing)}`;
-    return sized(answers, request, json, readHeaders(revision, used));
-  });
-}
+export const COLLECTION_KEY = {
+  param: keyInPath.describe(
+    "The key. One that a path cannot contain is given as `/v1/collections/?key=`.",
+  ),
+  keyInQueryAt: "/v1/collections/",
+} as const;
+
+const { cursor, reverse, delimiter } = listingQuery.shape;
+const pageQuery = readQuery.extend({ limit: limitOf("items", 100, LIMITS.elementsMax) });
+
+const keysQuery = listingQuery
+  .extend({
+    delimiter: delimiter.describe("Group the keys that continue after any of these bytes."),
+    ...pageQuery.shape,
+  })
+  .check(ONE_RANGE)
+  .transform(refusing(withListing));
+
+const elementsQuery = pageQuery.extend({
+  db: QUERY.db,
+  group: z
+    .string()
+    .optional()
+    .describe("Return the consumers and pending entries of this group of a stream."),
+  cursor: cursor.transform(refusing(parseCursor)),
+  reverse,
+});
+
+export const collectionRoutes = new Resource("Collections");
+
+collectionRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/keys",
+    id: "listAllKeys",
+    summary: "List the keys of all types with their size and expiry",
+    right: ({ query }) => [toRead(query.listing)],
+    query: keysQuery,
+    answers: [json(keyPage, "A page, as of now.")],
+    errors: ["BAD_KEY", ...READING],
+  },
+  async (c) => {
+    const { gateway } = c.var;
+    const { listing, given } = c.var.query;
+    const { limit } = given;
+    const answer = await runRead(gateway, readOf(given), ({ withCollections, revision }, used) => {
+      const grouping = listing.grouping && { ...listing.grouping, isAnyByte: true };
+      const page = withCollections.list({
+        ...listing,
+        grouping,
+        limit,
+        bytesMax: LISTED_BYTES_MAX,
+      });
+      const items = page.items.map(({ key, record }) =>
+        descriptionToJson(key, record, gateway.clocks),
+      );
+      const databases = readableDatabases(gateway, { withCollections });
+      const text = `{"databases":[${databases.join()}],"items":[${items.join()}${pageEnd({ ...page, revision }, listing)}`;
+      return sized(c.var, text, readHeaders(revision, used));
+    });
+    return toResponse(answer);
+  },
+);
+
+collectionRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/collections/:key",
+    id: "getCollection",
+    summary: "Read a hash, a list, a set, a sorted set or a stream",
+    right: toReadKey,
+    ...COLLECTION_KEY,
+    query: elementsQuery,
+    answers: [json(collectionPage, "A page, as of now.")],
+    errors: ["BAD_KEY", "NOT_FOUND", "WRONG_TYPE", ...READING],
+  },
+  async (c) => {
+    const { gateway, param, query } = c.var;
+    const key = keyIn(query.db, param);
+    const asked = { from: query.cursor, limit: query.limit, reverse: query.reverse === true };
+    const answer = await runRead(gateway, readOf(query), ({ withCollections, revision }, used) => {
+      const view = withCollections.view();
+      const record = view.get(key);
+      const extras = { used, revision };
+      const absent = (message: string) => errorResponse("NOT_FOUND", message, extras);
+      if (record === undefined) return absent("There is no such key.");
+      const kind = record.collection?.kind;
+      if (kind === undefined) {
+        return errorResponse("WRONG_TYPE", "The key has a value: GET /v1/kv/{key}.", extras);
+      }
+      const page =
+        query.group === undefined
+          ? elementPage(view, key, kind, asked)
+          : groupPage(view, key, query.group, asked, gateway.clocks);
+      if (page === undefined) return absent("The key has no stream with a group of this name.");
+      const text = descriptionToJson(key, record, gateway.clocks, page);
+      return sized(c.var, text, recordHeaders(`"${record.revision}"`, revision, used));
+    });
+    return toResponse(answer);
+  },
+);
 
 /** Returns the databases that have keys, and of which the caller may read all. */
 export function readableDatabases(
-  { guard }: KvDeps["gateway"],
+  { guard }: Gateway,
   { withCollections }: Pick<KvReader, "withCollections">,
 ): readonly number[] {
   return DATABASES.filter((database) => {
     const all = { right: "read", start: keyIn(database, ""), end: undefined } as const;
     return guard?.missing(all) === undefined && withCollections.countKeys(all.start, undefined) > 0;
-  });
-}
-
-export function getCollection({ gateway, answers }: KvDeps, request: RequestView): Answering {
-  const parts = new Parts();
-  const query = parts.take(parseQuery(request.target, GET_PARAMETERS), NO_QUERY);
-  const asked = parts.finish({
-    key: parts.take(parseCollectionKey(request, query), ""),
-    from: parts.take(parseCursor(query), undefined),
-    limit: parts.take(integerParameter(query, "limit", PAGE_BOUNDS), 0),
-    reverse: parts.take(booleanParameter(query, "reverse", false), false),
-    read: parts.take(parseRead(query), DEFAULT_READ),
-  });
-  if (asked instanceof RequestRefusal) return refuse(request, asked);
-  const { key } = asked;
-  const missing = gateway.guard?.missing({ right: "read", key });
-  if (missing !== undefined) return forbidden(missing);
-  return runRead(gateway, asked.read, ({ withCollections, revision }, used) => {
-    const view = withCollections.view();
-    const record = view.get(key);
-    const absent = (message: string) => errorResponse("NOT_FOUND", message, { used, revision });
-    if (record === undefined) return absent("There is no such key.");
-    const kind = record.collection?.kind;
-    if (kind === undefined) {
-      return errorResponse("WRONG_TYPE", "The key has a value: GET /v1/kv/{key}.", {
-        used,
-        revision,
-      });
-    }
-    const group = query.get("group");
-    const page =
-      group === undefined
-        ? elementPage(view, key, kind, asked)
-        : groupPage(view, key, group, asked, gateway.clocks);
-    if (page === undefined) return absent("The key has no stream with a group of this name.");
-    const json = descriptionToJson(key, record, gateway.clocks, page);
-    return sized(answers, request, json, recordHeaders(`"${record.revision}"`, revision, used));
   });
 }
 
@@ -172,21 +201,11 @@ function groupPage(
   return { consumers, ...page };
 }
 
-/** A key that a path cannot contain is given as `/v1/collections/?key=`. */
-export function parseCollectionKey(
-  { target }: RequestView,
-  query: Query,
-): ByteString | RequestRefusal {
-  const isInQuery = query.has("key") && restOfPath(target, COLLECTION_PATH) === "";
-  return parseKey(isInQuery ? "" : target, query, COLLECTION_PATH);
-}
-
 function cursorOf(next: ByteString | undefined): string | undefined {
   return next === undefined ? undefined : Buffer.from(next, "latin1").toString("base64url");
 }
 
-function parseCursor(query: Query): ByteString | RequestRefusal | undefined {
-  const cursor = query.get("cursor");
+function parseCursor(cursor: string | undefined): ByteString | RequestRefusal | undefined {
   if (cursor === undefined) return undefined;
   const from = Buffer.from(cursor, "base64url").toString("latin1");
   const isValid = from !== "" && from.length <= LIMITS.keyBytesMax && cursorOf(from) === cursor;
@@ -194,14 +213,9 @@ function parseCursor(query: Query): ByteString | RequestRefusal | undefined {
 }
 
 /** A long answer counts against the memory for answers until its client has read it. */
-function sized(
-  answers: LargeAnswers,
-  request: RequestView,
-  json: string,
-  headers: Record<string, string>,
-): Answer {
+function sized({ deps, request }: Call, json: string, headers: Record<string, string>): Answer {
   if (json.length <= LARGE_BYTES) return jsonAnswer(json, headers);
-  const answer = answers.begin(request, "value", json.length);
+  const answer = deps.answers.begin(request, "value", json.length);
   if (answer instanceof RequestRefusal) return refuse(request, answer);
   return answer.send(headers, [Buffer.from(`${json}\n`)].values());
 }

@@ -1,100 +1,171 @@
 /** Leases. Keys that are written with `?lease=` are deleted with their lease. */
 import { randomInt } from "node:crypto";
-import { databaseOf, keyToJsonFields, type LeaseView } from "../../../kv/index.ts";
-import type { Gateway } from "../../gateway.ts";
-import { parsePlainRead, runRead } from "../keys/read.ts";
-import { parseDigits } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { KEEPALIVE, LEASE_PATH, restOfPath, subjectOf } from "../request/target.ts";
 import {
-  type Answering,
+  type Coordination,
+  databaseOf,
+  encodeCoordination,
+  encodeLease,
+  keyToJsonFields,
+  type LeaseRequest,
+  type LeaseView,
+  QUIET_LEASES_LEVEL,
+} from "../../../kv/index.ts";
+import type { Gateway } from "../../gateway.ts";
+import { readOf, runRead } from "../keys/read.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, READING, WRITING } from "../openapi/call.ts";
+import { jsonFields } from "../request/json-fields.ts";
+import { forwardQuery, idOf, integer, readQuery } from "../request/parameters.ts";
+import {
+  isAnswer,
   jsonAnswer,
   plainHeaders,
   readHeaders,
   writeHeaders,
 } from "../response/answer.ts";
-import {
-  errorResponse,
-  forbidden,
-  internalErrorResponse,
-  refuse,
-} from "../response/error-response.ts";
-import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import { errorResponse } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
+import type { Call } from "../routing/route.ts";
 import { leaseWanted, nothing } from "./bodies.ts";
-import { leftMs, parseForward, requestLease, withFields } from "./call.ts";
+import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 
 /** The range of `randomInt`. Two of 100,000 leases have the same id once in 50,000 clusters. */
 const ID_MAX = 2 ** 48 - 1;
+const leaseId = idOf("lease");
 
-export function grantLease(gateway: Gateway, request: RequestView): Answering {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  return withFields(request, leaseWanted, ({ ttlMs }, respond) => {
-    const wanted = { kind: "grant", lease: randomInt(1, ID_MAX), ttlMs } as const;
-    requestLease(gateway, wanted, call.forward, respond, (result) => {
-      if (result.kind !== "lease") return respond(internalErrorResponse());
-      respond(jsonAnswer(`{"id":${result.lease},"ttlMs":${ttlMs}}`, plainHeaders(), 201));
-    });
-  });
+export const leaseRoutes = new Resource("Leases");
+
+leaseRoutes.addAccelerated(
+  {
+    method: "POST",
+    path: "/v1/leases",
+    id: "grantLease",
+    summary: "Create a lease, with which keys expire together",
+    right: "command",
+    query: forwardQuery,
+    body: jsonFields(leaseWanted),
+    answers: [json(schemas.lease, "The lease lives until it was not renewed for ttlMs.", 201)],
+    errors: ["BAD_JSON", "NO_ROOM", ...WRITING],
+  },
+  async (call) => {
+    const { ttlMs } = call.body;
+    const command = commandOf(call, { kind: "grant", lease: randomInt(1, ID_MAX), ttlMs });
+    const result = await coordinate(call, command, "lease");
+    if (isAnswer(result)) return result;
+    return jsonAnswer(`{"id":${result.lease},"ttlMs":${ttlMs}}`, plainHeaders(), 201);
+  },
+);
+
+leaseRoutes.addAccelerated(
+  {
+    method: "GET",
+    path: "/v1/leases",
+    id: "listLeases",
+    summary: "List all leases",
+    right: "some-writes",
+    query: heldQuery.extend({
+      after: integer(0).default(0).describe("Only leases with a higher id."),
+    }),
+    answers: [json(schemas.leases, "Repeat the call with the last id while there are more.")],
+    errors: READING,
+  },
+  (call) =>
+    listHeld(call, "leases", (reader, limit) =>
+      reader
+        .leasesAfter(call.query.after, limit)
+        .filter((lease) => typeof lease.id === "number")
+        .map(({ expiresAt, ...lease }) => ({
+          ...lease,
+          expiresInMs: leftMs(call.gateway, expiresAt),
+        })),
+    ),
+);
+
+leaseRoutes.addAccelerated(
+  {
+    method: "GET",
+    path: "/v1/leases/:id",
+    id: "getLease",
+    summary: "Read the remaining time and the keys of a lease",
+    right: "some-writes",
+    param: leaseId,
+    query: readQuery,
+    answers: [json(schemas.leaseState, "The lease.")],
+    errors: ["NOT_FOUND", ...READING],
+  },
+  ({ gateway, param: id, query }) =>
+    runRead(gateway, readOf(query), (reader, used) => {
+      const { revision } = reader;
+      const lease = reader.lease(id);
+      if (lease === undefined) {
+        const message = "The lease is unknown, has expired or was revoked.";
+        return errorResponse("NOT_FOUND", message, { used, revision });
+      }
+      // The lease may have keys of other clients, which this caller may not read.
+      const { guard } = gateway;
+      const keys = lease.keys.filter(
+        (key) => databaseOf(key) === 0 && guard?.missing({ right: "read", key }) === undefined,
+      );
+      return jsonAnswer(leaseJson(id, { ...lease, keys }, gateway), readHeaders(revision, used));
+    }),
+);
+
+leaseRoutes.addAccelerated(
+  {
+    method: "DELETE",
+    path: "/v1/leases/:id",
+    id: "revokeLease",
+    summary: "End a lease, and delete its keys",
+    right: "command",
+    param: leaseId,
+    query: forwardQuery,
+    answers: [json(schemas.deleted, "The lease has ended.")],
+    errors: ["NO_SUCH_LEASE", "BAD_JSON", ...WRITING],
+  },
+  async (call) => {
+    const command = commandOf(call, { kind: "revoke", lease: call.param });
+    const result = await coordinate(call, command, "deleted");
+    if (isAnswer(result)) return result;
+    const { deleted, revision } = result;
+    return jsonAnswer(JSON.stringify({ deleted, revision }), writeHeaders(revision));
+  },
+);
+
+leaseRoutes.addAccelerated(
+  {
+    method: "POST",
+    path: "/v1/leases/:id/keepalive",
+    id: "renewLease",
+    summary: "Renew a lease",
+    right: "command",
+    param: leaseId,
+    query: forwardQuery,
+    body: jsonFields(nothing),
+    answers: [json(schemas.lease, "The lease has its full time again.")],
+    errors: ["NO_SUCH_LEASE", "BAD_JSON", ...WRITING],
+  },
+  async (call) => {
+    const command = commandOf(call, { kind: "renew", lease: call.param });
+    const result = await coordinate(call, command, "lease");
+    return isAnswer(result) ? result : jsonAnswer(`{"id":${call.param},"ttlMs":${result.ttlMs}}`);
+  },
+);
+
+/** Requests for leases use no revisions once all nodes support that. */
+function commandOf({ gateway }: Call, request: LeaseRequest): Uint8Array {
+  const isSupported = gateway.reader.featureLevel >= QUIET_LEASES_LEVEL;
+  return isSupported ? encodeLease(request) : encodeCoordination(countedOf(request));
 }
 
-export function renewLease(gateway: Gateway, request: RequestView): Answering {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const lease = parseLease(subjectOf(request.target, LEASE_PATH, KEEPALIVE));
-  if (lease instanceof RequestRefusal) return refuse(request, lease);
-  return withFields(request, nothing, (_fields, respond) => {
-    requestLease(gateway, { kind: "renew", lease }, call.forward, respond, (result) => {
-      if (result.kind !== "lease") return respond(internalErrorResponse());
-      respond(jsonAnswer(JSON.stringify({ id: lease, ttlMs: result.ttlMs })));
-    });
-  });
-}
-
-export function revokeLease(gateway: Gateway, request: RequestView): Answering {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const lease = parseLease(restOfPath(request.target, LEASE_PATH));
-  if (lease instanceof RequestRefusal) return refuse(request, lease);
-  return withFields(request, nothing, (_fields, respond) => {
-    requestLease(gateway, { kind: "revoke", lease }, call.forward, respond, (result) => {
-      if (result.kind !== "deleted") return respond(internalErrorResponse());
-      const { deleted, revision } = result;
-      respond(jsonAnswer(JSON.stringify({ deleted, revision }), writeHeaders(revision)));
-    });
-  });
-}
-
-export function getLease(gateway: Gateway, request: RequestView): Answering {
-  const read = parsePlainRead(request);
-  if (read instanceof RequestRefusal) return refuse(request, read);
-  const id = parseLease(restOfPath(request.target, LEASE_PATH));
-  if (id instanceof RequestRefusal) return refuse(request, id);
-  const missing = gateway.guard?.missing("some-writes");
-  if (missing !== undefined) return forbidden(missing);
-  return runRead(gateway, read, (reader, used) => {
-    const { revision } = reader;
-    const lease = reader.lease(id);
-    if (lease === undefined) {
-      const message = "The lease is unknown, has expired or was revoked.";
-      return errorResponse("NOT_FOUND", message, { used, revision });
-    }
-    // The lease may have keys of other clients, which this caller may not read.
-    const { guard } = gateway;
-    const keys = lease.keys.filter(
-      (key) => databaseOf(key) === 0 && guard?.missing({ right: "read", key }) === undefined,
-    );
-    return jsonAnswer(leaseJson(id, { ...lease, keys }, gateway), readHeaders(revision, used));
-  });
+function countedOf(request: LeaseRequest): Coordination {
+  // Below that feature level, the log chooses the ids.
+  if (request.kind === "grant") return { kind: "lease-grant", ttlMs: request.ttlMs };
+  const kind = request.kind === "renew" ? "lease-renew" : "lease-revoke";
+  return { kind, lease: Number(request.lease) };
 }
 
 function leaseJson(id: number, { ttlMs, expiresAt, keys }: LeaseView, gateway: Gateway): string {
   const expiresInMs = leftMs(gateway, expiresAt);
   const shown = keys.map((key) => `{${keyToJsonFields(key)}}`).join(",");
   return `{"id":${id},"ttlMs":${ttlMs},"expiresInMs":${expiresInMs},"keys":[${shown}]}`;
-}
-
-function parseLease(text: string): number | RequestRefusal {
-  const lease = parseDigits(text);
-  return lease === undefined || lease === 0 ? badRequest("This is not a valid lease id.") : lease;
 }

@@ -3,176 +3,213 @@
  * after its request. If it asks again within this time, at any node, it continues at the same
  * place.
  */
-
+import * as z from "zod";
 import {
   type ByteString,
   type Coordination,
-  keyFromUrl,
+  encodeCoordination,
   type LockResult,
 } from "../../../kv/index.ts";
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import type { Gateway } from "../../gateway.ts";
-import { parsePlainRead, runRead } from "../keys/read.ts";
-import type { Respond } from "../request/body.ts";
-import { integerParameter } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { LOCK_PATH, RENEW, restOfPath, subjectOf } from "../request/target.ts";
+import { readOf, runRead } from "../keys/read.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, READING, WRITING } from "../openapi/call.ts";
+import { jsonFields } from "../request/json-fields.ts";
+import { forwardQuery, integer, keyInPath, keyPart, readQuery } from "../request/parameters.ts";
 import {
   type Answer,
-  type Answering,
+  isAnswer,
   jsonAnswer,
   readHeaders,
+  respondJson,
+  toResponse,
   writeHeaders,
 } from "../response/answer.ts";
-import {
-  errorResponse,
-  forbidden,
-  internalErrorResponse,
-  refuse,
-} from "../response/error-response.ts";
-import { badKey, badRequest, RequestRefusal } from "../response/refusal.ts";
-import { lockHeld, lockWanted, nothing } from "./bodies.ts";
-import { coordinate, leftMs, parseForward, withFields } from "./call.ts";
-import type { LockWaits } from "./lock-waits.ts";
+import { errorResponse, respondError, writeFailedResponse } from "../response/error-response.ts";
+import { badKey } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
+import type { Call } from "../routing/route.ts";
+import { lockHeld, lockWanted } from "./bodies.ts";
+import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 
-export interface LockDeps {
-  readonly gateway: Gateway;
-  readonly waits: LockWaits;
-}
-
-const TOKEN = { min: 1, max: Number.MAX_SAFE_INTEGER } as const;
 /** Keeps the previous time. */
 const SAME_TTL = 0;
 const KEPT_PLACE_MS = 2_000;
 const TAKEN = "Another owner holds the lock. Use waitMs to wait for it.";
+const NOT_FREED = "The lock did not become free within the waiting time.";
 
 type Acquire = Extract<Coordination, { readonly kind: "lock-acquire" }>;
 
-export function acquireLock(deps: LockDeps, request: RequestView): Answering {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const name = parseName(restOfPath(request.target, LOCK_PATH));
-  if (name instanceof RequestRefusal) return refuse(request, name);
-  return withFields(request, lockWanted, ({ owner, ttlMs, waitMs }, respond) => {
-    const asked = { kind: "lock-acquire", name, owner: bytesOf(owner), ttlMs, waitMs } as const;
-    acquire(deps, request, asked, call.forward, respond);
-  });
-}
+/** Names and owners must be text, because they are shown in JSON. */
+const IS_TEXT = z.refine<ByteString>((name) => bytesOf(textOf(name)) === name, {
+  params: { refusal: badKey("it is not UTF-8") },
+});
+const lockName = keyInPath
+  .pipe(z.string().check(IS_TEXT))
+  .describe("The name of the lock, UTF-8 with `%` escapes.");
 
-function acquire(
-  deps: LockDeps,
-  request: RequestView,
-  asked: Acquire,
-  forward: boolean,
-  respond: Respond,
-): void {
-  const { name, owner, ttlMs, waitMs } = asked;
-  const keptMs = waitMs === 0 ? 0 : waitMs + KEPT_PLACE_MS;
-  coordinate(deps.gateway, { ...asked, waitMs: keptMs }, forward, respond, (result) => {
-    if (result.kind !== "lock") respond(internalErrorResponse());
-    else if (result.state === "held") respond(heldAnswer(deps.gateway, asked, result));
-    else if (result.state === "taken") respond(errorResponse("LOCK_HELD", TAKEN));
-    else {
-      const { token: place, revision } = result;
-      const claim = (token: number): void => {
-        const command = { kind: "lock-renew", name, token, ttlMs } as const;
-        coordinate(deps.gateway, command, true, respond, (claimed) => {
-          if (claimed.kind !== "lock") respond(internalErrorResponse());
-          else respond(heldAnswer(deps.gateway, asked, claimed));
-        });
-      };
-      const giveUp = (): void =>
-        respond(
-          errorResponse("LOCK_HELD", "The lock did not become free within the waiting time."),
-        );
-      const wait = { name, owner, place, revision, waitMs, claim, giveUp };
-      deps.waits.add(wait);
-      request.whenGone?.((who) => {
-        if (!deps.waits.remove(wait)) return;
-        if (who === "server") {
-          // The place in the queue is kept until the client asks another node.
-          respond(errorResponse("STOPPING", "This node is stopping. Wait at another node."));
-          return;
-        }
-        const command = { kind: "lock-leave", name, place, revision } as const;
-        coordinate(deps.gateway, command, true, respond, () => giveUp());
+export const lockRoutes = new Resource("Locks");
+
+lockRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/locks",
+    id: "listLocks",
+    summary: "List all locks and their holders",
+    right: () => [{ right: "lock", start: "", end: undefined }],
+    query: heldQuery.extend({
+      after: keyPart.check(IS_TEXT).default("").describe("Only locks after this name."),
+    }),
+    answers: [json(schemas.locks, "Repeat the call with the last name while there are more.")],
+    errors: ["BAD_KEY", ...READING],
+  },
+  async (c) => {
+    const { gateway, query } = c.var;
+    const answer = await listHeld(c.var, "locks", (reader, limit) =>
+      reader.locksAfter(query.after, limit).map((lock) => shown(gateway, lock.name, lock)),
+    );
+    return toResponse(answer);
+  },
+);
+
+lockRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/locks/:name",
+    id: "getLock",
+    summary: "Read the holder of a lock",
+    right: ({ param }) => [{ right: "lock", key: param }],
+    param: lockName,
+    query: readQuery,
+    answers: [json(schemas.lockState, "Somebody does.")],
+    errors: ["BAD_KEY", "NOT_FOUND", ...READING],
+  },
+  async (c) => {
+    const { gateway, param: name, query } = c.var;
+    const answer = await runRead(gateway, readOf(query), (reader, used) => {
+      const { revision } = reader;
+      const lock = reader.lock(name);
+      return lock === undefined
+        ? errorResponse("NOT_FOUND", "The lock is free.", { used, revision })
+        : jsonAnswer(JSON.stringify(shown(gateway, name, lock)), readHeaders(revision, used));
+    });
+    return toResponse(answer);
+  },
+);
+
+lockRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/locks/:name",
+    id: "acquireLock",
+    summary: "Acquire a lock, or wait for it",
+    right: "command",
+    param: lockName,
+    query: forwardQuery,
+    body: jsonFields(lockWanted),
+    answers: [json(schemas.lock, "The owner has the lock.")],
+    errors: ["BAD_KEY", "BAD_JSON", "LOCK_HELD", "LOCK_LOST", "NO_ROOM", ...WRITING],
+  },
+  async (c) => {
+    const { gateway, param: name, body } = c.var;
+    const owner = bytesOf(body.owner);
+    const asked: Acquire = { ...body, kind: "lock-acquire", name, owner };
+    const waitMs = body.waitMs === 0 ? 0 : body.waitMs + KEPT_PLACE_MS;
+    const first = await coordinate(c.var, encodeCoordination({ ...asked, waitMs }), "lock");
+    if (isAnswer(first)) return toResponse(first);
+    if (first.state === "taken") return respondError("LOCK_HELD", TAKEN);
+    const held = first.state === "held" ? first : await waitInQueue(c.var, asked, first);
+    if (isAnswer(held)) return toResponse(held);
+    return respondJson(shown(gateway, name, { owner, ...held }), writeHeaders(held.revision));
+  },
+);
+
+lockRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/locks/:name/renew",
+    id: "renewLock",
+    summary: "Keep a lock",
+    right: "command",
+    param: lockName,
+    query: forwardQuery,
+    body: jsonFields(lockHeld),
+    answers: [json(schemas.lockRenewed, "The lock is held for its full time again.")],
+    errors: ["BAD_KEY", "BAD_JSON", "LOCK_LOST", ...WRITING],
+  },
+  async (c) => {
+    const { token, ttlMs = SAME_TTL } = c.var.body;
+    const command = encodeCoordination({ kind: "lock-renew", name: c.var.param, token, ttlMs });
+    const result = await coordinate(c.var, command, "lock");
+    if (isAnswer(result)) return toResponse(result);
+    const expiresInMs = leftMs(c.var.gateway, result.expiresAt);
+    return respondJson({ token: result.token, expiresInMs }, writeHeaders(result.revision));
+  },
+);
+
+lockRoutes.add(
+  {
+    method: "DELETE",
+    path: "/v1/locks/:name",
+    id: "releaseLock",
+    summary: "Release a lock",
+    right: "command",
+    param: lockName,
+    query: forwardQuery.extend({
+      token: integer(1).describe("The token that the holder received."),
+    }),
+    answers: [json(schemas.lockReleased, "The lock passes to the client that has waited longest.")],
+    errors: ["BAD_KEY", "BAD_JSON", "LOCK_LOST", ...WRITING],
+  },
+  async (c) => {
+    const { param: name, query } = c.var;
+    const command = encodeCoordination({ kind: "lock-release", name, token: query.token });
+    const result = await coordinate(c.var, command, "deleted");
+    if (isAnswer(result)) return toResponse(result);
+    return respondJson({ released: true }, writeHeaders(result.revision));
+  },
+);
+
+function waitInQueue(
+  { deps: { waits }, gateway, request }: Call,
+  { name, owner, ttlMs, waitMs }: Acquire,
+  { token: place, revision }: LockResult,
+): Promise<LockResult | Answer> {
+  return new Promise((resolve) => {
+    const claim = (token: number): void => {
+      const command = encodeCoordination({ kind: "lock-renew", name, token, ttlMs });
+      resolve(coordinate({ gateway, query: { forward: true } }, command, "lock"));
+    };
+    const giveUp = (): void => resolve(errorResponse("LOCK_HELD", NOT_FREED));
+    const wait = { name, owner, place, revision, waitMs, claim, giveUp };
+    waits.add(wait);
+    request.whenGone?.((who) => {
+      if (!waits.remove(wait)) return;
+      if (who === "server") {
+        // The place in the queue is kept until the client asks another node.
+        resolve(errorResponse("STOPPING", "This node is stopping. Wait at another node."));
+        return;
+      }
+      const command = encodeCoordination({ kind: "lock-leave", name, place, revision });
+      gateway.submit(command, true, (outcome) => {
+        if (outcome.kind === "applied") giveUp();
+        else resolve(writeFailedResponse(outcome));
       });
-    }
-  });
-}
-
-export function renewLock(gateway: Gateway, request: RequestView): Answering {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const name = parseName(subjectOf(request.target, LOCK_PATH, RENEW));
-  if (name instanceof RequestRefusal) return refuse(request, name);
-  return withFields(request, lockHeld, ({ token, ttlMs = SAME_TTL }, respond) => {
-    const asked = { kind: "lock-renew", name, token, ttlMs } as const;
-    coordinate(gateway, asked, call.forward, respond, (result) => {
-      if (result.kind !== "lock") return respond(internalErrorResponse());
-      const { expiresAt, revision } = result;
-      const json = `{"token":${result.token},"expiresInMs":${leftMs(gateway, expiresAt)}}`;
-      respond(jsonAnswer(json, writeHeaders(revision)));
     });
   });
 }
 
-export function releaseLock(gateway: Gateway, request: RequestView): Answering {
-  const call = parseForward(request, ["token"]);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const name = parseName(restOfPath(request.target, LOCK_PATH));
-  if (name instanceof RequestRefusal) return refuse(request, name);
-  const token = integerParameter(call.query, "token", { ...TOKEN, absent: 0 });
-  if (token instanceof RequestRefusal) return refuse(request, token);
-  if (token === 0) return refuse(request, badRequest("Give the token of the lock as ?token=."));
-  return withFields(request, nothing, (_fields, respond) => {
-    const command = { kind: "lock-release", name, token } as const;
-    coordinate(gateway, command, call.forward, respond, (result) => {
-      if (result.kind !== "deleted") return respond(internalErrorResponse());
-      respond(jsonAnswer('{"released":true}', writeHeaders(result.revision)));
-    });
-  });
+interface Holder extends Pick<LockResult, "token" | "expiresAt"> {
+  readonly owner: ByteString;
+  readonly waiting?: number;
 }
 
-export function getLock(gateway: Gateway, request: RequestView): Answering {
-  const read = parsePlainRead(request);
-  if (read instanceof RequestRefusal) return refuse(request, read);
-  const name = parseName(restOfPath(request.target, LOCK_PATH));
-  if (name instanceof RequestRefusal) return refuse(request, name);
-  const missing = gateway.guard?.missing({ right: "lock", key: name });
-  if (missing !== undefined) return forbidden(missing);
-  return runRead(gateway, read, (reader, used) => {
-    const { revision } = reader;
-    const lock = reader.lock(name);
-    if (lock === undefined) {
-      return errorResponse("NOT_FOUND", "The lock is free.", { used, revision });
-    }
-    const { waiting } = lock;
-    const json = lockJson(gateway, name, lock).slice(0, -1);
-    return jsonAnswer(`${json},"waiting":${waiting}}`, readHeaders(revision, used));
-  });
-}
-
-function heldAnswer(gateway: Gateway, { name, owner }: Acquire, result: LockResult): Answer {
-  return jsonAnswer(lockJson(gateway, name, { owner, ...result }), writeHeaders(result.revision));
-}
-
-function lockJson(
+function shown(
   gateway: Gateway,
   name: ByteString,
-  lock: { readonly owner: ByteString; readonly token: number; readonly expiresAt: number },
-): string {
-  return JSON.stringify({
-    name: textOf(name),
-    owner: textOf(lock.owner),
-    token: lock.token,
-    expiresInMs: leftMs(gateway, lock.expiresAt),
-  });
-}
-
-/** Names and owners must be text, because they are shown in JSON. */
-function parseName(text: string): ByteString | RequestRefusal {
-  const name = keyFromUrl(text);
-  if (typeof name !== "string") return badKey(name.message);
-  return bytesOf(textOf(name)) === name ? name : badKey("it is not UTF-8");
+  { owner, token, expiresAt, waiting }: Holder,
+): object {
+  const expiresInMs = leftMs(gateway, expiresAt);
+  return { name: textOf(name), owner: textOf(owner), token, expiresInMs, waiting };
 }

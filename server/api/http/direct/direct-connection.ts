@@ -12,11 +12,12 @@ import type { Client } from "../../insight/index.ts";
 import type { Connections } from "../admission/connections.ts";
 import type { Origins } from "../admission/origins.ts";
 import type { RequestGate } from "../admission/request-gate.ts";
-import type { App } from "../app.ts";
 import { RequestRecord, type RequestRecords } from "../request/request-record.ts";
 import type { Answer } from "../response/answer.ts";
 import type { NodeHeaders } from "../response/node-headers.ts";
 import { notHttp, type RequestRefusal, requestTimeout } from "../response/refusal.ts";
+import type { AddedRoute } from "../routing/resource.ts";
+import type { Accelerator } from "./accelerator.ts";
 import type { AnswerHeads } from "./answer-head.ts";
 import { type DirectRequest, type Fields, readRequest } from "./direct-request.ts";
 import { sendPieces } from "./pieces.ts";
@@ -31,7 +32,7 @@ interface WaitingLimits {
 }
 
 export interface DirectParts {
-  readonly app: App;
+  readonly accelerator: Accelerator;
   readonly clock: Clock;
   readonly connections: Connections;
   readonly gate: RequestGate;
@@ -117,16 +118,18 @@ export class DirectConnection {
       this.#parts.connections.receive(socket);
       return;
     }
-    if (request === undefined || this.#parts.gate.checkFields(request) !== undefined) {
+    const { accelerator, gate } = this.#parts;
+    const route = request && accelerator.routeOf(request.method, request.target);
+    if (request === undefined || route === undefined || gate.checkFields(request) !== undefined) {
       this.#handOver(bytes);
       return;
     }
     this.#fields = request.fields;
-    this.#serve(request);
+    this.#serve(route, request);
   };
 
-  #serve(request: DirectRequest): void {
-    const { app, clock, connections, requests } = this.#parts;
+  #serve(route: AddedRoute, request: DirectRequest): void {
+    const { accelerator, clock, connections, requests } = this.#parts;
     this.#request = request;
     this.#isLast = request.fields.isLast;
     this.#hasServed = true;
@@ -135,7 +138,7 @@ export class DirectConnection {
     this.#record = new RequestRecord(requests, this.#client, method, target, this.#sinceMs);
     request.record = this.#record;
     connections.begin(this.#socket);
-    const answer = app.answer(request);
+    const answer = accelerator.answer(route, request);
     if (answer instanceof Promise) void answer.then(this.#answer);
     else this.#answer(answer);
   }

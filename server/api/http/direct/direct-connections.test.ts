@@ -1,17 +1,16 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
-import { SystemClock } from "../../../platform/clock.ts";
 import { Activity } from "../../insight/index.ts";
-import { createHttpServer, HTTP_TIMEOUTS } from "../index.ts";
-import { FakeGateway } from "../testing/fake-gateway.ts";
+import { HTTP_TIMEOUTS } from "../index.ts";
 import {
   exchange,
   type FixtureOptions,
-  nodeHeadersOf,
   openSocket,
+  request,
   startFixture,
 } from "../testing/http-fixture.ts";
+import { Accelerator } from "./accelerator.ts";
 
 const GET = "GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
@@ -72,7 +71,7 @@ test("requests are counted by route, method and status", async () => {
   ]);
 });
 
-test("an answer that fails after its beginning is cut off", async () => {
+test("an answer that fails after its beginning is cut off", async (t) => {
   const body = (): ReadableStream<Uint8Array> => {
     const pieces = [Buffer.from("begun")];
     return new ReadableStream({
@@ -83,14 +82,26 @@ test("an answer that fails after its beginning is cut off", async () => {
       },
     });
   };
-  const server = createHttpServer({
-    app: { routes: [], answer: () => ({ status: 200, headers: {}, body: body() }) },
-    clock: new SystemClock(),
-    logger: { error: () => assert.fail() },
-    node: nodeHeadersOf(new FakeGateway()),
-    bindAddress: "127.0.0.1",
-  });
-  await new Promise((resolve) => server.listen(0, resolve));
-  assert.match(await exchange(server.port, GET), /\r\n\r\n5\r\nbegun\r\n$/u);
-  await new Promise<void>((resolve) => server.drain(0, resolve));
+  t.mock.method(Accelerator.prototype, "answer", () => ({
+    status: 200,
+    headers: {},
+    body: body(),
+  }));
+  const fixture = await startFixture();
+  t.after(() => fixture.close());
+  assert.match(await exchange(fixture.port, GET), /\r\n\r\n5\r\nbegun\r\n$/u);
+  assert.deepEqual(fixture.errors, []);
 });
+
+for (const [fastPath, calls] of [
+  ["on", 1],
+  ["off", 0],
+] as const) {
+  test(`with the fast path ${fastPath}, the accelerator answers ${calls} of 1 reads`, async (t) => {
+    const answer = t.mock.method(Accelerator.prototype, "answer");
+    const fixture = await startFixture({ fastPath });
+    t.after(() => fixture.close());
+    assert.equal((await request(fixture.port, "GET /v1/kv/a")).status, 404);
+    assert.equal(answer.mock.callCount(), calls);
+  });
+}

@@ -90,9 +90,8 @@ export class DirectRequest implements RequestView, GatedRequest {
     this.#socket.destroy();
   }
 
-  body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
-    const body = this.#body;
-    queueMicrotask(() => done(body.length > bytesMax ? tooLarge(bytesMax) : body));
+  body(bytesMax: number): Buffer | RequestRefusal {
+    return this.#body.length > bytesMax ? tooLarge(bytesMax) : this.#body;
   }
 }
 

@@ -1,46 +1,49 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestRefusal } from "../response/refusal.ts";
-import { isNotModified, parseSession, parseWriteCondition } from "./conditions.ts";
+import { outputOf } from "../routing/schemas.ts";
+import { parseSession } from "../sessions/repeats.ts";
+import { conditionalHeaders, conditionOf, isNotModified } from "./conditions.ts";
 
-function sent(headers: Readonly<Record<string, string>>) {
-  return { header: (name: string) => headers[name] };
+function conditionIn(headers: Readonly<Record<string, string>>) {
+  const output = outputOf(conditionalHeaders, headers, "header");
+  return output instanceof RequestRefusal ? output : conditionOf(output);
 }
 
 test("the conditions of a write", () => {
-  assert.deepEqual(parseWriteCondition(sent({})), { kind: "none" });
-  assert.deepEqual(parseWriteCondition(sent({ "if-match": '"7"' })), {
+  assert.deepEqual(conditionIn({}), { kind: "none" });
+  assert.deepEqual(conditionIn({ "If-Match": '"7"' }), {
     kind: "revision",
     revision: 7,
   });
-  assert.deepEqual(parseWriteCondition(sent({ "if-match": '"7-bytes"' })), {
+  assert.deepEqual(conditionIn({ "If-Match": '"7-bytes"' }), {
     kind: "revision",
     revision: 7,
   });
-  assert.deepEqual(parseWriteCondition(sent({ "if-match": "*" })), { kind: "exists" });
-  assert.deepEqual(parseWriteCondition(sent({ "if-none-match": "*" })), { kind: "absent" });
+  assert.deepEqual(conditionIn({ "If-Match": "*" }), { kind: "exists" });
+  assert.deepEqual(conditionIn({ "If-None-Match": "*" }), { kind: "absent" });
 });
 
 test("a condition that is not understood is refused, never ignored", () => {
   const cases: readonly Record<string, string>[] = [
-    { "if-match": "7" },
-    { "if-match": '"7' },
-    { "if-match": '""' },
-    { "if-match": '"' },
-    { "if-match": 'W/"7"' },
-    { "if-match": '"7", "8"' },
-    { "if-match": '"-1"' },
-    { "if-match": '"07"' },
-    { "if-match": '"9007199254740992"' },
-    { "if-match": "" },
-    { "if-none-match": '"7"' },
-    { "if-match": "*", "if-none-match": "*" },
-    { "if-match": '"7-byte"' },
-    { "if-unmodified-since": "Sat, 31 Jan 2026 12:00:00 GMT" },
-    { "if-unmodified-since": "Sat, 31 Jan 2026 12:00:00 GMT", "if-match": '"7"' },
+    { "If-Match": "7" },
+    { "If-Match": '"7' },
+    { "If-Match": '""' },
+    { "If-Match": '"' },
+    { "If-Match": 'W/"7"' },
+    { "If-Match": '"7", "8"' },
+    { "If-Match": '"-1"' },
+    { "If-Match": '"07"' },
+    { "If-Match": '"9007199254740992"' },
+    { "If-Match": "" },
+    { "If-None-Match": '"7"' },
+    { "If-Match": "*", "If-None-Match": "*" },
+    { "If-Match": '"7-byte"' },
+    { "If-Unmodified-Since": "Sat, 31 Jan 2026 12:00:00 GMT" },
+    { "If-Unmodified-Since": "Sat, 31 Jan 2026 12:00:00 GMT", "If-Match": '"7"' },
   ];
   for (const headers of cases) {
-    assert(parseWriteCondition(sent(headers)) instanceof RequestRefusal, JSON.stringify(headers));
+    assert(conditionIn(headers) instanceof RequestRefusal, JSON.stringify(headers));
   }
 });
 
@@ -55,10 +58,10 @@ test("a reader that has a revision is told so", () => {
 });
 
 test("a session stamp is an id and two numbers", () => {
-  assert.equal(parseSession(sent({})), undefined);
+  assert.equal(conditionalHeaders.parse({}).Session, undefined);
   const stamp = { id: "s-1-ab", sequence: 5, lowestUnanswered: 3 };
-  assert.deepEqual(parseSession(sent({ session: "s-1-ab;5;3" })), stamp);
-  assert.deepEqual(parseSession(sent({ session: "s-1-ab; 5; 3" })), stamp);
+  assert.deepEqual(parseSession("s-1-ab;5;3"), stamp);
+  assert.deepEqual(parseSession("s-1-ab; 5; 3"), stamp);
   const bad = [
     "",
     "s",
@@ -75,6 +78,5 @@ test("a session stamp is an id and two numbers", () => {
     "s t;1;1",
     `${"s".repeat(129)};1;1`,
   ];
-  for (const session of bad)
-    assert(parseSession(sent({ session })) instanceof RequestRefusal, session);
+  for (const session of bad) assert(parseSession(session) instanceof RequestRefusal, session);
 });

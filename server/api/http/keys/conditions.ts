@@ -1,48 +1,91 @@
 /**
- * The headers that decide whether a write takes effect: If-Match, If-None-Match and Session. An
- * invalid condition is refused and never ignored, since the write would be unconditional.
+ * The headers that decide whether a write takes effect. An invalid condition is refused and never
+ * ignored, since the write would be unconditional.
  */
-import {
-  keyFromUrl,
-  type LockGuard,
-  type PlainCondition,
-  rangeOf,
-  type SessionStamp,
-} from "../../../kv/index.ts";
+import * as z from "zod";
+import { keyFromUrl, type LockGuard, type PlainCondition, rangeOf } from "../../../kv/index.ts";
+import { atMostOne, unsupported } from "../request/parameters.ts";
 import { parseDigits } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
 import { badRequest, type RequestRefusal } from "../response/refusal.ts";
+import type { Call } from "../routing/route.ts";
+import { refusing } from "../routing/schemas.ts";
+import {
+  parseIdempotencyKey,
+  parseSession,
+  REQUEST_NAME,
+  requestKeyOf,
+} from "../sessions/repeats.ts";
 
-export const UNCONDITIONAL: PlainCondition = { kind: "none" };
+const UNCONDITIONAL: PlainCondition = { kind: "none" };
 const EXISTS: PlainCondition = { kind: "exists" };
 const ABSENT: PlainCondition = { kind: "absent" };
-
 const BYTES = "-bytes";
 
-type Headers = Pick<RequestView, "header">;
-
-/** Whether a request has a condition that HTTP knows for writes. */
-export function hasCondition(request: Headers): boolean {
-  return ["if-match", "if-none-match", "if-unmodified-since"].some(
-    (name) => request.header(name) !== undefined,
-  );
+/** `usual` is the form that the API document recommends; `parse` may accept more. */
+function headerOf<Value>(usual: RegExp, parse: (text: string) => Value | RequestRefusal) {
+  return z.string().meta({ pattern: usual.source }).transform(refusing(parse)).optional();
 }
 
-export function parseWriteCondition(request: Headers): PlainCondition | RequestRefusal {
-  if (request.header("if-unmodified-since") !== undefined) {
-    return badRequest(
-      "A second has many writes: send If-Match in the place of If-Unmodified-Since.",
-    );
-  }
-  const match = request.header("if-match");
-  const noneMatch = request.header("if-none-match");
-  if (match === undefined && noneMatch === undefined) return UNCONDITIONAL;
-  if (match !== undefined && noneMatch !== undefined) {
-    return badRequest("Send If-Match or If-None-Match, not both.");
-  }
-  if (match === undefined) {
-    return noneMatch === "*" ? ABSENT : badRequest("A write accepts only If-None-Match: *.");
-  }
+/** The headers that make retries safe, and the one that names a lock. */
+const guardHeaders = z
+  .object({
+    "If-Lock": headerOf(/^[\w.-]{1,64};[1-9]\d{0,14}$/, parseLock).describe(
+      "`name;token`: write only while the lock is held under this token.",
+    ),
+    "Idempotency-Key": headerOf(REQUEST_NAME, parseIdempotencyKey).describe(
+      "A repeated request with the same key is not executed again and gets the first answer.",
+    ),
+    Session: headerOf(/^[\w.-]{1,128};[1-9]\d{0,14};1$/, parseSession).describe(
+      "`id;sequence;lowest-unanswered`, for clients that number their writes.",
+    ),
+  })
+  .check(atMostOne("Session", "Idempotency-Key"));
+
+export const conditionalHeaders = guardHeaders
+  .safeExtend({
+    "If-Match": headerOf(/^(\*|"(0|[1-9]\d{0,14})(-bytes)?")$/, parseMatch).describe(
+      'Writes only if the key is at this revision, as in `"7"`; `*`: if it exists.',
+    ),
+    "If-None-Match": z
+      .literal("*", "must be * in a write")
+      .optional()
+      .describe("Write only if the key does not exist."),
+    "If-Unmodified-Since": unsupported("a second has many writes, so send If-Match"),
+  })
+  .check(atMostOne("If-Match", "If-None-Match"));
+export type ConditionalHeaders = z.output<typeof conditionalHeaders>;
+
+/** For writes that do not concern one record. */
+export function unconditionalHeaders(advice: string) {
+  const refused = unsupported(advice);
+  return guardHeaders.safeExtend({
+    "If-Match": refused,
+    "If-None-Match": refused,
+    "If-Unmodified-Since": refused,
+  });
+}
+
+export const cacheHeaders = z.object({
+  "If-None-Match": z
+    .string()
+    .optional()
+    .describe("The ETag of an answer that the client still has."),
+});
+
+export function conditionOf(header: ConditionalHeaders): PlainCondition {
+  return header["If-Match"] ?? (header["If-None-Match"] === undefined ? UNCONDITIONAL : ABSENT);
+}
+
+export type GuardedCall = Call<{ readonly header: z.output<typeof guardHeaders> }>;
+
+/** Returns the fields for a command. */
+export function guardsOf({ header, request, deps }: GuardedCall) {
+  const name = header["Idempotency-Key"];
+  const requestKey = name === undefined ? undefined : requestKeyOf(name, request, deps.repeats);
+  return { session: header.Session, requestKey, lock: header["If-Lock"] };
+}
+
+function parseMatch(match: string): PlainCondition | RequestRefusal {
   if (match === "*") return EXISTS;
   // Either answer tells the revision.
   const revision = parseEntityTag(match.replace(`${BYTES}"`, '"'));
@@ -90,9 +133,7 @@ function parseEntityTag(tag: string): number | undefined {
 /**
  * Parses `If-Lock: name;token`: the write is only applied while the lock is held under that token.
  */
-export function parseLock(request: Headers): LockGuard | RequestRefusal | undefined {
-  const header = request.header("if-lock");
-  if (header === undefined) return undefined;
+function parseLock(header: string): LockGuard | RequestRefusal {
   const [encoded = "", token = "", ...rest] = header.split(";").map((part) => part.trim());
   const name = keyFromUrl(encoded);
   const number = parseDigits(token);
@@ -102,34 +143,4 @@ export function parseLock(request: Headers): LockGuard | RequestRefusal | undefi
   return badRequest(
     "If-Lock must be name;token, with the name percent-encoded as in the path of the lock.",
   );
-}
-
-const SESSION_ID = /^[\w.-]{1,128}$/;
-
-export function isSessionId(text: string): boolean {
-  return SESSION_ID.test(text);
-}
-
-/** `Session: id;sequence;lowest-unanswered`. */
-export function parseSession(request: Headers): SessionStamp | RequestRefusal | undefined {
-  const header = request.header("session");
-  if (header === undefined) return undefined;
-  const parts = header.split(";");
-  const [id, sequenceText, lowestText] = parts.map((part) => part.trim());
-  const sequence = parseDigits(sequenceText ?? "");
-  const lowestUnanswered = parseDigits(lowestText ?? "");
-  if (
-    parts.length !== 3 ||
-    id === undefined ||
-    !isSessionId(id) ||
-    sequence === undefined ||
-    lowestUnanswered === undefined ||
-    lowestUnanswered < 1 ||
-    sequence < lowestUnanswered
-  ) {
-    return badRequest(
-      "Session must be id;sequence;lowest-unanswered, with 1 <= lowest-unanswered <= sequence.",
-    );
-  }
-  return { id, sequence, lowestUnanswered };
 }

@@ -12,16 +12,14 @@ import {
 } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
+import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answering, jsonAnswer, jsonLine, readHeaders } from "../response/answer.ts";
 import { errorResponse, refuse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { RequestRefusal } from "../response/refusal.ts";
-import type { KvDeps } from "./kv-routes.ts";
 import { itemsToJsonPieces, type KeyedRecord } from "./list-page.ts";
 import { runReadAt } from "./read.ts";
-
-export const VERSIONS_LIMIT = { absent: 100, min: 1, max: LIMITS.listItemsDefault } as const;
 
 interface HistoryRequest {
   readonly key: ByteString;
@@ -41,7 +39,7 @@ interface Deletion {
   readonly principal: string;
 }
 
-export function listVersions(deps: KvDeps, request: RequestView, asked: HistoryRequest): Answering {
+export function listVersions(deps: Deps, request: RequestView, asked: HistoryRequest): Answering {
   return runReadAt(deps.gateway, asked.read, asked.revision, ({ revision }, used) => {
     const { versions, hasMore, bytes } = versionsAt(revision, deps.gateway, asked);
     if (versions.length === 0) {

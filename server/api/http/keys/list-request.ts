@@ -1,21 +1,10 @@
-/**
- * Parses the query of a listing: its range, its order, what it shows, and the position in a cursor.
- */
-import { LIMITS } from "../../../../clients/contract.ts";
-import { databaseOf, type Grouping, keyIn, prefixEnd } from "../../../kv/index.ts";
+/** The query of a range or a listing: its bounds, its order, and the position in a cursor. */
+import * as z from "zod";
+import { type ByteString, databaseOf, keyIn, prefixEnd } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
-import {
-  booleanParameter,
-  databaseParameter,
-  integerParameter,
-  NO_QUERY,
-  parseQuery,
-  type Query,
-} from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { badKey, badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
+import { booleanText, keyInQuery, keyPart, QUERY } from "../request/parameters.ts";
+import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 import { DELIMITER_BYTES_MAX, decodeCursor, type Listing, type Range } from "./cursor.ts";
-import { DEFAULT_READ, PAST_READ_PARAMETERS, parseRead, parseRevision } from "./read.ts";
 
 export interface ListRequest {
   readonly listing: Listing;
@@ -32,76 +21,70 @@ export interface ListRequest {
   readonly isStream: boolean;
 }
 
+/** These fields have no defaults, because only those that are given must agree with a cursor. */
+export const rangeQuery = z.object({
+  prefix: keyPart.optional().describe("All keys with this prefix."),
+  start: keyPart.optional().describe("The first key."),
+  end: keyPart.optional().describe("The end of the range, which is not included."),
+  db: QUERY.db.unwrap().optional().describe("The database of the keys; by default 0."),
+});
+type RangeQuery = z.output<typeof rangeQuery>;
+
+export const ONE_RANGE = z.refine<RangeQuery>(
+  ({ prefix, start, end }) => prefix === undefined || (start ?? end) === undefined,
+  "Give either prefix, or start and end.",
+);
+
+/** For the API document. A request with this parameter is answered by kv-routes.ts. */
+export const SINGLE_KEY = keyInQuery
+  .optional()
+  .describe("The key, as in `/v1/kv/{key}`, with the parameters of that call.");
+
+export const listingQuery = rangeQuery.extend({
+  cursor: z
+    .string()
+    .optional()
+    .describe(
+      "Continue after the page that returned this cursor. Its content may change between versions.",
+    ),
+  reverse: booleanText.optional().describe("List from the last key to the first."),
+  delimiter: z
+    .string(`must have 1 to ${DELIMITER_BYTES_MAX} bytes`)
+    .min(1)
+    .max(DELIMITER_BYTES_MAX)
+    .optional()
+    .describe("Group the keys that continue after the next one of these."),
+});
+type ListingQuery = z.output<typeof listingQuery> & { readonly revision?: number | undefined };
+
+export function rangeAsked({ prefix, start = "", end, db = 0 }: RangeQuery): Range {
+  if (prefix !== undefined) return withPrefix(keyIn(db, prefix));
+  return { start: keyIn(db, start), end: end === undefined ? end : keyIn(db, end) };
+}
+
+export function withPrefix(start: ByteString): Range {
+  return { start, end: prefixEnd(start) };
+}
+
 const LISTING_PARAMETERS = ["prefix", "start", "end", "reverse", "delimiter", "revision"] as const;
-const LIST_PARAMETERS: ReadonlySet<string> = new Set([
-  ...LISTING_PARAMETERS,
-  "db",
-  "limit",
-  "cursor",
-  "keys",
-  "count",
-  ...PAST_READ_PARAMETERS,
-]);
 
-const PAGE_BOUNDS = { absent: LIMITS.listItemsDefault, min: 1, max: LIMITS.listItemsMax };
-const WHOLE_BOUNDS = { ...PAGE_BOUNDS, absent: Number.POSITIVE_INFINITY };
-
-/** Replaces refused values (see `Parts`). */
-export const EVERYTHING: Listing = {
-  start: "",
-  end: undefined,
-  reverse: false,
-  grouping: undefined,
-  revision: 0,
-};
-
-export function parseList(request: RequestView): ListRequest | RequestRefusal {
-  const parts = new Parts();
-  const query = parts.take(parseQuery(request.target, LIST_PARAMETERS), NO_QUERY);
-  const shown = parts.take(parseShown(query), "records");
-  const isStream = shown !== "count" && acceptsLines(request.header("accept"));
-  const bounds = isStream || shown === "count" ? WHOLE_BOUNDS : PAGE_BOUNDS;
-  const listing = parts.take(parseRest(query), EVERYTHING);
-  if (isStream && listing.grouping !== undefined) {
-    parts.refuse(badRequest("A stream of lines has no groups: omit delimiter."));
-  }
-  return parts.finish({
-    listing,
-    read: parts.take(parseRead(query), DEFAULT_READ),
-    shown,
-    limit: parts.take(integerParameter(query, "limit", bounds), bounds.absent),
-    isStream,
-    noneMatch: request.header("if-none-match"),
-  });
-}
-
-function acceptsLines(accept = ""): boolean {
-  return /(?:^|[\s,])application\/x-ndjson(?:$|[\s,;])/i.test(accept);
-}
-
-function parseShown(query: Query): ListRequest["shown"] | RequestRefusal {
-  const parts = new Parts();
-  const keys = parts.take(booleanParameter(query, "keys", false), false);
-  const count = parts.take(booleanParameter(query, "count", false), false);
-  if (keys && count) parts.refuse(badRequest("Give either keys or count."));
-  return parts.finish(count ? "count" : keys ? "keys" : "records");
-}
-
-/** Returns the remaining listing: the query itself, or the one in a cursor. */
-export function parseRest(query: Query): Listing | RequestRefusal {
-  const parts = new Parts();
-  const asked = parts.take(parseListing(query), EVERYTHING);
-  const cursor = query.get("cursor");
-  if (cursor === undefined) return parts.finish(asked);
+/** Adds the remaining listing: that of the query itself, or the one in its cursor. */
+export function withListing<Given extends ListingQuery>(
+  given: Given,
+): { readonly given: Given; readonly listing: Listing } | RequestRefusal {
+  const { cursor, db, prefix = "", delimiter, reverse = false, revision = 0 } = given;
+  const { start, end } = rangeAsked(given);
+  const sharedLength = keyIn(db ?? 0, prefix).length;
+  const grouping = delimiter === undefined ? undefined : { delimiter, sharedLength };
+  const asked = { start, end, reverse, grouping, revision };
+  if (cursor === undefined) return { given, listing: asked };
   const rest = decodeCursor(cursor);
   if (rest === undefined) return badRequest("This is not a valid cursor.");
-  const isBare = LISTING_PARAMETERS.every((name) => !query.has(name));
-  const isElsewhere =
-    (query.has("db") || !isBare) && databaseOf(rest.start) !== databaseOf(asked.start);
-  if (isElsewhere || (!isBare && !isRestOf(rest, asked))) {
-    parts.refuse(badRequest("This cursor belongs to another list."));
-  }
-  return parts.finish(rest);
+  const isBare = LISTING_PARAMETERS.every((name) => given[name] === undefined);
+  const isElsewhere = (db !== undefined || !isBare) && databaseOf(rest.start) !== databaseOf(start);
+  return isElsewhere || (!isBare && !isRestOf(rest, asked))
+    ? badRequest("This cursor belongs to another list.")
+    : { given, listing: rest };
 }
 
 function isRestOf(rest: Listing, asked: Listing): boolean {
@@ -115,45 +98,4 @@ function isRestOf(rest: Listing, asked: Listing): boolean {
   if (!asked.reverse) return rest.start >= asked.start && rest.end === asked.end;
   const isWithin = asked.end === undefined || (rest.end !== undefined && rest.end <= asked.end);
   return rest.start === asked.start && isWithin;
-}
-
-function parseListing(query: Query): Listing | RequestRefusal {
-  const parts = new Parts();
-  const range = parts.take(parseRange(query), EVERYTHING);
-  return parts.finish({
-    start: range.start,
-    end: range.end,
-    reverse: parts.take(booleanParameter(query, "reverse", false), false),
-    grouping: parts.take(parseGrouping(query, databaseOf(range.start)), undefined),
-    revision: parts.take(parseRevision(query), 0),
-  });
-}
-
-function parseGrouping(query: Query, database: number): Grouping | RequestRefusal | undefined {
-  const delimiter = query.get("delimiter");
-  if (delimiter === undefined) return undefined;
-  if (delimiter === "" || delimiter.length > DELIMITER_BYTES_MAX) {
-    return badRequest(`The parameter delimiter must have 1 to ${DELIMITER_BYTES_MAX} bytes.`);
-  }
-  return { delimiter, sharedLength: keyIn(database, query.get("prefix") ?? "").length };
-}
-
-export function parseRange(query: Query): Range | RequestRefusal {
-  const prefix = query.get("prefix");
-  const start = query.get("start") ?? "";
-  const end = query.get("end");
-  for (const bound of [prefix ?? "", start, end ?? ""]) {
-    if (bound.length > LIMITS.keyBytesMax) {
-      return badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`);
-    }
-  }
-  const database = databaseParameter(query);
-  if (database instanceof RequestRefusal) return database;
-  if (prefix === undefined) {
-    return { start: keyIn(database, start), end: end === undefined ? end : keyIn(database, end) };
-  }
-  if (query.has("start") || query.has("end")) {
-    return badRequest("Give either prefix, or start and end.");
-  }
-  return { start: keyIn(database, prefix), end: prefixEnd(keyIn(database, prefix)) };
 }

@@ -3,6 +3,7 @@
  * revision of its first page, so that all pages show one moment. A short list is answered at once.
  * For a longer one, the revision is pinned and read over several passes of the event loop.
  */
+import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type Clocks,
@@ -10,6 +11,10 @@ import {
   type KvReader,
   type RevisionReader,
 } from "../../../kv/index.ts";
+import type { Deps } from "../deps.ts";
+import * as schemas from "../openapi/answers.ts";
+import { READING, UNCHANGED } from "../openapi/call.ts";
+import { flag, integer, QUERY, readQuery } from "../request/parameters.ts";
 import type { RequestView } from "../request/request-view.ts";
 import {
   type Answering,
@@ -19,22 +24,24 @@ import {
   notModifiedAnswer,
   type Used,
 } from "../response/answer.ts";
-import { compactedResponse, forbidden, refuse } from "../response/error-response.ts";
+import { compactedResponse, refuse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
-import { RequestRefusal } from "../response/refusal.ts";
-import { newestKnown } from "./conditions.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
+import { refusing } from "../routing/schemas.ts";
+import { cacheHeaders, newestKnown } from "./conditions.ts";
 import type { Listing } from "./cursor.ts";
-import type { KvDeps } from "./kv-routes.ts";
 import { countToJson, pageToJson, pageToJsonPieces, queryOf } from "./list-page.ts";
-import { type ListRequest, parseList } from "./list-request.ts";
+import {
+  type ListRequest,
+  listingQuery,
+  ONE_RANGE,
+  SINGLE_KEY,
+  withListing,
+} from "./list-request.ts";
 import { presentCursor, STREAM_BYTES, streamList } from "./list-stream.ts";
 import { collectPage, countRange } from "./long-list.ts";
-import { runReadAt } from "./read.ts";
-
-/** Whether this is a request for one key, not a listing. */
-export function isKeyed(target: string): boolean {
-  return /[?&]key(?:=|&|$)/.test(target);
-}
+import { readOf, runReadAt, toRead } from "./read.ts";
 
 type Headers = Record<string, string>;
 
@@ -42,13 +49,64 @@ type Headers = Record<string, string>;
 const FIRST_ITEMS = 250;
 const FIRST_COUNTED = 2_000;
 
-export function list(deps: KvDeps, request: RequestView): Answering {
-  const asked = parseList(request);
-  if (asked instanceof RequestRefusal) return refuse(request, asked);
+const listQuery = listingQuery
+  .extend({
+    key: SINGLE_KEY,
+    limit: integer(1, LIMITS.listItemsMax)
+      .optional()
+      .describe(`The maximum number of items (default ${LIMITS.listItemsDefault}).`),
+    keys: flag.describe("Omit the values."),
+    count: flag.describe("Return the number of keys."),
+    revision: QUERY.revision,
+    ...readQuery.shape,
+  })
+  .check(ONE_RANGE)
+  .refine(({ keys, count }) => !(keys && count), "Give either keys or count.")
+  .transform(refusing(withListing));
+
+export const listRoutes = new Resource("Keys");
+
+listRoutes.addAccelerated(
+  {
+    method: "GET",
+    path: "/v1/kv",
+    id: "listKeys",
+    summary: "List keys and values in order",
+    right: ({ query }) => [toRead(query.listing)],
+    query: listQuery,
+    header: cacheHeaders,
+    answers: [
+      {
+        status: 200,
+        says: "A page, or the number of keys. As x-ndjson the whole list, with one record per line.",
+        content: {
+          "application/json": z.union([schemas.page, schemas.count, schemas.record]),
+          "application/x-ndjson": "text",
+        },
+      },
+      UNCHANGED,
+    ],
+    errors: ["BAD_KEY", "NOT_FOUND", "COMPACTED", "TOO_MANY_LISTS", ...READING],
+  },
+  ({ deps, request, query: { given, listing }, header }) => {
+    const shown = given.count ? "count" : given.keys ? "keys" : "records";
+    const isStream = !given.count && acceptsLines(request.header("accept"));
+    if (isStream && listing.grouping !== undefined) {
+      return refuse(request, badRequest("A stream of lines has no groups: omit delimiter."));
+    }
+    const isWhole = isStream || given.count;
+    const { limit = isWhole ? Number.POSITIVE_INFINITY : LIMITS.listItemsDefault } = given;
+    const noneMatch = header["If-None-Match"];
+    return list(deps, request, { listing, read: readOf(given), shown, limit, isStream, noneMatch });
+  },
+);
+
+function acceptsLines(accept = ""): boolean {
+  return /(?:^|[\s,])application\/x-ndjson(?:$|[\s,;])/i.test(accept);
+}
+
+function list(deps: Deps, request: RequestView, asked: ListRequest): Answering {
   const { read, shown, limit, isStream } = asked;
-  const { start, end } = asked.listing;
-  const missing = deps.gateway.guard?.missing({ right: "read", start, end });
-  if (missing !== undefined) return forbidden(missing);
   const answer = (reader: RevisionReader, used: Used): Answering => {
     const { reader: present } = deps.gateway;
     const headers = listHeaders(reader.revision, used);
@@ -90,7 +148,7 @@ function pinnedTo(revision: number, listing: Listing, { featureLevel }: KvReader
   return keepsHistory && listing.revision === 0 ? { ...listing, revision } : listing;
 }
 
-function answerStream({ gateway, answers }: KvDeps, granted: Granted): Answering {
+function answerStream({ gateway, answers }: Deps, granted: Granted): Answering {
   const { request, headers } = granted;
   const answer = answers.begin(request, "value", STREAM_BYTES);
   if (answer instanceof RequestRefusal) return refuse(request, answer);
@@ -98,7 +156,7 @@ function answerStream({ gateway, answers }: KvDeps, granted: Granted): Answering
   return answer.send({ ...headers, ...type }, streamList(gateway, granted));
 }
 
-function answerPage({ gateway, work, answers }: KvDeps, granted: Granted): Answering {
+function answerPage({ gateway, work, answers }: Deps, granted: Granted): Answering {
   const { request, reader, listing, headers } = granted;
   const short = shortListJson(granted, gateway.clocks);
   if (short !== undefined) return jsonAnswer(short, headers);
@@ -127,7 +185,7 @@ function shortListJson(
   return pageToJson({ items: shownItems, groups, next, revision }, listing, clocks);
 }
 
-function answerCount({ gateway, work, answers }: KvDeps, granted: Granted): Answering {
+function answerCount({ gateway, work, answers }: Deps, granted: Granted): Answering {
   const { request, reader, listing, limit, headers } = granted;
   const { start, end } = listing;
   const { revision } = reader;

@@ -1,22 +1,17 @@
 /**
- * Parses and executes reads. A read is synchronous if the gateway grants it at once (stale reads
- * and leases), and needs a single promise otherwise.
+ * Executes reads. A read is synchronous if the gateway grants it at once (stale reads and leases),
+ * and needs a single promise otherwise.
  */
-
-import type { KvReader, RevisionReader } from "../../../kv/index.ts";
+import { type ByteString, type KvReader, keyIn, type RevisionReader } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
+import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
-import { booleanParameter, integerParameter, parseQuery, type Query } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
+import type { ReadQuery } from "../request/parameters.ts";
 import type { Answer, Answering, Used } from "../response/answer.ts";
 import { compactedResponse, readRefusedResponse } from "../response/error-response.ts";
-import { badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
 import { readTiming, withTiming } from "../response/server-timing.ts";
-
-/** The parameters of all reads. */
-export const READ_PARAMETERS = ["consistency", "minRevision", "forward", "explain"] as const;
-/** The parameters of reads that can also show the past. */
-export const PAST_READ_PARAMETERS = [...READ_PARAMETERS, "revision"] as const;
+import type { Input } from "../routing/route.ts";
+import type { Range } from "./cursor.ts";
 
 /** Shared by all reads without special parameters. */
 export const DEFAULT_READ: ReadRequest = {
@@ -25,39 +20,18 @@ export const DEFAULT_READ: ReadRequest = {
   forward: true,
 };
 
-const REVISIONS = { absent: 0, min: 0, max: Number.MAX_SAFE_INTEGER } as const;
-
-export function parseRead(query: Query): ReadRequest | RequestRefusal {
-  if (query.size === 0) return DEFAULT_READ;
-  const parts = new Parts();
-  const isExplained = parts.take(booleanParameter(query, "explain", false), false);
-  return parts.finish({
-    ...(isExplained ? EXPLAINED : undefined),
-    consistency: parts.take(parseConsistency(query), "linearizable"),
-    minRevision: parts.take(integerParameter(query, "minRevision", REVISIONS), 0),
-    forward: parts.take(booleanParameter(query, "forward", true), true),
-  });
+export function readOf({ consistency, minRevision, forward, explain }: ReadQuery): ReadRequest {
+  const read = { consistency, minRevision, forward };
+  return explain ? { ...read, explain } : read;
 }
 
-const EXPLAINED = { explain: true } as const;
-const PLAIN_PARAMETERS: ReadonlySet<string> = new Set(READ_PARAMETERS);
-
-/** For a read without parameters of its own. */
-export function parsePlainRead({ target }: RequestView): ReadRequest | RequestRefusal {
-  const query = parseQuery(target, PLAIN_PARAMETERS);
-  return query instanceof RequestRefusal ? query : parseRead(query);
+export function toRead({ start, end }: Range): Need {
+  return { right: "read", start, end };
 }
 
-/** Returns the revision to read; 0 for the current one. */
-export function parseRevision(query: Query): number | RequestRefusal {
-  return integerParameter(query, "revision", REVISIONS);
-}
-
-function parseConsistency(query: Query): ReadRequest["consistency"] | RequestRefusal {
-  const consistency = query.get("consistency") ?? "linearizable";
-  return consistency === "linearizable" || consistency === "stale"
-    ? consistency
-    : badRequest("The parameter consistency must be linearizable or stale.");
+/** The right for a route that reads the key in its path. */
+export function toReadKey({ param, query }: Input<ByteString, { readonly db: number }>): Need[] {
+  return [{ right: "read", key: keyIn(query.db, param) }];
 }
 
 /** `answer` is called when the read is granted, and must use the reader only during this call. */

@@ -5,13 +5,9 @@
  * after one that was interrupted. So the stream itself waits for temporary problems, such as an
  * election; only requests that can never succeed are refused.
  */
-import { LIMITS } from "../../../../clients/contract.ts";
-import type { Clock } from "../../../../raft/index.ts";
-import { type ByteString, prefixEnd } from "../../../kv/index.ts";
-import type { Allowances } from "../../access/allowances.ts";
-import type { Caller } from "../../access/keyring.ts";
-import type { LongCalls } from "../../access/long-calls.ts";
-import type { Tickets } from "../../access/tickets.ts";
+import * as z from "zod";
+import type { ReadOutcome } from "../../../replica/outcome.ts";
+import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
 import {
   EVENT_FORMAT,
@@ -24,31 +20,32 @@ import {
   type Start,
   type Wanted,
   type Watcher,
-  type WatchHub,
 } from "../../watch/index.ts";
 import { tooManyWatches } from "../access/limited.ts";
+import type { Deps } from "../deps.ts";
+import * as schemas from "../openapi/answers.ts";
 import {
-  booleanParameter,
-  parseDigits,
-  parseQuery,
-  type Query,
-  timeParameter,
-} from "../request/query.ts";
+  atMostOne,
+  duration,
+  flag,
+  inMilliseconds,
+  keyInQuery,
+  keyPart,
+  QUERY,
+} from "../request/parameters.ts";
+import { parseDigits } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, type Answering, jsonAnswer, writeHeaders } from "../response/answer.ts";
+import { type Answer, jsonAnswer, respond, toResponse, writeHeaders } from "../response/answer.ts";
 import {
   compactedResponse,
   errorResponse,
-  forbidden,
   readRefusedResponse,
   refuse,
 } from "../response/error-response.ts";
-import { badKey, badRequest, Parts, RequestRefusal } from "../response/refusal.ts";
-
-const WATCH_PARAMETERS: ReadonlySet<string> = new Set([
-  ...["key", "prefix", "start", "end"],
-  ...["from", "snapshot", "prev", "types", "wait", "waitMs", "ticket"],
-]);
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
+import { rangeQuery, withPrefix } from "./list-request.ts";
+import { toRead } from "./read.ts";
 
 const HEADERS = {
   "Content-Type": "text/event-stream",
@@ -58,10 +55,8 @@ const HEADERS = {
 };
 
 const REACHED = { consistency: "stale", forward: true, awaitsWrites: false } as const;
-
 const NOW: Start = { kind: "now" };
 const SNAPSHOT: Start = { kind: "snapshot" };
-
 /** Proxies usually wait at least this long, too. */
 const WAIT_MS_MAX = 60_000;
 
@@ -74,35 +69,101 @@ interface WatchRequest {
   readonly waitMs: number;
 }
 
-interface WatchDeps {
-  readonly hub: WatchHub;
-  readonly clock: Clock;
-  readonly gateway: Gateway;
-  readonly caller: Caller;
-  readonly longCalls: LongCalls;
-  readonly tickets: Tickets;
-  readonly allowances: Allowances;
-  readonly ticket?: string | undefined;
-}
+const watchQuery = z
+  .object({
+    key: z.array(keyInQuery).default([]).describe("A key to watch."),
+    prefix: z.array(keyPart).default([]).describe("A prefix to watch."),
+    start: rangeQuery.shape.start,
+    end: rangeQuery.shape.end,
+    // `parseStart` checks it, unless Last-Event-ID replaces it.
+    from: z
+      .string()
+      .optional()
+      .meta({ type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
+      .describe("Begin after this revision."),
+    snapshot: flag.describe("Send the existing records first."),
+    prev: QUERY.prev,
+    types: z
+      .enum(
+        ["put", "delete", "put,delete", "delete,put"],
+        "must be put, delete, or both separated by a comma",
+      )
+      .optional()
+      .describe("The kinds of changes to send."),
+    wait: duration("wait", 1, WAIT_MS_MAX).describe(
+      "Long polling instead of a stream: return the first change, or nothing after this time: `30s`.",
+    ),
+    waitMs: inMilliseconds(1, WAIT_MS_MAX),
+    ticket: z.string().optional().describe("Replaces the token, for a browser's EventSource."),
+  })
+  .check(atMostOne("wait", "waitMs"))
+  .refine(
+    ({ snapshot, wait, waitMs }) => !snapshot || (wait ?? waitMs) === undefined,
+    "A long poll has no snapshot: list the keys, and poll from the revision of the list.",
+  );
+type WatchQuery = z.output<typeof watchQuery>;
 
-export function watch(deps: WatchDeps, request: RequestView): Answering {
-  // This is the only answer that prevents a browser from reconnecting forever.
-  if (request.header("last-event-id") === NOT_RESUMABLE)
-    return { status: 204, headers: {}, body: null };
-  const asked = parseWatch(request);
-  if (asked instanceof RequestRefusal) return refuse(request, asked);
-  const missing = missingFor(deps.gateway, asked.interest);
-  if (missing !== undefined) return forbidden(missing);
-  if (request.method === "HEAD") return { status: 200, headers: { ...HEADERS }, body: null };
-  const revision = revisionToConfirm(deps.gateway, request, asked.start);
-  if (revision === undefined) return open(deps, request, asked);
-  return new Promise((resolve) => {
-    deps.gateway.read({ ...REACHED, minRevision: revision }, (outcome) => {
+const watchHeaders = z.object({
+  "Last-Event-ID": z
+    .string()
+    .optional()
+    .meta({ pattern: /^\d{0,15}$/.source, description: "Takes precedence over from." }),
+});
+
+export const watchRoutes = new Resource("Watching");
+
+watchRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/watch",
+    id: "watch",
+    summary: "Stream the changes of keys",
+    right: ({ query }) => needsOf(interestOf(query)),
+    // This is the only answer that prevents a browser from reconnecting forever.
+    middleware: async (c, next) =>
+      c.req.header("last-event-id") === NOT_RESUMABLE ? c.body(null, 204) : next(),
+    query: watchQuery,
+    header: watchHeaders,
+    answers: [
+      {
+        status: 200,
+        says: "An endless stream of events; with wait the first change.",
+        content: { "text/event-stream": "text", "application/json": schemas.polled },
+      },
+      { status: 204, says: "Tells a browser that reconnects to stop." },
+    ],
+    errors: ["BAD_KEY", "COMPACTED", "UNKNOWN_REVISION", "READ_TIMEOUT"],
+  },
+  async (c) => {
+    const { deps, gateway, request, query, header } = c.var;
+    const start = parseStart(header["Last-Event-ID"] || query.from, query.snapshot);
+    if (start instanceof RequestRefusal) return toResponse(refuse(request, start));
+    if (c.req.method === "HEAD") return c.body(null, 200, HEADERS);
+    const minRevision = revisionToConfirm(gateway, request, start);
+    if (minRevision !== undefined) {
+      const outcome = await new Promise<ReadOutcome>((resolve) =>
+        gateway.read({ ...REACHED, minRevision }, resolve),
+      );
       const isUnknown = outcome.kind === "refused" && outcome.reason === "beyond";
-      resolve(isUnknown ? readRefusedResponse(outcome) : open(deps, request, asked));
-    });
-  });
-}
+      if (isUnknown) return toResponse(readRefusedResponse(outcome));
+    }
+    const allowance = deps.allowances.of(deps.caller);
+    const leave = allowance === undefined ? leaveNothing : allowance.openWatch();
+    if (leave === undefined) return toResponse(tooManyWatches(request));
+    const asked: WatchRequest = {
+      interest: interestOf(query),
+      types: query.types === "put" || query.types === "delete" ? query.types : "all",
+      previous: query.prev,
+      start,
+      waitMs: query.wait ?? query.waitMs ?? 0,
+    };
+    if (asked.waitMs === 0) return stream(deps, request, asked, leave);
+    return respond(poll(deps, request, asked, leave));
+  },
+);
+
+/** A closure in the handler would keep the handler's variables for as long as the watch lasts. */
+function leaveNothing(): void {}
 
 /**
  * Returns the revision that the cluster must have for this watch, if this node lacks it. A watch
@@ -120,36 +181,17 @@ function revisionToConfirm(
   return start.revision - 1 > reader.revision ? start.revision - 1 : undefined;
 }
 
-function open(deps: WatchDeps, request: RequestView, asked: WatchRequest): Answering {
-  const allowance = deps.allowances.of(deps.caller);
-  const leave = allowance === undefined ? () => {} : allowance.openWatch();
-  if (leave === undefined) return tooManyWatches(request);
-  if (asked.waitMs > 0) return poll(deps, request, asked, leave);
-  return stream(deps, request, asked, leave);
-}
-
-/** Returns which right the caller lacks for this watch. */
-function missingFor({ guard }: Gateway, { keys, prefixes, spans }: Interest): string | undefined {
-  if (guard === undefined) return undefined;
-  const right = "read";
-  const needs = [
-    ...keys.map((key) => ({ right, key }) as const),
-    ...prefixes.map((start) => ({ right, start, end: prefixEnd(start) }) as const),
-    ...spans.map((span) => ({ right, ...span }) as const),
-  ];
-  for (const need of needs) {
-    const missing = guard.missing(need);
-    if (missing !== undefined) return missing;
-  }
-  return undefined;
+function needsOf({ keys, prefixes, spans }: Interest): readonly Need[] {
+  const ranges = [...prefixes.map(withPrefix), ...spans];
+  return [...keys.map((key): Need => ({ right: "read", key })), ...ranges.map(toRead)];
 }
 
 function stream(
-  { hub, caller, longCalls, tickets, ticket }: WatchDeps,
+  { hub, caller, longCalls, tickets, ticket }: Deps,
   request: RequestView,
   asked: WatchRequest,
   leave: () => void,
-): Answer {
+): Response {
   let watcher: Watcher | undefined;
   let events: EventStream | undefined;
   let forget: (() => void) | undefined;
@@ -167,7 +209,7 @@ function stream(
   });
   if (opened === undefined || opened instanceof RequestRefusal) {
     leave();
-    return refuse(request, opened ?? badRequest("This node supports only wait here."));
+    return toResponse(refuse(request, opened ?? badRequest("This node supports only wait here.")));
   }
   const { interest, types, previous, start } = asked;
   const wanted = { interest, types, previous, format: EVENT_FORMAT };
@@ -175,11 +217,11 @@ function stream(
   watcher = hub.join(wanted, start, events);
   forget = longCalls.add(caller, () => opened.sink.end());
   if (ticket !== undefined) stopKeeping = tickets.keep(ticket);
-  return opened.answer;
+  return opened.response;
 }
 
 function poll(
-  { hub, clock, caller, longCalls }: WatchDeps,
+  { hub, clock, caller, longCalls }: Deps,
   request: RequestView,
   asked: WatchRequest,
   leave: () => void,
@@ -216,71 +258,15 @@ function polledResponse(polled: Polled): Answer {
   }
 }
 
-function parseWatch(request: RequestView): WatchRequest | RequestRefusal {
-  const parts = new Parts();
-  const keys: ByteString[] = [];
-  const prefixes: ByteString[] = [];
-  const lists = new Map([
-    ["key", keys],
-    ["prefix", prefixes],
-  ]);
-  const query = parts.take(parseQuery(request.target, WATCH_PARAMETERS, lists), new Map());
-  parts.refuse(checkLengths([...keys, ...prefixes, query.get("start"), query.get("end")]));
-  if (keys.includes("")) parts.refuse(badKey("a key has at least 1 byte"));
-  const waitMs = timeParameter(query, "wait", { absent: 0, min: 1, max: WAIT_MS_MAX });
-  const isPoll = query.has("wait") || query.has("waitMs");
-  return parts.finish({
-    interest: interestOf(keys, prefixes, query),
-    types: parts.take(parseTypes(query), "all"),
-    previous: parts.take(booleanParameter(query, "prev", false), false),
-    start: parts.take(parseStart(request, query, isPoll), { kind: "now" }),
-    waitMs: parts.take(waitMs, 0),
-  });
-}
-
-function checkLengths(texts: readonly (ByteString | undefined)[]): RequestRefusal | undefined {
-  const isLong = texts.some((text) => text !== undefined && text.length > LIMITS.keyBytesMax);
-  return isLong ? badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`) : undefined;
-}
-
 /** Without any of them, the watch covers all keys. */
-function interestOf(
-  keys: readonly ByteString[],
-  prefixes: readonly ByteString[],
-  query: Query,
-): Interest {
-  const hasSpan = query.has("start") || query.has("end");
-  const isAll = !hasSpan && keys.length === 0 && prefixes.length === 0;
-  const spans = hasSpan ? [{ start: query.get("start") ?? "", end: query.get("end") }] : [];
-  // Copies the list, because a grown one has unused capacity and a watch may last for days.
-  return { keys: keys.slice(), prefixes: isAll ? [""] : prefixes.slice(), spans };
-}
-
-function parseTypes(query: Query): Wanted["types"] | RequestRefusal {
-  switch (query.get("types")) {
-    case undefined:
-    case "put,delete":
-    case "delete,put":
-      return "all";
-    case "put":
-      return "put";
-    case "delete":
-      return "delete";
-    default:
-      return badRequest("The parameter types must be put, delete, or both separated by a comma.");
-  }
+function interestOf({ key: keys, prefix: prefixes, start, end }: WatchQuery): Interest {
+  const spans = (start ?? end) === undefined ? [] : [{ start: start ?? "", end }];
+  const isAll = spans.length + keys.length + prefixes.length === 0;
+  return { keys, prefixes: isAll ? [""] : prefixes, spans };
 }
 
 /** A browser that reconnects sends its original URL and the last id, which takes precedence. */
-function parseStart(request: RequestView, query: Query, isPoll: boolean): Start | RequestRefusal {
-  const orSnapshot = booleanParameter(query, "snapshot", false);
-  if (orSnapshot instanceof RequestRefusal) return orSnapshot;
-  if (orSnapshot && isPoll) {
-    return badRequest(
-      "A long poll has no snapshot: list the keys, and poll from the revision of the list.",
-    );
-  }
-  const last = request.header("last-event-id") || query.get("from");
+function parseStart(last: string | undefined, orSnapshot: boolean): Start | RequestRefusal {
   if (last === undefined) return orSnapshot ? SNAPSHOT : NOW;
   const revision = parseDigits(last);
   return revision === undefined

@@ -2,7 +2,6 @@
  * Executes a write: passes the encoded command to the gateway once, and converts its result to an
  * answer.
  */
-
 import { ANSWER_KEPT_HEADER, ERRORS } from "../../../../clients/contract.ts";
 import { unreachable } from "../../../../raft/index.ts";
 import {
@@ -29,44 +28,56 @@ import {
 } from "../response/error-response.ts";
 import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 import { writeTiming } from "../response/server-timing.ts";
+import type { Call } from "../routing/route.ts";
 import { type ShownKeys, transactionAnswer } from "../transactions/answer.ts";
 
 /** The client of the write. */
-export interface Writer {
+interface Writer {
   readonly request: RequestView;
   readonly answers: LargeAnswers;
   /** Empty for a command without a single key. */
   readonly key: ByteString;
   /** For a transaction. */
   readonly shownKeys?: ShownKeys | undefined;
-  /** Whether the client requested the duration of each step. */
-  readonly explain?: boolean | undefined;
   /** Whether the command is a change of a collection, or a new job of a queue. */
   readonly changes?: "collection" | "queue" | undefined;
 }
 
 const NO_KEYS: ShownKeys = { whenMet: [], otherwise: [] };
 
-export function runWrite(
+/** A call that a follower may pass on to the leader. */
+export type ForwardedCall = Call<{
+  readonly query: { readonly forward: boolean; readonly explain?: boolean };
+}>;
+
+export function submit(
   gateway: Gateway,
   command: Uint8Array,
   forward: boolean,
-  writer: Writer,
-  resolve: (response: Answer) => void,
-): void {
-  const milestones: Milestones | undefined = writer.explain === true ? { takenMs: 0 } : undefined;
-  const done = (outcome: WriteOutcome): void => {
-    const response =
-      outcome.kind === "applied"
-        ? resultAnswer(outcome.result, writer)
-        : ((writer.changes === "collection" ? trialAnswer(outcome, command) : undefined) ??
-          writeFailedResponse(outcome));
-    if (milestones !== undefined) {
-      response.headers["Server-Timing"] = writeTiming(milestones);
-    }
-    resolve(response);
-  };
-  gateway.submit(command, forward, done, milestones);
+): Promise<WriteOutcome> {
+  return new Promise((resolve) => gateway.submit(command, forward, resolve));
+}
+
+/** Creates the answer in the gateway's callback, so that a write needs only one promise. */
+export function runWrite(
+  { gateway, deps, request, query }: ForwardedCall,
+  command: Uint8Array,
+  { key, shownKeys, changes }: Omit<Writer, "request" | "answers"> = { key: "" },
+): Promise<Answer> {
+  const writer = { request, answers: deps.answers, key, shownKeys, changes };
+  const milestones: Milestones | undefined = query.explain === true ? { takenMs: 0 } : undefined;
+  return new Promise((resolve) => {
+    const done = (outcome: WriteOutcome): void => {
+      const answer =
+        outcome.kind === "applied"
+          ? resultAnswer(outcome.result, writer)
+          : ((changes === "collection" ? trialAnswer(outcome, command) : undefined) ??
+            writeFailedResponse(outcome));
+      if (milestones !== undefined) answer.headers["Server-Timing"] = writeTiming(milestones);
+      resolve(answer);
+    };
+    gateway.submit(command, query.forward, done, milestones);
+  });
 }
 
 export function resultAnswer(result: KvResult, writer: Writer): Answer {

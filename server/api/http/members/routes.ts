@@ -2,123 +2,160 @@
  * The members of the cluster. Every node forwards these calls to the leader, and all of them can be
  * repeated: if a change is already in effect, that is an answer, not an error.
  */
-
-import type { MemberAnswer, MemberWish } from "../../../replica/index.ts";
-import { formatInvitation } from "../../../replica/index.ts";
-import type { Gateway } from "../../gateway.ts";
+import type { ErrorCode } from "../../../../clients/contract.ts";
+import { formatInvitation, type MemberAnswer, type MemberWish } from "../../../replica/index.ts";
 import { nothing } from "../coordination/bodies.ts";
-import { parseForward, withFields } from "../coordination/call.ts";
-import { booleanParameter, parseDigits } from "../request/query.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { MEMBER_PATH, PROMOTE, restOfPath, subjectOf } from "../request/target.ts";
-import { type Answer, type Answering, jsonAnswer } from "../response/answer.ts";
-import { errorResponse, forbidden, refuse } from "../response/error-response.ts";
-import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, UNSERVED } from "../openapi/call.ts";
+import { jsonFields } from "../request/json-fields.ts";
+import { flag, forwardQuery, idOf } from "../request/parameters.ts";
+import { respondJson, toResponse } from "../response/answer.ts";
+import { respondError } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
+import type { Call } from "../routing/route.ts";
 import { leaderWanted, memberMoved, memberWanted } from "./bodies.ts";
 import { memberRefusal } from "./refusals.ts";
 
-export function listMembers(gateway: Gateway, request: RequestView): Answering {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  return new Promise((resolve) => {
-    carryOut(gateway, { ...call, isDryRun: false }, { kind: "look" }, resolve);
-  });
-}
+/** Errors of all calls that change members or leadership. */
+const CHANGING: readonly ErrorCode[] = [
+  ...UNSERVED,
+  ...(["BAD_JSON", "FORBIDDEN", "STATE_DISPUTED", "OUTCOME_UNKNOWN", "DISK_FULL"] as const),
+  ...(["CHANGE_PENDING", "UNSAFE_CHANGE"] as const),
+];
 
-export function addMember(gateway: Gateway, request: RequestView): Answering {
-  const call = parseCall(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  return withFields(request, memberWanted, (member, respond) => {
-    carryOut(gateway, call, { kind: "add", ...member }, respond);
-  });
-}
+const memberId = idOf("member");
+const changeQuery = forwardQuery.extend({
+  dryRun: flag.describe("Only return the result of the change; change nothing."),
+});
+const CHANGE = { right: "admin", audit: "always", query: changeQuery } as const;
 
-export function promoteMember(gateway: Gateway, request: RequestView): Answering {
-  const call = parseCall(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const id = parseId(subjectOf(request.target, MEMBER_PATH, PROMOTE));
-  if (id instanceof RequestRefusal) return refuse(request, id);
-  return withFields(request, nothing, (_fields, respond) => {
-    carryOut(gateway, call, { kind: "promote", id }, respond);
-  });
-}
+export const memberRoutes = new Resource("Members");
 
-export function removeMember(gateway: Gateway, request: RequestView): Answering {
-  const call = parseCall(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const id = parseId(restOfPath(request.target, MEMBER_PATH));
-  if (id instanceof RequestRefusal) return refuse(request, id);
-  return withFields(request, nothing, (_fields, respond) => {
-    carryOut(gateway, call, { kind: "remove", id }, respond);
-  });
-}
+memberRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/members",
+    id: "listMembers",
+    summary: "List the members, and how many may fail",
+    right: "token",
+    query: forwardQuery,
+    answers: [json(schemas.members, "The members, as the leader sees them.")],
+    errors: [...UNSERVED, "CHANGE_PENDING"],
+  },
+  (c) => carryOut(c.var, { kind: "look" }),
+);
 
-export function moveMember(gateway: Gateway, request: RequestView): Answering {
-  const call = parseCall(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const id = parseId(restOfPath(request.target, MEMBER_PATH));
-  if (id instanceof RequestRefusal) return refuse(request, id);
-  return withFields(request, memberMoved, (addresses, respond) => {
-    if (Object.keys(addresses).length === 0) {
-      respond(refuse(request, badRequest("The body changes nothing.")));
-      return;
-    }
-    carryOut(gateway, call, { kind: "move", id, ...addresses }, respond);
-  });
-}
+memberRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/members",
+    id: "addMember",
+    summary: "Add a member, which becomes a voter once it has all data",
+    ...CHANGE,
+    body: jsonFields(memberWanted),
+    answers: [json(schemas.membersChanged, "The member is added. Start it with join.")],
+    errors: ["MEMBER_CONFLICT", ...CHANGING],
+  },
+  (c) => carryOut(c.var, { kind: "add", ...c.var.body }),
+);
 
-export function transferLeadership(gateway: Gateway, request: RequestView): Answering {
-  const call = parseCall(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  return withFields(request, leaderWanted, (fields, respond) => {
-    carryOut(gateway, call, { kind: "transfer", ...fields }, respond);
-  });
-}
+memberRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/members/:id/promote",
+    id: "promoteMember",
+    summary: "Make an observer a voter",
+    ...CHANGE,
+    param: memberId,
+    body: jsonFields(nothing),
+    answers: [json(schemas.membersChanged, "It votes.")],
+    errors: ["NOT_FOUND", "NOT_CAUGHT_UP", ...CHANGING],
+  },
+  (c) => carryOut(c.var, { kind: "promote", id: c.var.param }),
+);
 
-export function finishUpgrade(gateway: Gateway, request: RequestView): Answering {
-  const call = parseCall(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  return withFields(request, nothing, (_fields, respond) => {
-    carryOut(gateway, call, { kind: "finish-upgrade" }, respond);
-  });
-}
+memberRoutes.add(
+  {
+    method: "PATCH",
+    path: "/v1/members/:id",
+    id: "moveMember",
+    summary: "Change the addresses of a member",
+    ...CHANGE,
+    param: memberId,
+    body: jsonFields(memberMoved),
+    answers: [
+      json(
+        schemas.membersChanged,
+        "The other members use the new addresses. Start the member there with join.",
+      ),
+    ],
+    errors: ["NOT_FOUND", "MEMBER_CONFLICT", ...CHANGING],
+  },
+  (c) =>
+    Object.keys(c.var.body).length === 0
+      ? respondError("BAD_REQUEST", "The body changes nothing.")
+      : carryOut(c.var, { kind: "move", id: c.var.param, ...c.var.body }),
+);
 
-interface Call {
-  readonly forward: boolean;
-  readonly isDryRun: boolean;
-}
+memberRoutes.add(
+  {
+    method: "DELETE",
+    path: "/v1/members/:id",
+    id: "removeMember",
+    summary: "Remove a member, whether it runs or not",
+    ...CHANGE,
+    param: memberId,
+    answers: [json(schemas.membersChanged, "The member is removed.")],
+    errors: CHANGING,
+  },
+  (c) => carryOut(c.var, { kind: "remove", id: c.var.param }),
+);
 
-function parseCall(request: RequestView): Call | RequestRefusal {
-  const call = parseForward(request, ["dryRun"]);
-  if (call instanceof RequestRefusal) return call;
-  const isDryRun = booleanParameter(call.query, "dryRun", false);
-  return isDryRun instanceof RequestRefusal ? isDryRun : { forward: call.forward, isDryRun };
-}
+memberRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/cluster/transfer",
+    id: "transferLeadership",
+    summary: "Transfer leadership to another member",
+    ...CHANGE,
+    body: jsonFields(leaderWanted),
+    answers: [json(schemas.membersChanged, "It leads.")],
+    errors: ["NOT_FOUND", ...CHANGING],
+  },
+  (c) => carryOut(c.var, { kind: "transfer", ...c.var.body }),
+);
 
-function parseId(text: string): number | RequestRefusal {
-  const id = parseDigits(text);
-  return id === undefined || id === 0 ? badRequest("This is not a valid member id.") : id;
-}
+memberRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/cluster/upgrade",
+    id: "finishUpgrade",
+    summary: "Turn on the features of a new version; nodes cannot return to the older one then",
+    right: "admin",
+    query: changeQuery,
+    body: jsonFields(nothing),
+    answers: [json(schemas.membersChanged, "The upgrade is finished.")],
+    errors: CHANGING,
+  },
+  (c) => carryOut(c.var, { kind: "finish-upgrade" }),
+);
 
-function carryOut(
-  gateway: Gateway,
-  { forward, isDryRun }: Call,
-  wish: MemberWish,
-  respond: (response: Answer) => void,
-): void {
+type MemberCall = Call<{
+  readonly query: { readonly forward: boolean; readonly dryRun?: boolean };
+}>;
+
+async function carryOut({ gateway, query }: MemberCall, wish: MemberWish): Promise<Response> {
   const leader = gateway.leader();
-  if (!forward && gateway.status().role !== "leader") {
-    respond(memberRefusal("not-leader", wish, leader));
-    return;
+  if (!query.forward && gateway.status().role !== "leader") {
+    return toResponse(memberRefusal("not-leader", wish, leader));
   }
-  gateway.askMembers({ wish, isDryRun }, (answer) => {
-    const isForbidden = answer.kind === "refused" && answer.reason === "forbidden";
-    const missing = isForbidden ? gateway.guard?.missing("admin") : undefined;
-    if (missing !== undefined) respond(forbidden(missing));
-    else if (answer.kind === "refused") respond(memberRefusal(answer.reason, wish, leader));
-    else if (answer.kind === "unknown") respond(errorResponse("OUTCOME_UNKNOWN", UNKNOWN));
-    else respond(jsonAnswer(JSON.stringify(bodyOf(answer, wish, gateway.status().clusterId))));
-  });
+  const question = { wish, isDryRun: query.dryRun === true };
+  const answer = await new Promise<MemberAnswer>((resolve) =>
+    gateway.askMembers(question, resolve),
+  );
+  if (answer.kind === "refused") return toResponse(memberRefusal(answer.reason, wish, leader));
+  if (answer.kind === "unknown") return respondError("OUTCOME_UNKNOWN", UNKNOWN);
+  return respondJson(bodyOf(answer, wish, gateway.status().clusterId));
 }
 
 const UNKNOWN =

@@ -1,22 +1,8 @@
-/** The description of a call in the API document, and parts that many calls share. */
+/** The parts of declarations that only the API document needs: answers, errors and sections. */
 import type * as z from "zod";
 import type { ErrorCode } from "../../../../clients/contract.ts";
-import type { Parameter } from "./parameters.ts";
 
-export interface Call {
-  readonly method: "get" | "put" | "post" | "patch" | "delete";
-  readonly path: string;
-  readonly id: string;
-  readonly group: (typeof GROUPS)[number];
-  readonly summary: string;
-  readonly parameters: readonly Parameter[];
-  /** "bytes" is a raw value of any type. */
-  readonly body?: z.ZodType | "bytes";
-  readonly answers: readonly Answer[];
-  readonly errors: readonly ErrorCode[];
-}
-
-export interface Answer {
+export interface DocumentedAnswer {
   readonly status: 200 | 201 | 204 | 304;
   readonly says: string;
   /** By media type. Types other than JSON have a name instead of a schema. */
@@ -28,6 +14,13 @@ export const GROUPS = [
   ...(["Collections", "Queues", "Members", "Nodes"] as const),
 ];
 
+export type Group = (typeof GROUPS)[number];
+
+export const UNCHANGED: DocumentedAnswer = {
+  status: 304,
+  says: "The client has the current version.",
+};
+
 export const UNSERVED: readonly ErrorCode[] = [
   ...(["NO_LEADER", "NOT_LEADER", "STARTING", "STOPPING", "UPGRADING", "FENCED"] as const),
 ];
@@ -38,13 +31,13 @@ export const WRITING: readonly ErrorCode[] = [
   ...UNSERVED,
   ...(["FORBIDDEN", "STATE_DISPUTED", "OUTCOME_UNKNOWN", "DISK_FULL", "QUOTA_EXCEEDED"] as const),
 ];
-/** Errors of writes with `GUARDS`. */
+/** Errors of writes with a session, an Idempotency-Key or a lock. */
 export const GUARDED: readonly ErrorCode[] = [
   ...WRITING,
   ...(["LOCK_LOST", "SESSION_CONFLICT", "SESSION_EXPIRED", "SESSIONS_FULL"] as const),
   ...(["REQUEST_CONFLICT", "REQUEST_SETTLED", "REQUESTS_FULL"] as const),
 ];
 
-export function json(schema: z.ZodType, says: string, status: 200 | 201 = 200): Answer {
+export function json(schema: z.ZodType, says: string, status: 200 | 201 = 200): DocumentedAnswer {
   return { status, says, content: { "application/json": schema } };
 }

@@ -3,31 +3,20 @@ import { readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import * as z from "zod";
 import { ERRORS, type ErrorCode } from "../../../../clients/contract.ts";
-import { SystemClock } from "../../../platform/clock.ts";
-import { createApp } from "../app.ts";
-import { FakeGateway } from "../testing/fake-gateway.ts";
+import { ROUTES } from "../app.ts";
+import type { AddedRoute } from "../routing/resource.ts";
 import { errorCode, type Fixture, request, startFixture } from "../testing/http-fixture.ts";
 import { compacted, conditionFailed, errorBody } from "./answers.ts";
-import type { Call } from "./call.ts";
-import { CALLS, errorsOf } from "./calls.ts";
-import { apiDocument } from "./document.ts";
+import { apiDocument, CALLS, errorsOf, parametersOf } from "./document.ts";
 
 /** These pages are only for people, so the document does not have them. */
 const PLACES = ["/", "/docs", "/dashboard", "/playground"];
 
-/** Returns the path without its parameter, as the application defines it. */
-function routeOf(path: string): string {
-  return path.replace(/\{.*\}/u, "");
-}
-
 describe("the API document", () => {
   test("has a call for each route, and a route for each call", () => {
-    const logger = { error: () => assert.fail() };
-    const clock = new SystemClock();
-    const app = createApp({ gateway: new FakeGateway(), clock, logger, version: "0.0.0" });
-    const routes = app.routes
-      .filter(({ path }) => !PLACES.some((place) => path === place || path.startsWith(`${place}/`)))
-      .map(({ method, path }) => `${method} ${path}`);
+    const routes = ROUTES.filter(
+      ({ path }) => !PLACES.some((place) => path === place || path.startsWith(`${place}/`)),
+    ).map(nameOf);
     assert.deepEqual(new Set(routes), new Set(CALLS.map(nameOf)));
   });
 
@@ -58,9 +47,9 @@ describe("the API document", () => {
     const text = ["http", "http-admin", "http-answers", "collections", "queues"]
       .map((name) => readFileSync(new URL(`../../../../docs/${name}.md`, import.meta.url), "utf8"))
       .join("");
-    const missing = CALLS.flatMap(({ path, parameters }) => [
-      ...(path.split(/\{\w+\}/u).every((part) => text.includes(part)) ? [] : [path]),
-      ...parameters
+    const missing = CALLS.flatMap((call) => [
+      ...(call.path.split(/:\w+/u).every((part) => text.includes(part)) ? [] : [call.path]),
+      ...parametersOf(call)
         .filter((each) => each.in !== "path" && !new RegExp(`\\b${each.name}\\b`, "u").test(text))
         .map(({ name }) => name),
     ]);
@@ -68,8 +57,8 @@ describe("the API document", () => {
   });
 });
 
-function nameOf({ method, path }: Call): string {
-  return `${method.toUpperCase()} ${routeOf(path)}`;
+function nameOf({ method, path }: AddedRoute): string {
+  return `${method} ${path}`;
 }
 
 function byText(one: string, other: string): number {
@@ -84,13 +73,16 @@ before(async () => {
 after(() => fixture.close());
 
 test("every call takes the parameters that the document gives it, and no others", async () => {
-  for (const { method, path, parameters } of CALLS) {
-    const target = path.replace(/\{\w+\}/u, "1");
-    const answer = await request(fixture.port, `${method.toUpperCase()} ${target}?nonsense=1`);
+  for (const call of CALLS) {
+    const { method, path } = call;
+    const target = path.replace(/:\w+/u, "1");
+    const answer = await request(fixture.port, `${method} ${target}?nonsense=1`);
     const [, known = ""] = /Known here: (.*)\./u.exec(answer.body) ?? [];
     // If the key is in the path, it is not a parameter.
     const taken = known.split(", ").filter((name) => name !== "none" && name !== "key");
-    const documented = parameters.filter((each) => each.in === "query").map(({ name }) => name);
+    const documented = parametersOf(call)
+      .filter((each) => each.in === "query")
+      .map(({ name }) => name);
     const others = documented.filter((name) => name !== "key");
     assert.deepEqual(new Set(taken), new Set(others), `${method} ${path}: ${answer.body}`);
   }
@@ -198,12 +190,12 @@ test("a path says which methods it takes, as the document has them", async () =>
  * Returns the call with the longest matching path, because `/renew` at the end of a lock's path is
  * a separate call.
  */
-function callOf(line: string): Call {
+function callOf(line: string): AddedRoute {
   const [method = "", target = ""] = line.split(" ");
   const [path = ""] = target.split("?");
   const fitting = CALLS.filter((call) => {
-    const pattern = new RegExp(`^${call.path.replace(/\{\w+\}/u, ".+")}$`, "u");
-    return call.method === method.toLowerCase() && pattern.test(path);
+    const pattern = new RegExp(`^${call.path.replace(/:\w+/u, ".+")}$`, "u");
+    return call.method === method && pattern.test(path);
   });
   const [call] = fitting.sort((one, other) => other.path.length - one.path.length);
   return call ?? assert.fail(`no call for ${line}`);

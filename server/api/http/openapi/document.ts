@@ -1,6 +1,6 @@
 /**
- * Creates the API document (OpenAPI 3.1) from the list of calls and the schemas of bodies and
- * answers. This happens once, during the build; a node serves the file (../pages.ts).
+ * Creates the API document (OpenAPI 3.1) from the declarations of the routes. This happens
+ * once, during the build; a node serves the file (../pages.ts).
  */
 import * as z from "zod";
 import {
@@ -10,14 +10,19 @@ import {
   NODE_HEADER,
   REVISION_HEADER,
 } from "../../../../clients/contract.ts";
+import { ROUTES } from "../app.ts";
 import * as bodies from "../coordination/bodies.ts";
+import { PathPattern } from "../routing/paths.ts";
+import type { AddedRoute } from "../routing/resource.ts";
+import type { Route } from "../routing/route.ts";
+import { shapeOf, unwrapped } from "../routing/schemas.ts";
 import * as answers from "./answers.ts";
-import { type Answer, type Call, GROUPS } from "./call.ts";
-import { CALLS, errorsOf } from "./calls.ts";
-import type { Parameter } from "./parameters.ts";
+import { type DocumentedAnswer, GROUPS } from "./call.ts";
 import { transaction } from "./transaction-body.ts";
 
 type Json = Readonly<Record<string, unknown>>;
+
+export const CALLS: readonly AddedRoute[] = ROUTES.filter(({ id }) => id !== undefined);
 
 /** The name of a schema is that of its variable: `record` becomes `Record`. */
 const NAMED = new Map<z.ZodType, string>(
@@ -75,28 +80,27 @@ function schemaOf(schema: z.ZodType): Json {
   return json;
 }
 
-function parameterOf({
-  name,
-  in: place,
-  schema,
-  description,
-  isList,
-  isRequired,
-}: Parameter): Json {
-  const one = schemaOf(schema);
-  return {
-    name,
-    in: place,
-    description,
-    ...(place === "path" || isRequired ? { required: true } : {}),
-    schema: isList ? { type: "array", items: one } : one,
-  };
+/** Headers that are only declared in order to refuse them are left out. */
+export function parametersOf({ path, param, query, header }: Route) {
+  const { name } = new PathPattern(path);
+  const inPath = name === undefined || param === undefined ? [] : [[name, param] as const];
+  const places = { path: inPath, query: shapeOf(query), header: shapeOf(header) };
+  return Object.entries(places).flatMap(([place, fields]) =>
+    fields
+      .filter(([, field]) => !(unwrapped(field) instanceof z.ZodNever))
+      .map(([name, field]) => {
+        // A generated client would send a default, even where it excludes another parameter.
+        const { description, default: _default, ...schema } = schemaOf(field);
+        const required = field.safeParse(undefined).success ? {} : { required: true };
+        return { name, in: place, description, ...required, schema };
+      }),
+  );
 }
 
 const BYTES: Json = {};
 const TEXT: Json = { type: "string" };
 
-function answerOf({ says, content }: Answer): Json {
+function answerOf({ says, content }: DocumentedAnswer): Json {
   const headers = Object.fromEntries(
     [CLUSTER_HEADER, NODE_HEADER, REVISION_HEADER].map((name) => [
       name,
@@ -111,6 +115,20 @@ function answerOf({ says, content }: Answer): Json {
   return { description: says, headers, content: Object.fromEntries(entries) };
 }
 
+/** Errors that can occur before the path is examined, or in any call. */
+const ALWAYS: readonly ErrorCode[] = [
+  ...(["BAD_REQUEST", "REQUEST_TIMEOUT", "BODY_TOO_LARGE", "URL_TOO_LONG"] as const),
+  ...(["UNSUPPORTED_ENCODING", "UNKNOWN_HOST", "HEADERS_TOO_LARGE", "INTERNAL"] as const),
+  ...(["UNSUPPORTED_TRANSFER_CODING", "TOO_MANY_CONNECTIONS", "OVERLOADED"] as const),
+  ...(["UNAUTHENTICATED", "LIMIT_REACHED"] as const),
+];
+
+export function errorsOf(call: AddedRoute): readonly ErrorCode[] {
+  return [...new Set([...(call.errors ?? []), ...ALWAYS])].sort(
+    (one, other) => ERRORS[one].status - ERRORS[other].status,
+  );
+}
+
 /** Errors with additional fields. */
 const FULLER: Readonly<Partial<Record<ErrorCode, z.ZodType>>> = {
   CONDITION_FAILED: answers.conditionFailed,
@@ -118,7 +136,7 @@ const FULLER: Readonly<Partial<Record<ErrorCode, z.ZodType>>> = {
 };
 
 /** Returns one answer for each status, with its possible codes. */
-function errorAnswers(call: Call): Json {
+function errorAnswers(call: AddedRoute): Json {
   const byStatus = new Map<number, ErrorCode[]>();
   for (const code of errorsOf(call)) {
     const { status } = ERRORS[code];
@@ -138,7 +156,8 @@ function errorAnswers(call: Call): Json {
   );
 }
 
-function bodyOf({ body }: Call): Json {
+function bodyOf(call: AddedRoute): Json {
+  const body = call.body?.schema;
   if (body === undefined) return {};
   const content =
     body === "bytes"
@@ -147,13 +166,14 @@ function bodyOf({ body }: Call): Json {
   return { requestBody: { required: body !== bodies.nothing, content } };
 }
 
-function operationOf(call: Call): Json {
-  const { id, group, summary, parameters } = call;
+function operationOf(call: AddedRoute): Json {
+  const { id, group, summary } = call;
+  const parameters = parametersOf(call);
   return {
     operationId: id,
     tags: [group],
     summary,
-    ...(parameters.length > 0 ? { parameters: parameters.map(parameterOf) } : {}),
+    ...(parameters.length > 0 ? { parameters } : {}),
     ...bodyOf(call),
     responses: {
       ...Object.fromEntries(call.answers.map((answer) => [answer.status, answerOf(answer)])),
@@ -165,7 +185,8 @@ function operationOf(call: Call): Json {
 function pathsOf(): Json {
   const paths = new Map<string, Json>();
   for (const call of CALLS) {
-    paths.set(call.path, { ...paths.get(call.path), [call.method]: operationOf(call) });
+    const path = call.path.replace(/:(\w+)/u, "{$1}");
+    paths.set(path, { ...paths.get(path), [call.method.toLowerCase()]: operationOf(call) });
   }
   return Object.fromEntries(paths);
 }

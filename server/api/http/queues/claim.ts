@@ -17,7 +17,8 @@ import {
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
-import { type Answer, jsonAnswer } from "../response/answer.ts";
+import { submit } from "../keys/write.ts";
+import { type Answer, isAnswer, jsonAnswer } from "../response/answer.ts";
 import {
   internalErrorResponse,
   readRefusedResponse,
@@ -72,14 +73,14 @@ export async function tryClaim(
       );
     });
   });
-  if ("status" in seen) return seen;
+  if (isAnswer(seen)) return seen;
   const changes: StreamChange<ByteString>[] = [];
   if (seen.needsGroup) changes.push(NEW_GROUP);
   if (seen.overdue.size > 0) changes.push(claimOf([...seen.overdue.keys()], visibilityMs, false));
   if (seen.hasNew) changes.push({ does: "deliver", ...WORKERS, limit, isForgotten: false });
   for (const change of changes) {
-    const got = await submit(gateway, claim, change);
-    if ("status" in got) return got;
+    const got = await changeStream(gateway, claim, change);
+    if (isAnswer(got)) return got;
     const jobs = got.map((job) => jobToJson(job, 1 + (seen.overdue.get(job.name) ?? 0)));
     if (jobs.length > 0) return jobsAnswer(jobs);
   }
@@ -94,7 +95,7 @@ export function ensureGroup(gateway: Gateway, key: ByteString, forward: boolean)
   const view = gateway.reader.withCollections.view();
   const isStream = view.get(key)?.collection?.kind === "stream";
   if (isStream && view.group(key, WORKERS.group) !== undefined) return;
-  void submit(gateway, { key, forward }, NEW_GROUP);
+  void changeStream(gateway, { key, forward }, NEW_GROUP);
 }
 
 /** With `onlyIds`, it does not count as another delivery. */
@@ -138,22 +139,16 @@ function overdueIn(
   return new Map(items.map(({ name, value }) => [name, deliveryIn(rangeOf(value)).count]));
 }
 
-function submit(
+async function changeStream(
   gateway: Gateway,
   { key, forward }: Pick<Claim, "key" | "forward">,
   change: StreamChange<ByteString>,
 ): Promise<readonly Element[] | Answer> {
-  return new Promise((resolve) => {
-    gateway.submit(
-      encodeOperation({ kind: "change-stream", key, change }, {}),
-      forward,
-      (outcome) => {
-        if (outcome.kind !== "applied") return resolve(writeFailedResponse(outcome));
-        const { result } = outcome;
-        if (result.kind === "elements") resolve(result.items.filter((item) => item !== undefined));
-        else if (result.kind !== "refused") resolve(internalErrorResponse());
-        else resolve(NO_QUEUE.has(result.reason) ? [] : collectionRefusedResponse(result));
-      },
-    );
-  });
+  const command = encodeOperation({ kind: "change-stream", key, change }, {});
+  const outcome = await submit(gateway, command, forward);
+  if (outcome.kind !== "applied") return writeFailedResponse(outcome);
+  const { result } = outcome;
+  if (result.kind === "elements") return result.items.filter((item) => item !== undefined);
+  if (result.kind !== "refused") return internalErrorResponse();
+  return NO_QUEUE.has(result.reason) ? [] : collectionRefusedResponse(result);
 }

@@ -1,14 +1,65 @@
-/** Reads the body of a request, and checks one that must be JSON. A refusal is answered here. */
-import { JsonCheck } from "../../../kv/index.ts";
+/** The formats of bodies whose exact bytes matter. json-fields.ts has that of all others. */
+import type * as z from "zod";
+import { LIMITS } from "../../../../clients/contract.ts";
+import { classifyValue, JsonCheck, type ValueType } from "../../../kv/index.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
-import type { Answer, Answering } from "../response/answer.ts";
-import { refuse } from "../response/error-response.ts";
+import type { Deps } from "../deps.ts";
 import { RequestRefusal } from "../response/refusal.ts";
+import { type Awaitable, andThen } from "../routing/awaitable.ts";
 import type { RequestView } from "./request-view.ts";
+
+export interface BodyFormat<Body> {
+  /** For the API document. "bytes" is a raw value of any type. */
+  readonly schema?: z.ZodType | "bytes" | undefined;
+  /** By default, the limit is that of a value. */
+  readonly bytesMax?: number | undefined;
+  /** The port refuses other bodies that are longer than a value before it reads them. */
+  readonly mayExceedValue?: true;
+  parse(bytes: Buffer, deps: Deps, request: RequestView): Awaitable<Body | RequestRefusal>;
+}
+
+export function readBody<Body>(
+  format: BodyFormat<Body>,
+  deps: Deps,
+  request: RequestView,
+): Awaitable<Body | RequestRefusal> {
+  return andThen(request.body(format.bytesMax ?? deps.valueBytesMax()), (bytes) =>
+    bytes instanceof RequestRefusal ? bytes : format.parse(bytes, deps, request),
+  );
+}
+
+export function ignoredBody(bytesMax?: number): BodyFormat<undefined> {
+  return { bytesMax, parse: () => undefined };
+}
+
+export interface SentValue {
+  readonly value: Buffer;
+  readonly type: ValueType;
+}
+
+export const VALUE: BodyFormat<SentValue> = {
+  schema: "bytes",
+  parse(bytes, { work }, request) {
+    const type = classifyValue(request.header("content-type"), bytes);
+    if (type !== "json") return { value: bytes, type };
+    return andThen(inSlices(work, checkJson(bytes)), (value) =>
+      value instanceof RequestRefusal ? value : { value, type },
+    );
+  },
+};
+
+/** Valid JSON of up to the size of a transaction, for a handler with its own parser. */
+export function jsonText(schema: z.ZodType): BodyFormat<Buffer> {
+  return {
+    schema,
+    bytesMax: LIMITS.transactionBytesMax,
+    mayExceedValue: true,
+    parse: (bytes, { work }) => inSlices(work, checkJson(bytes)),
+  };
+}
 
 /** How much JSON text is checked in one step, which takes a few hundred microseconds. */
 const JSON_PORTION_BYTES = 32 * 1024;
-
 /** Some editors on Windows write it before the text. It is not part of JSON. */
 const BYTE_ORDER_MARK = Buffer.from("\uFEFF");
 
@@ -17,43 +68,31 @@ export function withoutMark(body: Buffer): Buffer {
   return BYTE_ORDER_MARK.equals(body.subarray(0, length)) ? body.subarray(length) : body;
 }
 
-export type Respond = (answer: Answering) => void;
-
-/** Reads the whole body before `run` is called, so that an incomplete request has no effect. */
-export function withBody(
-  request: RequestView,
-  bytesMax: number,
-  run: (body: Buffer, respond: Respond) => void,
-): Promise<Answer> {
-  return new Promise((respond) => {
-    request.body(bytesMax, (body) => {
-      if (body instanceof RequestRefusal) respond(refuse(request, body));
-      else run(body, respond);
-    });
-  });
-}
-
-/**
- * `run` gets the body without a byte order mark. Checks a short text at once, and a longer one over
- * several passes of the event loop.
- */
-export function checkJson(
-  work: SlicedWork,
-  request: RequestView,
-  body: Buffer,
-  respond: Respond,
-  run: (json: Buffer) => void,
-): void {
+/** Returns the body without a byte order mark. */
+function* checkJson(body: Buffer): Generator<undefined, Buffer | RequestRefusal> {
   const json = withoutMark(body);
   const check = new JsonCheck(json);
-  const step = (): boolean => {
+  for (;;) {
     const verdict = check.advance(JSON_PORTION_BYTES);
-    if (verdict === "more") return false;
-    if (verdict === "valid") run(json);
-    else respond(refuse(request, badJson(verdict.message)));
-    return true;
-  };
-  if (!step()) work.add(step);
+    if (verdict !== "more") return verdict === "valid" ? json : badJson(verdict.message);
+    yield;
+  }
+}
+
+/** Runs the first slice at once, which is sufficient for most bodies. */
+export function inSlices<Result>(
+  work: SlicedWork,
+  slices: Generator<undefined, Result>,
+): Awaitable<Result> {
+  const first = slices.next();
+  if (first.done === true) return first.value;
+  return new Promise((resolve) => {
+    work.add(() => {
+      const slice = slices.next();
+      if (slice.done === true) resolve(slice.value);
+      return slice.done === true;
+    });
+  });
 }
 
 function badJson(reason: string): RequestRefusal {

@@ -1,68 +1,100 @@
 /**
- * A Fetch Request for the handlers, for programs that embed the application without a socket.
- * `fetch` has already resolved dot segments in the path, so such keys must be sent as `?key=`.
+ * Calls the application without a socket, for programs that embed it and for the simulator. A
+ * Request has already resolved dot segments in its path, so such keys must be sent as `?key=`.
  */
-
 import type { App } from "../app.ts";
-import { type Answer, toResponse } from "../response/answer.ts";
 import type { NodeHeaders } from "../response/node-headers.ts";
 import { badRequest, type RequestRefusal, tooLarge } from "../response/refusal.ts";
-import type { RequestView } from "./request-view.ts";
-import { SocketlessRequest } from "./socketless-request.ts";
+import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts";
 
 /** Data that the request does not contain. */
 export interface Received {
   /** The path at which the application is mounted. */
   readonly prefix?: string;
   readonly remoteAddress?: string | undefined;
+  /** Path and query before the Request normalised them. */
+  readonly target?: string;
+  /** Replaces the signal of the Request, which stops following another one once it is garbage. */
+  readonly signal?: AbortSignal;
+  /** Carries an endless answer in the place of the Response's body. */
+  readonly openStream?: RequestView["openStream"];
 }
 
 export async function answerFetch(
   app: App,
   node: NodeHeaders,
   request: Request,
-  { prefix = "", remoteAddress }: Received = {},
+  received: Received = {},
 ): Promise<Response> {
+  const { prefix = "", remoteAddress, openStream = streamInBody } = received;
   const { pathname, search } = new URL(request.url);
-  const target = (pathname.slice(prefix.length) || "/") + search;
-  const view = new FetchRequest(request, target, remoteAddress);
-  const answer = slashBehind(request, pathname, prefix) ?? (await app.answer(view));
-  node.addTo(answer.headers);
-  return toResponse(answer);
+  const view: RequestView = {
+    method: request.method,
+    target: received.target ?? (pathname.slice(prefix.length) || "/") + search,
+    awaitsContinue: false,
+    remoteAddress,
+    openStream,
+    header: (name) => request.headers.get(name) ?? undefined,
+    body: (bytesMax) => bodyOf(request, bytesMax),
+    // A server aborts the request of a client that has disconnected.
+    whenGone: (run) => {
+      const { signal = request.signal } = received;
+      if (signal.aborted) run("client");
+      else signal.addEventListener("abort", () => run("client"), { once: true });
+    },
+  };
+  const response = slashBehind(request, pathname, prefix) ?? (await app.fetch(request, view));
+  const headers: Record<string, string> = {};
+  node.addTo(headers);
+  for (const [name, value] of Object.entries(headers)) {
+    if (!response.headers.has(name)) response.headers.set(name, value);
+  }
+  return response;
 }
 
 /**
  * A page loads its files relative to its own URL, so a browser that requests `/kv`, where the
  * application is mounted, is redirected to `/kv/`.
  */
-function slashBehind(request: Request, pathname: string, prefix: string): Answer | undefined {
+function slashBehind(request: Request, pathname: string, prefix: string): Response | undefined {
   const wantsPage = request.headers.get("accept")?.includes("text/html") === true;
   if (prefix === "" || pathname !== prefix || !wantsPage) return undefined;
   const place = pathname.slice(pathname.lastIndexOf("/") + 1);
-  return { status: 307, headers: { Location: `./${place}/` }, body: null };
+  return new Response(null, { status: 307, headers: { Location: `./${place}/` } });
 }
 
-class FetchRequest extends SocketlessRequest<Request> implements RequestView {
-  header(name: string): string | undefined {
-    return this.given.headers.get(name) ?? undefined;
-  }
-
-  body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
-    void this.#read(bytesMax).then(done);
-  }
-
-  async #read(bytesMax: number): Promise<Buffer | RequestRefusal> {
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    try {
-      for await (const chunk of this.given.body ?? []) {
-        bytes += chunk.length;
-        if (bytes > bytesMax) return tooLarge(bytesMax);
-        chunks.push(chunk);
-      }
-    } catch {
-      return badRequest("The body is incomplete.");
+async function bodyOf(request: Request, bytesMax: number): Promise<Buffer | RequestRefusal> {
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  try {
+    for await (const chunk of request.body ?? []) {
+      bytes += chunk.length;
+      if (bytes > bytesMax) return tooLarge(bytesMax);
+      chunks.push(chunk);
     }
-    return Buffer.concat(chunks);
+  } catch {
+    return badRequest("The body is incomplete.");
   }
+  return Buffer.concat(chunks);
+}
+
+function streamInBody(
+  headers: Record<string, string>,
+  { drained, closed }: StreamEvents,
+): OpenedStream {
+  const pipe = new TransformStream<Uint8Array, Uint8Array>();
+  const writer = pipe.writable.getWriter();
+  writer.closed.then(closed, closed);
+  const sink = {
+    unsentBytes: 0,
+    write(bytes: Uint8Array): boolean {
+      // `closed` reports that nobody reads any more.
+      writer.write(bytes).catch(() => {});
+      sink.unsentBytes = bytes.length;
+      writer.ready.then(drained, () => {});
+      return false;
+    },
+    end: () => void writer.close().catch(() => {}),
+  };
+  return { response: new Response(pipe.readable, { headers: { ...headers } }), sink };
 }

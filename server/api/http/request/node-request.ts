@@ -6,6 +6,7 @@ import type { ArrivingBodies } from "../admission/arriving-bodies.ts";
 import type { Streams } from "../admission/streams.ts";
 import { openStream } from "../response/open-stream.ts";
 import { badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
+import type { Awaitable } from "../routing/awaitable.ts";
 import type { RequestRecord } from "./request-record.ts";
 import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts";
 
@@ -19,6 +20,7 @@ export interface Shared {
 
 type RecordedResponse = ServerResponse & { readonly record?: RequestRecord };
 
+const INCOMPLETE = badRequest("The body is incomplete.");
 const EMPTY = Buffer.alloc(0);
 /** The interval at which the system checks whether a silent client still exists. */
 const ALIVE_MS = 10_000;
@@ -101,12 +103,18 @@ export class NodeRequest implements RequestView {
       : new RequestRefusal("TOO_MANY_CONNECTIONS", refusal);
   }
 
+  body(bytesMax: number): Awaitable<Buffer | RequestRefusal> {
+    // The client may have left while its token was looked up.
+    if (this.#incoming.destroyed) return INCOMPLETE;
+    return new Promise((resolve) => this.#read(bytesMax, resolve));
+  }
+
   /**
    * Bodies are counted from their arrival, because a chunked one does not say its length, until
    * they are answered, because the operation may wait. The rest of a body that is too large is
    * dropped.
    */
-  body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
+  #read(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
     const incoming = this.#incoming;
     const { bodies } = this.#shared;
     let chunks: Buffer[] | undefined;
@@ -119,6 +127,8 @@ export class NodeRequest implements RequestView {
     const finish = (body: Buffer | RequestRefusal): void => {
       if (isDone) return;
       isDone = true;
+      chunks = undefined;
+      first = EMPTY;
       if (taken > 0) {
         if (body instanceof RequestRefusal) bodies.release(taken);
         else this.#outgoing.once("close", () => bodies.release(taken));
@@ -129,8 +139,6 @@ export class NodeRequest implements RequestView {
       if (isDone) return;
       bytes += chunk.length;
       if (bytes > bytesMax) {
-        chunks = undefined;
-        first = EMPTY;
         finish(tooLarge(bytesMax));
       } else if (first.length === 0) {
         first = chunk;
@@ -139,8 +147,6 @@ export class NodeRequest implements RequestView {
         chunks ??= [first];
         chunks.push(chunk);
       } else {
-        chunks = undefined;
-        first = EMPTY;
         finish(
           new RequestRefusal("OVERLOADED", "This node is receiving many large bodies. Try again."),
         );
@@ -148,7 +154,7 @@ export class NodeRequest implements RequestView {
     });
     incoming.on("end", () => finish(chunks === undefined ? first : Buffer.concat(chunks)));
     // "close" always occurs. It occurs before "end" only if the request was cut off.
-    incoming.on("close", () => finish(badRequest("The body is incomplete.")));
+    incoming.on("close", () => finish(INCOMPLETE));
 
     // A client with `Expect` only sends its body after this confirmation.
     if (incoming.headers.expect !== undefined && incoming.httpVersionMinor > 0) {
@@ -157,6 +163,7 @@ export class NodeRequest implements RequestView {
   }
 }
 
+/** Whether the body has arrived meanwhile does not count, so that timing decides no answer. */
 export function awaitsContinue(incoming: IncomingMessage): boolean {
-  return incoming.headers.expect !== undefined && !incoming.complete;
+  return incoming.headers.expect !== undefined && !incoming.readableEnded;
 }

@@ -1,24 +1,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as z from "zod";
 import { RequestRefusal } from "../response/refusal.ts";
-import {
-  booleanParameter,
-  integerParameter,
-  parseDigits,
-  parseQuery,
-  timeParameter,
-} from "./query.ts";
+import { outputOf } from "../routing/schemas.ts";
+import { atMostOne, booleanText, duration, flag, inMilliseconds, integer } from "./parameters.ts";
+import { parseDigits, parseQuery } from "./query.ts";
 
-const ALLOWED = new Set(["a", "b", "key"]);
+const ALLOWED = new Map(["a", "b", "key"].map((name) => [name, "one"] as const));
 
-function parsed(target: string): ReadonlyMap<string, string> {
-  const query = parseQuery(target, ALLOWED);
+function parsed(target: string): ReadonlyMap<string, unknown> {
+  const query = parseQuery(target.slice("/x?".length), ALLOWED);
   assert(!(query instanceof RequestRefusal), `refused: ${target}`);
-  return query;
+  return new Map(Object.entries(query));
 }
 
 function refused(target: string): string {
-  const query = parseQuery(target, ALLOWED);
+  const query = parseQuery(target.slice("/x?".length), ALLOWED);
   assert(query instanceof RequestRefusal, `not refused: ${target}`);
   return query.message;
 }
@@ -54,17 +51,16 @@ test("unknown, repeated and broken parameters are refused by name", () => {
 });
 
 test("booleans and integers take nothing but themselves", () => {
-  const query = parsed("/x?a=true&b=0");
-  assert.equal(booleanParameter(query, "a", false), true);
-  assert.equal(booleanParameter(query, "b", true), false);
-  assert.equal(booleanParameter(query, "key", true), true);
-  assert(booleanParameter(parsed("/x?a=yes"), "a", false) instanceof RequestRefusal);
+  assert.equal(flag.parse("true"), true);
+  assert.equal(booleanText.default(true).parse("0"), false);
+  assert.equal(booleanText.default(true).parse(undefined), true);
+  assert(outputOf(flag, "yes", "parameter") instanceof RequestRefusal);
 
-  const bounds = { absent: 7, min: 1, max: 10 };
-  assert.equal(integerParameter(query, "key", bounds), 7);
-  assert.equal(integerParameter(parsed("/x?a=10"), "a", bounds), 10);
+  const bounded = integer(1, 10).default(7);
+  assert.equal(bounded.parse(undefined), 7);
+  assert.equal(bounded.parse("10"), 10);
   for (const text of ["0", "11", "-1", "1e1", "1.0", "01", "", " 1", "0x1", "NaN"]) {
-    const refusal = integerParameter(parsed(`/x?a=${text}`), "a", bounds);
+    const refusal = outputOf(bounded, text, "parameter");
     assert(refusal instanceof RequestRefusal, text);
   }
 });
@@ -76,13 +72,13 @@ test("digits are exact numbers or nothing", () => {
 });
 
 test("a time has a unit, or says in its name what it counts", () => {
-  const allowed = new Set(["ttl", "ttlMs"]);
-  const bounds = { absent: 0, min: 1, max: 3_600_000 };
+  const schema = z
+    .object({ ttl: duration("ttl", 1, 3_600_000), ttlMs: inMilliseconds(1, 3_600_000) })
+    .check(atMostOne("ttl", "ttlMs"));
   const timeOf = (target: string) => {
-    const query = parseQuery(target, allowed);
-    assert(!(query instanceof RequestRefusal));
-    const time = timeParameter(query, "ttl", bounds);
-    return time instanceof RequestRefusal ? time.message : time;
+    const given = Object.fromEntries(new URLSearchParams(target.slice(1)));
+    const query = outputOf(schema, given, "parameter");
+    return query instanceof RequestRefusal ? query.message : (query.ttl ?? query.ttlMs ?? 0);
   };
   assert.deepEqual(["/", "/?ttl=30s", "/?ttlMs=30", "/?ttl=1h"].map(timeOf), [
     ...[0, 30_000, 30, 3_600_000],

@@ -1,17 +1,15 @@
 /**
- * Parses the query of a URL. Unknown, repeated and malformed parameters are refused by name,
- * because ignoring one could change the meaning of a request.
+ * Splits the query of a URL for the schema of its route. Unknown, repeated and malformed parameters
+ * are refused by name, because ignoring one could change the meaning of a request.
  *
  * Values become byte strings: `%` escapes and `+` (a space, as in forms) are decoded once and never
  * interpreted as UTF-8, so that `?key=` can contain any key.
  */
-import { A_DURATION, durationMs, durationText } from "../../../../clients/contract.ts";
-import { type ByteString, DATABASE_COUNT } from "../../../kv/index.ts";
+import type { ByteString } from "../../../kv/index.ts";
 import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 
-export type Query = ReadonlyMap<string, ByteString>;
-
-export const NO_QUERY: Query = new Map();
+type Allowed = ReadonlyMap<string, "one" | "list">;
+type Query = Record<string, ByteString | ByteString[]>;
 
 /** What Consul calls so, whose paths are the same. */
 const ELSEWHERE: ReadonlyMap<string, string> = new Map([
@@ -25,41 +23,29 @@ const ELSEWHERE: ReadonlyMap<string, string> = new Map([
   ["consistent", "how every read is, unless it says consistency=stale"],
   ["stale", "consistency=stale"],
 ]);
-
 const SAFE_NAME = /^[\w.-]{1,32}$/;
 
-/**
- * Returns the parameters of `target`, which must be among `allowed`. Those in `lists` may be
- * repeated, and all their values are added there.
- */
-export function parseQuery(
-  target: string,
-  allowed: ReadonlySet<string>,
-  lists?: ReadonlyMap<string, ByteString[]>,
-): Query | RequestRefusal {
-  const questionMark = target.indexOf("?");
-  if (questionMark === -1 || questionMark === target.length - 1) return NO_QUERY;
-  const query = new Map<string, ByteString>();
-  for (const part of target.slice(questionMark + 1).split("&")) {
+/** `text` follows the question mark. Only a list may be repeated. */
+export function parseQuery(text: string, allowed: Allowed): Readonly<Query> | RequestRefusal {
+  const query: Query = {};
+  for (const part of text.split("&")) {
     if (part === "") continue;
     const equals = part.indexOf("=");
     const name = equals === -1 ? part : part.slice(0, equals);
     if (!allowed.has(name)) return unknownParameter(name, allowed);
-    const list = lists?.get(name);
-    if (list === undefined && query.has(name)) {
-      return badRequest(`The parameter ${name} is given twice.`);
-    }
+    const before = query[name];
+    if (typeof before === "string") return badRequest(`The parameter ${name} is given twice.`);
     const value = equals === -1 ? "" : decodeParameter(part.slice(equals + 1));
     if (value === undefined) return badRequest(`The parameter ${name} has an invalid % escape.`);
-    list?.push(value);
-    query.set(name, value);
+    if (before !== undefined) before.push(value);
+    else query[name] = allowed.get(name) === "list" ? [value] : value;
   }
   return query;
 }
 
-function unknownParameter(name: string, allowed: ReadonlySet<string>): RequestRefusal {
+function unknownParameter(name: string, allowed: Allowed): RequestRefusal {
   const shown = SAFE_NAME.test(name) ? name : encodeURIComponent(name).slice(0, 64);
-  const known = allowed.size === 0 ? "none" : [...allowed].join(", ");
+  const known = allowed.size === 0 ? "none" : [...allowed.keys()].join(", ");
   const meant = ELSEWHERE.get(name);
   const advice = meant === undefined ? "" : ` Here it is ${meant}.`;
   return badRequest(`Unknown parameter ${shown}. Known here: ${known}.${advice}`);
@@ -77,76 +63,6 @@ function decodeParameter(text: string): ByteString | undefined {
     return "";
   });
   return isValid ? decoded : undefined;
-}
-
-/** `?raw`, `?raw=true` and `?raw=1` are true; a missing parameter, `false` and `0` are not. */
-export function booleanParameter(
-  query: Query,
-  name: string,
-  absent: boolean,
-): boolean | RequestRefusal {
-  const text = query.get(name);
-  switch (text) {
-    case undefined:
-      return absent;
-    case "":
-    case "1":
-    case "true":
-      return true;
-    case "0":
-    case "false":
-      return false;
-    default:
-      return badRequest(`The parameter ${name} must be true or false.`);
-  }
-}
-
-export interface IntegerBounds {
-  readonly absent: number;
-  readonly min: number;
-  readonly max: number;
-}
-
-export function integerParameter(
-  query: Query,
-  name: string,
-  bounds: IntegerBounds,
-): number | RequestRefusal {
-  const text = query.get(name);
-  if (text === undefined) return bounds.absent;
-  const value = parseDigits(text);
-  if (value === undefined || value < bounds.min || value > bounds.max) {
-    return badRequest(
-      `The parameter ${name} must be an integer from ${bounds.min} to ${bounds.max}.`,
-    );
-  }
-  return value;
-}
-
-const DATABASE_BOUNDS = { absent: 0, min: 0, max: DATABASE_COUNT - 1 } as const;
-
-export function databaseParameter(query: Query): number | RequestRefusal {
-  return integerParameter(query, "db", DATABASE_BOUNDS);
-}
-
-/** Parses `ttl=30s`, or `ttlMs=30000`. A number without a unit is only allowed in the latter. */
-export function timeParameter(
-  query: Query,
-  name: "ttl" | "wait" | "visibility",
-  bounds: IntegerBounds,
-): number | RequestRefusal {
-  const text = query.get(name);
-  if (text === undefined) return integerParameter(query, `${name}Ms`, bounds);
-  if (query.has(`${name}Ms`)) return badRequest(`Use either ${name} or ${name}Ms, not both.`);
-  const ms = durationMs(text);
-  if (ms === undefined) {
-    return badRequest(
-      `The parameter ${name} must be ${A_DURATION}. For milliseconds, use ${name}Ms.`,
-    );
-  }
-  if (ms >= bounds.min && ms <= bounds.max) return ms;
-  const [least, most] = [durationText(bounds.min), durationText(bounds.max)];
-  return badRequest(`The parameter ${name} must be a time from ${least} to ${most}.`);
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { Socket } from "node:net";
 import { type ByteString, DATABASE_COUNT, type Keys, keyIn, prefixEnd } from "../../../kv/index.ts";
 import type { Activity, Client, Effect, Failure, Finished, Meter } from "../../insight/index.ts";
-import { routeOf, SESSION_PATH, WATCH_PATH } from "./target.ts";
+import { type PathPattern, type Paths, pathOf } from "../routing/paths.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE"]);
 const WRITING: ReadonlySet<string> = new Set(["PUT", "POST", "PATCH", "DELETE"]);
@@ -22,29 +22,29 @@ const FAILURES: ReadonlyMap<number, Failure | undefined> = new Map([
 
 export class RequestRecords {
   readonly activity: Activity;
-  readonly #routes: ReadonlySet<string>;
+  readonly paths: Paths;
   readonly #meters = new Map<string, Map<string, Meter>>();
 
-  constructor(activity: Activity, routes: readonly { readonly path: string }[]) {
+  constructor(activity: Activity, paths: Paths) {
     this.activity = activity;
-    this.#routes = new Set(routes.map(({ path }) => path));
+    this.paths = paths;
   }
 
   clientOf(socket: Socket): Client {
     return this.activity.clientOf("http", socket);
   }
 
-  /** `route` may be any path from a client. */
-  meterOf(route: string, method: string): Meter {
+  /** `pattern` is undefined for an unknown path, and `method` may be any word from a client. */
+  meterOf(pattern: PathPattern | undefined, method: string): Meter {
+    const route = pattern?.path ?? OTHER;
     return this.#meters.get(route)?.get(method) ?? this.#add(route, method);
   }
 
-  #add(asked: string, called: string): Meter {
-    const route = this.#routes.has(asked) ? asked : OTHER;
+  #add(route: string, called: string): Meter {
     const method = METHODS.has(called) ? called : OTHER;
     const effect: Effect = NOT_DATA.test(route) ? "none" : WRITING.has(method) ? "write" : "read";
     // Keys, locks and similar objects share one route, in which a star replaces their name.
-    const shown = route === "/" ? route : route.replace("//", "/*/").replace(/\/$/u, "/*");
+    const shown = route.replace(/:\w+/u, "*");
     const meter = this.activity.meters.named("http", `${method} ${shown}`, effect);
     this.#meters.set(route, (this.#meters.get(route) ?? new Map()).set(method, meter));
     return meter;
@@ -65,6 +65,7 @@ export class RequestRecord implements Finished {
   readonly #activity: Activity;
   readonly #client: Client;
   readonly #target: string;
+  readonly #pattern: PathPattern | undefined;
 
   constructor(
     records: RequestRecords,
@@ -73,9 +74,9 @@ export class RequestRecord implements Finished {
     target: string,
     nowMs: number,
   ) {
-    const route = routeOf(target);
-    this.meter = records.meterOf(route, method);
-    this.startedMs = route === WATCH_PATH ? undefined : nowMs;
+    this.#pattern = records.paths.patternOf(target);
+    this.meter = records.meterOf(this.#pattern, method);
+    this.startedMs = this.#pattern?.path === "/v1/watch" ? undefined : nowMs;
     this.isWrite = WRITING.has(method);
     this.#activity = records.activity;
     this.#client = client;
@@ -101,19 +102,20 @@ export class RequestRecord implements Finished {
   }
 
   keys(): readonly Keys<ByteString>[] {
-    return this.named ?? keysIn(this.#target, this.database ?? 0);
+    return this.named ?? keysIn(this.#pattern, this.#target, this.database ?? 0);
   }
 }
 
 /** Other parameters may be secret, such as a ticket, and so is the id of a session. */
-function keysIn(target: string, database: number): readonly Keys<ByteString>[] {
-  const route = routeOf(target);
-  const [path = "", query = ""] = target.split(/\?(.*)/su);
-  const [before = "", after = ""] = route.split(/(?<=\/)(?=\/|$)/u);
-  if (before.endsWith("/") && path.length > route.length) {
-    const name = path.slice(before.length, path.length - after.length);
-    return route === SESSION_PATH ? [] : [{ key: keyIn(database, decoded(name)) }];
-  }
+function keysIn(
+  pattern: PathPattern | undefined,
+  target: string,
+  database: number,
+): readonly Keys<ByteString>[] {
+  if (pattern?.path === "/v1/sessions/:id") return [];
+  const param = pattern?.paramIn(target) ?? "";
+  if (param !== "") return [{ key: keyIn(database, decoded(param)) }];
+  const query = target.slice(pathOf(target).length + 1);
   const all = (name: string): ByteString[] =>
     query
       .split("&")

@@ -1,9 +1,10 @@
 /**
- * A request as the handlers see it, from node:http (node-request.ts), a Fetch Request
- * (fetch-request.ts) or a simulated client.
+ * What a Fetch Request cannot tell: the unchanged target, the state of the connection, and a body
+ * that counts against the node's memory. Hono has it as a binding. The accelerator has no Request,
+ * so the functions that both call read the method and the headers here, too.
  */
-import type { Answer } from "../response/answer.ts";
 import type { RequestRefusal } from "../response/refusal.ts";
+import type { Awaitable } from "../routing/awaitable.ts";
 import type { RequestRecord } from "./request-record.ts";
 
 export interface RequestView {
@@ -42,11 +43,8 @@ export interface RequestView {
    */
   openStream?(headers: Record<string, string>, events: StreamEvents): OpenedStream | RequestRefusal;
 
-  /**
-   * Reads the body. `done` is called once, and never before this returns. If the body was cut off,
-   * its answer is not read, but nothing may be executed.
-   */
-  body(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void;
+  /** Reads the whole body. A body that was cut off is refused. */
+  body(bytesMax: number): Awaitable<Buffer | RequestRefusal>;
 }
 
 export interface StreamEvents {
@@ -57,8 +55,8 @@ export interface StreamEvents {
 }
 
 export interface OpenedStream {
-  /** The handler must return this answer. */
-  readonly answer: Answer;
+  /** The handler must return this response. */
+  readonly response: Response;
   readonly sink: {
     /** Returns false if the client is slower, and the writer must wait. */
     write(bytes: Uint8Array): boolean;

@@ -1,11 +1,13 @@
 /**
- * What a handler returns for every request, and successful answers. An answer is a plain object,
- * because a Response of the platform with its Headers costs several microseconds.
+ * An answer as a plain object, which becomes a Response in a Hono handler and bytes in the
+ * accelerator. `c.json` is not used: it would omit the line end, and send the names of headers in
+ * lower case.
  *
  * `revision` is that of the store for this answer (REVISION_HEADER).
  */
 import { REVISION_HEADER } from "../../../../clients/contract.ts";
 import type { KvRecord, ValueType } from "../../../kv/index.ts";
+import type { Awaitable } from "../routing/awaitable.ts";
 
 export interface Answer {
   readonly status: number;
@@ -15,10 +17,21 @@ export interface Answer {
   readonly body: string | Uint8Array | ReadableStream<Uint8Array> | null;
 }
 
-/** A promise costs time, so handlers only return one if they must wait. */
-export type Answering = Answer | Promise<Answer>;
+export type Answering = Awaitable<Answer>;
 
-/** For callers and adapters that need the type of the platform. */
+/** Tells the answer to a failure from the result of a step. */
+export function isAnswer(result: object): result is Answer {
+  return "status" in result;
+}
+
+export async function respond(answering: Answering): Promise<Response> {
+  return toResponse(await answering);
+}
+
+export function respondJson(value: object, headers = plainHeaders(), status = 200): Response {
+  return toResponse(jsonAnswer(JSON.stringify(value), headers, status));
+}
+
 export function toResponse({ status, headers, body }: Answer): Response {
   return new Response(body, { status, headers });
 }

@@ -25,6 +25,13 @@ export interface ResponseParts {
   readonly clock: Pick<Clock, "now">;
 }
 
+/** Hono answers HEAD with a copy of the headers, whose names are in lower case. */
+function capitalized(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
+  const spell = (name: string): string =>
+    name.replace(/^et(?=ag$)|^www|\b[a-z]/gu, (letters) => letters.toUpperCase());
+  return Object.fromEntries(Object.entries(headers).map(([name, value]) => [spell(name), value]));
+}
+
 /** Adds headers to answers, and reports their beginning and end. */
 export function clientResponse({
   node,
@@ -54,7 +61,7 @@ export function clientResponse({
         typeof given !== "string" && !Array.isArray(given) && more === undefined,
         "one object",
       );
-      const headers = given ?? {};
+      const headers = this.req.method === "HEAD" ? capitalized(given ?? {}) : (given ?? {});
       node.addTo(headers);
       origins.addTo(headers, this.req.headers.origin);
       this.record.answered(status);

@@ -8,7 +8,7 @@ import { unreachable } from "../../../../raft/index.ts";
 import type { Refused } from "../../../kv/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, jsonAnswer, plainHeaders, type Used } from "./answer.ts";
+import { type Answer, jsonAnswer, plainHeaders, toResponse, type Used } from "./answer.ts";
 import { closesConnection, type RequestRefusal } from "./refusal.ts";
 
 type ReadRefused = Extract<ReadOutcome, { kind: "refused" }>;
@@ -61,7 +61,14 @@ export function errorResponse(code: ErrorCode, message: string, extras = NO_EXTR
   return jsonAnswer(json, headers, ERRORS[code].status);
 }
 
-export function refuse(request: RequestView, refusal: RequestRefusal): Answer {
+export function respondError(code: ErrorCode, message: string, extras = NO_EXTRAS): Response {
+  return toResponse(errorResponse(code, message, extras));
+}
+
+export function refuse(
+  request: Pick<RequestView, "awaitsContinue">,
+  refusal: RequestRefusal,
+): Answer {
   const close = closesConnection(refusal, request.awaitsContinue);
   return errorResponse(refusal.code, refusal.message, { close });
 }

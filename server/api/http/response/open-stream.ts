@@ -1,11 +1,8 @@
 /** An endless answer over node:http. */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import { RESPONSE_ALREADY_SENT } from "@hono/node-server/utils/response";
 import type { OpenedStream, StreamEvents } from "../request/request-view.ts";
-import type { Answer } from "./answer.ts";
-
-/** Its head and body are sent here, and nothing is left for the adapter. */
-export const ALREADY_SENT: Answer = { status: 200, headers: {}, body: null };
 
 /**
  * The body ends with the connection. So each write is one system call without a frame, and the
@@ -31,7 +28,7 @@ export function openStream(
   // A browser sends a kilobyte of headers, which would stay in memory for the whole stream.
   req.headers = {};
   req.rawHeaders = [];
-  return { answer: ALREADY_SENT, sink: new SocketSink(outgoing, socket) };
+  return { response: RESPONSE_ALREADY_SENT, sink: new SocketSink(outgoing, socket) };
 }
 
 class SocketSink {

@@ -2,75 +2,90 @@
  * The outcome of a write with an Idempotency-Key, for clients that got no answer and do not want to
  * repeat the write.
  */
+import * as z from "zod";
 import { encodeSettle, type KvResult, keyFromUrl } from "../../../kv/index.ts";
-import { parseForward } from "../coordination/call.ts";
-import type { KvDeps } from "../keys/kv-routes.ts";
+import type { Need } from "../../access/principal.ts";
 import { DEFAULT_READ, runRead } from "../keys/read.ts";
-import { resultAnswer } from "../keys/write.ts";
-import { withBody } from "../request/body.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { REQUEST_PATH, restOfPath, SETTLE, subjectOf } from "../request/target.ts";
+import { resultAnswer, submit } from "../keys/write.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, READING, WRITING } from "../openapi/call.ts";
+import { ignoredBody } from "../request/body.ts";
+import { forwardQuery } from "../request/parameters.ts";
 import {
   type Answer,
-  type Answering,
   jsonAnswer,
   readHeaders,
+  respond,
   toResponse,
   writeHeaders,
 } from "../response/answer.ts";
-import { forbidden, refuse, writeFailedResponse } from "../response/error-response.ts";
-import { RequestRefusal } from "../response/refusal.ts";
+import { writeFailedResponse } from "../response/error-response.ts";
+import { Resource } from "../routing/resource.ts";
+import type { Call } from "../routing/route.ts";
+import { refusing } from "../routing/schemas.ts";
+import { lacking } from "../routing/validator.ts";
 import { parseRequestName, requestKeyOf } from "./repeats.ts";
 
 /** These requests have no body. */
 const BODY_BYTES_MAX = 1_024;
 
-export function getRequest(deps: KvDeps, request: RequestView): Answering {
-  const asked = parse(request, restOfPath(request.target, REQUEST_PATH));
-  if (asked instanceof RequestRefusal) return refuse(request, asked);
-  const read = { ...DEFAULT_READ, forward: asked.forward };
-  return runRead(deps.gateway, read, (reader, used) => {
-    const fate = reader.fateOf(asked.name);
-    return fateAnswer(deps, request, fate, readHeaders(reader.revision, used));
-  });
-}
+const requestName = z
+  .string()
+  .meta({ pattern: /^[!#$&-.0-9:;=@-Z^-z|~]{1,255}$/.source })
+  .transform(keyFromUrl)
+  .transform(refusing((name) => parseRequestName(typeof name === "string" ? name : "")))
+  .describe("The Idempotency-Key of the write.");
 
-/**
- * Makes the outcome final: after this answer, a late copy of a write that was not applied is
- * refused.
- */
-export function settleRequest(deps: KvDeps, request: RequestView): Answering {
-  const asked = parse(request, subjectOf(request.target, REQUEST_PATH, SETTLE));
-  if (asked instanceof RequestRefusal) return refuse(request, asked);
-  return withBody(request, BODY_BYTES_MAX, (_body, respond) => {
-    const command = encodeSettle(requestKeyOf(asked.name, request, deps.repeats));
-    deps.gateway.submit(command, asked.forward, (outcome) => {
-      respond(
-        outcome.kind === "applied"
-          ? fateAnswer(deps, request, outcome.result, writeHeaders(deps.gateway.reader.revision))
-          : writeFailedResponse(outcome),
-      );
-    });
-  });
-}
+export const requestRoutes = new Resource("Repeats");
 
-interface Asked {
-  readonly name: string;
-  readonly forward: boolean;
-}
+requestRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/requests/:key",
+    id: "getRequest",
+    summary: "Read the outcome of a write with an Idempotency-Key",
+    // `fateAnswer` checks the right to read the keys of the write.
+    right: "token",
+    param: requestName,
+    query: forwardQuery,
+    answers: [json(schemas.requestFate, "The outcome, as far as it is known.")],
+    errors: READING,
+  },
+  async (c) => {
+    const { gateway, param: name, query } = c.var;
+    const answer = await runRead(gateway, { ...DEFAULT_READ, ...query }, (reader, used) =>
+      fateAnswer(c.var, reader.fateOf(name), readHeaders(reader.revision, used)),
+    );
+    return toResponse(answer);
+  },
+);
 
-function parse(request: RequestView, path: string): Asked | RequestRefusal {
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return call;
-  const text = keyFromUrl(path);
-  const name = parseRequestName(typeof text === "string" ? text : "");
-  return name instanceof RequestRefusal ? name : { name, forward: call.forward };
-}
+// After this answer, a late copy of a write that was not applied is refused.
+requestRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/requests/:key/settle",
+    id: "settleRequest",
+    summary: "Make the outcome of such a write final",
+    right: "command",
+    param: requestName,
+    query: forwardQuery,
+    body: ignoredBody(BODY_BYTES_MAX),
+    answers: [json(schemas.requestFate, "A write that was not applied by now never will be.")],
+    errors: ["REQUESTS_FULL", ...WRITING],
+  },
+  async (c) => {
+    const { deps, gateway, request, param: name, query } = c.var;
+    const command = encodeSettle(requestKeyOf(name, request, deps.repeats));
+    const outcome = await submit(gateway, command, query.forward);
+    if (outcome.kind !== "applied") return toResponse(writeFailedResponse(outcome));
+    return respond(fateAnswer(c.var, outcome.result, writeHeaders(gateway.reader.revision)));
+  },
+);
 
 /** `answer` contains the answer to the write, together with its status. */
 async function fateAnswer(
-  { answers, gateway: { guard } }: KvDeps,
-  request: RequestView,
+  { deps: { answers }, gateway, request }: Call,
   fate: KvResult | undefined,
   headers: Record<string, string>,
 ): Promise<Answer> {
@@ -81,10 +96,9 @@ async function fateAnswer(
   if (fate.kind !== "keyed") return resultAnswer(fate, { request, answers, key: "" });
   const { answer, keys, leftMs } = fate;
   // A result without a key shows no record.
-  for (const key of guard === undefined ? [] : keys.filter((each) => each !== "")) {
-    const missing = guard?.missing({ right: "read", key });
-    if (missing !== undefined) return forbidden(missing);
-  }
+  const needs = keys.filter((key) => key !== "").map((key): Need => ({ right: "read", key }));
+  const refusal = lacking(gateway, needs);
+  if (refusal !== undefined) return refusal;
   const shownKeys = { whenMet: keys, otherwise: keys };
   const told = resultAnswer(answer, { request, answers, key: keys[0] ?? "", shownKeys });
   const outcome = told.status < 300 ? "applied" : "not_applied";

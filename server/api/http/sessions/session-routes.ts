@@ -1,45 +1,64 @@
 /** Sessions, which make a client's retries safe (thesis 6.3). */
-
 import { randomBytes } from "node:crypto";
+import * as z from "zod";
 import { encodeCloseSession, encodeOpenSession, SESSION_RANDOM_BYTES } from "../../../kv/index.ts";
-import { parseForward } from "../coordination/call.ts";
-import { isSessionId } from "../keys/conditions.ts";
-import type { KvDeps } from "../keys/kv-routes.ts";
+import { nothing } from "../coordination/bodies.ts";
 import { runWrite } from "../keys/write.ts";
-import { withBody } from "../request/body.ts";
-import type { RequestView } from "../request/request-view.ts";
-import { restOfPath, SESSION_PATH } from "../request/target.ts";
-import type { Answering } from "../response/answer.ts";
-import { refuse } from "../response/error-response.ts";
-import { badRequest, RequestRefusal } from "../response/refusal.ts";
+import * as schemas from "../openapi/answers.ts";
+import { json, WRITING } from "../openapi/call.ts";
+import { type BodyFormat, ignoredBody } from "../request/body.ts";
+import { forwardQuery } from "../request/parameters.ts";
+import { RequestRefusal } from "../response/refusal.ts";
+import { Resource } from "../routing/resource.ts";
+import { SESSION_ID } from "./repeats.ts";
 
-const NO_KEY = "";
 /** A session has no options, so the body is empty or an empty object. */
 const BODY_BYTES_MAX = 1_024;
 
-export function openSession(deps: KvDeps, request: RequestView): Answering {
-  const { gateway, answers } = deps;
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  return withBody(request, BODY_BYTES_MAX, (body, respond) => {
-    if (!/^\s*(?:\{\s*\})?\s*$/.test(body.toString("latin1"))) {
-      const message = "A session has no fields: send no body, or {}.";
-      return respond(refuse(request, new RequestRefusal("BAD_JSON", message)));
-    }
-    const source = deps.repeats.sourceOf(request);
-    const command = encodeOpenSession({ random: randomBytes(SESSION_RANDOM_BYTES), source });
-    runWrite(gateway, command, call.forward, { request, answers, key: NO_KEY }, respond);
-  });
-}
+const NO_OPTIONS: BodyFormat<undefined> = {
+  schema: nothing,
+  bytesMax: BODY_BYTES_MAX,
+  parse: (bytes) =>
+    /^\s*(?:\{\s*\})?\s*$/.test(bytes.toString("latin1"))
+      ? undefined
+      : new RequestRefusal("BAD_JSON", "A session has no fields: send no body, or {}."),
+};
 
-export function closeSession(deps: KvDeps, request: RequestView): Answering {
-  const { gateway, answers } = deps;
-  const call = parseForward(request);
-  if (call instanceof RequestRefusal) return refuse(request, call);
-  const id = restOfPath(request.target, SESSION_PATH);
-  if (!isSessionId(id)) return refuse(request, badRequest("This is not a valid session id."));
-  return withBody(request, BODY_BYTES_MAX, (_body, respond) => {
-    const command = encodeCloseSession({ id });
-    runWrite(gateway, command, call.forward, { request, answers, key: NO_KEY }, respond);
-  });
-}
+export const sessionRoutes = new Resource("Repeats");
+
+sessionRoutes.addAccelerated(
+  {
+    method: "POST",
+    path: "/v1/sessions",
+    id: "openSession",
+    summary: "Open a session, so that retries apply once",
+    right: "command",
+    query: forwardQuery,
+    body: NO_OPTIONS,
+    answers: [json(schemas.session, "The new session.", 201)],
+    errors: ["BAD_JSON", "SESSIONS_FULL", ...WRITING],
+  },
+  (call) => {
+    const source = call.deps.repeats.sourceOf(call.request);
+    return runWrite(call, encodeOpenSession({ random: randomBytes(SESSION_RANDOM_BYTES), source }));
+  },
+);
+
+sessionRoutes.addAccelerated(
+  {
+    method: "DELETE",
+    path: "/v1/sessions/:id",
+    id: "closeSession",
+    summary: "Close a session",
+    right: "command",
+    param: z
+      .string()
+      .regex(SESSION_ID, "is not that of a session")
+      .describe("The id of the session."),
+    query: forwardQuery,
+    body: ignoredBody(BODY_BYTES_MAX),
+    answers: [json(schemas.sessionClosed, "The session is closed.")],
+    errors: ["SESSION_EXPIRED", ...WRITING],
+  },
+  (call) => runWrite(call, encodeCloseSession({ id: call.param })),
+);

@@ -30,6 +30,7 @@ export interface Fixture {
 export type FixtureOptions = Partial<Omit<HttpServerOptions, "app" | "logger" | "node">> & {
   readonly valueBytesMax?: number;
   readonly largeAnswers?: AppOptions["largeAnswers"];
+  readonly fastPath?: AppOptions["fastPath"];
 };
 
 export async function startFixture(options: FixtureOptions = {}): Promise<Fixture> {
@@ -44,7 +45,13 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
       errors.push(`${message} ${JSON.stringify(fields)}`);
     },
   };
-  const { valueBytesMax, largeAnswers, clock = new SystemClock(), ...serverOptions } = options;
+  const {
+    valueBytesMax,
+    largeAnswers,
+    fastPath,
+    clock = new SystemClock(),
+    ...serverOptions
+  } = options;
   const app = createApp({
     gateway,
     clock,
@@ -52,6 +59,7 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
     version: "0.0.0",
     valueBytesMax,
     largeAnswers,
+    fastPath,
   });
   const server = createHttpServer({
     app,

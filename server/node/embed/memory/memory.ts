@@ -77,7 +77,8 @@ class MemoryStore implements Store {
     const clusterId = `memory-${randomUUID()}`;
     const gateway = new MemoryGateway({ clock, clusterId, beganMs: wallTimeMs(), stateBytesMax });
     const logger = { error: this.#failed };
-    this.#app = createApp({ gateway, clock, logger, version: readVersion(), valueBytesMax });
+    const version = readVersion();
+    this.#app = createApp({ gateway, clock, logger, version, valueBytesMax, fastPath: "off" });
     this.#node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
     this.#gateway = gateway;
   }

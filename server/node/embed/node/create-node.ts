@@ -78,6 +78,6 @@ async function serve({ server, config, clock, log }: EmbeddedMember) {
   const limits = { valueBytesMax, answersKeptMs, trustedProxies };
   const version = readVersion();
   const parts = { gateway, keyring, insight, clock, logger: log, version, readPage };
-  const app = createApp({ ...parts, ...limits });
+  const app = createApp({ ...parts, ...limits, fastPath: config.httpFastPath });
   return { app, headers: new NodeHeaders(name, () => gateway.reader.revision) };
 }

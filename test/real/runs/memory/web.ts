@@ -6,7 +6,7 @@ import { grpcPathOf, REST_PATHS } from "../../../../server/api/etcd/methods.ts";
 import { JSON_FORM, PROTOBUF } from "../../../../server/api/etcd/wire/form.ts";
 import * as kv from "../../../../server/api/etcd/wire/kv-messages.ts";
 import type { Given, MessageType } from "../../../../server/api/etcd/wire/message.ts";
-import { ROUTES } from "../../../../server/api/http/routes.ts";
+import { ROUTES } from "../../../../server/api/http/app.ts";
 import type { ClusterNode } from "../../support/cluster-process.ts";
 import { type Attempt, MANY, type Outcome, SILENCE_MS, VALUE_BYTES } from "./attempt.ts";
 
@@ -82,8 +82,8 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
   ];
   // A body of many empty objects costs the most to parse.
   const body = json(times(VALUE_BYTES / 3 - 1, () => ({})));
-  for (const [method, route] of ROUTES) {
-    const path = route.replace(/\/(\/|$)/u, "/9$1");
+  for (const { method, path: route } of ROUTES) {
+    const path = route.replace(/:\w+/u, "9");
     cases.push(method === "GET" || method === "DELETE" ? [method, path] : [method, path, body]);
   }
   for (const [method, path, content = ""] of cases) {

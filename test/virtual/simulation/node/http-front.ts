@@ -6,19 +6,13 @@ import type { Body } from "../../../../clients/transport/http-try.ts";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import {
   type App,
+  answerFetch,
   createApp,
   NodeHeaders,
-  type RequestView,
-  toResponse,
 } from "../../../../server/api/http/index.ts";
-import type {
-  OpenedStream,
-  StreamEvents,
-} from "../../../../server/api/http/request/request-view.ts";
 import { Violation } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import { fork } from "../environment/chance.ts";
-import type { Scheduler } from "../environment/scheduler.ts";
 import { SimulatedStream } from "../environment/simulated-stream.ts";
 import type { Process } from "./node-parts.ts";
 import { ProcessGateway, WakingClock } from "./process-gateway.ts";
@@ -56,15 +50,22 @@ export class HttpFront {
   serve(process: Process, request: ArrivingRequest, answer: Answer): () => void {
     const { scheduler } = this.#cluster;
     const { app, node } = this.#of(process);
-    const simulated = new SimulatedRequest(request, scheduler, process);
-    const answering = app.answer(simulated);
-    simulated.arrive();
-    void Promise.resolve(answering).then((whole) => {
-      node.addTo(whole.headers);
-      answer(toResponse(whole), simulated.stream);
-    });
+    const { method, target, headers, body } = request;
+    const connection = new AbortController();
+    let stream: SimulatedStream | undefined;
+    answerFetch(app, node, new Request(`http://node${target}`, { method, headers, body }), {
+      target,
+      signal: connection.signal,
+      openStream: (sent, events) => {
+        stream = new SimulatedStream(scheduler, process, events);
+        return { response: new Response(null, { headers: sent }), sink: stream.sink };
+      },
+    }).then(
+      (response) => answer(response, stream),
+      (error) => scheduler.fail(error),
+    );
     scheduler.wake();
-    return () => process.clock.deliver(() => simulated.leave());
+    return () => process.clock.deliver(() => connection.abort());
   }
 
   /** Creates the application for the first request, because most processes get none. */
@@ -84,64 +85,5 @@ export class HttpFront {
     const served = { app, node };
     this.#served.set(process, served);
     return served;
-  }
-}
-
-/** A request whose body arrives as soon as the handler has returned. */
-class SimulatedRequest implements RequestView {
-  readonly method: string;
-  readonly target: string;
-  readonly awaitsContinue = false;
-  readonly remoteAddress = undefined;
-  stream: SimulatedStream | undefined;
-  readonly #headers: Readonly<Record<string, string>>;
-  readonly #body: Body | null;
-  readonly #scheduler: Scheduler;
-  readonly #process: Process;
-  #done: ((body: Buffer) => void) | undefined;
-  #hasLeft = false;
-  #whenGone: ((who: "client") => void) | undefined;
-
-  constructor(
-    { method, target, headers, body }: ArrivingRequest,
-    scheduler: Scheduler,
-    process: Process,
-  ) {
-    this.method = method;
-    this.target = target;
-    this.#headers = headers;
-    this.#body = body;
-    this.#scheduler = scheduler;
-    this.#process = process;
-  }
-
-  header(name: string): string | undefined {
-    return this.#headers[name];
-  }
-
-  body(_bytesMax: number, done: (body: Buffer) => void): void {
-    this.#done = done;
-  }
-
-  whenGone(run: (who: "client") => void): void {
-    if (this.#hasLeft) run("client");
-    else this.#whenGone = run;
-  }
-
-  openStream(headers: Record<string, string>, events: StreamEvents): OpenedStream {
-    const stream = new SimulatedStream(this.#scheduler, this.#process, events);
-    this.stream = stream;
-    return { answer: { status: 200, headers: { ...headers }, body: null }, sink: stream.sink };
-  }
-
-  arrive(): void {
-    this.#done?.(this.#body === null ? Buffer.alloc(0) : Buffer.from(this.#body));
-  }
-
-  leave(): void {
-    this.#hasLeft = true;
-    const whenGone = this.#whenGone;
-    this.#whenGone = undefined;
-    whenGone?.("client");
   }
 }

@@ -1,0 +1,55 @@
+/**
+ * The rules for all routes, in the order in which they apply. Each calls a function that the
+ * accelerator calls, too (direct/accelerator.ts).
+ */
+import type { MiddlewareHandler } from "hono";
+import { createMiddleware } from "hono/factory";
+import { tooMuch } from "../access/limited.ts";
+import type { RequestView } from "../request/request-view.ts";
+import { traceOf } from "../request/trace.ts";
+import { type Answer, isAnswer, respond, toResponse } from "../response/answer.ts";
+import { internalErrorResponse } from "../response/error-response.ts";
+import type { Env, Route, Services } from "./route.ts";
+import type { Validator } from "./validator.ts";
+
+export const anonymous = createMiddleware<Env>(async (c, next) => {
+  c.set("deps", c.env.services.door.everybodys);
+  await next();
+});
+
+export const authenticate = createMiddleware<Env>(async (c, next) => {
+  const deps = await c.env.services.door.identify(c.env.request);
+  if (isAnswer(deps)) return toResponse(deps);
+  c.set("deps", deps);
+  return next();
+});
+
+export const rateLimit = createMiddleware<Env>(async (c, next) => {
+  const refusal = tooMuch(c.get("deps"), c.env.request);
+  return refusal === undefined ? next() : respond(refusal);
+});
+
+export function audited(route: Route): MiddlewareHandler<Env> {
+  return async (c, next) => {
+    await next();
+    c.env.services.audit.note(route, c.get("deps").caller, c.env.request, c.res.status);
+  };
+}
+
+const VARIABLES = ["gateway", "request", "param", "query", "header", "body"] as const;
+
+export function validate(validator: Validator): MiddlewareHandler<Env> {
+  return async (c, next) => {
+    const call = await validator.check(c.get("deps"), c.env.request);
+    if (isAnswer(call)) return toResponse(call);
+    for (const name of VARIABLES) c.set(name, call[name]);
+    return next();
+  };
+}
+
+/** The stack is only written to the log, never sent to the client. */
+export function handlerFailed(error: unknown, { logger }: Services, request: RequestView): Answer {
+  const { message, stack } = error instanceof Error ? error : new Error(String(error));
+  logger.error({ error: message, stack, ...traceOf(request) }, "A request handler failed.");
+  return internalErrorResponse();
+}
