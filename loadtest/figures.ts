@@ -15,7 +15,7 @@ export const flushesEach: Measure = ({ flushes, requests }) =>
  * Returns the median, or the lower one of two. Undefined if there are no values, or if one is
  * unknown.
  */
-function medianOf(values: readonly (number | undefined)[]): number | undefined {
+export function medianOf(values: readonly (number | undefined)[]): number | undefined {
   const known = values.filter((value) => value !== undefined);
   if (known.length < values.length) return undefined;
   return known.toSorted((a, b) => a - b)[Math.floor((known.length - 1) / 2)];

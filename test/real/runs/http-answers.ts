@@ -1,0 +1,60 @@
+/** Sends the same HTTP requests to this build and to another, and compares the answers. */
+import assert from "node:assert/strict";
+import { createCluster } from "../../../loadtest/cluster.ts";
+import { count, onOff, path, program, seed } from "../../../loadtest/options.ts";
+import { SeededRandom } from "../../../raft/index.ts";
+import { serverScript } from "../support/cluster-process.ts";
+import { byAdmin, ComparedNode } from "./http-answers/compared-node.ts";
+import { generate } from "./http-answers/requests.ts";
+
+const SETUP = [
+  ["PUT", "/v1/kv/a", "1"],
+  ["POST", "/v1/tokens", '{"name":"admin","admin":true}'],
+  ["POST", "/v1/tokens", '{"name":"user","roles":[{"prefix":"a","may":["read","write","lock"]}]}'],
+  ["PATCH", "/v1/cluster/settings", '{"tokensRequired":true,"history":"9h","answersKept":"1h"}'],
+] as const;
+
+async function start(script: string, flags: readonly string[]): Promise<ComparedNode> {
+  const cluster = await createCluster({ script, nodes: 1, flags });
+  cluster.startAll();
+  await cluster.settled();
+  const node = new ComparedNode(cluster.urlOf(1));
+  for (const [method, path, body] of SETUP) {
+    assert.match(await node.ask(byAdmin(method, path, body)), /^20/u);
+  }
+  return node;
+}
+
+function shortened(text = ""): string {
+  return text.replace(/(.)\1{20,}/gu, "$1…").slice(0, 600);
+}
+
+export const RUN = program({
+  details: "Ends with code 1 if a status, a header or a field differs. Messages may differ.",
+  options: {
+    beside: path("FILE", "the raft-kv.cjs of the other build (this build)"),
+    requests: count("requests for each node", 20_000),
+    hono: onOff("switch the fast path of this build off"),
+    seed: seed(),
+  },
+  run: async ({ beside = serverScript(), requests, hono, seed }) => {
+    console.log(`http-answers: seed ${seed}`);
+    const random = new SeededRandom(seed);
+    const other = await start(beside, []);
+    const own = await start(serverScript(), ["--http-fast-path", hono ? "off" : "on"]);
+    const statuses: Record<string, number> = {};
+    let differences = 0;
+    for (let done = 0; done < requests; done += 1) {
+      const sent = generate(random);
+      const [expected, actual] = await Promise.all([other.ask(sent), own.ask(sent)]);
+      const status = actual.slice(0, 3);
+      statuses[status] = (statuses[status] ?? 0) + 1;
+      if (actual === expected) continue;
+      differences += 1;
+      console.log(`DIFFERS: ${shortened(JSON.stringify(sent))}`);
+      console.log(`other: ${shortened(expected)}\nthis:  ${shortened(actual)}`);
+    }
+    console.log(`${differences} of ${requests} answers differ; ${JSON.stringify(statuses)}`);
+    return differences === 0 ? 0 : 1;
+  },
+});
