@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createCluster } from "../../../loadtest/cluster.ts";
 import { count, onOff, path, program, seed } from "../../../loadtest/options.ts";
 import { SeededRandom } from "../../../raft/index.ts";
-import { serverScript } from "../support/cluster-process.ts";
+import { PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 import { byAdmin, ComparedNode } from "./http-answers/compared-node.ts";
 import { generate } from "./http-answers/requests.ts";
 
@@ -19,6 +19,10 @@ async function start(script: string, flags: readonly string[]): Promise<Compared
   cluster.startAll();
   await cluster.settled();
   const node = new ComparedNode(cluster.urlOf(1));
+  // A new cluster raises its feature level after its first answers, and this setting needs that.
+  const probe = byAdmin("PATCH", "/v1/cluster/settings", '{"commandElementsMax":200000}');
+  const patience = { what: "the feature level rose", limitMs: PATIENCE_MS };
+  await until(patience, async () => (await node.ask(probe)).startsWith("200") || undefined);
   for (const [method, path, body] of SETUP) {
     assert.match(await node.ask(byAdmin(method, path, body)), /^20/u);
   }

@@ -8,7 +8,7 @@ import type { KvClient } from "../../../clients/index.ts";
 import { type Cluster, createCluster } from "../../../loadtest/cluster.ts";
 import { cpuMicrosOf } from "../../../loadtest/cpu-time.ts";
 import { medianOf } from "../../../loadtest/figures.ts";
-import { count, path, program } from "../../../loadtest/options.ts";
+import { count, path, program, text } from "../../../loadtest/options.ts";
 import { clientOf, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 
 const CONNECTIONS = 50;
@@ -72,10 +72,11 @@ export const RUN = program({
   details: "Prints the median of the rounds, and the median of their ratios to the first column.",
   options: {
     beside: path("FILE", "the raft-kv.cjs of another build"),
+    match: text("TEXT", "only the loads whose names contain this text"),
     rounds: count("rounds, after one that warms up", 7),
     requests: count("requests in each round", 10_000),
   },
-  run: async ({ beside, rounds, requests }) => {
+  run: async ({ beside, match = "", rounds, requests }) => {
     const nodes = new Map<string, Cluster>();
     if (beside !== undefined)
       nodes.set("other build", await createCluster({ script: beside, nodes: 1 }));
@@ -90,7 +91,7 @@ export const RUN = program({
       const columns = [...nodes].map(([name, cluster]) => ({
         name,
         cluster,
-        values: Array<number>(),
+        values: [] as number[],
       }));
       for (let round = 0; round <= rounds; round += 1) {
         for (const { cluster, values } of round % 2 === 0 ? columns : columns.toReversed()) {
@@ -107,6 +108,7 @@ export const RUN = program({
     await compare("start until the first answer, ms", startMs);
     for (const cluster of nodes.values()) await cluster.settled();
     for (const [name, load] of Object.entries(LOADS)) {
+      if (!name.includes(match)) continue;
       await compare(`${name}, µs`, (cluster) => cpuMicros(cluster, load, requests));
     }
     return 0;
