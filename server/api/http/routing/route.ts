@@ -44,6 +44,8 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
   readonly keyInQueryAt?: string;
   /** An object, or a transform of one. Other parameters are refused. */
   readonly query?: z.ZodType<Query>;
+  /** The part of the query whose faults are reported before those of the path, as released. */
+  readonly queryFirst?: z.ZodType;
   /** The same for headers, of which others are ignored. */
   readonly header?: z.ZodType<Header>;
   /** By default, the body of a request other than GET must be empty or `{}`. */

@@ -86,7 +86,9 @@ export class Validator {
     if (text === this.#lastQuery?.text) return this.#lastQuery;
     const given = parseQuery(text, this.#parameters);
     if (given instanceof RequestRefusal) return given;
-    const { keyInQueryAt, query = ANY } = this.#route;
+    const { keyInQueryAt, queryFirst, query = ANY } = this.#route;
+    const first = queryFirst && outputOf(queryFirst, given, "parameter");
+    if (first instanceof RequestRefusal) return first;
     const key = keyInQueryAt === undefined ? undefined : given["key"]?.toString();
     this.#lastQuery = { text, key, output: outputOf(query, given, "parameter") };
     return this.#lastQuery;
