@@ -33,7 +33,5 @@ export async function requireNoCollection(
 ): Promise<void> {
   const range = { start: key, end: afterKey(key), ...options };
   if ((await countCollections(caller, range)) === 0) return;
-  throw new InvalidArgumentError(
-    "the key has a collection: change it with changeElements or a Redis client",
-  );
+  throw new InvalidArgumentError("the key has a collection: use changeElements");
 }

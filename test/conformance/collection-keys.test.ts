@@ -87,7 +87,7 @@ test("an update of a key with a collection fails at once", async () => {
   });
   await assert.rejects(update, {
     code: "INVALID_ARGUMENT",
-    message: /change it with changeElements or a Redis client/u,
+    message: /use changeElements/u,
   });
   assert.equal(calls, 1);
 });
