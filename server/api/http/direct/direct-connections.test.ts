@@ -45,11 +45,11 @@ test("a connection that sends nothing, or only a part of a request, is told so",
 });
 
 test("a connection is closed when it was idle for too long after an answer", async () => {
-  const timeouts = { ...HTTP_TIMEOUTS, headersMs: 20, keepAliveMs: 300, checkMs: 20 };
+  const timeouts = { ...HTTP_TIMEOUTS, headersMs: 400, keepAliveMs: 800, checkMs: 20 };
   const { received, tookMs } = await untilClosed({ timeouts }, GET);
   assert.equal(received.match(/HTTP\/1\.1 /gu)?.length, 1);
   assert.match(received, /^HTTP\/1\.1 404 /u);
-  assert(tookMs >= 300, `it was closed after ${tookMs} ms`);
+  assert(tookMs >= 800, `it was closed after ${tookMs} ms`);
 });
 
 test("requests are counted by route, method and status", async () => {

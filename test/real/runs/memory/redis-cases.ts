@@ -137,7 +137,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       "xreadgroup group g c count 50000 streams k >",
       ...BALLAST,
     ],
-    check: "xpending k g",
+    check: "eval return\t{redis.call('xlen','k'),redis.pcall('xpending','k','g')[1]} 0",
     times: [2, 8],
     reads: [
       ...["xrange k - +", "xrevrange k + -", "xread streams k 0", "xpending k g - + 200000"],
