@@ -39,6 +39,7 @@ export { A_DURATION, durationMs, durationText } from "./contract/duration.ts";
 export * from "./contract/findings.ts";
 export * from "./contract/insight-contract.ts";
 export * from "./contract/member-contract.ts";
+export * from "./contract/queue-contract.ts";
 export { isRefusedByFetch } from "./contract/refused-ports.ts";
 export type { Schema } from "./contract/schema.ts";
 export * from "./contract/status-contract.ts";
@@ -127,6 +128,8 @@ export const ERRORS = {
   CONDITION_FAILED: { status: 412, retryable: false, outcome: "not_applied" },
   /** The lock in `If-Lock` is not held under its token. */
   LOCK_LOST: { status: 412, retryable: false, outcome: "not_applied" },
+  /** The job of a receipt is gone, was given back, or belongs to another claim. */
+  CLAIM_LOST: { status: 412, retryable: false, outcome: "not_applied" },
   BODY_TOO_LARGE: { status: 413, retryable: false, outcome: "not_applied" },
   /** A value would exceed its limit, or a transaction would write too much. */
   WRITE_TOO_LARGE: { status: 413, retryable: false, outcome: "not_applied" },

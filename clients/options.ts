@@ -312,11 +312,30 @@ export interface ChangeOptions extends GuardedOptions, Pick<PutOptions, "ttlMs" 
 
 export interface QueueOptions {
   /**
-   * A claim also takes jobs that were claimed this long ago and not acknowledged; 30 seconds by
-   * default. All workers of a queue should have the same time.
+   * How long `work` and `receive` hide a job from other workers; 30 seconds by default. Jobs from
+   * `claim` have no deadline: any worker takes them after its own `visibility`.
    */
   readonly visibilityMs?: number | undefined;
   readonly visibility?: Duration | undefined;
+  /** After so many deliveries, a job moves to the dead-letter queue; never by default. */
+  readonly maxDeliveries?: number | undefined;
+  /** The name of the dead-letter queue; by default that of the queue, followed by `:dead`. */
+  readonly deadLetter?: string | undefined;
+}
+
+export interface DelayOptions extends GuardedOptions {
+  /** No worker gets the job before this time has passed. */
+  readonly delayMs?: number | undefined;
+  readonly delay?: Duration | undefined;
+}
+
+export interface RenewOptions
+  extends CallOptions,
+    Pick<QueueOptions, "visibilityMs" | "visibility"> {}
+
+export interface ReceiveOptions extends ClaimOptions {
+  /** The maximum number of jobs, up to 100; 1 by default. */
+  readonly limit?: number | undefined;
 }
 
 export interface ClaimOptions extends CallOptions {

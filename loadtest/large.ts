@@ -12,10 +12,11 @@ import { machineLine } from "./machine.ts";
 import { count, program, text, UsageError, unknown } from "./options.ts";
 import { startRedis } from "./peers.ts";
 import { outputOf } from "./program.ts";
+import { timeWork } from "./queue-work.ts";
 import { encoded, RedisLine } from "./redis-line.ts";
 import { type System, startSystem } from "./systems.ts";
 
-const PARTS = ["scripts", "growth", "bullmq"];
+const PARTS = ["scripts", "growth", "bullmq", "work"];
 const [SMALL, LARGE] = [10_000, 100_000];
 /** CPU time is counted in hundredths of a second, so a sample has several small commands. */
 const SMALL_REPEATS = 4;
@@ -34,13 +35,14 @@ export const RUN = program({
   details:
     "scripts: 10,000 calls against redis-server with AOF always\n" +
     "growth: 100,000 elements against 10,000\n" +
+    "work: queue.work against BullMQ on redis-server with a replica\n" +
     "bullmq: against redis-server with a replica; needs test/real/libraries/install.sh\n\n" +
     "A ratio is the median of the rounds, with the least and the most. CPU time is the leader's.",
   words: "[PART ...]",
   options: {
     rounds: count("rounds by turns, after one that warms up", 5),
     nodes: count("nodes of the cluster", 3),
-    jobs: count("jobs for BullMQ", 20_000),
+    jobs: count("jobs for a queue", 20_000),
     only: text("A,B", "only the scripts and commands whose names begin like these"),
   },
   run: async ({ rounds, nodes, jobs, only = "" }, parts) => {
@@ -56,6 +58,7 @@ export const RUN = program({
       if (has("scripts")) await compareScripts(ours, SCRIPTS.filter(isChosen), rounds);
       if (has("growth")) await compareSizes(ours, LARGE_COMMANDS.filter(isChosen), rounds);
       if (has("bullmq")) await compareQueues(ours, jobs, rounds);
+      if (has("work")) await compareWork(ours, jobs, rounds);
     });
     return 0;
   },
@@ -101,6 +104,23 @@ async function compareQueues(ours: System, jobs: number, rounds: number) {
     const name = `${jobs.toLocaleString("en-US")} jobs`;
     const warmUps = [ours, redis].map((system) => queueOf(system, Math.ceil(jobs / 4)));
     await compare(name, queueOf(ours, jobs), queueOf(redis, jobs), rounds, warmUps);
+  });
+}
+
+async function compareWork(ours: System, jobs: number, rounds: number) {
+  printHeading("queue.work; goal: 1 times", "raft-kv", "BullMQ");
+  await using(startRedis({ hasReplica: true }), async (redis) => {
+    for (const isBacklog of [true, false]) {
+      const own: Measure = async () => {
+        let ms = 0;
+        const { cpuMs } = await costOf(ours, async () => {
+          ms = await timeWork(await ours.address("http"), jobs, isBacklog);
+        });
+        return { ms, cpuMs };
+      };
+      const name = `${jobs.toLocaleString("en-US")} jobs ${isBacklog ? "done" : "added and done"}`;
+      await compare(name, own, queueOf(redis, jobs, isBacklog), rounds);
+    }
   });
 }
 
@@ -154,13 +174,13 @@ function measureOf(system: System, { before, commands }: LargeCase, n: number): 
   };
 }
 
-function queueOf(system: System, jobs: number): Measure {
+function queueOf(system: System, jobs: number, isBacklog = false): Measure {
   return async () => {
     const [, port = ""] = (await system.address("redis")).split(":");
     const directory = join(ROOT, "test", "real", "libraries");
     const command = {
       file: process.execPath,
-      args: ["bullmq-time.mjs", port, `${jobs}`],
+      args: ["bullmq-time.mjs", port, `${jobs}`, isBacklog ? "backlog" : "live"],
       directory,
     };
     let output = "";

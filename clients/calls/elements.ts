@@ -74,6 +74,8 @@ export interface PendingEntry {
   readonly consumer: Value;
   readonly idleMs: number;
   readonly deliveries: number;
+  /** The time until the deadline of a claimed or delayed job of a queue. */
+  readonly dueInMs?: number | undefined;
 }
 
 /** Some elements of a collection, and for a stream some of its other parts. */

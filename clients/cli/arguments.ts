@@ -7,11 +7,11 @@ import {
   COMMON_OPTIONS,
   type CommandName,
   namesOf,
-  OPTIONS,
   optionOf,
   usageOf,
 } from "./commands.ts";
 import { optionMeant, wordMeant } from "./habits.ts";
+import { OPTIONS } from "./option-spellings.ts";
 
 export type Values = ReturnType<typeof parse>["values"];
 

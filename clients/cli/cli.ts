@@ -24,6 +24,7 @@ import { member, transfer } from "./members.ts";
 import { OutputError, write } from "./output.ts";
 import { diff, undo } from "./past.ts";
 import { starsIn } from "./patterns.ts";
+import { queue } from "./queue.ts";
 import { get, list, status, watch } from "./reading.ts";
 import { tellingOfRefusals } from "./refusals.ts";
 import { quota, settings } from "./settings.ts";
@@ -39,7 +40,7 @@ type Run = (context: Context, positionals: readonly string[], values: Values) =>
 
 const RUNS: Readonly<Record<CommandName, Run>> = {
   ...{ get, put, del, list, txn, watch, lock, status, doctor, completion, diff, undo },
-  ...{ backup, rewind, verify, token, role, quota, settings, member, transfer, upgrade },
+  ...{ backup, rewind, verify, token, role, queue, quota, settings, member, transfer, upgrade },
   ...{ clients, slowlog },
   export: exportKeys,
   import: importKeys,

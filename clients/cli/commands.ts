@@ -4,75 +4,7 @@
  * it in docs/cli.md.
  */
 
-export interface OptionSpelling {
-  readonly type: "string" | "boolean";
-  readonly short?: string;
-  readonly multiple?: true;
-  /** The placeholder for its value in a help text. */
-  readonly value?: string;
-  /** All allowed values. */
-  readonly choices?: readonly string[];
-}
-
-/** An option means the same for every command. */
-export const OPTIONS = {
-  endpoint: { type: "string", short: "e", multiple: true, value: "ADDRESS" },
-  output: { type: "string", short: "o", value: "FORMAT", choices: ["text", "json"] },
-  timeout: { type: "string", value: "TIME" },
-  "token-file": { type: "string", value: "FILE" },
-  "tls-cert": { type: "string", value: "FILE" },
-  "tls-key": { type: "string", value: "FILE" },
-  "tls-ca": { type: "string", value: "FILE" },
-  help: { type: "boolean", short: "h" },
-  raw: { type: "boolean" },
-  stale: { type: "boolean" },
-  verify: { type: "boolean" },
-  "min-revision": { type: "string", value: "N" },
-  json: { type: "boolean" },
-  ttl: { type: "string", value: "TIME" },
-  lock: { type: "string", value: "NAME;TOKEN" },
-  wait: { type: "string", value: "TIME" },
-  "if-revision": { type: "string", value: "N" },
-  "if-exists": { type: "boolean" },
-  "if-absent": { type: "boolean" },
-  prefix: { type: "boolean" },
-  all: { type: "boolean" },
-  revision: { type: "string", value: "N" },
-  history: { type: "boolean" },
-  keys: { type: "boolean" },
-  count: { type: "boolean" },
-  reverse: { type: "boolean" },
-  limit: { type: "string", value: "N" },
-  key: { type: "boolean" },
-  from: { type: "string", value: "N" },
-  snapshot: { type: "boolean" },
-  after: { type: "string", value: "KEY" },
-  to: { type: "string", value: "PLACE" },
-  every: { type: "string", value: "TIME" },
-  keep: { type: "string", value: "N" },
-  journal: { type: "string", value: "TIME" },
-  time: { type: "string", value: "TIME" },
-  db: { type: "string", value: "N" },
-  admin: { type: "boolean" },
-  allow: { type: "string", multiple: true, value: "RIGHTS:PREFIX" },
-  backup: { type: "boolean" },
-  role: { type: "string", multiple: true, value: "NAME" },
-  "max-bytes": { type: "string", value: "N" },
-  "max-keys": { type: "string", value: "N" },
-  "warn-bytes": { type: "string", value: "N" },
-  "warn-keys": { type: "string", value: "N" },
-  "max-requests": { type: "string", value: "N" },
-  "max-watches": { type: "string", value: "N" },
-  off: { type: "boolean" },
-  observer: { type: "boolean" },
-  "dry-run": { type: "boolean" },
-  existing: { type: "string", value: "HOW", choices: ["refuse", "skip", "overwrite"] },
-  fast: { type: "boolean" },
-  collections: { type: "boolean" },
-  "strings-only": { type: "boolean" },
-  database: { type: "string", value: "N" },
-  "skip-unsupported": { type: "boolean" },
-} as const satisfies Record<string, OptionSpelling>;
+import { OPTIONS, type OptionSpelling } from "./option-spellings.ts";
 
 export type OptionName = keyof typeof OPTIONS;
 export type OptionTexts = { readonly [Name in OptionName]?: string };
@@ -372,6 +304,18 @@ export const COMMANDS = {
       off: "remove the role, and its rights from all tokens",
     },
     examples: ["role staff --allow read:shop/", "role"],
+  },
+  queue: {
+    usage: "KEY",
+    summary: "count the jobs of a queue, or move its dead letters back",
+    about:
+      "Prints the numbers of waiting, delayed, claimed and dead jobs, and how long the oldest has been waiting.",
+    options: {
+      redrive: "move the dead letters back to the queue, and print their number",
+      "dead-letter": "the dead-letter queue (default: KEY:dead)",
+      ...DATABASE,
+    },
+    examples: ["queue mails", "queue mails --redrive"],
   },
   quota: {
     usage: "[PREFIX]",

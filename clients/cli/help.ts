@@ -4,11 +4,10 @@ import {
   COMMON_OPTIONS,
   type CommandName,
   namesOf,
-  OPTIONS,
-  type OptionSpelling,
   type OptionTexts,
   usageOf,
 } from "./commands.ts";
+import { OPTIONS, type OptionSpelling } from "./option-spellings.ts";
 
 const WIDTH = 100;
 const INDENT = "  ";

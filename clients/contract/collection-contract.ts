@@ -97,6 +97,7 @@ export const pendingSchema = object({
   id: text,
   consumer: bytes,
   idleMs: whole,
+  dueInMs: optional(whole),
   deliveries: whole,
 });
 
@@ -150,6 +151,14 @@ export const pieceSchema = object({
 
 export const jobAddedSchema = object({ id: optional(text), omitted: optional(oneOf("id")) });
 export const jobsSchema = object({
-  jobs: listOf(object({ id: text, value: anything, type: valueType, deliveries: whole })),
+  jobs: listOf(
+    object({
+      id: text,
+      value: anything,
+      type: valueType,
+      deliveries: whole,
+      receipt: optional(text),
+    }),
+  ),
 });
 export const jobsCountedSchema = object({ count: whole });

@@ -4,6 +4,7 @@
  * missing, and the write would succeed. Values with only one possible meaning are converted.
  */
 
+import type { WorkOptions } from "../calls/queue-worker.ts";
 import { A_DURATION, durationMs } from "../contract/duration.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type {
@@ -12,6 +13,7 @@ import type {
   CallOptions,
   ChangeOptions,
   ClaimOptions,
+  DelayOptions,
   ElementsOptions,
   ExportOptions,
   GuardedOptions,
@@ -25,6 +27,8 @@ import type {
   QueueOptions,
   RangeToDelete,
   ReadOptions,
+  ReceiveOptions,
+  RenewOptions,
   StatusOptions,
   UpdateOptions,
   WatchOptions,
@@ -268,8 +272,23 @@ export const CHANGE = open<ChangeOptions & AnyCondition>(
   { ...conditional, ttlMs: whole, ttl: duration },
   OF_OTHERS,
 );
-export const QUEUE = new OptionCheck<QueueOptions>({ visibilityMs: whole, visibility: duration });
-export const CLAIM = new OptionCheck<ClaimOptions>({ ...call, waitMs: whole, wait: duration });
+const visible = { visibilityMs: whole, visibility: duration };
+const claim: Table<ClaimOptions> = { ...call, waitMs: whole, wait: duration };
+export const QUEUE = new OptionCheck<QueueOptions>({
+  ...visible,
+  maxDeliveries: whole,
+  deadLetter: text,
+});
+export const ADD = new OptionCheck<DelayOptions>({ ...guarded, delayMs: whole, delay: duration });
+export const CLAIM = new OptionCheck<ClaimOptions>(claim);
+export const RECEIVE = new OptionCheck<ReceiveOptions>({ ...claim, limit: whole });
+export const RENEW = new OptionCheck<RenewOptions>({ ...call, ...visible });
+export const WORK = new OptionCheck<WorkOptions<never>>({
+  concurrency: whole,
+  backoffMs: callable,
+  onError: callable,
+  onAcknowledged: callable,
+});
 export const CALL = new OptionCheck<GuardedOptions>(guarded);
 export const WATCH = new OptionCheck<WatchOptions>({
   signal,

@@ -92,6 +92,7 @@ export type {
   Step,
   Transaction,
 } from "./command/operation.ts";
+export type { DeadLetter, QueueChange, Receipt } from "./command/queue-operation.ts";
 export { SortedPuts } from "./command/sorted-puts.ts";
 export type { NewId, StreamChange, StreamPart, Trim } from "./command/stream-operation.ts";
 export type { SystemWrite } from "./command/system-write.ts";
@@ -117,6 +118,8 @@ export { type HistoryLimits, historyLimits } from "./history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
 export { BlockTrials } from "./level-5/trial.ts";
 export { rightsOf } from "./operations/table.ts";
+export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./queues/job-state.ts";
+export type { QueueView } from "./queues/queue-view.ts";
 export { StateQuota } from "./quota.ts";
 export { ITEM_BYTES, type PagedElements, type ReadResult, type Steps } from "./reading/pages.ts";
 export type { PausableReader } from "./reading/pausable-reader.ts";

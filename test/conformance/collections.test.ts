@@ -5,7 +5,13 @@ import type { ElementChange, ImportOptions } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL, encodeLease, encodeNested, LEVEL_6 } from "../../server/kv/index.ts";
+import {
+  COLLECTIONS_LEVEL,
+  encodeLease,
+  encodeNested,
+  LEVEL_6,
+  LEVEL_7,
+} from "../../server/kv/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
 
 interface Store extends Fixture {
@@ -475,6 +481,49 @@ test("an export of all databases has only those that the token may read", async 
 });
 
 describe("a queue", () => {
+  test("has receipts only from feature level 7 on", async () => {
+    assert.equal((await post("/v1/queues/q/claim?receipts")).error.code, "UPGRADING");
+  });
+
+  test("keeps its deadlines from Redis consumers, and in every kind of copy", async () => {
+    const { kv, gateway, redis } = store;
+    gateway.raiseLevel(LEVEL_7);
+    const queue = kv.queue("q", { visibility: "1m" });
+    for (const job of ["held", "new"]) await queue.add(job);
+    await queue.add("later", { delay: "1h" });
+    await queue.receive();
+    await redis("RESTORE restored 0", (await redis("DUMP q")).replace(/^.*\r\n/u, "").slice(0, -2));
+    await redis("COPY q copied");
+    const lines = await exported(store);
+    await redis("RENAME q renamed");
+    await imported(store, lines, { existing: "skip" });
+    const names = ["q", "restored", "copied", "renamed"];
+    for (const name of names) {
+      const { waiting, delayed, claimed } = await kv.queue(name).counts();
+      assert.deepEqual([waiting, delayed, claimed], [1, 1, 1], name);
+      assert.doesNotMatch(await redis(`XAUTOCLAIM ${name} workers me 0 0`), /value|ERR/u);
+      assert.match(
+        await redis(`XREADGROUP GROUP workers me NOACK STREAMS ${name} >`),
+        /^(?!.*later).*new/su,
+      );
+    }
+    for (const [passedMs, due] of [
+      [59_999, []],
+      [1, ["held"]],
+      [3_540_000, ["later"]],
+    ] as const) {
+      gateway.clocks.clusterTime += passedMs;
+      for (const name of names) {
+        const jobs = await kv.queue(name, { visibility: "1d" }).receive({ limit: 9 });
+        assert.deepEqual(
+          jobs.map(({ value }) => value),
+          due,
+          name,
+        );
+      }
+    }
+  });
+
   test("gives a job to another worker if it is not acknowledged or renewed in time", async () => {
     const { kv, gateway, redis } = store;
     const queue = kv.queue<{ readonly n: number }>("a/claim", { visibility: "10s" });

@@ -63,27 +63,21 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
   await kv.close();
 });
 
-test("a queue: each job is done once, and that of a dead worker by another one", async () => {
+test("a queue: each job is done once, and one that always fails becomes a dead letter", async () => {
   const kv = openKv(":memory:");
   await run('kv.queue("images").add', { kv });
   await kv.queue("images").add({ resize: "dog.png" });
-  const done: string[] = [];
-  const worker = (name: string, fails: string) => {
-    const work = async ({ resize }: { readonly resize: string }) => {
-      if (resize === fails) throw new Error("it fails");
-      done.push(`${name} ${resize}`);
-    };
-    const sleep = () => Promise.reject(new Error("it has died"));
-    const given = { kv, sleep, work, console: { warn: () => {} } };
-    return assert.rejects(run("images.claim(", given), /it has died/u);
+  const [done, stops]: [string[], (() => Promise<void>)[]] = [[], []];
+  const resize = async (file: string) => {
+    if (file === "dog.png") throw new Error("it fails");
+    done.push(file);
   };
-  await worker("one", "dog.png");
-  const second = worker("two", "last.png");
-  await kv.advance(31_000);
-  await kv.queue("images").add({ resize: "last.png" });
-  await second;
-  assert.deepEqual(done, ["one cat.png", "two dog.png"]);
-  assert.equal((await kv.elements("images"))?.length, 1);
+  const process = { once: (_: string, stop: () => Promise<void>) => stops.push(stop) };
+  await run("images.work(", { kv, resize, process, console: { warn: () => {} } });
+  await kv.advance(20_000);
+  await stops[0]?.();
+  assert.deepEqual(done, ["cat.png"]);
+  assert.equal((await kv.queue("images").counts()).dead, 1);
   await kv.close();
 });
 

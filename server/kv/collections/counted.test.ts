@@ -7,8 +7,9 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
 import { pick } from "../../../raft/testing/dice.ts";
 import type { Step } from "../command/operation.ts";
-import { encodeRun } from "../command/wide-command.ts";
+import { encodeOperation, encodeRun } from "../command/wide-command.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
+import { QueueDraws } from "../queues/testing/queue-draws.ts";
 import { wholeOf } from "../store/byte-range.ts";
 import { openMemoryStore } from "../store/memory/memory-store.ts";
 import type { LoadedStore, OpenStore } from "../store/record-store.ts";
@@ -36,7 +37,7 @@ function newMachine() {
         return store;
       },
     });
-  const machine = new KvStateMachine(undefined, 5, undefined, open);
+  const machine = new KvStateMachine(undefined, 7, undefined, open);
   const [heads, elements] = opened;
   assert(heads !== undefined && elements !== undefined);
   return { machine, heads, elements };
@@ -100,5 +101,18 @@ test("a head says what its elements are, and no others remain", () => {
       const hasLeftovers = elements.count(LEFTOVERS) > 0;
       if (!hasLeftovers) assert.equal(elements.count(ALL_ELEMENTS), records, `seed ${seed}`);
     }
+  }
+});
+
+test("the head of a queue counts the records of its order by time (seed 1)", () => {
+  const draws = new QueueDraws(new SeededRandom(1));
+  const { machine, heads, elements } = newMachine();
+  const log = new LogWriter(machine);
+  log.raiseLevel(7);
+  for (let entry = 0; entry < 600; entry += 1) {
+    const operation = draws.draw();
+    draws.learn(operation, log.apply(encodeOperation(operation, {})));
+    log.wait(30);
+    heads.scan(ALL_KEYS, ({ valueBytes }) => check(elements, headIn(valueBytes)) >= 0);
   }
 });

@@ -17,9 +17,8 @@ import { type Member, OpenGroup } from "./open-group.ts";
 import type { OpenStream } from "./open-stream.ts";
 import { ZERO_ID } from "./stream-id.ts";
 import { deliveriesFrom, entryInKey, entryKey, groupKey, ownedBehind } from "./stream-key.ts";
-import { type Progressing, readWith } from "./stream-progress.ts";
 import { CURSOR, deliveryIn, GONE, groupIn } from "./stream-records.ts";
-import { ELEMENTS_PER_DELIVERY, examinedForClaims } from "./stream-sizes.ts";
+import { ELEMENTS_PER_DELIVERY, examinedForClaims, SKIPPED_MAX } from "./stream-sizes.ts";
 
 type OnGroup = Extract<StreamChange<ByteRange>, { readonly group: ByteRange }>;
 type Change<Does extends OnGroup["does"]> = Extract<OnGroup, { readonly does: Does }>;
@@ -82,9 +81,12 @@ export class GroupOperations {
         return this.#claim(group, change);
       case "claim-idle":
         return this.#claimIdle(group, change);
+      case "set-deadline":
       case "set-pending": {
+        if (change.does === "set-deadline") group.orderByTime(1);
+        const aheadMs = change.does === "set-deadline" ? change.dueInMs : -change.idleMs;
         const member = group.member(change.consumer, this.#now);
-        group.give(change.id, member, this.#now - change.idleMs, change.deliveries);
+        group.give(change.id, member, this.#now + aheadMs, change.deliveries);
         this.#budget.elements -= ELEMENTS_PER_DELIVERY;
         return this.#changed(1);
       }
@@ -103,12 +105,7 @@ export class GroupOperations {
 
   #create({ group: name, after, read }: Change<"create-group">): Executed {
     const stream = this.#stream;
-    const { groups, groupsMade } = stream.state;
-    const number = groupsMade + 1;
-    stream.state = { ...stream.state, groups: groups + 1, groupsMade: number };
-    const nobody = { pending: 0, consumers: 0, consumersMade: 0, nameBytes: 0 };
-    const state = { number, last: after ?? this.#last, read, ...nobody };
-    new OpenGroup(stream, name, state).save();
+    new OpenGroup(stream, name, stream.newGroup(after ?? this.#last, read)).save();
     return this.#changed(1);
   }
 
@@ -139,35 +136,24 @@ export class GroupOperations {
     const start = keyBehind(entryKey(stream.id, group.state.last));
     const most = Math.min(limit, this.#deliverable);
     const items: Element[] = [];
+    const read: EntryId[] = [];
     if (most > 0) {
       stream.elements.scan({ ...entries, start }, ({ key, valueBytes }) => {
-        const item = this.#answer(entryInKey(key), valueBytes);
-        if (item !== undefined) items.push(item);
-        return item !== undefined && items.length < most;
+        const id = entryInKey(key);
+        // A delayed job of a queue is pending before the group has read it.
+        if (group.state.order !== undefined && group.deliveryOf(id) !== undefined) {
+          return read.push(id) - items.length < SKIPPED_MAX;
+        }
+        const item = this.#answer(id, valueBytes);
+        if (item === undefined) return false;
+        read.push(id);
+        return items.push(item) < most;
       });
     }
-    this.#advance(group, items);
+    group.advance(read);
     if (!isForgotten) for (const { name } of items) group.give(name, member, this.#now, 1);
     this.#budget.elements -= items.length * ELEMENTS_PER_DELIVERY;
     return done(true, elementsOf(stream.length, items.length, items));
-  }
-
-  /** The group has got these entries. */
-  #advance(group: OpenGroup, items: readonly Element[]): void {
-    if (items.length === 0) return;
-    const stream = this.#progressing;
-    let { read, last } = group.state;
-    for (const { name: id } of items) {
-      read = readWith(stream, read, id);
-      last = id;
-    }
-    group.state = { ...group.state, read, last };
-  }
-
-  get #progressing(): Progressing {
-    const { elements, id, length, state } = this.#stream;
-    const oldest = length === 0 ? undefined : elements.nth(rangeOfCollection(id, "name"), 0);
-    return { ...state, length, first: oldest === undefined ? ZERO_ID : entryInKey(oldest.key) };
   }
 
   #deliverAgain(group: OpenGroup, { consumer, after, limit }: Change<"deliver-again">): Executed {

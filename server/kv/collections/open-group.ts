@@ -4,18 +4,25 @@
  */
 import { assert } from "../../../raft/index.ts";
 import type { EntryId } from "../command/stream-operation.ts";
+import { jobStateOf } from "../queues/job-state.ts";
 import { type ByteRange, copyOf, textOf, wholeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import { recordBytes } from "../store/version.ts";
+import { keyBehind, rangeOfCollection } from "./element-key.ts";
 import type { OpenStream } from "./open-stream.ts";
+import { LAST_ID, ZERO_ID } from "./stream-id.ts";
 import {
   consumerKey,
   consumerNameKey,
+  deliveriesFrom,
   deliveryKey,
+  entryInKey,
   groupKey,
   ownedKey,
+  timedKey,
   workOf,
 } from "./stream-key.ts";
+import { readWith } from "./stream-progress.ts";
 import {
   type ConsumerState,
   consumerIn,
@@ -26,6 +33,8 @@ import {
   deliveryToBytes,
   type GroupState,
   groupToBytes,
+  numberIn,
+  numberToBytes,
 } from "./stream-records.ts";
 
 const NOTHING = wholeOf(Buffer.alloc(0));
@@ -90,11 +99,24 @@ export class OpenGroup {
     return record === undefined ? undefined : deliveryIn(record.valueBytes);
   }
 
-  /** Gives an entry to a consumer, whoever had it before. */
-  give(entry: EntryId, member: Member, time: number, count: number): void {
+  /** The group has read these entries. */
+  advance(entries: readonly EntryId[]): void {
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    const { elements, id, length, state } = this.#stream;
+    const oldest = length === 0 ? undefined : elements.nth(rangeOfCollection(id, "name"), 0);
+    const stream = { ...state, length, first: oldest ? entryInKey(oldest.key) : ZERO_ID };
+    const read = entries.reduce((sum, entry) => readWith(stream, sum, entry), this.state.read);
+    this.state = { ...this.state, read, last };
+  }
+
+  /** Gives an entry to a consumer, whoever had it before. `receipt` is 0 for none. */
+  give(entry: EntryId, member: Member, time: number, count: number, receipt = 0): void {
     const { id } = this.#stream;
     const { number: group } = this.state;
-    const owner = this.deliveryOf(entry)?.consumer;
+    const before = this.deliveryOf(entry);
+    if (before !== undefined) this.#removeTimed(entry, before);
+    const owner = before?.consumer;
     const consumer = member.state.number;
     if (owner !== consumer) {
       if (owner !== undefined) this.#disown(entry, owner);
@@ -104,13 +126,15 @@ export class OpenGroup {
     }
     const delivery = { consumer, time: Math.max(0, time), count };
     this.#stream.put(deliveryKey(id, group, entry), wholeOf(deliveryToBytes(delivery)));
+    this.#putTimed(entry, delivery, receipt);
   }
 
   /** Returns false if nobody has the entry. */
   release(entry: EntryId): boolean {
-    const owner = this.deliveryOf(entry)?.consumer;
-    if (owner === undefined) return false;
-    this.#disown(entry, owner);
+    const delivery = this.deliveryOf(entry);
+    if (delivery === undefined) return false;
+    this.#removeTimed(entry, delivery);
+    this.#disown(entry, delivery.consumer);
     this.#stream.remove(deliveryKey(this.#stream.id, this.state.number, entry));
     this.state = { ...this.state, pending: this.state.pending - 1 };
     return true;
@@ -134,7 +158,54 @@ export class OpenGroup {
     const count = 2 * (pending + consumers);
     if (count === 0) return;
     const bytes = pending * DELIVERED_BYTES + consumers * MEMBER_BYTES + 2 * nameBytes;
-    this.#stream.leave(workOf(id, number), count, bytes);
+    const timed = this.state.order?.records ?? 0;
+    this.#stream.leave(workOf(id, number), count + timed, bytes + timed * TIMED_BYTES);
+  }
+
+  /** Begins or continues the order by time. Returns how many pending entries were added to it. */
+  orderByTime(limit: number): number {
+    const { order, number } = this.state;
+    if (order?.upTo === LAST_ID) return 0;
+    const range = deliveriesFrom(this.#stream.id, number, order?.upTo ?? ZERO_ID);
+    const start = order === undefined ? range.start : keyBehind(range.start);
+    const found: (readonly [EntryId, Delivery])[] = [];
+    this.#stream.elements.scan({ ...range, start }, ({ key, valueBytes }) => {
+      return found.push([entryInKey(key), deliveryIn(valueBytes)]) < limit;
+    });
+    const records = order?.records ?? 0;
+    const last = records + found.length < this.state.pending ? found.at(-1) : undefined;
+    this.state = { ...this.state, order: { upTo: last?.[0] ?? LAST_ID, records } };
+    for (const [entry, delivery] of found) this.#putTimed(entry, delivery, 0);
+    return found.length;
+  }
+
+  /** Returns the revision of the claim that holds a job, if that claim got a receipt. */
+  receiptOf(entry: EntryId): number | undefined {
+    const delivery = this.deliveryOf(entry);
+    const record = delivery && this.#stream.find(this.#timedKey(entry, delivery));
+    return (record && numberIn(record.valueBytes)) || undefined;
+  }
+
+  #putTimed(entry: EntryId, delivery: Delivery, receipt: number): void {
+    if (!this.#countTimed(entry, 1)) return;
+    this.#stream.put(this.#timedKey(entry, delivery), wholeOf(numberToBytes(receipt)));
+  }
+
+  #removeTimed(entry: EntryId, delivery: Delivery): void {
+    if (this.#countTimed(entry, -1)) this.#stream.remove(this.#timedKey(entry, delivery));
+  }
+
+  /** Returns false if the order by time does not cover the entry. */
+  #countTimed(entry: EntryId, by: 1 | -1): boolean {
+    const { order } = this.state;
+    if (order === undefined || entry > order.upTo) return false;
+    this.state = { ...this.state, order: { upTo: order.upTo, records: order.records + by } };
+    return true;
+  }
+
+  #timedKey(entry: EntryId, { consumer, time }: Delivery): ByteRange {
+    const state = jobStateOf(textOf(this.#memberOf(consumer).name));
+    return timedKey(this.#stream.id, this.state.number, state, time, entry);
   }
 
   #disown(entry: EntryId, owner: number): void {
@@ -174,6 +245,8 @@ const DELIVERED_BYTES =
   sizeOf(ownedKey(NO_ID, 0, 0, ANY_ENTRY), 0);
 const MEMBER_BYTES =
   sizeOf(consumerKey(NO_ID, 0, NOTHING), DELIVERY_BYTES) + sizeOf(consumerNameKey(NO_ID, 0, 0), 0);
+const TIMED_BYTES = sizeOf(timedKey(NO_ID, 0, "claimed", 0, ANY_ENTRY), numberToBytes(0).length);
+export const PENDING_JOB_BYTES = DELIVERED_BYTES + TIMED_BYTES;
 
 /** The name of a consumer, for answers. */
 export function nameOfConsumer(

@@ -2,6 +2,8 @@
  * A stream while one operation changes it. It counts its records, and its head is written at the
  * end. Unlike other collections, a stream may be empty.
  */
+
+import type { EntryId, NewId } from "../command/stream-operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { StoredRecord } from "../store/record-store.ts";
 import { bytesOfRecord, recordBytes } from "../store/version.ts";
@@ -9,8 +11,9 @@ import type { Moment } from "../transaction/moment.ts";
 import type { KeyStores } from "./collections.ts";
 import type { CollectionId } from "./element-key.ts";
 import type { Head } from "./head.ts";
-import { ZERO_ID } from "./stream-id.ts";
-import type { StreamState } from "./stream-records.ts";
+import { nextId, ZERO_ID } from "./stream-id.ts";
+import { entryKey } from "./stream-key.ts";
+import { type GroupState, NEW_GROUP, type StreamState } from "./stream-records.ts";
 
 const NEW: StreamState = {
   ...{ last: ZERO_ID, deleted: ZERO_ID },
@@ -61,6 +64,32 @@ export class OpenStream {
     this.#records -= 1;
     this.#keys.collections.removeElement(key);
     return true;
+  }
+
+  /** Returns undefined if the id would not be the highest. */
+  addEntry(wanted: NewId, value: ByteRange, wallMs: number): EntryId | undefined {
+    const { last, deleted, added, records, groups, groupsMade } = this.state;
+    const id = nextId(wanted, last, wallMs);
+    if (id === undefined) return undefined;
+    this.put(entryKey(this.id, id), value);
+    this.length += 1;
+    this.state = { last: id, deleted, added: added + 1, records, groups, groupsMade };
+    return id;
+  }
+
+  /** Returns false if there is no such entry. */
+  deleteEntry(id: EntryId): boolean {
+    if (!this.remove(entryKey(this.id, id))) return false;
+    this.length -= 1;
+    if (id > this.state.deleted) this.state = { ...this.state, deleted: id };
+    return true;
+  }
+
+  /** Counts another group, which the caller saves. */
+  newGroup(last: EntryId, read: number | undefined): GroupState {
+    const number = this.state.groupsMade + 1;
+    this.state = { ...this.state, groups: this.state.groups + 1, groupsMade: number };
+    return { ...NEW_GROUP, number, last, read };
   }
 
   /** Later entries remove the records whose keys begin like this. */

@@ -9,6 +9,8 @@ const ZEROS = "\0".repeat(HALF_BYTES);
 /** No entry has it. */
 export const ZERO_ID: EntryId = ZEROS + ZEROS;
 export const LAST_ID: EntryId = "\xff".repeat(2 * HALF_BYTES);
+/** Behind any id that does not begin so, there are more ids than one transaction has entries. */
+export const LAST_IDS = LAST_ID.slice(0, -4);
 
 /** Returns undefined behind the last of all ids. */
 export function idBehind(id: EntryId): EntryId | undefined {

@@ -7,9 +7,11 @@
  *     4 | group 4 | 2 | consumer 4      the name of a consumer
  *     4 | group 4 | 3 | id 16           an entry that was delivered and not acknowledged
  *     4 | group 4 | 4 | consumer 4 | id 16     the same, by consumer
+ *     4 | group 4 | 5 | state 1 | time 6 | id 16     the same by time, if the group is a queue's
  */
 import { LIMITS } from "../../../clients/contract.ts";
 import type { EntryId } from "../command/stream-operation.ts";
+import { JOB_STATES, type JobState } from "../queues/job-state.ts";
 import { type ByteRange, rangeOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordView } from "../store/record-store.ts";
 import {
@@ -20,11 +22,13 @@ import {
   rangeBehind,
   rangeOfCollection,
 } from "./element-key.ts";
-import { groupIn, idIn } from "./stream-records.ts";
+import { LAST_ID, ZERO_ID } from "./stream-id.ts";
+import { atMost, groupIn, idIn } from "./stream-records.ts";
 
 const ID_BYTES = 16;
+const TIME_BYTES = 6;
 const ORDINAL_BYTES = 4;
-const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4 } as const;
+const PARTS = { consumer: 1, name: 2, delivery: 3, owned: 4, timed: 5 } as const;
 type Part = keyof typeof PARTS;
 
 /** An engine takes keys of up to 1,200 bytes. */
@@ -75,6 +79,34 @@ export function ownedKey(
 ): ByteRange {
   const rest = Buffer.concat([ordinal(consumer), Buffer.from(entry, "latin1")]);
   return partKey(id, group, "owned", rest);
+}
+
+export function timedKey(
+  id: CollectionId,
+  group: number,
+  state: JobState,
+  time: number,
+  entry: EntryId,
+): ByteRange {
+  const rest = Buffer.allocUnsafe(1 + TIME_BYTES + ID_BYTES);
+  rest[0] = JOB_STATES.indexOf(state);
+  rest.write(entry, rest.writeUIntBE(atMost(time), 1, TIME_BYTES), "latin1");
+  return partKey(id, group, "timed", rest);
+}
+
+/** The pending entries in one state, up to and including this time. */
+export function timedUntil(
+  id: CollectionId,
+  group: number,
+  state: JobState,
+  time: number,
+): KeyRange {
+  const end = keyBehind(timedKey(id, group, state, time, LAST_ID));
+  return { start: timedKey(id, group, state, 0, ZERO_ID), end };
+}
+
+export function timeInKey({ bytes, to }: ByteRange): number {
+  return bytes.readUIntBE(to - ID_BYTES - TIME_BYTES, TIME_BYTES);
 }
 
 /** What was delivered to a group and not acknowledged, from this id on. */

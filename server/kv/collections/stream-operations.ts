@@ -19,7 +19,7 @@ import { rangeOfCollection } from "./element-key.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { GroupOperations } from "./group-operations.ts";
 import { OpenStream } from "./open-stream.ts";
-import { nextId, ZERO_ID } from "./stream-id.ts";
+import { ZERO_ID } from "./stream-id.ts";
 import { entryInKey, entryKey } from "./stream-key.ts";
 import { readStream } from "./stream-reads.ts";
 import { examinedInStream, isExact } from "./stream-sizes.ts";
@@ -102,7 +102,8 @@ export class StreamOperations {
         return done(count > 0, { ...elementsOf(stream.length, count), isMore });
       }
       case "delete": {
-        const count = this.#delete(stream, change.ids);
+        const count = change.ids.filter((id) => stream.deleteEntry(id)).length;
+        this.#budget.elements -= count;
         return done(count > 0, elementsOf(stream.length, count));
       }
       case "set-last":
@@ -113,13 +114,8 @@ export class StreamOperations {
   }
 
   #add(stream: OpenStream, { id: wanted, value, trim }: Adding, wallMs: number): Executed {
-    const { state } = stream;
-    const id = nextId(wanted, state.last, wallMs);
+    const id = stream.addEntry(wanted, value, wallMs);
     if (id === undefined) return done(false, { kind: "refused", reason: "out-of-range", at: 0 });
-    stream.put(entryKey(stream.id, id), value);
-    stream.length += 1;
-    const { deleted, added, records, groups, groupsMade } = state;
-    stream.state = { last: id, deleted, added: added + 1, records, groups, groupsMade };
     this.#budget.elements -= 1;
     const isMore = trim !== undefined && this.#trimByAdding(stream, trim);
     const items = [{ name: id, value: "", score: 0 }];
@@ -161,18 +157,6 @@ export class StreamOperations {
     stream.length -= ids.length;
     this.#budget.elements -= ids.length;
     return { count: ids.length, isMore: isMore && ids.length < trim.limit };
-  }
-
-  #delete(stream: OpenStream, ids: readonly EntryId[]): number {
-    let count = 0;
-    for (const id of ids) {
-      if (!stream.remove(entryKey(stream.id, id))) continue;
-      count += 1;
-      if (id > stream.state.deleted) stream.state = { ...stream.state, deleted: id };
-    }
-    stream.length -= count;
-    this.#budget.elements -= count;
-    return count;
   }
 }
 

@@ -5,6 +5,7 @@
 import type { EntryId } from "../command/stream-operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
+import { ZERO_ID } from "./stream-id.ts";
 
 /** The head of a stream has it behind what all collections have. */
 export interface StreamState {
@@ -32,7 +33,21 @@ export interface GroupState {
   readonly consumersMade: number;
   /** The size of the names of its consumers. */
   readonly nameBytes: number;
+  /** Only in the group of a queue, from feature level 7 on. */
+  readonly order?: TimeOrder;
 }
+
+/** A group may already have many pending entries, so they are ordered in steps. */
+interface TimeOrder {
+  /** The pending entries up to this id have a record by time. */
+  readonly upTo: EntryId;
+  readonly records: number;
+}
+
+export const NEW_GROUP: GroupState = {
+  ...{ number: 0, last: ZERO_ID, read: undefined },
+  ...{ pending: 0, consumers: 0, consumersMade: 0, nameBytes: 0 },
+};
 
 export interface ConsumerState {
   readonly number: number;
@@ -62,7 +77,7 @@ const UNKNOWN = COUNT_MAX + 1;
 /** The last number that a group or a consumer can have. */
 export const ORDINAL_MAX = 2 ** 32 - 1;
 
-function atMost(count: number): number {
+export function atMost(count: number): number {
   return Math.min(count, COUNT_MAX);
 }
 
@@ -98,13 +113,15 @@ export function groupToBytes(group: GroupState): Buffer {
   at = bytes.writeUInt32BE(group.consumers, at);
   at = bytes.writeUInt32BE(group.consumersMade, at);
   bytes.writeUInt32BE(group.nameBytes, at);
-  return bytes;
+  if (group.order === undefined) return bytes;
+  const { upTo, records } = group.order;
+  return Buffer.concat([bytes, numberToBytes(records), Buffer.from(upTo, "latin1")]);
 }
 
-export function groupIn({ bytes, from }: ByteRange): GroupState {
+export function groupIn({ bytes, from, to }: ByteRange): GroupState {
   const read = bytes.readUIntBE(from + ID_BYTES, NUMBER_BYTES);
   const rest = from + ID_BYTES + 2 * NUMBER_BYTES;
-  return {
+  const group = {
     last: idIn(bytes, from),
     read: read === UNKNOWN ? undefined : read,
     pending: bytes.readUIntBE(from + ID_BYTES + NUMBER_BYTES, NUMBER_BYTES),
@@ -113,6 +130,20 @@ export function groupIn({ bytes, from }: ByteRange): GroupState {
     consumersMade: bytes.readUInt32BE(rest + 2 * ORDINAL_BYTES),
     nameBytes: bytes.readUInt32BE(rest + 3 * ORDINAL_BYTES),
   };
+  const at = from + GROUP_BYTES;
+  if (at === to) return group;
+  const records = bytes.readUIntBE(at, NUMBER_BYTES);
+  return { ...group, order: { upTo: idIn(bytes, at + NUMBER_BYTES), records } };
+}
+
+export function numberToBytes(number: number): Buffer {
+  const bytes = Buffer.allocUnsafe(NUMBER_BYTES);
+  bytes.writeUIntBE(number, 0, NUMBER_BYTES);
+  return bytes;
+}
+
+export function numberIn({ bytes, from }: ByteRange): number {
+  return bytes.readUIntBE(from, NUMBER_BYTES);
 }
 
 export function consumerToBytes({ number, seen, pending }: ConsumerState): Buffer {

@@ -87,7 +87,7 @@ function refusalOfChange(
     }
     case "create-group":
       if (head === undefined) return change.makesStream ? undefined : "no-such-key";
-      return isFull(head) ? "no-room" : undefined;
+      return hasAllGroups(head) ? "no-room" : undefined;
     case "delete-group":
       return head === undefined ? "no-such-key" : undefined;
     default:
@@ -109,7 +109,7 @@ function refusalInGroup(
   return keys.collections.elements.find(key) === undefined ? "no-room" : undefined;
 }
 
-function isFull({ stream }: Head): boolean {
+export function hasAllGroups({ stream }: Head): boolean {
   const { groups, groupsMade } = stream ?? { groups: 0, groupsMade: 0 };
   return groups >= GROUPS_MAX || groupsMade >= ORDINAL_MAX;
 }

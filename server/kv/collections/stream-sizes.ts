@@ -32,6 +32,9 @@ const NO_LIMIT = 0xffff_ffff;
  */
 export const ELEMENTS_PER_DELIVERY = 5;
 
+/** How many delayed jobs of a queue one delivery skips in search of new entries. */
+export const SKIPPED_MAX = 5_000;
+
 export function deliveredMax(): number {
   return COMMAND_LIMITS.elementsMax / ELEMENTS_PER_DELIVERY;
 }
@@ -52,8 +55,7 @@ export function grownByStream(
   switch (change.does) {
     case "add": {
       if (isNew && change.onlyExisting) return nothing;
-      const entry = recordBytes(lengthOf(entryKey(NO_ID, ZERO_ID)), lengthOf(change.value));
-      return { key, bytes: headBytes + entry, keys };
+      return { key, bytes: headBytes + entryBytes(change.value), keys };
     }
     case "create-group": {
       if (isNew && !change.makesStream) return nothing;
@@ -63,6 +65,7 @@ export function grownByStream(
     }
     case "create-consumer":
     case "deliver":
+    case "set-deadline":
     case "set-pending":
       return { ...nothing, isWork: true };
     case "claim":
@@ -70,6 +73,10 @@ export function grownByStream(
     default:
       return nothing;
   }
+}
+
+export function entryBytes(value: ByteRange): number {
+  return recordBytes(lengthOf(entryKey(NO_ID, ZERO_ID)), lengthOf(value));
 }
 
 export function emptyStreamBytes(key: ByteRange): number {
@@ -99,6 +106,7 @@ export function changedInStream(
       return change.ids.length;
     case "claim":
       return change.ids.length * ELEMENTS_PER_DELIVERY;
+    case "set-deadline":
     case "set-pending":
       return ELEMENTS_PER_DELIVERY;
     case "trim":

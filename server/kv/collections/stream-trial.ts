@@ -7,10 +7,7 @@
 import type { Operation, Transaction } from "../command/operation.ts";
 import { textOf } from "../store/byte-range.ts";
 import type { KvReader } from "../store/reader.ts";
-import { LAST_ID } from "./stream-id.ts";
-
-/** Behind any id that does not begin so, there are more ids than one transaction has entries. */
-const LAST_IDS = LAST_ID.slice(0, -4);
+import { LAST_IDS } from "./stream-id.ts";
 
 export function mayMeetStreamLimit({ whenMet }: Transaction, reader: KvReader): boolean {
   const creating = whenMet.filter(createsInStream).length;
@@ -24,7 +21,7 @@ export function mayMeetStreamLimit({ whenMet }: Transaction, reader: KvReader): 
 function createsInStream(operation: Operation): boolean {
   if (operation.kind !== "change-stream") return false;
   const { does } = operation.change;
-  return does === "create-group" || does === "create-consumer" || does === "set-pending";
+  return ["create-group", "create-consumer", "set-pending", "set-deadline"].includes(does);
 }
 
 function isAdding({ change }: Extract<Operation, { readonly kind: "change-stream" }>): boolean {

@@ -6,16 +6,18 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeRun } from "../index.ts";
+import { SeededRandom } from "../../../raft/index.ts";
+import { encodeOperation, encodeRun } from "../index.ts";
+import { QueueDraws } from "../queues/testing/queue-draws.ts";
 import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
 import { decodeCommand } from "./command-decoder.ts";
 import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "7aed900afba1ad14" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "439efc2c46a6191c" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "e45d5c47b8a2725c" }],
   [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "0a58c2c0a4b0f82f" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "4ca4c67f9b3906b9" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "57323287a7a0b40a" }],
 ] as const;
 
 function decoded(command: Buffer): string {
@@ -56,4 +58,17 @@ test("an expiry with a deadline keeps its format, and has the flag of feature le
   const command = Buffer.from(encodeRun([{ kind: "operation", operation }], {}));
   assert.equal(command.toString("hex"), "0303400100010a50050000000000000007000000000000000001006b");
   assert.match(decoded(command), /"deadline":7/u);
+});
+
+test("the operations on queues keep their format of feature level 7 (seed 7)", () => {
+  const draws = new QueueDraws(new SeededRandom(7));
+  const given = { group: "g", consumer: "c", id: "0123456789abcdef", dueInMs: 5, deliveries: 7 };
+  const commands = [
+    ...Array.from({ length: 100 }, () => draws.draw()),
+    { kind: "change-stream", key: "k", change: { does: "set-deadline", ...given } } as const,
+  ].map((operation) => encodeOperation(operation, {}));
+  assert.deepEqual(
+    [digestOf(commands), digestOf(commands.map(decoded))],
+    ["bdbf3be0fc4f629d", "a8cf0d4e4e6bf7fc"],
+  );
 });

@@ -25,12 +25,13 @@ import { hasDeadline } from "./value-codec.ts";
  * The flag that a command has in its header if it contains an operation of this feature level. So a
  * leader sees without decoding it whether all members can read it.
  */
-export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64 } as const;
+export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000 } as const;
 
 export function levelFlagOf(operation: Operation<Bytes>): number {
   if ("expiry" in operation && hasDeadline(operation.expiry)) return LEVEL_FLAGS[6];
-  if (operation.kind === "change-stream" && operation.change.does === "set-pending") {
-    return LEVEL_FLAGS[6];
+  if (operation.kind === "change-stream") {
+    if (operation.change.does === "set-pending") return LEVEL_FLAGS[6];
+    if (operation.change.does === "set-deadline") return LEVEL_FLAGS[7];
   }
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;

@@ -9,6 +9,7 @@ import type { ByteRange } from "../store/byte-range.ts";
 import type { ByteString, ValueType } from "../store/record.ts";
 import type { CollectionOperation } from "./collection-operation.ts";
 import type { ListOperation } from "./list-operation.ts";
+import type { QueueOperation } from "./queue-operation.ts";
 import type { StreamOperation } from "./stream-operation.ts";
 
 /** Bytes as a protocol has them. */
@@ -159,6 +160,7 @@ export type Operation<Text = ByteRange> =
   | ValueOperation<Text>
   | CollectionOperation<Text>
   | ListOperation<Text>
+  | QueueOperation<Text>
   | StreamOperation<Text>;
 
 export type CompareOperator = "=" | "!=" | "<" | ">" | "<=" | ">=";

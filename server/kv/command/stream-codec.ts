@@ -13,7 +13,7 @@ import type {
 
 const ID_BYTES = 16;
 
-const ID: Format<EntryId> = {
+export const ID: Format<EntryId> = {
   write: (writer, id) => writer.bytes(id),
   read: (reader) => reader.bytes(ID_BYTES),
 };
@@ -68,6 +68,7 @@ export const STREAM_CHANGE: Format<StreamChange<ByteRange>> = union("does", {
   claim: [12, { ...CLAIMING, ids: IDS, ...CLAIMED }],
   "claim-idle": [13, { ...CLAIMING, first: ID, limit: U32 }],
   "set-pending": [14, { ...CONSUMER, id: ID, idleMs: UINT, deliveries: UINT }],
+  "set-deadline": [15, { ...CONSUMER, id: ID, dueInMs: UINT, deliveries: UINT }],
 });
 
 const PAGE = { first: ID, last: ID, reverse: FLAG, limit: U32 };

@@ -106,6 +106,15 @@ export type StreamChange<Text> =
       readonly idleMs: number;
       readonly deliveries: number;
     }
+  /** The same for a claimed or delayed job of a queue. Since level 7. */
+  | {
+      readonly does: "set-deadline";
+      readonly group: Text;
+      readonly consumer: Text;
+      readonly id: EntryId;
+      readonly dueInMs: number;
+      readonly deliveries: number;
+    }
   | ({
       readonly does: "claim-idle";
       readonly first: EntryId;

@@ -14,6 +14,8 @@
  *        128 nothing: the leader has tried this run, which has the effects of scripts
  *        then the body of its kind (`BODIES`)
  *
+ * The byte of flags is full, so the flag of level 7 is the highest bit of the kind.
+ *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
  * the level rises must send the same body, or its session would take it for another write.
  */
@@ -65,6 +67,7 @@ export const HAS_PRINCIPAL = 4;
 const HAS_LOCK = 8;
 const HAS_REQUEST_KEY = 16;
 const IS_TRIED = 128;
+const CODE_BITS = 0x7f;
 const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
 const LEVELS = [
   ...Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag })),
@@ -222,15 +225,24 @@ export function encodePart(part: Part<Bytes>): Buffer {
 
 /** Returns undefined for any other command, without decoding it. */
 export function decodePart(command: Uint8Array): Part | undefined {
-  if (command[1] !== BODIES.part.code || command[0] !== WIDE_VERSION) return undefined;
+  if (codeOf(command) !== BODIES.part.code) return undefined;
   const decoded = decodeWideCommand(command);
   return decoded?.kind === "part" ? decoded : undefined;
 }
 
 /** Whether it is a command of a Redis or an etcd client, which has the budget at level 6. */
 export function isBudgeted(command: Uint8Array): boolean {
-  const isKind = command[1] === BODIES.run.code || command[1] === BODIES.nested.code;
-  return isKind && command[0] === WIDE_VERSION;
+  const code = codeOf(command);
+  return code === BODIES.run.code || code === BODIES.nested.code;
+}
+
+/** Returns the code of the kind; undefined for a command of another version. */
+function codeOf(command: Uint8Array): number | undefined {
+  return command[0] === WIDE_VERSION ? (command[1] ?? 0) & CODE_BITS : undefined;
+}
+
+function flagsOf(kind: number, flags: number): number {
+  return ((kind & ~CODE_BITS) << 8) | flags;
 }
 
 /** Returns the flags for the feature levels of all operations. */
@@ -294,9 +306,9 @@ function begin(
   assert(writer.length === 0, "one command is encoded at a time");
   writer.isOfLevel6 = false;
   writer.u8(WIDE_VERSION);
-  writer.u8(code);
+  writer.u8(code | (levelFlags >> 8));
   writer.u8(
-    levelFlags |
+    (levelFlags & 0xff) |
       (requestId === undefined ? 0 : HAS_REQUEST_ID) |
       (session === undefined ? 0 : HAS_SESSION) |
       (principal === undefined ? 0 : HAS_PRINCIPAL) |
@@ -346,8 +358,9 @@ function decode(command: Buffer): WideCommand | undefined {
   const reader = new ByteReader();
   reader.reset(command, 0, command.length);
   reader.u8();
-  const code = reader.u8();
-  const flags = reader.u8();
+  const kindByte = reader.u8();
+  const code = kindByte & CODE_BITS;
+  const flags = flagsOf(kindByte, reader.u8());
   if ((flags & ~KNOWN_FLAGS) !== 0) throw unsupportedCommand("flags", flags);
   if ((flags & HAS_REQUEST_ID) !== 0) reader.uint();
   const session = (flags & HAS_SESSION) === 0 ? undefined : readSession(reader);
@@ -355,7 +368,7 @@ function decode(command: Buffer): WideCommand | undefined {
   const lock = (flags & HAS_LOCK) === 0 ? undefined : LOCK.read(reader);
   const requestKey = (flags & HAS_REQUEST_KEY) === 0 ? undefined : readRequestKey(reader);
   const found = KINDS.byCode[code];
-  if (found === undefined) throw unsupportedCommand("kind", code);
+  if (found === undefined) throw unsupportedCommand("kind", kindByte);
   const kind = found.name;
   if ((kind === "nested" || kind === "lease") && (flags & ~FLAGS_OF_NESTED) !== 0) return undefined;
   const isRepeatable = session !== undefined || requestKey !== undefined;
@@ -380,14 +393,16 @@ function decode(command: Buffer): WideCommand | undefined {
 }
 
 /** Whether every member can read such a command at this feature level. */
-export function isKnownWide(kind: number, flags: number, featureLevel: number): boolean {
-  const level = KINDS.byCode[kind]?.level ?? Number.POSITIVE_INFINITY;
+export function isKnownWide(kind: number, flagByte: number, featureLevel: number): boolean {
+  const flags = flagsOf(kind, flagByte);
+  const level = KINDS.byCode[kind & CODE_BITS]?.level ?? Number.POSITIVE_INFINITY;
   return featureLevel >= Math.max(level, levelOfFlags(flags)) && (flags & ~KNOWN_FLAGS) === 0;
 }
 
 function levelOfFlags(flags: number): number {
   let highest = 0;
-  for (const { level, flag } of LEVELS) if ((flags & flag) !== 0) highest = level;
+  for (const { level, flag } of LEVELS)
+    if ((flags & flag) !== 0) highest = Math.max(highest, level);
   return highest;
 }
 
@@ -399,18 +414,18 @@ export function requestIdOf(command: Uint8Array): number | undefined {
 }
 
 export function isSystemWrite(command: Uint8Array): boolean {
-  return command[1] === BODIES.system.code && command[0] === WIDE_VERSION;
+  return codeOf(command) === BODIES.system.code;
 }
 
 /** Whether it is a transaction with operations of the levels that have streams. */
 export function mayChangeStreamInSteps(command: Uint8Array): boolean {
-  if (command[1] !== BODIES.transaction.code || command[0] !== WIDE_VERSION) return false;
+  if (codeOf(command) !== BODIES.transaction.code) return false;
   return ((command[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
 }
 
 /** Whether it is a run whose first step is a block. Runs have no session and no lock. */
 export function beginsWithBlock(command: Uint8Array): boolean {
-  if (command[1] !== BODIES.run.code || command[0] !== WIDE_VERSION) return false;
+  if (codeOf(command) !== BODIES.run.code) return false;
   const flags = command[2] ?? 0;
   const idBytes = (flags & HAS_REQUEST_ID) === 0 ? 0 : NUMBER_BYTES;
   const authorBytes = (flags & HAS_PRINCIPAL) === 0 ? 0 : AUTHOR_BYTES;

@@ -16,6 +16,7 @@ import type { FlaggedFormat } from "../command/value-codec.ts";
 import type { CaseOf, Fields, Format } from "../format.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
 import type { ByteRange } from "../store/byte-range.ts";
+import type { Usage } from "../system/usage.ts";
 import type { Budget } from "../transaction/budget.ts";
 import type { Left } from "../transaction/feasible.ts";
 import type { Moment } from "../transaction/moment.ts";
@@ -77,6 +78,7 @@ export interface ElementCost<One> {
 }
 
 export interface Execution {
+  readonly keys: KeyStores & { readonly usage: Usage };
   readonly values: ValueOperations;
   readonly elements: CollectionOperations;
   readonly lists: ListOperations;

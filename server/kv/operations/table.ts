@@ -2,6 +2,7 @@
 import type { Operation } from "../command/operation.ts";
 import { COLLECTION_ROWS } from "./collections.ts";
 import { LIST_ROWS } from "./lists.ts";
+import { QUEUE_ROWS } from "./queues.ts";
 import type { Access } from "./rights.ts";
 import type { Row, Rows } from "./row.ts";
 import { STREAM_ROWS } from "./streams.ts";
@@ -9,7 +10,13 @@ import { VALUE_ROWS } from "./values.ts";
 
 type Kind = Operation["kind"];
 
-export const ROWS: Rows<Kind> = { ...VALUE_ROWS, ...COLLECTION_ROWS, ...LIST_ROWS, ...STREAM_ROWS };
+export const ROWS: Rows<Kind> = {
+  ...VALUE_ROWS,
+  ...COLLECTION_ROWS,
+  ...LIST_ROWS,
+  ...STREAM_ROWS,
+  ...QUEUE_ROWS,
+};
 
 /** The functions of the row must only be called with this operation. */
 export function rowOf({ kind }: Pick<Operation, "kind">): Row<Kind> {

@@ -6,11 +6,11 @@
 import type { Int64 } from "../../../storage/index.ts";
 import type { OperationResult, Refused } from "../answers/result.ts";
 import { CollectionOperations } from "../collections/collection-operations.ts";
-import type { KeyStores } from "../collections/collections.ts";
 import { ListOperations } from "../collections/list-operations.ts";
 import { StreamOperations } from "../collections/stream-operations.ts";
 import { measuredBy } from "../collections/trimming.ts";
 import type { Operation } from "../command/operation.ts";
+import type { Execution } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
 import { Budget } from "./budget.ts";
 import type { Moment } from "./moment.ts";
@@ -23,7 +23,7 @@ export interface Leases {
 }
 
 export class Operations {
-  readonly #keys: KeyStores;
+  readonly #keys: Execution["keys"];
   /** What the current command may still do. */
   readonly left = new Budget();
   readonly #values: ValueOperations;
@@ -32,7 +32,7 @@ export class Operations {
   readonly #streams: StreamOperations;
   #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
 
-  constructor(keys: KeyStores, leases: Leases) {
+  constructor(keys: Execution["keys"], leases: Leases) {
     this.#keys = keys;
     this.#values = new ValueOperations(keys, leases, this.left);
     this.#elements = new CollectionOperations(keys, this.left);
@@ -69,6 +69,7 @@ export class Operations {
     const reason = row.refusal(this.#keys, operation, head);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     const execution = {
+      keys: this.#keys,
       values: this.#values,
       elements: this.#elements,
       lists: this.#lists,

@@ -67,9 +67,9 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "a stream that was emptied gives an id a second time",
     edits: [
       {
-        file: "server/kv/collections/stream-operations.ts",
-        find: "const id = nextId(wanted, state.last, wallMs);",
-        replace: "const id = nextId(wanted, stream.length > 0 ? state.last : ZERO_ID, wallMs);",
+        file: "server/kv/collections/open-stream.ts",
+        find: "const id = nextId(wanted, last, wallMs);",
+        replace: "const id = nextId(wanted, this.length > 0 ? last : ZERO_ID, wallMs);",
       },
       {
         file: "server/kv/collections/stream-refusals.ts",
@@ -90,5 +90,17 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
       },
     ],
     finders: [SPECIFIED, simulation()],
+  },
+  {
+    number: 210,
+    title: "a late acknowledgement deletes a job that another worker holds",
+    edits: [
+      {
+        file: "server/kv/queues/queue-execution.ts",
+        find: "queue.group.receiptOf(id) === revision",
+        replace: "(queue.group.receiptOf(id) ?? 0) >= revision",
+      },
+    ],
+    finders: [SPECIFIED],
   },
 ];

@@ -59,6 +59,10 @@ test("a waiting job of BullMQ is found, and the pending job of a queue in anothe
     await page.getByRole("link", { name: "Database 1" }).click();
     await open("images");
     await page
+      .getByRole("table", { name: "Jobs" })
+      .getByRole("row", { name: /^2 0 1 0 \S/u })
+      .waitFor();
+    await page
       .getByRole("row", { name: `workers ${id} 2 1 1 pending` })
       .getByRole("button")
       .click();

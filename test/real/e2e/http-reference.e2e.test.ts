@@ -57,10 +57,13 @@ test("each curl line of the HTTP reference is answered as a success", { skip }, 
     for (const command of commands()) {
       const typed = command
         .replace(/(?:127\.0\.0\.1|localhost):8001/u, cluster.endpoints[0] ?? "")
+        .replace(/(?<=receipt=)[\d.-]+/u, given.get("receipt") ?? "")
         .replace(/(leases\/|lease=)7/u, (_, place) => place + given.get("id"))
         .replace(/(backup;|token=|"token":)9/u, (_, place) => place + given.get("token"));
       const [answer, status] = await type(typed, home);
       assert.ok([200, 201, 304].includes(status), `${command}\n${status} ${answer}`);
+      for (const [receipt] of answer.matchAll(/(?<="receipt":")[^"]+/gu))
+        given.set("receipt", receipt);
       for (const [, name = "", value = ""] of answer.matchAll(/"(id|token)":(\d+)/gu)) {
         given.set(name, value);
       }

@@ -23,7 +23,7 @@ function shape(answer: string): string {
     .replaceAll(JOB_ID, "#");
 }
 
-const JOB_ID = /\d{13}-\d+/gu;
+const JOB_ID = /\d{13}-\d+(?:\.\d+)?/gu;
 
 test("whoever types README.md line by line gets the answers that it prints", {
   skip,
@@ -36,8 +36,8 @@ test("whoever types README.md line by line gets the answers that it prints", {
     let printed = "";
     if (language === "sh") {
       for (const line of moved(text).trimEnd().split("\n")) {
-        // The reader types the id that the cluster has printed.
-        const [id = ""] = printed.match(JOB_ID) ?? [];
+        // The reader types the receipt that the cluster has printed.
+        const id = printed.match(JOB_ID)?.at(-1) ?? "";
         printed += await type("sh", "-c", line.replace(JOB_ID, id));
       }
     } else {

@@ -1,6 +1,7 @@
 /**
  * Adds jobs to a queue of BullMQ while two workers do them, and prints how long that took. The
- * arguments are the Redis port and the number of jobs. `npm run bench -- large` starts it.
+ * arguments are the Redis port, the number of jobs, and `backlog` to add them untimed.
+ * `npm run bench -- large` starts it.
  */
 import { Queue, Worker } from "bullmq";
 
@@ -15,13 +16,16 @@ const [port, jobs] = process.argv.slice(2).map(Number);
 const options = { connection: { host: "127.0.0.1", port } };
 const queue = new Queue("jobs", options);
 const workers = [1, 2].map(
-  () => new Worker("jobs", async () => {}, { ...options, concurrency: CONCURRENCY }),
+  () =>
+    new Worker("jobs", async () => {}, { ...options, concurrency: CONCURRENCY, autorun: false }),
 );
 await Promise.all([queue, ...workers].map((one) => one.waitUntilReady()));
 
-const startedMs = performance.now();
 let [added, completed] = [0, 0];
+if (process.argv[4] === "backlog") await Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
+const startedMs = performance.now();
 for (const worker of workers) {
+  void worker.run();
   worker.on("completed", () => {
     completed += 1;
     if (completed < jobs) return;

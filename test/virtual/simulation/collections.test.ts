@@ -9,6 +9,7 @@ import {
   COLLECTIONS_LEVEL,
   type KvResult,
   KvStateMachine,
+  LEVEL_7,
   SESSION_LIMITS,
 } from "../../../server/kv/index.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
@@ -27,11 +28,17 @@ const CLIENTS = [1, 2, 3] as const;
 
 test("collections and streams do what the specification says", () => {
   const kinds = new Set<string>();
-  for (let seed = 1; seed <= SEEDS; seed += 1) compare(seed, kinds);
+  for (let seed = 1; seed <= SEEDS; seed += 1) compare(seed, kinds, COLLECTIONS_LEVEL);
   assert.ok(kinds.has("claim-idle") && kinds.has("push"), [...kinds].join(" "));
 });
 
-function compare(seed: number, kinds: Set<string>): void {
+test("queues do what the specification says, whatever Redis clients do to their streams", () => {
+  const kinds = new Set<string>();
+  for (let seed = 1; seed <= SEEDS; seed += 1) compare(seed, kinds, LEVEL_7);
+  assert.ok(kinds.has("change-queue"));
+});
+
+function compare(seed: number, kinds: Set<string>, level: number): void {
   const random = fork(seed, "collections alone");
   const histories = { queues: new QueueHistory(), groups: new GroupHistory() };
   const clients = CLIENTS.map(
@@ -46,14 +53,14 @@ function compare(seed: number, kinds: Set<string>): void {
     type: "feature-level",
     index: 1,
     time,
-    level: COLLECTIONS_LEVEL,
+    level,
   } as const;
   machine.apply([raise], () => {});
   for (let index = 2; index <= REQUESTS; index += 1) {
     // Several entries have the same time, and another leader's clock may be behind.
     if (chance(random, 0.5)) time += random.below(300);
     if (chance(random, 0.5)) wallMs += random.below(60) - 10;
-    const wish = pickAny(random, clients)?.draw();
+    const wish = pickAny(random, clients)?.draw(level >= LEVEL_7);
     assert.ok(wish);
     const { operation } = wish;
     kinds.add(operation.kind === "change-stream" ? operation.change.does : operation.kind);
@@ -64,7 +71,7 @@ function compare(seed: number, kinds: Set<string>): void {
     machine.apply([entry], (_entry, _ordinal, result) => answers.push(result));
     const [answer] = answers;
     assert.ok(answer);
-    const moment = { time, wallMs, level: COLLECTIONS_LEVEL };
+    const moment = { time, wallMs, level };
     specification.begin(moment);
     const expected = specification.execute(intent, moment, answer);
     const said = `seed ${seed}, ${index}: ${jsonOf(operation)} is answered ${jsonOf(answer)}`;

@@ -6,12 +6,13 @@ import type {
   CollectionType,
   JsonBytes,
   JsonElement,
+  QueueCounts,
 } from "../../../clients/contract.ts";
 import { outcomeText, type Refused } from "../api.ts";
 import { type ByteString, shown } from "../bytes.ts";
 import { sure } from "../sure.ts";
 import { bytesText, duration, grouped } from "../words.ts";
-import { bytesOf, readPage, removeElement, type Wanted } from "./elements.ts";
+import { bytesOf, readCounts, readPage, removeElement, type Wanted } from "./elements.ts";
 import { countText, expiryText, typeText } from "./facts.ts";
 import { deletion, useInSight } from "./record-view.ts";
 
@@ -65,6 +66,7 @@ export function collectionView({ target, changed }: CollectionProps): ComponentC
         h("button", { type: "button", onClick: again }, "Reload"),
         h("button", turn, "Last first"),
       ),
+      first.groups?.some(({ name }) => name === "workers") && h(jobCounts, { target, version }),
       first.groups !== undefined && h(groups, { target, page: first, version }),
       elementTable(
         first,
@@ -196,6 +198,26 @@ interface GroupsProps {
   readonly target: ByteString;
   readonly page: CollectionPage;
   readonly version: number;
+}
+
+/** A stream with the group `workers` is a queue. */
+function jobCounts({ target, version }: Omit<GroupsProps, "page">): ComponentChild {
+  const [counts, setCounts] = useState<QueueCounts | Refused>();
+  useEffect(() => {
+    let isWanted = true;
+    void readCounts(target).then((found) => isWanted && setCounts(found));
+    return () => {
+      isWanted = false;
+    };
+  }, [target, version]);
+  if (counts === undefined) return false;
+  if ("kind" in counts) return h("p", { class: "banner", role: "alert" }, counts.message);
+  const { waiting, delayed, claimed, dead, oldestMs } = counts;
+  const row = [
+    ...[waiting, delayed, claimed, dead].map(grouped),
+    waiting > 0 && duration(oldestMs),
+  ];
+  return table("Jobs", ["Waiting", "Delayed", "Claimed", "Dead", "Longest wait"], [row]);
 }
 
 function groups({ target, page: { groups: all = [] }, version }: GroupsProps): ComponentChild {

@@ -6,6 +6,7 @@ import type {
   JsonBytes,
   JsonDescription,
   JsonElement,
+  QueueCounts,
 } from "../../../clients/contract.ts";
 import { call, idempotencyKey, look, type Refused } from "../api.ts";
 import { type ByteString, escaped, keyOf } from "../bytes.ts";
@@ -33,6 +34,11 @@ export async function readPage(
   const ofGroup = group === undefined ? "" : `&group=${escaped(bytesOf(group))}`;
   const place = cursor === undefined ? "" : `&cursor=${cursor}`;
   const answer = await look(`${pathOf(key)}${ofGroup}${place}&reverse=${isReverse}`);
+  return answer.kind === "refused" ? answer : answer.response.json();
+}
+
+export async function readCounts(key: ByteString): Promise<QueueCounts | Refused> {
+  const answer = await look(inDatabase(`v1/queues/?key=${escaped(key)}`));
   return answer.kind === "refused" ? answer : answer.response.json();
 }
 

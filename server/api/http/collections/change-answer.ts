@@ -11,6 +11,7 @@ import {
 } from "../../../kv/index.ts";
 import { COMMAND_BYTES_MAX } from "../../../platform/limits.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
+import { receiptsAnswer } from "../queues/jobs.ts";
 import { type Answer, jsonAnswer, writeHeaders } from "../response/answer.ts";
 import {
   commandRefusedResponse,
@@ -25,6 +26,7 @@ const OF_COLLECTIONS: ReadonlySet<OperationResult["kind"]> = new Set([
   "described",
 ]);
 
+const FORGOTTEN = "The call was executed, but which receipts were valid is no longer remembered.";
 const PARTLY_CHANGED = "The stream reached a limit during the change, of which a part was made.";
 
 /** The leader refuses a change that would meet a limit of its stream half-way. */
@@ -41,7 +43,7 @@ export function trialAnswer(outcome: WriteOutcome, command: Uint8Array): Answer 
 /** Returns undefined for a result that is answered like those of values. */
 export function changeAnswer(
   result: KvResult,
-  changes: "collection" | "queue" | undefined,
+  changes: "collection" | "queue" | "receipts" | undefined,
 ): Answer | undefined {
   switch (result.kind) {
     case "transaction": {
@@ -51,10 +53,11 @@ export function changeAnswer(
         (results !== "omitted" && results.some(({ kind }) => OF_COLLECTIONS.has(kind)));
       return isOwn ? changedAnswer(result) : undefined;
     }
-    // Only a new job is a single operation.
+    // Only the calls of a queue are single operations.
     case "elements":
-      return jsonAnswer(JSON.stringify({ id: idsIn(result)[0] }));
+      return receiptsAnswer(result.items) ?? jsonAnswer(JSON.stringify({ id: idsIn(result)[0] }));
     case "record":
+      if (changes === "receipts") return errorResponse("OUTCOME_UNKNOWN", FORGOTTEN);
       return changes === "queue" ? jsonAnswer('{"omitted":"id"}') : undefined;
     case "refused":
       return changes === undefined ? undefined : collectionRefusedResponse(result);

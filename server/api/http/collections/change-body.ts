@@ -206,10 +206,12 @@ class Converter {
         }),
       ),
       ...pending.map(
-        ({ group, consumer, id, idleMs, deliveries }): StreamChange<ByteString> => ({
-          does: "set-pending",
+        ({ group, consumer, id, idleMs, dueInMs, deliveries }): StreamChange<ByteString> => ({
           ...{ group: this.#bytes(group), consumer: this.#bytes(consumer), id: this.#id(id) },
-          ...{ idleMs: this.#count(idleMs), deliveries: this.#count(deliveries) },
+          ...(dueInMs === undefined
+            ? { does: "set-pending", idleMs: this.#count(idleMs) }
+            : { does: "set-deadline", dueInMs: this.#count(dueInMs) }),
+          deliveries: this.#count(deliveries),
         }),
       ),
     ];

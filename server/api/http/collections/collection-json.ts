@@ -7,6 +7,7 @@ import {
   type CollectionKind,
   type Element,
   type GroupState,
+  jobStateOf,
   type KeyView,
   type KvRecord,
   keyToJsonFields,
@@ -81,11 +82,13 @@ export function jsonGroup(name: ByteString, { last, read }: GroupState) {
 
 /** `now` is in cluster time. */
 export function jsonPending(group: ByteString, entry: PendingEntry, now: number) {
+  const hasDeadline = entry.time > now && jobStateOf(entry.consumer) !== "delivered";
   return {
     group: jsonBytes(group),
     id: textOfId(entry.id),
     consumer: jsonBytes(entry.consumer),
     idleMs: Math.max(0, now - entry.time),
+    dueInMs: hasDeadline ? Math.ceil(entry.time - now) : undefined,
     deliveries: entry.count,
   };
 }

@@ -39,8 +39,8 @@ interface Writer {
   readonly key: ByteString;
   /** For a transaction. */
   readonly shownKeys?: ShownKeys | undefined;
-  /** Whether the command is a change of a collection, or a new job of a queue. */
-  readonly changes?: "collection" | "queue" | undefined;
+  /** Whether the command is a change of a collection, a new job, or a use of receipts. */
+  readonly changes?: "collection" | "queue" | "receipts" | undefined;
 }
 
 const NO_KEYS: ShownKeys = { whenMet: [], otherwise: [] };

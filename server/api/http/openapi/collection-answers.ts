@@ -8,8 +8,8 @@ import {
   descriptionSchema,
   elementSchema,
   groupSchema,
-  jobsCountedSchema,
   pendingSchema,
+  receiptsUsedSchema,
   streamStateSchema,
 } from "../../../../clients/contract.ts";
 import { described } from "./described.ts";
@@ -59,7 +59,9 @@ export const changed = described(collectionChangedSchema, "The result of a chang
   ids: "The ids of the entries that were added or given to consumers.",
   omitted: "A repeated call came too late for all but the revision.",
 });
-export const counted = described(jobsCountedSchema, "How many of the jobs were found.");
+export const counted = described(receiptsUsedSchema, "How many of the jobs were found.", {
+  lost: "The receipts that were no longer valid.",
+});
 
 export const keyPage = described(descriptionPageSchema, "A page of keys.", {
   databases: "The databases that have keys, and that the caller may read.",

@@ -68,7 +68,7 @@ function byText(one: string, other: string): number {
 let fixture: Fixture;
 before(async () => {
   fixture = await startFixture();
-  fixture.gateway.raiseLevel(5);
+  fixture.gateway.raiseLevel(7);
 });
 after(() => fixture.close());
 
@@ -161,6 +161,12 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "POST /v1/queues/q/renew?id=1-1"],
   [200, "POST /v1/queues/q/ack?id=1-1"],
   [409, "POST /v1/queues/z/claim"],
+  [200, "POST /v1/queues/q?delay=1h", "", "job"],
+  [200, "POST /v1/queues/q", "", "job"],
+  [200, "POST /v1/queues/q/claim?receipts&maxDeliveries=3"],
+  [412, "POST /v1/jobs/q/release?receipt=1-1.1"],
+  [200, "POST /v1/jobs/q/redrive"],
+  [200, "GET /v1/queues/q"],
   [200, "GET /v1/keys?delimiter=/:"],
   [200, "GET /v1/members"],
   [200, "POST /v1/members", "", '{"id":2,"peerAddress":"a:1","clientAddress":"a:2"}'],

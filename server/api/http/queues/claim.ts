@@ -1,154 +1,97 @@
 /**
- * One attempt of a worker to get jobs: first those that another worker has not acknowledged in
- * time, then new ones. It looks before it writes, so an empty queue adds nothing to the log.
+ * One attempt of a worker to get jobs. It looks before it writes, so a queue without waiting jobs
+ * adds nothing to the log.
  */
-import {
-  type ByteString,
-  deliveryIn,
-  type Element,
-  encodeOperation,
-  type KvReader,
-  LAST_ID,
-  rangeOf,
-  type StreamChange,
-  type Transaction,
-  ZERO_ID,
-} from "../../../kv/index.ts";
+
+import { ERRORS } from "../../../../clients/contract.ts";
+import { type ByteString, encodeOperation, LEVEL_7, type QueueChange } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { submit } from "../keys/write.ts";
-import { type Answer, isAnswer, jsonAnswer } from "../response/answer.ts";
+import { type Answer, isAnswer } from "../response/answer.ts";
 import {
   internalErrorResponse,
   readRefusedResponse,
   writeFailedResponse,
 } from "../response/error-response.ts";
-import { jobToJson, WORKERS } from "./jobs.ts";
-
-export interface Claim {
-  readonly key: ByteString;
-  readonly limit: number;
-  readonly visibilityMs: number;
-  readonly forward: boolean;
-}
-
-interface Seen {
-  readonly needsGroup: boolean;
-  readonly hasNew: boolean;
-  /** How often each overdue job was delivered, by its id. */
-  readonly overdue: ReadonlyMap<ByteString, number>;
-}
-
-const NOTHING: Seen = { needsGroup: false, hasNew: false, overdue: new Map() };
-/** Such a queue has no claimed jobs. It may have been deleted since the worker looked. */
-export const NO_QUEUE: ReadonlySet<string> = new Set(["no-such-key", "no-such-group"]);
-const NEW_GROUP: StreamChange<ByteString> = {
-  does: "create-group",
-  group: WORKERS.group,
-  after: ZERO_ID,
-  read: undefined,
-  makesStream: false,
-};
-
-export function jobsAnswer(jobs: readonly string[]): Answer {
-  return jsonAnswer(`{"jobs":[${jobs.join()}]}`);
-}
+import { queueAt } from "./counts.ts";
+import { type Claim, jobsAnswer, jobToJson, receiptText } from "./jobs.ts";
+import { claimInStream } from "./stream-claim.ts";
 
 /** Returns undefined if there is no job for the worker. */
 export async function tryClaim(
   gateway: Gateway,
   claim: Claim,
   consistency: ReadRequest["consistency"],
-  withOverdue: boolean,
+  isDue: boolean,
 ): Promise<Answer | undefined> {
-  const { limit, visibilityMs, forward } = claim;
-  const seen = await new Promise<Seen | Answer>((resolve) => {
-    gateway.read({ consistency, minRevision: 0, forward }, (outcome) => {
-      const until = withOverdue ? gateway.clocks.clusterTime - visibilityMs : -1;
+  return new Promise((resolve) => {
+    gateway.read({ consistency, minRevision: 0, forward: claim.forward }, (outcome) => {
       resolve(
         outcome.kind === "granted"
-          ? look(gateway.reader, claim, until)
+          ? lookAndClaim(gateway, claim, isDue)
           : readRefusedResponse(outcome),
       );
     });
   });
-  if (isAnswer(seen)) return seen;
-  const changes: StreamChange<ByteString>[] = [];
-  if (seen.needsGroup) changes.push(NEW_GROUP);
-  if (seen.overdue.size > 0) changes.push(claimOf([...seen.overdue.keys()], visibilityMs, false));
-  if (seen.hasNew) changes.push({ does: "deliver", ...WORKERS, limit, isForgotten: false });
-  for (const change of changes) {
-    const got = await changeStream(gateway, claim, change);
-    if (isAnswer(got)) return got;
-    const jobs = got.map((job) => jobToJson(job, 1 + (seen.overdue.get(job.name) ?? 0)));
-    if (jobs.length > 0) return jobsAnswer(jobs);
-  }
-  return undefined;
 }
 
-/**
- * Creates the group of a new queue while there is room for it: a queue that filled its quota
- * without one could not be worked off. If this fails, the next job or claim tries again.
- */
-export function ensureGroup(gateway: Gateway, key: ByteString, forward: boolean): void {
-  const view = gateway.reader.withCollections.view();
-  const isStream = view.get(key)?.collection?.kind === "stream";
-  if (isStream && view.group(key, WORKERS.group) !== undefined) return;
-  void changeStream(gateway, { key, forward }, NEW_GROUP);
-}
-
-/** With `onlyIds`, it does not count as another delivery. */
-export function claimOf(
-  ids: readonly ByteString[],
-  minIdleMs: number,
-  onlyIds: boolean,
-): StreamChange<ByteString> {
-  const plain = { idleMs: 0, deliveries: undefined, isForced: false, last: undefined };
-  return { does: "claim", ...WORKERS, ids, minIdleMs, onlyIds, ...plain };
-}
-
-/** Jobs that were delivered `until` this cluster time are overdue. */
-function look(reader: KvReader, { key, limit }: Claim, until: number): Seen | Answer {
-  const view = reader.withCollections.view();
-  const record = view.get(key);
-  if (record === undefined) return NOTHING;
-  if (record.collection?.kind !== "stream") {
-    return collectionRefusedResponse({ kind: "refused", reason: "wrong-type", at: 0 });
-  }
-  const group = view.group(key, WORKERS.group);
-  if (group === undefined)
-    return { ...NOTHING, needsGroup: true, hasNew: record.collection.length > 0 };
-  const overdue =
-    group.pending > 0 && until >= 0 ? overdueIn(reader, key, limit, until) : NOTHING.overdue;
-  return { needsGroup: false, hasNew: view.hasEntryAfter(key, group.last), overdue };
-}
-
-function overdueIn(
-  reader: KvReader,
-  key: ByteString,
-  limit: number,
-  until: number,
-): Seen["overdue"] {
-  const all = { consumer: undefined, first: ZERO_ID, last: LAST_ID, reverse: false };
-  const part = { part: "pending", group: rangeOf(WORKERS.group), ...all, limit, until } as const;
-  const whenMet: Transaction["whenMet"] = [{ kind: "read-stream", key: rangeOf(key), part }];
-  const done = reader.evaluate({ compares: [], whenMet, otherwise: [] });
-  const [found] = done.kind === "transaction" && done.results !== "omitted" ? done.results : [];
-  const items = found?.kind === "elements" ? found.items.filter((item) => item !== undefined) : [];
-  return new Map(items.map(({ name, value }) => [name, deliveryIn(rangeOf(value)).count]));
-}
-
-async function changeStream(
+/** The reader may only be used before the first pause. */
+async function lookAndClaim(
   gateway: Gateway,
-  { key, forward }: Pick<Claim, "key" | "forward">,
-  change: StreamChange<ByteString>,
-): Promise<readonly Element[] | Answer> {
-  const command = encodeOperation({ kind: "change-stream", key, change }, {});
-  const outcome = await submit(gateway, command, forward);
-  if (outcome.kind !== "applied") return writeFailedResponse(outcome);
-  const { result } = outcome;
-  if (result.kind === "elements") return result.items.filter((item) => item !== undefined);
-  if (result.kind !== "refused") return internalErrorResponse();
-  return NO_QUEUE.has(result.reason) ? [] : collectionRefusedResponse(result);
+  claim: Claim,
+  isDue: boolean,
+): Promise<Answer | undefined> {
+  if (gateway.reader.featureLevel < LEVEL_7) {
+    return claim.hasReceipts || claim.deadLetter !== undefined
+      ? writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined })
+      : claimInStream(gateway, claim, isDue);
+  }
+  const queue = queueAt(gateway, claim.key);
+  if (queue === undefined || isAnswer(queue)) return queue;
+  const hasDue = !queue.isOrdered || queue.due(claim.visibilityMs).next().done !== true;
+  if (!hasDue && queue.unread().next().done === true) return undefined;
+  const answer = await claimJobs(gateway, claim, false);
+  // Only the acknowledgements of pending jobs can make room again.
+  return hasDue && answer?.status === ERRORS.QUOTA_EXCEEDED.status
+    ? claimJobs(gateway, claim, true)
+    : answer;
+}
+
+async function claimJobs(
+  gateway: Gateway,
+  { key, forward, ...wanted }: Claim,
+  onlyPending: boolean,
+): Promise<Answer | undefined> {
+  const result = await takeJobs(gateway, key, { does: "claim", ...wanted, onlyPending }, forward);
+  if (isAnswer(result)) return result;
+  const jobs = result.items
+    .filter((job) => job !== undefined)
+    .map((job) =>
+      jobToJson(
+        job,
+        job.score,
+        wanted.hasReceipts ? receiptText(job.name, result.count) : undefined,
+      ),
+    );
+  return jobs.length > 0 ? jobsAnswer(jobs) : undefined;
+}
+
+/** Repeats a claim or a move while it meets the limits of a command before its first job. */
+export async function takeJobs(
+  gateway: Gateway,
+  key: ByteString,
+  change: QueueChange<ByteString>,
+  forward: boolean,
+) {
+  for (;;) {
+    const command = encodeOperation({ kind: "change-queue", key, change }, {});
+    const outcome = await submit(gateway, command, forward);
+    if (outcome.kind !== "applied") return writeFailedResponse(outcome);
+    const { result } = outcome;
+    if (result.kind === "refused") return collectionRefusedResponse(result);
+    if (result.kind !== "elements") return internalErrorResponse();
+    if (result.count > 0 || !result.isMore) return result;
+  }
 }

@@ -1,44 +1,58 @@
 /**
- * Queues: add a job, claim it, and acknowledge it. Only adding needs a session or an
- * Idempotency-Key: the jobs of a lost claim come again after the visibility timeout, and an
- * acknowledgement can be repeated.
+ * The routes of queues. A claim needs no session: the jobs of a lost answer come again after the
+ * visibility timeout. Any further ending below /v1/queues would be the name of somebody's queue,
+ * so newer actions are below /v1/jobs.
  */
-import * as z from "zod";
-import { jobAddedSchema, jobsSchema, LIMITS } from "../../../../clients/contract.ts";
+import type * as z from "zod";
+import {
+  jobAddedSchema,
+  jobsCountedSchema,
+  jobsSchema,
+  queueCountsSchema,
+} from "../../../../clients/contract.ts";
 import {
   type ByteString,
   encodeOperation,
   encodeTransaction,
-  idFrom,
   keyIn,
   type Operation,
+  type QueueChange,
   type StreamChange,
 } from "../../../kv/index.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
-import { guardsOf, unconditionalHeaders } from "../keys/conditions.ts";
+import { type GuardedCall, guardsOf, unconditionalHeaders } from "../keys/conditions.ts";
+import { readOf, runRead, toReadKey } from "../keys/read.ts";
 import { runWrite, submit } from "../keys/write.ts";
-import { GUARDED, json, WRITING } from "../openapi/call.ts";
+import { GUARDED, json, READING, WRITING } from "../openapi/call.ts";
 import { counted } from "../openapi/collection-answers.ts";
 import { described } from "../openapi/described.ts";
 import { type BodyFormat, type SentValue, VALUE } from "../request/body.ts";
-import {
-  atMostOne,
-  duration,
-  forwardQuery,
-  inMilliseconds,
-  keyInPath,
-  limitOf,
-  QUERY,
-} from "../request/parameters.ts";
-import { type Answer, respond, respondJson, toResponse } from "../response/answer.ts";
-import { errorResponse, writeFailedResponse } from "../response/error-response.ts";
-import { badRequest } from "../response/refusal.ts";
+import { NO_FIELDS_IN_WRITE, refuseHeaders } from "../request/json-fields.ts";
+import { keyInPath } from "../request/parameters.ts";
+import { type Answer, isAnswer, respond, respondJson, toResponse } from "../response/answer.ts";
+import { errorResponse, refuse, writeFailedResponse } from "../response/error-response.ts";
+import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Call, Input } from "../routing/route.ts";
-import { type Claim, claimOf, ensureGroup, jobsAnswer, NO_QUEUE, tryClaim } from "./claim.ts";
-import { entryOf, WORKERS } from "./jobs.ts";
+import { takeJobs, tryClaim } from "./claim.ts";
+import { countsAnswer } from "./counts.ts";
+import { type Claim, entryOf, jobsAnswer, WORKERS } from "./jobs.ts";
+import {
+  ackQuery,
+  addQuery,
+  claimQuery,
+  countsQuery,
+  deadKeyOf,
+  deadLetterOf,
+  delayOf,
+  redriveQuery,
+  refusalOfDeadKey,
+  releaseQuery,
+  renewQuery,
+  visibilityOf,
+} from "./queue-queries.ts";
+import { claimOf, ensureGroup, NO_QUEUE } from "./stream-claim.ts";
 
-const VISIBILITY_MS_DEFAULT = 30_000;
 /** A misspelled /claim would otherwise add an empty job to a new queue. */
 const NO_JOB = badRequest(
   "A job needs a body. The other calls of a queue end with /claim, /ack and /renew.",
@@ -51,36 +65,17 @@ const JOB: BodyFormat<SentValue> = {
 };
 
 const queueName = keyInPath.describe("The name of the queue, which is the key of its stream.");
-const queueQuery = forwardQuery.extend({ db: QUERY.db });
 
-const claimQuery = queueQuery
-  .extend({
-    wait: duration("wait", 0, LIMITS.claimWaitMsMax).describe("How long to wait for a job: `30s`."),
-    waitMs: inMilliseconds(0, LIMITS.claimWaitMsMax),
-    visibility: duration("visibility", 1, LIMITS.ttlMsMax).describe(
-      "Also take jobs that were claimed this long ago and not acknowledged (default `30s`).",
-    ),
-    visibilityMs: inMilliseconds(1, LIMITS.ttlMsMax),
-    limit: limitOf("jobs", 1, LIMITS.jobsMax),
-  })
-  .check(atMostOne("wait", "waitMs"), atMostOne("visibility", "visibilityMs"));
-
-const IDS = `must be given for 1 to ${LIMITS.jobsMax} jobs, each like ?id=1700000000000-0`;
-const jobId = z
-  .string()
-  .meta({ pattern: /^\d{1,19}-\d{1,19}$/.source })
-  .transform((id) => idFrom(id))
-  .pipe(z.string(IDS));
+type JobsCall = Call<Input<ByteString, z.output<typeof ackQuery>>> & GuardedCall;
 
 const OF_JOBS = {
   method: "POST",
   right: "command",
   param: queueName,
-  query: queueQuery.extend({
-    id: z.array(jobId, IDS).max(LIMITS.jobsMax).describe("The id of a job."),
-  }),
+  header: unconditionalHeaders("a receipt is the condition"),
+  body: NO_FIELDS_IN_WRITE,
   answers: [json(counted, "The number of these jobs that the queue had.")],
-  errors: ["BAD_KEY", "BAD_JSON", "NOT_FOUND", "WRONG_TYPE", ...WRITING],
+  errors: ["BAD_KEY", "BAD_JSON", "NOT_FOUND", "WRONG_TYPE", "NO_ROOM", "CLAIM_LOST", ...GUARDED],
 } as const;
 
 export const queueRoutes = new Resource("Queues");
@@ -93,16 +88,16 @@ queueRoutes.add(
     summary: "Add a job",
     right: "command",
     param: queueName,
-    query: queueQuery,
+    query: addQuery,
     header: unconditionalHeaders("a new job cannot have a condition"),
     body: JOB,
     answers: [json(described(jobAddedSchema, "The new job."), "The job is durable on a majority.")],
-    errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "WRITE_TOO_LARGE", ...GUARDED],
+    errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "WRITE_TOO_LARGE", "NO_ROOM", ...GUARDED],
   },
   async (c) => {
     const { gateway, param, query, body } = c.var;
     const key = keyIn(query.db, param);
-    const command = encodeOperation(additionOf(key, body), guardsOf(c.var));
+    const command = encodeOperation(additionOf(key, body, delayOf(query)), guardsOf(c.var));
     const answer = await runWrite(c.var, command, { key, changes: "queue" });
     if (answer.status === 200) ensureGroup(gateway, key, query.forward);
     return toResponse(answer);
@@ -115,8 +110,14 @@ queueRoutes.add(
     path: "/v1/queues/:name/claim",
     id: "claimJobs",
     summary: "Claim jobs",
-    right: ({ param, query }) =>
-      (["read", "write"] as const).map((right) => ({ right, key: keyIn(query.db, param) })),
+    right: (call) => {
+      const { db, maxDeliveries } = call.query;
+      const keys = [
+        keyIn(db, call.param),
+        ...(maxDeliveries === undefined ? [] : [deadKeyOf(call)]),
+      ];
+      return keys.flatMap((key) => (["read", "write"] as const).map((right) => ({ right, key })));
+    },
     param: queueName,
     query: claimQuery,
     answers: [
@@ -125,9 +126,11 @@ queueRoutes.add(
     errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
   },
   (c) => {
-    const { db, limit, forward, wait, waitMs = wait ?? 0 } = c.var.query;
-    const { visibility, visibilityMs = visibility ?? VISIBILITY_MS_DEFAULT } = c.var.query;
-    const claim = { key: keyIn(db, c.var.param), limit, visibilityMs, forward };
+    const { db, limit, receipts, forward, wait, waitMs = wait ?? 0 } = c.var.query;
+    const deadLetter = deadLetterOf(c.var);
+    if (deadLetter instanceof RequestRefusal) return toResponse(refuse(c.var.request, deadLetter));
+    const [key, visibilityMs] = [keyIn(db, c.var.param), visibilityOf(c.var.query)];
+    const claim = { key, limit, visibilityMs, hasReceipts: receipts, deadLetter, forward };
     return respond(claimOrWait(c.var, claim, waitMs));
   },
 );
@@ -139,12 +142,16 @@ queueRoutes.add(
     path: "/v1/queues/:name/ack",
     id: "acknowledgeJobs",
     summary: "Acknowledge jobs, which deletes them",
+    query: ackQuery,
   },
-  (c) =>
-    changeJobs(c.var, [
-      { does: "acknowledge", group: WORKERS.group, ids: c.var.query.id },
-      { does: "delete", ids: c.var.query.id },
-    ]),
+  (c) => {
+    const { id: ids = [], receipt: receipts } = c.var.query;
+    if (receipts !== undefined) return useReceipts(c.var, { does: "acknowledge", receipts });
+    return changeJobs(c.var, [
+      { does: "acknowledge", group: WORKERS.group, ids },
+      { does: "delete", ids },
+    ]);
+  },
 );
 
 queueRoutes.add(
@@ -153,12 +160,90 @@ queueRoutes.add(
     path: "/v1/queues/:name/renew",
     id: "renewJobs",
     summary: "Start the visibility timeout of jobs again",
+    query: renewQuery,
   },
-  (c) => changeJobs(c.var, [claimOf(c.var.query.id, 0, true)]),
+  (c) => {
+    const { id: ids = [], receipt: receipts } = c.var.query;
+    if (receipts === undefined) return changeJobs(c.var, [claimOf(ids, 0, true)]);
+    return useReceipts(c.var, { does: "renew", receipts, visibilityMs: visibilityOf(c.var.query) });
+  },
 );
 
-function additionOf(key: ByteString, job: SentValue): Operation<ByteString> {
+queueRoutes.add(
+  {
+    ...OF_JOBS,
+    path: "/v1/jobs/:name/release",
+    id: "releaseJobs",
+    summary: "Give claimed jobs back, for now or for later",
+    query: releaseQuery,
+  },
+  (c) => {
+    const { query, request } = c.var;
+    const deadLetter = deadLetterOf(c.var);
+    if (deadLetter instanceof RequestRefusal) return toResponse(refuse(request, deadLetter));
+    const [receipts, delayMs] = [query.receipt, delayOf(query)];
+    return useReceipts(c.var, { does: "release", receipts, delayMs, deadLetter });
+  },
+);
+
+queueRoutes.add(
+  {
+    method: "POST",
+    path: "/v1/jobs/:name/redrive",
+    id: "redriveJobs",
+    summary: "Move dead letters back to their queue",
+    right: "command",
+    param: queueName,
+    query: redriveQuery,
+    answers: [
+      json(
+        described(jobsCountedSchema, "How many jobs moved."),
+        "Repeat the call until the count is 0.",
+      ),
+    ],
+    errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "NO_ROOM", ...WRITING],
+  },
+  async (c) => {
+    const { gateway, param, query, request } = c.var;
+    const refusal = refusalOfDeadKey(c.var);
+    if (refusal !== undefined) return toResponse(refuse(request, refusal));
+    const move = { does: "move", to: keyIn(query.db, param), limit: query.limit } as const;
+    const result = await takeJobs(gateway, deadKeyOf(c.var), move, query.forward);
+    return isAnswer(result) ? toResponse(result) : respondJson({ count: result.count });
+  },
+);
+
+queueRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/queues/:name",
+    keyInQueryAt: "/v1/queues/",
+    id: "countJobs",
+    summary: "Count the jobs of a queue",
+    right: (call) => [...toReadKey(call), { right: "read", key: deadKeyOf(call) }],
+    param: queueName,
+    query: countsQuery,
+    answers: [json(described(queueCountsSchema, "The jobs by state."), "The counts, as of now.")],
+    errors: ["BAD_KEY", "WRONG_TYPE", ...READING],
+  },
+  (c) => {
+    const { gateway, param, query } = c.var;
+    const [key, deadKey] = [keyIn(query.db, param), deadKeyOf(c.var)];
+    return respond(
+      runRead(gateway, readOf(query), (_, used) => countsAnswer(gateway, key, deadKey, used)),
+    );
+  },
+);
+
+async function useReceipts(call: JobsCall, change: QueueChange<ByteString>): Promise<Response> {
+  const key = keyIn(call.query.db, call.param);
+  const command = encodeOperation({ kind: "change-queue", key, change }, guardsOf(call));
+  return toResponse(await runWrite(call, command, { key, changes: "receipts" }));
+}
+
+function additionOf(key: ByteString, job: SentValue, delayMs: number): Operation<ByteString> {
   const value = entryOf(job.value.toString("latin1"), job.type);
+  if (delayMs > 0) return { kind: "change-queue", key, change: { does: "add", value, delayMs } };
   const id = { kind: "now" } as const;
   const change = { does: "add", id, value, onlyExisting: false, trim: undefined } as const;
   return { kind: "change-stream", key, change };
@@ -195,9 +280,11 @@ async function claimOrWait(
 
 /** The answer has the count of the last change. */
 async function changeJobs(
-  { gateway, param, query }: Call<Input<ByteString, z.output<typeof queueQuery>>>,
+  { gateway, param, query, request }: JobsCall,
   changes: readonly StreamChange<ByteString>[],
 ): Promise<Response> {
+  const refusal = refuseHeaders(request);
+  if (refusal !== undefined) return toResponse(refuse(request, refusal));
   const key = keyIn(query.db, param);
   const whenMet = changes.map((change) => ({ kind: "change-stream", key, change }) as const);
   const command = encodeTransaction({ compares: [], whenMet, otherwise: [] }, {});

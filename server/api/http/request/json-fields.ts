@@ -20,13 +20,19 @@ export function jsonFields<Fields>(schema: z.ZodType<Fields>): BodyFormat<Fields
 /** The API document shows no body for it. */
 export const NO_FIELDS: BodyFormat<unknown> = { ...jsonFields(nothing), schema: undefined };
 
+/** The same for a route that declares the headers of writes. */
+export const NO_FIELDS_IN_WRITE: BodyFormat<unknown> = {
+  ...NO_FIELDS,
+  parse: (bytes) => parseFields(bytes, nothing),
+};
+
 const HEADERS_OF_WRITES = [
   ...["session", "idempotency-key", "if-lock"],
   ...["if-match", "if-none-match", "if-unmodified-since"],
 ];
 
 /** These calls can be repeated safely without a session or an Idempotency-Key. */
-function refuseHeaders(request: RequestView): RequestRefusal | undefined {
+export function refuseHeaders(request: RequestView): RequestRefusal | undefined {
   for (const name of HEADERS_OF_WRITES) {
     if (request.header(name) !== undefined)
       return badRequest(`This call does not support the header ${name}.`);

@@ -3,6 +3,7 @@
  * completely first, so that no operation can be refused after another one was executed.
  */
 
+import { LIMITS } from "../../../../clients/contract.ts";
 import {
   encodingOf,
   MORE,
@@ -17,7 +18,9 @@ import {
 import {
   type ByteString,
   type Expiry,
+  jobStateOf,
   LEVEL_6,
+  LEVEL_7,
   type Operation,
   packFields,
   type StreamChange,
@@ -81,9 +84,7 @@ function restoration(
   if ("kind" in value) return value;
   const expiry: Expiry = amount === 0 ? { kind: "none" } : expiryIn(leftMs);
   const isOver = amount !== 0 && leftMs <= 0;
-  const whenMet = isOver
-    ? [deletion(key)]
-    : replacement(key, value, expiry, node.clocks.wallTimeMs);
+  const whenMet = isOver ? [deletion(key)] : replacement(key, value, expiry, node);
   const compares = options.replaces ? [] : [{ kind: "exists", key, operand: false } as const];
   return {
     kind: "write",
@@ -175,7 +176,7 @@ function replacement(
   key: ByteString,
   { of, parts }: Value,
   expiry: Expiry,
-  nowMs: number,
+  node: NodeView,
 ): readonly Change[] {
   const ending: readonly Change[] =
     expiry.kind === "none" ? [] : [{ kind: "set-expiry", key, expiry, when: "always" }];
@@ -196,7 +197,7 @@ function replacement(
       ];
     }
     case "stream": {
-      const changes = parts.filter(isOfStream).map((part) => streamChange(part, nowMs));
+      const changes = parts.filter(isOfStream).map((part) => streamChange(part, node));
       const all = parts[0]?.part === "entry" ? changes : [...EMPTY_STREAM, ...changes];
       return [
         deletion(key),
@@ -222,7 +223,7 @@ function isOfStream(part: Part): part is StreamPart {
   return part.part !== "string" && part.part !== "element" && part.part !== "unsupported";
 }
 
-function streamChange(part: StreamPart, nowMs: number): StreamChange<ByteString> {
+function streamChange(part: StreamPart, node: NodeView): StreamChange<ByteString> {
   const id = (text: string): ByteString => idFrom(text) ?? ZERO_ID;
   switch (part.part) {
     case "entry": {
@@ -254,6 +255,11 @@ function streamChange(part: StreamPart, nowMs: number): StreamChange<ByteString>
       return { does: "create-consumer", group: part.group, consumer: part.name };
     case "pending": {
       const { group, consumer, deliveries } = part;
+      const nowMs = node.clocks.wallTimeMs;
+      const dueInMs = Math.min(Math.ceil(part.deliveredAtMs - nowMs), LIMITS.ttlMsMax);
+      if (dueInMs > 0 && jobStateOf(consumer) !== "delivered" && node.featureLevel >= LEVEL_7) {
+        return { does: "set-deadline", group, consumer, id: id(part.id), dueInMs, deliveries };
+      }
       const idleMs = Math.min(
         Math.max(0, Math.floor(nowMs - part.deliveredAtMs)),
         Math.floor(nowMs),

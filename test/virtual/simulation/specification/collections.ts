@@ -10,6 +10,7 @@ import type {
   SetElementsOperation,
 } from "../../../../server/kv/command/collection-operation.ts";
 import type { Operation } from "../../../../server/kv/command/operation.ts";
+import { type QueueOperation, targetOf } from "../../../../server/kv/command/queue-operation.ts";
 import type {
   ChangeStreamOperation,
   ReadStreamOperation,
@@ -17,6 +18,7 @@ import type {
   StreamTime,
 } from "../../../../server/kv/command/stream-operation.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
+import { PlainQueue } from "./queues.ts";
 import { PlainStream } from "./streams.ts";
 import type { Versions } from "./versions.ts";
 
@@ -153,6 +155,26 @@ export class PlainCollections {
     return operation.kind === "change-stream"
       ? this.#changeStream(operation, found, revision, operation.at ?? now)
       : readStream(operation, found);
+  }
+
+  /** The keys of the simulated queues never have another type. */
+  doOnQueue({ key, change }: QueueOperation<string>, revision: number, now: StreamTime): Result {
+    const open = (name: string) => {
+      const before: Collection = this.#all.get(name) ?? { kind: "stream", ...NOTHING };
+      const stream = before.stream ?? new PlainStream();
+      const save = () => this.#put(name, { ...before, stream, elements: stream.items }, revision);
+      return { stream, queue: new PlainQueue(stream, now), save };
+    };
+    const { stream, queue, save } = open(key);
+    const { isChanged, items, count } = queue.do(change, revision);
+    if (isChanged) save();
+    const to = targetOf(change);
+    if (to !== undefined && queue.moved.length > 0) {
+      const target = open(to);
+      for (const value of queue.moved) target.queue.append(value);
+      target.save();
+    }
+    return { ...elementsResult(stream.items.length, items), count };
   }
 
   #changeStream(

@@ -227,6 +227,8 @@ export class PlainExecutor {
       case "remove-items":
       case "trim":
         return this.#collections.do(operation, revision);
+      case "change-queue":
+        return this.#collections.doOnQueue(operation, revision, stamp);
       case "change-stream":
       case "read-stream":
         return this.#collections.doOnStream(operation, revision, stamp);

@@ -38,9 +38,12 @@ interface Pending {
   readonly owner: Consumer;
   readonly time: number;
   readonly count: number;
+  readonly receipt?: number | undefined;
 }
 
-interface Group {
+export interface Group {
+  /** Set by the first operation on the queue (queues.ts). */
+  isQueue?: true;
   /** The last entry that was delivered as a new one. */
   last: Id;
   consumers: readonly Consumer[];
@@ -89,11 +92,16 @@ export class PlainStream {
     return this.#entries.map(({ id, value }) => ({ name: textOfId(id), value, score: 0 }));
   }
 
-  /** How much there is besides the entries: groups, and twice each consumer and pending entry. */
+  group(name: string): Group | undefined {
+    return this.#groups.get(name);
+  }
+
+  /** How many records there are besides the entries. */
   get work(): number {
     const groups = [...this.#groups.values()];
     return groups.reduce(
-      (sum, { consumers, pending }) => sum + 1 + 2 * (consumers.length + pending.length),
+      (sum, { consumers, pending, isQueue }) =>
+        sum + 1 + 2 * consumers.length + (isQueue ? 3 : 2) * pending.length,
       0,
     );
   }
@@ -203,12 +211,14 @@ export class PlainStream {
         return this.#claim(group, change, now);
       case "claim-idle":
         return this.#claimIdle(group, change, now);
+      case "set-deadline":
       case "set-pending": {
+        if (change.does === "set-deadline") group.isQueue = true;
         const [id, owner] = [idOf(change.id), consumerIn(group, change.consumer, now)];
         give(group, {
           id,
           owner,
-          time: Math.max(0, now - change.idleMs),
+          time: "dueInMs" in change ? now + change.dueInMs : Math.max(0, now - change.idleMs),
           count: change.deliveries,
         });
         return counted(1);
@@ -220,9 +230,12 @@ export class PlainStream {
 
   #deliver(group: Group, change: Of<"deliver">, now: number): Done {
     const owner = consumerIn(group, change.consumer, now);
-    const entries = this.#entries.filter(({ id }) => id > group.last).slice(0, change.limit);
-    for (const { id } of entries) {
+    const entries: Entry[] = [];
+    for (const { id, value } of this.#entries.filter((entry) => entry.id > group.last)) {
+      if (entries.length === change.limit) break;
       group.last = id;
+      if (group.isQueue && group.pending.some((one) => one.id === id)) continue;
+      entries.push({ id, value });
       if (!change.isForgotten) give(group, { id, owner, time: now, count: 1 });
     }
     return listed(entries.map(({ id, value }) => ({ name: textOfId(id), value, score: 0 })));
@@ -319,7 +332,7 @@ export class PlainStream {
 }
 
 /** Returns the consumer, which is created if there is none, and was seen now. */
-function consumerIn(group: Group, name: string, now: number): Consumer {
+export function consumerIn(group: Group, name: string, now: number): Consumer {
   const known = group.consumers.find((one) => one.name === name);
   if (known !== undefined) {
     known.seenAt = now;
@@ -332,7 +345,7 @@ function consumerIn(group: Group, name: string, now: number): Consumer {
 }
 
 /** Nobody else has the entry from now on. */
-function give(group: Group, given: Pending): void {
+export function give(group: Group, given: Pending): void {
   const others = group.pending.filter(({ id }) => id !== given.id);
   group.pending = [...others, given].sort((a, b) => (a.id < b.id ? -1 : 1));
 }

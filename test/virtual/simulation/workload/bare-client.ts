@@ -10,6 +10,7 @@ import {
   COLLECTIONS_LEVEL,
   type KvResult,
   LEVEL_6,
+  LEVEL_7,
   type PlainCondition,
   type SessionStamp,
 } from "../../../../server/kv/index.ts";
@@ -245,7 +246,9 @@ export class BareClient implements Client {
   #askForCollection(): void {
     const isBare = chance(this.#collectionRandom, 0.3);
     if (!isBare && this.#freeSession() === undefined) return;
-    const { operation, finish } = this.#collectionWishes.draw();
+    const { operation, finish } = this.#collectionWishes.draw(
+      this.#cluster.ledger.featureLevel >= LEVEL_7,
+    );
     const wish = { kind: "operation", operation } as const;
     const seen = (result: KvResult | undefined): void => {
       if (result !== undefined) this.#cluster.tally.count(`${operation.kind} answered`);

@@ -11,12 +11,14 @@ import type { SeededRandom } from "../../../../raft/index.ts";
 import type { ElementOf, ElementPick } from "../../../../server/kv/command/collection-operation.ts";
 import type { Operation } from "../../../../server/kv/command/operation.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
+import { QueueDraws } from "../../../../server/kv/queues/testing/queue-draws.ts";
 import type { GroupHistory } from "../../../judges/queues/group-history.ts";
 import type { Pop, QueueHistory } from "../../../judges/queues/queue-history.ts";
 import { chance, pick } from "../environment/chance.ts";
 import { StreamWishes } from "./stream-wishes.ts";
 
 const STREAMS_CHANCE = 0.4;
+const JOB_QUEUES_CHANCE = 0.3;
 const QUEUES = 2;
 const KEYS = 2;
 const NAMES = ["a", "b", "c", "d", "e"] as const;
@@ -44,16 +46,22 @@ export class CollectionWishes {
   readonly #random: SeededRandom;
   readonly #queues: QueueHistory;
   readonly #streams: StreamWishes;
+  readonly #jobs: QueueDraws;
   #items = 0;
 
   constructor(client: number, random: SeededRandom, { queues, groups }: Histories) {
     this.#client = client;
     this.#random = random;
     this.#queues = queues;
+    this.#jobs = new QueueDraws(random);
     this.#streams = new StreamWishes(client, random, groups);
   }
 
-  draw(): CollectionWish {
+  draw(hasJobQueues: boolean): CollectionWish {
+    if (hasJobQueues && chance(this.#random, JOB_QUEUES_CHANCE)) {
+      const operation = this.#jobs.draw();
+      return { operation, finish: (result) => this.#jobs.learn(operation, result) };
+    }
     if (chance(this.#random, STREAMS_CHANCE)) return this.#streams.draw();
     const dice = this.#random.next();
     if (dice < 0.3) return this.#push();

@@ -109,6 +109,7 @@ export function operationOf(operation: Operation): Operation<string> {
     case "remove-items":
     case "trim":
     case "read-stream":
+    case "change-queue":
       throw new Error(`the clients with a protocol do not ask to ${operation.kind}`);
     default:
       return unreachable(operation);

@@ -1,0 +1,120 @@
+/** The calls of a queue with receipts, its counts and its dead letters. Loaded on demand. */
+import {
+  type QueueCounts,
+  queueCountsSchema,
+  receiptsUsedSchema,
+} from "../contract/queue-contract.ts";
+import { API_PREFIX, jobsCountedSchema, LIMITS } from "../contract.ts";
+import { ADD, CALL, RECEIVE, RENEW } from "../encoding/arguments.ts";
+import { decode } from "../encoding/decode.ts";
+import { type QueryParameters, withQuery } from "../encoding/key.ts";
+import { decimal, inMs } from "../encoding/request-options.ts";
+import { RefusedError } from "../errors.ts";
+import type { CallOptions, ReceiveOptions } from "../options.ts";
+import { type ClaimedJob, claimJobs, deadLetterParameters, type QueueTarget } from "./jobs.ts";
+
+export type ReceiptUse =
+  | { readonly action: "ack" }
+  | { readonly action: "renew"; readonly visibilityMs: number | undefined }
+  | { readonly action: "release"; readonly delayMs: number | undefined };
+
+export async function receive<Value>(
+  queue: QueueTarget,
+  options: ReceiveOptions,
+): Promise<readonly ClaimedJob<Value>[]> {
+  RECEIVE.check(options);
+  const jobs = await claimJobs<Value>(queue, options, [
+    ["receipts", "true"],
+    ["limit", decimal(options.limit)],
+  ]);
+  return jobs.map(({ receipt = "", ...job }) => {
+    const use = async (how: ReceiptUse, given: CallOptions): Promise<void> => {
+      if ((await useReceipts(queue, how, [receipt], given)).length > 0) throw claimLost(job.id);
+    };
+    return {
+      ...job,
+      receipt,
+      acknowledge: async (given = {}) => {
+        CALL.check(given);
+        await use({ action: "ack" }, given);
+      },
+      renew: async (given = {}) => {
+        RENEW.check(given);
+        const visibilityMs = inMs(given.visibilityMs, given.visibility) ?? queue.visibilityMs;
+        await use({ action: "renew", visibilityMs }, given);
+      },
+      release: async (given = {}) => {
+        ADD.check(given);
+        await use({ action: "release", delayMs: inMs(given.delayMs, given.delay) }, given);
+      },
+    };
+  });
+}
+
+export function claimLost(id: string): RefusedError {
+  return new RefusedError("CLAIM_LOST", `the claim of job ${id} has ended`, {
+    outcome: "not_applied",
+  });
+}
+
+/** Returns the receipts that were lost. The session gives a repeated call its first answer. */
+export async function useReceipts(
+  queue: QueueTarget,
+  use: ReceiptUse,
+  receipts: readonly string[],
+  options: CallOptions = {},
+): Promise<readonly string[]> {
+  const path = withQuery(
+    pathOf(queue, use),
+    receipts.map((receipt) => ["receipt", receipt]),
+  );
+  try {
+    const { body } = await queue.caller.write({ method: "POST", path, headers: {} }, options);
+    return decode(receiptsUsedSchema, body, "unknown").lost ?? [];
+  } catch (error) {
+    if (error instanceof RefusedError && error.code === "CLAIM_LOST") return receipts;
+    throw error;
+  }
+}
+
+function pathOf(queue: QueueTarget, use: ReceiptUse): string {
+  switch (use.action) {
+    case "ack":
+      return `${queue.path}/ack`;
+    case "renew":
+      return withQuery(`${queue.path}/renew`, [["visibilityMs", decimal(use.visibilityMs)]]);
+    case "release":
+      return jobsPath(queue, "release", [
+        ["delayMs", decimal(use.delayMs)],
+        ...deadLetterParameters(queue),
+      ]);
+  }
+}
+
+function jobsPath({ name }: QueueTarget, action: string, parameters: QueryParameters): string {
+  return withQuery(`${API_PREFIX}/jobs/${encodeURIComponent(name)}/${action}`, parameters);
+}
+
+export async function counts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
+  CALL.check(options);
+  const path = withQuery(queue.path, [["deadLetter", queue.deadLetter]]);
+  return decode(queueCountsSchema, (await queue.caller.read({ path }, options))?.body);
+}
+
+/** Stops at the number of dead letters that it found, since jobs may fail again meanwhile. */
+export async function redrive(queue: QueueTarget, options: CallOptions): Promise<number> {
+  const { dead } = await counts(queue, options);
+  let moved = 0;
+  while (moved < dead) {
+    const limit = decimal(Math.min(dead - moved, LIMITS.jobsMax));
+    const path = jobsPath(queue, "redrive", [
+      ["deadLetter", queue.deadLetter],
+      ["limit", limit],
+    ]);
+    const body = await queue.caller.call({ method: "POST", path }, options);
+    const { count } = decode(jobsCountedSchema, body, "unknown");
+    if (count === 0) break;
+    moved += count;
+  }
+  return moved;
+}

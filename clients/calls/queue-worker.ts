@@ -1,0 +1,202 @@
+/**
+ * The worker behind `queue.work`. It claims only as many jobs as it can start at once, so no job
+ * waits here while another worker is idle. Loaded on demand.
+ */
+import { LIMITS } from "../contract.ts";
+import { WORK } from "../encoding/arguments.ts";
+import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
+import type { ClaimedJob, Job, QueueTarget } from "./jobs.ts";
+import { claimLost, type ReceiptUse, receive } from "./queue-calls.ts";
+import { ReceiptBatches } from "./receipt-batches.ts";
+
+/** `signal` fires when another worker may have the job. A handler that throws has failed. */
+export type JobHandler<Value> = (job: Job<Value>, signal: AbortSignal) => unknown;
+
+export interface WorkOptions<Value = unknown> {
+  /** How many handlers run at once; 1 by default. */
+  readonly concurrency?: number | undefined;
+  /** The delay after a failure. By default a second, which doubles up to an hour. */
+  readonly backoffMs?: ((deliveries: number) => number) | undefined;
+  /** Gets the errors of handlers and of calls. The worker goes on. */
+  readonly onError?: ((error: unknown, job?: Job<Value>) => void) | undefined;
+  /** Called at most once for a job, among all workers. */
+  readonly onAcknowledged?: ((job: Job<Value>) => void) | undefined;
+}
+
+export interface QueueWorker {
+  /** Claims no more jobs, and resolves when the running ones are acknowledged or released. */
+  stop(): Promise<void>;
+  /** Returns the latest error of a handler or a call, for a worker without `onError`. */
+  lastError(): unknown;
+}
+
+const VISIBILITY_MS_DEFAULT = 30_000;
+const RENEWALS_PER_TIMEOUT = 3;
+const WAIT_MS = 20_000;
+const PAUSE_MS = 1_000;
+const BACKOFF_MS = { first: 1_000, max: 3_600_000 } as const;
+
+function doubling(deliveries: number): number {
+  return Math.min(BACKOFF_MS.first * 2 ** (deliveries - 1), BACKOFF_MS.max);
+}
+
+/** Rejects if the first claim fails, so that a wrong name or token is noticed at the start. */
+export async function work<Value>(
+  queue: QueueTarget,
+  handler: JobHandler<Value>,
+  options: WorkOptions<Value>,
+): Promise<QueueWorker> {
+  WORK.check(options);
+  if (typeof handler !== "function") throw new InvalidArgumentError("work needs a function");
+  if (options.concurrency === 0) throw new InvalidArgumentError("concurrency must be at least 1");
+  return new Worker(queue, handler, options).start();
+}
+
+class Worker<Value> {
+  readonly #queue: QueueTarget;
+  readonly #handler: JobHandler<Value>;
+  readonly #options: WorkOptions<Value>;
+  readonly #batches: ReceiptBatches;
+  readonly #stopping = new AbortController();
+  /** The number of running handlers, and of jobs that are not yet acknowledged or released. */
+  #running = 0;
+  #unfinished = 0;
+  #lastError: unknown;
+  #onProgress = (): void => {};
+
+  constructor(queue: QueueTarget, handler: JobHandler<Value>, options: WorkOptions<Value>) {
+    this.#queue = queue;
+    this.#handler = handler;
+    this.#options = options;
+    this.#batches = new ReceiptBatches(queue);
+  }
+
+  async start(): Promise<QueueWorker> {
+    const { closing } = this.#queue.caller;
+    const abort = (): void => this.#stopping.abort();
+    const ended = this.#loop(await this.#claim(false)).finally(() =>
+      closing.removeEventListener("abort", abort),
+    );
+    closing.addEventListener("abort", abort);
+    return {
+      lastError: () => this.#lastError,
+      stop: () => {
+        abort();
+        return ended;
+      },
+    };
+  }
+
+  async #loop(firstCount: number): Promise<void> {
+    const { signal } = this.#stopping;
+    for (let count = firstCount; !signal.aborted; ) {
+      try {
+        if (this.#room === 0) await this.#progress();
+        else count = await this.#claim(count === 0);
+      } catch (error) {
+        if (signal.aborted || error instanceof ClientClosedError) break;
+        this.#report(error);
+        // The pause rejects only when the worker stops.
+        await this.#queue.caller.pause(PAUSE_MS, { signal }).catch(() => undefined);
+      }
+    }
+    while (this.#unfinished > 0) await this.#progress();
+  }
+
+  /** The next claim overlaps the last acknowledgements, but does not run away from them. */
+  get #room(): number {
+    const { concurrency = 1 } = this.#options;
+    return Math.min(
+      concurrency - this.#running,
+      2 * concurrency - this.#unfinished,
+      LIMITS.jobsMax,
+    );
+  }
+
+  #progress(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onProgress = resolve;
+    });
+  }
+
+  /** A stop aborts only a waiting claim, because a lost answer hides its jobs for a while. */
+  async #claim(isIdle: boolean): Promise<number> {
+    const waiting = isIdle ? { waitMs: WAIT_MS, signal: this.#stopping.signal } : {};
+    const jobs = await receive<Value>(this.#queue, { limit: this.#room, ...waiting });
+    for (const job of jobs) void this.#process(job);
+    return jobs.length;
+  }
+
+  async #process(claimed: ClaimedJob<Value>): Promise<void> {
+    const { id, value, deliveries, receipt } = claimed;
+    const job = { id, value, deliveries };
+    this.#unfinished += 1;
+    try {
+      const use = await this.#handle(job, receipt);
+      if (!(await this.#batches.use(use, receipt))) throw claimLost(id);
+      if (use.action === "ack") this.#options.onAcknowledged?.(job);
+    } catch (error) {
+      this.#report(error, job);
+    } finally {
+      this.#unfinished -= 1;
+      this.#onProgress();
+    }
+  }
+
+  async #handle(job: Job<Value>, receipt: string): Promise<ReceiptUse> {
+    const lost = new AbortController();
+    const endRenewals = this.#keepClaimed(job, receipt, lost);
+    this.#running += 1;
+    try {
+      await this.#handler(job, lost.signal);
+      return { action: "ack" };
+    } catch (error) {
+      this.#report(error, job);
+      const { backoffMs = doubling } = this.#options;
+      return {
+        action: "release",
+        delayMs: Math.min(Math.round(backoffMs(job.deliveries)), LIMITS.ttlMsMax),
+      };
+    } finally {
+      endRenewals();
+      this.#running -= 1;
+      this.#onProgress();
+    }
+  }
+
+  /** Renews a claim until the returned function is called. */
+  #keepClaimed(job: Job<Value>, receipt: string, lost: AbortController): () => void {
+    const {
+      caller: { clock },
+      visibilityMs = VISIBILITY_MS_DEFAULT,
+    } = this.#queue;
+    const lose = (): void => lost.abort(claimLost(job.id));
+    const later = () =>
+      clock.after(Math.ceil(visibilityMs / RENEWALS_PER_TIMEOUT), () => void renew());
+    let [cancelRenewal, cancelDeadline, isOver] = [later(), clock.after(visibilityMs, lose), false];
+    const renew = async (): Promise<void> => {
+      const deadline = clock.now() + visibilityMs;
+      try {
+        const isHeld = await this.#batches.use({ action: "renew", visibilityMs }, receipt);
+        if (isOver) return;
+        if (!isHeld) return lose();
+        cancelDeadline();
+        cancelDeadline = clock.after(Math.max(0, deadline - clock.now()), lose);
+      } catch (error) {
+        if (error instanceof ClientClosedError) return lose();
+        this.#report(error, job);
+      }
+      if (!isOver) cancelRenewal = later();
+    };
+    return () => {
+      isOver = true;
+      cancelRenewal();
+      cancelDeadline();
+    };
+  }
+
+  #report(error: unknown, job?: Job<Value>): void {
+    this.#lastError = error;
+    this.#options.onError?.(error, job);
+  }
+}

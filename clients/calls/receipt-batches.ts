@@ -1,0 +1,42 @@
+/** Sends receipts at once, and collects those of the same use that come during the call. */
+import { LIMITS } from "../contract.ts";
+import type { QueueTarget } from "./jobs.ts";
+import { type ReceiptUse, useReceipts } from "./queue-calls.ts";
+
+interface Batch {
+  readonly receipts: string[];
+  readonly lost: Promise<readonly string[]>;
+  isSent: boolean;
+}
+
+export class ReceiptBatches {
+  readonly #queue: QueueTarget;
+  /** The newest unanswered batch of each use. */
+  readonly #batches = new Map<string, Batch>();
+
+  constructor(queue: QueueTarget) {
+    this.#queue = queue;
+  }
+
+  /** Returns whether the receipt was still valid. */
+  async use(use: ReceiptUse, receipt: string): Promise<boolean> {
+    const { receipts, lost } = this.#batchFor(use);
+    receipts.push(receipt);
+    return !(await lost).includes(receipt);
+  }
+
+  #batchFor(use: ReceiptUse): Batch {
+    const name = JSON.stringify(use);
+    const last = this.#batches.get(name);
+    if (last?.isSent === false && last.receipts.length < LIMITS.jobsMax) return last;
+    const lost = Promise.allSettled([last?.lost])
+      .then(() => {
+        batch.isSent = true;
+        return useReceipts(this.#queue, use, batch.receipts);
+      })
+      .finally(() => this.#batches.get(name) === batch && this.#batches.delete(name));
+    const batch: Batch = { receipts: [], lost, isSent: false };
+    this.#batches.set(name, batch);
+    return batch;
+  }
+}

@@ -1,0 +1,18 @@
+/** The answers of queues that only the parts of the client which are loaded on demand read. */
+import { type Infer, listOf, object, optional, text, whole } from "./schema.ts";
+
+/** `lost` has the receipts that are no longer valid, and is absent for a call with ids. */
+export const receiptsUsedSchema = object({ count: whole, lost: optional(listOf(text)) });
+
+const countFields = {
+  /** New jobs, and those whose delay or visibility timeout has ended. */
+  waiting: whole,
+  delayed: whole,
+  claimed: whole,
+  /** The jobs in the dead-letter queue. */
+  dead: whole,
+  /** How long the oldest waiting job has been waiting; 0 without one. */
+  oldestMs: whole,
+} as const;
+export interface QueueCounts extends Infer<typeof countFields> {}
+export const queueCountsSchema = object(countFields);

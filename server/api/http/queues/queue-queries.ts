@@ -1,0 +1,147 @@
+/** The parameters of the calls of a queue. */
+import * as z from "zod";
+import { LIMITS } from "../../../../clients/contract.ts";
+import {
+  type ByteString,
+  type DeadLetter,
+  idFrom,
+  keyIn,
+  nameOf,
+  type Receipt,
+} from "../../../kv/index.ts";
+import {
+  atMostOne,
+  duration,
+  flag,
+  forwardQuery,
+  inMilliseconds,
+  integer,
+  keyInQuery,
+  limitOf,
+  QUERY,
+  readQuery,
+} from "../request/parameters.ts";
+import { badKey, badRequest, type RequestRefusal } from "../response/refusal.ts";
+import type { Input } from "../routing/route.ts";
+import { RECEIPT, receiptFrom } from "./jobs.ts";
+
+const VISIBILITY_MS_DEFAULT = 30_000;
+const DELIVERIES_MAX = 1_000_000;
+
+const VISIBILITY = {
+  visibility: duration("visibility", 1, LIMITS.ttlMsMax).describe(
+    "How long jobs with receipts are hidden from other workers (default `30s`). A claim also takes jobs that were claimed this long ago without a receipt.",
+  ),
+  visibilityMs: inMilliseconds(1, LIMITS.ttlMsMax),
+};
+const DELAY = {
+  delay: duration("delay", 0, LIMITS.ttlMsMax).describe("Deliver only after this time: `5m`."),
+  delayMs: inMilliseconds(0, LIMITS.ttlMsMax),
+};
+const deadLetter = keyInQuery.optional().describe("The dead-letter queue (default `{name}:dead`).");
+const maxDeliveries = integer(1, DELIVERIES_MAX)
+  .optional()
+  .describe("Move a job to the dead-letter queue after this many deliveries.");
+
+const IDS = `must be given for 1 to ${LIMITS.jobsMax} jobs, each like ?id=1700000000000-0`;
+const jobId = z
+  .string()
+  .meta({ pattern: /^\d{1,19}-\d{1,19}$/.source })
+  .transform((id) => idFrom(id))
+  .pipe(z.string(IDS));
+
+const RECEIPTS = `must be given for 1 to ${LIMITS.jobsMax} jobs, each as its claim returned it`;
+const receipt = z
+  .string()
+  .meta({ pattern: RECEIPT.source })
+  .transform(receiptFrom)
+  .pipe(z.custom<Receipt>((parsed) => parsed !== undefined, RECEIPTS));
+const receipts = z.array(receipt, RECEIPTS).max(LIMITS.jobsMax);
+const A_RECEIPT = "The receipt of a claimed job.";
+
+function needs<Name extends string>(name: Name, other: Name) {
+  return z.refine<Partial<Record<Name, unknown>>>(
+    (given) => given[name] === undefined || given[other] !== undefined,
+    `Give ${name} only with ${other}.`,
+  );
+}
+
+const queueQuery = forwardQuery.extend({ db: QUERY.db });
+
+export const addQuery = queueQuery.extend(DELAY).check(atMostOne("delay", "delayMs"));
+
+export const claimQuery = queueQuery
+  .extend({
+    wait: duration("wait", 0, LIMITS.claimWaitMsMax).describe("How long to wait for a job: `30s`."),
+    waitMs: inMilliseconds(0, LIMITS.claimWaitMsMax),
+    ...VISIBILITY,
+    limit: limitOf("jobs", 1, LIMITS.jobsMax),
+    receipts: flag.describe("Give each job a receipt, and a deadline that other claims respect."),
+    maxDeliveries,
+    deadLetter,
+  })
+  .check(
+    atMostOne("wait", "waitMs"),
+    atMostOne("visibility", "visibilityMs"),
+    needs("deadLetter", "maxDeliveries"),
+  );
+
+export const ackQuery = queueQuery
+  .extend({
+    id: z.array(jobId, IDS).max(LIMITS.jobsMax).optional().describe("The id of a job."),
+    receipt: receipts.optional().describe(A_RECEIPT),
+  })
+  .refine(
+    (given) => (given.id === undefined) !== (given.receipt === undefined),
+    "Give either id or receipt, as a claim returned them.",
+  );
+
+export const renewQuery = ackQuery
+  .safeExtend(VISIBILITY)
+  .check(
+    atMostOne("visibility", "visibilityMs"),
+    needs("visibility", "receipt"),
+    needs("visibilityMs", "receipt"),
+  );
+
+export const releaseQuery = addQuery
+  .safeExtend({ receipt: receipts.describe(A_RECEIPT), maxDeliveries, deadLetter })
+  .check(needs("deadLetter", "maxDeliveries"));
+
+export const redriveQuery = queueQuery.extend({
+  deadLetter,
+  limit: limitOf("jobs", LIMITS.jobsMax, LIMITS.jobsMax),
+});
+export const countsQuery = readQuery.extend({ db: QUERY.db, deadLetter });
+
+type ClaimQuery = z.output<typeof claimQuery>;
+type WithDeadLetter = Input<ByteString, Pick<ClaimQuery, "db" | "deadLetter" | "maxDeliveries">>;
+
+export function visibilityOf(query: Pick<ClaimQuery, keyof typeof VISIBILITY>): number {
+  return query.visibilityMs ?? query.visibility ?? VISIBILITY_MS_DEFAULT;
+}
+
+export function delayOf(query: z.output<typeof addQuery>): number {
+  return query.delayMs ?? query.delay ?? 0;
+}
+
+/** The default begins like the queue, so that the same rights and quotas apply. */
+export function deadKeyOf({ param, query }: WithDeadLetter): ByteString {
+  return keyIn(query.db, query.deadLetter ?? `${param}:dead`);
+}
+
+export function refusalOfDeadKey(call: WithDeadLetter): RequestRefusal | undefined {
+  const name = nameOf(deadKeyOf(call));
+  if (name === call.param) return badRequest("A queue cannot be its own dead-letter queue.");
+  return name.length > LIMITS.keyBytesMax
+    ? badKey("the name is too long for the ending :dead; give deadLetter")
+    : undefined;
+}
+
+export function deadLetterOf(
+  call: WithDeadLetter,
+): DeadLetter<ByteString> | RequestRefusal | undefined {
+  const { maxDeliveries } = call.query;
+  if (maxDeliveries === undefined) return undefined;
+  return refusalOfDeadKey(call) ?? { to: deadKeyOf(call), maxDeliveries };
+}

@@ -1,0 +1,59 @@
+/** The operation on queues, from feature level 7 on. Its row is in operations/queues.ts. */
+import type { EntryId } from "./stream-operation.ts";
+
+/** Identifies one delivery of a job. */
+export interface Receipt {
+  readonly id: EntryId;
+  /** The revision of the claim. */
+  readonly revision: number;
+}
+
+/** A job that has had `maxDeliveries` moves to the queue `to` instead of being delivered again. */
+export interface DeadLetter<Text> {
+  readonly to: Text;
+  readonly maxDeliveries: number;
+}
+
+export type QueueChange<Text> =
+  | { readonly does: "add"; readonly value: Text; readonly delayMs: number }
+  | {
+      readonly does: "claim";
+      readonly limit: number;
+      /** Also how long a job that was claimed without a deadline must have been idle. */
+      readonly visibilityMs: number;
+      /** Whether the jobs get a deadline and a receipt. */
+      readonly hasReceipts: boolean;
+      /** Takes only pending jobs, which need no room in a quota. */
+      readonly onlyPending: boolean;
+      readonly deadLetter: DeadLetter<Text> | undefined;
+    }
+  | { readonly does: "acknowledge"; readonly receipts: readonly Receipt[] }
+  | { readonly does: "renew"; readonly receipts: readonly Receipt[]; readonly visibilityMs: number }
+  | {
+      readonly does: "release";
+      readonly receipts: readonly Receipt[];
+      readonly delayMs: number;
+      readonly deadLetter: DeadLetter<Text> | undefined;
+    }
+  /** Moves waiting jobs to the end of another queue. */
+  | { readonly does: "move"; readonly to: Text; readonly limit: number };
+
+/**
+ * The result has elements, which are named by the ids of jobs:
+ *
+ * - `claim`: the score is the number of deliveries, and `count` is the revision for the receipts;
+ * - with receipts: the score is the revision of the receipt, and the value is "held" or "lost".
+ *
+ * `isMore` says that a claim or a move met the limits of one command, and should be repeated.
+ */
+export interface QueueOperation<Text> {
+  readonly kind: "change-queue";
+  readonly key: Text;
+  readonly change: QueueChange<Text>;
+}
+
+/** Returns the other queue to which jobs may move. */
+export function targetOf<Text>(change: QueueChange<Text>): Text | undefined {
+  if (change.does === "move") return change.to;
+  return "deadLetter" in change ? change.deadLetter?.to : undefined;
+}

@@ -1,0 +1,187 @@
+/** Queues as docs/queues.md describes them, on the plain streams. No quota and no limit is met. */
+import assert from "node:assert/strict";
+import type {
+  DeadLetter,
+  QueueChange,
+  Receipt,
+} from "../../../../server/kv/command/queue-operation.ts";
+import type { StreamTime } from "../../../../server/kv/command/stream-operation.ts";
+import {
+  consumerIn,
+  type Done,
+  type Group,
+  give,
+  type Item,
+  idOf,
+  type PlainStream,
+  textOfId,
+} from "./streams.ts";
+
+type Of<Does> = Extract<QueueChange<string>, { readonly does: Does }>;
+
+interface Waiting {
+  readonly id: bigint;
+  readonly since: number;
+  readonly isUnread: boolean;
+}
+
+const [GROUP, CLAIMED, DELAYED] = ["workers", "http:claimed", "http:delayed"];
+
+/** One operation. The caller adds the jobs in `moved` to the other queue. */
+export class PlainQueue {
+  readonly moved: string[] = [];
+  readonly #stream: PlainStream;
+  readonly #now: StreamTime;
+  #isChanged = false;
+
+  constructor(stream: PlainStream, now: StreamTime) {
+    this.#stream = stream;
+    this.#now = now;
+  }
+
+  do(change: QueueChange<string>, revision: number): Done {
+    const done = this.#execute(change, revision);
+    if (this.#isChanged) this.#changed().isQueue = true;
+    return { ...done, isChanged: this.#isChanged };
+  }
+
+  append(value: string): Item {
+    this.#changed();
+    const plain = { id: { kind: "now" }, onlyExisting: false, trim: undefined } as const;
+    const done = this.#stream.do({ does: "add", value, ...plain }, this.#now);
+    if (typeof done === "string" || done.items[0] === undefined) throw new Error("no id is left");
+    return done.items[0];
+  }
+
+  #execute(change: QueueChange<string>, revision: number): Omit<Done, "isChanged"> {
+    if (change.does === "claim") return this.#claim(change, revision);
+    if (change.does === "move") {
+      for (const { id, value } of this.#taken(
+        byTime([...this.#unread(), ...this.#due(Infinity)]),
+      )) {
+        this.#delete(id);
+        if (this.moved.push(value) === change.limit) break;
+      }
+      return { count: this.moved.length, items: [] };
+    }
+    if (change.does === "add") {
+      const item = this.append(change.value);
+      const id = idOf(item.name);
+      this.#hide(id, DELAYED, change.delayMs, 0);
+      if (this.#unread()[0]?.id === id) this.#changed().last = id;
+      return { count: 1, items: [item] };
+    }
+    const items = change.receipts.map((one) => ({
+      name: one.id,
+      value: this.#use(one, change) ? "held" : "lost",
+      score: one.revision,
+    }));
+    return { count: items.filter(({ value }) => value === "held").length, items };
+  }
+
+  #claim(change: Of<"claim">, revision: number): Omit<Done, "isChanged"> {
+    const { visibilityMs, hasReceipts, onlyPending, deadLetter, limit } = change;
+    const [due, unread] = [this.#due(visibilityMs), onlyPending ? [] : this.#unread()];
+    const items: Item[] = [];
+    for (const { id, value } of this.#taken(
+      hasReceipts ? byTime([...unread, ...due]) : [...due, ...unread],
+    )) {
+      if (this.#dies(id, value, deadLetter)) continue;
+      const count = 1 + (this.#pending(id)?.count ?? 0);
+      if (hasReceipts) this.#hide(id, CLAIMED, visibilityMs, count, revision);
+      else this.#hide(id, "http", 0, count);
+      if (items.push({ name: textOfId(id), value, score: count }) === limit) break;
+    }
+    return { count: items.length > 0 ? revision : 0, items };
+  }
+
+  #use(receipt: Receipt, change: Of<"acknowledge" | "renew" | "release">): boolean {
+    const id = idOf(receipt.id);
+    const [pending, value] = [this.#pending(id), this.#valueOf(id)];
+    if (pending?.receipt !== receipt.revision || value === undefined) return false;
+    if (change.does === "acknowledge") this.#delete(id);
+    else if (change.does === "renew")
+      this.#hide(id, CLAIMED, change.visibilityMs, pending.count, pending.receipt);
+    else if (!this.#dies(id, value, change.deadLetter))
+      this.#hide(id, DELAYED, change.delayMs, pending.count);
+    return true;
+  }
+
+  *#taken(waiting: readonly Waiting[]): Iterable<{ readonly id: bigint; readonly value: string }> {
+    const group = this.#stream.group(GROUP);
+    if (group?.isQueue !== true && group?.pending.length) this.#changed();
+    for (const { id, isUnread } of waiting) {
+      const value = this.#valueOf(id);
+      if (value === undefined) this.#delete(id);
+      else {
+        if (isUnread) this.#changed().last = id;
+        if (!isUnread || this.#pending(id) === undefined) yield { id, value };
+      }
+    }
+  }
+
+  #unread(): readonly Waiting[] {
+    const { time, wallMs } = this.#now;
+    return this.#stream.items
+      .map(({ name }) => idOf(name))
+      .filter((id) => id > (this.#stream.group(GROUP)?.last ?? 0n))
+      .map((id) => ({
+        id,
+        since: Math.min(time, time - wallMs + Number(id >> 64n)),
+        isUnread: true,
+      }));
+  }
+
+  #due(idleMs: number): readonly Waiting[] {
+    const all = (this.#stream.group(GROUP)?.pending ?? []).map(({ id, owner, time }) => {
+      const rank = [CLAIMED, DELAYED].indexOf(owner.name);
+      return { id, rank, since: rank === -1 ? time + idleMs : time, isUnread: false };
+    });
+    return byTime(
+      all.filter(({ since }) => since <= this.#now.time).sort((a, b) => a.rank - b.rank),
+    );
+  }
+
+  #dies(id: bigint, value: string, deadLetter: DeadLetter<string> | undefined): boolean {
+    if ((this.#pending(id)?.count ?? 0) < (deadLetter?.maxDeliveries ?? Infinity)) return false;
+    this.#delete(id);
+    return this.moved.push(value) > 0;
+  }
+
+  #hide(id: bigint, consumer: string, forMs: number, count: number, receipt?: number): void {
+    const [group, { time }] = [this.#changed(), this.#now];
+    give(group, {
+      id,
+      owner: consumerIn(group, consumer, time),
+      time: time + forMs,
+      count,
+      receipt,
+    });
+  }
+
+  #delete(id: bigint): void {
+    const group = this.#changed();
+    group.pending = group.pending.filter((one) => one.id !== id);
+    this.#stream.do({ does: "delete", ids: [textOfId(id)] }, this.#now);
+  }
+
+  #pending(id: bigint): Group["pending"][number] | undefined {
+    return this.#stream.group(GROUP)?.pending.find((one) => one.id === id);
+  }
+
+  #valueOf(id: bigint): string | undefined {
+    return this.#stream.items.find(({ name }) => name === textOfId(id))?.value;
+  }
+
+  /** Any change creates the group. */
+  #changed(): Group {
+    this.#isChanged = true;
+    const start = { after: textOfId(0n), read: undefined, makesStream: true };
+    this.#stream.do({ does: "create-group", group: GROUP, ...start }, this.#now);
+    return this.#stream.group(GROUP) ?? assert.fail("the group was created");
+  }
+}
+
+function byTime(waiting: readonly Waiting[]): readonly Waiting[] {
+  return [...waiting].sort((a, b) => a.since - b.since);
+}
