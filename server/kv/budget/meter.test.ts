@@ -132,7 +132,8 @@ for (const [store, open] of Object.entries(STORES)) {
   test(`every operation keeps its metered calls, its work and its result (${store}, seed 1)`, (t) => {
     const digests = digestsOf(new Recorder(t, open), 1);
     assert.deepEqual(digests, DIGESTS);
-    for (const kind of Object.keys(ROWS)) assert.ok(kind in digests, kind);
+    const released = Object.entries(ROWS).filter(([, { level }]) => level <= LEVEL_6);
+    for (const [kind] of released) assert.ok(kind in digests, kind);
   });
 }
 

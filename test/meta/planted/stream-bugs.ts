@@ -92,7 +92,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     finders: [SPECIFIED, simulation()],
   },
   {
-    number: 210,
+    number: 195,
     title: "a late acknowledgement deletes a job that another worker holds",
     edits: [
       {
