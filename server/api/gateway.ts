@@ -47,6 +47,8 @@ export interface Holdings {
   readonly sessions: number;
   /** What counts against the limit on the state. */
   readonly stateBytes: number;
+  /** The highest `stateBytes` since this member started. */
+  readonly stateBytesPeak?: number;
   readonly stateBytesMax: number | undefined;
   /** Writes are refused because the state or the disk has no room. */
   readonly isFull?: boolean;

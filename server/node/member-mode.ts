@@ -22,7 +22,7 @@ import { memoryLimits } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
 import { type Quota, Replica, type ReplicatedMachine, type StateKeeper } from "../replica/index.ts";
 import { KeptState } from "./kept-state.ts";
-import { memberStatus } from "./member-status.ts";
+import { statusSource } from "./member-status.ts";
 import { stateBytesFor } from "./memory-share.ts";
 import type { MemberEnds, Mode, NodeContext, Serve } from "./mode.ts";
 import { PeerPort } from "./peer-port.ts";
@@ -131,8 +131,7 @@ export function serveMachine(
     reader: store.reader,
     clocks,
     readLog: (from, done) => replica.readLog(from, done),
-    status: () =>
-      memberStatus({ replica, machine: store, storage, stateBytesMax, quota, discovery }),
+    status: statusSource({ replica, machine: store, storage, stateBytesMax, quota, discovery }),
     onHandOver: (listener) => store.onHandOver(listener),
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),

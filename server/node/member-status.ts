@@ -11,8 +11,18 @@ interface Member {
   readonly storage: Storage;
   /** Undefined: the state may grow without limit. */
   readonly stateBytesMax?: number | undefined;
+  readonly peakBytes?: number;
   readonly quota?: { readonly isFull?: boolean } | undefined;
   readonly discovery?: NodeContext["discovery"];
+}
+
+/** Returns a function for the status, which also knows the peak of the state's size. */
+export function statusSource(member: Member): () => ReplicaStatus {
+  let peakBytes = member.machine.recordBytes;
+  member.replica.onAdvance(() => {
+    peakBytes = Math.max(peakBytes, member.machine.recordBytes);
+  });
+  return () => memberStatus({ ...member, peakBytes });
 }
 
 export function memberStatus(member: Member): ReplicaStatus {
@@ -51,7 +61,7 @@ export function memberStatus(member: Member): ReplicaStatus {
   };
 }
 
-function holdingsOf({ machine, storage, stateBytesMax, quota }: Member): Holdings {
+function holdingsOf({ machine, storage, stateBytesMax, quota, peakBytes = 0 }: Member): Holdings {
   return {
     keys: machine.reader.withCollections.keyCount,
     leases: machine.leaseCount,
@@ -59,6 +69,7 @@ function holdingsOf({ machine, storage, stateBytesMax, quota }: Member): Holding
     sessions: machine.sessionCount,
     stateBytes: machine.recordBytes,
     stateBytesMax,
+    stateBytesPeak: Math.max(peakBytes, machine.recordBytes),
     isFull: quota?.isFull === true || !storage.hasRoom(0),
     memoryBytes: machine.memoryBytes,
   };

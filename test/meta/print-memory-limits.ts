@@ -16,6 +16,7 @@ process.stdout.write(
     "one queued MULTI": RESP_LIMITS.requestBytesMax,
     "large commands of all Redis clients": RESP_LIMITS.allRequestBytesMax,
     "unread replies of all Redis clients": RESP_LIMITS.allReplyBytesMax,
+    "tracked keys of all Redis clients": RESP_LIMITS.trackedBytesMax,
     "answer to an etcd range": ETCD_LIMITS.answerBytesMax,
     "buffers of the etcd port": ETCD_LIMITS.allBytesMax,
   }),

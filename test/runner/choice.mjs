@@ -114,6 +114,7 @@ const SLOW = [
   "test/virtual/network/peer-links.test.ts",
   "test/virtual/order.test.ts",
   "test/virtual/outlived.test.ts",
+  "test/virtual/redis-tracking.test.ts",
   "test/virtual/rolling-upgrade.test.ts",
   "test/virtual/simulation/checks/growth.test.ts",
   "test/virtual/simulation/collections.test.ts",

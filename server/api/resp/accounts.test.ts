@@ -56,6 +56,16 @@ test("redis.acl_check_cmd tells a script the rights of its caller", async () => 
   assert.equal(await client.command("EXISTS", "shop:1"), ":0\r\n");
 });
 
+test("a client tracks and lists only keys that its token may read", async () => {
+  const [client, writer] = [new Talker(gateway), new Talker(gateway)];
+  await client.say(`HELLO 3 AUTH default ${shop}\r\nCLIENT TRACKING ON\r\nGET bank:1\r\n`);
+  await client.command("EVAL_RO", "return 1", "2", "bank:1", "shop:1");
+  client.sent = "";
+  await writer.say(`AUTH ${admin}\r\nMSET bank:1 a shop:1 a\r\n`);
+  assert.equal(client.sent, ">2\r\n$10\r\ninvalidate\r\n*1\r\n$6\r\nshop:1\r\n");
+  assert.equal(await client.say("MULTI\r\nKEYS *\r\n"), `+OK\r\n${NO_KEYS}`);
+});
+
 test("the patterns and targets of derived commands need rights, too", async () => {
   gateway.raiseLevel(COLLECTIONS_LEVEL);
   const client = new Talker(gateway);

@@ -31,6 +31,7 @@ import { ExecutedRequests } from "./request-size.ts";
 import { Runs } from "./runs.ts";
 import type { WrittenKeys } from "./scripts/call-leader.ts";
 import type { WorkClock } from "./scripts/work-limit.ts";
+import { TrackingTable } from "./tracking/tracking-table.ts";
 import type { Waiting } from "./waiting.ts";
 
 const NO_AUTH = fail("NOAUTH Authentication required.");
@@ -73,6 +74,7 @@ export class Accounts {
   /** How many keys that were read existed, and how many did not. */
   readonly lookups = { hits: 0, misses: 0 };
   readonly executed = new ExecutedRequests();
+  readonly tracked: TrackingTable;
   readonly #outage: Outage;
   readonly #largeReads: LargeReads;
   readonly #gateways = new WeakMap<Principal, Gateway>();
@@ -81,6 +83,7 @@ export class Accounts {
   constructor(parts: AccountParts) {
     this.parts = parts;
     const { gateway, keyring, clock } = parts;
+    this.tracked = new TrackingTable(parts);
     this.#outage = new Outage(gateway, clock);
     this.#largeReads = new LargeReads(parts);
     this.#everybodys = new GuardedGateway(gateway, keyring, EVERYBODY);

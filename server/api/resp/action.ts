@@ -66,12 +66,12 @@ export type Action =
   | Derived
   | Take
   | Follow
-  /** Reads all records. Must be fast. */
+  /** Reads all records. Each step must be fast. */
   | {
       readonly kind: "look";
       /** Only keys that match this pattern are returned. It carries their database. */
       readonly keysLike?: ByteString;
-      readonly look: (reader: Looked, reply: Reply) => void;
+      readonly look: (reader: Looked, reply: Reply) => Rest;
     }
   | {
       readonly kind: "write";
@@ -198,6 +198,7 @@ export const UNSEEN = -1;
 export interface Exec {
   readonly kind: "exec";
   readonly actions: readonly Queueable[];
+  readonly commands: CallTransaction["commands"];
   /** The watched keys with their revisions. Read when the command is executed. */
   readonly watched: ReadonlyMap<ByteString, number>;
 }
@@ -225,6 +226,8 @@ export interface CallTransaction {
   readonly texts: ScriptTexts | undefined;
   readonly sent: Call["sent"];
   readonly commands: readonly (readonly ByteString[])[];
+  /** By position: the commands about this node or connection, which the leader cannot answer. */
+  readonly local: ReadonlyMap<number, Now>;
   readonly watched: ReadonlyMap<ByteString, number>;
 }
 

@@ -26,9 +26,19 @@ import { STARTING } from "./refusals.ts";
 import { ScriptTexts } from "./scripts/script-texts.ts";
 
 const SHOWN_WORDS_BYTES_MAX = 128;
+const NO_SAVE = "(every write is on disk already; for a copy, run 'raft-kv backup')";
 const UPGRADING =
   "TRYAGAIN this command needs the newest release on all nodes, and then 'raft-kv upgrade " +
   "finish'; nothing was done";
+
+/** The arities of the subcommands that do not count their arguments themselves. */
+const SUBCOMMAND_ARITIES: Readonly<Record<string, number>> = {
+  ...{ "client|id": 2, "client|getname": 2, "client|setname": 3, "client|setinfo": 4 },
+  ...{ "client|info": 2, "client|no-evict": 3, "client|no-touch": 3, "client|caching": 3 },
+  ...{ "client|tracking": -3, "client|trackinginfo": 2, "acl|whoami": 2, "command|count": 2 },
+  ...{ "config|get": -3, "config|resetstat": 2, "module|list": 2, "script|debug": 3 },
+  ...{ "object|encoding": 3, "object|freq": 3, "object|idletime": 3, "object|refcount": 3 },
+};
 
 interface Known {
   /** In lower case. */
@@ -124,10 +134,18 @@ export class CommandTable {
     if (help !== undefined && words[1]?.toUpperCase() === "HELP") return help;
     const early = this.earlyText(name);
     if (early !== undefined) return fail(early);
-    if (!hasCount(words, command))
-      return fail(`ERR wrong number of arguments for '${name}' command`);
+    if (!hasCount(words, command)) return wrongCount(name);
+    if (help !== undefined) {
+      const subcommand = `${name}|${words[1]?.toLowerCase()}`;
+      const arity = SUBCOMMAND_ARITIES[subcommand];
+      if (arity !== undefined && !hasCount(words, { arity })) return wrongCount(subcommand);
+    }
     return badKeyOf(words, command, this.featureLevel) ?? command;
   }
+}
+
+function wrongCount(name: string): Action {
+  return fail(`ERR wrong number of arguments for '${name}' command`);
 }
 
 function isOfCollections(name: string): boolean {
@@ -135,7 +153,10 @@ function isOfCollections(name: string): boolean {
 }
 
 /** Whether a command can have this number of words. */
-export function hasCount({ length }: readonly ByteString[], { arity }: Command): boolean {
+export function hasCount(
+  { length }: readonly ByteString[],
+  { arity }: Pick<Command, "arity">,
+): boolean {
   return arity >= 0 ? length === arity : length >= -arity;
 }
 
@@ -178,6 +199,7 @@ function unknownCommand([name = "", ...rest]: readonly ByteString[]): Action {
   }
   const what = name.slice(0, SHOWN_WORDS_BYTES_MAX);
   const isOfOther = isOfCollections(name.toLowerCase());
-  const why = isOfOther ? "(raft-kv stores only strings: docs/redis.md)" : "";
+  const instead = /^(?:bg)?save$/iu.test(name) ? NO_SAVE : "";
+  const why = isOfOther ? "(collections need a newer release: docs/upgrading.md)" : instead;
   return fail(`ERR unknown command '${what}', with args beginning with: ${shown}${why}`);
 }

@@ -12,9 +12,8 @@ import type { ByteString } from "../../kv/index.ts";
 import { Account, type Accounts } from "./accounts.ts";
 import { type Action, fail, weightOf } from "./action.ts";
 import { type AllUnread, Unread } from "./channels/unread.ts";
-import { ChosenDatabase } from "./chosen-database.ts";
-import type { CommandTable } from "./command-table.ts";
 import { compile } from "./compile.ts";
+import { connectionSession, type SessionParts } from "./connection-session.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { Opening } from "./opening.ts";
@@ -32,15 +31,7 @@ import {
   unpackedMemoryOf,
 } from "./request-size.ts";
 import { isShort, isSlow, type Short, type Slow, type Way, wayOf } from "./runs.ts";
-import {
-  type ClientInfo,
-  databaseOfSession,
-  type NodeView,
-  type ReplyMode,
-  type Session,
-} from "./session.ts";
-import { type SubscriptionSources, Subscriptions } from "./subscriptions.ts";
-import { TransactionState } from "./transaction.ts";
+import { databaseOfSession, type ReplyMode, type Session } from "./session.ts";
 
 interface Waiting extends Sent {
   readonly bytes: number;
@@ -50,12 +41,8 @@ interface Waiting extends Sent {
 
 type Understood = Extract<Parsed, { kind: "command" }>;
 
-export interface ConnectionParts extends SubscriptionSources {
+export interface ConnectionParts extends SessionParts {
   readonly port: Port;
-  readonly table: CommandTable;
-  readonly accounts: Accounts;
-  readonly client: ClientInfo;
-  readonly node: NodeView;
   readonly observer?: Observer | undefined;
   /** These are shared by all connections of a port. */
   readonly opening: Opening;
@@ -102,46 +89,24 @@ export class Connection {
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
-    const { client, node } = parts;
+    const { client, port } = parts;
     this.#parser = new CommandParser(() => this.#parserLimits);
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
-    const { port } = parts;
     const { clock, allOutput: all } = parts.accounts.parts;
     const retry = (): void => this.#useRoom();
     this.#output = new Output({ port, clock, all, retry });
     this.#unread = new Unread(parts.allUnread, this.#output, (text) => this.#send(text));
     this.#account = new Account(parts.accounts, address, () => this.stop());
-    const account = this.#account;
-    const transaction = new TransactionState(this.#budget);
-    const database = new ChosenDatabase(client, (number) => account.sees(number));
-    const subscriptions = new Subscriptions(
-      parts,
-      account,
-      this.#reply,
-      (text) => this.#tell(text),
-      () => this.#replies !== "on",
-    );
-    this.#session = {
-      client,
-      account,
-      node,
-      channels: parts.channels,
+    this.#session = connectionSession(parts, {
+      account: this.#account,
       reply: this.#reply,
-      transaction,
-      subscriptions,
-      database,
+      budget: this.#budget,
+      tell: (text) => this.#tell(text),
+      sendTold: () => this.#sendTold(),
+      isSilent: () => this.#replies !== "on",
       setReplies: (mode) => this.#setReplies(mode),
       quit: () => this.#end(),
-      reset: () => {
-        transaction.reset();
-        database.select(0);
-        subscriptions.clear();
-        account.leave();
-        this.#reply.protocol = 2;
-        client.name = "";
-        this.#setReplies("on");
-      },
-    };
+    });
   }
 
   /** The size of the input that waits behind other commands. */
@@ -201,6 +166,7 @@ export class Connection {
     this.#pieces?.return?.();
     this.#pieces = undefined;
     this.#session.subscriptions.close();
+    this.#session.setTracking(undefined);
     this.#output.clear();
     this.#unread.clear();
   }
@@ -265,6 +231,7 @@ export class Connection {
     if (first === undefined || this.#isOver) return false;
     this.#isBusy = true;
     this.#parts.observer?.begin(this.#waiting[0]);
+    if (!isShort(first)) this.#session.tracking?.beginRun(run);
     if (first.kind === "long") this.#startLong(first);
     else if (isSlow(first)) this.#startSlow(first);
     else this.#start(run.filter(isShort));
@@ -283,13 +250,14 @@ export class Connection {
   }
 
   #start(run: readonly Short[]): void {
+    const session = this.#session;
+    const begin = session.tracking && (() => session.tracking?.beginRun(run));
+    const done = (answered: number): void => {
+      this.#sendReplies();
+      this.#done(answered);
+    };
     const start = (): void =>
-      this.#account.inTime(() => {
-        this.#account.runs.start(run, this.#reply, (answered) => {
-          this.#sendReplies();
-          this.#done(answered);
-        });
-      });
+      this.#account.inTime(() => this.#account.runs.start(run, this.#reply, done, begin));
     const last = run.at(-1);
     if (last?.kind === "now" && last.prepare !== undefined) last.prepare(start);
     else start();
@@ -303,6 +271,7 @@ export class Connection {
   }
 
   #done(answered: number): void {
+    this.#session.tracking?.endRun();
     this.#parts.observer?.finished(this.#waiting, answered, this.#account.tokenName);
     for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#hold(-heldBytes);
     this.#isBusy = false;
@@ -442,6 +411,7 @@ export class Connection {
     this.#account.spend(bytes);
     const queuedBytes = transaction.heldBytes;
     const action = compile(command, this.#session, this.#parts.table, this.#budget);
+    this.#session.tracking?.compiled(action, words, this.#session);
     const released = queuedBytes - transaction.heldBytes;
     const ownBytes = memoryOf(words.length, bytes) + unpackedMemoryOf(action);
     const heldBytes = released < 0 ? 0 : released + ownBytes;

@@ -34,9 +34,12 @@ test("tools find what they look for, whichever node they ask", async () => {
   gateway.raiseLevel(3);
   const commands = ["SET a 1", "SET b 1 EX 100", "SET c 1 EX 100", "PERSIST c"];
   await talker.say(commands.map((command) => encode(command.split(" "))).join(""));
+  gateway.statusOverrides = { uptimeMs: 49 * 3_600_000 };
   const info = tableOf(infoText(gateway, FACTS, [], () => true));
   assert.equal(info.get("role"), "master");
   assert.equal(info.get("raft_role"), "follower");
+  assert.equal(info.get("cluster_enabled"), "0");
+  assert.equal(info.get("uptime_in_days"), "2");
   assert.equal(info.get("db0"), "keys=3,expires=1,avg_ttl=0");
   assert.equal(info.get("total_connections_received"), "7");
   assert.equal(info.get("total_commands_processed"), "9");

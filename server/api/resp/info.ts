@@ -1,4 +1,5 @@
 /** The reply to INFO: the fields that tools expect, as far as they are true for this node. */
+import { totalmem } from "node:os";
 import { DATABASES, keyIn } from "../../kv/index.ts";
 import type { Gateway } from "../gateway.ts";
 import type { Meter } from "../insight/index.ts";
@@ -66,11 +67,14 @@ function inMebibytes(bytes: number): string {
 
 /** Alerts compare `used_memory` with `maxmemory`, so it is what counts against that limit. */
 function memoryOf({ holdings }: ReturnType<Gateway["status"]>): Section {
-  const { stateBytes = 0, stateBytesMax = 0 } = holdings ?? {};
+  const { stateBytes = 0, stateBytesPeak = 0, stateBytesMax = 0 } = holdings ?? {};
   return {
     used_memory: stateBytes,
     used_memory_human: inMebibytes(stateBytes),
     used_memory_rss: process.memoryUsage.rss(),
+    used_memory_peak: stateBytesPeak,
+    used_memory_peak_human: inMebibytes(stateBytesPeak),
+    total_system_memory: totalmem(),
     maxmemory: stateBytesMax,
     maxmemory_human: inMebibytes(stateBytesMax),
     maxmemory_policy: "noeviction",
@@ -94,9 +98,11 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
     server: {
       ...SOFTWARE,
       raft_kv_version: facts.version,
+      arch_bits: /64|s390x/u.test(process.arch) ? 64 : 32,
       process_id: process.pid,
       run_id: runIdOf(status),
       uptime_in_seconds: Math.floor(status.uptimeMs / 1_000),
+      uptime_in_days: Math.floor(status.uptimeMs / 86_400_000),
     },
     clients: {
       connected_clients: facts.clients,
@@ -115,6 +121,7 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
     },
     // Every node accepts writes, so tools that look for a master find one at each node.
     replication: { role: "master", connected_slaves: isLeader ? status.progress.length : 0 },
+    cluster: { cluster_enabled: 0 },
     raft: {
       // Libraries put all sections into one table, where `role` says that writes are taken.
       raft_role: status.role,

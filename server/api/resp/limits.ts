@@ -47,6 +47,10 @@ export const RESP_LIMITS = {
   toldBytesMax: 32 * MIB,
   toldBytesMin: 128 * KIB,
   allToldBytesMax: scaled(128 * MIB),
+  /** The memory for the keys that all clients have in their caches. */
+  trackedBytesMax: scaled(64 * MIB),
+  /** With more keys in one read, or more changes in one turn, whole caches are invalidated. */
+  trackedAtOnceMax: 20_000,
   /** The size of all subscriptions to channels. Each other node keeps a copy of their names. */
   channelBytesMax: 4 * MIB,
   /** The same for patterns, with which each message is compared. */

@@ -10,6 +10,7 @@ import type { Action } from "./action.ts";
 import type { CommandTable } from "./command-table.ts";
 import { type Command, keysAmong } from "./commands/command.ts";
 import type { WrittenKeys } from "./scripts/call-leader.ts";
+import { skipReplies } from "./skip-replies.ts";
 
 /** A command as it was sent, and what it was compiled to. */
 export interface Sent {
@@ -171,17 +172,9 @@ class Replies {
   failureOf(name: string, words: readonly ByteString[]): Failure | undefined {
     const text = this.#text;
     const isForEach = name.endsWith("subscribe") && text[this.#at] !== "-";
-    let error: string | undefined;
-    for (let left = isForEach ? Math.max(1, words.length - 1) : 1; left > 0; left -= 1) {
-      const end = text.indexOf("\r\n", this.#at);
-      if (end === -1) break;
-      const [type = "", line] = [text[this.#at], text.slice(this.#at + 1, end)];
-      this.#at = end + 2;
-      if (type === "-") error ??= line;
-      else if (line === "-1") continue;
-      else if ("$=".includes(type)) this.#at += Number(line) + 2;
-      else if ("*~>%".includes(type)) left += Number(line) * (type === "%" ? 2 : 1);
-    }
+    const count = isForEach ? Math.max(1, words.length - 1) : 1;
+    const { end, error } = skipReplies(text, this.#at, count);
+    this.#at = end;
     return error === undefined ? undefined : kindOf(error);
   }
 }

@@ -103,11 +103,16 @@ export class Runs {
     this.#clock = parts.clock;
   }
 
-  start(run: readonly Short[], reply: Reply, done: Done): void {
-    if (run.some(isCalling)) callLeader(this.#parts, run, reply, done);
-    else if (run.some(isWriting)) writeRun(this.#store, run, reply, done);
-    else if (run.every(isKnown)) this.#answerAll(run, reply, done);
-    else this.#read(run, reply, done, DUE_TIMES_MAX);
+  /** `begin` is called as late as possible before the run reads or writes anything. */
+  start(run: readonly Short[], reply: Reply, done: Done, begin?: () => void): void {
+    if (run.some(isCalling)) {
+      begin?.();
+      callLeader(this.#parts, run, reply, done);
+    } else if (run.some(isWriting)) {
+      begin?.();
+      writeRun(this.#store, run, reply, done);
+    } else if (run.every(isKnown)) this.#answerAll(run, reply, done);
+    else this.#read(run, reply, done, DUE_TIMES_MAX, begin);
   }
 
   /**
@@ -157,7 +162,13 @@ export class Runs {
     return (isThere) => call.cancel(isThere);
   }
 
-  #read(run: readonly Short[], reply: Reply, done: Done, timesLeft: number): void {
+  #read(
+    run: readonly Short[],
+    reply: Reply,
+    done: Done,
+    timesLeft: number,
+    begin?: () => void,
+  ): void {
     // Such replies do not depend on what is read.
     const isOptional = run.every(({ kind }) => kind === "now");
     (isOptional ? this.#store.hasty : this.#store).read(READ, (outcome) => {
@@ -172,9 +183,10 @@ export class Runs {
       // Time is that of the log: an expired key is removed when the log says so, which takes a
       // moment.
       if (timesLeft > 0 && run.some((action) => this.#isDue(action))) {
-        this.#clock.after(DUE_AGAIN_MS, () => this.#read(run, reply, done, timesLeft - 1));
+        this.#clock.after(DUE_AGAIN_MS, () => this.#read(run, reply, done, timesLeft - 1, begin));
         return;
       }
+      begin?.();
       this.#answerAll(run, reply, done);
     });
   }
@@ -273,7 +285,7 @@ export class Runs {
         return;
       }
       case "look":
-        action.look({ revision: reader.revision, withCollections: reader }, reply);
+        yield* action.look({ revision: reader.revision, withCollections: reader }, reply) ?? [];
         return;
       default:
         throw new Error("a write is not answered from the records");

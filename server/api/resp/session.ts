@@ -8,6 +8,7 @@ import type { ChosenDatabase } from "./chosen-database.ts";
 import type { ClockOffset } from "./expiry.ts";
 import type { Reply } from "./reply.ts";
 import type { Subscriptions } from "./subscriptions.ts";
+import type { Tracking, TrackingMode } from "./tracking/tracking.ts";
 import type { TransactionState } from "./transaction.ts";
 
 export interface ClientInfo {
@@ -20,6 +21,8 @@ export interface ClientInfo {
   database?: number;
   library: string;
   libraryVersion: string;
+  /** Set by the connection, for the filters of CLIENT LIST and CLIENT KILL. */
+  session?: Pick<Session, "account" | "subscriptions">;
 }
 
 export type ReplyMode = "on" | "off" | "skip";
@@ -62,6 +65,9 @@ export interface Session {
   readonly transaction: TransactionState;
   readonly subscriptions: Subscriptions;
   readonly database: ChosenDatabase;
+  /** Undefined unless CLIENT TRACKING is on. */
+  tracking?: Tracking | undefined;
+  setTracking(mode: TrackingMode | undefined): void;
   /** Chooses which replies are sent. `skip` omits that of the next command. */
   setReplies(mode: ReplyMode): void;
   /** Closes the connection after all replies were sent. */

@@ -6,6 +6,7 @@ import {
   beyondLimit,
   type Call,
   fail,
+  type Now,
   now,
   type Queueable,
   type Take,
@@ -31,6 +32,8 @@ import { nowOf } from "./streams/reading.ts";
 const QUEUED = now((reply) => reply.simple("QUEUED"));
 const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
 const READING: ReadonlySet<Action["kind"]> = new Set(["now", "read", "ask", "look"]);
+/** These commands concern the node or the connection, and no keys. */
+const LOCAL = /^(?:acl|client|command|config|module|role|sentinel|slowlog)$/iu;
 const DROPPED = fail(`EXECABORT Transaction discarded: ${NO_MEMORY.replace("TRYAGAIN ", "")}`);
 /** What a queued command uses besides its arguments, as a number of them. */
 const COMMAND_ARGUMENTS = 4;
@@ -43,6 +46,7 @@ export class TransactionState {
   #queued: Queueable[] | undefined;
   /** The words of the queued commands. */
   #commands: (readonly ByteString[])[] = [];
+  #local = new Map<number, Now>();
   /** Set if it has scripts. */
   #scripts: ScriptTexts | undefined;
   #sent: ByteString[] = [];
@@ -86,6 +90,7 @@ export class TransactionState {
     this.#queued = undefined;
     this.selected = undefined;
     this.#commands = [];
+    this.#local = new Map();
     this.#scripts = undefined;
     this.#sent = [];
     this.#abortion = undefined;
@@ -137,6 +142,9 @@ export class TransactionState {
       return this.refuse(fail("ERR this command cannot be part of a transaction"));
     }
     if (queueable !== "at-leader") this.#queued?.push(queueable);
+    if (action.kind === "now" && action.isLast !== true && LOCAL.test(words[0] ?? "")) {
+      this.#local.set(this.#commands.length, action);
+    }
     this.#commands.push(words);
     return QUEUED;
   }
@@ -169,12 +177,20 @@ export class TransactionState {
     const actions = this.#queued;
     if (actions === undefined) return fail("ERR EXEC without MULTI");
     const [abortion, watched, commands] = [this.#abortion, this.#watched, this.#commands];
-    const [texts, sent] = [this.#scripts, this.#sent];
+    const [texts, sent, local] = [this.#scripts, this.#sent, this.#local];
     const { number: database } = chosen;
     const { selected = database } = this;
     this.reset();
     if (abortion !== undefined) return abortion;
-    const call = { kind: "call-transaction", database, texts, sent, commands, watched } as const;
+    const call = {
+      kind: "call-transaction",
+      database,
+      texts,
+      sent,
+      commands,
+      local,
+      watched,
+    } as const;
     if (selected !== database) {
       return { ...call, isLast: true, onExecuted: () => chosen.select(selected) };
     }
@@ -182,7 +198,7 @@ export class TransactionState {
     // need a step of the log that reads all keys.
     const has = (kind: Queueable["kind"]): boolean => actions.some((one) => one.kind === kind);
     return actions.length === commands.length && !(has("look") && has("write"))
-      ? { kind: "exec", actions, watched }
+      ? { kind: "exec", actions, commands, watched }
       : call;
   }
 

@@ -18,6 +18,11 @@ import { connectWith, partsOf } from "../simulation/node/redis-front.ts";
 /** Long enough for a former leader to catch up. */
 const SETTLE_MS = 300;
 
+export interface VirtualConnection {
+  send(commands: readonly Words[]): void;
+  close(): void;
+}
+
 export class RedisCluster extends GuardedCluster {
   readonly #ports = new Map(
     this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock)] as const),
@@ -38,24 +43,36 @@ export class RedisCluster extends GuardedCluster {
     return follower;
   }
 
-  /** Sends a pipeline on a new connection. The returned list gets the replies as they arrive. */
-  send(node: GuardedNode, commands: readonly Words[]): readonly Parsed[] {
+  /** `hear` gets each reply and each message. */
+  connect(node: GuardedNode, hear: (reply: Parsed) => void): VirtualConnection {
     const port = this.#ports.get(node);
     if (port === undefined) throw new Error(`node ${node.id} has no Redis port`);
-    const replies: Parsed[] = [];
     let text = "";
     const write = (more: string): boolean => {
       text += more;
       for (let next = firstReply(text); next !== undefined; next = firstReply(text)) {
-        replies.push(next.reply);
+        hear(next.reply);
         text = text.slice(next.end);
       }
-      if (replies.length === commands.length) node.clock.soon(() => connection.closed());
       return true;
     };
     const connection = connectWith(port, { write, end() {}, cutOff() {}, pause() {}, resume() {} });
-    const bytes = Buffer.from(commands.map(encode).join(""), "latin1");
-    node.clock.deliver(() => connection.receive(bytes));
+    return {
+      send: (commands) => {
+        const bytes = Buffer.from(commands.map(encode).join(""), "latin1");
+        node.clock.deliver(() => connection.receive(bytes));
+      },
+      close: () => node.clock.soon(() => connection.closed()),
+    };
+  }
+
+  /** Sends a pipeline on a new connection. The returned list gets the replies as they arrive. */
+  send(node: GuardedNode, commands: readonly Words[]): readonly Parsed[] {
+    const replies: Parsed[] = [];
+    const connection = this.connect(node, (reply) => {
+      if (replies.push(reply) === commands.length) connection.close();
+    });
+    connection.send(commands);
     return replies;
   }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LEVEL_6 } from "../../../kv/index.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
 function start(): Talker {
@@ -46,6 +47,82 @@ test("CLIENT KILL ends those connections that are meant", async () => {
   assert.equal(talker.isEnded, false);
   assert.equal(await talker.command("CLIENT", "KILL", "ID", "7", "SKIPME", "no"), ":1\r\n");
   assert.equal(talker.isEnded, true);
+});
+
+test("CLIENT LIST and CLIENT KILL apply their filters", async () => {
+  const [talker, subscriber] = [start(), start()];
+  talker.clients.push(talker.client, { ...subscriber.client, id: 8 });
+  const ids = async (filter: string): Promise<unknown> =>
+    (await talker.say(`CLIENT LIST ${filter}\r\n`)).match(/(?<=id=)\d+/gu)?.join();
+  await subscriber.command("SUBSCRIBE", "news");
+  assert.equal(await ids("TYPE pubsub"), "8");
+  assert.equal(await ids("TYPE normal"), "7");
+  assert.equal(await ids("ID 8 9"), "8");
+  assert.equal(await talker.say("CLIENT LIST TYPE replica\r\n"), "$0\r\n\r\n");
+  assert.equal(await talker.say("CLIENT KILL TYPE normal\r\n"), ":0\r\n");
+  assert.equal(await talker.say("CLIENT KILL USER other\r\n"), ":0\r\n");
+  assert.equal(await talker.say("CLIENT KILL USER default TYPE pubsub\r\n"), ":1\r\n");
+  await subscriber.command("UNSUBSCRIBE");
+  assert.equal(await ids("TYPE normal"), "7,8");
+});
+
+test("invalid and surplus arguments are refused instead of ignored", async () => {
+  const talker = start();
+  await talker.command("SET", "k", "1");
+  for (const line of [
+    ...["CLIENT LIST x", "CLIENT LIST ID", "CLIENT LIST ID x", "CLIENT LIST TYPE x"],
+    ...["CLIENT ID x", "CLIENT SETNAME", "CLIENT SETNAME a b", "CLIENT NO-EVICT x"],
+    ...["ACL WHOAMI x", "COMMAND LIST x", "COMMAND LIST FILTERBY ACLCAT read", "CONFIG GET"],
+    ...["FLUSHDB SYNC 3", "SCRIPT DEBUG YES", "MEMORY USAGE k SAMPLES x", "OBJECT ENCODING k x"],
+  ]) {
+    assert.match(await talker.say(`${line}\r\n`), /^-ERR/u, line);
+  }
+  assert.equal(await talker.say("COMMAND LIST FILTERBY PATTERN ECH?\r\n"), encode(["echo"]));
+  assert.equal(await talker.say("COMMAND LIST FILTERBY MODULE *\r\n"), "*0\r\n");
+});
+
+test("there are no modules, and BGSAVE names the command for backups", async () => {
+  const talker = start();
+  assert.equal(await talker.command("MODULE", "LIST"), "*0\r\n");
+  assert.match(await talker.command("BGSAVE"), /^-ERR .*raft-kv backup/u);
+});
+
+/** Returns the reply to EXEC. */
+async function inMulti(talker: Talker, ...lines: readonly string[]): Promise<string> {
+  await talker.say(`MULTI\r\n${lines.join("\r\n")}\r\n`);
+  return talker.command("EXEC");
+}
+
+test("KEYS in a transaction sees the earlier writes and the selected database", async () => {
+  const talker = start();
+  talker.gateway.raiseLevel(LEVEL_6);
+  const written = await inMulti(talker, "SET a 1", "KEYS *", "SADD b 1");
+  assert.equal(written, `*3\r\n+OK\r\n${encode(["a"])}:1\r\n`);
+  const read = await inMulti(talker, "KEYS *", "SELECT 1", "KEYS *", "SELECT 0");
+  assert.equal(read, `*4\r\n${encode(["a", "b"])}+OK\r\n*0\r\n+OK\r\n`);
+});
+
+test("the number of KEYS is limited only in a transaction that writes", async () => {
+  const talker = start();
+  talker.gateway.raiseLevel(LEVEL_6);
+  const fill = async (prefix: string, length: number): Promise<void> => {
+    const pairs = Array.from({ length }, (_, at) => [`${prefix}${at}`, ""]).flat();
+    assert.equal(await talker.say(encode(["MSET", ...pairs])), "+OK\r\n");
+  };
+  await fill("a", 24_000);
+  await fill("b", 2_000);
+  assert.match(await inMulti(talker, "KEYS *"), /^\*1\r\n\*26000\r\n/u);
+  assert.match(await inMulti(talker, "KEYS a*", "INCR n"), /^\*2\r\n\*24000\r\n/u);
+  assert.match(await inMulti(talker, "INCR n", "KEYS *"), /^-ERR/u);
+  assert.equal(await talker.command("INCR", "n"), ":2\r\n");
+});
+
+test("the client's node answers CONFIG and CLIENT in a transaction with scripts", async () => {
+  const talker = start();
+  const script = `EVAL "return {1, {'-a'}}" 0`;
+  const replies = await inMulti(talker, "CONFIG GET timeout", script, "CLIENT ID", "INCR n");
+  const nested = `*2\r\n:1\r\n${encode(["-a"])}`;
+  assert.equal(replies, `*4\r\n${encode(["timeout", "0"])}${nested}:7\r\n:1\r\n`);
 });
 
 test("values that are too long for each other are not compared", async () => {

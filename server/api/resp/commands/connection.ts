@@ -3,11 +3,10 @@ import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
-import type { ClientInfo, Session } from "../session.ts";
+import type { Session } from "../session.ts";
+import { BAD_NAME, client, NAME } from "./client.ts";
 import type { Commands } from "./command.ts";
 
-const NAME = /^[!-~]*$/u;
-const BAD_NAME = fail("ERR Client names cannot contain spaces, newlines or special characters.");
 const NO_PASSWORD =
   "ERR AUTH <password> called without any password configured for the default user. " +
   "Are you sure your configuration is correct?";
@@ -105,139 +104,6 @@ function acl([what = ""]: readonly ByteString[], { account }: Session): Action {
   return unknownPart("ACL", what);
 }
 
-function describe(client: ClientInfo, nowMs: number): string {
-  const age = Math.floor((nowMs - client.sinceMs) / 1_000);
-  const { id, address, localAddress, name, library, libraryVersion, database = 0 } = client;
-  return (
-    `id=${id} addr=${address} laddr=${localAddress} name=${name} age=${age} db=${database} ` +
-    `lib-name=${library} lib-ver=${libraryVersion}`
-  );
-}
-
-function setInfo([field, value = ""]: readonly ByteString[], { client }: Session): Action {
-  if (!NAME.test(value)) return BAD_NAME;
-  const name = field?.toUpperCase();
-  if (name === "LIB-NAME") client.library = value;
-  else if (name === "LIB-VER") client.libraryVersion = value;
-  else return fail(`ERR Unrecognized option '${field}'`);
-  return OK;
-}
-
-const OK = now((reply) => reply.ok());
-
-interface KillFilter {
-  readonly matches: (client: ClientInfo) => boolean;
-  readonly isSkippingSelf: boolean;
-}
-
-const CLIENT_TYPES: ReadonlySet<string> = new Set([
-  "normal",
-  "master",
-  "replica",
-  "slave",
-  "pubsub",
-]);
-
-function killFilterOf(options: readonly ByteString[], nowMs: number): KillFilter | Action {
-  const tests: ((client: ClientInfo) => boolean)[] = [];
-  let isSkippingSelf = true;
-  for (let at = 0; at < options.length; at += 2) {
-    const [name, value] = [options[at]?.toUpperCase(), options[at + 1]];
-    if (value === undefined) return SYNTAX_ERROR;
-    const number = safeInteger(value);
-    if (name === "ID") {
-      if (number === undefined || number < 1) return fail("ERR client-id should be greater than 0");
-      tests.push(({ id }) => id === number);
-    } else if (name === "ADDR") tests.push(({ address }) => address === value);
-    else if (name === "LADDR") tests.push(({ localAddress }) => localAddress === value);
-    else if (name === "MAXAGE" && number !== undefined) {
-      tests.push(({ sinceMs }) => nowMs - sinceMs >= number * 1_000);
-    } else if (name === "TYPE") {
-      const type = value.toLowerCase();
-      if (!CLIENT_TYPES.has(type)) return fail(`ERR Unknown client type '${value}'`);
-      tests.push(() => type === "normal");
-    } else if (name === "SKIPME" && /^(?:yes|no)$/iu.test(value)) {
-      isSkippingSelf = value.toLowerCase() === "yes";
-    } else return SYNTAX_ERROR;
-  }
-  return { matches: (client) => tests.every((test) => test(client)), isSkippingSelf };
-}
-
-/** Parses a single address, or options, whose reply contains the number of closed connections. */
-function kill(options: readonly ByteString[], session: Session): Action {
-  if (options.length === 0) return fail("ERR wrong number of arguments for 'client|kill' command");
-  const { client: self, node } = session;
-  const isByAddress = options.length === 1;
-  const filter = isByAddress
-    ? killFilterOf(["ADDR", ...options, "SKIPME", "no"], 0)
-    : killFilterOf(options, node.clocks.wallTimeMs);
-  if ("kind" in filter) return filter;
-  return {
-    kind: "now",
-    isLast: true,
-    answer: (reply) => {
-      const found = node.clients.filter(
-        (each) => filter.matches(each) && !(filter.isSkippingSelf && each.id === self.id),
-      );
-      if (!isByAddress) reply.integer(found.length);
-      else if (found.length === 0) reply.error("ERR No such client");
-      else reply.ok();
-      for (const { id } of found) {
-        if (id === self.id) session.quit();
-        else node.kill(id);
-      }
-    },
-  };
-}
-
-function setReplies([mode = "", ...rest]: readonly ByteString[], session: Session): Action {
-  const name = mode.toLowerCase();
-  if (rest.length > 0 || (name !== "on" && name !== "off" && name !== "skip")) return SYNTAX_ERROR;
-  return {
-    kind: "now",
-    isLast: true,
-    answer: (reply) => {
-      session.setReplies(name);
-      if (name === "on") reply.ok();
-    },
-  };
-}
-
-function client([what = "", ...rest]: readonly ByteString[], session: Session): Action {
-  const { client: self, node } = session;
-  const nowMs = node.clocks.wallTimeMs;
-  switch (what.toUpperCase()) {
-    case "ID":
-      return now((reply) => reply.integer(self.id));
-    case "GETNAME":
-      return now((reply) => reply.bulkOrNone(self.name === "" ? undefined : self.name));
-    case "SETNAME": {
-      const [name = ""] = rest;
-      if (!NAME.test(name)) return BAD_NAME;
-      self.name = name;
-      return OK;
-    }
-    case "SETINFO":
-      return setInfo(rest, session);
-    case "INFO":
-      return now((reply) => reply.verbatim(`${describe(self, nowMs)}\n`));
-    case "LIST": {
-      const lines = node.clients.map((each) => `${describe(each, nowMs)}\n`);
-      return now((reply) => reply.verbatim(lines.join("")));
-    }
-    case "KILL":
-      return kill(rest, session);
-    case "REPLY":
-      return setReplies(rest, session);
-    // These options have no effect, since nothing is evicted here.
-    case "NO-EVICT":
-    case "NO-TOUCH":
-      return OK;
-    default:
-      return unknownPart("CLIENT", what);
-  }
-}
-
 const connection = {
   group: "connection",
   keys: [0, 0, 0],
@@ -292,7 +158,7 @@ export const CONNECTION_COMMANDS: Commands = {
   client: {
     ...connection,
     arity: -2,
-    summary: "Names this connection, and lists all.",
+    summary: "Names this connection, tracks its keys, and lists all connections.",
     compile: client,
   },
   quit: {

@@ -38,11 +38,11 @@ function countKeys(_words: readonly ByteString[], session: Session): Action {
 }
 
 function flush(
-  [mode]: readonly ByteString[],
+  [mode = "sync", ...rest]: readonly ByteString[],
   { node }: Session,
   keys: { readonly start: ByteString; readonly end: ByteString | undefined },
 ): Action {
-  if (mode !== undefined && !/^(?:async|sync)$/iu.test(mode)) return SYNTAX_ERROR;
+  if (rest.length > 0 || !/^(?:async|sync)$/iu.test(mode)) return SYNTAX_ERROR;
   const isWhole = node.featureLevel >= COLLECTIONS_LEVEL;
   const withCollections = isWhole ? { withCollections: true } : undefined;
   const part = {

@@ -1,6 +1,6 @@
 /** Commands that visit keys: KEYS, SCAN, RANDOMKEY. */
 
-import type { ByteString, KvReader } from "../../../kv/index.ts";
+import type { ByteString, KvReader, Steps } from "../../../kv/index.ts";
 import { keyIn, nameOf, prefixEnd } from "../../../kv/index.ts";
 import {
   type Action,
@@ -28,6 +28,7 @@ const COUNT_DEFAULT = 10;
 const COUNT_MAX = 1_000;
 
 type Range = { readonly start: ByteString; readonly end: ByteString | undefined };
+type Slice = { readonly keys: readonly ByteString[]; readonly isLast: boolean };
 type Listing = Pick<KvReader, "list">;
 
 /** Shows the keys of one database by their names, so that no cursor leads into another one. */
@@ -62,48 +63,59 @@ function keysFor({ length }: ByteString, keys: number): number {
   return Math.ceil(keys * Math.min(1, SHORT_PATTERN_BYTES / length));
 }
 
+/** Yields the keys that match, one slice at a time. */
+function* matching(reader: Listing, pattern: ByteString): Generator<Slice, undefined> {
+  let next: ByteString | undefined = literalPrefix(pattern);
+  const end = prefixEnd(next);
+  while (next !== undefined) {
+    const slice = keysIn(reader, { start: next, end }, keysFor(pattern, SLICE_KEYS));
+    next = slice.next;
+    yield { keys: slice.keys.filter((key) => matches(pattern, key)), isLast: next === undefined };
+  }
+}
+
+function* piecesOf(reader: Listing, pattern: ByteString, count: number): Generator<ByteString> {
+  yield `*${count}\r\n`;
+  for (const { keys } of matching(reader, pattern)) {
+    yield keys.map((key) => `$${key.length}\r\n${key}\r\n`).join("");
+  }
+}
+
 /** Visits the same state twice, because clients need the number before the first key. */
 function listKeys(pattern: ByteString, database: number): Action {
   return {
     kind: "long",
     keysLike: keyIn(database, pattern),
     start: ({ reader, work }, done) => {
-      const prefix = literalPrefix(pattern);
-      const range = { start: prefix, end: prefixEnd(prefix) };
       const pinned = reader.pin();
       const names = namesIn(database, pinned);
+      const slices = matching(names, pattern);
       let count = 0;
-      let next: ByteString | undefined = range.start;
       work(() => {
-        const rest = { start: next ?? "", end: range.end };
-        const slice = keysIn(names, rest, keysFor(pattern, SLICE_KEYS));
-        for (const key of slice.keys) if (matches(pattern, key)) count += 1;
-        next = slice.next;
-        if (next !== undefined) return false;
-        done(releasing(pinned, matching(names, range, pattern, count)));
-        return true;
+        const { keys, isLast } = slices.next().value ?? { keys: [], isLast: true };
+        count += keys.length;
+        if (isLast) done(releasing(pinned, piecesOf(names, pattern, count)));
+        return isLast;
       });
     },
   };
 }
 
-function* matching(
-  reader: Listing,
-  range: Range,
-  pattern: ByteString,
-  count: number,
-): IterableIterator<ByteString> {
-  yield `*${count}\r\n`;
-  let next: ByteString | undefined = range.start;
-  while (next !== undefined) {
-    const slice = keysIn(reader, { start: next, end: range.end }, keysFor(pattern, SLICE_KEYS));
-    next = slice.next;
-    let text = "";
-    for (const key of slice.keys) {
-      if (matches(pattern, key)) text += `$${key.length}\r\n${key}\r\n`;
+/** In a transaction, the keys are part of one reply, which is sent when it is complete. */
+function collectKeys(pattern: ByteString, database: number): Action {
+  function* look({ withCollections }: Looked, reply: Reply): Steps {
+    const names = namesIn(database, withCollections);
+    let count = 0;
+    for (const { keys } of matching(names, pattern)) {
+      count += keys.length;
+      yield 0;
     }
-    yield text;
+    for (const piece of piecesOf(names, pattern, count)) {
+      reply.whole(piece);
+      yield 0;
+    }
   }
+  return { kind: "look", keysLike: keyIn(database, pattern), look };
 }
 
 /**
@@ -220,7 +232,8 @@ export function scanCommands(): Commands {
       ...generic,
       arity: 2,
       summary: "Returns all keys that match a pattern.",
-      compile: ([pattern = ""], session) => listKeys(pattern, databaseOfSession(session)),
+      compile: ([pattern = ""], session) =>
+        (session.transaction.isOpen ? collectKeys : listKeys)(pattern, databaseOfSession(session)),
     },
     scan: {
       ...generic,

@@ -50,6 +50,8 @@ function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[])
     case "kill":
       return fail("NOTBUSY No scripts in execution right now.");
     case "debug":
+      // A client that debugs a script expects that its writes are rolled back.
+      if (rest[0]?.toUpperCase() !== "NO") return fail("ERR raft-kv has no debugger for scripts");
       return now((reply) => reply.ok());
     default:
       return unknownPart("SCRIPT", what);

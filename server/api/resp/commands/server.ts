@@ -1,6 +1,6 @@
 /** Commands for the node, and for the commands themselves. */
 import { type ByteString, DATABASE_COUNT, nameOf, recordBytes } from "../../../kv/index.ts";
-import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
+import { type Action, fail, NOT_AN_INTEGER, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
 import { matches } from "../glob.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
@@ -117,6 +117,15 @@ function keysAction(all: AllCommands, words: readonly ByteString[]): Action {
     : now((reply) => reply.bulks(keys));
 }
 
+function listSome(all: AllCommands, words: readonly ByteString[]): Action {
+  const [keyword, by = "", value = ""] = words.map((word) => word.toLowerCase());
+  const isFilter = keyword === "filterby" && ["pattern", "aclcat", "module"].includes(by);
+  if (!isFilter || words.length !== 3) return SYNTAX_ERROR;
+  if (by === "aclcat") return fail("ERR raft-kv has no ACL categories: see docs/access.md");
+  const names = Object.keys(all()).filter((name) => by === "pattern" && matches(value, name));
+  return now((reply) => reply.bulks(names));
+}
+
 function command(all: AllCommands, [what, ...rest]: readonly ByteString[]): Action {
   const names = Object.keys(all());
   const asked = rest.length === 0 ? names : rest;
@@ -127,7 +136,7 @@ function command(all: AllCommands, [what, ...rest]: readonly ByteString[]): Acti
     case "COUNT":
       return now((reply) => reply.integer(names.length));
     case "LIST":
-      return now((reply) => reply.bulks(names));
+      return rest.length === 0 ? now((reply) => reply.bulks(names)) : listSome(all, rest);
     case "DOCS":
       return documentAll(all, asked);
     case "GETKEYS":
@@ -144,6 +153,7 @@ function memory([what = "", key = "", ...options]: readonly ByteString[]): Actio
   if (options.length > 0 && (options.length !== 2 || options[0]?.toUpperCase() !== "SAMPLES")) {
     return SYNTAX_ERROR;
   }
+  if (safeInteger(options[1] ?? "0") === undefined) return NOT_AN_INTEGER;
   return {
     kind: "read",
     keys: [key],
@@ -196,6 +206,13 @@ export function serverCommands(all: AllCommands): Commands {
       arity: -3,
       summary: "Returns the size of a key and its value.",
       compile: memory,
+    },
+    module: {
+      ...server,
+      arity: -2,
+      summary: "LIST: there are no modules.",
+      compile: ([what = ""]) =>
+        what.toUpperCase() === "LIST" ? now((reply) => reply.list(0)) : unknownPart("MODULE", what),
     },
     time: {
       ...server,

@@ -2,10 +2,12 @@
 import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import type { Action, Call, CallTransaction } from "../action.ts";
+import { answerNow } from "../found.ts";
 import type { Store } from "../patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../refusals.ts";
 import type { Reply } from "../reply.ts";
 import type { Done, Short } from "../runs.ts";
+import { skipReplies } from "../skip-replies.ts";
 import { encodeCallText, NEEDS_SCRIPTS, partsOfAnswer, type Unit } from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 
@@ -94,6 +96,24 @@ function answersOf(outcome: WriteOutcome): readonly ByteString[] | ByteString {
   }
 }
 
+/** The leader has refused each local command, so this node's reply replaces that error. */
+function answerExecuted(
+  { local, onExecuted }: CallTransaction,
+  text: ByteString,
+  reply: Reply,
+): void {
+  onExecuted?.();
+  let [at, next] = [text.indexOf("\n") + 1, 0];
+  reply.whole(text.slice(0, at));
+  for (const [position, action] of local) {
+    const { end } = skipReplies(text, at, position - next);
+    reply.whole(text.slice(at, end));
+    answerNow(action, reply);
+    [at, next] = [skipReplies(text, end, 1).end, position + 1];
+  }
+  reply.whole(text.slice(at));
+}
+
 /** Units without an answer were not executed, so the connection sends them again. */
 function answerAll(
   run: readonly Short[],
@@ -109,8 +129,9 @@ function answerAll(
       if (answer === undefined) return answered;
       const { keys, text } = partsOfAnswer(answer);
       written?.set(action, keys);
-      if (action.kind === "call-transaction" && EXECUTED.test(text)) action.onExecuted?.();
-      reply.whole(text);
+      if (action.kind === "call-transaction" && EXECUTED.test(text))
+        answerExecuted(action, text, reply);
+      else reply.whole(text);
       at += 1;
     }
     answered += 1;

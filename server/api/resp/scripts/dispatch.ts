@@ -187,7 +187,7 @@ export class Dispatcher {
         this.#act(nowOf(action), reply);
         return;
       case "look":
-        action.look(this.#draft, reply);
+        finish(action.look(this.#draft, reply));
         return;
       case "write":
         this.#write(action, reply);

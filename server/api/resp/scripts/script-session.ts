@@ -50,6 +50,7 @@ export function scriptSession(
     channels,
     // PING asks how many there are.
     subscriptions: { size: 0 } as unknown as Subscriptions,
+    setTracking: absent,
     setReplies: absent,
     quit: absent,
     reset: absent,

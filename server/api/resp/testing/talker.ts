@@ -20,6 +20,10 @@ import { Waiting } from "../waiting.ts";
 export class Talker {
   readonly gateway: FakeGateway;
   readonly connection: Connection;
+  readonly client: ClientInfo = {
+    ...{ id: 7, address: "127.0.0.1:1", localAddress: "127.0.0.1:2", sinceMs: 0 },
+    ...{ name: "", library: "", libraryVersion: "" },
+  };
   /** The clients for CLIENT LIST. */
   readonly clients: ClientInfo[] = [];
   readonly killed: number[] = [];
@@ -87,15 +91,7 @@ export class Talker {
       },
       table,
       accounts: this.accounts,
-      client: {
-        id: 7,
-        address: "127.0.0.1:1",
-        localAddress: "127.0.0.1:2",
-        sinceMs: 0,
-        name: "",
-        library: "",
-        libraryVersion: "",
-      },
+      client: this.client,
       node: {
         clocks: gateway.clocks,
         clockOffset: new ClockOffset(),

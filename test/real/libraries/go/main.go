@@ -2,6 +2,7 @@
 //
 //	libraries queue PORT...   jobs through asynq
 //	libraries locks PORT...   redsync, redislock, redis_rate and ulule/limiter
+//	libraries cache PORT...   the cache of rueidis
 package main
 
 import (
@@ -16,7 +17,7 @@ func main() {
 	// It would tell of each connection that is lost.
 	logging.Disable()
 	if len(os.Args) < 3 {
-		log.Fatal("usage: libraries queue|locks PORT...")
+		log.Fatal("usage: libraries queue|locks|cache PORT...")
 	}
 	var addresses []string
 	for _, port := range os.Args[2:] {
@@ -24,6 +25,8 @@ func main() {
 	}
 	if os.Args[1] == "queue" {
 		runQueue(addresses)
+	} else if os.Args[1] == "cache" {
+		runCache(addresses)
 	} else {
 		runLocks(addresses)
 	}

@@ -1,0 +1,200 @@
+/**
+ * The keys that the clients of one node have in their caches. Changes are read from history, so it
+ * does not matter which node or protocol has made them, and an empty table costs nothing.
+ *
+ * Invariant: a key leaves the table of a tracking client only with an invalidation. An unnecessary
+ * invalidation is harmless, so in any doubt all keys are invalidated.
+ */
+import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
+import {
+  type ByteString,
+  databaseOf,
+  type KvReader,
+  keyIn,
+  nameOf,
+  textOf,
+  type VisitChange,
+} from "../../../kv/index.ts";
+import type { NodeGateway } from "../../gateway.ts";
+import { RESP_LIMITS } from "../limits.ts";
+
+export interface ClientCache {
+  invalidate(keys: readonly ByteString[] | "all"): void;
+}
+
+interface TrackedKey {
+  readonly key: ByteString;
+  readonly caches: Set<ClientCache>;
+}
+
+/** The state up to which changes were examined. A node that repairs itself gets a new reader. */
+interface Position {
+  readonly reader: KvReader;
+  readonly revision: number;
+  readonly keyCount: number;
+}
+
+interface TableParts {
+  readonly gateway: Pick<NodeGateway, "onAdvance" | "read" | "reader">;
+  readonly clock: Pick<Clock, "after" | "now">;
+}
+
+const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
+const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
+/** How often the node confirms by a linearizable read that it has all changes. */
+const CONFIRM_MS = 250;
+/** Longer than an election, so caches survive a failover. */
+const UNCONFIRMED_MS_MAX = 1_500;
+/** The memory for one key of one client, besides the name. */
+const ENTRY_BYTES = 320;
+/** A full table evicts many keys at once, so that clients get few messages. */
+const KEPT_SHARE = 0.99;
+
+export class TrackingTable {
+  readonly #parts: TableParts;
+  /** The oldest first. */
+  readonly #keys = new Map<ByteString, TrackedKey>();
+  readonly #byCache = new Map<ClientCache, Set<TrackedKey>>();
+  /** The databases in which a key was ever tracked. */
+  readonly #databases = new Set<number>();
+  #bytes = 0;
+  #position: Position | undefined;
+  #confirmedMs: MonotonicMs = 0;
+  #timer: Timer | undefined;
+
+  constructor(parts: TableParts) {
+    this.#parts = parts;
+  }
+
+  /** Tracks the changes after the present state, so the keys must not have been read earlier. */
+  add(cache: ClientCache, keys: Iterable<ByteString>): void {
+    this.#catchUp();
+    if (this.#keys.size === 0) this.#start();
+    const own = this.#byCache.get(cache) ?? new Set<TrackedKey>();
+    this.#byCache.set(cache, own);
+    for (const key of keys) {
+      const tracked = this.#keys.get(key) ?? this.#insert(key);
+      if (own.has(tracked)) continue;
+      own.add(tracked);
+      tracked.caches.add(cache);
+      this.#bytes += ENTRY_BYTES + key.length;
+    }
+    if (this.#bytes > RESP_LIMITS.trackedBytesMax) this.#invalidate(this.#oldest());
+  }
+
+  /** Returns whether the key was tracked for this cache. */
+  remove(cache: ClientCache, key: ByteString): boolean {
+    const tracked = this.#keys.get(key);
+    if (tracked === undefined || !tracked.caches.delete(cache)) return false;
+    this.#byCache.get(cache)?.delete(tracked);
+    this.#bytes -= ENTRY_BYTES + key.length;
+    if (tracked.caches.size === 0) this.#keys.delete(key);
+    if (this.#keys.size === 0) this.#timer?.cancel();
+    return true;
+  }
+
+  removeAll(cache: ClientCache): void {
+    const own = this.#byCache.get(cache) ?? [];
+    this.#byCache.delete(cache);
+    for (const { key } of own) this.remove(cache, key);
+  }
+
+  #insert(key: ByteString): TrackedKey {
+    // A key may be a slice of its whole request, which would then stay in memory.
+    const name = Buffer.from(nameOf(key), "latin1").toString("latin1");
+    const tracked: TrackedKey = { key: keyIn(databaseOf(key), name), caches: new Set() };
+    this.#keys.set(tracked.key, tracked);
+    this.#databases.add(databaseOf(key));
+    return tracked;
+  }
+
+  *#oldest(): Iterable<TrackedKey> {
+    for (const tracked of this.#keys.values()) {
+      if (this.#bytes <= KEPT_SHARE * RESP_LIMITS.trackedBytesMax) return;
+      yield tracked;
+    }
+  }
+
+  #start(): void {
+    const { gateway, clock } = this.#parts;
+    if (this.#position === undefined) gateway.onAdvance(() => this.#catchUp());
+    this.#position = positionOf(gateway.reader);
+    this.#confirmedMs = clock.now();
+    this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
+  }
+
+  /** A node that is cut off or lags sees no changes, although the other nodes make some. */
+  #confirm(): void {
+    const { gateway, clock } = this.#parts;
+    const askedMs = clock.now();
+    if (askedMs - this.#confirmedMs >= UNCONFIRMED_MS_MAX) {
+      this.#invalidateAll();
+      return;
+    }
+    this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
+    gateway.read(READ, ({ kind }) => {
+      if (kind !== "granted") return;
+      this.#confirmedMs = Math.max(this.#confirmedMs, askedMs);
+      this.#catchUp();
+    });
+  }
+
+  #catchUp(): void {
+    const from = this.#position;
+    if (this.#keys.size === 0 || from === undefined) return;
+    const { gateway } = this.#parts;
+    if (gateway.reader === from.reader && gateway.reader.revision === from.revision) return;
+    gateway.read(HERE, ({ kind }) => {
+      this.#position = positionOf(gateway.reader);
+      const changed = kind === "granted" ? this.#changed(from, this.#position) : undefined;
+      if (changed === undefined) this.#invalidateAll();
+      else this.#invalidate(changed);
+    });
+  }
+
+  /** Undefined if history lacks some changes, or has too many for one turn. */
+  #changed(from: Position, { reader, revision, keyCount }: Position): TrackedKey[] | undefined {
+    const isKept = from.revision >= reader.compactedRevision && from.revision <= revision;
+    let left: number = RESP_LIMITS.trackedAtOnceMax;
+    // The changed collections of a revision are all copied before the first one is visited.
+    const isLargeFlush = from.keyCount - keyCount > left;
+    if (reader !== from.reader || !isKept || isLargeFlush) return undefined;
+    const changed: TrackedKey[] = [];
+    const visit: VisitChange = ({ key }) => {
+      const tracked = this.#keys.get(textOf(key));
+      if (tracked !== undefined) changed.push(tracked);
+      left -= 1;
+      return left >= 0;
+    };
+    for (const database of this.#databases) {
+      reader.withCollections.changesAfter(from.revision, visit, { database });
+    }
+    return left >= 0 ? changed : undefined;
+  }
+
+  #invalidate(keys: Iterable<TrackedKey>): void {
+    const messages = new Map<ClientCache, ByteString[]>();
+    for (const { key, caches } of keys) {
+      for (const cache of caches) {
+        this.remove(cache, key);
+        const message = messages.get(cache);
+        if (message === undefined) messages.set(cache, [key]);
+        else message.push(key);
+      }
+    }
+    for (const [cache, message] of messages) cache.invalidate(message);
+  }
+
+  #invalidateAll(): void {
+    const caches = [...this.#byCache.keys()];
+    this.#timer?.cancel();
+    this.#byCache.clear();
+    this.#keys.clear();
+    this.#bytes = 0;
+    for (const cache of caches) cache.invalidate("all");
+  }
+}
+
+function positionOf(reader: KvReader): Position {
+  return { reader, revision: reader.revision, keyCount: reader.withCollections.keyCount };
+}

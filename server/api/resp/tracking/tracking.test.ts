@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { LEVEL_6 } from "../../../kv/index.ts";
+import { useRespLimits } from "../testing/limits.ts";
+import { encode, Talker } from "../testing/talker.ts";
+
+const PUSH = ">2\r\n$10\r\ninvalidate\r\n";
+const ALL = `${PUSH}_\r\n`;
+let client: Talker;
+let writer: Talker;
+
+beforeEach(async () => {
+  client = new Talker();
+  client.gateway.raiseLevel(LEVEL_6);
+  writer = new Talker(client.gateway, client.accounts);
+  await send("HELLO 3;CLIENT TRACKING ON");
+});
+
+function invalidation(...keys: readonly string[]): string {
+  return PUSH + encode(keys);
+}
+
+function send(lines: string, talker = client): Promise<string> {
+  return talker.say(`${lines.replaceAll(";", "\r\n")}\r\n`);
+}
+
+/** Returns what the tracking client gets while another client writes. */
+async function write(lines: string): Promise<string> {
+  client.sent = "";
+  assert.doesNotMatch(await send(lines, writer), /^-/mu);
+  return client.sent;
+}
+
+for (const [before, read, change] of [
+  ["PING", "GET k", "SET k 1"],
+  ["SET k 1", "MGET a k", "RENAME k b"],
+  ["SET k 1", "PTTL k", "EXPIRE k 100"],
+  ["SET k 1", "LCS k a", "MOVE k 1"],
+  ["HSET k f 1", "HGETALL k", "HSET k f 2"],
+  ["RPUSH k 1", "SORT_RO k", "LSET k 0 2"],
+  ["SADD k 1", "SUNION a k", "FLUSHALL"],
+  ["ZADD k 1 m", "ZSCORE k m", `EVAL "redis.call('zincrby', 'k', 1, 'm')" 0`],
+  ["XADD k 1 f v", "XREAD STREAMS k 0", "XADD k 2 f v"],
+  ["PING", `EVAL_RO "return redis.call('get', KEYS[1])" 1 k`, "SET k 1"],
+  ["PING", "MULTI;GET k;INCR n;EXEC", "SET k 1"],
+  ["PING", "MULTI;SELECT 3;GET k;EXEC", "SELECT 3;SET k 1"],
+] as const) {
+  test(`${change} invalidates ${read}, once`, async () => {
+    await write(before);
+    assert.doesNotMatch(await send(read), /^[->]/mu);
+    assert.equal(await write("SET other 1;SELECT 2;SET k 1;SELECT 0"), "");
+    assert.equal(await write(change), invalidation("k"));
+    assert.equal(await write("SET k again"), "");
+  });
+}
+
+test("with OPTIN, CLIENT CACHING chooses the next command or transaction", async () => {
+  await send("CLIENT TRACKING OFF;CLIENT TRACKING ON OPTIN;GET a;CLIENT CACHING YES;GET b;GET c");
+  await send("CLIENT CACHING YES;MULTI;PTTL d;GET e;EXEC;GET f");
+  assert.equal(await write("MSET a 1 b 1 c 1 d 1 e 1 f 1"), invalidation("b", "d", "e"));
+  assert.match(await send("CLIENT TRACKINGINFO"), /~2\r\n\$2\r\non\r\n\$5\r\noptin/u);
+});
+
+test("unsupported options are refused by name, and so is RESP2", async () => {
+  for (const option of ["BCAST", "NOLOOP", "OPTOUT", "PREFIX", "REDIRECT"]) {
+    assert.match(await send(`CLIENT TRACKING ON ${option} 1`), new RegExp(`^-ERR .*${option}`));
+  }
+  assert.match(await send("CLIENT TRACKING ON", writer), /^-ERR .*HELLO 3/u);
+  assert.match(await send("CLIENT TRACKING ON OPTIN"), /^-ERR .*OFF first/u);
+  assert.match(await send("CLIENT CACHING YES"), /^-ERR .*OPTIN/u);
+  assert.match(await send("MULTI;CLIENT TRACKING OFF;EXEC"), /EXECABORT/u);
+});
+
+test("a client's own write invalidates before its reply", async () => {
+  assert.equal(await send("GET k;SET k 1"), `_\r\n${invalidation("k")}+OK\r\n`);
+  assert.equal(await send("EXISTS k;FLUSHDB"), `:1\r\n${ALL}+OK\r\n`);
+});
+
+test("a change during a large read is invalidated behind its reply", async (context) => {
+  useRespLimits(context, { sliceStepsMax: 1, pageBytes: 1 });
+  await write("RPUSH k a b c");
+  await Promise.all([send("LRANGE k 0 -1"), send("DEL k", writer)]);
+  assert.equal(client.sent, invalidation("k") + encode(["a", "b", "c"]) + invalidation("k"));
+});
+
+test("a blocked client gets its invalidations", async () => {
+  await send("GET k;BLPOP jobs 0");
+  assert.equal(await write("SET k 1"), invalidation("k"));
+});
+
+test("a full table invalidates its oldest keys", async (context) => {
+  useRespLimits(context, { trackedBytesMax: 1_000 });
+  await send("GET a;GET b;GET c;GET c");
+  assert.equal(await send("GET d"), `${invalidation("a")}_\r\n`);
+  assert.ok((await send("MGET e f g h")).endsWith(`_\r\n${invalidation("e")}`));
+});
+
+test("too many keys or changes at once invalidate everything", async (context) => {
+  useRespLimits(context, { trackedAtOnceMax: 2 });
+  assert.equal(await send("EXISTS a b c"), `:0\r\n${ALL}`);
+  for (const change of ["MSET a 1 b 1 c 1", "FLUSHALL"]) {
+    await send("GET c");
+    assert.equal(await write(change), ALL);
+  }
+});
+
+test("a node that may not show its state invalidates everything", async () => {
+  await send("GET k");
+  client.gateway.readOutcome = { kind: "refused", reason: "fenced", leader: undefined };
+  assert.equal(await write("SET other 1"), ALL);
+});
+
+for (const end of ["CLIENT TRACKING OFF", "RESET;HELLO 3", "QUIT"]) {
+  test(`after ${end}, the node does nothing for tracking`, async () => {
+    await send(`GET k;${end}`);
+    if (client.isEnded) client.connection.closed();
+    client.gateway.lastRead = undefined;
+    client.clock.advance(5_000);
+    assert.equal(await write("SET k 1"), "");
+    assert.equal(client.gateway.lastRead, undefined);
+  });
+}

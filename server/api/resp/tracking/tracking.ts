@@ -1,0 +1,100 @@
+/**
+ * CLIENT TRACKING for one connection.
+ *
+ * Invariant: a reply with an outdated value is followed by an invalidation. Clients overlook an
+ * invalidation that comes before the reply, so it is repeated behind the run that reads the key.
+ * It cannot simply wait for that run, which may block while the client has an older copy.
+ */
+import { type ByteString, nameOf } from "../../../kv/index.ts";
+import type { Account } from "../accounts.ts";
+import type { Action } from "../action.ts";
+import type { CommandTable } from "../command-table.ts";
+import { RESP_LIMITS } from "../limits.ts";
+import { Reply } from "../reply.ts";
+import type { Session } from "../session.ts";
+import { type KeyAccess, keyAccessOf } from "./key-access.ts";
+import type { ClientCache, TrackingTable } from "./tracking-table.ts";
+
+export type TrackingMode = "all" | "optin";
+
+interface TrackingParts {
+  readonly table: TrackingTable;
+  readonly commands: Pick<CommandTable, "named">;
+  readonly account: Pick<Account, "mayRead">;
+  readonly send: (text: ByteString) => void;
+}
+
+export class Tracking implements ClientCache {
+  readonly mode: TrackingMode;
+  /** CLIENT CACHING YES has chosen the next command or transaction. */
+  isCaching = false;
+  readonly #parts: TrackingParts;
+  readonly #accesses = new WeakMap<Action, KeyAccess>();
+  /** The keys that the run in progress reads, and those of them that were invalidated meanwhile. */
+  #reading: ReadonlySet<ByteString> | undefined;
+  #outdated: readonly ByteString[] | "all" = [];
+
+  constructor(mode: TrackingMode, parts: TrackingParts) {
+    this.mode = mode;
+    this.#parts = parts;
+  }
+
+  /** Must be called for every command when it is compiled. */
+  compiled(action: Action, words: readonly ByteString[], { database, transaction }: Session): void {
+    const isCached = this.mode === "all" || this.isCaching;
+    if (!transaction.isOpen && words[0]?.toLowerCase() !== "client") this.isCaching = false;
+    if (action.kind === "now") return;
+    const commands = "commands" in action ? action.commands : [words];
+    const { reads, writes } = keyAccessOf(commands, database.number, this.#parts.commands);
+    // A script may name keys that its caller must not observe.
+    const cached = isCached ? reads.filter((key) => this.#parts.account.mayRead(key)) : [];
+    this.#accesses.set(action, { reads: cached, writes });
+  }
+
+  /** Must be called before the run reads or writes anything. */
+  beginRun(run: readonly Action[]): void {
+    const accesses = run.flatMap((action) => this.#accesses.get(action) ?? []);
+    for (const { writes } of accesses) this.#invalidateOwn(writes);
+    const keys = accesses.flatMap(({ reads }) => reads);
+    if (keys.length > RESP_LIMITS.trackedAtOnceMax) this.#outdated = "all";
+    else if (keys.length > 0) {
+      this.#reading = new Set(keys);
+      this.#parts.table.add(this, keys);
+    }
+  }
+
+  /** The replies of the run were sent. */
+  endRun(): void {
+    const outdated = this.#outdated;
+    this.#reading = undefined;
+    this.#outdated = [];
+    this.invalidate(outdated);
+  }
+
+  invalidate(keys: readonly ByteString[] | "all"): void {
+    if (keys !== "all" && keys.length === 0) return;
+    const reading = this.#reading;
+    if (reading !== undefined && this.#outdated !== "all") {
+      this.#outdated =
+        keys === "all" ? keys : [...this.#outdated, ...keys.filter((key) => reading.has(key))];
+    }
+    const message = new Reply();
+    message.protocol = 3;
+    message.push(2);
+    message.bulk("invalidate");
+    if (keys === "all") message.none();
+    else message.bulks(keys.map(nameOf));
+    this.#parts.send(message.take());
+  }
+
+  close(): void {
+    this.#parts.table.removeAll(this);
+  }
+
+  /** A client must read its own writes, but a follower may answer a write before it applies it. */
+  #invalidateOwn(writes: KeyAccess["writes"]): void {
+    const { table } = this.#parts;
+    if (writes === "all") table.removeAll(this);
+    this.invalidate(writes === "all" ? writes : writes.filter((key) => table.remove(this, key)));
+  }
+}
