@@ -62,23 +62,16 @@ export function comparison(usual: readonly Table[], more: string): Startable {
         "where figures go, beside those of other tables (loadtest/results/bench.json)",
       ),
       check: onOff("end with code 1 when something that was measured is missed"),
-      charts: text("DIR", "measure nothing; draw the charts of what is in the file"),
       seed: count("seed of the choice of keys", 1),
       ...SCENARIO_OPTIONS,
     },
     run: async (
-      { quick, rounds, seconds, etcd, beside, store, json, check, charts, seed, ...own },
+      { quick, rounds, seconds, etcd, beside, store, json, check, seed, ...own },
       ids,
     ) => {
       const wrong = ids.find((id) => !NAMES.includes(id));
       if (wrong !== undefined) throw new UsageError(unknown("table", wrong, NAMES));
       const file = resolve(json ?? join(ROOT, "loadtest", "results", "bench.json"));
-      if (charts !== undefined) {
-        const { drawCharts } = await import("./charts.ts");
-        for (const drawn of await drawCharts(readResults(file), resolve(charts)))
-          console.log(drawn);
-        return 0;
-      }
       const effort = quick ? QUICK : FULL;
       const composed = ownTable(own);
       const named = ALL.filter(({ id, group = id }) => ids.includes(id) || ids.includes(group));

@@ -1,11 +1,23 @@
 /** Gets the measurements of the event loop from a process that runs `loop-probe.ts`. */
 import { fileURLToPath } from "node:url";
-import type { LoopSight } from "./scale-report.ts";
 import type { ServiceProcess } from "./service-process.ts";
 import { until } from "./until.ts";
 
 export const PROBE = fileURLToPath(new URL("loop-probe.js", import.meta.url));
 const ANSWER_LIMIT_MS = 60_000;
+
+interface LoopSight {
+  /** The longest turn of the event loop, in CPU time of its thread. */
+  readonly longestMs: number;
+  /** The longest turn in wall-clock time. */
+  readonly wallMs: number;
+  /** The longest pause of the garbage collector, without its concurrent phases. */
+  readonly collectorMs: number;
+  /** The number of turns above 20 ms. `veryLong` counts those above 50 ms. */
+  readonly long: number;
+  readonly veryLong: number;
+  readonly rssBytes: number;
+}
 
 /** Returns the measurements since the previous call. */
 export async function loopSightOf(service: ServiceProcess): Promise<LoopSight> {

@@ -10,7 +10,7 @@ import { COMPARED, OVER_HTTP } from "./tables.ts";
 
 const LOADTEST = comparison(
   OVER_HTTP,
-  "more load tests: npm run loadtest -- million, memory, --batches, --scale or --beyond-memory",
+  "more load tests: npm run loadtest -- million or --beyond-memory",
 );
 const BENCH = comparison(
   COMPARED,
@@ -27,9 +27,6 @@ const OTHERS: Readonly<Record<string, readonly [about: string, load: Load]>> = {
   goals: ["the main figures, beside their goals", () => import("./goals.ts")],
   large: ["scripts, large commands and BullMQ, as ratios", () => import("./large.ts")],
   million: ["a million keys under writes: memory, log, starts", () => import("./million.ts")],
-  memory: ["what a key weighs, and how long a restart takes", () => import("./memory.ts")],
-  "--batches": ["transactions of 1,000 writes beside parsing them", () => import("./batches.ts")],
-  "--scale": ["a million keys loaded, overwritten, sent and installed", () => import("./scale.ts")],
   "--beyond-memory": ["four times the data that memory holds", () => import("./beyond-memory.ts")],
 };
 
