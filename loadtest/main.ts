@@ -17,6 +17,7 @@ const BENCH = comparison(
   "npm run bench -- goals measures the main figures in ten minutes, and judges them.\n\n" +
     "npm run bench -- large measures scripts, large commands and BullMQ.\n\n" +
     "npm run bench -- million measures a million keys under writes, also beside another build.\n\n" +
+    "npm run bench -- counts counts the calls and instructions of fixed work.\n\n" +
     "npm run bench -- --micro [--save] measures parser, commands, log and state beside a loop that " +
     "never changes. It ends with code 1 when one takes 15 % more than was saved.",
 );
@@ -49,7 +50,12 @@ async function main(args: readonly string[]): Promise<number | undefined> {
       return undefined;
     }
     case "bench":
-      if (rest.includes("--micro")) return runMicro(rest.filter((each) => each !== "--micro"));
+      if (rest[0] === "counts") return runSources("counts", rest.slice(1));
+      if (rest.includes("--micro"))
+        return runSources(
+          "micro",
+          rest.filter((each) => each !== "--micro"),
+        );
       if (["goals", "large", "million"].includes(rest[0] ?? "")) return await main(rest);
       return await BENCH.start(
         { command: "npm run bench --", about: "this store beside others" },
@@ -65,8 +71,8 @@ async function main(args: readonly string[]): Promise<number | undefined> {
   return await LOADTEST.start(title, args);
 }
 
-function runMicro(args: readonly string[]): number {
-  const script = join(ROOT, "test", "micro", "run.ts");
+function runSources(folder: string, args: readonly string[]): number {
+  const script = join(ROOT, "test", folder, "run.ts");
   const command = ["--import", "tsx", script, ...args];
   return spawnSync(process.execPath, command, { cwd: ROOT, stdio: "inherit" }).status ?? 1;
 }

@@ -42,6 +42,22 @@ const partsApart = {
 /** Lua, which a node loads with its first script (server/api/resp/scripts/lua/lua-api.ts). */
 export const LUA = "node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm";
 
+export const BUNDLING = {
+  absWorkingDir: root,
+  bundle: true,
+  format: "cjs",
+  platform: "node",
+  target: "node20",
+  logLevel: "warning",
+  // The older format has no `import()` that is cheap, and no `import.meta`.
+  supported: { "dynamic-import": false },
+  define: { "import.meta.url": "moduleUrl" },
+  // A directive counts only in front of everything else.
+  banner: {
+    js: '"use strict"; const moduleUrl = require("node:url").pathToFileURL(__filename).href;',
+  },
+};
+
 /** `plugins` may change what the sources say. */
 export function buildCommand(outdir, plugins = []) {
   mkdirSync(outdir, { recursive: true });
@@ -49,23 +65,11 @@ export function buildCommand(outdir, plugins = []) {
   if (existsSync(join(root, LUA))) copyFileSync(join(root, LUA), join(outdir, "lua.wasm"));
   else console.error(`${LUA} is missing, so EVAL will not work: run npm ci`);
   return build({
-    absWorkingDir: root,
+    ...BUNDLING,
     entryPoints: { "raft-kv": "server/node/main.ts", ...PARTS },
     outdir,
     outExtension: { ".js": ".cjs" },
-    bundle: true,
-    format: "cjs",
-    platform: "node",
-    target: "node20",
     metafile: true,
-    logLevel: "warning",
     plugins: [partsApart, ...plugins],
-    // The older format has no `import()` that is cheap, and no `import.meta`.
-    supported: { "dynamic-import": false },
-    define: { "import.meta.url": "moduleUrl" },
-    // A directive counts only in front of everything else.
-    banner: {
-      js: '"use strict"; const moduleUrl = require("node:url").pathToFileURL(__filename).href;',
-    },
   });
 }

@@ -52,6 +52,7 @@ const LONG = [
   "test/judges/trace/trace.test.ts",
   "test/virtual/limits/real-sizes.test.ts",
   "test/virtual/limits/random.test.ts",
+  "test/counts/counts.test.ts",
 ];
 
 /**

@@ -36,7 +36,6 @@ import { Tally } from "../simulation/tally.ts";
 
 const DIRECTORY = "/data";
 const HEARTBEAT_MS = 30;
-const SEGMENT_BYTES = 64 * 1024;
 const WALL_CLOCK_MS = 1_700_000_000_000;
 
 /**
@@ -167,7 +166,7 @@ export class GuardedNode {
       clusterId: "guarded",
       nodeId: this.id,
       mintIncarnation: () => 100 + this.id,
-      segmentBytes: [SEGMENT_BYTES],
+      segmentBytes: [this.#cluster.logSizes.segmentBytes],
       onFailure: (error) => {
         throw error;
       },
@@ -191,7 +190,7 @@ export class GuardedNode {
         leaseDriftBound: undefined,
       },
       snapshots: {
-        everyEntries: 40,
+        everyEntries: this.#cluster.logSizes.snapshotEntries,
         everyBytes: 1e9,
         smallSegmentsMax: 32,
         retainedEntries: 5,
@@ -326,6 +325,11 @@ export class GuardedCluster {
     this.nodes = ids.map((id) => new GuardedNode(id, this, random, this.members));
     this.until("a leader is elected", () => this.#leaders().length === 1);
     this.write(3);
+  }
+
+  /** Small, so that short tests have snapshots and several segments. */
+  get logSizes(): { readonly snapshotEntries: number; readonly segmentBytes: number } {
+    return { snapshotEntries: 40, segmentBytes: 64 * 1024 };
   }
 
   get leader(): GuardedNode {

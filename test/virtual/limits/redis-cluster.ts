@@ -129,7 +129,7 @@ export class RedisCluster extends GuardedCluster {
   }
 }
 
-function gatewayOf(node: GuardedNode): NodeGateway {
+export function gatewayOf(node: GuardedNode): NodeGateway {
   const { replica, machine } = node;
   const unused = (): never => {
     throw new Error("commands for data do not ask for this");
@@ -143,7 +143,7 @@ function gatewayOf(node: GuardedNode): NodeGateway {
     leader: () => replica.leader,
     isReady: () => replica.isReady,
     onAdvance: (listener) => replica.onAdvance(listener),
-    onHandOver: unused,
+    onHandOver: (listener) => machine.onHandOver(listener),
     status: () => memberStatus({ replica, machine, storage: node.storage }),
     askMembers: unused,
   };

@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { countCalls, savedCalls, totalOf, withWorker } from "./counter.ts";
+import { WORKLOADS } from "./workloads.ts";
+
+const RISE_MAX = 1.05;
+
+test("no workload makes over 5 % more calls than its baseline", { timeout: 300_000 }, () =>
+  withWorker(async (worker) => {
+    for (const [name, workload] of Object.entries(WORKLOADS)) {
+      const calls = totalOf(await countCalls(worker, name, workload));
+      const saved = savedCalls()[name] ?? 0;
+      // Far fewer calls mean that the counting is broken, or that the baseline guards nothing.
+      assert.ok(
+        calls <= saved * RISE_MAX && calls > saved / 2,
+        `${name} makes ${calls} calls instead of ${saved}. ` +
+          "If that is intended: npm run bench -- counts --save",
+      );
+    }
+  }),
+);
