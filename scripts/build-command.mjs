@@ -49,6 +49,7 @@ export const BUNDLING = {
   platform: "node",
   target: "node20",
   logLevel: "warning",
+  plugins: [partsApart],
   // The older format has no `import()` that is cheap, and no `import.meta`.
   supported: { "dynamic-import": false },
   define: { "import.meta.url": "moduleUrl" },
@@ -70,6 +71,6 @@ export function buildCommand(outdir, plugins = []) {
     outdir,
     outExtension: { ".js": ".cjs" },
     metafile: true,
-    plugins: [partsApart, ...plugins],
+    plugins: [...BUNDLING.plugins, ...plugins],
   });
 }
