@@ -52,3 +52,30 @@ test("Garbage is collected within long work", () => {
   Object.assign(process, { resident: 460, allocated: 300 }).progressed();
   assert.deepEqual(collected, [300]);
 });
+
+test("Garbage is collected within long work that began far from the limit", () => {
+  const time = { ms: 0, reads: 0 };
+  const process = { resident: 0, collections: 0, progressed: (): void => {} };
+  const now = (): number => {
+    time.reads += 1;
+    return time.ms;
+  };
+  collectNearLimit({
+    clock: { now, every: () => ({ cancel: () => {} }) },
+    onProgress: (listener) => {
+      process.progressed = listener;
+      return () => {};
+    },
+    memoryBytes: 2_048 * MIB,
+    residentBytes: () => process.resident * MIB,
+    allocatedBytes: () => process.resident * MIB,
+    collect: () => {
+      process.collections += 1;
+    },
+  });
+  for (let left = 160; left > 0; left -= 1) process.progressed();
+  assert.equal(time.reads, 11);
+  [time.ms, process.resident] = [100, 2_000];
+  for (let left = 16; left > 0; left -= 1) process.progressed();
+  assert.equal(process.collections, 1);
+});

@@ -15,6 +15,8 @@ const GROWTH_BYTES = 16 * MIB;
 const IDLE_LOOK_MS = 100;
 /** Within work, so much time is enough to copy tens of megabytes. */
 const LOOK_MS = 10;
+/** Far from the limit, only one of so many reports of progress reads the clock. */
+const FAR_REPORTS = 16;
 /** Collections get a third of the time at most. */
 const PAUSE_TIMES = 2;
 
@@ -32,12 +34,14 @@ export interface GarbageParts {
 /** Returns a function that ends it. */
 export function collectNearLimit(parts: GarbageParts): () => void {
   const { clock, onProgress, memoryBytes, residentBytes, allocatedBytes, collect } = parts;
-  let [leastBytes, nextMs] = [0, 0];
+  let [leastBytes, nextMs, reports] = [0, 0, 0];
+  let isFar = false;
   const look = (): void => {
     const sinceMs = clock.now();
     if (sinceMs < nextMs) return;
     const freeBytes = memoryBytes - residentBytes();
-    nextMs = sinceMs + (freeBytes > 2 * RESERVE_BYTES ? IDLE_LOOK_MS : LOOK_MS);
+    isFar = freeBytes > 2 * RESERVE_BYTES;
+    nextMs = sinceMs + (isFar ? IDLE_LOOK_MS : LOOK_MS);
     if (freeBytes > RESERVE_BYTES) return;
     const bytes = allocatedBytes();
     leastBytes = Math.min(leastBytes, bytes);
@@ -48,7 +52,11 @@ export function collectNearLimit(parts: GarbageParts): () => void {
     leastBytes = allocatedBytes();
     nextMs = clock.now() + PAUSE_TIMES * (clock.now() - sinceMs);
   };
-  const [timer, unsubscribe] = [clock.every(IDLE_LOOK_MS, look), onProgress(look)];
+  const progressed = (): void => {
+    reports = (reports + 1) % FAR_REPORTS;
+    if (!isFar || reports === 0) look();
+  };
+  const [timer, unsubscribe] = [clock.every(IDLE_LOOK_MS, look), onProgress(progressed)];
   return () => {
     timer.cancel();
     unsubscribe();
