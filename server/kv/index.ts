@@ -129,6 +129,7 @@ export type { StateHash } from "./snapshot/state-hash.ts";
 export {
   type ByteRange,
   copyOf,
+  pooledRangeOf,
   rangeIn,
   rangeOf,
   textOf,
@@ -163,6 +164,7 @@ export type {
   RevisionReader,
   WalkQuery,
 } from "./store/reader.ts";
+export { recentText } from "./store/recent-texts.ts";
 export type {
   ByteString,
   CollectionKind,

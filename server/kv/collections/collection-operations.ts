@@ -17,7 +17,7 @@ import type {
   SetElementsOperation,
   TakeOperation,
 } from "../command/collection-operation.ts";
-import { type ByteRange, rangeOf, textOf } from "../store/byte-range.ts";
+import { type ByteRange, pooledRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
 
 import type { StoredRecord } from "../store/record-store.ts";
 import { type Budget, ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
@@ -143,7 +143,7 @@ export class CollectionOperations {
     const current = head.length === 0 ? undefined : this.#recordOf(head, name);
     const sum = sumOf(operation, current);
     if (typeof sum === "string") return { kind: "refused", reason: sum, at: 0 };
-    const element = { name, value: rangeOf(sum.value), score: sum.score };
+    const element = { name, value: pooledRangeOf(sum.value), score: sum.score };
     const isAllowed = isPermitted(operation, sum.score, current);
     this.#budget.elements -= 1;
     if (isAllowed && this.#put(head, element, ALWAYS)) this.#save(key, head, revision, moment);
@@ -249,7 +249,7 @@ export class CollectionOperations {
 
   /** `isOnce`: it is certainly there. Otherwise, returns false if it is gone already. */
   #remove(head: ChangingHead, { name, score }: Element, isOnce: boolean): boolean {
-    const range = rangeOf(name);
+    const range = pooledRangeOf(name);
     if (!isOnce && this.#recordOf(head, range) === undefined) return false;
     head.length -= 1;
     for (const key of keysOfElement(head, range, score)) {

@@ -12,7 +12,7 @@
  */
 
 import { type HashSum, sumOfDatabase } from "../snapshot/hash-sum.ts";
-import { type ByteRange, copyOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, pooledCopyOf, wholeOf } from "../store/byte-range.ts";
 import { DatabaseStore, type OtherStores } from "../store/database-store.ts";
 import { Deadlines } from "../store/deadlines.ts";
 import type {
@@ -256,7 +256,7 @@ export class Collections {
   #keysIn(range: KeyRange, countMax: number): readonly ByteRange[] {
     const keys: ByteRange[] = [];
     this.elements.scan(range, ({ key }) => {
-      keys.push(copyOf(key));
+      keys.push(pooledCopyOf(key));
       return keys.length < countMax;
     });
     return keys;

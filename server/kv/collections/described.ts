@@ -6,8 +6,21 @@ import { headIn } from "./head.ts";
 /** `head` is the record if the key has a collection. */
 export function describe(record: StoredRecord, head: StoredRecord | undefined): KvRecord {
   const { type, revision, createRevision, version, lease, expiresAt, time, principal } = record;
-  const numbers = { type, revision, createRevision, version, lease, expiresAt, time, principal };
-  if (head === undefined) return { value: "", ...numbers };
+  const value = "";
+  if (head === undefined)
+    return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   const { kind, length } = headIn(head.valueBytes);
-  return { value: "", collection: { kind, length }, ...numbers };
+  const collection = { kind, length };
+  return {
+    value,
+    collection,
+    type,
+    revision,
+    createRevision,
+    version,
+    lease,
+    expiresAt,
+    time,
+    principal,
+  };
 }

@@ -14,9 +14,20 @@
  * - An engine takes keys of up to 1,200 bytes. Of a longer name, the key has the beginning and a
  *   hash, and the value has all of it (element.ts).
  */
+
 import { createHash } from "node:crypto";
-import { type ByteRange, copyOf, copyRange, rangeIn, wholeOf } from "../store/byte-range.ts";
+import {
+  type ByteRange,
+  copyOf,
+  copyRange,
+  lengthOf,
+  newRange,
+  pooledCopyOf,
+  rangeIn,
+  wholeOf,
+} from "../store/byte-range.ts";
 import type { KeyRange } from "../store/record-store.ts";
+import { setUint32, setUint48 } from "./big-endian.ts";
 
 export interface CollectionId {
   readonly revision: number;
@@ -43,7 +54,8 @@ export function isLongName({ from, to }: ByteRange): boolean {
 }
 
 export function leftoverKey(id: CollectionId): ByteRange {
-  return wholeOf(begun(LEFTOVER, id, ORDER_AT));
+  const { bytes, from } = begun(id, 0, 0);
+  return leftoverOf({ bytes, from, to: from + ORDER_AT });
 }
 
 export const LEFTOVERS: KeyRange = {
@@ -68,78 +80,71 @@ export function isKeyByScore({ bytes, from }: ByteRange): boolean {
 
 /** The key that says that records whose keys begin like this one remain. */
 export function leftoverOf(beginning: ByteRange): ByteRange {
-  const key = copyOf(beginning).bytes;
-  key[0] = LEFTOVER;
-  return wholeOf(key);
+  const key = pooledCopyOf(beginning);
+  key.bytes[key.from] = LEFTOVER;
+  return key;
 }
 
 export function rangeOfLeftover(leftover: ByteRange): KeyRange {
-  const start = copyOf(leftover).bytes;
-  start[0] = ELEMENT;
-  return rangeBehind(wholeOf(start));
+  const start = pooledCopyOf(leftover);
+  start.bytes[start.from] = ELEMENT;
+  return rangeBehind(start);
 }
 
 /** All keys with this beginning. */
 export function rangeBehind(beginning: ByteRange): KeyRange {
-  const end = copyOf(beginning).bytes;
   // The first byte says what the record is, so there is always a next beginning.
-  for (let at = end.length - 1; at >= 0; at -= 1) {
-    const byte = (end[at] ?? 0) + 1;
-    end[at] = byte;
-    if (byte < 256) break;
-  }
-  return { start: beginning, end: wholeOf(end) };
+  return { start: beginning, end: incremented(pooledCopyOf(beginning)) };
 }
 
-/** All records of a collection, or those of one order. */
-export function rangeOfCollection(id: CollectionId, order?: Order): KeyRange {
-  const start = begun(ELEMENT, id, ORDER_AT + 1);
-  const end = begun(ELEMENT, id, ORDER_AT + 1);
-  start[ORDER_AT] = order === undefined ? 0 : ORDERS[order];
-  end[ORDER_AT] = order === undefined ? BEHIND_ORDERS : ORDERS[order] + 1;
-  return { start: wholeOf(start), end: wholeOf(end) };
-}
-
-export function keyByName(id: CollectionId, name: ByteRange): ByteRange {
-  const length = nameLength(name);
-  const key = begun(ELEMENT, id, ORDER_AT + 1 + length);
-  key[ORDER_AT] = ORDERS.name;
-  writeName(key, ORDER_AT + 1, name);
-  return wholeOf(key);
-}
-
-/** Returns a key that consists of these bytes behind the order. */
-export function keyByBytes(id: CollectionId, order: Order, bytes: Uint8Array): ByteRange {
-  const key = begun(ELEMENT, id, ORDER_AT + 1 + bytes.length);
-  key[ORDER_AT] = ORDERS[order];
-  key.set(bytes, ORDER_AT + 1);
-  return wholeOf(key);
-}
-
-export function keyByScore(id: CollectionId, score: number, name: ByteRange): ByteRange {
-  const key = begun(ELEMENT, id, SCORE_AT + SCORE_BYTES + nameLength(name));
-  key[ORDER_AT] = ORDERS.score;
-  writeScore(key, SCORE_AT, score);
-  writeName(key, SCORE_AT + SCORE_BYTES, name);
-  return wholeOf(key);
-}
-
-/** The position before all elements with this score, or behind them. */
-export function boundOfScore(id: CollectionId, score: number, isBehind: boolean): ByteRange {
-  const { bytes } = keyByScore(id, score, wholeOf(Buffer.alloc(0)));
-  for (let at = bytes.length - 1; isBehind && at >= SCORE_AT; at -= 1) {
+function incremented(key: ByteRange): ByteRange {
+  const { bytes, from, to } = key;
+  for (let at = to - 1; at >= from; at -= 1) {
     const byte = (bytes[at] ?? 0) + 1;
     bytes[at] = byte;
     if (byte < 256) break;
   }
-  return wholeOf(bytes);
+  return key;
+}
+
+/** All records of a collection, or those of one order. */
+export function rangeOfCollection(id: CollectionId, order?: Order): KeyRange {
+  const first = order === undefined ? 0 : ORDERS[order];
+  const behind = order === undefined ? BEHIND_ORDERS : first + 1;
+  return { start: begun(id, first, 0), end: begun(id, behind, 0) };
+}
+
+export function keyByName(id: CollectionId, name: ByteRange): ByteRange {
+  const key = begun(id, ORDERS.name, nameLength(name));
+  writeName(key.bytes, key.from + ORDER_AT + 1, name);
+  return key;
+}
+
+/** Returns a key that consists of these bytes behind the order. */
+export function keyByBytes(id: CollectionId, order: Order, bytes: Uint8Array): ByteRange {
+  const key = begun(id, ORDERS[order], bytes.length);
+  key.bytes.set(bytes, key.from + ORDER_AT + 1);
+  return key;
+}
+
+export function keyByScore(id: CollectionId, score: number, name: ByteRange): ByteRange {
+  const key = begun(id, ORDERS.score, SCORE_BYTES + nameLength(name));
+  writeScore(key.bytes, key.from + SCORE_AT, score);
+  writeName(key.bytes, key.from + SCORE_AT + SCORE_BYTES, name);
+  return key;
+}
+
+/** The position before all elements with this score, or behind them. */
+export function boundOfScore(id: CollectionId, score: number, isBehind: boolean): ByteRange {
+  const key = keyByScore(id, score, newRange(0));
+  return isBehind ? incremented(key) : key;
 }
 
 /** Returns the key of the same element in another collection. */
 export function withId(key: ByteRange, id: CollectionId): ByteRange {
-  const copy = begun(ELEMENT, id, key.to - key.from);
-  key.bytes.copy(copy, ORDER_AT, key.from + ORDER_AT, key.to);
-  return wholeOf(copy);
+  const copy = begun(id, 0, lengthOf(key) - ORDER_AT - 1);
+  key.bytes.copy(copy.bytes, copy.from + ORDER_AT, key.from + ORDER_AT, key.to);
+  return copy;
 }
 
 /** Returns the name as far as the key of an element has it. */
@@ -184,11 +189,14 @@ export function scoreAt(source: Buffer, at: number): number {
   return SCORE.readDoubleBE(0);
 }
 
-function begun(kind: number, { revision, ordinal }: CollectionId, length: number): Buffer {
-  const key = Buffer.allocUnsafe(length);
-  key[0] = kind;
-  key.writeUIntBE(revision, 1, REVISION_BYTES);
-  key.writeUInt32BE(ordinal, 1 + REVISION_BYTES);
+/** Returns a key with room for so many bytes behind the order. */
+function begun({ revision, ordinal }: CollectionId, order: number, restBytes: number): ByteRange {
+  const key = newRange(ORDER_AT + 1 + restBytes);
+  const { bytes, from } = key;
+  bytes[from] = ELEMENT;
+  setUint48(bytes, from + 1, revision);
+  setUint32(bytes, from + 1 + REVISION_BYTES, ordinal);
+  bytes[from + ORDER_AT] = order;
   return key;
 }
 

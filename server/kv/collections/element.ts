@@ -5,12 +5,13 @@
  *     length of the name 4 | name | value
  */
 import type { ElementOf } from "../command/collection-operation.ts";
-import { type ByteRange, copyRange, textOf, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, copyRange, newRange, textOf, wholeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { RecordView, StoredRecord } from "../store/record-store.ts";
 import {
   type CollectionId,
   isLongName,
+  keyByBytes,
   keyByName,
   keyByScore,
   nameInKey,
@@ -95,11 +96,7 @@ export function elementByScore(
 
 /** For a name as the key of another record has it. */
 function keyByStoredName(id: CollectionId, name: ByteRange): ByteRange {
-  const { bytes } = keyByName(id, NO_TEXT);
-  const key = Buffer.allocUnsafe(bytes.length + name.to - name.from);
-  bytes.copy(key);
-  copyRange(name, key, bytes.length);
-  return wholeOf(key);
+  return keyByBytes(id, "name", name.bytes.subarray(name.from, name.to));
 }
 
 /** Returns the keys of the records of one element. */
@@ -113,7 +110,7 @@ export function keysOfElement(
 }
 
 function scoreBytes(score: number): ByteRange {
-  const bytes = Buffer.allocUnsafe(SCORE_BYTES);
-  writeScore(bytes, 0, score);
-  return wholeOf(bytes);
+  const range = newRange(SCORE_BYTES);
+  writeScore(range.bytes, range.from, score);
+  return range;
 }

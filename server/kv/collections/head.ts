@@ -4,10 +4,12 @@
  *
  *     kind 1 | id 10 | number of elements 6 | their size 6 | [state of a stream]
  */
+
 import { assert } from "../../../raft/index.ts";
-import { type ByteRange, wholeOf } from "../store/byte-range.ts";
+import { type ByteRange, newRange } from "../store/byte-range.ts";
 import type { CollectionKind } from "../store/record.ts";
 import { type BytesOf, bytesOfRecord } from "../store/version.ts";
+import { setUint32, setUint48, uint32At, uint48At } from "./big-endian.ts";
 import type { KeyStores } from "./collections.ts";
 import type { CollectionId } from "./element-key.ts";
 import {
@@ -64,7 +66,6 @@ export function isOfKind(wanted: CollectionKind | "members", { kind }: Head): bo
 
 /** The positions are part of the format. */
 const COLLECTION_KINDS: readonly CollectionKind[] = ["hash", "set", "sorted-set", "list", "stream"];
-const NUMBER_BYTES = 6;
 const REVISION_AT = 1;
 const ORDINAL_AT = 7;
 const LENGTH_AT = 11;
@@ -72,26 +73,27 @@ const BYTES_AT = 17;
 export const HEAD_BYTES = 23;
 
 export function writeHead({ kind, id, length, bytes, stream }: Head): ByteRange {
-  const value = Buffer.allocUnsafe(HEAD_BYTES + (stream === undefined ? 0 : STREAM_STATE_BYTES));
-  if (stream !== undefined) writeStreamState(value, HEAD_BYTES, stream);
-  value[0] = COLLECTION_KINDS.indexOf(kind);
-  value.writeUIntBE(id.revision, REVISION_AT, NUMBER_BYTES);
-  value.writeUInt32BE(id.ordinal, ORDINAL_AT);
-  value.writeUIntBE(length, LENGTH_AT, NUMBER_BYTES);
-  value.writeUIntBE(bytes, BYTES_AT, NUMBER_BYTES);
-  return wholeOf(value);
+  const range = newRange(HEAD_BYTES + (stream === undefined ? 0 : STREAM_STATE_BYTES));
+  const { bytes: value, from } = range;
+  if (stream !== undefined) writeStreamState(value, from + HEAD_BYTES, stream);
+  value[from] = COLLECTION_KINDS.indexOf(kind);
+  setUint48(value, from + REVISION_AT, id.revision);
+  setUint32(value, from + ORDINAL_AT, id.ordinal);
+  setUint48(value, from + LENGTH_AT, length);
+  setUint48(value, from + BYTES_AT, bytes);
+  return range;
 }
 
 export function headIn({ bytes, from }: ByteRange): Head {
   const kind = COLLECTION_KINDS[bytes[from] ?? COLLECTION_KINDS.length];
   assert(kind !== undefined, "a collection has a known kind");
-  const revision = bytes.readUIntBE(from + REVISION_AT, NUMBER_BYTES);
-  const ordinal = bytes.readUInt32BE(from + ORDINAL_AT);
+  const revision = uint48At(bytes, from + REVISION_AT);
+  const ordinal = uint32At(bytes, from + ORDINAL_AT);
   return {
     kind,
     id: { revision, ordinal },
-    length: bytes.readUIntBE(from + LENGTH_AT, NUMBER_BYTES),
-    bytes: bytes.readUIntBE(from + BYTES_AT, NUMBER_BYTES),
+    length: uint48At(bytes, from + LENGTH_AT),
+    bytes: uint48At(bytes, from + BYTES_AT),
     stream: kind === "stream" ? streamStateAt(bytes, from + HEAD_BYTES) : undefined,
   };
 }

@@ -1,6 +1,6 @@
 /** Shows protocols that know collections all keys. */
 import { PausableReader } from "../reading/pausable-reader.ts";
-import { keyRangeOf, textOf } from "../store/byte-range.ts";
+import { keyRangeOf, passingRangeOf, textOf } from "../store/byte-range.ts";
 import type { Expiring } from "../store/deadlines.ts";
 import type { KeyReader, PinnedReader } from "../store/reader.ts";
 import { readerOf } from "../store/revision-reader.ts";
@@ -30,6 +30,7 @@ export function keyReader(present: () => Present): KeyReader {
       return bothOf(expiring, collections.deadlines);
     },
     ...readerOf(merged),
+    get: (key) => merged().get(passingRangeOf(key)),
     countCollections: ({ start, end, revision, limit }) => {
       let count = 0;
       const { heads } = present().collections;

@@ -15,7 +15,7 @@ import type {
   SetItemOperation,
   TrimOperation,
 } from "../command/list-operation.ts";
-import { type ByteRange, copyOf, isSameKey, textOf } from "../store/byte-range.ts";
+import { type ByteRange, isSameKey, lengthOf, pooledCopyOf, textOf } from "../store/byte-range.ts";
 import type { StoredRecord } from "../store/record-store.ts";
 import { bytesOfRecord, recordBytes } from "../store/version.ts";
 import type { Budget } from "../transaction/budget.ts";
@@ -77,10 +77,10 @@ export class ListOperations {
     }
     const budget = this.#budget;
     if (!budget.canTell) return refused("too-large");
-    const value = copyOf(outermost.valueBytes);
-    budget.answerBytes -= value.to;
-    budget.writtenBytes -= value.to;
-    this.#remove(source, copyOf(nameInKey(outermost.key)));
+    const value = pooledCopyOf(outermost.valueBytes);
+    budget.answerBytes -= lengthOf(value);
+    budget.writtenBytes -= lengthOf(value);
+    this.#remove(source, pooledCopyOf(nameInKey(outermost.key)));
     if (isSameKey(key, to)) {
       this.#append(source, end, [value]);
       this.#save(key, source, revision, moment);
@@ -102,7 +102,7 @@ export class ListOperations {
   ): OperationResult {
     const record = this.#itemAt(head, rank < 0 ? head.length + rank : rank);
     if (record === undefined) return refused("out-of-range");
-    const itemKey = copyOf(record.key);
+    const itemKey = pooledCopyOf(record.key);
     head.bytes += value.to - value.from - (record.valueBytes.to - record.valueBytes.from);
     this.#collections.putElement(itemKey, value, false);
     this.#budget.elements -= 1;
@@ -136,7 +136,7 @@ export class ListOperations {
   #placeAt(head: Head, rank: number, isNearAfter: boolean): ByteRange | undefined {
     const [before, after] = [rank - 1, rank].map((at) => {
       const record = at < 0 ? undefined : this.#itemAt(head, at);
-      return record === undefined ? undefined : copyOf(nameInKey(record.key));
+      return record === undefined ? undefined : pooledCopyOf(nameInKey(record.key));
     });
     if (before !== undefined && after !== undefined) {
       return placeBetween(before, after, isNearAfter);
@@ -157,7 +157,7 @@ export class ListOperations {
     let isMore = false;
     const isCompared = this.#visitEqual(head, value, count < 0, (place) => {
       isMore = places.length === most;
-      if (!isMore) places.push(copyOf(place));
+      if (!isMore) places.push(pooledCopyOf(place));
       return !isMore && places.length < wanted;
     });
     // Whoever asks again for the same number would remove too many.
@@ -198,7 +198,7 @@ export class ListOperations {
       const value = this.#collections.elements.find(key)?.valueBytes;
       assert(value !== undefined, "an item that remains exists");
       this.#budget.writtenBytes -= value.to - value.from;
-      return copyOf(value);
+      return pooledCopyOf(value);
     });
     this.#collections.leave(head);
     [head.length, head.bytes] = [0, 0];
@@ -212,9 +212,9 @@ export class ListOperations {
     const start = from < to ? this.#itemAt(head, from) : undefined;
     if (start === undefined) return [];
     const keys: ByteRange[] = [];
-    const range = { ...rangeOfCollection(head.id, "name"), start: copyOf(start.key) };
+    const range = { ...rangeOfCollection(head.id, "name"), start: pooledCopyOf(start.key) };
     this.#collections.elements.scan(range, ({ key }) => {
-      keys.push(copyOf(key));
+      keys.push(pooledCopyOf(key));
       return keys.length < to - from;
     });
     return keys;
@@ -250,7 +250,7 @@ export class ListOperations {
   #append(head: ChangingHead, end: ListEnd, values: readonly ByteRange[]): void {
     const isBehind = end === "last";
     const outermost = this.#outermost(head, end);
-    let place = outermost === undefined ? undefined : copyOf(nameInKey(outermost.key));
+    let place = outermost === undefined ? undefined : pooledCopyOf(nameInKey(outermost.key));
     for (const value of values) {
       place = place === undefined ? FIRST_PLACE : placeBeyond(place, isBehind);
       this.#put(head, place, value);

@@ -3,7 +3,9 @@
  * copied page by page while the values are scanned. A head is shown as a record with an empty
  * value, which says what the collection is.
  */
+
 import { type ByteRange, compareRanges, copyOf, textOf, wholeOf } from "../store/byte-range.ts";
+import type { KvRecord } from "../store/record.ts";
 import type {
   KeyRange,
   PassOver,
@@ -17,7 +19,7 @@ import type {
 import type { KeyStores } from "./collections.ts";
 import { describe } from "./described.ts";
 import { keyBehind } from "./element-key.ts";
-import { bytesOfCollection } from "./head.ts";
+import { bytesOfCollection, headIn } from "./head.ts";
 
 type Scanned = Pick<RecordView, "count" | "find" | "scan">;
 
@@ -39,6 +41,14 @@ export class MergedKeys implements Scanned {
     if (record !== undefined) return record;
     const head = this.#heads.find(key);
     return head === undefined ? undefined : shownHead(head);
+  }
+
+  /** Returns a copy, which costs less than `find`. */
+  get(key: ByteRange): KvRecord | undefined {
+    const record = this.#records.find(key);
+    if (record !== undefined) return record.copy();
+    const head = this.#heads.find(key);
+    return head === undefined ? undefined : recordOfHead(head);
   }
 
   count(range: KeyRange): number {
@@ -135,11 +145,14 @@ function shownChange(change: RecordChange): RecordChange {
   return { kind: "delete", key, revision, previous, cause, time, principal };
 }
 
+function recordOfHead(head: StoredRecord): KvRecord {
+  const { kind, length } = headIn(head.valueBytes);
+  return { ...describe(head, head), collection: { bytes: bytesOfCollection(head), kind, length } };
+}
+
 function shownHead(head: StoredRecord): StoredRecord {
   const key = copyOf(head.key);
-  const plain = describe(head, head);
-  const collection = plain.collection && { bytes: bytesOfCollection(head), ...plain.collection };
-  const record = { ...plain, collection };
+  const record = recordOfHead(head);
   return {
     key,
     valueBytes: NOTHING,

@@ -4,7 +4,9 @@
  * all digits, and each push the next digit on its side. An item between two neighbours gets the
  * next digit of one of them, or one digit more.
  */
-import { type ByteRange, compareRanges, copyOf, wholeOf } from "../store/byte-range.ts";
+
+import { type ByteRange, compareRanges, copyOf, newRange, wholeOf } from "../store/byte-range.ts";
+import { setUint48, uint48At } from "./big-endian.ts";
 
 const DIGIT_BYTES = 6;
 const MIDDLE = 2 ** 47;
@@ -21,12 +23,14 @@ function digits(digit: number): Buffer {
 }
 
 function firstDigit({ bytes, from }: ByteRange): number {
-  return bytes.readUIntBE(from, DIGIT_BYTES);
+  return uint48At(bytes, from);
 }
 
 /** Returns the place before or behind all others, of which `outermost` is the last one there. */
 export function placeBeyond(outermost: ByteRange, isBehind: boolean): ByteRange {
-  return wholeOf(digits(firstDigit(outermost) + (isBehind ? 1 : -1)));
+  const place = newRange(DIGIT_BYTES);
+  setUint48(place.bytes, place.from, firstDigit(outermost) + (isBehind ? 1 : -1));
+  return place;
 }
 
 /** Returns the place with the same beginning and the next digit at its end. */

@@ -20,8 +20,8 @@ export function visitEqual(
 ): number {
   let compared = 0;
   if (head.length === 0) return compared;
-  const range = { reverse, ...rangeOfCollection(head.id, "name") };
-  elements.scan(range, (item) => {
+  const { start, end } = rangeOfCollection(head.id, "name");
+  elements.scan({ start, end, reverse }, (item) => {
     compared += 1;
     // An engine only decodes the keys that are read.
     const goesOn = !isEqual(item.valueBytes, value) || visit(nameInKey(item.key), compared - 1);

@@ -2,7 +2,9 @@
  * The ids of entries in a stream: milliseconds and a number, in eight bytes each, the highest byte
  * first. So their order is that of the bytes.
  */
+import { writeBytes } from "../bytes.ts";
 import type { EntryId, NewId } from "../command/stream-operation.ts";
+import { setUint32, uint32At } from "./big-endian.ts";
 
 const HALF_BYTES = 8;
 const ZEROS = "\0".repeat(HALF_BYTES);
@@ -12,21 +14,38 @@ export const LAST_ID: EntryId = "\xff".repeat(2 * HALF_BYTES);
 /** Behind any id that does not begin so, there are more ids than one transaction has entries. */
 export const LAST_IDS = LAST_ID.slice(0, -4);
 
+const TWO_32 = 2 ** 32;
+const SCRATCH = Buffer.alloc(2 * HALF_BYTES);
+const ID_CODES = [...SCRATCH];
+
+/** Each look at the head of a stream reads two ids, for which native code would take longer. */
+export function idIn(bytes: Buffer, at: number): EntryId {
+  for (let next = 0; next < ID_CODES.length; next += 1) ID_CODES[next] = bytes[at + next] ?? 0;
+  return String.fromCharCode(...ID_CODES);
+}
+
+/** The next call uses the same buffer. */
+function bytesOf(id: EntryId): Buffer {
+  writeBytes(SCRATCH, id, 0);
+  return SCRATCH;
+}
+
 /** Returns undefined behind the last of all ids. */
 export function idBehind(id: EntryId): EntryId | undefined {
-  const bytes = Buffer.from(id, "latin1");
+  const bytes = bytesOf(id);
   for (let at = bytes.length - 1; at >= 0; at -= 1) {
     const byte = (bytes[at] ?? 0) + 1;
     bytes[at] = byte;
-    if (byte < 256) return bytes.toString("latin1");
+    if (byte < 256) return idIn(bytes, 0);
   }
   return undefined;
 }
 
 export function idAt(ms: number): EntryId {
-  const bytes = Buffer.alloc(HALF_BYTES);
-  bytes.writeBigUInt64BE(BigInt(ms));
-  return bytes.toString("latin1") + ZEROS;
+  setUint32(SCRATCH, 0, ms / TWO_32);
+  setUint32(SCRATCH, 4, ms);
+  for (let at = HALF_BYTES; at < SCRATCH.length; at += 1) SCRATCH[at] = 0;
+  return idIn(SCRATCH, 0);
 }
 
 function msOf(id: EntryId): string {
@@ -75,6 +94,11 @@ export function idFrom(text: string | undefined, sequence = 0n): EntryId | undef
 }
 
 export function textOfId(id: EntryId): string {
-  const bytes = Buffer.from(id, "latin1");
-  return `${bytes.readBigUInt64BE(0)}-${bytes.readBigUInt64BE(8)}`;
+  const bytes = bytesOf(id);
+  return `${halfAt(bytes, 0)}-${halfAt(bytes, HALF_BYTES)}`;
+}
+
+function halfAt(bytes: Buffer, at: number): number | bigint {
+  const value = uint32At(bytes, at) * TWO_32 + uint32At(bytes, at + 4);
+  return Number.isSafeInteger(value) ? value : bytes.readBigUInt64BE(at);
 }

@@ -12,7 +12,7 @@
 import { LIMITS } from "../../../clients/contract.ts";
 import type { EntryId } from "../command/stream-operation.ts";
 import { JOB_STATES, type JobState } from "../queues/job-state.ts";
-import { type ByteRange, rangeOf } from "../store/byte-range.ts";
+import { type ByteRange, lengthOf, pooledRangeOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordView } from "../store/record-store.ts";
 import {
   type CollectionId,
@@ -22,8 +22,8 @@ import {
   rangeBehind,
   rangeOfCollection,
 } from "./element-key.ts";
-import { LAST_ID, ZERO_ID } from "./stream-id.ts";
-import { atMost, groupIn, idIn } from "./stream-records.ts";
+import { idIn, LAST_ID, ZERO_ID } from "./stream-id.ts";
+import { atMost, groupIn } from "./stream-records.ts";
 
 const ID_BYTES = 16;
 const TIME_BYTES = 6;
@@ -35,7 +35,7 @@ type Part = keyof typeof PARTS;
 export const STREAM_NAME_BYTES_MAX = LIMITS.groupBytesMax;
 
 export function entryKey(id: CollectionId, entry: EntryId): ByteRange {
-  return keyByName(id, rangeOf(entry));
+  return keyByName(id, pooledRangeOf(entry));
 }
 
 /**
@@ -132,7 +132,7 @@ export function consumersOf(id: CollectionId, group: number): KeyRange {
 
 /** Returns the name in the key of a consumer. */
 export function consumerInKey({ bytes, from, to }: ByteRange): ByteRange {
-  const before = keyByBytes({ revision: 0, ordinal: 0 }, "work", ordinal(0)).to + 1;
+  const before = lengthOf(workOf({ revision: 0, ordinal: 0 }, 0)) + 1;
   return { bytes, from: from + before, to };
 }
 

@@ -5,12 +5,11 @@
 import type { OperationResult } from "../answers/result.ts";
 import type {
   ChangeStreamOperation,
-  EntryId,
   ReadStreamOperation,
   StreamChange,
   Trim,
 } from "../command/stream-operation.ts";
-import type { ByteRange } from "../store/byte-range.ts";
+import { type ByteRange, pooledCopyOf } from "../store/byte-range.ts";
 import { Budget } from "../transaction/budget.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
@@ -20,7 +19,7 @@ import { done, type Executed, elementsOf } from "./executed.ts";
 import { GroupOperations } from "./group-operations.ts";
 import { OpenStream } from "./open-stream.ts";
 import { ZERO_ID } from "./stream-id.ts";
-import { entryInKey, entryKey } from "./stream-key.ts";
+import { entryKey } from "./stream-key.ts";
 import { readStream } from "./stream-reads.ts";
 import { examinedInStream, isExact } from "./stream-sizes.ts";
 
@@ -142,21 +141,20 @@ export class StreamOperations {
   ): { readonly count: number; readonly isMore: boolean } {
     const most = Math.min(trim.limit, removable);
     const surplus = trim.by === "length" ? Math.max(0, stream.length - trim.length) : stream.length;
-    const end = trim.by === "id" ? entryKey(stream.id, trim.id) : undefined;
-    const entries = rangeOfCollection(stream.id, "name");
-    const ids: EntryId[] = [];
+    if (surplus === 0) return { count: 0, isMore: false };
+    const { start, end: last } = rangeOfCollection(stream.id, "name");
+    const end = trim.by === "id" ? entryKey(stream.id, trim.id) : last;
+    const keys: ByteRange[] = [];
     let isMore = false;
-    if (surplus > 0) {
-      stream.elements.scan({ ...entries, end: end ?? entries.end }, ({ key }) => {
-        isMore = ids.length === most;
-        if (!isMore) ids.push(entryInKey(key));
-        return !isMore && ids.length < surplus;
-      });
-    }
-    for (const id of ids) stream.remove(entryKey(stream.id, id));
-    stream.length -= ids.length;
-    this.#budget.elements -= ids.length;
-    return { count: ids.length, isMore: isMore && ids.length < trim.limit };
+    stream.elements.scan({ start, end }, ({ key }) => {
+      isMore = keys.length === most;
+      if (!isMore) keys.push(pooledCopyOf(key));
+      return !isMore && keys.length < surplus;
+    });
+    for (const key of keys) stream.remove(key);
+    stream.length -= keys.length;
+    this.#budget.elements -= keys.length;
+    return { count: keys.length, isMore: isMore && keys.length < trim.limit };
   }
 }
 

@@ -2,10 +2,12 @@
  * What the records of a stream contain besides its entries. Answers have these values as they are,
  * so protocols read them with these functions.
  */
+import { writeBytes } from "../bytes.ts";
 import type { EntryId } from "../command/stream-operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
-import { ZERO_ID } from "./stream-id.ts";
+import { setUint32, setUint48, uint32At, uint48At } from "./big-endian.ts";
+import { idIn, ZERO_ID } from "./stream-id.ts";
 
 /** The head of a stream has it behind what all collections have. */
 export interface StreamState {
@@ -82,13 +84,13 @@ export function atMost(count: number): number {
 }
 
 export function writeStreamState(target: Buffer, at: number, state: StreamState): void {
-  target.write(state.last, at, "latin1");
-  target.write(state.deleted, at + ID_BYTES, "latin1");
+  writeBytes(target, state.last, at);
+  writeBytes(target, state.deleted, at + ID_BYTES);
   const rest = at + 2 * ID_BYTES;
-  target.writeUIntBE(atMost(state.added), rest, NUMBER_BYTES);
-  target.writeUIntBE(state.records, rest + NUMBER_BYTES, NUMBER_BYTES);
-  target.writeUInt32BE(state.groups, rest + 2 * NUMBER_BYTES);
-  target.writeUInt32BE(state.groupsMade, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES);
+  setUint48(target, rest, atMost(state.added));
+  setUint48(target, rest + NUMBER_BYTES, state.records);
+  setUint32(target, rest + 2 * NUMBER_BYTES, state.groups);
+  setUint32(target, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES, state.groupsMade);
 }
 
 export function streamStateAt(source: Buffer, at: number): StreamState {
@@ -96,10 +98,10 @@ export function streamStateAt(source: Buffer, at: number): StreamState {
   return {
     last: idIn(source, at),
     deleted: idIn(source, at + ID_BYTES),
-    added: source.readUIntBE(rest, NUMBER_BYTES),
-    records: source.readUIntBE(rest + NUMBER_BYTES, NUMBER_BYTES),
-    groups: source.readUInt32BE(rest + 2 * NUMBER_BYTES),
-    groupsMade: source.readUInt32BE(rest + 2 * NUMBER_BYTES + ORDINAL_BYTES),
+    added: uint48At(source, rest),
+    records: uint48At(source, rest + NUMBER_BYTES),
+    groups: uint32At(source, rest + 2 * NUMBER_BYTES),
+    groupsMade: uint32At(source, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES),
   };
 }
 
@@ -176,10 +178,6 @@ function threeNumbers(ordinal: number, first: number, second: number): Buffer {
   bytes.writeUIntBE(atMost(first), ORDINAL_BYTES, NUMBER_BYTES);
   bytes.writeUIntBE(atMost(second), ORDINAL_BYTES + NUMBER_BYTES, NUMBER_BYTES);
   return bytes;
-}
-
-export function idIn(bytes: Buffer, at: number): EntryId {
-  return bytes.toString("latin1", at, at + ID_BYTES);
 }
 
 /** What the score of an element says if it is not an entry that exists. */

@@ -73,6 +73,7 @@ function refusalOfChange(
       const last = head?.stream?.last ?? ZERO_ID;
       if (head === undefined && change.onlyExisting) return undefined;
       if (last === LAST_ID) return "overflow";
+      if (change.id.kind === "now") return undefined;
       return nextId(change.id, last, 0) === undefined ? "out-of-range" : undefined;
     }
     case "trim":

@@ -2,7 +2,9 @@
  * Bytes in a buffer that belongs to other code: a key in a log entry, a value in the store. They
  * must be read or copied at once, since the buffer may have other contents later.
  */
+
 import { databaseOf, keyIn } from "./database.ts";
+import { recentText } from "./recent-texts.ts";
 import type { ByteString } from "./record.ts";
 import { areWordsWorthIt, wordsOf } from "./words.ts";
 
@@ -33,6 +35,41 @@ function shortBytesOf(text: ByteString): Buffer {
   const bytes = Buffer.allocUnsafe(text.length);
   for (let at = 0; at < text.length; at += 1) bytes[at] = text.charCodeAt(at);
   return bytes;
+}
+
+const POOL_BYTES = 16 * 1_024;
+let pool = Buffer.alloc(0);
+let pooledBytes = 0;
+
+/**
+ * Returns room that the caller must fill, and may keep. Short ranges share a buffer, because even a
+ * Buffer from the pool of Node.js costs more than a look-up of the key in it.
+ */
+export function newRange(length: number): ByteRange {
+  if (length > POOL_BYTES / 8) return wholeOf(Buffer.allocUnsafe(length));
+  if (pooledBytes + length > pool.length) {
+    pool = Buffer.allocUnsafeSlow(POOL_BYTES);
+    pooledBytes = 0;
+  }
+  pooledBytes += length;
+  return { bytes: pool, from: pooledBytes - length, to: pooledBytes };
+}
+
+/** Like `rangeOf`, but the range may be a part of its buffer. */
+export function pooledRangeOf(text: ByteString): ByteRange {
+  if (databaseOf(text) !== 0) return rangeOf(text);
+  const range = newRange(text.length);
+  const { bytes, from } = range;
+  if (text.length > SHORT_TEXT_BYTES) bytes.write(text, from, "latin1");
+  else for (let at = 0; at < text.length; at += 1) bytes[from + at] = text.charCodeAt(at);
+  return range;
+}
+
+/** Like `copyOf`, but the range may be a part of its buffer. */
+export function pooledCopyOf(range: ByteRange): ByteRange {
+  const copy = newRange(range.to - range.from);
+  copyRange(range, copy.bytes, copy.from);
+  return rangeIn(range.database ?? 0, copy);
 }
 
 /** Returns the key with the same name in this database. */
@@ -69,6 +106,11 @@ export function textOf({ bytes, from, to, database = 0 }: ByteRange): ByteString
   return keyIn(database, bytes.toString("latin1", from, to));
 }
 
+/** Like `textOf`, for a key that is likely to come again soon. */
+export function recentTextOf({ bytes, from, to, database = 0 }: ByteRange): ByteString {
+  return keyIn(database, recentText(bytes, from, to));
+}
+
 /** Returns bytes that may be kept. */
 export function copyOf(range: ByteRange): ByteRange {
   const bytes = Buffer.allocUnsafe(range.to - range.from);
@@ -84,7 +126,12 @@ export function copyRange(source: ByteRange, target: Buffer, at: number): void {
   }
   let next = from;
   let put = at;
-  if (areWordsWorthIt(bytes, to - from) && areWordsWorthIt(target, to - from)) {
+  // Short copies go between too many buffers for their views to be kept.
+  if (
+    to - from > SHORT_BYTES &&
+    areWordsWorthIt(bytes, to - from) &&
+    areWordsWorthIt(target, to - from)
+  ) {
     const words = wordsOf(bytes);
     const targetWords = wordsOf(target);
     for (; next + 4 <= to; next += 4, put += 4) {

@@ -11,6 +11,9 @@ export class Keys {
   readonly #slots: Slots;
   readonly #index: HashIndex;
   readonly #tree: KeyTree;
+  /** An operation looks its key up several times before it writes. */
+  #lastKey: ByteRange | undefined;
+  #lastSlot = 0;
 
   constructor(slots: Slots, items: Items) {
     this.#slots = slots;
@@ -20,7 +23,14 @@ export class Keys {
 
   /** 0 for none. */
   find(key: ByteRange): number {
-    return this.#index.find(key);
+    if (key !== this.#lastKey) this.#lastSlot = this.#index.find(key);
+    this.#lastKey = key;
+    return this.#lastSlot;
+  }
+
+  /** Also releases the buffer of that key, which may be a large command. */
+  forgetLast(): void {
+    this.#lastKey = undefined;
   }
 
   /** Visits the living keys, and at least all others that were deleted after `revision`. */
@@ -55,6 +65,7 @@ export class Keys {
     const { key } = item;
     const slot = this.#slots.take(item.position);
     item.slot = slot;
+    this.forgetLast();
     this.#index.add(key, slot);
     this.#tree.insert({ key, slot, isLast });
   }
@@ -63,6 +74,7 @@ export class Keys {
   remove(item: Item): void {
     const { key, slot } = item;
     this.#tree.remove(slot);
+    this.forgetLast();
     this.#index.remove(key, slot);
     this.#slots.free(slot);
   }

@@ -290,6 +290,7 @@ export class MemoryStore implements LoadedStore {
   }
 
   trim(versionsMax: number): void {
+    this.#keys.forgetLast();
     const readable = Math.min(this.#compactedRevision, this.#holds.oldest);
     for (let left = versionsMax; left > 0; left -= 1) {
       const settled = this.#log.takeSettled();

@@ -1,0 +1,38 @@
+/**
+ * A cache for the strings of short names that come again and again, such as the keys of a script.
+ * A new string costs a call of native code, and a second one when a Map hashes it.
+ *
+ * Each name has one slot. A collision only costs a new string, so the hash needs no secret.
+ */
+import type { ByteString } from "./record.ts";
+
+const SLOT_BITS = 11;
+const SLOT_BYTES = 64;
+const FNV_PRIME = 0x01000193;
+/** Spreads the last byte, too, over the highest bits. */
+const GOLDEN_RATIO = 0x9e3779b1 | 0;
+
+const texts = Array.from({ length: 2 ** SLOT_BITS }, (): ByteString => "");
+/** The bytes of the texts, which compare faster than characters. */
+const known = new Uint8Array(texts.length * SLOT_BYTES);
+
+/** `hash` is any hash of the bytes, if the caller has one. */
+export function recentText(bytes: Buffer, from: number, to: number, hash?: number): ByteString {
+  if (to - from > SLOT_BYTES) return bytes.toString("latin1", from, to);
+  const slot = Math.imul(hash ?? hashOf(bytes, from, to), GOLDEN_RATIO) >>> (32 - SLOT_BITS);
+  const shift = slot * SLOT_BYTES - from;
+  let at = from;
+  while (at < to && known[shift + at] === bytes[at]) at += 1;
+  const recent = texts[slot];
+  if (at === to && recent?.length === to - from) return recent;
+  for (; at < to; at += 1) known[shift + at] = bytes[at] ?? 0;
+  const text = bytes.toString("latin1", from, to);
+  texts[slot] = text;
+  return text;
+}
+
+function hashOf(bytes: Buffer, from: number, to: number): number {
+  let hash = 0;
+  for (let at = from; at < to; at += 1) hash = Math.imul(hash ^ (bytes[at] ?? 0), FNV_PRIME);
+  return hash;
+}
