@@ -1,28 +1,16 @@
 /** Reads are executed on the state without being encoded, so their texts must be bytes already. */
 import {
   type ByteRange,
+  type ElementPick,
   type Operation,
-  rangeOf,
+  pooledRangeOf,
   type StreamPart,
   wholeOf,
-  writeBytes,
 } from "../../kv/index.ts";
 import type { Bytes } from "./action.ts";
 
 function rangeIn(text: Bytes): ByteRange {
-  return typeof text === "string" ? rangeOf(text) : wholeOf(Buffer.from(text));
-}
-
-/** The names share one buffer, since a buffer for each would take three times the memory. */
-function namesIn(names: readonly Bytes[]): readonly ByteRange[] {
-  const bytes = Buffer.allocUnsafe(names.reduce((sum, { length }) => sum + length, 0));
-  let to = 0;
-  return names.map((name) => {
-    const from = to;
-    to += name.length;
-    writeBytes(bytes, name, from);
-    return { bytes, from, to };
-  });
+  return typeof text === "string" ? pooledRangeOf(text) : wholeOf(Buffer.from(text));
 }
 
 function optional(text: Bytes | undefined): ByteRange | undefined {
@@ -36,6 +24,19 @@ function partIn(part: StreamPart<Bytes>): StreamPart<ByteRange> {
   return { ...part, group, consumer: optional(part.consumer) };
 }
 
+function pickIn(pick: ElementPick<Bytes>): ElementPick<ByteRange> {
+  switch (pick.by) {
+    case "name":
+      return { by: "name", names: pick.names.map(rangeIn) };
+    case "after":
+      return { ...pick, name: optional(pick.name) };
+    case "lex":
+      return { ...pick, min: optional(pick.min), max: optional(pick.max) };
+    default:
+      return pick;
+  }
+}
+
 /** Only for operations that read one key. */
 export function inRanges(operation: Operation<Bytes>): Operation {
   switch (operation.kind) {
@@ -45,20 +46,8 @@ export function inRanges(operation: Operation<Bytes>): Operation {
     case "rank":
       return { ...operation, key: rangeIn(operation.key), name: rangeIn(operation.name) };
     case "elements": {
-      const { pick } = operation;
-      const key = rangeIn(operation.key);
-      switch (pick.by) {
-        case "name":
-          return { ...operation, key, pick: { ...pick, names: namesIn(pick.names) } };
-        case "after":
-          return { ...operation, key, pick: { ...pick, name: optional(pick.name) } };
-        case "lex": {
-          const [min, max] = [optional(pick.min), optional(pick.max)];
-          return { ...operation, key, pick: { ...pick, min, max } };
-        }
-        default:
-          return { ...operation, key, pick };
-      }
+      const { kind, key, of, shows, pick } = operation;
+      return { kind, key: rangeIn(key), of, shows, pick: pickIn(pick) };
     }
     case "read-stream":
       return { ...operation, key: rangeIn(operation.key), part: partIn(operation.part) };

@@ -51,13 +51,15 @@ export class DraftChanges {
     return change?.isUndone === false ? change : undefined;
   }
 
-  /** Returns the change of a key, for `set`. It is undone if the key has not been changed. */
-  open(key: ByteString): DraftChange {
-    let change = this.#byKey.get(key);
-    if (change === undefined) {
-      change = new DraftChange(key);
-      this.#byKey.set(key, change);
-    }
+  /** Unlike `find`, also returns a change that is undone. */
+  known(key: ByteString): DraftChange | undefined {
+    return this.#byKey.get(key);
+  }
+
+  /** Returns an undone change for a key that is not known, for `set`. */
+  add(key: ByteString): DraftChange {
+    const change = new DraftChange(key);
+    this.#byKey.set(key, change);
     return change;
   }
 
@@ -89,7 +91,9 @@ export class DraftChanges {
   }
 
   #assign(change: DraftChange, record: StoredRecord | undefined, isHiding: boolean): void {
+    const isCounted = (change.record === undefined) === (record === undefined);
     change.record = record;
+    if (isCounted && change.isHiding === isHiding) return;
     change.isHiding = isHiding;
     if (change.isSorted) this.#unsorted.push(change);
     change.isSorted = false;

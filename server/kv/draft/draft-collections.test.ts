@@ -144,3 +144,35 @@ test("A script that has seen too many keys leaves the conditions of earlier scri
   draft.undo();
   assert.deepEqual(draft.effects()?.command, before);
 });
+
+test("of a draft's deletions, the log gets the keys that exist, and checks the absent ones", () => {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(6);
+  log.apply(encodeRun([step(scored("a", 1))], {}));
+  const draft = log.machine.reader.draft(log.time, 0, log.time);
+  const plain = { kind: "delete", condition: { kind: "none" }, wantPrevious: false } as const;
+  const whenMet = ["absent", "z", "z"].map((key) => ({ ...plain, key }));
+  const done = draft.do({
+    kind: "transaction",
+    transaction: { compares: [], whenMet, otherwise: [] },
+  });
+  assert(done.kind === "transaction" && done.results !== "omitted");
+  assert.deepEqual(
+    done.results.map((one) => one.kind === "deleted" && one.deleted),
+    [0, 1, 0],
+  );
+  const effects = draft.effects();
+  assert(effects !== undefined);
+  assert.deepEqual(effects.kinds, ["deleted"]);
+
+  log.apply(encodeRun([step({ kind: "copy", key: "z", to: "absent", isReplacing: false })], {}));
+  log.apply(effects.command);
+  assert.equal(
+    log.machine.reader.withCollections.keyCount,
+    2,
+    "a key has appeared, so nothing is deleted",
+  );
+  log.apply(encodeRun([step({ ...plain, key: "absent" })], {}));
+  log.apply(effects.command);
+  assert.equal(log.machine.reader.withCollections.keyCount, 0);
+});

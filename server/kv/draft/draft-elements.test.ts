@@ -156,7 +156,8 @@ test("the changes stay balanced in any order of their keys, seed 1", () => {
   for (const order of orders) {
     const changes = new DraftChanges();
     for (let at = 0; at < 4_096; at += 1) {
-      changes.set(changes.open(keyOf(order(at))), undefined, true);
+      const key = keyOf(order(at));
+      changes.set(changes.known(key) ?? changes.add(key), undefined, true);
     }
     assert.ok((changes.tree?.height ?? 0) >= 12 && (changes.tree?.height ?? 0) <= 17);
   }

@@ -2,13 +2,17 @@
  * A record that is only tried: it has its own copy of key and value. One command may create 400,000
  * of them, so they share their buffers and their numbers.
  */
-import { type ByteRange, copyRange, lengthOf, rangeIn, textOf } from "../store/byte-range.ts";
+import {
+  type ByteRange,
+  copyRange,
+  lengthOf,
+  newRange,
+  rangeIn,
+  textOf,
+} from "../store/byte-range.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../store/record-store.ts";
 
-const SHARED_BYTES = 16 * 1_024;
-let shared = Buffer.alloc(0);
-let used = 0;
 let lastNumbers: RecordNumbers | undefined;
 
 export class DraftRecord implements StoredRecord {
@@ -20,17 +24,11 @@ export class DraftRecord implements StoredRecord {
   readonly #numbers: RecordNumbers;
 
   constructor(key: ByteRange, value: ByteRange, numbers: RecordNumbers) {
-    const length = lengthOf(key) + lengthOf(value);
-    const isShort = length <= SHARED_BYTES / 8;
-    if (isShort && used + length > shared.length) {
-      shared = Buffer.allocUnsafeSlow(SHARED_BYTES);
-      used = 0;
-    }
-    this.#bytes = isShort ? shared : Buffer.allocUnsafe(length);
-    this.#keyAt = isShort ? used : 0;
-    this.#valueAt = this.#keyAt + lengthOf(key);
-    this.#end = this.#keyAt + length;
-    if (isShort) used += length;
+    const { bytes, from, to } = newRange(lengthOf(key) + lengthOf(value));
+    this.#bytes = bytes;
+    this.#keyAt = from;
+    this.#valueAt = from + lengthOf(key);
+    this.#end = to;
     copyRange(key, this.#bytes, this.#keyAt);
     copyRange(value, this.#bytes, this.#valueAt);
     this.#database = key.database ?? 0;

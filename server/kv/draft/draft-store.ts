@@ -7,7 +7,13 @@
  */
 import type { ClusterTime } from "../../../raft/index.ts";
 import { type Meter, WORK } from "../budget/meter.ts";
-import { type ByteRange, isWholeDatabase, lengthOf, rangeOf, textOf } from "../store/byte-range.ts";
+import {
+  type ByteRange,
+  isWholeDatabase,
+  lengthOf,
+  pooledRangeOf,
+  recentTextOf,
+} from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import {
   countByScan,
@@ -57,7 +63,13 @@ export class DraftStore implements LoadedStore {
   readonly #count: Count | undefined;
   readonly #changed = new DraftChanges();
   #merged: MergedScan | undefined;
-  #lastKey: ByteString = "";
+  /** An operation uses its key several times. The bytes of a range never change while it is used. */
+  #lastKey: ByteRange | undefined;
+  #lastText: ByteString = "";
+  #lastChange: DraftChange | undefined;
+  /** What the store behind has under that key, once it was looked at. */
+  #lastStored: StoredRecord | undefined;
+  #isLastSeen = false;
   #keptSize: number;
   #keptBytes: number;
 
@@ -76,6 +88,7 @@ export class DraftStore implements LoadedStore {
 
   /** Forgets the keys that were first seen since `keep`. Nothing may depend on them any more. */
   forgetSeen(): void {
+    this.#isLastSeen = false;
     let place = 0;
     for (const key of this.seen.keys()) {
       place += 1;
@@ -103,24 +116,25 @@ export class DraftStore implements LoadedStore {
 
   find(key: ByteRange): StoredRecord | undefined {
     this.meter?.spend(WORK.find);
-    const text = this.#textOf(key);
-    const change = this.#changed.find(text);
-    if (change !== undefined) return change.record;
-    if (this.seen.get(text) === 0) return undefined;
-    const found = this.#alive(this.#base.find(key));
-    this.see(text, found);
-    return found;
+    this.#select(key);
+    if (this.#lastChange?.isUndone === false) return this.#lastChange.record;
+    if (!this.#isLastSeen) {
+      const revision = this.seen.size === 0 ? undefined : this.seen.get(this.#lastText);
+      this.#lastStored = revision === 0 ? undefined : this.#alive(this.#base.find(key));
+      this.#isLastSeen = true;
+      if (revision === undefined) this.see(this.#lastText, this.#lastStored);
+    }
+    return this.#lastStored;
   }
 
   protected see(key: ByteString, record: StoredRecord | undefined): void {
-    const { size } = this.seen;
     this.seen.set(key, record?.revision ?? 0);
-    if (this.seen.size > size) this.seenBytes += SEEN_BYTES + SEEN_COPIES * key.length;
+    this.seenBytes += SEEN_BYTES + SEEN_COPIES * key.length;
   }
 
   /** The revision of a record before any change; 0 without one. */
   revisionOf(key: ByteString): number {
-    return this.seen.get(key) ?? this.#alive(this.#base.find(rangeOf(key)))?.revision ?? 0;
+    return this.seen.get(key) ?? this.#alive(this.#base.find(pooledRangeOf(key)))?.revision ?? 0;
   }
 
   hasChanged(key: ByteString): boolean {
@@ -129,18 +143,18 @@ export class DraftStore implements LoadedStore {
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
     this.meterChange(key, value);
-    const change = this.#changed.open(this.#textOf(key));
+    const change = this.#open(key);
     const before = this.#before(key, change);
     const numbers = numbersOfWrite(before && numbersOfRecord(before), written);
     const record = new DraftRecord(key, value, numbers);
-    this.#change(change, before, record);
+    this.#change(key, change, before, record);
     return record;
   }
 
   remove(key: ByteRange): void {
     this.meterChange(key, undefined);
-    const change = this.#changed.open(this.#textOf(key));
-    this.#change(change, this.#before(key, change), undefined);
+    const change = this.#open(key);
+    this.#change(key, change, this.#before(key, change), undefined);
   }
 
   protected meterChange(key: ByteRange, value: ByteRange | undefined): void {
@@ -234,16 +248,27 @@ export class DraftStore implements LoadedStore {
   /** Does not count as a look: an unconditional write does not depend on the previous record. */
   #before(key: ByteRange, change: DraftChange): StoredRecord | undefined {
     if (!change.isUndone) return change.record;
-    return this.seen.get(change.key) === 0 ? undefined : this.#alive(this.#base.find(key));
+    return this.#isLastSeen ? this.#lastStored : this.#alive(this.#base.find(key));
   }
 
-  /** An operation uses its key several times, and comparing it is cheaper than a new string. */
-  #textOf(key: ByteRange): ByteString {
-    if (!hasText(key, this.#lastKey)) this.#lastKey = textOf(key);
-    return this.#lastKey;
+  #select(key: ByteRange): void {
+    if (key === this.#lastKey) return;
+    this.#lastKey = key;
+    const text = recentTextOf(key);
+    if (text === this.#lastText) return;
+    this.#lastText = text;
+    this.#lastChange = this.#changed.known(text);
+    this.#isLastSeen = false;
+  }
+
+  #open(key: ByteRange): DraftChange {
+    this.#select(key);
+    this.#lastChange ??= this.#changed.add(this.#lastText);
+    return this.#lastChange;
   }
 
   #change(
+    key: ByteRange,
     change: DraftChange,
     before: StoredRecord | undefined,
     record: StoredRecord | undefined,
@@ -251,9 +276,13 @@ export class DraftStore implements LoadedStore {
     const keyBytes = change.isUndone ? CHANGE_BYTES + change.key.length : 0;
     // A command collects the names that it removes, and the store keeps each deletion for a while.
     const removedBytes = change.isUndone && record === undefined ? 2 * change.key.length : 0;
-    this.meter?.hold(keyBytes + removedBytes + memoryOf(record) - memoryOf(change.record));
-    this.size += (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
-    this.recordBytes += bytesOf(record) - bytesOf(before);
+    const length = record === undefined ? 0 : lengthOf(key) + lengthOf(record.valueBytes);
+    const lengthBefore = before === undefined ? 0 : lengthOf(key) + lengthOf(before.valueBytes);
+    const freedBytes = memoryOf(change.record, lengthBefore);
+    this.meter?.hold(keyBytes + removedBytes + memoryOf(record, length) - freedBytes);
+    const added = (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
+    this.size += added;
+    this.recordBytes += added * recordBytes(0, 0) + length - lengthBefore;
     if (before !== undefined) this.#count?.(before, -1);
     if (record !== undefined) this.#count?.(record, 1);
     this.#changed.set(change, record, change.isUndone ? before !== undefined : change.isHiding);
@@ -272,27 +301,11 @@ export class DraftHeads extends DraftStore {
   }
 }
 
-function hasText({ bytes, from, to, database }: ByteRange, text: ByteString): boolean {
-  if (to - from !== text.length || database !== undefined) return false;
-  // Keys mostly differ at their end.
-  for (let at = text.length - 1; at >= 0; at -= 1) {
-    if (bytes[from + at] !== text.charCodeAt(at)) return false;
-  }
-  return true;
-}
-
 function numbersOfRecord({ revision, createRevision, version }: StoredRecord) {
   return { revision, createRevision, version, isDeletion: false };
 }
 
-function bytesOf(record: StoredRecord | undefined): number {
-  if (record === undefined) return 0;
-  const { key, valueBytes } = record;
-  return recordBytes(key.to - key.from, valueBytes.to - valueBytes.from);
-}
-
 /** The draft has one copy of the bytes, and the store gets another. */
-function memoryOf(record: StoredRecord | undefined): number {
-  if (record === undefined) return 0;
-  return RECORD_BYTES + 2 * (lengthOf(record.key) + lengthOf(record.valueBytes));
+function memoryOf(record: StoredRecord | undefined, length: number): number {
+  return record === undefined ? 0 : RECORD_BYTES + 2 * length;
 }

@@ -7,18 +7,18 @@
 
 import type { ClusterTime } from "../../../raft/index.ts";
 import { commandRoomOf } from "../../platform/memory.ts";
-import type { RunDone, StepResult } from "../answers/result.ts";
+import type { OperationResult, RunDone, StepResult } from "../answers/result.ts";
 import { withRoom } from "../answers/result-room.ts";
 import { namedIn } from "../budget/bounds.ts";
 import { namedMaxOf, REPLY_EXCESS } from "../budget/budget.ts";
 import type { Meter } from "../budget/meter.ts";
 import { keyReader } from "../collections/key-reader.ts";
-import type { Block, Bytes, Compare, Run, Step } from "../command/operation.ts";
+import type { Block, Bytes, Compare, Operation, Run, Step } from "../command/operation.ts";
 import type { StreamTime } from "../command/stream-operation.ts";
 import { encodeEffects } from "../command/wide-command.ts";
 import { BlockSize } from "../level-5/block-size.ts";
 import { runAtLevel5 } from "../level-5/runs.ts";
-import { keyRangeOf, passingRangeOf } from "../store/byte-range.ts";
+import { keyRangeOf, passingRangeOf, pooledRangeOf } from "../store/byte-range.ts";
 import { countPage, listPage } from "../store/list-page.ts";
 import type {
   Counted,
@@ -208,6 +208,10 @@ export class Draft {
 
   do(wanted: Step<Bytes>): StepResult {
     const { meter } = this;
+    if (meter !== undefined && wanted.kind === "transaction") {
+      const { compares, whenMet } = wanted.transaction;
+      if (compares.length === 0 && whenMet.every(isPlainDelete)) return this.#deleteEach(whenMet);
+    }
     const step = this.#steps.read(atTime(wanted, this.#now));
     const changes = this.#changes();
     // As the log does it: everything, or nothing.
@@ -222,16 +226,44 @@ export class Draft {
     return result;
   }
 
-  #try(block: Block, meter: Meter): StepResult {
-    const most = this.#roomBytes;
-    const { result: done, bytes } = withRoom(most, () =>
-      this.#overlay.try(block, this.#author, meter),
-    );
-    if (bytes > most) {
-      meter.stop ??= { limit: "reply", most };
-      return STOPPED;
+  /** Nothing can refuse these, so the log needs only the deletions of the keys that exist. */
+  #deleteEach(operations: readonly Operation<Bytes>[]): StepResult {
+    const results: OperationResult[] = [];
+    for (const operation of operations) {
+      const result = this.#isAbsent(operation)
+        ? ({ kind: "deleted", deleted: 0, revision: this.revision } as const)
+        : this.do({ kind: "operation", operation });
+      if (result.kind !== "deleted") return result;
+      results.push(result);
     }
-    return (done?.kind === "block" ? done.results[0] : undefined) ?? STOPPED;
+    return { kind: "transaction", succeeded: true, revision: this.revision, results };
+  }
+
+  #isAbsent(operation: Operation<Bytes>): boolean {
+    if (operation.kind !== "delete" || typeof operation.key !== "string") return false;
+    const key = pooledRangeOf(operation.key);
+    return (this.#store.find(key) ?? this.#executor.collections.find(key)) === undefined;
+  }
+
+  /** Executes an operation that only reads. The log never gets it, so it is not encoded. */
+  read(operation: Operation, meter: Meter): StepResult {
+    return this.#try({ kind: "operation", operation }, meter);
+  }
+
+  #try(part: Step | Block, meter: Meter): StepResult {
+    const done =
+      this.#roomBytes === Number.POSITIVE_INFINITY
+        ? this.#overlay.try(part, this.#author, meter)
+        : this.#tryInRoom(part, meter);
+    return (done?.kind === "block" ? done.results[0] : done) ?? STOPPED;
+  }
+
+  #tryInRoom(part: Step | Block, meter: Meter): ReturnType<Overlay["try"]> {
+    const most = this.#roomBytes;
+    const { result, bytes } = withRoom(most, () => this.#overlay.try(part, this.#author, meter));
+    if (bytes <= most) return result;
+    meter.stop ??= { limit: "reply", most };
+    return undefined;
   }
 
   #doAtLevel5(block: Block): StepResult {
@@ -317,4 +349,10 @@ export class Draft {
     const command = encodeEffects(compares, this.#steps, context, this.meter !== undefined);
     return { command, kinds: this.#kinds };
   }
+}
+
+function isPlainDelete(operation: Operation<Bytes>): boolean {
+  return (
+    operation.kind === "delete" && operation.condition.kind === "none" && !operation.wantPrevious
+  );
 }

@@ -4,7 +4,7 @@
  * A scan remembers where it has found only records that the changes hide, and later scans jump over
  * those. Otherwise, a thousand pops would cost half a million visits.
  */
-import { rangeOf, textOf } from "../store/byte-range.ts";
+import { pooledRangeOf, recentTextOf } from "../store/byte-range.ts";
 import { keyIn } from "../store/database.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordView, StoredRecord, Visit } from "../store/record-store.ts";
@@ -35,15 +35,16 @@ export class MergedScan {
     const isReverse = range.reverse === true;
     let next = isReverse ? lastAdded(tree, texts.end) : firstAdded(tree, texts.start, false);
     let isOver = false;
-    const visitAddedUpTo = (bound: ByteString): void => {
+    const visitAddedUpTo = (bound: ByteString): boolean => {
       while (!isOver && next?.record !== undefined) {
         const { key } = next;
-        if (isReverse ? key < bound : key >= bound) return;
+        if (isReverse ? key < bound : key >= bound) break;
         isOver = !visit(next.record);
         if (!isOver) next = isReverse ? lastAdded(tree, key) : firstAdded(tree, key, true);
       }
+      return !isOver;
     };
-    this.#scanUnchanged(range, texts, (stored, key) => {
+    this.#scanUnchanged(range, texts, visitAddedUpTo, (stored, key) => {
       visitAddedUpTo(key);
       isOver ||= !visitStored(stored);
       return !isOver;
@@ -54,6 +55,7 @@ export class MergedScan {
   #scanUnchanged(
     range: KeyRange,
     { start, end }: TextRange,
+    goesOnAt: (bound: ByteString) => boolean,
     visit: (stored: StoredRecord, key: ByteString) => boolean,
   ): void {
     const reverse = range.reverse === true;
@@ -68,7 +70,7 @@ export class MergedScan {
     };
     let next: ByteString | undefined = first;
     const pass = (stored: StoredRecord): boolean => {
-      const key = textOf(stored.key);
+      const key = recentTextOf(stored.key);
       if (this.#changes.find(key) !== undefined) {
         passed.push(key);
         next = jumps.get(key);
@@ -89,7 +91,13 @@ export class MergedScan {
       if (isBeyond) break;
       passed.push(bound);
       next = jumps.get(bound);
-      if (next === undefined) this.#base.scan(bound === first ? range : restOf(range, bound), pass);
+      if (next !== undefined) continue;
+      // After a push, the end of a list is in the draft, and the store need not be searched.
+      if (!goesOnAt(bound)) {
+        arriveAt(bound);
+        return;
+      }
+      this.#base.scan(bound === first ? range : restOf(range, bound), pass);
     }
     arriveAt(next ?? (reverse ? start : end));
   }
@@ -97,11 +105,11 @@ export class MergedScan {
 
 function restOf({ start, end, reverse = false }: KeyRange, bound: ByteString): KeyRange {
   return reverse
-    ? { start, end: rangeOf(bound), reverse }
-    : { start: rangeOf(bound), end, reverse };
+    ? { start, end: pooledRangeOf(bound), reverse }
+    : { start: pooledRangeOf(bound), end, reverse };
 }
 
 export function textRangeOf({ start, end }: KeyRange): TextRange {
-  const behind = end === undefined ? keyIn((start.database ?? 0) + 1, "") : textOf(end);
-  return { start: textOf(start), end: behind };
+  const behind = end === undefined ? keyIn((start.database ?? 0) + 1, "") : recentTextOf(end);
+  return { start: recentTextOf(start), end: behind };
 }

@@ -47,7 +47,7 @@ export class Overlay {
     if (done === undefined) return undefined;
     meter.spendBytes(executor.left.spentBytes);
     // A delivery ends with the entry that fills the reply, and lacks nothing.
-    const beyond = executor.left.spent.answerBytes - limits.answerBytesMax;
+    const beyond = -executor.left.answerBytes;
     const met = limitMet(part, done);
     if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || met !== undefined)) {
       meter.stop ??= REPLY_EXCESS;
@@ -63,7 +63,7 @@ export class Overlay {
 }
 
 function limitMet(part: Step | Block, done: StepResult | BlockDone): ReturnType<typeof limitMetBy> {
-  const [step] = part.kind === "block" ? part.steps : [part];
-  const [result] = done.kind === "block" ? done.results : [done];
+  const step = part.kind === "block" ? part.steps[0] : part;
+  const result = done.kind === "block" ? done.results[0] : done;
   return limitMetInBlock(part, done) ?? (step && result && limitMetBy(step, result));
 }

@@ -114,6 +114,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   readonly #lessor: Lessor;
   readonly #coordinator: Coordinator;
   #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
+  readonly #isDraft: boolean;
   #canRebuild = false;
   #keepsHistory = false;
   #hasCollections = false;
@@ -126,6 +127,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.collections = collections;
     this.system = system;
     this.#deadlines = deadlines;
+    this.#isDraft = draftUsage !== undefined;
     this.usage = draftUsage ?? deadlines.usage;
     if (system.size > 0 && draftUsage === undefined) this.usage.restart(system, this);
     this.#lessor = new Lessor(leases, records, deadlines, system);
@@ -314,7 +316,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** Executes one step or block of that command, without asking whether it fits the limits. */
   executePart(part: Step | Block): StepResult | BlockDone {
     const result = part.kind === "block" ? this.#block(part) : this.#step(part, this.revision + 1);
-    this.#forgetHistory(versionsIn(result));
+    if (!this.#isDraft) this.#forgetHistory(versionsIn(result));
     return result;
   }
 
@@ -400,7 +402,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   #do(operation: Operation, revision: number): OperationResult {
-    return this.usage.refuses([operation], this)
+    return this.usage.isLimited && this.usage.refuses([operation], this)
       ? OVER_QUOTA
       : this.#operations.do(operation, revision);
   }
@@ -412,14 +414,20 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   #block({ compares, steps }: Block): BlockDone {
-    const left = allLeft();
-    // If the history is no longer kept, there may have been changes.
-    const succeeded = compares.every((compare) => holds(this, compare, left) === true);
+    const succeeded = compares.length === 0 || this.#holdAll(compares);
     const revision = this.revision + 1;
-    const results = succeeded
-      ? this.#operations.asWhole(() => steps.map((step) => this.#step(step, revision)))
-      : [];
+    const results: StepResult[] = [];
+    const { left } = this.#operations;
+    left.isWhole = true;
+    if (succeeded) for (const step of steps) results.push(this.#step(step, revision));
+    left.isWhole = false;
     return { kind: "block", succeeded, results };
+  }
+
+  /** If the history is no longer kept, there may have been changes. */
+  #holdAll(compares: Block["compares"]): boolean {
+    const left = allLeft();
+    return compares.every((compare) => holds(this, compare, left) === true);
   }
 
   #transaction(

@@ -36,16 +36,22 @@ interface Cutting {
 export function inParts(write: Write, { rest, stopsRun = true }: Cutting = {}): InParts {
   let first: StepResult | undefined;
   let removed = 0;
+  const goOn = (): void => {
+    if (rest !== undefined) action.step = { kind: "operation", operation: rest(removed) };
+  };
   const parts = {
     stopsRun,
     isCut: false,
     cut: () => {
       parts.isCut = true;
+      goOn();
     },
     isOver: (result: StepResult) => {
       if (!("isMore" in result) || result.isMore !== true) return true;
       first ??= result;
       removed += countOf(result);
+      action.refusals = {};
+      goOn();
       return false;
     },
     failed: (text: string, reply: Reply) => {
@@ -54,24 +60,19 @@ export function inParts(write: Write, { rest, stopsRun = true }: Cutting = {}): 
       reply.error(first === undefined || text === UNKNOWN ? text : partly);
     },
   };
-  return {
+  // Getters would be defined anew for each command, which costs more than a short trim.
+  const action: { -readonly [Name in keyof InParts]: InParts[Name] } = {
     kind: "write",
     parts,
-    get step(): Write["step"] {
-      const isFirst = first === undefined && !parts.isCut;
-      return isFirst || rest === undefined
-        ? write.step
-        : { kind: "operation", operation: rest(removed) };
-    },
+    step: write.step,
+    refusals: write.refusals ?? {},
     answer: (result, reply) => {
       const begun = first ?? result;
       const count = removed + countOf(result);
       write.answer(begun.kind === "elements" ? { ...begun, count } : begun, reply);
     },
-    get refusals() {
-      return first === undefined ? (write.refusals ?? {}) : {};
-    },
   };
+  return action;
 }
 
 function countOf(result: StepResult): number {

@@ -28,6 +28,7 @@ export interface CallText {
 
 /** Begins an answer that has a line with the written keys before its reply. No reply begins so. */
 const KEYS = "K";
+const ZERO = "0".charCodeAt(0);
 
 /** JSON escapes line ends, and the marks of databases. */
 export function keysLine(keys: readonly Keys<ByteString>[]): ByteString {
@@ -80,24 +81,28 @@ function withDatabase(word: number | string, database: number): ByteString {
 
 export function decodeCallText(text: ByteString): CallText {
   const bodyAt = text.indexOf(";") + 1;
-  const lengths = text.slice(0, Math.max(0, bodyAt - 2)).split(",");
-  let [at, place] = [bodyAt, 0];
+  let at = bodyAt;
+  let digitAt = 0;
   const word = (): ByteString => {
-    const from = at;
-    at += Number(lengths[place] ?? 0);
-    place += 1;
-    return text.slice(from, at);
+    let length = 0;
+    for (; digitAt < bodyAt - 1 && text[digitAt] !== ","; digitAt += 1) {
+      length = 10 * length + text.charCodeAt(digitAt) - ZERO;
+    }
+    digitAt += 1;
+    at += length;
+    return text.slice(at - length, at);
   };
   const list = <Item>(length: number, read: () => Item): Item[] => {
     const items: Item[] = [];
-    for (let left = Math.min(length, lengths.length); left > 0; left -= 1) items.push(read());
+    for (let left = length; left > 0 && digitAt < bodyAt - 1; left -= 1) items.push(read());
     return items;
   };
   const protocol = word() === "3" ? 3 : 2;
   const isLastTry = word() === "1";
   const scripts = list(Number(word()), word);
   const units = list(Number(word()), (): Unit => {
-    const [watches, database = 0] = word().split("@");
+    const first = word();
+    const [watches, database = 0] = first.includes("@") ? first.split("@") : [first];
     const watched = list(watches === "-" ? 0 : Number(watches), () => {
       const [name, [revision, within = 0]] = [word(), word().split("@")];
       return [keyIn(Number(within), name), Number(revision)] as const;

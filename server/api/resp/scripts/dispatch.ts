@@ -47,6 +47,7 @@ import { type Command, withKeysIn } from "../commands/command.ts";
 import { type Asking, nextOf } from "../deriving.ts";
 import { answerAsked, shownOf } from "../found.ts";
 import { RESP_LIMITS } from "../limits.ts";
+import { inRanges } from "../ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "../refusals.ts";
 import { type Protocol, Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
@@ -220,7 +221,7 @@ export class Dispatcher {
         reply.error(TOO_MUCH_TO_READ);
         return;
       }
-      found.push(action.keysOnly === true && shown !== undefined ? { ...shown, value: "" } : shown);
+      found.push(action.keysOnly === true && shown?.value ? { ...shown, value: "" } : shown);
     }
     finish(action.answer(found, reply, this.#clocks));
   }
@@ -238,6 +239,20 @@ export class Dispatcher {
   /** A script would take a part of the results for all of them. */
   #ask(operations: Ask["operations"]): TransactionDone | Refused {
     const { limitsMet } = this;
+    const { meter, revision } = this.#draft;
+    const operation = operations[0];
+    if (meter !== undefined && operations.length === 1 && operation?.kind === "elements") {
+      const read = this.#draft.read(inRanges(operation), meter);
+      const isCut = limitMetBy({ kind: "operation", operation }, read) !== undefined;
+      if (isCut) this.limitsMet += 1;
+      if (read.kind === "refused" || read.kind === "transaction") return read;
+      return {
+        kind: "transaction",
+        succeeded: true,
+        revision,
+        results: isCut ? "omitted" : [read],
+      };
+    }
     const transaction = { compares: [], whenMet: operations, otherwise: [] };
     const result = this.#do({ kind: "transaction", transaction });
     if (result.kind === "refused") return result;

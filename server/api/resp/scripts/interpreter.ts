@@ -228,8 +228,8 @@ function call(
 
 function pushTexts(lua: Lua, texts: readonly ByteString[]): void {
   lua.pushTable(texts.length);
-  for (const [index, text] of texts.entries()) {
-    lua.pushText(text);
+  for (let index = 0; index < texts.length; index += 1) {
+    lua.pushText(texts[index] ?? "");
     lua.setItem(-2, index + 1);
   }
 }

@@ -16,6 +16,9 @@ function absent(): never {
   throw new Error("a script has no connection");
 }
 
+/** Getters in the session would be defined anew for each script. */
+const ABSENT = new Proxy({}, { get: absent, set: absent }) as never;
+
 export function scriptSession(
   clocks: Clocks,
   featureLevel: number,
@@ -41,12 +44,8 @@ export function scriptSession(
       info: scriptInfoText,
       kill: absent,
     },
-    get client() {
-      return absent();
-    },
-    get account() {
-      return absent();
-    },
+    client: ABSENT,
+    account: ABSENT,
     channels,
     // PING asks how many there are.
     subscriptions: { size: 0 } as unknown as Subscriptions,

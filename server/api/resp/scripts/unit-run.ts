@@ -38,6 +38,8 @@ interface UnitRunParts extends Pick<DispatcherParts, "written"> {
 }
 
 export const TOO_MUCH = "ERR the script reads or writes too much; nothing was done";
+/** In EVALSHA, behind the hash and the number of keys. */
+const KEYS_AT = 3;
 const NO_SCRIPT = "NOSCRIPT No matching script. Please use EVAL.";
 
 export class UnitRun {
@@ -133,7 +135,9 @@ export class UnitRun {
     return reply;
   }
 
-  #script([, sha = "", count, ...rest]: readonly ByteString[], isReading: boolean): ByteString {
+  #script(command: readonly ByteString[], isReading: boolean): ByteString {
+    const sha = command[1] ?? "";
+    const valuesAt = KEYS_AT + Number(command[2]);
     const { scripts, interpreter, protocol, log, timeUs, limit } = this.#parts;
     const text = scripts.find(sha);
     if (text === undefined) return `-${NO_SCRIPT}\r\n`;
@@ -143,8 +147,8 @@ export class UnitRun {
     const ended = interpreter.run(
       { sha, text: heading.program },
       {
-        keys: rest.slice(0, Number(count)),
-        values: rest.slice(Number(count)),
+        keys: command.slice(KEYS_AT, valuesAt),
+        values: command.slice(valuesAt),
         protocol,
         log,
         isLate: () => limit.isFarOver,

@@ -92,8 +92,16 @@ const TOO_LARGE =
   "ERR the entry is too large, or too many others have to go at once; nothing was done";
 const EXHAUSTED = "ERR The stream has exhausted the last possible ID, unable to add more items";
 
-function add([key = "", ...words]: readonly ByteString[]): Action {
-  let at = 0;
+const ADD_REFUSALS: Refusals = {
+  "out-of-range": errorOf(NOT_HIGHER),
+  overflow: errorOf(EXHAUSTED),
+  "too-large": errorOf(TOO_LARGE),
+  "too-many-keys": errorOf(TOO_LARGE),
+};
+
+function add(words: readonly ByteString[]): Action {
+  const key = words[0] ?? "";
+  let at = 1;
   let trim: Trim | undefined;
   let onlyExisting = false;
   for (;;) {
@@ -122,12 +130,7 @@ function add([key = "", ...words]: readonly ByteString[]): Action {
       if (item === undefined) reply.none();
       else bulkId(item.name, reply);
     },
-    {
-      "out-of-range": errorOf(NOT_HIGHER),
-      overflow: errorOf(EXHAUSTED),
-      "too-large": errorOf(TOO_LARGE),
-      "too-many-keys": errorOf(TOO_LARGE),
-    },
+    ADD_REFUSALS,
   );
   // What an approximate trim leaves is removed by the next entries.
   return trim === undefined || !isExact(trim)

@@ -33,7 +33,6 @@ export interface LuaApi {
   lua_error(state: Int): void;
   lua_getfield(state: Int, at: Int, name: Int): void;
   lua_gettable(state: Int, at: Int): void;
-  lua_gettop(state: Int): Int;
   lua_isnumber(state: Int, at: Int): Int;
   lua_next(state: Int, at: Int): Int;
   lua_objlen(state: Int, at: Int): Int;
@@ -55,7 +54,6 @@ export interface LuaApi {
   lua_toboolean(state: Int, at: Int): Int;
   lua_tolstring(state: Int, at: Int, length: Int): Int;
   lua_tonumber(state: Int, at: Int): number;
-  lua_type(state: Int, at: Int): Int;
   luaopen_base: unknown;
   luaopen_debug: unknown;
   luaopen_math: unknown;
@@ -162,7 +160,8 @@ export function loadLua(host: LuaHost): LuaApi {
   };
   const imports = new Proxy(own, { get: (known, name) => known[String(name)] ?? absent });
   const { exports } = new Instance(luaModule(), { env: imports, wasi_snapshot_preview1: imports });
-  const lua = exports as unknown as LuaApi;
+  // V8 looks up the many exports in a hash table, unless they belong to a prototype.
+  const lua: LuaApi = Object.create(exports);
   lua.emscripten_stack_init();
   lua.__wasm_call_ctors();
   return lua;

@@ -2,7 +2,7 @@
  * A Lua state: its stack and its functions, with texts as byte strings. Errors of Lua leave a
  * function as exceptions of the C code, so nothing here may catch them.
  */
-import { type ByteString, writeBytes } from "../../../../kv/index.ts";
+import { type ByteString, recentText, writeBytes } from "../../../../kv/index.ts";
 import { Budget } from "./budget.ts";
 import { type LuaApi, loadLua } from "./lua-api.ts";
 import { callable } from "./web-assembly.ts";
@@ -26,6 +26,15 @@ const TYPE_NAMES = [
 const REGISTRY = -10_000;
 const GLOBALS = -10_002;
 const FIRST_UPVALUE = -10_003;
+
+/**
+ * Offsets in the C structures `lua_State`, `TValue` and `TString` of Lua 5.1 with 32-bit pointers.
+ * The most frequent reads use them, because a call into WebAssembly costs more than the read.
+ */
+const STATE = { top: 8, base: 12 } as const;
+const VALUE = { type: 8, size: 16 } as const;
+const STRING = { hash: 8, length: 12, bytes: 16 } as const;
+const NO_VALUE = -1;
 
 /** A function for Lua. Its arguments are on the stack; it returns how many results it pushed. */
 export type HostFunction = (lua: Lua) => number;
@@ -61,8 +70,8 @@ export class Lua {
   readonly #host: number;
   readonly #hook: number;
   readonly #scratch: number;
-  readonly #length: number;
   #memory: Buffer;
+  #words: Int32Array;
   /** What the running function has made of Lua's values, which may all be the same long text. */
   #heldBytes = 0;
   /** The running thread: the main one or a coroutine. */
@@ -85,13 +94,14 @@ export class Lua {
       },
       grown: () => {
         this.#memory = Buffer.from(this.api.memory.buffer);
+        this.#words = new Int32Array(this.api.memory.buffer);
       },
     });
     this.#memory = Buffer.from(this.api.memory.buffer);
+    this.#words = new Int32Array(this.api.memory.buffer);
     this.#main = this.api.luaL_newstate();
     this.#state = this.#main;
     this.#scratch = this.api.malloc(SCRATCH_BYTES);
-    this.#length = this.api.malloc(4);
     this.#host = this.#place(callable((state = 0) => this.#called(state), 1, true));
     this.#hook = this.#place(callable((state = 0) => this.#looked(state), 2, false));
   }
@@ -189,7 +199,18 @@ export class Lua {
   // ---- The stack -------------------------------------------------------------------------------
 
   get top(): number {
-    return this.api.lua_gettop(this.#state);
+    return (this.#addressOf(0) - this.#addressOf(1)) / VALUE.size;
+  }
+
+  #wordAt(address: number): number {
+    return this.#words[address >> 2] ?? 0;
+  }
+
+  /** Of a place on the stack. 0 is the first free one. */
+  #addressOf(at: number): number {
+    return at > 0
+      ? this.#wordAt(this.#state + STATE.base) + (at - 1) * VALUE.size
+      : this.#wordAt(this.#state + STATE.top) + at * VALUE.size;
   }
 
   /** Removes what is above this place, or counted from the top if it is negative. */
@@ -198,7 +219,10 @@ export class Lua {
   }
 
   typeAt(at: number): number {
-    return this.api.lua_type(this.#state, at);
+    const address = this.#addressOf(at);
+    return address < this.#wordAt(this.#state + STATE.top)
+      ? this.#wordAt(address + VALUE.type)
+      : NO_VALUE;
   }
 
   typeNameAt(at: number): string {
@@ -210,12 +234,14 @@ export class Lua {
    * into a text, too.
    */
   textAt(at: number): ByteString {
-    const from = this.api.lua_tolstring(this.#state, at, this.#length);
-    if (from === 0) return "";
-    const length = this.#memory.readUInt32LE(this.#length);
+    if (this.typeAt(at) !== TYPE.string && this.api.lua_tolstring(this.#state, at, 0) === 0)
+      return "";
+    const text = this.#wordAt(this.#addressOf(at));
+    const length = this.#wordAt(text + STRING.length);
+    const from = text + STRING.bytes;
     this.#hold(length);
     this.spendBytes(length);
-    return this.#memory.toString("latin1", from, from + length);
+    return recentText(this.#memory, from, from + length, this.#wordAt(text + STRING.hash));
   }
 
   numberAt(at: number): number {

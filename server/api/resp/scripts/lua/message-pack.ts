@@ -1,5 +1,5 @@
 /** The library `cmsgpack`: https://msgpack.org, with the choices of the one in Redis. */
-import type { ByteString } from "../../../../kv/index.ts";
+import { type ByteString, rangeOf } from "../../../../kv/index.ts";
 import { argumentAt, numberArgument, textArgument } from "./arguments.ts";
 import { type HostFunction, type Lua, LuaError, TYPE } from "./lua.ts";
 
@@ -123,13 +123,13 @@ function shapeOf(lua: Lua): { readonly count: number; readonly isList: boolean }
 
 class Unpacker {
   readonly #lua: Lua;
-  readonly #bytes: Buffer;
+  readonly #bytes: ByteString;
   at: number;
 
   constructor(lua: Lua, text: ByteString, at: number) {
     this.#lua = lua;
-    this.#bytes = Buffer.from(text, "latin1");
-    this.at = at;
+    this.#bytes = text;
+    this.at = Math.trunc(at);
   }
 
   get isOver(): boolean {
@@ -205,19 +205,27 @@ class Unpacker {
     }
   }
 
-  #take(length: number): Buffer {
-    const taken = this.#bytes.subarray(this.at, this.at + length);
-    if (taken.length < length) throw new LuaError("Missing bytes in input.");
+  /** Returns the position of the skipped bytes. */
+  #skip(length: number): number {
+    // The script chooses the first position, which may be NaN.
+    if (!(this.at + length <= this.#bytes.length)) throw new LuaError("Missing bytes in input.");
     this.at += length;
-    return taken;
+    return this.at - length;
+  }
+
+  #take(length: number): Buffer {
+    return rangeOf(this.#bytes.slice(this.#skip(length), this.at)).bytes;
   }
 
   #unsigned(length: number): number {
-    return this.#take(length).readUIntBE(0, length);
+    let value = 0;
+    for (let at = this.#skip(length); at < this.at; at += 1)
+      value = 256 * value + this.#bytes.charCodeAt(at);
+    return value;
   }
 
   #text(length: number): void {
-    this.#lua.pushText(this.#take(length).toString("latin1"));
+    this.#lua.pushText(this.#bytes.slice(this.#skip(length), this.at));
   }
 
   #list(length: number): void {

@@ -8,6 +8,8 @@ import type { Protocol } from "../../reply.ts";
 import { type Lua, LuaError, TYPE } from "./lua.ts";
 import { replaced } from "./replacing.ts";
 
+const ZERO = "0".charCodeAt(0);
+
 /** Reads one reply of a command, and pushes its value. */
 export class ReplyReader {
   readonly #lua: Lua;
@@ -22,24 +24,37 @@ export class ReplyReader {
   push(): void {
     const lua = this.#lua;
     const kind = this.#text[this.#at];
-    const line = this.#line();
+    if (kind !== "$" && kind !== "*" && kind !== ":") {
+      this.#pushRare(kind, this.#line());
+      return;
+    }
+    const number = this.#integer();
+    if (kind === ":") lua.pushNumber(number);
+    else if (number === -1) lua.pushBoolean(false);
+    else if (kind === "$") lua.pushText(this.#bytes(number));
+    else this.#pushList(number);
+  }
+
+  /** Reads the number in a line, without a string if its digits can be added exactly. */
+  #integer(): number {
+    const text = this.#text;
+    const isNegative = text[this.#at + 1] === "-";
+    let at = this.#at + (isNegative ? 2 : 1);
+    let value = 0;
+    for (; text.charCodeAt(at) >= ZERO; at += 1) value = 10 * value + (text.charCodeAt(at) - ZERO);
+    if (!Number.isSafeInteger(value)) return Number(this.#line());
+    this.#at = at + 2;
+    return isNegative ? -value : value;
+  }
+
+  #pushRare(kind: string | undefined, line: ByteString): void {
+    const lua = this.#lua;
     switch (kind) {
-      case ":":
-        lua.pushNumber(Number(line));
-        return;
-      case "$":
-        if (line === "-1") lua.pushBoolean(false);
-        else lua.pushText(this.#bytes(Number(line)));
-        return;
       case "+":
         this.#pushFields("ok", () => lua.pushText(line));
         return;
       case "-":
         pushFailure(lua, line);
-        return;
-      case "*":
-        if (line === "-1") lua.pushBoolean(false);
-        else this.#pushList(Number(line));
         return;
       case "_":
         lua.pushNil();
