@@ -173,8 +173,10 @@ export class CommandParser {
   /** Parses the number of `*N` or `$N`, and moves to the position after its line. */
   #length(buffer: Buffer, max: number, what: string): number | Parsed {
     const from = this.#at + 1;
-    const end = buffer.indexOf(LF, from);
-    if (end === -1) {
+    // The line is shorter than a call of `indexOf` is worth.
+    let end = from;
+    while (end < buffer.length && buffer[end] !== LF) end += 1;
+    if (end >= buffer.length) {
       const isTooLong = buffer.length - from > LENGTH_DIGITS_MAX;
       return isTooLong ? broken(`invalid ${what} length`) : this.#wait(buffer.length + 1);
     }

@@ -24,7 +24,7 @@ export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, 
   const blockAt = first?.kind === "exec" ? -1 : waiting.findIndex(({ kind }) => kind === "exec");
   const end = first?.kind === "exec" && suspects.has(first) ? firstAt + 1 : blockAt;
   const run = end === -1 ? waiting : waiting.slice(0, end);
-  const steps = run.flatMap((action) => stepOf(action, store.reader.featureLevel));
+  const steps = stepsOf(run, store.reader.featureLevel);
   const hasBudget = store.reader.budget !== undefined;
   const sending = first?.kind === "write" ? sendingOf(first, steps, hasBudget) : undefined;
   store.submit(sending?.command ?? encodeSteps(steps), true, (outcome) => {
@@ -54,10 +54,14 @@ function refusalByTrial(outcome: WriteOutcome): string | undefined {
   return outcome.reason === "over-quota" ? refusalText(outcome.reason) : undefined;
 }
 
-/** Returns nothing for an action with an immediate reply. */
-function stepOf(action: Short, featureLevel: number): Run<Bytes> {
-  if (action.kind === "write") return [action.step];
-  return action.kind === "exec" ? [blockOf(action, featureLevel)] : [];
+/** An action with an immediate reply has no step. */
+function stepsOf(run: readonly Short[], featureLevel: number): Run<Bytes> {
+  const steps: Run<Bytes>[number][] = [];
+  for (const action of run) {
+    if (action.kind === "write") steps.push(action.step);
+    else if (action.kind === "exec") steps.push(blockOf(action, featureLevel));
+  }
+  return steps;
 }
 
 /** A single command in the oldest format, which every version supports, keeps this format. */

@@ -196,7 +196,7 @@ export class CollectionOperations {
       const items = found.map((one) => one && shownOf(head, one));
       return { kind: "elements", length: 0, count: wanted, items, isMore: false };
     }
-    found.splice(removable);
+    if (found.length > removable) found.length = removable;
     const items = found.map((one) =>
       one !== undefined && this.#remove(head, one, isOnce) ? one : undefined,
     );

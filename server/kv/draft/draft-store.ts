@@ -63,7 +63,7 @@ export class DraftStore implements LoadedStore {
   readonly #count: Count | undefined;
   readonly #changed = new DraftChanges();
   #merged: MergedScan | undefined;
-  /** An operation uses its key several times. The bytes of a range never change while it is used. */
+  /** An operation uses its key several times. The bytes of a range in use never change. */
   #lastKey: ByteRange | undefined;
   #lastText: ByteString = "";
   #lastChange: DraftChange | undefined;
