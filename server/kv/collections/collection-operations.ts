@@ -197,8 +197,8 @@ export class CollectionOperations {
       return { kind: "elements", length: 0, count: wanted, items, isMore: false };
     }
     if (found.length > removable) found.length = removable;
-    const items = found.map((one) =>
-      one !== undefined && this.#remove(head, one, isOnce) ? one : undefined,
+    const items = found.map((one, at) =>
+      one !== undefined && this.#remove(head, one, isOnce, at) ? one : undefined,
     );
     const count = countOf(items);
     // As operations/collections.ts counts them.
@@ -248,9 +248,11 @@ export class CollectionOperations {
   }
 
   /** `isOnce`: it is certainly there. Otherwise, returns false if it is gone already. */
-  #remove(head: ChangingHead, { name, score }: Element, isOnce: boolean): boolean {
+  #remove(head: ChangingHead, { name, score }: Element, isOnce: boolean, at: number): boolean {
     const range = pooledRangeOf(name);
-    if (!isOnce && this.#recordOf(head, range) === undefined) return false;
+    // The first element repeats no other.
+    if (!isOnce && at === 0) this.#collections.elements.chargeFind?.();
+    else if (!isOnce && this.#recordOf(head, range) === undefined) return false;
     head.length -= 1;
     for (const key of keysOfElement(head, range, score)) {
       head.bytes -= this.#collections.removeElement(key);

@@ -27,7 +27,7 @@ import {
   wholeOf,
 } from "../store/byte-range.ts";
 import type { KeyRange } from "../store/record-store.ts";
-import { setUint32, setUint48 } from "./big-endian.ts";
+import { setUint32, setUint48, uint48At } from "./big-endian.ts";
 
 export interface CollectionId {
   readonly revision: number;
@@ -72,6 +72,11 @@ export function stagedKey(offset: number): ByteRange {
   const key = Buffer.of(PART, 0, 0, 0, 0);
   key.writeUInt32BE(offset, 1);
   return wholeOf(key);
+}
+
+/** Returns the revision that created the collection of an element or a leftover. */
+export function revisionInKey({ bytes, from }: ByteRange): number {
+  return uint48At(bytes, from + 1);
 }
 
 export function isKeyByScore({ bytes, from }: ByteRange): boolean {

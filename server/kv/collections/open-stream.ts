@@ -6,7 +6,6 @@
 import type { EntryId, NewId } from "../command/stream-operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 import type { StoredRecord } from "../store/record-store.ts";
-import { bytesOfRecord, recordBytes } from "../store/version.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { KeyStores } from "./collections.ts";
 import type { CollectionId } from "./element-key.ts";
@@ -49,20 +48,18 @@ export class OpenStream {
   }
 
   put(key: ByteRange, value: ByteRange): void {
-    const current = this.find(key);
-    if (current === undefined) this.#records += 1;
-    else this.#bytes -= bytesOfRecord(current);
-    this.#bytes += recordBytes(key.to - key.from, value.to - value.from);
-    this.#keys.collections.putElement(key, value, false);
+    const { size } = this.elements;
+    this.elements.chargeFind?.();
+    this.#bytes += this.#keys.collections.putElement(key, value, false);
+    this.#records += this.elements.size - size;
   }
 
-  /** Returns false if there is no such record. */
-  remove(key: ByteRange): boolean {
-    const current = this.find(key);
-    if (current === undefined) return false;
-    this.#bytes -= bytesOfRecord(current);
+  /** Returns false if there is no such record. `isThere`: the caller has just seen it. */
+  remove(key: ByteRange, isThere = false): boolean {
+    if (isThere) this.elements.chargeFind?.();
+    else if (this.find(key) === undefined) return false;
+    this.#bytes -= this.#keys.collections.removeElement(key);
     this.#records -= 1;
-    this.#keys.collections.removeElement(key);
     return true;
   }
 

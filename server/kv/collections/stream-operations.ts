@@ -151,7 +151,7 @@ export class StreamOperations {
       if (!isMore) keys.push(pooledCopyOf(key));
       return !isMore && keys.length < surplus;
     });
-    for (const key of keys) stream.remove(key);
+    for (const key of keys) stream.remove(key, true);
     stream.length -= keys.length;
     this.#budget.elements -= keys.length;
     return { count: keys.length, isMore: isMore && keys.length < trim.limit };

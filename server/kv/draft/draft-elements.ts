@@ -2,7 +2,9 @@
  * The elements of collections with changes that are only tried. They never expire, so the store
  * behind them can count, and find an element by its rank.
  */
+
 import { type Meter, WORK } from "../budget/meter.ts";
+import { revisionInKey } from "../collections/element-key.ts";
 import { type ByteRange, rangeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
@@ -25,14 +27,21 @@ export class DraftElements extends DraftStore {
   readonly #base: RecordStore;
   /** Searches by rank pass the same changes again and again, and an engine counts slowly. */
   #counted: Map<ChangeNode, Counted> | undefined;
+  readonly #stateRevision: number;
 
-  constructor(base: RecordStore, meter?: Meter) {
+  /** The store has no collection that was created after `stateRevision`. */
+  constructor(base: RecordStore, meter?: Meter, stateRevision = Number.POSITIVE_INFINITY) {
     super(base, 0, undefined, meter);
     this.#base = base;
+    this.#stateRevision = stateRevision;
   }
 
   expect(count: number): void {
     this.meter?.expect(count);
+  }
+
+  chargeFind(): void {
+    this.meter?.spend(WORK.find);
   }
 
   override count(range: KeyRange): number {
@@ -65,6 +74,10 @@ export class DraftElements extends DraftStore {
     const count = this.#base.count({ start: rangeOf(start), end: rangeOf(change.key) });
     this.#counted.set(change, { start, count });
     return count;
+  }
+
+  protected override stored(key: ByteRange): StoredRecord | undefined {
+    return revisionInKey(key) > this.#stateRevision ? undefined : this.#base.find(key);
   }
 
   protected override meterChange(key: ByteRange, value: ByteRange | undefined): void {

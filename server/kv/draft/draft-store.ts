@@ -120,11 +120,15 @@ export class DraftStore implements LoadedStore {
     if (this.#lastChange?.isUndone === false) return this.#lastChange.record;
     if (!this.#isLastSeen) {
       const revision = this.seen.size === 0 ? undefined : this.seen.get(this.#lastText);
-      this.#lastStored = revision === 0 ? undefined : this.#alive(this.#base.find(key));
+      this.#lastStored = revision === 0 ? undefined : this.stored(key);
       this.#isLastSeen = true;
       if (revision === undefined) this.see(this.#lastText, this.#lastStored);
     }
     return this.#lastStored;
+  }
+
+  protected stored(key: ByteRange): StoredRecord | undefined {
+    return this.#alive(this.#base.find(key));
   }
 
   protected see(key: ByteString, record: StoredRecord | undefined): void {
@@ -134,7 +138,7 @@ export class DraftStore implements LoadedStore {
 
   /** The revision of a record before any change; 0 without one. */
   revisionOf(key: ByteString): number {
-    return this.seen.get(key) ?? this.#alive(this.#base.find(pooledRangeOf(key)))?.revision ?? 0;
+    return this.seen.get(key) ?? this.stored(pooledRangeOf(key))?.revision ?? 0;
   }
 
   hasChanged(key: ByteString): boolean {
@@ -248,7 +252,7 @@ export class DraftStore implements LoadedStore {
   /** Does not count as a look: an unconditional write does not depend on the previous record. */
   #before(key: ByteRange, change: DraftChange): StoredRecord | undefined {
     if (!change.isUndone) return change.record;
-    return this.#isLastSeen ? this.#lastStored : this.#alive(this.#base.find(key));
+    return this.#isLastSeen ? this.#lastStored : this.stored(key);
   }
 
   #select(key: ByteRange): void {

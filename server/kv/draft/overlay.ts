@@ -34,7 +34,7 @@ export class Overlay {
     this.usage = usage;
     this.values = new DraftStore(base.records, dueBy, counting(bytesOfRecord), meter);
     this.heads = new DraftHeads(heads, dueBy, counting(bytesOfCollection), meter);
-    this.elements = new DraftElements(elements, meter);
+    this.elements = new DraftElements(elements, meter, base.revision);
     const collections = new Collections(this.heads, this.elements, deadlines);
     this.executor = base.draft({ records: this.values, collections }, usage, moment);
   }

@@ -156,6 +156,9 @@ export interface RecordStore extends RecordView {
   /** So many elements are about to change. An overlay stops a command that cannot do that. */
   expect?(count: number): void;
 
+  /** An overlay meters a `find` that the caller skips, since the counts are part of the log. */
+  chargeFind?(): void;
+
   /** Whether `count` and `nth` visit other records. */
   readonly isUncounted?: boolean | undefined;
 

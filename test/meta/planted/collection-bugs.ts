@@ -96,9 +96,9 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/collections/collection-operations.ts",
-        find: "one !== undefined && this.#remove(head, one, isOnce) ? one : undefined",
+        find: "one !== undefined && this.#remove(head, one, isOnce, at) ? one : undefined",
         replace:
-          'head.kind === "list" || (one && this.#remove(head, one, isOnce)) ? one : undefined',
+          'head.kind === "list" || (one && this.#remove(head, one, isOnce, at)) ? one : undefined',
       },
     ],
     finders: [simulation()],
