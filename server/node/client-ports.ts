@@ -9,7 +9,7 @@ import { valueLimit } from "../api/access/settings.ts";
 import { type EtcdMember, EtcdServer } from "../api/etcd/index.ts";
 import { createApp, createHttpServer, type HttpServer, NodeHeaders } from "../api/http/index.ts";
 import type { Insight } from "../api/insight/index.ts";
-import { type Channels, RespServer } from "../api/resp/index.ts";
+import { type Channels, RespServer, RespService } from "../api/resp/index.ts";
 import { formatHostPort, type HostPort, parseHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -39,6 +39,8 @@ export interface ClientPortParts {
 }
 
 export class ClientPorts {
+  /** Executes Redis commands, which also arrive over HTTP. */
+  readonly redisService: RespService;
   readonly #parts: ClientPortParts;
   readonly #shares: Shares;
   readonly #certificate: Certificate | undefined;
@@ -52,6 +54,7 @@ export class ClientPorts {
     this.#shares = sharesOf(config, hasHttp, log);
     this.#certificate =
       config.certificate && new Certificate(config.certificate, new SystemClock(), log);
+    this.redisService = this.#createRedisService();
     this.#http = hasHttp ? this.#createHttp() : undefined;
   }
 
@@ -156,6 +159,7 @@ export class ClientPorts {
         trustedProxies,
         readPage,
         insight,
+        redis: this.redisService,
         fastPath: config.httpFastPath,
       }),
       clock,
@@ -173,21 +177,29 @@ export class ClientPorts {
     });
   }
 
-  #createRedis(bindAddress: string): RespServer {
-    const { config, modes, keyring, channels, insight, log, version } = this.#parts;
+  #createRedisService(): RespService {
+    const { config, modes, keyring, channels, insight, version } = this.#parts;
     const { gateway } = modes;
-    return new RespServer({
+    return new RespService({
       gateway,
       channels,
       keyring,
       clock: new SystemClock(),
-      logger: log,
       version,
-      bindAddress,
       ...this.#limitsOf("redis"),
       activity: insight.activity,
       advertised: (reached) => redisAddressOf(config, this.#certificate, reached),
       valueBytesMax: valueLimit(gateway, config.valueBytesMax),
+    });
+  }
+
+  #createRedis(bindAddress: string): RespServer {
+    return new RespServer({
+      service: this.redisService,
+      clock: new SystemClock(),
+      logger: this.#parts.log,
+      bindAddress,
+      ...this.#limitsOf("redis"),
       certificate: this.#certificate,
     });
   }

@@ -10,7 +10,7 @@ import { Keyring } from "../api/access/keyring.ts";
 import type { NodeGateway } from "../api/gateway.ts";
 import type { NodeName } from "../api/http/index.ts";
 import { Insight } from "../api/insight/index.ts";
-import { Channels } from "../api/resp/index.ts";
+import { Channels, type RespService } from "../api/resp/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
@@ -37,6 +37,7 @@ export interface RunningNode {
   readonly name: NodeName;
   readonly insight: Insight;
   readonly keyring: Keyring;
+  readonly redis: RespService;
   /** Answers what is under way, hands leadership over, closes everything. */
   stop(done: () => void): void;
 }
@@ -81,7 +82,8 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   logStart(config, directory, { log, hasClientPort, gateway });
   const adminToken = admin ? new AdminToken(admin, gateway, clock, log) : undefined;
   const running = { clients, modes, lock, adminToken, insight, discovering };
-  return { gateway, name: modes, insight, keyring, stop: (done) => stop(running, done) };
+  const redis = clients.redisService;
+  return { gateway, name: modes, insight, keyring, redis, stop: (done) => stop(running, done) };
 }
 
 function insightOf(

@@ -31,6 +31,18 @@ export function conformance(subject: () => Subject): void {
   locks(subject);
   plainHttp(subject);
   kinds(subject);
+  redisCommands(subject);
+}
+
+function redisCommands(subject: () => Subject): void {
+  test("Redis commands and scripts over HTTP share the client's keys", async () => {
+    const { kv, ask } = subject();
+    await kv.put("redis/n", "1");
+    const body = `[["INCR","redis/n"],["EVAL","return redis.call('incr','redis/n')",0]]`;
+    const answer = await ask("/v1/redis/multi-exec", { method: "POST", body });
+    assert.deepEqual(await answer.json(), [{ result: 2 }, { result: 3 }]);
+    assert.equal((await kv.get("redis/n"))?.value, "3");
+  });
 }
 
 async function codeOf(call: Promise<unknown>): Promise<string> {

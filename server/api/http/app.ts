@@ -13,6 +13,7 @@ import { settingOr, valueLimit } from "../access/settings.ts";
 import { Tickets } from "../access/tickets.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
 import type { Insight } from "../insight/index.ts";
+import type { RespService } from "../resp/index.ts";
 import { WatchHub } from "../watch/index.ts";
 import { Audit } from "./access/audit.ts";
 import { backupNoteRoutes } from "./access/backup-notes-routes.ts";
@@ -43,6 +44,7 @@ import { memberRoutes } from "./members/routes.ts";
 import { Pages, pageRoutes, type ReadPage } from "./pages.ts";
 import { queueRoutes } from "./queues/queue-routes.ts";
 import { QueueWaits } from "./queues/queue-waits.ts";
+import { redisRoutes } from "./redis/routes.ts";
 import { clientAddressOf, sourceFor, sourceOf } from "./request/client-source.ts";
 import type { RequestView } from "./request/request-view.ts";
 import { toResponse } from "./response/answer.ts";
@@ -62,7 +64,7 @@ const RESOURCES: readonly Resource[] = [
   ...[listRoutes, keyRoutes, rangeRoutes, transactionRoutes, watchRoutes],
   ...[leaseRoutes, lockRoutes, requestRoutes, sessionRoutes],
   ...[tokenRoutes, ticketRoutes, roleRoutes, quotaRoutes, backupNoteRoutes, settingRoutes],
-  ...[collectionRoutes, changeRoutes, exportRoutes, queueRoutes, memberRoutes],
+  ...[collectionRoutes, changeRoutes, exportRoutes, queueRoutes, redisRoutes, memberRoutes],
   ...[backupRoutes, journalRoutes, statusRoutes, insightRoutes, pageRoutes],
 ];
 
@@ -113,6 +115,8 @@ export interface AppOptions {
   readonly readPage?: ReadPage | undefined;
   /** Without it there are no metrics. */
   readonly insight?: Insight | undefined;
+  /** Without it there are no Redis commands. */
+  readonly redis?: RespService | undefined;
   /** Whether the accelerator answers the frequent routes; on by default. */
   readonly fastPath?: "on" | "off" | undefined;
 }
@@ -137,6 +141,7 @@ function createDoor(options: AppOptions): Door {
   const shared = {
     ...{ clock, work, insight, version },
     valueBytesMax: valueLimit(gateway, options.valueBytesMax),
+    redis: options.redis,
     isReady: () => gateway.isReady(),
     answers: new LargeAnswers(clock, work, options.largeAnswers),
     hub: new WatchHub({ gateway, clock, work: new SlicedWork(clock, WATCH_BUDGET_MS) }),

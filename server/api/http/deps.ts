@@ -10,6 +10,7 @@ import type { LongCalls } from "../access/long-calls.ts";
 import type { Tickets } from "../access/tickets.ts";
 import type { Gateway } from "../gateway.ts";
 import type { Insight } from "../insight/index.ts";
+import type { RespService } from "../resp/index.ts";
 import type { WatchHub } from "../watch/index.ts";
 import type { LockWaits } from "./coordination/lock-waits.ts";
 import type { Pages } from "./pages.ts";
@@ -35,6 +36,7 @@ export interface Deps {
   readonly tickets: Tickets;
   readonly allowances: Allowances;
   readonly insight: Insight | undefined;
+  readonly redis: RespService | undefined;
   readonly pages: Pages;
   /** The version of this software. */
   readonly version: string;

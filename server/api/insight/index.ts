@@ -1,4 +1,4 @@
 /** The entry point of server/api/insight: metrics, events, findings, and what clients do. */
-export { Activity, type Client, type Finished } from "./activity.ts";
+export { Activity, Client, type Finished } from "./activity.ts";
 export { Insight } from "./insight.ts";
 export type { Effect, Failure, Meter } from "./meters.ts";

@@ -130,12 +130,14 @@ export class Account {
   #runs: { readonly caller: Caller | undefined; readonly runs: Runs } | undefined;
 
   /** `end` closes the connection when its token becomes invalid. `address` has no port. */
-  constructor(accounts: Accounts, address: string, end: () => void) {
+  constructor(accounts: Accounts, address: string, end: () => void, principal?: Principal) {
     this.#accounts = accounts;
     this.#address = address;
     this.#end = end;
     const { keyring, longCalls } = accounts.parts;
-    this.#forget = keyring.isOpen ? longCalls.add(EVERYBODY, end) : () => {};
+    this.#principal = principal;
+    const caller = principal ?? (keyring.isOpen ? EVERYBODY : undefined);
+    this.#forget = caller === undefined ? () => {} : longCalls.add(caller, end);
   }
 
   /** Undefined until the client has authenticated, if that is required. */

@@ -96,7 +96,7 @@ export class Connection {
     const retry = (): void => this.#useRoom();
     this.#output = new Output({ port, clock, all, retry });
     this.#unread = new Unread(parts.allUnread, this.#output, (text) => this.#send(text));
-    this.#account = new Account(parts.accounts, address, () => this.stop());
+    this.#account = new Account(parts.accounts, address, () => this.stop(), client.principal);
     this.#session = connectionSession(parts, {
       account: this.#account,
       reply: this.#reply,

@@ -76,6 +76,7 @@ export class Observer implements Finished {
   isWrite = false;
   token: string | undefined;
   failure: Failure | undefined;
+  readonly forwardedFor: string | undefined;
   readonly #meters: CommandMeters;
   readonly #client: Client;
   #sent: Sent | undefined;
@@ -84,7 +85,8 @@ export class Observer implements Finished {
   /** The writes of an open transaction, which EXEC stands for. */
   #queued: Sent[] | undefined;
 
-  constructor(meters: CommandMeters, client: Client) {
+  constructor(meters: CommandMeters, client: Client, forwardedFor?: string) {
+    this.forwardedFor = forwardedFor;
     this.#meters = meters;
     this.#client = client;
     this.meter = meters.of("ping").meter;

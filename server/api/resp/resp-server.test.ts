@@ -5,6 +5,7 @@ import { createLogger } from "../../platform/logger.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { Channels } from "./channels/channels.ts";
 import { RespServer } from "./resp-server.ts";
+import { RespService } from "./resp-service.ts";
 
 const PORT_BUSY = "a free port is needed";
 
@@ -27,7 +28,7 @@ async function start(connectionsMax: number) {
       return { cancel: forget };
     },
   };
-  const server = new RespServer({
+  const options = {
     gateway: new FakeGateway(),
     channels: new Channels(clock),
     clock,
@@ -36,7 +37,8 @@ async function start(connectionsMax: number) {
     bindAddress: "127.0.0.1",
     connectionsMax,
     valueBytesMax: () => 1024,
-  });
+  };
+  const server = new RespServer({ ...options, service: new RespService(options) });
   const error = await new Promise<Error | undefined>((resolve) => server.listen(0, resolve));
   assert.equal(error, undefined, PORT_BUSY);
   return { server, closed, cutOff: () => cutOff() };

@@ -2,58 +2,25 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
-import type { HostPort } from "../../platform/address.ts";
-import { threadCpuMs } from "../../platform/cpu-time.ts";
 import type { Logger } from "../../platform/logger.ts";
-import {
-  connectionPlaces,
-  type Places,
-  type PortLimits,
-  watchPlaces,
-} from "../../platform/places.ts";
+import { connectionPlaces, type Places, type PortLimits } from "../../platform/places.ts";
 import { endSoon, listenAt, PortSockets } from "../../platform/port-sockets.ts";
-import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { onRefusedCertificate } from "../../platform/tls/refused-certificates.ts";
-import { Keyring } from "../access/keyring.ts";
-import { LongCalls } from "../access/long-calls.ts";
-import type { Gateway, NodeGateway } from "../gateway.ts";
-import { Activity } from "../insight/index.ts";
-import { Accounts } from "./accounts.ts";
-import type { Channels } from "./channels/channels.ts";
-import { CommandTable } from "./command-table.ts";
-import { Connection } from "./connection.ts";
-import { ClockOffset } from "./expiry.ts";
-import { infoText, runIdOf, type ServerFacts } from "./info.ts";
-import { RESP_LIMITS } from "./limits.ts";
-import { Notifications } from "./notifications.ts";
-import { CommandMeters, Observer } from "./observer.ts";
-import { Opening } from "./opening.ts";
+import type { Connection } from "./connection.ts";
 import type { Port } from "./output.ts";
-import { keepRequestsWithinMemory } from "./request-size.ts";
-import type { ClientInfo, NodeView } from "./session.ts";
-import { REDIS_VERSION } from "./version.ts";
-import { Waiting } from "./waiting.ts";
+import type { RespService } from "./resp-service.ts";
+import type { ClientInfo } from "./session.ts";
 
 export interface RespServerOptions extends PortLimits {
-  readonly gateway: NodeGateway;
-  readonly channels: Channels;
-  /** By default, the rights depend on the gateway's state. */
-  readonly keyring?: Keyring | undefined;
+  readonly service: RespService;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The version of this software. */
-  readonly version: string;
   readonly bindAddress: string;
-  readonly valueBytesMax: () => number;
   /** Undefined for a port without TLS. */
   readonly certificate?: PortCertificate | undefined;
-  /** Where commands are counted. */
-  readonly activity?: Activity | undefined;
   readonly handshakeMs?: number | undefined;
-  /** Returns where clients find this node, given the address at which one has reached it. */
-  readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
 }
 
 const KEEP_ALIVE_MS = 60_000;
@@ -64,97 +31,15 @@ const TOO_MANY = "-ERR max number of clients reached\r\n";
 export class RespServer {
   readonly #options: RespServerOptions;
   readonly #server: Server;
-  readonly #table: CommandTable;
-  readonly #meters: CommandMeters;
-  readonly #accounts: Accounts;
-  readonly #notifications: Notifications;
-  readonly #opening: Opening;
-  readonly #allUnread = { bytes: 0 };
-  readonly #connections = new Map<
-    Socket,
-    { readonly connection: Connection; readonly client: ClientInfo }
-  >();
-  readonly #node: NodeView;
-  readonly #waiting: Waiting;
+  readonly #connections = new Map<Socket, Connection>();
   readonly #portSockets: PortSockets;
   readonly #places: Places;
-  #lastId = 0;
 
   constructor(options: RespServerOptions) {
     this.#options = options;
-    const { gateway, clock } = options;
-    this.#table = new CommandTable(() => gateway.reader.featureLevel);
-    options.channels.others.onScriptFlush(() => this.#table.scripts.clear());
-    this.#meters = new CommandMeters(options.activity ?? new Activity(clock), this.#table);
-    const keyring = options.keyring ?? new Keyring(gateway);
-    const longCalls = new LongCalls(keyring, clock);
-    this.#waiting = new Waiting({ gateway, clock, others: options.channels.others });
-    const waiting = this.#waiting;
-    const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
-    const watches = options.watchesMax === undefined ? undefined : watchPlaces(options);
-    const slices = new SlicedWork(clock);
-    const work = (step: Step): void => slices.add(step);
-    this.#accounts = new Accounts({
-      ...{ gateway, clock, workClock, keyring, longCalls, waiting, watches, work },
-      allOutput: { bytes: 0 },
-      written: this.#meters.written,
-    });
-    this.#notifications = new Notifications(gateway, work);
-    this.#opening = new Opening(gateway, clock);
     this.#server = this.#createServer();
-    this.#portSockets = new PortSockets(this.#server, clock, options);
+    this.#portSockets = new PortSockets(this.#server, options.clock, options);
     this.#places = connectionPlaces(options);
-    const clients = (): readonly ClientInfo[] =>
-      [...this.#connections.values()].map(({ client }) => client);
-    this.#node = {
-      clocks: gateway.clocks,
-      clockOffset: new ClockOffset(),
-      version: REDIS_VERSION,
-      get clients() {
-        return clients();
-      },
-      kill: (id) => {
-        const found = [...this.#connections].find(([, { client }]) => client.id === id);
-        found?.[0].destroy();
-        return found !== undefined;
-      },
-      get replicas() {
-        return replicasOf(gateway);
-      },
-      get featureLevel() {
-        return gateway.reader.featureLevel;
-      },
-      get budget() {
-        return gateway.reader.budget;
-      },
-      get valueBytesMax() {
-        return options.valueBytesMax();
-      },
-      get hasLeader() {
-        return gateway.leader() !== undefined;
-      },
-      get runId() {
-        return runIdOf(gateway.status());
-      },
-      activity: this.#meters.activity,
-      get stateBytesMax() {
-        return gateway.status().holdings?.stateBytesMax;
-      },
-      advertised: options.advertised,
-      info: (sections, isVisible) => infoText(gateway, this.#facts, sections, isVisible),
-    };
-  }
-
-  get #facts(): ServerFacts {
-    return {
-      version: this.#options.version,
-      clients: this.#connections.size,
-      clientsMax: this.#options.connectionsMax,
-      blocked: this.#waiting.size,
-      connections: this.#lastId,
-      meters: this.#meters.activity.meters.of("redis").filter(({ count }) => count > 0),
-      ...this.#accounts.lookups,
-    };
   }
 
   #createServer(): Server {
@@ -170,7 +55,7 @@ export class RespServer {
     });
     certificate.onRenewed((context) => server.setSecureContext(context));
     server.on("secureConnection", connected);
-    const { activity } = this.#meters;
+    const { activity } = this.#options.service;
     onRefusedCertificate(server, (socket) => activity.refusedCertificate("redis", socket));
     // node:tls reports a handshake that takes too long, but leaves its socket open.
     server.on("tlsClientError", (_error, socket) => socket.destroy());
@@ -211,7 +96,7 @@ export class RespServer {
    */
   close(graceMs: number, done: () => void = () => {}): void {
     this.#portSockets.close(graceMs, done);
-    for (const { connection } of this.#connections.values()) connection.stop();
+    for (const connection of this.#connections.values()) connection.stop();
   }
 
   #connected(socket: Socket): void {
@@ -230,62 +115,25 @@ export class RespServer {
       return;
     }
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    const client = this.#clientOf(socket);
-    const observed = this.#meters.activity.clientOf("redis", socket);
-    observed.name = () => client.name;
-    const connection = new Connection({
-      observer: new Observer(this.#meters, observed),
-      port: portOf(socket, client, this.#options),
-      table: this.#table,
-      accounts: this.#accounts,
+    const { service } = this.#options;
+    const client = service.newClient(
+      `${socket.remoteAddress ?? "?"}:${socket.remotePort ?? 0}`,
+      `${socket.localAddress ?? "?"}:${socket.localPort ?? 0}`,
+    );
+    const connection = service.connect({
       client,
-      node: this.#node,
-      channels: this.#options.channels,
-      notifications: this.#notifications,
-      opening: this.#opening,
-      allUnread: this.#allUnread,
-      valueBytesMax: this.#options.valueBytesMax,
+      observed: service.activity.clientOf("redis", socket),
+      port: portOf(socket, client, this.#options),
+      destroy: () => socket.destroy(),
     });
-    this.#connections.set(socket, { connection, client });
-    socket.on("data", (chunk) => {
-      connection.receive(chunk);
-      if (connection.pendingBytes > RESP_LIMITS.runBytesMax) this.#keepWithinMemory();
-      if (connection.requests.refusableBytes <= RESP_LIMITS.runBytesMax) return;
-      keepRequestsWithinMemory(
-        [...this.#connections.values()].map((one) => one.connection.requests),
-      );
-    });
+    this.#connections.set(socket, connection);
+    socket.on("data", (chunk) => service.receive(connection, chunk));
     socket.on("drain", () => connection.drained());
     socket.on("close", () => {
       this.#connections.delete(socket);
       free();
-      connection.closed();
+      service.closed(connection);
     });
-  }
-
-  /** If all waiting input is too large, closes the connection with the most. */
-  #keepWithinMemory(): void {
-    let all = 0;
-    let most: { readonly socket: Socket; readonly bytes: number } | undefined;
-    for (const [socket, { connection }] of this.#connections) {
-      const bytes = connection.pendingBytes;
-      all += bytes;
-      if (most === undefined || bytes > most.bytes) most = { socket, bytes };
-    }
-    if (all > RESP_LIMITS.allBytesMax) most?.socket.destroy();
-  }
-
-  #clientOf(socket: Socket): ClientInfo {
-    this.#lastId += 1;
-    return {
-      id: this.#lastId,
-      address: `${socket.remoteAddress ?? "?"}:${socket.remotePort ?? 0}`,
-      localAddress: `${socket.localAddress ?? "?"}:${socket.localPort ?? 0}`,
-      sinceMs: this.#options.gateway.clocks.wallTimeMs,
-      name: "",
-      library: "",
-      libraryVersion: "",
-    };
   }
 }
 
@@ -302,15 +150,4 @@ function portOf(socket: Socket, client: ClientInfo, { clock, logger }: RespServe
     pause: () => socket.pause(),
     resume: () => socket.resume(),
   };
-}
-
-/**
- * On the leader, the number of followers that have all committed data; on other nodes, the size of
- * a majority without this node.
- */
-function replicasOf(gateway: Gateway): number {
-  const { role, progress, commitIndex, members } = gateway.status();
-  const voters = members.filter((member) => member.role === "voter").length;
-  if (role !== "leader") return Math.floor(voters / 2);
-  return progress.filter(({ matchIndex }) => matchIndex >= commitIndex).length;
 }

@@ -1,6 +1,7 @@
 /** The state of a connection, apart from its commands. */
 import type { Clocks, CommandBudget } from "../../kv/index.ts";
 import type { HostPort } from "../../platform/address.ts";
+import type { Principal } from "../access/principal.ts";
 import type { Activity } from "../insight/index.ts";
 import type { Account } from "./accounts.ts";
 import type { PublishChannels } from "./channels/outbox.ts";
@@ -16,6 +17,8 @@ export interface ClientInfo {
   readonly address: string;
   readonly localAddress: string;
   readonly sinceMs: number;
+  /** Set if the client has shown its token before the connection began, as over HTTP. */
+  readonly principal?: Principal | undefined;
   name: string;
   /** Absent until the first SELECT. */
   database?: number;

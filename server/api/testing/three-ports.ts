@@ -16,7 +16,7 @@ import { createApp, createHttpServer, HTTP_TIMEOUTS } from "../http/index.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { nodeHeadersOf } from "../http/testing/http-fixture.ts";
 import { Activity } from "../insight/index.ts";
-import { RespServer } from "../resp/index.ts";
+import { RespServer, RespService } from "../resp/index.ts";
 import { encode } from "../resp/testing/talker.ts";
 
 export const PROTOCOLS: readonly Protocol[] = ["http", "redis", "etcd"];
@@ -49,14 +49,16 @@ export async function openPorts(context: TestContext, options: PortOptions = {})
     ...options,
   };
   const etcd = await startServer(gateway, shared);
-  const redis = new RespServer({
+  const service = new RespService({
     ...shared,
     channels: gateway.channels,
     valueBytesMax: () => 1_024,
   });
+  const redis = new RespServer({ ...shared, service });
+  const app = createApp({ ...shared, redis: service });
   const timeouts = { ...HTTP_TIMEOUTS, headersMs: options.handshakeMs ?? HTTP_TIMEOUTS.headersMs };
   const node = nodeHeadersOf(gateway);
-  const http = createHttpServer({ ...shared, app: createApp(shared), node, timeouts });
+  const http = createHttpServer({ ...shared, app, node, timeouts });
   for (const server of [redis, http]) {
     assert.equal(await new Promise((resolve) => server.listen(0, resolve)), undefined);
   }

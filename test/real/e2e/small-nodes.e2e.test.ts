@@ -1,10 +1,10 @@
 /** The worst requests of `npm run long -- memory`, through a follower of 512 MiB. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { VALUE_BYTES } from "../runs/memory/attempt.ts";
 import { startWithMemories, takePeakMiB } from "../runs/memory/nodes.ts";
 import { requestOf, send } from "../runs/memory/redis.ts";
-import { serverScript } from "../support/cluster-process.ts";
+import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 
 const skip = process.platform !== "linux" && "the peak of a process is read from /proc";
 /** Other tests share the machine. */
@@ -17,10 +17,40 @@ function reading(times: number): string[][] {
   return [["multi"], ["incr", "done"], ...reads, ["exec"]];
 }
 
+/** Large values need the feature level that also brings other databases. */
+async function start(context: TestContext, leaderMiB: number): Promise<Cluster> {
+  const cluster = await startWithMemories(serverScript(), [leaderMiB, 512, 512], TIMEOUT_MS);
+  context.after(() => cluster.dispose());
+  for (const node of cluster.nodes) {
+    await until({ what: "the feature level has risen", limitMs: PATIENCE_MS }, async () => {
+      const { reply } = await send(node, requestOf([["select", "1"]]), 100);
+      return reply.startsWith("+OK") || undefined;
+    });
+  }
+  return cluster;
+}
+
+test("Redis replies over HTTP may be larger than a node", { skip }, async (context) => {
+  const cluster = await start(context, 512);
+  // JSON needs six bytes for each of these.
+  await send(cluster.node(1), requestOf([["set", "k", "\0".repeat(VALUE_BYTES)]]), 100);
+  const body = JSON.stringify(new Array(24).fill(["get", "k"]));
+  const url = `http://${cluster.node(1).client}/v1/redis/pipeline`;
+  const ask = () => fetch(url, { method: "POST", body });
+  const unread = await Promise.all(Array.from({ length: 10 }, ask));
+  let bytes = 0;
+  for await (const { length } of (await ask()).body ?? []) bytes += length;
+  assert.equal(bytes, 24 * (6 * VALUE_BYTES + '{"result":""},'.length) + "[\n".length);
+  // On a slow machine, the node has given up on these answers already.
+  await Promise.allSettled(unread.map((answer) => answer.body?.cancel()));
+  const peak = takePeakMiB(cluster.process(1).pid);
+  context.diagnostic(`${bytes} bytes, with a peak of ${peak} MiB`);
+  assert.ok(peak <= 512, `${peak} MiB`);
+});
+
 for (const leaderMiB of [512, 2048]) {
   test(`No request ends a node, with a leader of ${leaderMiB} MiB`, { skip }, async (context) => {
-    const cluster = await startWithMemories(serverScript(), [leaderMiB, 512, 512], TIMEOUT_MS);
-    context.after(() => cluster.dispose());
+    const cluster = await start(context, leaderMiB);
     const ask = (commands: string[][]) => send(cluster.node(2), requestOf(commands), 100);
     await ask([["set", "k", "v".repeat(VALUE_BYTES)]]);
     assert.match((await ask(reading(31))).text, /^ERR the reply has more than 33554432 bytes/u);

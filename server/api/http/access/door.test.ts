@@ -63,6 +63,9 @@ const FOR_ALL = new Set([
 const BODIES: Readonly<Record<string, string>> = {
   moveMember: JSON.stringify({ peerAddress: "10.0.0.1:9001" }),
   transact: '{"then":[{"op":"get","key":"shop/a"}]}',
+  redisCommand: '["GET","shop/a"]',
+  redisPipeline: '[["GET","shop/a"]]',
+  redisTransaction: '[["GET","shop/a"]]',
   grantLease: '{"ttlMs":5000}',
   acquireLock: '{"owner":"x","ttlMs":5000}',
   renewLock: '{"token":1}',
@@ -93,7 +96,7 @@ const QUERIES: Readonly<Record<string, string>> = {
 };
 
 test("every call of the document wants a token, and one that allows it", async () => {
-  for (const { id = "", method, path } of CALLS) {
+  for (const { id = "", method, path, protocol } of CALLS) {
     const target = path.replace(/:\w+/u, "1") + (QUERIES[id] ?? "");
     const line = `${method} ${target}`;
     const body = BODIES[id] ?? "";
@@ -101,6 +104,10 @@ test("every call of the document wants a token, and one that allows it", async (
     const idler = await ask(line, "idler", body);
     const [open, allowed] = [OPEN.has(id), OPEN.has(id) || FOR_ALL.has(id)];
     assert.equal(stranger.status === 401, !open, `${line}: ${stranger.body}`);
+    if (protocol === "redis") {
+      assert.match(idler.body, /^\[?\{"error":"NOPERM /u, line);
+      continue;
+    }
     assert.equal(idler.status === 403, !allowed, `${line}: ${idler.status} ${idler.body}`);
     if (!allowed) assert.match(idler.body, /"FORBIDDEN","message":"idler /u);
   }

@@ -22,6 +22,8 @@ const PREFLIGHT_HEADERS = {
   "Access-Control-Allow-Headers": [
     ...["Authorization", "Content-Type", "Idempotency-Key", "If-Lock", "If-Match"],
     ...["If-None-Match", "Last-Event-ID", SESSION_HEADER, "Traceparent"],
+    ...["Upstash-Encoding", "Upstash-Sync-Token", "Upstash-Telemetry-Platform"],
+    ...["Upstash-Telemetry-Retry", "Upstash-Telemetry-Runtime", "Upstash-Telemetry-Sdk"],
   ].join(", "),
   "Access-Control-Max-Age": "600",
   "Cache-Control": "no-store",

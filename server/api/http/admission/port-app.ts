@@ -5,8 +5,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { getRequestListener, type HttpBindings } from "@hono/node-server";
 import { Hono } from "hono";
-import type { App } from "../app.ts";
+import { type App, PATHS } from "../app.ts";
 import type { HttpLogger } from "../logger.ts";
+import { withTextError } from "../redis/text-errors.ts";
 import { awaitsContinue, NodeRequest, type Shared } from "../request/node-request.ts";
 import { toResponse } from "../response/answer.ts";
 import { internalErrorResponse, refuse, respondError } from "../response/error-response.ts";
@@ -32,9 +33,12 @@ export function portListener(parts: PortParts): Listener {
     const refusal = gate.checkFields(incoming) ?? checkCertificate(incoming);
     if (refusal === undefined && !isPreflight(incoming)) return next();
     incoming.resume();
-    return refusal === undefined
-      ? new Response(null, { status: 204, headers: origins.preflightHeaders() })
-      : toResponse(refuse({ awaitsContinue: awaitsContinue(incoming) }, refusal));
+    if (refusal === undefined) {
+      return new Response(null, { status: 204, headers: origins.preflightHeaders() });
+    }
+    const response = toResponse(refuse({ awaitsContinue: awaitsContinue(incoming) }, refusal));
+    const [route] = PATHS.routesOf(incoming.url ?? "/");
+    return route?.protocol === "redis" ? withTextError(response) : response;
   });
   port.all("/", (c) =>
     app.fetch(c.req.raw, new NodeRequest(c.env.incoming, c.env.outgoing, parts)),

@@ -336,3 +336,11 @@ export const compacted = z
     cursor: z.string().optional().describe("Continues the list at the current revision."),
   })
   .describe("The revision is no longer kept.");
+
+export const redisResult = z.strictObject({
+  result: z.unknown().describe("A string, an integer, null, or an array of those."),
+});
+export const redisError = z.strictObject({
+  error: z.string().describe("Begins with a code of Redis or of this API, such as WRONGTYPE."),
+});
+export const redisReplies = z.array(z.union([redisResult, redisError]));

@@ -11,7 +11,7 @@ export interface DocumentedAnswer {
 
 export const GROUPS = [
   ...(["Keys", "Transactions", "Watching", "Leases", "Locks", "Repeats", "Access"] as const),
-  ...(["Collections", "Queues", "Members", "Nodes"] as const),
+  ...(["Collections", "Queues", "Redis", "Members", "Nodes"] as const),
 ];
 
 export type Group = (typeof GROUPS)[number];

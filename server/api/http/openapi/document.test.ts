@@ -44,7 +44,7 @@ describe("the API document", () => {
   });
 
   test("names no path, parameter or header that the HTTP reference leaves out", () => {
-    const text = ["http", "http-admin", "http-answers", "collections", "queues"]
+    const text = ["http", "http-admin", "http-answers", "collections", "queues", "redis"]
       .map((name) => readFileSync(new URL(`../../../../docs/${name}.md`, import.meta.url), "utf8"))
       .join("");
     const missing = CALLS.flatMap((call) => [
@@ -168,6 +168,9 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "POST /v1/jobs/q/redrive"],
   [200, "GET /v1/queues/q"],
   [200, "GET /v1/keys?delimiter=/:"],
+  [200, "POST /v1/redis", "Upstash-Encoding: base64", '["GET","n"]'],
+  [200, "POST /v1/redis/pipeline", "", '[["GET","n"],["GET","z"]]'],
+  [200, "POST /v1/redis/multi-exec", "", '[["INCR","n"],["GET","z"]]'],
   [200, "GET /v1/members"],
   [200, "POST /v1/members", "", '{"id":2,"peerAddress":"a:1","clientAddress":"a:2"}'],
   [200, "POST /v1/members/2/promote"],

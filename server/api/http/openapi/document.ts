@@ -146,10 +146,11 @@ function errorAnswers(call: AddedRoute): Json {
     Array.from(byStatus, ([status, codes]) => {
       const shapes = new Set(codes.map((code) => FULLER[code] ?? answers.errorBody));
       const [first = answers.errorBody, ...more] = Array.from(shapes);
-      const schema = {
+      const coded = {
         ...(more.length === 0 ? schemaOf(first) : { anyOf: Array.from(shapes, schemaOf) }),
         properties: { error: { properties: { code: { enum: codes } } } },
       };
+      const schema = call.protocol === "redis" ? schemaOf(answers.redisError) : coded;
       const says = codes.map((code) => `\`${code}\``).join(", ");
       return [status, { description: says, content: { "application/json": { schema } } }];
     }),

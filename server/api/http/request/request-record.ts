@@ -8,7 +8,7 @@ const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PAT
 const WRITING: ReadonlySet<string> = new Set(["PUT", "POST", "PATCH", "DELETE"]);
 const OTHER = "other";
 const NOT_DATA =
-  /^(?!\/v1\/)|^\/v1\/(?:cluster|clients|events|status|members|tokens|tickets|roles|quotas|backup|journal)/u;
+  /^(?!\/v1\/)|^\/v1\/(?:cluster|clients|events|status|members|tokens|tickets|roles|quotas|backup|journal|redis)/u;
 /** A key that is missing and a condition that does not hold are answers, not failures. */
 const FAILURES: ReadonlyMap<number, Failure | undefined> = new Map([
   [401, "unauthenticated"],
@@ -81,6 +81,10 @@ export class RequestRecord implements Finished {
     this.#activity = records.activity;
     this.#client = client;
     this.#target = target;
+  }
+
+  get address(): string {
+    return this.#client.address;
   }
 
   get keysMax(): number {

@@ -1,6 +1,7 @@
 /** A small Hono application for one resource. Each route gets the middleware that it declares. */
 import { type Context, Hono } from "hono";
 import type { Group } from "../openapi/call.ts";
+import { textErrors } from "../redis/text-errors.ts";
 import { type Answering, respond } from "../response/answer.ts";
 import type { Awaitable } from "./awaitable.ts";
 import { anonymous, audited, authenticate, rateLimit, validate } from "./middleware.ts";
@@ -53,6 +54,7 @@ export class Resource {
     const validator = new Validator(route);
     this.routes.push({ ...route, group: this.#group, validator, shortCut });
     if (right === "public") this.#app.on(method, path, anonymous);
+    else if (route.protocol === "redis") this.#app.on(method, path, textErrors, authenticate);
     else this.#app.on(method, path, authenticate, rateLimit);
     if (audit !== undefined) this.#app.on(method, path, audited(route));
     if (middleware !== undefined) this.#app.on(method, path, middleware);

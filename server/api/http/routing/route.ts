@@ -36,6 +36,8 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
     | ((input: Input<Param, Query, Header, Body>) => readonly Need[]);
   /** Logs each call with its caller; with `hourly`, only one success per caller and hour. */
   readonly audit?: "always" | "hourly";
+  /** The token's limits count each command instead of the request, and an error is a text. */
+  readonly protocol?: "redis";
   /** Runs before the request is validated. */
   readonly middleware?: MiddlewareHandler<Env<Pick<Call, "deps">>>;
   /** Gets the parameter of the path as it was sent, with its `%` escapes. */

@@ -6,6 +6,7 @@ import { connect, type Socket } from "node:net";
 import { SystemClock } from "../../../platform/clock.ts";
 import { valueLimit } from "../../access/settings.ts";
 import type { Gateway } from "../../gateway.ts";
+import { RespService } from "../../resp/index.ts";
 import {
   type AppOptions,
   createApp,
@@ -52,7 +53,12 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
     clock = new SystemClock(),
     ...serverOptions
   } = options;
+  const redis = new RespService({
+    ...{ gateway, clock, channels: gateway.channels, version: "0.0.0", connectionsMax: 0 },
+    valueBytesMax: valueLimit(gateway, valueBytesMax),
+  });
   const app = createApp({
+    redis,
     gateway,
     clock,
     logger,

@@ -6,7 +6,11 @@ export interface Heading {
   readonly program: ByteString;
 }
 
-const FLAGS = [...["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"]];
+const FLAGS = [
+  ...["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"],
+  // Upstash's flag permits scripts to run side by side. Here they never do.
+  "allow-key-locking",
+];
 
 /** Returns an error if something in it is unknown. */
 export function shebangOf(text: ByteString): Heading | string {

@@ -31,6 +31,7 @@ import { wallTimeMs } from "../../../platform/clock.ts";
 import { readVersion } from "../../version.ts";
 import { ClientProcess } from "./client-process.ts";
 import { MEMBER, MemoryGateway } from "./memory-gateway.ts";
+import { memoryRedis } from "./memory-redis.ts";
 import { MovedClock } from "./moved-clock.ts";
 
 export interface MemoryOptions {
@@ -77,8 +78,8 @@ class MemoryStore implements Store {
     const clusterId = `memory-${randomUUID()}`;
     const gateway = new MemoryGateway({ clock, clusterId, beganMs: wallTimeMs(), stateBytesMax });
     const logger = { error: this.#failed };
-    const version = readVersion();
-    this.#app = createApp({ gateway, clock, logger, version, valueBytesMax, fastPath: "off" });
+    const parts = { gateway, clock, version: readVersion(), valueBytesMax };
+    this.#app = createApp({ ...parts, logger, redis: memoryRedis(parts), fastPath: "off" });
     this.#node = new NodeHeaders(gateway.status(), () => gateway.reader.revision);
     this.#gateway = gateway;
   }

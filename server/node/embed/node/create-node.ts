@@ -73,11 +73,11 @@ export function createNode(options: NodeOptions): KvNode {
 }
 
 async function serve({ server, config, clock, log }: EmbeddedMember) {
-  const { gateway, name, insight, keyring } = await server;
+  const { gateway, name, insight, keyring, redis } = await server;
   const { valueBytesMax, answersKeptMs, trustedProxies } = config;
   const limits = { valueBytesMax, answersKeptMs, trustedProxies };
   const version = readVersion();
-  const parts = { gateway, keyring, insight, clock, logger: log, version, readPage };
+  const parts = { gateway, keyring, insight, redis, clock, logger: log, version, readPage };
   const app = createApp({ ...parts, ...limits, fastPath: config.httpFastPath });
   return { app, headers: new NodeHeaders(name, () => gateway.reader.revision) };
 }

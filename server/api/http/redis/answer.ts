@@ -1,0 +1,82 @@
+/** Answers with the replies of a connection, and closes it. Long answers are sent in pieces. */
+import type { Timer } from "../../../../raft/index.ts";
+import { UNKNOWN } from "../../resp/index.ts";
+import { type Answer, jsonAnswer, plainHeaders } from "../response/answer.ts";
+import { LARGE_BYTES } from "../response/large-answers.ts";
+import type { Call, Input } from "../routing/route.ts";
+import type { Commands } from "./commands.ts";
+import { type Encoding, JsonReplies } from "./json-replies.ts";
+import type { RequestConnection } from "./request-connection.ts";
+
+export type RedisCall = Call<Input<unknown, unknown, Encoding, Commands>>;
+
+interface Piece {
+  readonly json: string;
+  readonly isLast: boolean;
+}
+
+/** The port's own timeout is off, since a command may block. */
+const UNREAD_MS_MAX = 60_000;
+
+export function errorAnswer(error: string): Answer {
+  return jsonAnswer(JSON.stringify({ error }), plainHeaders(), 400);
+}
+
+export async function answerReplies(
+  call: RedisCall,
+  connection: RequestConnection,
+): Promise<Answer> {
+  const { isList, lengths } = call.body;
+  const replies = new JsonReplies(call.header);
+  const nextPiece = async (beginning = ""): Promise<Piece | undefined> => {
+    let json = beginning;
+    while (replies.count < lengths.length) {
+      if (json.length >= LARGE_BYTES) return { json, isLast: false };
+      const text = await connection.read();
+      if (text === undefined) return undefined;
+      json += replies.convert(text);
+    }
+    connection.close();
+    return { json: json + (isList ? "]\n" : "\n"), isLast: true };
+  };
+  const first = await nextPiece(isList ? "[" : "");
+  // To hang up instead would make the client repeat the commands.
+  if (first === undefined) return errorAnswer(UNKNOWN);
+  return {
+    status: first.json.startsWith('{"error"') ? 400 : 200,
+    headers: plainHeaders(),
+    body: first.isLast ? first.json : streamOf(call, connection, first, nextPiece),
+  };
+}
+
+function streamOf(
+  { deps: { clock }, request }: RedisCall,
+  connection: RequestConnection,
+  first: Piece,
+  nextPiece: () => Promise<Piece | undefined>,
+): ReadableStream<Uint8Array> {
+  let timer: Timer | undefined;
+  const cancel = (): void => {
+    timer?.cancel();
+    connection.close();
+  };
+  const give = (controller: ReadableStreamDefaultController, piece: Piece | undefined): void => {
+    if (piece === undefined) {
+      cancel();
+      if (request.hangUp === undefined) controller.error(new Error("The answer is incomplete."));
+      else request.hangUp();
+      return;
+    }
+    controller.enqueue(Buffer.from(piece.json));
+    if (piece.isLast) controller.close();
+    else timer = clock.after(UNREAD_MS_MAX, () => give(controller, undefined));
+  };
+  const pull = async (controller: ReadableStreamDefaultController): Promise<void> => {
+    timer?.cancel();
+    // A fast reader must not keep the node from other work.
+    await new Promise<void>((resolve) => clock.soon(resolve));
+    give(controller, await nextPiece());
+  };
+  const start = (controller: ReadableStreamDefaultController): void => give(controller, first);
+  return new ReadableStream({ start, pull, cancel }, { highWaterMark: 0 });
+}

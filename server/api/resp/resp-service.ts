@@ -1,0 +1,206 @@
+/**
+ * What all Redis connections of a node share: commands, scripts, waiting clients and the limits on
+ * memory. A connection is a socket of the Redis port (resp-server.ts) or an HTTP request.
+ */
+import type { Clock } from "../../../raft/index.ts";
+import type { HostPort } from "../../platform/address.ts";
+import { threadCpuMs } from "../../platform/cpu-time.ts";
+import { type PortLimits, watchPlaces } from "../../platform/places.ts";
+import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
+import { Keyring } from "../access/keyring.ts";
+import { LongCalls } from "../access/long-calls.ts";
+import type { Gateway, NodeGateway } from "../gateway.ts";
+import { Activity, type Client } from "../insight/index.ts";
+import { Accounts } from "./accounts.ts";
+import type { Channels } from "./channels/channels.ts";
+import { CommandTable } from "./command-table.ts";
+import { Connection } from "./connection.ts";
+import { ClockOffset } from "./expiry.ts";
+import { infoText, runIdOf, type ServerFacts } from "./info.ts";
+import { RESP_LIMITS } from "./limits.ts";
+import { Notifications } from "./notifications.ts";
+import { CommandMeters, Observer } from "./observer.ts";
+import { Opening } from "./opening.ts";
+import type { Port } from "./output.ts";
+import { keepRequestsWithinMemory } from "./request-size.ts";
+import type { ClientInfo, NodeView } from "./session.ts";
+import { REDIS_VERSION } from "./version.ts";
+import { Waiting } from "./waiting.ts";
+
+export interface RespServiceOptions extends PortLimits {
+  readonly gateway: NodeGateway;
+  readonly channels: Channels;
+  /** By default, the rights depend on the gateway's state. */
+  readonly keyring?: Keyring | undefined;
+  readonly clock: Clock;
+  /** The version of this software. */
+  readonly version: string;
+  readonly valueBytesMax: () => number;
+  /** Where commands are counted. */
+  readonly activity?: Activity | undefined;
+  /** Returns where clients find this node, given the address at which one has reached it. */
+  readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
+}
+
+/** The client's side of a connection. */
+interface Transport {
+  readonly client: ClientInfo;
+  readonly observed: Client;
+  /** The client that a trusted proxy has named. */
+  readonly forwardedFor?: string | undefined;
+  readonly port: Port;
+  /** Closes the connection at once. */
+  destroy(): void;
+}
+
+export class RespService {
+  readonly #options: RespServiceOptions;
+  readonly #table: CommandTable;
+  readonly #meters: CommandMeters;
+  readonly #accounts: Accounts;
+  readonly #notifications: Notifications;
+  readonly #opening: Opening;
+  readonly #allUnread = { bytes: 0 };
+  readonly #connections = new Map<Connection, Transport>();
+  readonly #node: NodeView;
+  readonly #waiting: Waiting;
+  #lastId = 0;
+
+  constructor(options: RespServiceOptions) {
+    this.#options = options;
+    const { gateway, clock } = options;
+    this.#table = new CommandTable(() => gateway.reader.featureLevel);
+    options.channels.others.onScriptFlush(() => this.#table.scripts.clear());
+    this.#meters = new CommandMeters(options.activity ?? new Activity(clock), this.#table);
+    const keyring = options.keyring ?? new Keyring(gateway);
+    const longCalls = new LongCalls(keyring, clock);
+    this.#waiting = new Waiting({ gateway, clock, others: options.channels.others });
+    const waiting = this.#waiting;
+    const workClock = { now: () => clock.now(), cpuMs: threadCpuMs };
+    const watches = options.watchesMax === undefined ? undefined : watchPlaces(options);
+    const slices = new SlicedWork(clock);
+    const work = (step: Step): void => slices.add(step);
+    this.#accounts = new Accounts({
+      ...{ gateway, clock, workClock, keyring, longCalls, waiting, watches, work },
+      allOutput: { bytes: 0 },
+      written: this.#meters.written,
+    });
+    this.#notifications = new Notifications(gateway, work);
+    this.#opening = new Opening(gateway, clock);
+    const clients = (): readonly ClientInfo[] =>
+      [...this.#connections.values()].map(({ client }) => client);
+    this.#node = {
+      clocks: gateway.clocks,
+      clockOffset: new ClockOffset(),
+      version: REDIS_VERSION,
+      get clients() {
+        return clients();
+      },
+      kill: (id) => {
+        const found = [...this.#connections.values()].find(({ client }) => client.id === id);
+        found?.destroy();
+        return found !== undefined;
+      },
+      get replicas() {
+        return replicasOf(gateway);
+      },
+      get featureLevel() {
+        return gateway.reader.featureLevel;
+      },
+      get budget() {
+        return gateway.reader.budget;
+      },
+      get valueBytesMax() {
+        return options.valueBytesMax();
+      },
+      get hasLeader() {
+        return gateway.leader() !== undefined;
+      },
+      get runId() {
+        return runIdOf(gateway.status());
+      },
+      activity: this.#meters.activity,
+      get stateBytesMax() {
+        return gateway.status().holdings?.stateBytesMax;
+      },
+      advertised: options.advertised,
+      info: (sections, isVisible) => infoText(gateway, this.#facts, sections, isVisible),
+    };
+  }
+
+  get #facts(): ServerFacts {
+    return {
+      version: this.#options.version,
+      clients: this.#connections.size,
+      clientsMax: this.#options.connectionsMax,
+      blocked: this.#waiting.size,
+      connections: this.#lastId,
+      meters: this.#meters.activity.meters.of("redis").filter(({ count }) => count > 0),
+      ...this.#accounts.lookups,
+    };
+  }
+
+  get activity(): Activity {
+    return this.#meters.activity;
+  }
+
+  newClient(address: string, localAddress: string): ClientInfo {
+    this.#lastId += 1;
+    const [id, sinceMs] = [this.#lastId, this.#options.gateway.clocks.wallTimeMs];
+    return { id, address, localAddress, sinceMs, name: "", library: "", libraryVersion: "" };
+  }
+
+  /** The transport must report its input to `receive`, and its end to `closed`. */
+  connect(transport: Transport): Connection {
+    const { client, observed, port } = transport;
+    observed.name = () => client.name;
+    const connection = new Connection({
+      observer: new Observer(this.#meters, observed, transport.forwardedFor),
+      port,
+      table: this.#table,
+      accounts: this.#accounts,
+      client,
+      node: this.#node,
+      channels: this.#options.channels,
+      notifications: this.#notifications,
+      opening: this.#opening,
+      allUnread: this.#allUnread,
+      valueBytesMax: this.#options.valueBytesMax,
+    });
+    this.#connections.set(connection, transport);
+    return connection;
+  }
+
+  receive(connection: Connection, chunk: Buffer): void {
+    connection.receive(chunk);
+    if (connection.pendingBytes > RESP_LIMITS.runBytesMax) this.#keepWithinMemory();
+    if (connection.requests.refusableBytes <= RESP_LIMITS.runBytesMax) return;
+    keepRequestsWithinMemory([...this.#connections.keys()].map(({ requests }) => requests));
+  }
+
+  closed(connection: Connection): void {
+    if (this.#connections.delete(connection)) connection.closed();
+  }
+
+  /** If all waiting input is too large, closes the connection with the most. */
+  #keepWithinMemory(): void {
+    let all = 0;
+    let most: { readonly transport: Transport; readonly bytes: number } | undefined;
+    for (const [{ pendingBytes: bytes }, transport] of this.#connections) {
+      all += bytes;
+      if (most === undefined || bytes > most.bytes) most = { transport, bytes };
+    }
+    if (all > RESP_LIMITS.allBytesMax) most?.transport.destroy();
+  }
+}
+
+/**
+ * On the leader, the number of followers that have all committed data; on other nodes, the size of
+ * a majority without this node.
+ */
+function replicasOf(gateway: Gateway): number {
+  const { role, progress, commitIndex, members } = gateway.status();
+  const voters = members.filter((member) => member.role === "voter").length;
+  if (role !== "leader") return Math.floor(voters / 2);
+  return progress.filter(({ matchIndex }) => matchIndex >= commitIndex).length;
+}
