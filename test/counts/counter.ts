@@ -78,7 +78,7 @@ export async function countInstructions(
 ): Promise<number> {
   const countWith = async (counted: number): Promise<number> => {
     const { stderr } = await run("valgrind", [
-      ...["--tool=cachegrind", "--cache-sim=no", `--cachegrind-out-file=${worker}.out`],
+      ...["--tool=cachegrind", "--cache-sim=no", `--cachegrind-out-file=${worker}.%p`],
       ...[process.execPath, "--predictable", "--single-threaded", "--max-semi-space-size=64"],
       ...[worker, name, `${rounds}`, `${counted}`],
     ]);
@@ -86,5 +86,6 @@ export async function countInstructions(
     if (count === undefined) throw new Error(`valgrind has printed no count:\n${stderr}`);
     return Number(count.replaceAll(",", ""));
   };
-  return Math.round(((await countWith(rounds)) - (await countWith(0))) / (rounds * unitsPerRound));
+  const [all, warmUp] = await Promise.all([countWith(rounds), countWith(0)]);
+  return Math.round((all - warmUp) / (rounds * unitsPerRound));
 }
