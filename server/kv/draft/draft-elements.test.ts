@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
 import { HashSum } from "../snapshot/hash-sum.ts";
-import { rangeOf, textOf } from "../store/byte-range.ts";
+import { pooledRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
 import { MemoryStore } from "../store/memory/memory-store.ts";
 import type { KeyRange, RecordStore, StoredRecord, Visit } from "../store/record-store.ts";
 import { DraftChanges } from "./draft-changes.ts";
@@ -188,4 +188,14 @@ test("random pops ask the store for few ranks each, seed 1", () => {
     write(draft, textOf(found.key), undefined);
   }
   assert.ok(base.ranked <= 2_000, `${base.ranked} ranks were asked for`);
+});
+
+test("the records of a draft do not keep the keys of its reads in memory", () => {
+  const draft = new DraftElements(new CountingStore());
+  const buffers = new Set<Buffer>();
+  for (let number = 0; number < 200; number += 1) {
+    draft.find(pooledRangeOf("n".repeat(900)));
+    buffers.add(draft.put(rangeOf(keyOf(number)), rangeOf("v"), WRITTEN).valueBytes.bytes);
+  }
+  assert.ok(buffers.size <= 2, `${buffers.size} buffers`);
 });

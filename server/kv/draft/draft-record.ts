@@ -6,13 +6,14 @@ import {
   type ByteRange,
   copyRange,
   lengthOf,
-  newRange,
+  RangePool,
   rangeIn,
   textOf,
 } from "../store/byte-range.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../store/record-store.ts";
 
+const pool = new RangePool();
 let lastNumbers: RecordNumbers | undefined;
 
 export class DraftRecord implements StoredRecord {
@@ -24,7 +25,7 @@ export class DraftRecord implements StoredRecord {
   readonly #numbers: RecordNumbers;
 
   constructor(key: ByteRange, value: ByteRange, numbers: RecordNumbers) {
-    const { bytes, from, to } = newRange(lengthOf(key) + lengthOf(value));
+    const { bytes, from, to } = pool.take(lengthOf(key) + lengthOf(value));
     this.#bytes = bytes;
     this.#keyAt = from;
     this.#valueAt = from + lengthOf(key);

@@ -38,21 +38,32 @@ function shortBytesOf(text: ByteString): Buffer {
 }
 
 const POOL_BYTES = 16 * 1_024;
-let pool = Buffer.alloc(0);
-let pooledBytes = 0;
 
 /**
- * Returns room that the caller must fill, and may keep. Short ranges share a buffer, because even a
- * Buffer from the pool of Node.js costs more than a look-up of the key in it.
+ * Short ranges share a buffer, because even a Buffer from the pool of Node.js costs more than a
+ * look-up of the key in it. One range keeps the whole buffer in memory.
  */
-export function newRange(length: number): ByteRange {
-  if (length > POOL_BYTES / 8) return wholeOf(Buffer.allocUnsafe(length));
-  if (pooledBytes + length > pool.length) {
-    pool = Buffer.allocUnsafeSlow(POOL_BYTES);
-    pooledBytes = 0;
+export class RangePool {
+  #bytes = Buffer.alloc(0);
+  #used = 0;
+
+  /** Returns room that the caller must fill. It is never used again. */
+  take(length: number): ByteRange {
+    if (length > POOL_BYTES / 8) return wholeOf(Buffer.allocUnsafe(length));
+    if (this.#used + length > this.#bytes.length) {
+      this.#bytes = Buffer.allocUnsafeSlow(POOL_BYTES);
+      this.#used = 0;
+    }
+    this.#used += length;
+    return { bytes: this.#bytes, from: this.#used - length, to: this.#used };
   }
-  pooledBytes += length;
-  return { bytes: pool, from: pooledBytes - length, to: pooledBytes };
+}
+
+const shortLived = new RangePool();
+
+/** Returns room for bytes that one operation needs. */
+export function newRange(length: number): ByteRange {
+  return shortLived.take(length);
 }
 
 /** Like `rangeOf`, but the range may be a part of its buffer. */
