@@ -34,9 +34,9 @@ export function historyOf({ records, collections: { heads } }: KeyStores): Histo
  * newest versions, so what they add to the records is subtracted.
  */
 export function oldBytesOf({ records, collections }: KeyStores): number {
-  const { heads, elements } = collections;
-  const historyBytes = records.historyBytes + heads.historyBytes + elements.historyBytes;
-  return historyBytes - records.recordBytes - collections.recordBytes;
+  const of = (store: RecordStore): number =>
+    store.oldBytes ?? store.historyBytes - store.recordBytes;
+  return of(records) + of(collections.heads) + of(collections.elements);
 }
 
 /** Makes older revisions unreadable. */

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
 import { HashSum } from "../snapshot/hash-sum.ts";
 import { pooledRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
-import { MemoryStore } from "../store/memory/memory-store.ts";
+import { PackedStore } from "../store/packed/packed-store.ts";
 import type { KeyRange, RecordStore, StoredRecord, Visit } from "../store/record-store.ts";
 import { DraftChanges } from "./draft-changes.ts";
 import { DraftElements } from "./draft-elements.ts";
@@ -20,13 +20,13 @@ const WRITTEN = {
 const EVERYTHING: KeyRange = { start: rangeOf(""), end: undefined };
 
 /** Counts the records that scans pass. */
-class CountingStore extends MemoryStore {
+class CountingStore extends PackedStore {
   visited = 0;
   /** Counts and searches by rank, each of which costs an engine about a hundred visits. */
   ranked = 0;
 
   constructor() {
-    super(new HashSum(), { isOfPresent: true });
+    super(new HashSum());
   }
 
   override count(range: KeyRange): number {

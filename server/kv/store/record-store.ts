@@ -191,6 +191,8 @@ export interface RecordStore extends RecordView {
 
   /** The size of all kept changes, including long values. */
   readonly historyBytes: number;
+  /** The size of the old versions alone, if the store knows it. */
+  readonly oldBytes?: number;
   /** Returns the oldest revision after which at most this many bytes of changes followed. */
   revisionBefore(bytes: number): number;
 
@@ -222,7 +224,8 @@ export interface LoadedStore extends RecordStore {
    * this one does. `place` identifies it, from 0 to 31.
    *
    * `isOfPresent`: of this store, nobody reads earlier revisions but those that are held. So it
-   * need not keep others, and `count` and `nth` visit only a few hundred records.
+   * need not keep others, and `count` and `nth` visit only a few hundred records. Its records
+   * have no deadline and no author, and only its present revision can be held.
    */
   beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent?: boolean): LoadedStore;
   /** Whether an earlier process has written to the store at this place. */

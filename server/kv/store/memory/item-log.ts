@@ -74,12 +74,6 @@ export class ItemLog implements ItemSpace {
     return new Item(chunk, this.#trimmed);
   }
 
-  /** Whether no item is left that could be trimmed. */
-  get isTrimmed(): boolean {
-    const [chunk, other] = this.#log;
-    return chunk === undefined || (other === undefined && this.#trimmed === chunk.used);
-  }
-
   /** The oldest item was trimmed. */
   pass(byteCount: number): void {
     this.#trimmed += byteCount;

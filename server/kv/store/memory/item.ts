@@ -219,23 +219,6 @@ export class Item implements StoredRecord {
     if (this.isLong) this.chunk.dropLong(this.offset);
   }
 
-  /**
-   * Replaces the value and the numbers, so this must be the only version of its key. Returns false
-   * if it needs another place.
-   */
-  replace(value: ByteRange, code: number, times: Times): boolean {
-    const { chunk, offset, keyLength } = this;
-    const flags = flagsOf(this);
-    const valueLength = value.to - value.from;
-    const isPlain = (flags & (IS_LONG | HAS_DEADLINE)) === 0;
-    const hasDeadline = times.lease !== 0 || times.expiresAt !== 0;
-    const byteCount = itemBytes(flags, keyLength, valueLength);
-    if (!isPlain || hasDeadline || byteCount !== this.byteCount) return false;
-    writeNumbers(chunk.view, offset, code, valueLength, times);
-    copyRange(value, chunk.bytes, offset + HEADER_BYTES + keyLength);
-    return true;
-  }
-
   /** Returns the copy that replaces this item. */
   moveTo(chunk: Chunk): Item {
     const { byteCount, offset } = this;

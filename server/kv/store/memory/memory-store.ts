@@ -23,6 +23,7 @@ import { progressed } from "../../../platform/progress.ts";
 import type { Summing } from "../../snapshot/hash-sum.ts";
 import { type ByteRange, compareRanges, wholeOf } from "../byte-range.ts";
 import { Holds } from "../holds.ts";
+import { PackedStore } from "../packed/packed-store.ts";
 import { deletionCode, valueTypeCode } from "../record-codec.ts";
 import type {
   ChangeScope,
@@ -63,8 +64,6 @@ export interface StoreOptions {
   readonly limits?: ChunkLimits | undefined;
   /** Gets all records with an expiry or a lease. */
   readonly ends?: EndingRecords | undefined;
-  /** See `LoadedStore.beside`. */
-  readonly isOfPresent?: boolean | undefined;
 }
 
 export const openMemoryStore: OpenStore = (sum, ends) => new MemoryStore(sum, { ends });
@@ -79,16 +78,14 @@ export class MemoryStore implements LoadedStore {
   readonly #log: ItemLog;
   readonly #cleaner: Cleaner;
   readonly #holds = new Holds();
-  readonly #isOfPresent: boolean;
   #size = 0;
   #recordBytes = 0;
   #revision = 0;
   #compactedRevision = 0;
 
-  constructor(sum: Summing, { memory, limits, ends, isOfPresent = false }: StoreOptions = {}) {
+  constructor(sum: Summing, { memory, limits, ends }: StoreOptions = {}) {
     this.#sum = sum;
     this.#ends = ends;
-    this.#isOfPresent = isOfPresent;
     this.#chunks = new Chunks(memory, limits);
     const slots = new Slots();
     this.#items = new Items(this.#chunks, slots);
@@ -156,10 +153,7 @@ export class MemoryStore implements LoadedStore {
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
     const newest = this.#newestOf(key);
     const numbers = numbersOfWrite(newest, written);
-    const code = valueTypeCode(written.type);
-    return this.#hasOnlyPresent
-      ? this.#writeSettled(newest, key, value, code, numbers)
-      : this.#write(newest, key, value, code, numbers);
+    return this.#write(newest, key, value, valueTypeCode(written.type), numbers);
   }
 
   advance(revision: number): void {
@@ -170,13 +164,6 @@ export class MemoryStore implements LoadedStore {
   remove(key: ByteRange, revision: number, by: Removal = NOBODY): void {
     const newest = this.#newestOf(key);
     assert(newest !== undefined && !newest.isDeletion, "a key that is removed has a record");
-    if (this.#hasOnlyPresent) {
-      this.advance(revision);
-      this.#count(newest, -1);
-      this.#keys.remove(newest);
-      this.#kill(newest);
-      return;
-    }
     const { createRevision, version } = newest;
     const { cause, time, principal } = by;
     const times = { revision, createRevision, version, lease: 0, expiresAt: 0, time, principal };
@@ -326,8 +313,8 @@ export class MemoryStore implements LoadedStore {
 
   close(): void {}
 
-  beside(_place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): MemoryStore {
-    return new MemoryStore(sum, { ends, isOfPresent });
+  beside(_place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): LoadedStore {
+    return isOfPresent ? new PackedStore(sum) : new MemoryStore(sum, { ends });
   }
 
   /** Checks everything. Throws if an invariant does not hold. */
@@ -356,35 +343,6 @@ export class MemoryStore implements LoadedStore {
     });
     assert(living === this.#size, "each record is marked as living");
     assert(milestones === this.#items.milestoneCount, "a milestone is one in both places");
-  }
-
-  /** There are no earlier versions, and nobody needs the current ones once they are replaced. */
-  get #hasOnlyPresent(): boolean {
-    return this.#isOfPresent && this.#log.isTrimmed && !Number.isFinite(this.#holds.oldest);
-  }
-
-  /** Writes a record that has no earlier version: where the current one is, if there is room. */
-  #writeSettled(
-    current: Item | undefined,
-    key: ByteRange,
-    value: ByteRange,
-    code: number,
-    times: Times,
-  ): Item {
-    this.advance(times.revision);
-    if (current !== undefined) this.#count(current, -1);
-    const isReplaced = current?.replace(value, code, times) === true;
-    const item = isReplaced ? current : writeItem(this.#cleaner, key, value, code, times);
-    setHash(item);
-    if (current === undefined) this.#keys.add(item);
-    else if (!isReplaced) {
-      item.slot = current.slot;
-      this.#items.link(item, undefined);
-      this.#kill(current);
-    }
-    this.#count(item, 1);
-    if (!isReplaced) this.#cleaner.work(item.byteCount);
-    return item;
   }
 
   #write(

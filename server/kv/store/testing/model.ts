@@ -8,12 +8,12 @@ import { HashSum } from "../../snapshot/hash-sum.ts";
 import { hashRecord } from "../../snapshot/state-hash.ts";
 import { rangeOf, textOf } from "../byte-range.ts";
 import type { KvRecord } from "../record.ts";
-import type { HeldView, KeyRange, LoadedStore, RecordView } from "../record-store.ts";
+import type { HeldView, KeyRange, LoadedStore, RecordView, VisitChange } from "../record-store.ts";
 import { recordBytes } from "../version.ts";
 
-/** A store that can check its own invariants. */
+/** A store that may check its own invariants. */
 export interface CheckedStore extends LoadedStore {
-  check(): void;
+  check?(): void;
 }
 
 export type OpenCheckedStore = (sum: HashSum) => CheckedStore;
@@ -45,6 +45,12 @@ export interface Habits {
   readonly deletions: number;
   /** The number of revisions that compaction keeps. */
   readonly window: number;
+  /** See `LoadedStore.beside`. */
+  readonly isOfPresent?: boolean;
+  /** Returns the length of a value. */
+  readonly drawLength?: (random: SeededRandom) => number;
+  /** For so many writes the store grows, and for as many it shrinks, with neighbouring keys. */
+  readonly phaseWrites?: number;
 }
 
 export class ModelledStore {
@@ -57,6 +63,7 @@ export class ModelledStore {
   #store: CheckedStore;
   #revision = 0;
   #compacted = 0;
+  #writes = 0;
   /** The revisions that compaction has not reached, and some that it has. */
   #recent: number[] = [];
 
@@ -81,11 +88,13 @@ export class ModelledStore {
   /** Compares the complete state. */
   check(): void {
     const store = this.#store;
-    store.check();
+    store.check?.();
     assert.deepEqual(pairsOf(store), this.#pairsAt(this.#revision));
-    assert.deepEqual(this.#changes(this.#compacted), this.#expectedChanges(this.#compacted));
+    if (this.#hasHistory) {
+      assert.deepEqual(this.#changes(this.#compacted), this.#expectedChanges(this.#compacted));
+    }
     const past = this.#drawRevision();
-    assert.deepEqual(pairsOf(store.at(past)), this.#pairsAt(past));
+    assert.deepEqual(pairsOf(this.#at(past)), this.#pairsAt(past));
     for (const { view, pairs } of this.#holds) assert.deepEqual(pairsOf(view), pairs);
     const living = this.#pairsAt(this.#revision);
     const bytes = living.map(([key, { value }]) => recordBytes(key.length, value.length));
@@ -102,17 +111,18 @@ export class ModelledStore {
     while (this.#holds.length > 0) this.#release();
     this.#sum = new HashSum();
     const loaded = this.#open(this.#sum);
-    this.#store.at(this.#compacted).scan({ start: rangeOf(""), end: undefined }, (record) => {
+    this.#at(this.#compacted).scan({ start: rangeOf(""), end: undefined }, (record) => {
       loaded.load(record.key, record.valueBytes, record);
       return true;
     });
     loaded.begin(this.#compacted);
-    this.#store.changesAfter(this.#compacted, (change) => {
+    const replay: VisitChange = (change) => {
       const { key, revision } = change;
       if (change.kind === "delete") loaded.remove(key, revision, change);
       else loaded.replay(key, change.record.valueBytes, change.record);
       return true;
-    });
+    };
+    if (this.#hasHistory) this.#store.changesAfter(this.#compacted, replay);
     loaded.advance(this.#revision);
     this.#store.close();
     this.#store = loaded;
@@ -134,25 +144,47 @@ export class ModelledStore {
     return this.#store.recordBytes;
   }
 
+  get #hasHistory(): boolean {
+    return this.#habits.isOfPresent !== true;
+  }
+
+  #at(revision: number): RecordView {
+    return this.#hasHistory ? this.#store.at(revision) : this.#store;
+  }
+
   /** Creates one revision, which usually changes one key, and sometimes changes a key twice. */
   #change(): void {
     const random = this.#random;
     const revision = this.#revision + 1 + (random.below(100) === 0 ? 2 ** 33 : 0);
     let changes = random.below(4) === 0 ? 1 + random.below(5) : 1;
-    for (; changes > 0; changes -= 1) this.#write(this.#drawKey(), revision);
+    for (; changes > 0; changes -= 1) this.#write(...this.#drawWrite(), revision);
+    if (!this.#hasHistory) this.#compacted = this.#revision;
   }
 
-  #write(key: string, revision: number): void {
+  #drawWrite(): readonly [key: string, isDeletion: boolean] {
+    const { phaseWrites, deletions, keyOf } = this.#habits;
+    if (phaseWrites === undefined || this.#random.below(20) === 0) {
+      return [this.#drawKey(), this.#random.below(100) < deletions];
+    }
+    const [phase, n] = [Math.floor(this.#writes / phaseWrites), this.#writes % phaseWrites];
+    this.#writes += 1;
+    return [keyOf(phase % 4 < 2 ? n : phaseWrites - 1 - n), phase % 2 === 1];
+  }
+
+  #write(key: string, isDeletion: boolean, revision: number): void {
     const random = this.#random;
     const current = this.#recordAt(key, revision);
     const bytes = rangeOf(key);
-    if (random.below(100) < this.#habits.deletions) {
+    if (isDeletion) {
       if (current === undefined) return;
       this.#store.remove(bytes, revision);
       this.#remember(key, { revision, record: undefined });
       return;
     }
-    const value = String.fromCharCode(random.below(256)).repeat(this.#drawLength());
+    const value = "".padEnd(
+      this.#drawLength(),
+      `${String.fromCharCode(random.below(256))}${revision}`,
+    );
     const type = random.below(2) === 0 ? "text" : "binary";
     const isSameChange = current?.revision === revision;
     const record: KvRecord = {
@@ -166,6 +198,7 @@ export class ModelledStore {
         : PLAIN),
       time: random.below(2) * 2 ** 41,
       principal: random.below(2) * 2 ** 31,
+      ...(this.#hasHistory ? {} : { ...PLAIN, time: 0, principal: 0 }),
     };
     assert.deepEqual(this.#store.put(bytes, rangeOf(value), record).copy(), record);
     this.#remember(key, { revision, record });
@@ -185,8 +218,11 @@ export class ModelledStore {
     const range = rangeOf(key);
     const revision = this.#drawRevision();
     assert.deepEqual(this.#store.find(range)?.copy(), this.#recordAt(key, this.#revision));
-    assert.deepEqual(this.#store.at(revision).find(range)?.copy(), this.#recordAt(key, revision));
-    this.#compareVersions(key, revision);
+    assert.deepEqual(this.#at(revision).find(range)?.copy(), this.#recordAt(key, revision));
+    for (const { view, pairs } of this.#holds) {
+      assert.deepEqual(view.find(range)?.copy(), pairs.find(([held]) => held === key)?.[1]);
+    }
+    if (this.#hasHistory) this.#compareVersions(key, revision);
   }
 
   #compareVersions(key: string, upTo: number): void {
@@ -219,11 +255,17 @@ export class ModelledStore {
     const revision = this.#drawRevision();
     const limit = 1 + random.below(20);
     const pairs = this.#pairsAt(revision, bounds);
-    const view = this.#store.at(revision);
+    const view = this.#at(revision);
     assert.deepEqual(pairsOf(view, bounds, limit), pairs.slice(0, limit));
     assert.equal(view.count(rangeIn(bounds)), pairs.length);
-    assert.equal(this.#store.count(rangeIn(bounds)), this.#pairsAt(this.#revision, bounds).length);
-    this.#compareChanged(bounds, revision);
+    const present = this.#pairsAt(this.#revision, bounds);
+    assert.equal(this.#store.count(rangeIn(bounds)), present.length);
+    for (const place of [0, random.below(present.length + 1), present.length]) {
+      const found = this.#store.nth(rangeIn(bounds), place)?.copyWithKey();
+      assert.deepEqual(found && [found.key, found.record], present[place]);
+    }
+    if (this.#hasHistory) this.#compareChanged(bounds, revision);
+    else assert.deepEqual(pairsOf(view, bounds), pairs);
   }
 
   #hold(): void {
@@ -274,6 +316,7 @@ export class ModelledStore {
   }
 
   #drawLength(): number {
+    if (this.#habits.drawLength !== undefined) return this.#habits.drawLength(this.#random);
     const kind = this.#random.below(40);
     if (kind === 0) return 300 + this.#random.below(5_000);
     return this.#random.below(kind === 1 ? 300 : 24);

@@ -11,6 +11,7 @@ import { EngineStore } from "../engine/engine-store.ts";
 import { drawHashSecret } from "../keyed-hash.ts";
 import type { ChunkLimits, ChunkMemory } from "../memory/chunk.ts";
 import { MemoryStore } from "../memory/memory-store.ts";
+import { PackedStore } from "../packed/packed-store.ts";
 import { type Habits, ModelledStore, type OpenCheckedStore } from "./model.ts";
 
 /**
@@ -70,6 +71,35 @@ export const FAMILIES: Readonly<Record<string, Habits>> = {
   },
 };
 
+/** The lengths at which a cell of the packed store changes its form. */
+const THRESHOLDS = [0, 48, 112, 4_096, 65_536];
+
+export const PACKED_FAMILIES: Readonly<Record<string, Habits>> = {
+  ...FAMILIES,
+  "keys and values of every size": {
+    ...{ keys: 400, deletions: 30, window: 0 },
+    keyOf: (n) => `${n % 3}`.padEnd((n * 37) % 1_200, n % 2 === 0 ? "p" : `${n}`),
+    drawLength: (random) =>
+      random.below(8) === 0
+        ? Math.abs((THRESHOLDS[random.below(THRESHOLDS.length)] ?? 0) + random.below(9) - 4)
+        : random.below(2 ** random.below(14)),
+  },
+  "a long prefix that a few keys lack": {
+    ...{ keys: 600, deletions: 40, window: 0 },
+    keyOf: (n) => `${n % 5}${"p".repeat(n % 31 === 0 ? n : 930)}${n}`,
+  },
+  "a queue that fills and drains at either end": {
+    ...{ keys: 700, deletions: 70, window: 0, phaseWrites: 700 },
+    keyOf: (n) => `queue/${1_000 + n}`,
+  },
+};
+
+/** With small leaves, a few hundred records make a deep tree. */
+export function runPackedModel(seed: number, habits: Habits, steps: number): void {
+  const open: OpenCheckedStore = (sum) => new PackedStore(sum, [undefined, 10, 24][seed % 3]);
+  runModel(open, seed, { ...habits, isOfPresent: true }, steps);
+}
+
 export function runModel(
   open: OpenCheckedStore,
   seed: number,
@@ -97,6 +127,7 @@ if (import.meta.url === pathToFileURL(argv[1] ?? "").href) {
     for (const habits of Object.values(FAMILIES)) {
       for (const open of Object.values(STORES)) runModel(open, seed, habits, steps);
     }
+    for (const habits of Object.values(PACKED_FAMILIES)) runPackedModel(seed, habits, steps);
   }
   process.stdout.write(
     `${seeds} seeds of ${steps} steps in ${Object.keys(FAMILIES).length} ways\n`,
