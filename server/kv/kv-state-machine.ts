@@ -40,7 +40,7 @@ import { decodeCommand } from "./command/command-decoder.ts";
 import { encodeCompaction } from "./command/wide-command.ts";
 import { Commands } from "./commands.ts";
 import type { HandOver } from "./coordination/coordinator.ts";
-import { checkFeatureLevel } from "./feature-level.ts";
+import { checkFeatureLevel, LEVEL_7 } from "./feature-level.ts";
 import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
 import { hasBudget, type KvState, PresentState } from "./present-state.ts";
 import { captureState, type HeldRecords } from "./snapshot/capture-state.ts";
@@ -122,10 +122,20 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#executor.revision;
   }
 
-  /** The size of the records, as counted for limits on the state. */
+  /** The size of the records, as counted for quotas. */
   get recordBytes(): number {
     const { records, collections } = this.#executor;
     return records.recordBytes + collections.recordBytes;
+  }
+
+  /** The size of the records, as counted against `--state-bytes-max`. No entry depends on it. */
+  get stateBytes(): number {
+    return this.recordBytes - this.#executor.collections.elements.size * this.#savedBytes();
+  }
+
+  /** Below level 7, a member may run a release that does not pack, and must hold the state, too. */
+  #savedBytes(): number {
+    return this.featureLevel < LEVEL_7 ? 0 : (this.#executor.collections.elements.savedBytes ?? 0);
   }
 
   /** The memory used by the records, including their history. */
@@ -134,9 +144,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return records.memoryBytes + collections.memoryBytes;
   }
 
-  /** Returns by how much a command would increase `recordBytes` if it were applied now. */
+  /** Returns by how much a command would increase `stateBytes` if it were applied now. */
   growthOf(command: Uint8Array): number {
-    return growthOfCommand(this.#executor, decodeCommand(command));
+    const { records, collections } = this.#executor;
+    const keys = { records, collections, savedBytes: this.#savedBytes() };
+    return growthOfCommand(keys, decodeCommand(command));
   }
 
   /** Whether a command notes who works on the entries of a stream. */
@@ -323,7 +335,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     const held = this.#captureAll(() => this.#snapshots.delete(snapshot));
     const snapshot: SnapshotCapture = new SnapshotCapture(held, {
       stateBytes: this.recordBytes + historyOf(stores).historyBytes,
-      roomBytes: this.#window.roomOfSnapshot(this.recordBytes),
+      roomBytes: this.#window.roomOfSnapshot(this.stateBytes),
       oldBytes: () => oldBytesOf(stores),
     });
     this.#snapshots.add(snapshot);

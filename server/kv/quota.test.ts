@@ -4,8 +4,13 @@ import type { CommandEntry } from "../../raft/index.ts";
 import { encodeDelete, encodePut } from "./command/command.ts";
 import type { Bytes, Operation } from "./command/operation.ts";
 import { encodeOperation, encodeTransaction } from "./command/wide-command.ts";
+import { SkipListEngine } from "./engines/skip-list.ts";
+import { LEVEL_6, LEVEL_7 } from "./feature-level.ts";
 import { KvStateMachine } from "./kv-state-machine.ts";
 import { StateQuota } from "./quota.ts";
+import { EngineStore } from "./store/engine/engine-store.ts";
+import type { OpenStore } from "./store/record-store.ts";
+import { LogWriter } from "./testing/entries.ts";
 
 const LIMIT = 10_000;
 
@@ -94,16 +99,64 @@ test("a transaction is admitted by what it would leave, in whichever branch leav
 });
 
 test("the state is full from a refusal until there is room for that command", () => {
-  const machine = { recordBytes: 9_500, growthOf: () => 600, notesWork: () => false };
+  const machine = { stateBytes: 9_500, growthOf: () => 600, notesWork: () => false };
   const quota = new StateQuota(machine, 10_000);
   assert.equal(quota.isFull, false);
   assert.equal(quota.admits(new Uint8Array(600), 0), false);
   assert.equal(quota.isFull, true);
-  machine.recordBytes = 9_400;
+  machine.stateBytes = 9_400;
   assert.equal(quota.isFull, false);
-  machine.recordBytes = 9_500;
+  machine.stateBytes = 9_500;
   assert.equal(quota.isFull, false, "nothing was refused since");
-  const empty = new StateQuota({ ...machine, recordBytes: 0, growthOf: () => 20_000 }, 10_000);
+  const empty = new StateQuota({ ...machine, stateBytes: 0, growthOf: () => 20_000 }, 10_000);
   assert.equal(empty.admits(new Uint8Array(20_000), 0), false);
   assert.equal(empty.isFull, false, "the command was too large for any state");
+});
+
+const NAMES = Array.from({ length: 100 }, (_, n) => `name ${100 + n}`);
+
+function fill(key: string, of: "hash" | "sorted-set", replaces = false): Operation<string> {
+  const elements = NAMES.map((name) => ({ name, value: of === "hash" ? "value" : "", score: 0 }));
+  return { kind: "set-elements", key, of, when: "always", than: "any", elements, replaces };
+}
+
+test("elements count as packed from level 7 on, unless an engine stores them", () => {
+  const inEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
+  const sizes = [undefined, inEngine].map((open) => {
+    const log = new LogWriter(new KvStateMachine(undefined, undefined, undefined, open));
+    log.raiseLevel(LEVEL_6);
+    log.apply(encodeOperation(fill("h", "hash"), {}));
+    const before = log.machine.stateBytes;
+    log.raiseLevel(LEVEL_7);
+    return [before, log.machine.stateBytes, log.machine.recordBytes];
+  });
+  const [plain, packed] = [268, 24].map((overhead) => 280 + NAMES.length * (13 + overhead));
+  assert.deepEqual(sizes, [
+    [plain, packed, plain],
+    [plain, plain, plain],
+  ]);
+});
+
+test("the growth of a command is what the packed state gains or loses by it", () => {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(LEVEL_7);
+  const operations: readonly Operation<string>[] = [
+    ...[fill("h", "hash"), fill("h", "hash"), fill("z", "sorted-set"), fill("z", "hash", true)],
+    { kind: "push", key: "l", end: "last", values: NAMES, onlyExisting: false },
+    { kind: "move-item", key: "l", from: "first", to: "m", end: "last" },
+    { kind: "copy", key: "h", to: "m", isReplacing: true },
+    { kind: "rename", key: "m", to: "l", isReplacing: true },
+  ];
+  const commands = [
+    ...operations.map((operation) => encodeOperation(operation, {})),
+    encodePut({ key: "h", value: Buffer.alloc(10_000), type: "binary" }),
+    encodeDelete({ key: "z" }),
+  ];
+  for (const [at, command] of commands.entries()) {
+    const expected = log.machine.stateBytes + log.machine.growthOf(command);
+    log.apply(command);
+    // The next entry removes the elements that have lost their head.
+    log.apply(encodeDelete({ key: "absent" }));
+    assert.equal(log.machine.stateBytes, expected, `command ${at}`);
+  }
 });

@@ -15,7 +15,7 @@ const WORK_PART_MAX = 1 / 4;
 /** With this part free, the state is not full, whatever was too large for it. */
 const ALARM_PART_MAX = 1 / 10;
 
-type Limited = Pick<KvStateMachine, "recordBytes" | "growthOf" | "notesWork">;
+type Limited = Pick<KvStateMachine, "stateBytes" | "growthOf" | "notesWork">;
 
 export class StateQuota {
   readonly #machine: Limited;
@@ -30,14 +30,14 @@ export class StateQuota {
 
   /** Whether there is no room, or still too little for a command that was refused. */
   get isFull(): boolean {
-    const room = this.#bytesMax - this.#machine.recordBytes;
+    const room = this.#bytesMax - this.#machine.stateBytes;
     if (room >= (this.#lackedBytes ?? 0)) this.#lackedBytes = undefined;
     return room <= 0 || this.#lackedBytes !== undefined;
   }
 
   /** Uncommitted commands count completely, because all of their data may be new. */
   admits(command: Uint8Array, bytesUnderWay: number): boolean {
-    const room = this.#bytesMax - this.#machine.recordBytes - bytesUnderWay;
+    const room = this.#bytesMax - this.#machine.stateBytes - bytesUnderWay;
     // In most cases the command need not even be decoded.
     if (command.length + RECORD_BYTES_MARGIN <= room) return true;
     const growth = this.#machine.growthOf(command);

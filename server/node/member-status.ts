@@ -67,7 +67,7 @@ function holdingsOf({ machine, storage, stateBytesMax, quota, peakBytes = 0 }: M
     leases: machine.leaseCount,
     locks: machine.lockCount,
     sessions: machine.sessionCount,
-    stateBytes: machine.recordBytes,
+    stateBytes: machine.stateBytes,
     stateBytesMax,
     stateBytesPeak: Math.max(peakBytes, machine.recordBytes),
     isFull: quota?.isFull === true || !storage.hasRoom(0),

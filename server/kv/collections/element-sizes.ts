@@ -23,14 +23,14 @@ export function grownByElement(
   kind: CollectionKind,
   head: Head | undefined,
   element: ElementOf<ByteRange>,
-): number {
+): { readonly bytes: number; readonly records: number } {
   const { name } = element;
   const key = keyByName(head?.id ?? NO_ID, name);
   const value = valueOfElement(kind, element);
   const after = recordBytes(key.to - key.from, value.to - value.from);
   const current = head === undefined ? undefined : elements.find(key);
-  if (current !== undefined) return after - bytesOfRecord(current);
-  if (kind !== "sorted-set") return after;
+  if (current !== undefined) return { bytes: after - bytesOfRecord(current), records: 0 };
+  if (kind !== "sorted-set") return { bytes: after, records: 1 };
   const byScore = keyByScore(NO_ID, 0, name);
-  return after + recordBytes(byScore.to - byScore.from, 0);
+  return { bytes: after + recordBytes(byScore.to - byScore.from, 0), records: 2 };
 }

@@ -55,13 +55,13 @@ export function grownByStream(
   switch (change.does) {
     case "add": {
       if (isNew && change.onlyExisting) return nothing;
-      return { key, bytes: headBytes + entryBytes(change.value), keys };
+      return { key, bytes: headBytes + entryBytes(change.value), keys, elements: 1 };
     }
     case "create-group": {
       if (isNew && !change.makesStream) return nothing;
       if (groupOf(collections, key, change.group) !== undefined) return nothing;
       const group = recordBytes(lengthOf(groupKey(NO_ID, change.group)), GROUP_BYTES);
-      return { key, bytes: headBytes + group, keys };
+      return { key, bytes: headBytes + group, keys, elements: 1 };
     }
     case "create-consumer":
     case "deliver":

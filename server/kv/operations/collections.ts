@@ -228,6 +228,11 @@ function grownByElements(
   const head = replaces ? undefined : collections.headOf(key);
   const created = head === undefined ? 1 : 0;
   let bytes = created * recordBytes(lengthOf(key), HEAD_BYTES);
-  for (const element of elements) bytes += grownByElement(collections, of, head, element);
-  return { key, bytes, keys: created };
+  let records = 0;
+  for (const element of elements) {
+    const grown = grownByElement(collections, of, head, element);
+    bytes += grown.bytes;
+    records += grown.records;
+  }
+  return { key, bytes, keys: created, elements: records };
 }

@@ -1,6 +1,7 @@
 /** By how much a key grows, as counted for limits on the state; negative if space is freed. */
 import type { KeyStores } from "../collections/collections.ts";
-import { bytesOfCollection } from "../collections/head.ts";
+import { bytesOfCollection, type Head, headIn } from "../collections/head.ts";
+import { recordsPerElement } from "../collections/picked.ts";
 import { type ByteRange, lengthOf } from "../store/byte-range.ts";
 import { recordBytes } from "../store/version.ts";
 
@@ -10,13 +11,15 @@ export interface Grown {
   readonly bytes: number;
   /** 1 if the key is created, -1 if it is deleted. */
   readonly keys: number;
+  /** The change in the number of records for elements. */
+  readonly elements?: number | undefined;
   /** The bytes are for consumers and pending entries of a stream, which have a higher limit. */
   readonly isWork?: boolean;
 }
 
 export function grownByPut(space: KeyStores, key: ByteRange, valueLength: number): Grown {
-  const { bytes, keys } = grownByRemoval(space, key);
-  return { key, bytes: recordBytes(lengthOf(key), valueLength) + bytes, keys: 1 + keys };
+  const { bytes, keys, elements } = grownByRemoval(space, key);
+  return { key, bytes: recordBytes(lengthOf(key), valueLength) + bytes, keys: 1 + keys, elements };
 }
 
 export function grownByRemoval({ records, collections }: KeyStores, key: ByteRange): Grown {
@@ -25,7 +28,13 @@ export function grownByRemoval({ records, collections }: KeyStores, key: ByteRan
     return { key, bytes: -recordBytes(lengthOf(key), lengthOf(current.valueBytes)), keys: -1 };
   }
   const head = collections.find(key);
-  return head === undefined
-    ? { key, bytes: 0, keys: 0 }
-    : { key, bytes: -bytesOfCollection(head), keys: -1 };
+  if (head === undefined) return { key, bytes: 0, keys: 0 };
+  const elements = -recordsOf(headIn(head.valueBytes));
+  return { key, bytes: -bytesOfCollection(head), keys: -1, elements };
+}
+
+/** Returns the number of records that a collection has beside its head. */
+export function recordsOf(head: Head | undefined): number {
+  if (head === undefined) return 0;
+  return head.stream?.records ?? head.length * recordsPerElement(head.kind);
 }

@@ -183,7 +183,7 @@ function grownByItems(keys: KeyStores, key: ByteRange, lengths: readonly number[
   const created = keys.collections.find(key) === undefined ? 1 : 0;
   const headBytes = created * recordBytes(lengthOf(key), HEAD_BYTES);
   const bytes = lengths.reduce((sum, length) => sum + bytesOfItem(length), headBytes);
-  return { key, bytes, keys: created };
+  return { key, bytes, keys: created, elements: lengths.length };
 }
 
 /** The two keys may have different quotas. */
@@ -195,7 +195,9 @@ function grownByMove(
   if (length === 0 || isSameKey(key, to)) return [];
   const moved = itemLength(keys.collections, key, from === "first" ? 0 : -1);
   const isLast = length === 1;
-  const left = isLast ? grownByRemoval(keys, key) : { key, bytes: -bytesOfItem(moved), keys: 0 };
+  const left = isLast
+    ? grownByRemoval(keys, key)
+    : { key, bytes: -bytesOfItem(moved), keys: 0, elements: -1 };
   return [left, grownByItems(keys, to, [moved])];
 }
 

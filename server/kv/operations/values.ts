@@ -3,8 +3,7 @@
  * whole.
  */
 import type { KeyStores } from "../collections/collections.ts";
-import { bytesOfCollection, type Head } from "../collections/head.ts";
-import { recordsPerElement } from "../collections/picked.ts";
+import { bytesOfCollection, type Head, headIn } from "../collections/head.ts";
 import { BIGINT, KEY, LENIENT_FLAG, VALUE } from "../command/field-formats.ts";
 import type { CopyOperation, ValueOperation } from "../command/operation.ts";
 import { DELETE, DELETE_RANGE, PUT, READ_RANGE, SET_EXPIRY } from "../command/value-codec.ts";
@@ -24,7 +23,7 @@ import {
   setRangeRefusal,
   sumOf,
 } from "../transaction/value-sizes.ts";
-import { type Grown, grownByPut, grownByRemoval } from "./grown.ts";
+import { type Grown, grownByPut, grownByRemoval, recordsOf } from "./grown.ts";
 import {
   type Access,
   copiesKey,
@@ -324,16 +323,11 @@ function rewritesValue(
   return wouldWrite(lengthOfRecord(records, key), left);
 }
 
-/** Returns the number of records that a collection has beside its head. */
-function recordsOf(head: Head | undefined): number {
-  if (head === undefined) return 0;
-  return head.stream?.records ?? head.length * recordsPerElement(head.kind);
-}
-
 function grownByCopy(keys: KeyStores, { key, to }: CopyOperation<ByteRange>): Grown {
   const head = keys.collections.find(key);
   if (head === undefined) return grownByPut(keys, to, lengthOfRecord(keys.records, key));
   const replaced = grownByRemoval(keys, to);
   const copied = bytesOfCollection(head) + lengthOf(to) - lengthOf(key);
-  return { key: to, bytes: copied + replaced.bytes, keys: 1 + replaced.keys };
+  const elements = recordsOf(headIn(head.valueBytes)) + (replaced.elements ?? 0);
+  return { key: to, bytes: copied + replaced.bytes, keys: 1 + replaced.keys, elements };
 }

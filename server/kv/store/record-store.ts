@@ -148,6 +148,8 @@ export interface RecordStore extends RecordView {
   readonly size: number;
   /** The size of the records, as counted for limits on the state. */
   readonly recordBytes: number;
+  /** A store that packs its records needs so much less for each than `recordBytes` counts. */
+  readonly savedBytes?: number;
   /** The memory in use, including history and unused space. */
   readonly memoryBytes: number;
   /** The oldest revision whose records can be read. */

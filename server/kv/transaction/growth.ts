@@ -13,7 +13,16 @@ import { type Grown, grownByPut, grownByRemoval } from "../operations/grown.ts";
 import { rowOf } from "../operations/table.ts";
 import { lengthOf, textOf } from "../store/byte-range.ts";
 
-export function growthOfCommand(keys: KeyStores, command: Command): number {
+interface CountedKeys extends KeyStores {
+  /** How much less the record of an element counts against the limit than against quotas. */
+  readonly savedBytes: number;
+}
+
+function bytesOf({ savedBytes }: CountedKeys, { bytes, elements = 0 }: Grown): number {
+  return bytes - elements * savedBytes;
+}
+
+export function growthOfCommand(keys: CountedKeys, command: Command): number {
   switch (command.kind) {
     case "put":
     case "delete":
@@ -31,8 +40,8 @@ export function growthOfCommand(keys: KeyStores, command: Command): number {
   }
 }
 
-function growthOfOperation(keys: KeyStores, operation: Operation): number {
-  return grownBy(keys, operation).reduce((sum, { bytes }) => sum + bytes, 0);
+function growthOfOperation(keys: CountedKeys, operation: Operation): number {
+  return grownBy(keys, operation).reduce((sum, grown) => sum + bytesOf(keys, grown), 0);
 }
 
 /** Whether a command may note who works on what is there. */
@@ -70,7 +79,7 @@ export function grownTogether(keys: KeyStores, operations: readonly Operation[])
 }
 
 /** Uses the branch that grows more, since it is not known which one will be executed. */
-function growthOfTransaction(keys: KeyStores, { whenMet, otherwise }: Transaction): number {
+function growthOfTransaction(keys: CountedKeys, { whenMet, otherwise }: Transaction): number {
   const [first, second] = [whenMet, otherwise].map((operations) =>
     operations.reduce((sum, operation) => sum + growthOfOperation(keys, operation), 0),
   );
@@ -78,15 +87,17 @@ function growthOfTransaction(keys: KeyStores, { whenMet, otherwise }: Transactio
 }
 
 /** Uses the branch that grows more in each transaction, as above. */
-function growthOfNested(keys: KeyStores, { whenMet, otherwise }: NestedTransaction): number {
+function growthOfNested(keys: CountedKeys, { whenMet, otherwise }: NestedTransaction): number {
   const growthOf = (operation: NestedOperation): number => {
     switch (operation.kind) {
       case "put":
         return operation.value === undefined
           ? 0
-          : grownByPut(keys, operation.key, lengthOf(operation.value)).bytes;
+          : bytesOf(keys, grownByPut(keys, operation.key, lengthOf(operation.value)));
       case "delete":
-        return "key" in operation.keys ? grownByRemoval(keys, operation.keys.key).bytes : 0;
+        return "key" in operation.keys
+          ? bytesOf(keys, grownByRemoval(keys, operation.keys.key))
+          : 0;
       case "read":
         return 0;
       case "transaction":
@@ -102,7 +113,7 @@ function growthOfNested(keys: KeyStores, { whenMet, otherwise }: NestedTransacti
 }
 
 /** The steps may write a key twice, so space that one of them frees is not counted. */
-function growthOfRun(keys: KeyStores, run: Run): number {
+function growthOfRun(keys: CountedKeys, run: Run): number {
   let growth = 0;
   for (const part of run) {
     for (const step of part.kind === "block" ? part.steps : [part]) {

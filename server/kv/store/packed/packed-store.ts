@@ -25,6 +25,8 @@ import { SoughtKey } from "./sought-key.ts";
 import { TreeView } from "./tree-view.ts";
 
 const LEAF_RECORDS_MAX = 256;
+/** Of a slot and a cell. Keys count in full, which makes up for the free space of pages. */
+const OVERHEAD_BYTES = 12;
 /** Keys of elements are much shorter (collections/element-key.ts). */
 const KEY_BYTES_MAX = 4_096;
 
@@ -45,6 +47,7 @@ interface OpenLeaf {
 export class PackedStore extends TreeView implements LoadedStore {
   size = 0;
   recordBytes = 0;
+  readonly savedBytes = recordBytes(0, 0) - OVERHEAD_BYTES;
   readonly #sum: Summing;
   readonly #pages: Pages;
   readonly #countMax: number;
