@@ -57,14 +57,15 @@ export function scanOf(
   let [rest, left] = [range, count];
   return (items, room) => {
     let [isFirst, isMore] = [true, false];
-    const hasRoom = (key: ByteRange): boolean => {
+    // A store assembles a key only when it is read.
+    const hasRoom = (next: Pick<StoredRecord, "key">): boolean => {
       isMore = room.bytes <= 0 && !isFirst;
-      if (isMore) rest = rangeFrom(rest, key);
+      if (isMore) rest = rangeFrom(rest, next.key);
       isFirst = false;
       return !isMore;
     };
     const visit = (record: StoredRecord): boolean => {
-      if (!hasRoom(record.key)) return false;
+      if (!hasRoom(record)) return false;
       const item = itemOf(record);
       spend(room, item);
       if (item === undefined) return true;
@@ -75,7 +76,7 @@ export function scanOf(
     // A held state passes over the elements that were added later, which takes time, too.
     const passOver = (key: ByteRange): boolean => {
       spend(room, undefined);
-      return hasRoom(key);
+      return hasRoom({ key });
     };
     if (left > 0) view().scan(rest, visit, passOver);
     return isMore;

@@ -22,6 +22,8 @@ const FREE_PART = 1 / 6;
 const FREE_BYTES_MIN = 512;
 /** A page shrinks when its gaps and its free space exceed this part of its contents. */
 const UNUSED_PART_MAX = 2 / 3;
+/** The same at the end of a queue, whose other cells will soon be gone, too. */
+const DRAINED_PART_MAX = 3;
 const NO_PAGE: Buffer = Buffer.alloc(0);
 
 /** The cells of a leaf from one index up to another. */
@@ -122,12 +124,12 @@ export class Leaf {
       cell.write(this.#page, offset, this.#prefixLength);
       this.#plainBytes += growth;
     }
-    if (growth < 0) this.#shrink();
+    if (growth < 0) this.#shrink(UNUSED_PART_MAX);
   }
 
   remove(index: number): void {
     this.#unlink(index);
-    this.#shrink();
+    this.#shrink(index === 0 || index === this.count ? DRAINED_PART_MAX : UNUSED_PART_MAX);
   }
 
   /** Returns the leaf that takes over the page. This one keeps its records for the holds. */
@@ -194,9 +196,9 @@ export class Leaf {
     if (longValue !== undefined) this.#pages.free(longValue, 1);
   }
 
-  #shrink(): void {
+  #shrink(unusedPartMax: number): void {
     const used = usedBytes(this.count, this.#plainBytes, this.#prefixLength);
-    if (this.#page.length - used > UNUSED_PART_MAX * used + 2 * FREE_BYTES_MIN) this.#repack();
+    if (this.#page.length - used > unusedPartMax * used + 2 * FREE_BYTES_MIN) this.#repack();
   }
 
   #repack(coming?: NewCell, isLast = false): void {
