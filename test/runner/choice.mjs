@@ -89,6 +89,7 @@ const SLOW = [
   "server/kv/store/engine/engine-store.test.ts",
   "server/kv/store/memory/memory-store.test.ts",
   "server/kv/store/memory/tree.test.ts",
+  "server/kv/store/packed/packed-store.test.ts",
   "server/node/backup/etcd/etcd-snapshot.test.ts",
   "server/node/backup/object-store.test.ts",
   "storage/array-model.test.ts",

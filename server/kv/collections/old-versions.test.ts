@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation, Step } from "../command/operation.ts";
-import { encodeRun } from "../command/wide-command.ts";
+import { encodeCompaction, encodeRun } from "../command/wide-command.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 import { LogWriter } from "../testing/entries.ts";
 
@@ -19,7 +19,11 @@ test("a busy queue does not keep what it has passed on", () => {
   const steps = operations.map((operation): Step<string> => ({ kind: "operation", operation }));
   const command = encodeRun(steps, {});
   const work = (): number => {
-    for (let entry = 0; entry < 10; entry += 1) log.applyTogether(Array(1_000).fill(command));
+    for (let entry = 0; entry < 10; entry += 1) {
+      log.applyTogether(Array(1_000).fill(command));
+      // The history of the head would grow, too.
+      log.apply(encodeCompaction(log.machine.revision));
+    }
     return log.machine.memoryBytes;
   };
   const before = work();

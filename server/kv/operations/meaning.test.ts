@@ -41,7 +41,10 @@ function predictionOf(executor: RecordExecutor, operations: readonly Operation[]
   const left = allLeft();
   const refusal = refusalOf(executor, ONE_KEY_PER_LEASE, operations, left);
   const steps = operations.map((operation): Step => ({ kind: "operation", operation }));
-  const growth = operations.map((operation) => grownBy(executor, operation));
+  // Only the limit on the state reads `elements`, and no log entry depends on that limit.
+  const growth = operations.map((operation) =>
+    grownBy(executor, operation).map(({ elements: _, ...forQuotas }) => forQuotas),
+  );
   return [refusal, left, new BlockSize(executor, steps), growth];
 }
 

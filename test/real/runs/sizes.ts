@@ -2,6 +2,7 @@
  * Fills one node with one kind of data, writes all of it once more, and prints what the node takes.
  * Each member of a cluster holds all data, so one node stands for all.
  */
+import { randomInt } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
@@ -53,6 +54,23 @@ const ELEMENTS: Readonly<Record<string, Parameters<typeof collections>[0]>> = {
   "entries of streams": (key, names) => names.map(() => ["xadd", key, "*", "value", VALUE]),
 };
 
+/** 500,000 elements are 30,000 hashes of 10, 300 lists of 500 and a sorted set of 50,000. */
+async function mixture(address: string, count: number): Promise<void> {
+  const redis = new Redis(`redis://${address}`);
+  const fields = Array.from({ length: 10 }, (_, n) => [`field${n}`, VALUE]).flat();
+  const rounds = Math.ceil(count / 5_000);
+  for (let round = 0; round < rounds; round += 1) {
+    const numbers = (length: number) => Array.from({ length }, (_, n) => round * length + n);
+    const pipeline = redis.pipeline();
+    for (const n of numbers(300)) pipeline.hset(`hash:${n}`, ...fields);
+    for (const n of numbers(3))
+      pipeline.del(`list:${n}`).rpush(`list:${n}`, ...Array(500).fill(VALUE));
+    pipeline.zadd("sorted", ...numbers(500).flatMap((n) => [randomInt(MILLION), `member:${n}`]));
+    for (const [error] of (await pipeline.exec()) ?? []) if (error) throw error;
+  }
+  redis.disconnect();
+}
+
 const CASES: readonly Case[] = [
   { name: "writes to 1,000 keys", count: MILLION / 2, write: values(VALUE.length, 1_000) },
   { name: "keys with 16 bytes", count: MILLION, write: values(VALUE.length) },
@@ -61,6 +79,7 @@ const CASES: readonly Case[] = [
   ...Object.entries(ELEMENTS).map(([name, commands]) => {
     return { name, count: MILLION / 2, write: collections(commands) };
   }),
+  { name: "mixed elements", count: MILLION / 2, write: mixture },
 ];
 
 export const RUN = program({
