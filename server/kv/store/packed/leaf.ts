@@ -1,7 +1,7 @@
 /**
  * A leaf of the tree: neighbouring records in one slotted page outside the JavaScript heap.
  *
- *     slots: the offsets of the cells, by key, 2 each | free space | cells | prefix of all keys
+ *     slots, sorted by key | free space | cells | prefix of all keys
  *
  * - A new cell takes free space, and a removed one leaves a gap. Without free space, or with too
  *   many gaps, the cells move to a new page whose size fits them. So half a leaf wastes no memory.
@@ -12,8 +12,8 @@ import { type ByteRange, copyRange, lengthOf, sharedLength, textOf } from "../by
 import type { ByteString } from "../record.ts";
 import { Cell, keyAt, lengthAt, type NewCell, plainBytesAt, suffixAt } from "./cell.ts";
 import type { Pages } from "./pages.ts";
+import { hintAt, hintOf, offsetAt, SLOT_BYTES, setSlot } from "./slot.ts";
 
-const SLOT_BYTES = 2;
 const PAGE_BYTES_MAX = 2 ** 16;
 /** Counted with whole keys, so that the cells also fit into a page when the prefix gets shorter. */
 const PLAIN_BYTES_MAX = PAGE_BYTES_MAX / 2;
@@ -65,21 +65,13 @@ export class Leaf {
   search(key: ByteRange): number {
     const side = this.#compareWithPrefix(key);
     if (side !== 0) return side < 0 ? ~0 : ~this.count;
-    const { bytes, from, to } = key;
-    const page = this.#page;
     const slots = this.#slots;
-    const suffix = from + this.#prefixLength;
+    const hint = hintOf(key.bytes, key.from + this.#prefixLength, key.to);
     let low = 0;
     let high = this.count;
     while (low < high) {
       const middle = (low + high) >> 1;
-      const offset = slotAt(slots, middle);
-      const otherTo = from + lengthAt(page, offset);
-      const end = Math.min(to, otherTo);
-      const distance = suffixAt(page, offset) - suffix;
-      let at = suffix;
-      while (at < end && bytes[at] === page[at + distance]) at += 1;
-      const order = at < end ? (bytes[at] ?? 0) - (page[at + distance] ?? 0) : to - otherTo;
+      const order = hint - hintAt(slots, middle) || this.#compareWithCell(key, middle);
       if (order === 0) return middle;
       if (order < 0) high = middle;
       else low = middle + 1;
@@ -101,8 +93,8 @@ export class Leaf {
     const slot = SLOT_BYTES * index;
     if (index < this.count) this.#page.copyWithin(slot + SLOT_BYTES, slot, SLOT_BYTES * this.count);
     this.#cellsAt -= cell.plainBytes - this.#prefixLength;
-    setSlot(this.#page, index, this.#cellsAt);
     cell.write(this.#page, this.#cellsAt, this.#prefixLength);
+    this.#link(index);
     if (cell.isLong) {
       const value = this.#pages.allocate(lengthOf(cell.value));
       copyRange(cell.value, value, 0);
@@ -167,7 +159,7 @@ export class Leaf {
   }
 
   #offsetOf(index: number): number {
-    return slotAt(this.#slots, index);
+    return offsetAt(this.#slots, index);
   }
 
   #keyAt(index: number): ByteRange {
@@ -184,6 +176,26 @@ export class Leaf {
       if (order !== 0) return order;
     }
     return length - this.#prefixLength;
+  }
+
+  /** The key must begin with the prefix. */
+  #compareWithCell({ bytes, from, to }: ByteRange, index: number): number {
+    const page = this.#page;
+    const offset = this.#offsetOf(index);
+    const otherTo = from + lengthAt(page, offset);
+    const end = Math.min(to, otherTo);
+    let at = from + this.#prefixLength;
+    const distance = suffixAt(page, offset) - at;
+    while (at < end && bytes[at] === page[at + distance]) at += 1;
+    return at < end ? (bytes[at] ?? 0) - (page[at + distance] ?? 0) : to - otherTo;
+  }
+
+  /** Points a slot to the cell that was written last. */
+  #link(index: number): void {
+    const page = this.#page;
+    const from = suffixAt(page, this.#cellsAt);
+    const to = from + lengthAt(page, this.#cellsAt) - this.#prefixLength;
+    setSlot(page, index, this.#cellsAt, hintOf(page, from, to));
   }
 
   #unlink(index: number): void {
@@ -276,7 +288,7 @@ export class Leaf {
       }
       runFrom = offset;
       this.#cellsAt -= byteCount;
-      setSlot(this.#page, this.count++, this.#cellsAt);
+      setSlot(this.#page, this.count++, this.#cellsAt, hintAt(source.#slots, index));
     }
     copyBytes(page, runFrom, runTo, this.#page, this.#cellsAt);
   }
@@ -290,25 +302,16 @@ export class Leaf {
       const suffix = suffixAt(page, offset);
       const plainBytes = plainBytesAt(page, offset);
       this.#cellsAt -= plainBytes - this.#prefixLength;
-      setSlot(target, this.count++, this.#cellsAt);
       let at = copyBytes(page, offset, suffix, target, this.#cellsAt);
       at = copyBytes(page, page.length - restored, page.length, target, at);
       copyBytes(page, suffix + dropped, offset + plainBytes - source.#prefixLength, target, at);
+      this.#link(this.count++);
     }
   }
 }
 
 function usedBytes(count: number, plainBytes: number, prefixLength: number): number {
   return plainBytes + count * (SLOT_BYTES - prefixLength) + prefixLength;
-}
-
-function slotAt(slots: Buffer, index: number): number {
-  return (slots[SLOT_BYTES * index] ?? 0) | ((slots[SLOT_BYTES * index + 1] ?? 0) << 8);
-}
-
-function setSlot(page: Buffer, index: number, offset: number): void {
-  page[SLOT_BYTES * index] = offset;
-  page[SLOT_BYTES * index + 1] = offset >> 8;
 }
 
 /** Returns the offset behind the copy. */

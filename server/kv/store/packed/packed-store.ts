@@ -1,6 +1,6 @@
 /**
  * The elements of collections in memory: a counted B+tree whose leaves are packed pages (leaf.ts).
- * Elements have no history, deadline or author, so a record takes about ten bytes besides its value
+ * Elements have no history, deadline or author, so a record takes about 12 bytes besides its value
  * and the end of its key.
  *
  * A hold keeps the root of its moment. A write copies the nodes on its path that a hold shares.
