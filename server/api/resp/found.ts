@@ -102,8 +102,10 @@ export function answerShort(reader: KvReader, ask: Ask, reply: Reply): boolean {
   if (operation?.kind !== "elements" || ask.operations.length > 1) return false;
   const { pick, shows } = operation;
   if (pick.by === "name" ? pick.names.length > 1 : shows !== "count") return false;
-  const transaction = { compares: [], whenMet: [inRanges(operation)], otherwise: [] };
-  answerAsked(ask, reader.evaluate(transaction), reply);
+  const read = inRanges(operation);
+  const found = pausable(reader).readOne(read);
+  if (found !== undefined) finish(ask.answer([found], reply));
+  else answerAsked(ask, reader.evaluate({ compares: [], whenMet: [read], otherwise: [] }), reply);
   return true;
 }
 

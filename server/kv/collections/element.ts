@@ -60,8 +60,13 @@ export function partsOf({ key, valueBytes, type }: StoredRecord): Parts {
   return { name: { bytes, from: nameAt, to: end }, value: { bytes, from: end, to } };
 }
 
+/** Spares the store the work of assembling the key. */
+export function valueIn(record: StoredRecord): ByteRange {
+  return record.type === "text" ? partsOf(record).value : record.valueBytes;
+}
+
 export function scoreOf(record: StoredRecord): number {
-  const { bytes, from } = partsOf(record).value;
+  const { bytes, from } = valueIn(record);
   return scoreAt(bytes, from);
 }
 

@@ -4,7 +4,13 @@
  */
 import type { Refused } from "../answers/result.ts";
 import { drawAll, numbersFrom } from "../collections/draw.ts";
-import { elementByScore, elementOf, keysOfElement, scoreOf } from "../collections/element.ts";
+import {
+  elementByScore,
+  elementOf,
+  keysOfElement,
+  scoreOf,
+  valueIn,
+} from "../collections/element.ts";
 import { keyByName, rangeFrom, rangeOfCollection } from "../collections/element-key.ts";
 import { elementsOf } from "../collections/executed.ts";
 import { type Head, isOfKind } from "../collections/head.ts";
@@ -17,7 +23,7 @@ import type {
   RankOperation,
 } from "../command/collection-operation.ts";
 import type { ReadStreamOperation } from "../command/stream-operation.ts";
-import { type ByteRange, textOf } from "../store/byte-range.ts";
+import { type ByteRange, lengthOf, textOf } from "../store/byte-range.ts";
 import type { RecordStore, RecordView, StoredRecord } from "../store/record-store.ts";
 import {
   ITEM_BYTES,
@@ -60,8 +66,8 @@ export function* readCollection(
   if (shows === "count") {
     return elementsOf(open.head.length, yield* count(pick, open));
   }
+  if (pick.by === "name") return yield* readNamed(pick, open, shows === "all", room);
   const itemOf = itemsOf(open.head, shows === "all");
-  if (pick.by === "name") return yield* readNamed(pick, open, itemOf, room);
   if (pick.by === "random") return yield* readDrawn(pick, open, itemOf, room);
   return yield* readSpan(pick, open, itemOf, room);
 }
@@ -121,14 +127,32 @@ function* paged(
   return { kind: "elements", length, count, items, isMore: false, rest };
 }
 
-function readNamed({ names }: Picked<"name">, open: OpenCollection, itemOf: ItemOf, room: Room) {
+/** The item lacks its name, which the caller knows. */
+export function findItem(
+  elements: RecordView,
+  head: Head,
+  name: ByteRange,
+  hasValue: boolean,
+): Item {
+  const record = elements.find(keyByName(head.id, name));
+  if (record === undefined) return undefined;
+  if (head.kind === "sorted-set") return { name: "", value: "", score: scoreOf(record) };
+  return { name: "", value: hasValue ? textOf(valueIn(record)) : "", score: 0 };
+}
+
+function readNamed(
+  { names }: Picked<"name">,
+  open: OpenCollection,
+  hasValues: boolean,
+  room: Room,
+) {
   let at = 0;
   const source: Source = (items, left) => {
     const elements = open.elements();
     for (let name = names[at]; name !== undefined; name = names[at]) {
       if (left.bytes <= 0 && items.length > 0) return true;
-      const record = elements.find(keyByName(open.head.id, name));
-      const item = record && itemOf(record);
+      const item = findItem(elements, open.head, name, hasValues);
+      left.bytes -= lengthOf(name);
       items.push(item);
       spend(left, item);
       at += 1;

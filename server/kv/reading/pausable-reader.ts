@@ -8,7 +8,7 @@ import { holdAll, releaseAll, type Views, viewsOf } from "../collections/all-sto
 import type { KeyStores } from "../collections/collections.ts";
 import { describe } from "../collections/described.ts";
 import { rangeOfCollection } from "../collections/element-key.ts";
-import { type Head, headIn } from "../collections/head.ts";
+import { type Head, headIn, isOfKind } from "../collections/head.ts";
 import { MergedKeys } from "../collections/merged-keys.ts";
 import type { Operation } from "../command/operation.ts";
 import {
@@ -25,7 +25,7 @@ import { listPage } from "../store/list-page.ts";
 import type { ListPage, ListQuery } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import type { HeldView, KeyRange, Visit } from "../store/record-store.ts";
-import { type OpenCollection, type Ranks, readCollection } from "./collection-reads.ts";
+import { findItem, type OpenCollection, type Ranks, readCollection } from "./collection-reads.ts";
 import { ITEM_BYTES, pagesOf, type ReadResult, type Room, type Steps, scanOf } from "./pages.ts";
 
 export interface PausableLimits {
@@ -94,6 +94,20 @@ export class PausableReader {
 
   list(query: ListQuery): ListPage {
     return listPage(this.#keys, query);
+  }
+
+  /** Reads one named element of an existing collection. Returns undefined for any other read. */
+  readOne(operation: Operation): ReadResult | undefined {
+    if (operation.kind !== "elements" || operation.shows === "count") return undefined;
+    const { key, of, pick, shows } = operation;
+    const name = pick.by === "name" && pick.names.length === 1 ? pick.names[0] : undefined;
+    const { heads, elements } = this.#views;
+    const record = heads.find(key);
+    const head = record && headIn(record.valueBytes);
+    if (name === undefined || head === undefined || !isOfKind(of, head)) return undefined;
+    const item = findItem(elements, head, name, shows === "all");
+    const count = item === undefined ? 0 : 1;
+    return { kind: "elements", length: head.length, count, items: [item], isMore: false };
   }
 
   /** Executes operations that read one key each. Of many elements, a result has the first page. */
