@@ -18,15 +18,11 @@ test("a busy queue does not keep what it has passed on", () => {
   ];
   const steps = operations.map((operation): Step<string> => ({ kind: "operation", operation }));
   const command = encodeRun(steps, {});
-  const work = (): number => {
-    for (let entry = 0; entry < 10; entry += 1) {
-      log.applyTogether(Array(1_000).fill(command));
-      // The history of the head would grow, too.
-      log.apply(encodeCompaction(log.machine.revision));
-    }
-    return log.machine.memoryBytes;
-  };
-  const before = work();
-  const after = work();
-  assert.ok(after < before * 1.5, `${before} bytes became ${after}`);
+  for (let entry = 0; entry < 20; entry += 1) {
+    log.applyTogether(Array(1_000).fill(command));
+    // The history of the head would grow, too.
+    log.apply(encodeCompaction(log.machine.revision));
+  }
+  const { memoryBytes } = log.machine;
+  assert.ok(memoryBytes < 1_000_000, `${memoryBytes} bytes are left of 40 MB`);
 });
