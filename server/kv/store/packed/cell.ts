@@ -12,7 +12,7 @@
 import { assert } from "../../../../raft/index.ts";
 import { HashSum, type Summing } from "../../snapshot/hash-sum.ts";
 import { hashFields, ITEM_KINDS } from "../../snapshot/state-hash.ts";
-import { type ByteRange, copyRange, lengthOf, textOf, wholeOf } from "../byte-range.ts";
+import { type ByteRange, copyRange, lengthOf, newRange, textOf, wholeOf } from "../byte-range.ts";
 import type { ByteString, KvRecord, ValueType } from "../record.ts";
 import { valueTypeCode, valueTypeOf } from "../record-codec.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../record-store.ts";
@@ -27,13 +27,9 @@ const CHECK_BYTES = 2;
 const SHORT_VALUE_BYTES = 48;
 /** A longer value has a buffer of its own, and is not copied with its page. */
 const INLINE_VALUE_BYTES = 4_096;
-const KEYS_BYTES = 16_384;
 
 /** Only contains the record that was hashed last. */
 const hash = new HashSum();
-/** Whole keys are assembled one behind the other, since a buffer for each would slow scans down. */
-let keys = Buffer.alloc(0);
-let keysEnd = 0;
 
 function hashCell(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
   hash.begin(ITEM_KINDS.record);
@@ -220,18 +216,11 @@ export class Cell implements StoredRecord {
 
 /** Returns the whole key of the cell at `offset`. The prefix is at the end of the page. */
 export function keyAt(page: Buffer, offset: number, prefixLength: number): ByteRange {
-  const length = lengthAt(page, offset);
-  if (keysEnd + length > keys.length) {
-    keys = Buffer.allocUnsafeSlow(KEYS_BYTES);
-    keysEnd = 0;
-  }
-  const bytes = keys;
-  const from = keysEnd;
-  const to = from + length;
+  const key = newRange(lengthAt(page, offset));
+  const { bytes, from, to } = key;
   const end = page.length;
   let put = from;
   for (let at = end - prefixLength; at < end; at += 1) bytes[put++] = page[at] ?? 0;
   for (let at = suffixAt(page, offset); put < to; at += 1) bytes[put++] = page[at] ?? 0;
-  keysEnd = to;
-  return { bytes, from, to };
+  return key;
 }
