@@ -9,7 +9,7 @@ import { ADD, CALL, RECEIVE, RENEW } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { type QueryParameters, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
-import { RefusedError } from "../errors.ts";
+import { OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, ReceiveOptions } from "../options.ts";
 import { type ClaimedJob, claimJobs, deadLetterParameters, type QueueTarget } from "./jobs.ts";
 
@@ -18,15 +18,19 @@ export type ReceiptUse =
   | { readonly action: "renew"; readonly visibilityMs: number | undefined }
   | { readonly action: "release"; readonly delayMs: number | undefined };
 
+export function claimWithReceipts<Value>(queue: QueueTarget, options: ReceiveOptions) {
+  return claimJobs<Value>(queue, options, [
+    ["receipts", "true"],
+    ["limit", decimal(options.limit)],
+  ]);
+}
+
 export async function receive<Value>(
   queue: QueueTarget,
   options: ReceiveOptions,
 ): Promise<readonly ClaimedJob<Value>[]> {
   RECEIVE.check(options);
-  const jobs = await claimJobs<Value>(queue, options, [
-    ["receipts", "true"],
-    ["limit", decimal(options.limit)],
-  ]);
+  const jobs = await claimWithReceipts<Value>(queue, options);
   return jobs.map(({ receipt = "", ...job }) => {
     const use = async (how: ReceiptUse, given: CallOptions): Promise<void> => {
       if ((await useReceipts(queue, how, [receipt], given)).length > 0) throw claimLost(job.id);
@@ -72,7 +76,9 @@ export async function useReceipts(
     const { body } = await queue.caller.write({ method: "POST", path, headers: {} }, options);
     return decode(receiptsUsedSchema, body, "unknown").lost ?? [];
   } catch (error) {
-    if (error instanceof RefusedError && error.code === "CLAIM_LOST") return receipts;
+    // An earlier attempt that was applied would have left its answer in the session.
+    const refusal = error instanceof OutcomeUnknownError ? error.cause : error;
+    if (refusal instanceof RefusedError && refusal.code === "CLAIM_LOST") return receipts;
     throw error;
   }
 }

@@ -5,8 +5,8 @@
 import { LIMITS } from "../contract.ts";
 import { WORK } from "../encoding/arguments.ts";
 import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
-import type { ClaimedJob, Job, QueueTarget } from "./jobs.ts";
-import { claimLost, type ReceiptUse, receive } from "./queue-calls.ts";
+import type { Job, QueueTarget } from "./jobs.ts";
+import { claimLost, claimWithReceipts, type ReceiptUse } from "./queue-calls.ts";
 import { ReceiptBatches } from "./receipt-batches.ts";
 
 /** `signal` fires when another worker may have the job. A handler that throws has failed. */
@@ -58,8 +58,9 @@ class Worker<Value> {
   readonly #options: WorkOptions<Value>;
   readonly #batches: ReceiptBatches;
   readonly #stopping = new AbortController();
-  /** The number of running handlers, and of jobs that are not yet acknowledged or released. */
-  #running = 0;
+  /** One for each running handler. */
+  readonly #running = new Set<AbortController>();
+  /** The number of jobs that are not yet acknowledged or released. */
   #unfinished = 0;
   #lastError: unknown;
   #onProgress = (): void => {};
@@ -73,7 +74,10 @@ class Worker<Value> {
 
   async start(): Promise<QueueWorker> {
     const { closing } = this.#queue.caller;
-    const abort = (): void => this.#stopping.abort();
+    const abort = (): void => {
+      this.#stopping.abort();
+      for (const lost of this.#running) lost.abort(new ClientClosedError());
+    };
     const ended = this.#loop(await this.#claim(false)).finally(() =>
       closing.removeEventListener("abort", abort),
     );
@@ -81,7 +85,7 @@ class Worker<Value> {
     return {
       lastError: () => this.#lastError,
       stop: () => {
-        abort();
+        this.#stopping.abort();
         return ended;
       },
     };
@@ -107,7 +111,7 @@ class Worker<Value> {
   get #room(): number {
     const { concurrency = 1 } = this.#options;
     return Math.min(
-      concurrency - this.#running,
+      concurrency - this.#running.size,
       2 * concurrency - this.#unfinished,
       LIMITS.jobsMax,
     );
@@ -122,18 +126,16 @@ class Worker<Value> {
   /** A stop aborts only a waiting claim, because a lost answer hides its jobs for a while. */
   async #claim(isIdle: boolean): Promise<number> {
     const waiting = isIdle ? { waitMs: WAIT_MS, signal: this.#stopping.signal } : {};
-    const jobs = await receive<Value>(this.#queue, { limit: this.#room, ...waiting });
-    for (const job of jobs) void this.#process(job);
+    const jobs = await claimWithReceipts<Value>(this.#queue, { limit: this.#room, ...waiting });
+    for (const { receipt = "", ...job } of jobs) void this.#process(job, receipt);
     return jobs.length;
   }
 
-  async #process(claimed: ClaimedJob<Value>): Promise<void> {
-    const { id, value, deliveries, receipt } = claimed;
-    const job = { id, value, deliveries };
+  async #process(job: Job<Value>, receipt: string): Promise<void> {
     this.#unfinished += 1;
     try {
       const use = await this.#handle(job, receipt);
-      if (!(await this.#batches.use(use, receipt))) throw claimLost(id);
+      if (!(await this.#batches.use(use, receipt))) throw claimLost(job.id);
       if (use.action === "ack") this.#options.onAcknowledged?.(job);
     } catch (error) {
       this.#report(error, job);
@@ -146,7 +148,7 @@ class Worker<Value> {
   async #handle(job: Job<Value>, receipt: string): Promise<ReceiptUse> {
     const lost = new AbortController();
     const endRenewals = this.#keepClaimed(job, receipt, lost);
-    this.#running += 1;
+    this.#running.add(lost);
     try {
       await this.#handler(job, lost.signal);
       return { action: "ack" };
@@ -159,7 +161,7 @@ class Worker<Value> {
       };
     } finally {
       endRenewals();
-      this.#running -= 1;
+      this.#running.delete(lost);
       this.#onProgress();
     }
   }
@@ -197,6 +199,11 @@ class Worker<Value> {
 
   #report(error: unknown, job?: Job<Value>): void {
     this.#lastError = error;
-    this.#options.onError?.(error, job);
+    try {
+      this.#options.onError?.(error, job);
+    } catch (thrown) {
+      // The job must still be released.
+      this.#lastError = thrown;
+    }
   }
 }

@@ -485,6 +485,39 @@ describe("a queue", () => {
     assert.equal((await post("/v1/queues/q/claim?receipts")).error.code, "UPGRADING");
   });
 
+  test("gives a delayed job to a Redis worker once, and again after XGROUP SETID", async () => {
+    const { kv, gateway, redis } = store;
+    gateway.raiseLevel(LEVEL_7);
+    await kv.queue("q").add("first");
+    await kv.queue("q").add("later", { delay: "1s" });
+    gateway.clocks.clusterTime += 1_000;
+    const [claim, read] = [
+      "XAUTOCLAIM q workers me 0 0",
+      "XREADGROUP GROUP workers me STREAMS q >",
+    ];
+    for (const line of [claim, read]) assert.doesNotMatch(await redis(line), /later/u);
+    assert.match(await redis(claim), /later/u);
+    await redis("XGROUP SETID q workers 0");
+    assert.match(await redis(read), /first.*later/su);
+  });
+
+  test("reports a lost claim as such after a retry", async () => {
+    store.gateway.raiseLevel(LEVEL_7);
+    let acks = 0;
+    const kv = new KvClient({
+      endpoints: `127.0.0.1:${store.port}`,
+      fetch: (url, init) =>
+        url.includes("/ack") && acks++ === 0
+          ? Promise.reject(new TypeError("reset"))
+          : fetch(url, init),
+    });
+    await kv.queue("q").add("a");
+    const [job = assert.fail()] = await kv.queue("q").receive();
+    await kv.delete("q");
+    await assert.rejects(job.acknowledge(), { code: "CLAIM_LOST" });
+    await kv.close();
+  });
+
   test("keeps its deadlines from Redis consumers, and in every kind of copy", async () => {
     const { kv, gateway, redis } = store;
     gateway.raiseLevel(LEVEL_7);

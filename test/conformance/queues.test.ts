@@ -145,6 +145,15 @@ describe("a dead letter", () => {
     assert.deepEqual(await countsOf(queue), { dead: 1 });
   });
 
+  test("moves within a full quota that covers both queues", async () => {
+    const queue = kv.queue("q", { maxDeliveries: 1 });
+    await queue.add("bad");
+    const job = await next(queue);
+    await kv.admin.setQuota("q", { bytesMax: 1 });
+    await job.release();
+    assert.deepEqual(await countsOf(queue), { dead: 1 });
+  });
+
   test("needs rights for its target, which must be a stream", async () => {
     const queue = kv.queue("q", { maxDeliveries: 1, deadLetter: "dead" });
     for (const job of ["a", "b"]) await queue.add(job);
@@ -180,6 +189,25 @@ test("overdue jobs can be claimed far beyond a quota", async () => {
 });
 
 describe("a worker", () => {
+  test("releases a failed job although onError throws", async () => {
+    const queue = kv.queue("q");
+    await queue.add("bad");
+    const worker = await queue.work(() => assert.fail("handler"), {
+      onError: () => assert.fail("logger"),
+    });
+    await worker.stop();
+    assert.match(String(worker.lastError()), /logger/u);
+    assert.deepEqual(await countsOf(queue), { delayed: 1 });
+  });
+
+  test("tells its handlers when the client closes", async () => {
+    const signals: AbortSignal[] = [];
+    await kv.queue("q").add("a");
+    await kv.queue("q").work((_, signal) => new Promise(() => signals.push(signal)));
+    await kv.close();
+    assert.equal(signals[0]?.reason.code, "CLIENT_CLOSED");
+  });
+
   test("retries with back-off until the job is dead", async () => {
     const queue = kv.queue("q", { maxDeliveries: 3 });
     const failed: unknown[] = [];

@@ -140,10 +140,7 @@ export class GroupOperations {
     if (most > 0) {
       stream.elements.scan({ ...entries, start }, ({ key, valueBytes }) => {
         const id = entryInKey(key);
-        // A delayed job of a queue is pending before the group has read it.
-        if (group.state.order !== undefined && group.deliveryOf(id) !== undefined) {
-          return read.push(id) - items.length < SKIPPED_MAX;
-        }
+        if (group.isAhead(id)) return read.push(id) - items.length < SKIPPED_MAX;
         const item = this.#answer(id, valueBytes);
         if (item === undefined) return false;
         read.push(id);
@@ -189,6 +186,8 @@ export class GroupOperations {
         continue;
       }
       if (delivery === undefined && !isForced) continue;
+      // After its acknowledgement, the group would read such a job as a new one.
+      if (group.isAhead(id)) continue;
       if (delivery !== undefined && this.#now - delivery.time < minIdleMs) continue;
       const item = this.#answer(id, onlyIds ? undefined : entry.valueBytes);
       if (item === undefined) break;
@@ -234,7 +233,7 @@ export class GroupOperations {
       const isOver = left === 0 || found.length === most;
       left -= 1;
       const entry = isOver ? undefined : stream.find(entryKey(stream.id, id));
-      const isIdle = entry === undefined || this.#now - time >= minIdleMs;
+      const isIdle = entry === undefined || (this.#now - time >= minIdleMs && !group.isAhead(id));
       if (!isOver && !isIdle) return true;
       const item = isOver ? undefined : this.#answer(id, entry?.valueBytes);
       if (item === undefined) cursor = id;

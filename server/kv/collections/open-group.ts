@@ -4,7 +4,7 @@
  */
 import { assert } from "../../../raft/index.ts";
 import type { EntryId } from "../command/stream-operation.ts";
-import { jobStateOf } from "../queues/job-state.ts";
+import { type JobState, jobStateOf } from "../queues/job-state.ts";
 import { type ByteRange, copyOf, textOf, wholeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import { recordBytes } from "../store/version.ts";
@@ -179,6 +179,13 @@ export class OpenGroup {
     return found.length;
   }
 
+  /** Whether a job with a deadline is pending before the group has read it, as delayed ones are. */
+  isAhead(entry: EntryId): boolean {
+    if (this.state.order === undefined || entry <= this.state.last) return false;
+    const delivery = this.deliveryOf(entry);
+    return delivery !== undefined && this.#jobStateOf(delivery) !== "delivered";
+  }
+
   /** Returns the revision of the claim that holds a job, if that claim got a receipt. */
   receiptOf(entry: EntryId): number | undefined {
     const delivery = this.deliveryOf(entry);
@@ -203,9 +210,13 @@ export class OpenGroup {
     return true;
   }
 
-  #timedKey(entry: EntryId, { consumer, time }: Delivery): ByteRange {
-    const state = jobStateOf(textOf(this.#memberOf(consumer).name));
-    return timedKey(this.#stream.id, this.state.number, state, time, entry);
+  #jobStateOf({ consumer }: Delivery): JobState {
+    return jobStateOf(textOf(this.#memberOf(consumer).name));
+  }
+
+  #timedKey(entry: EntryId, delivery: Delivery): ByteRange {
+    const state = this.#jobStateOf(delivery);
+    return timedKey(this.#stream.id, this.state.number, state, delivery.time, entry);
   }
 
   #disown(entry: EntryId, owner: number): void {

@@ -6,6 +6,7 @@ import { assert } from "../../../raft/index.ts";
 import type { OperationResult } from "../answers/result.ts";
 import type { Element } from "../collections/element.ts";
 import { elementsOf } from "../collections/executed.ts";
+import { PENDING_JOB_BYTES } from "../collections/open-group.ts";
 import { entryBytes, SKIPPED_MAX } from "../collections/stream-sizes.ts";
 import type {
   DeadLetter,
@@ -49,6 +50,7 @@ class QueueExecution {
   readonly #queue: OpenQueue;
   #target: OpenQueue | undefined;
   #movedBytes = 0;
+  #freedBytes = 0;
   #isChanged = false;
 
   constructor(execution: Execution, key: ByteRange) {
@@ -127,10 +129,12 @@ class QueueExecution {
   /** With receipts, a job that failed waits behind the jobs that were added meanwhile. */
   *#candidates({ visibilityMs, hasReceipts, onlyPending }: Change<"claim">): Iterable<Candidate> {
     const view = this.#queue.view();
-    const due = view.due(visibilityMs);
-    if (onlyPending) yield* due;
-    else if (hasReceipts) yield* oldestFirst([view.unread(), due]);
-    else for (const source of [due, view.unread()]) yield* source;
+    if (onlyPending) yield* view.due(visibilityMs);
+    else if (hasReceipts) yield* oldestFirst([view.unread(), view.due(visibilityMs)]);
+    else {
+      yield* view.due(visibilityMs, ["delivered", "claimed"]);
+      yield* oldestFirst([view.unread(), view.due(visibilityMs, ["delayed"])]);
+    }
   }
 
   #moveWaiting({ to, limit }: Change<"move">): OperationResult {
@@ -210,9 +214,12 @@ class QueueExecution {
     const value = copyOf(found);
     budget.writtenBytes -= lengthOf(value);
     const bytes = this.#movedBytes + entryBytes(value);
-    const freed = { key: queue.key, bytes: -bytes, keys: 0 };
+    const pendingBytes = queue.group.deliveryOf(id) === undefined ? 0 : PENDING_JOB_BYTES;
+    const freedBytes = this.#freedBytes + entryBytes(value) + pendingBytes;
+    const freed = { key: queue.key, bytes: -freedBytes, keys: 0 };
     if (keys.usage.refusesGrowth([freed, grownByJobs(keys, to, bytes)])) return false;
     this.#movedBytes = bytes;
+    this.#freedBytes = freedBytes;
     this.#target ??= this.#open(to);
     this.#append(this.#target, value);
     queue.delete(id);

@@ -78,10 +78,11 @@ export class QueueView {
   }
 
   /** The pending jobs whose time has come. Without a deadline, that is after `idleMs`. */
-  due(idleMs = Number.POSITIVE_INFINITY): Generator<Candidate, undefined> {
-    return oldestFirst(
-      JOB_STATES.map((state) => this.#due(state, state === "delivered" ? idleMs : 0)),
-    );
+  due(
+    idleMs = Number.POSITIVE_INFINITY,
+    states: readonly JobState[] = JOB_STATES,
+  ): Generator<Candidate, undefined> {
+    return oldestFirst(states.map((state) => this.#due(state, state === "delivered" ? idleMs : 0)));
   }
 
   counts(): JobCounts {

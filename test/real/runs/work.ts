@@ -6,10 +6,11 @@ import { SeededRandom } from "../../../raft/index.ts";
 import { type Cluster, PATIENCE_MS, until, withCluster } from "../support/cluster-process.ts";
 import { machineLine } from "./this-machine.ts";
 
-const PRODUCERS = 64;
+const PRODUCERS = 4;
+const AHEAD = 3_000;
 const QUEUE = { visibilityMs: 3_000, maxDeliveries: 4 } as const;
 /** One of so many jobs always fails, outlasts its visibility, or is added for later. */
-const [FAILING, SLOW, DELAYED] = [101, 499, 7];
+const [FAILING, SLOW, DELAYED] = [101, 499, 25];
 const STALL_MS = 6 * PATIENCE_MS;
 const FAILURE = new Error("this job always fails");
 
@@ -18,6 +19,7 @@ interface Tally {
   readonly ends: readonly ("acknowledged" | "dead")[][];
   readonly errors: Map<string, number>;
   added: number;
+  nextKillAt: number;
 }
 
 export const RUN = program({
@@ -33,6 +35,7 @@ export const RUN = program({
       ends: Array.from({ length: jobs }, () => []),
       errors: new Map(),
       added: 0,
+      nextKillAt: 0,
     };
     await withCluster({ nodes: 3 }, async (cluster) => {
       await pass(cluster, tally, () => kill(cluster, tally, kills, new SeededRandom(seed)));
@@ -69,7 +72,7 @@ function startWorker(kv: KvClient, { ends, errors }: Tally): Promise<QueueWorker
     backoffMs: (deliveries) => 100 * deliveries,
     onAcknowledged: ({ value }) => ends[value]?.push("acknowledged"),
     onError: (error) => {
-      const code = String(Object(error).code ?? error);
+      const code = String(error).replace(/\d+-\d+/u, "ID");
       if (error !== FAILURE) errors.set(code, 1 + (errors.get(code) ?? 0));
     },
   });
@@ -84,11 +87,23 @@ async function pass(
   const kv = new KvClient(options);
   const clients = [kv, new KvClient(options), new KvClient({ ...options, fetch: renewingLate })];
   const workers = await Promise.all(clients.map((client) => startWorker(client, tally)));
-  const [queue, jobs] = [kv.queue<number>("jobs"), tally.ends.keys()];
+  const queue = kv.queue<number>("jobs");
+  const jobs = [...tally.ends.keys()];
   const produce = async (): Promise<void> => {
-    for (const job of jobs) {
-      await queue.add(job, { delayMs: job % DELAYED === 0 ? job % 2_000 : 0 });
-      tally.added += 1;
+    while (jobs.length > 0) {
+      const batch = jobs.splice(0, DELAYED);
+      const [first = 0, ...others] = batch;
+      // Adding keeps pace with the kills, so that each of them meets work.
+      while (first > tally.nextKillAt + AHEAD) await sleep(20);
+      await queue.add(first, { delayMs: first % 2_000 });
+      const add = others.map((job) => ({
+        fields: [
+          ["value", `${job}`],
+          ["type", "json"],
+        ] as const,
+      }));
+      await kv.changeElements("jobs", { type: "stream", add });
+      tally.added += batch.length;
     }
   };
   await Promise.all([killLeaders(), ...Array.from({ length: PRODUCERS }, produce)]);
@@ -115,6 +130,7 @@ async function kill(
 ): Promise<void> {
   for (let round = 1; round <= kills; round += 1) {
     const due = (round * tally.ends.length) / (kills + 1);
+    tally.nextKillAt = due;
     await until(
       { what: `job ${due} is added`, limitMs: 10 * STALL_MS },
       () => tally.added >= due || undefined,
@@ -125,4 +141,5 @@ async function kill(
     await sleep(random.below(1_000));
     cluster.start(nodeId);
   }
+  tally.nextKillAt = tally.ends.length;
 }

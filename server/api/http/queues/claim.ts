@@ -11,6 +11,7 @@ import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { submit } from "../keys/write.ts";
 import { type Answer, isAnswer } from "../response/answer.ts";
 import {
+  errorResponse,
   internalErrorResponse,
   readRefusedResponse,
   writeFailedResponse,
@@ -90,6 +91,12 @@ export async function takeJobs(
     const outcome = await submit(gateway, command, forward);
     if (outcome.kind !== "applied") return writeFailedResponse(outcome);
     const { result } = outcome;
+    if (result.kind === "refused" && result.reason === "wrong-type") {
+      return errorResponse(
+        "WRONG_TYPE",
+        "The key of the queue or of its dead-letter queue has another type. Nothing changed.",
+      );
+    }
     if (result.kind === "refused") return collectionRefusedResponse(result);
     if (result.kind !== "elements") return internalErrorResponse();
     if (result.count > 0 || !result.isMore) return result;

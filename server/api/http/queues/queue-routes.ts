@@ -80,7 +80,7 @@ const OF_JOBS = {
 
 export const queueRoutes = new Resource("Queues");
 
-queueRoutes.add(
+queueRoutes.addAccelerated(
   {
     method: "POST",
     path: "/v1/queues/:name",
@@ -94,13 +94,13 @@ queueRoutes.add(
     answers: [json(described(jobAddedSchema, "The new job."), "The job is durable on a majority.")],
     errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "WRITE_TOO_LARGE", "NO_ROOM", ...GUARDED],
   },
-  async (c) => {
-    const { gateway, param, query, body } = c.var;
+  async (call) => {
+    const { gateway, param, query, body } = call;
     const key = keyIn(query.db, param);
-    const command = encodeOperation(additionOf(key, body, delayOf(query)), guardsOf(c.var));
-    const answer = await runWrite(c.var, command, { key, changes: "queue" });
+    const command = encodeOperation(additionOf(key, body, delayOf(query)), guardsOf(call));
+    const answer = await runWrite(call, command, { key, changes: "queue" });
     if (answer.status === 200) ensureGroup(gateway, key, query.forward);
-    return toResponse(answer);
+    return answer;
   },
 );
 

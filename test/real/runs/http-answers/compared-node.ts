@@ -5,9 +5,10 @@ import { text } from "node:stream/consumers";
 import type { Generated } from "./requests.ts";
 
 const OWN_HEADERS = /^(?:Date|Content-Length|Server-Timing|X-Raft-Kv-Cluster|.*Kept.*)$/u;
-const OWN_NUMBERS = /"(time|ttlMs|expiresAt|expiresInMs|idleMs|keptMs|triedAt|lease)":\d+/gu;
+const OWN_NUMBERS =
+  /"(time|ttlMs|expiresAt|expiresInMs|idleMs|oldestMs|dueInMs|keptMs|triedAt|lease)":\d+/gu;
 const OWN_TEXTS = /"(message|token|ticket|clusterId|join|\w+Address|leader)":"(?:[^"\\]|\\.)*"/gu;
-const OWN_IDS = /"id":(?:\d{6,}|"[^"]+")|"\d{13}-\d+"/gu;
+const OWN_IDS = /"id":(?:\d{6,}|"[^"]+")|"\d{13}-[\d.]+"/gu;
 /** These answers describe the process, or depend on the order of random ids or on timing. */
 const ONLY_FIELDS = /^GET \/(?:v1\/(?:status|cluster|clients|events|leases|watch)|openapi\.json)$/u;
 const ONLY_HEAD = /^GET \/(?:v1\/(?:backup|journal)|metrics|.*\.js)$/u;

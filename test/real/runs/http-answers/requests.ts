@@ -51,6 +51,7 @@ const VALUES: Choices = {
     token: ["TOKEN", "7"],
     id: ["JOB"],
   },
+  ...{ delay: ["9h"], delayMs: ["32400000"], maxDeliveries: ["3"], receipt: ["1-1.1"] },
   ...{ consistency: ["stale", "linearizable"], cursor: ["AQAAAWE"], delimiter: ["/"] },
   ...{ group: ["workers"], types: ["put", "delete,put"], after: ["0", "1"], trend: ["0"] },
   ...{ "If-Match": ["*", '"1"'], "If-None-Match": ["*"], "If-Lock": ["a;TOKEN"] },

@@ -83,9 +83,10 @@ export class PlainQueue {
     const { visibilityMs, hasReceipts, onlyPending, deadLetter, limit } = change;
     const [due, unread] = [this.#due(visibilityMs), onlyPending ? [] : this.#unread()];
     const items: Item[] = [];
-    for (const { id, value } of this.#taken(
-      hasReceipts ? byTime([...unread, ...due]) : [...due, ...unread],
-    )) {
+    const overdue = due.filter(({ id }) => this.#pending(id)?.owner.name !== DELAYED);
+    const first = hasReceipts || onlyPending ? [] : overdue;
+    const others = byTime([...unread, ...due.filter((one) => !first.includes(one))]);
+    for (const { id, value } of this.#taken([...first, ...others])) {
       if (this.#dies(id, value, deadLetter)) continue;
       const count = 1 + (this.#pending(id)?.count ?? 0);
       if (hasReceipts) this.#hide(id, CLAIMED, visibilityMs, count, revision);

@@ -233,8 +233,9 @@ export class PlainStream {
     const entries: Entry[] = [];
     for (const { id, value } of this.#entries.filter((entry) => entry.id > group.last)) {
       if (entries.length === change.limit) break;
+      const isSkipped = isAhead(group, id);
       group.last = id;
-      if (group.isQueue && group.pending.some((one) => one.id === id)) continue;
+      if (isSkipped) continue;
       entries.push({ id, value });
       if (!change.isForgotten) give(group, { id, owner, time: now, count: 1 });
     }
@@ -260,6 +261,7 @@ export class PlainStream {
     for (const id of change.ids.map(idOf)) {
       const before = group.pending.find((one) => one.id === id);
       if (this.#find(id) === undefined) release(group, (one) => one === before);
+      else if (isAhead(group, id)) continue;
       else if (before === undefined ? isForced : now - before.time >= minIdleMs) {
         const owner = consumerIn(group, consumer, now);
         const count = deliveries ?? (before?.count ?? 1) + (onlyIds ? 0 : 1);
@@ -283,7 +285,7 @@ export class PlainStream {
       }
       const isGone = this.#find(id) === undefined;
       if (isGone) release(group, (other) => other === one);
-      else if (now - time < minIdleMs) continue;
+      else if (now - time < minIdleMs || isAhead(group, id)) continue;
       else {
         const owner = consumerIn(group, consumer, now);
         give(group, { id, owner, time: now, count: count + (onlyIds ? 0 : 1) });
@@ -342,6 +344,12 @@ export function consumerIn(group: Group, name: string, now: number): Consumer {
   const created = { name, number: group.consumersMade, seenAt: now };
   group.consumers = [...group.consumers, created];
   return created;
+}
+
+/** Redis consumers get no job with a deadline that the group has not read. */
+function isAhead({ isQueue, last, pending }: Group, id: Id): boolean {
+  const owner = pending.find((one) => one.id === id)?.owner.name;
+  return isQueue === true && id > last && (owner === "http:claimed" || owner === "http:delayed");
 }
 
 /** Nobody else has the entry from now on. */
