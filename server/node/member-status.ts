@@ -18,9 +18,9 @@ interface Member {
 
 /** Returns a function for the status, which also knows the peak of the state's size. */
 export function statusSource(member: Member): () => ReplicaStatus {
-  let peakBytes = member.machine.recordBytes;
+  let peakBytes = member.machine.stateBytes;
   member.replica.onAdvance(() => {
-    peakBytes = Math.max(peakBytes, member.machine.recordBytes);
+    peakBytes = Math.max(peakBytes, member.machine.stateBytes);
   });
   return () => memberStatus({ ...member, peakBytes });
 }
@@ -69,7 +69,7 @@ function holdingsOf({ machine, storage, stateBytesMax, quota, peakBytes = 0 }: M
     sessions: machine.sessionCount,
     stateBytes: machine.stateBytes,
     stateBytesMax,
-    stateBytesPeak: Math.max(peakBytes, machine.recordBytes),
+    stateBytesPeak: Math.max(peakBytes, machine.stateBytes),
     isFull: quota?.isFull === true || !storage.hasRoom(0),
     memoryBytes: machine.memoryBytes,
   };

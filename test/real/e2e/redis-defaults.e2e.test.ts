@@ -33,6 +33,9 @@ async function useNodeRedis(cluster: Cluster, id: number): Promise<void> {
       await client.set("color", value);
       assert.equal(await client.get("color"), value);
     }
+    // Packed elements count little, also for the peak.
+    await client.rPush("items", Array<string>(1_000).fill("x"));
+    await client.del("items");
     await client.pExpire("color", 200);
     await untilCached(null);
     const info = String(await client.info());
