@@ -248,6 +248,9 @@ describe("collections over HTTP", () => {
       });
       assert.deepEqual(await kv.elements("s"), before);
     }
+    const due = pending.map((entry) => ({ ...entry, dueInMs: 1_000 }));
+    await assert.rejects(kv.changeElements("s", { type, pending: due }), { code: "TOO_MANY_KEYS" });
+    assert.deepEqual(await kv.elements("s"), before);
     const fitting = { groups: groupsOf(["0", "x"]), consumers: consumersOf(["0", "x"]) };
     const done = await kv.changeElements("s", { type, ...fitting });
     assert.equal(done.ok && done.changed, 2);
