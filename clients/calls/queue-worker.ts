@@ -2,6 +2,7 @@
  * The worker behind `queue.work`. It claims only as many jobs as it can start at once, so no job
  * waits here while another worker is idle. Loaded on demand.
  */
+import { VISIBILITY_MS_DEFAULT } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
 import { WORK } from "../encoding/arguments.ts";
 import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
@@ -30,7 +31,6 @@ export interface QueueWorker {
   lastError(): unknown;
 }
 
-const VISIBILITY_MS_DEFAULT = 30_000;
 const RENEWALS_PER_TIMEOUT = 3;
 const WAIT_MS = 20_000;
 const PAUSE_MS = 1_000;

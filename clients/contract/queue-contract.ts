@@ -1,5 +1,8 @@
-/** The answers of queues that only the parts of the client which are loaded on demand read. */
+/** The contract of queues, for the parts of the client that are loaded on demand. */
 import { type Infer, listOf, object, optional, text, whole } from "./schema.ts";
+
+/** A worker times its renewals by the server's default. */
+export const VISIBILITY_MS_DEFAULT = 30_000;
 
 /** `lost` has the receipts that are no longer valid, and is absent for a call with ids. */
 export const receiptsUsedSchema = object({ count: whole, lost: optional(listOf(text)) });

@@ -147,7 +147,8 @@ function shownChange(change: RecordChange): RecordChange {
 
 function recordOfHead(head: StoredRecord): KvRecord {
   const { kind, length } = headIn(head.valueBytes);
-  return { ...describe(head, head), collection: { bytes: bytesOfCollection(head), kind, length } };
+  const collection = { bytes: bytesOfCollection(head), kind, length };
+  return { ...describe(head, undefined), collection };
 }
 
 function shownHead(head: StoredRecord): StoredRecord {

@@ -416,11 +416,9 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #block({ compares, steps }: Block): BlockDone {
     const succeeded = compares.length === 0 || this.#holdAll(compares);
     const revision = this.revision + 1;
-    const results: StepResult[] = [];
-    const { left } = this.#operations;
-    left.isWhole = true;
-    if (succeeded) for (const step of steps) results.push(this.#step(step, revision));
-    left.isWhole = false;
+    const results = succeeded
+      ? this.#operations.asWhole(() => steps.map((step) => this.#step(step, revision)))
+      : [];
     return { kind: "block", succeeded, results };
   }
 

@@ -1,6 +1,6 @@
 /** The parameters of the calls of a queue. */
 import * as z from "zod";
-import { LIMITS } from "../../../../clients/contract.ts";
+import { LIMITS, VISIBILITY_MS_DEFAULT } from "../../../../clients/contract.ts";
 import {
   type ByteString,
   type DeadLetter,
@@ -25,7 +25,6 @@ import { badKey, badRequest, type RequestRefusal } from "../response/refusal.ts"
 import type { Input } from "../routing/route.ts";
 import { RECEIPT, receiptFrom } from "./jobs.ts";
 
-const VISIBILITY_MS_DEFAULT = 30_000;
 const DELIVERIES_MAX = 1_000_000;
 
 const VISIBILITY = {
