@@ -53,6 +53,8 @@ const LONG = [
   "test/virtual/limits/real-sizes.test.ts",
   "test/virtual/limits/random.test.ts",
   "test/counts/counts.test.ts",
+  "test/virtual/simulation/workload/clientele.test.ts",
+  "test/virtual/redis-tracking.test.ts",
 ];
 
 /**
@@ -116,7 +118,6 @@ const SLOW = [
   "test/virtual/network/peer-links.test.ts",
   "test/virtual/order.test.ts",
   "test/virtual/outlived.test.ts",
-  "test/virtual/redis-tracking.test.ts",
   "test/virtual/rolling-upgrade.test.ts",
   "test/virtual/simulation/checks/growth.test.ts",
   "test/virtual/simulation/collections.test.ts",
@@ -125,7 +126,6 @@ const SLOW = [
   "test/virtual/simulation/long-commands.test.ts",
   "test/virtual/simulation/membership.test.ts",
   "test/virtual/simulation/snapshots.test.ts",
-  "test/virtual/simulation/workload/clientele.test.ts",
   "test/virtual/turns.test.ts",
 ];
 
