@@ -207,11 +207,13 @@ export class Conversation {
       [FROM_HEADER]: String(this.#caller.id),
     };
     const question = { method: "GET", path: CHALLENGE_PATH, headers } as const;
+    const untilMs = this.#nextChallengeUntilMs();
     const asked = this.#connection.request(question, {
       answered: (answer) => {
         const challenge = answer.headers[CHALLENGE_HEADER];
-        if (typeof challenge === "string") this.#prove(call, challenge, opened, done);
-        else done(refused(reasonOf(answer)));
+        if (typeof challenge !== "string") return done(refused(reasonOf(answer)));
+        this.#challenge = { text: challenge, untilMs };
+        this.call(call, opened, done);
       },
       upgraded: (_answer, stream) => {
         stream.close();
@@ -229,6 +231,11 @@ export class Conversation {
     this.#missed = undefined;
   }
 
+  /** Counts from the request, because an answer may wait unread behind this node's long work. */
+  #nextChallengeUntilMs(): number {
+    return this.#clock.now() + CHALLENGE_LIFETIME_MS / 2;
+  }
+
   #prove(
     call: MemberCall,
     challenge: string,
@@ -237,12 +244,13 @@ export class Conversation {
   ): void {
     const [proof, headers] = this.#caller.proofFor(this.#member, call, challenge);
     const { method, path } = call;
+    const untilMs = this.#nextChallengeUntilMs();
     const body = this.#connection.request(
       { method, path, headers },
       {
-        answered: (answer) => done(this.#judge(answer, proof)),
+        answered: (answer) => done(this.#judge(answer, proof, untilMs)),
         upgraded: (answer, stream) => {
-          const outcome = this.#judge(answer, proof);
+          const outcome = this.#judge(answer, proof, untilMs);
           if (outcome.kind !== "answered") stream.close();
           done(
             outcome.kind === "answered"
@@ -257,7 +265,7 @@ export class Conversation {
     opened(method === "GET" ? body : new SealedBody(body, proof.keys.fromCaller));
   }
 
-  #judge(answer: WireAnswer, proof: CallProof): CallOutcome {
+  #judge(answer: WireAnswer, proof: CallProof, untilMs: number): CallOutcome {
     const told = proof.isAnswerProven(answer.headers) ? readAnswer(answer.headers) : undefined;
     if (told === undefined) {
       if (answer.headers[REFUSAL_HEADER] === "WRONG_SECRET")
@@ -277,9 +285,7 @@ export class Conversation {
     }
     if (![101, 200, 204].includes(answer.status)) return refused(reasonOf(answer));
     const next = answer.headers[CHALLENGE_HEADER];
-    if (typeof next === "string") {
-      this.#challenge = { text: next, untilMs: this.#clock.now() + CHALLENGE_LIFETIME_MS / 2 };
-    }
+    if (typeof next === "string") this.#challenge = { text: next, untilMs };
     const { headers, body } = answer;
     const note = proof.noteOf(headers);
     if (note !== undefined) this.#caller.noted(info, note);

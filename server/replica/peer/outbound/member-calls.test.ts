@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CHALLENGE_LIFETIME_MS } from "../security/challenges.ts";
+import { LoopbackNode, SECRET } from "../testing/loopback.ts";
+import { VOUCH_PATH } from "../vouching/vouch.ts";
+import type { WireConnection } from "../wire.ts";
+import { type CallOutcome, PeerCaller } from "./member-calls.ts";
+
+const SELF = { id: 1, incarnation: 101, clusterId: "loopback", featureLevel: 2, secrets: [SECRET] };
+
+function beforeEachAnswer(connection: WireConnection, work: () => void): WireConnection {
+  return {
+    close: () => connection.close(),
+    request: (request, events) =>
+      connection.request(request, {
+        ...events,
+        answered: (answer) => {
+          work();
+          events.answered(answer);
+        },
+      }),
+  };
+}
+
+for (const [lateAt, name] of ["a requested challenge", "the challenge of an answer"].entries()) {
+  test(`${name} is replaced if it has expired during long work`, async (context) => {
+    const callee = new LoopbackNode(2);
+    let [nowMs, answers] = [0, 0];
+    await callee.listen();
+    const work = (): void => {
+      if (answers++ !== lateAt) return;
+      for (; nowMs <= CHALLENGE_LIFETIME_MS; nowMs += 1_000) callee.clock.tick();
+    };
+    const caller = new PeerCaller({
+      self: { ...SELF, peerAddress: "127.0.0.1:1" },
+      ...{ clock: { now: () => nowMs }, isFresh: () => false, configurationIndex: () => 0 },
+      connect: (...to) => beforeEachAnswer(callee.network.connect(...to) ?? assert.fail(), work),
+    });
+    const conversation = caller.open(callee.member) ?? assert.fail();
+    context.after(() => {
+      conversation.close();
+      return callee.close();
+    });
+    for (const _ of [1, 2]) {
+      const outcome = await new Promise<CallOutcome>((done) =>
+        conversation.call({ method: "GET", path: VOUCH_PATH, headers: {} }, () => {}, done),
+      );
+      assert.equal(outcome.kind, "answered", JSON.stringify(outcome));
+    }
+  });
+}
