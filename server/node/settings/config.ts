@@ -227,7 +227,7 @@ export const serverSchema = z.strictObject({
   snapshotEveryEntries: integer(1).default(5000).meta({
     title: "COUNT",
     description:
-      "Take a snapshot after this many writes (or 400 bytes of log for each of them, at least 2 MiB) if the log has grown by four times the size of the last snapshot, or if the writes have twice its size.",
+      "Take a snapshot after about this many writes. A large state is saved less often; docs/design/disk.md has the exact rules.",
   }),
   snapshotEveryBytes: byteCount(KIB, 64 * GIB)
     .default(64 * MIB)
