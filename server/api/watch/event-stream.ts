@@ -11,6 +11,8 @@ export interface EventSink {
   /** Returns false if the writer must wait until it was drained. */
   write(bytes: Uint8Array): boolean;
   end(): void;
+  /** Closes the connection at once, if there is one. */
+  destroy?(): void;
   readonly unsentBytes: number;
 }
 
@@ -93,6 +95,10 @@ export class EventStream implements Subscriber {
     if (this.held !== undefined) this.#sink.write(this.held.subarray(this.#written));
     this.held = undefined;
     this.#sink.end();
+  }
+
+  abort(): void {
+    this.#sink.destroy?.();
   }
 
   #send(event: string, data: object, id: number | string): boolean {

@@ -199,6 +199,44 @@ test("of the slow ones the slowest is let go when they hold too much", () => {
   );
 });
 
+const FROM_START: Start = { kind: "after", revision: 0, orSnapshot: false };
+
+/** Ten slow watchers that catch up on a change that takes more than half of the limit. */
+function catchingUp(start: Start): { node: WatchedNode; listeners: readonly Listener[] } {
+  const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 15_000 });
+  put(node, "k", "v".repeat(9_900));
+  const wanted = wantedOf({ keys: ["k"] });
+  return { node, listeners: Array.from({ length: 10 }, () => listen(node, wanted, start, true)) };
+}
+
+function hasChange({ messages, present }: Listener): boolean {
+  return messages.length + present.length === 1;
+}
+
+for (const start of [{ kind: "snapshot" }, FROM_START] as const) {
+  test(`watchers that catch up take turns with large messages (${start.kind})`, () => {
+    const { node, listeners } = catchingUp(start);
+    for (const [at, listener] of listeners.entries()) {
+      assert.equal(listeners.filter(hasChange).length, at + 1);
+      listener.drain();
+      node.settle();
+    }
+    assert.equal(node.hub.size, 10);
+  });
+}
+
+test("a stalled watcher is disconnected when other watchers wait for its memory", () => {
+  const { node, listeners } = catchingUp(FROM_START);
+  for (const listener of listeners.slice(1)) listener.isSlow = false;
+  node.clock.advance(9_000);
+  node.settle();
+  assert.deepEqual([node.hub.size, listeners[1]?.said], [10, ["idle"]]);
+  node.clock.advance(1_000);
+  node.settle();
+  assert.deepEqual([node.hub.size, listeners[0]?.said], [9, ["aborted"]]);
+  assert.ok(listeners.every(hasChange));
+});
+
 const LARGE = "v".repeat(1_000_000);
 
 function hasLargeChange(text: string): boolean {

@@ -7,6 +7,7 @@
  * - The size of encoded messages that were not delivered is limited: beyond it, the hub continues
  *   to read later. The size of delivered but unsent data is limited, too: beyond it, the slowest
  *   watcher is closed. Nothing is lost, since the history contains all changes.
+ * - A watcher that catches up builds its own messages, so it pauses from half of that limit on.
  * - It only reads the state when the node may show it.
  */
 
@@ -15,6 +16,7 @@ import { HISTORY_LEVEL, type KvReader } from "../../kv/index.ts";
 import { scaled } from "../../platform/memory.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
+import { Backlog } from "./backlog.ts";
 import { Bookmark } from "./bookmark.ts";
 import { ChangeText } from "./change-text.ts";
 import { Feed } from "./feed.ts";
@@ -42,6 +44,8 @@ const MIB = 1024 * 1024;
 const LIMITS: HubLimits = { tailBytes: 16 * MIB, unsentBytes: scaled(128 * MIB) };
 /** The interval at which silent connections are checked. */
 const LOOK_MS = 1_000;
+/** How long a watcher may take to read one message while others wait for the memory. */
+const STALLED_MS = 10_000;
 /** The delay before the next attempt after the node refused a read. */
 const RETRY_MS = 250;
 /** How many watchers are served in one step. A write to a socket takes about 20 microseconds. */
@@ -57,11 +61,9 @@ export class WatchHub {
   readonly #watchers = new Set<Watcher>();
   /** Watchers that can be served, in the order of their turns. */
   readonly #due = new Set<Watcher>();
-  /** Watchers that cannot take more data now, longest first, with their unsent data. */
-  readonly #blocked = new Map<Watcher, Pick<Subscriber, "unsentBytes" | "held">>();
-  /** The number of those that hold each buffer, whose size counts once. */
-  readonly #holders = new Map<Buffer, number>();
-  #unsentBytes = 0;
+  readonly #backlog = new Backlog();
+  /** Watchers that would catch up, if the backlog had room. */
+  readonly #paused = new Set<Watcher>();
   /** The feeds have all changes up to this place. */
   readonly #place = new Bookmark();
   /** Feeds with changes of the revision at which the last portion ended. */
@@ -100,6 +102,7 @@ export class WatchHub {
     watcher.release();
     feed.watchers.delete(watcher);
     this.#due.delete(watcher);
+    this.#paused.delete(watcher);
     this.#unblock(watcher);
     this.#leaveRound(watcher);
     if (feed.watchers.size === 0) this.#close(feed);
@@ -270,12 +273,15 @@ export class WatchHub {
       if (left === 0) return true;
       left -= 1;
       this.#due.delete(watcher);
-      const served = watcher.serve(present);
+      const { isCatchingUp } = watcher;
+      const isPaused = isCatchingUp && !this.#hasRoomToCatchUp;
+      if (isPaused) this.#paused.add(watcher);
+      const served = watcher.serve(isPaused ? { ...present, reader: undefined } : present);
       this.#leaveRound(watcher);
       if (served === "ended") this.#end(watcher);
       // A long poll ends with its first answer.
       else if (!this.#watchers.has(watcher)) continue;
-      else if (watcher.isBlocked) this.#block(watcher);
+      else if (watcher.isBlocked) this.#block(watcher, isCatchingUp);
       else if (served === "more") this.#due.add(watcher);
     }
     // Until now there was no room for new changes.
@@ -311,6 +317,7 @@ export class WatchHub {
 
   /** Sends a sign of life to watchers that were silent for long. */
   #beat(): void {
+    this.#abortStalled();
     const silentSinceMs = this.#parts.clock.now() - SILENCE_MS;
     for (const watcher of this.#watchers) {
       if (watcher.isSilentSince(silentSinceMs)) this.#due.add(watcher);
@@ -320,31 +327,35 @@ export class WatchHub {
 
   // ---- Slow watchers ----------------------------------------------------------------------------
 
-  #block(watcher: Watcher): void {
-    const { unsentBytes, held } = watcher.subscriber;
-    this.#unblock(watcher);
-    this.#blocked.set(watcher, { unsentBytes, held });
-    this.#unsentBytes += unsentBytes;
-    if (held !== undefined) this.#countHolders(held, 1);
-    for (const slowest of this.#blocked.keys()) {
-      if (this.#unsentBytes <= this.#limits.unsentBytes) return;
-      this.#end(slowest);
+  get #hasRoomToCatchUp(): boolean {
+    return this.#backlog.bytes <= this.#limits.unsentBytes / 2;
+  }
+
+  #block(watcher: Watcher, wasCatchingUp = false): void {
+    this.#paused.delete(watcher);
+    this.#backlog.add(watcher, this.#parts.clock.now());
+    if (wasCatchingUp) return;
+    for (const slowest of this.#backlog.slowestFirst) {
+      if (this.#backlog.bytes <= this.#limits.unsentBytes) return;
+      this.#end(slowest.watcher);
     }
   }
 
   #unblock(watcher: Watcher): void {
-    const unsent = this.#blocked.get(watcher);
-    if (unsent === undefined) return;
-    this.#blocked.delete(watcher);
-    this.#unsentBytes -= unsent.unsentBytes;
-    if (unsent.held !== undefined) this.#countHolders(unsent.held, -1);
+    this.#backlog.delete(watcher);
+    if (this.#paused.size === 0 || !this.#hasRoomToCatchUp) return;
+    for (const paused of this.#paused) this.#due.add(paused);
+    this.#paused.clear();
+    this.#wake();
   }
 
-  #countHolders(held: Buffer, more: 1 | -1): void {
-    const before = this.#holders.get(held) ?? 0;
-    if (before + more === 0) this.#holders.delete(held);
-    else this.#holders.set(held, before + more);
-    if (before === 0 || before + more === 0) this.#unsentBytes += more * held.length;
+  #abortStalled(): void {
+    const stalledSinceMs = this.#parts.clock.now() - STALLED_MS;
+    for (const { watcher, sinceMs } of this.#backlog.slowestFirst) {
+      if (this.#paused.size === 0 || sinceMs > stalledSinceMs) return;
+      watcher.subscriber.abort?.();
+      this.#end(watcher);
+    }
   }
 
   #end(watcher: Watcher): void {

@@ -7,8 +7,8 @@ import type { Subscriber } from "./subscriber.ts";
 import type { Start } from "./watcher.ts";
 
 export type Polled =
-  /** `events` is a JSON list of messages, empty if there were no changes up to `revision`. */
-  | { readonly kind: "events"; readonly events: string; readonly revision: number }
+  /** `events` are the items of a JSON list; none if there were no changes up to `revision`. */
+  | { readonly kind: "events"; readonly events: readonly Buffer[]; readonly revision: number }
   | { readonly kind: "compacted"; readonly oldestRevision: number }
   /** This node could not answer. */
   | { readonly kind: "nothing" };
@@ -18,22 +18,29 @@ export const POLL_FORMAT: Format = { name: "poll", message: (json) => `${json},`
 export class LongPoll implements Subscriber {
   readonly unsentBytes = 0;
   readonly #answer: (polled: Polled) => void;
+  readonly #reserve: (bytes: number) => boolean;
   readonly #messages: Buffer[] = [];
+  #bytes = 0;
   /** There were no changes up to this revision. */
   #revision: number | undefined;
 
-  /** `answer` may be called several times; only the first call counts. */
-  constructor(start: Start, answer: (polled: Polled) => void) {
+  /**
+   * `reserve` says whether the answer may grow to this size. `answer` may be called several times;
+   * only the first call counts.
+   */
+  constructor(start: Start, reserve: (bytes: number) => boolean, answer: (polled: Polled) => void) {
+    this.#reserve = reserve;
     this.#answer = answer;
     if (start.kind === "after") this.#revision = start.revision;
   }
 
   changes(messages: Buffer, revision: number | undefined): boolean {
-    this.#messages.push(messages);
+    this.#bytes += messages.length;
+    if (!this.#reserve(this.#bytes)) return false;
+    this.#messages.push(revision === undefined ? messages : messages.subarray(0, -",".length));
     // A part of a revision is useless without the others.
     if (revision === undefined) return true;
-    const events = Buffer.concat(this.#messages).toString().slice(0, -1);
-    this.#answer({ kind: "events", events: `[${events}]`, revision });
+    this.#answer({ kind: "events", events: this.#messages, revision });
     return false;
   }
 
@@ -68,6 +75,6 @@ export class LongPoll implements Subscriber {
   end(): void {
     const revision = this.#revision;
     if (revision === undefined) this.#answer({ kind: "nothing" });
-    else this.#answer({ kind: "events", events: "[]", revision });
+    else this.#answer({ kind: "events", events: [], revision });
   }
 }

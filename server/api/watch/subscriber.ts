@@ -21,6 +21,8 @@ export interface Subscriber {
   reset(): boolean;
   /** The watch has ended. */
   end(): void;
+  /** Drops the data that was not sent yet. `end` follows. */
+  abort?(): void;
   /** The size of the data that was not sent yet. */
   readonly unsentBytes: number;
   /** Messages that it is still sending, besides those. Other subscribers may have the same. */

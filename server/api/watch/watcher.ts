@@ -87,6 +87,11 @@ export class Watcher {
     return this.#isBlocked;
   }
 
+  /** The watcher builds its own messages, instead of sharing those of its feed. */
+  get isCatchingUp(): boolean {
+    return this.#reading !== undefined || this.feed.since > this.#revision;
+  }
+
   isSilentSince(timeMs: number): boolean {
     return !this.#isBlocked && this.#toldAtMs <= timeMs;
   }
@@ -125,7 +130,7 @@ export class Watcher {
     if (this.#reading?.kind === "snapshot") {
       return this.#tellRecords(reader, this.#reading.snapshot, nowMs);
     }
-    const isInTail = this.#reading === undefined && this.feed.since <= this.#revision;
+    const isInTail = !this.isCatchingUp;
     const isHeld = this.#reading?.place.isIn(reader) === true;
     const isTooOld = !isInTail && !isHeld && this.#revision < reader.compactedRevision;
     this.#isEarly &&= this.#revision > reader.revision;

@@ -21,7 +21,7 @@ import {
 } from "../../../kv/index.ts";
 import type { Range } from "../keys/cursor.ts";
 import { ONE_RANGE, rangeAsked, rangeQuery } from "../keys/list-request.ts";
-import { linesOf, STREAM_BYTES } from "../keys/list-stream.ts";
+import { linesOf } from "../keys/list-stream.ts";
 import { readOf, runRead, toRead } from "../keys/read.ts";
 import { READING } from "../openapi/call.ts";
 import { flag, readQuery } from "../request/parameters.ts";
@@ -41,6 +41,8 @@ import {
 import { readableDatabases } from "./read-routes.ts";
 
 const SLICE_KEYS = 250;
+/** An export holds two pages of a collection, because a line says whether more follow. */
+const EXPORT_BYTES = 2 * LIMITS.listBytesMax;
 const LINE_END = 0x0a;
 
 const exportQuery = z
@@ -79,7 +81,7 @@ exportRoutes.add(
     const { deps, gateway, request, query } = c.var;
     const exported = await runRead(gateway, readOf(query), (reader, used) => {
       const held = reader.holdKeys();
-      const answer = deps.answers.begin(request, "list", STREAM_BYTES, {
+      const answer = deps.answers.begin(request, "list", EXPORT_BYTES, {
         ended: () => held.giveUp(),
       });
       if (answer instanceof RequestRefusal) {
@@ -113,7 +115,7 @@ function* whileHeld(held: HeldKeys, lines: Iterator<Buffer>): Generator<Buffer, 
       joined.push(value);
       bytes += value.length;
     }
-    yield Buffer.concat(joined);
+    yield Buffer.concat(joined.splice(0));
   }
   return "cut";
 }

@@ -42,6 +42,7 @@ import {
   readRefusedResponse,
   refuse,
 } from "../response/error-response.ts";
+import type { LargeAnswer } from "../response/large-answers.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import { rangeQuery, withPrefix } from "./list-request.ts";
@@ -59,6 +60,8 @@ const NOW: Start = { kind: "now" };
 const SNAPSHOT: Start = { kind: "snapshot" };
 /** Proxies usually wait at least this long, too. */
 const WAIT_MS_MAX = 60_000;
+/** A longer answer counts against the memory for large answers. */
+const LARGE_POLL_BYTES = 256 * 1024;
 
 interface WatchRequest {
   readonly interest: Interest;
@@ -221,19 +224,35 @@ function stream(
 }
 
 function poll(
-  { hub, clock, caller, longCalls }: Deps,
+  { hub, clock, caller, longCalls, answers }: Deps,
   request: RequestView,
   asked: WatchRequest,
   leave: () => void,
 ): Promise<Answer> {
   const { interest, types, previous, start, waitMs } = asked;
   return new Promise((resolve) => {
-    const subscriber = new LongPoll(start, (polled) => {
+    let large: LargeAnswer | undefined;
+    const finish = (answer: Answer): void => {
+      large?.end();
       timer.cancel();
       forget();
       leave();
       hub.leave(watcher);
-      resolve(polledResponse(polled));
+      resolve(answer);
+    };
+    const reserve = (bytes: number): boolean => {
+      if (bytes <= LARGE_POLL_BYTES) return true;
+      large?.end();
+      const room = answers.begin(request, "value", bytes);
+      if (room instanceof RequestRefusal) finish(refuse(request, room));
+      else large = room;
+      return room === large;
+    };
+    const subscriber = new LongPoll(start, reserve, (polled) => {
+      const answer = polledResponse(polled, large);
+      // The answer releases its room when it has been sent.
+      if (polled.kind === "events") large = undefined;
+      finish(answer);
     });
     const timer = clock.after(waitMs, () => subscriber.end());
     const watcher = hub.join({ interest, types, previous, format: POLL_FORMAT }, start, subscriber);
@@ -242,11 +261,14 @@ function poll(
   });
 }
 
-function polledResponse(polled: Polled): Answer {
+function polledResponse(polled: Polled, large: LargeAnswer | undefined): Answer {
   switch (polled.kind) {
     case "events": {
       const { events, revision } = polled;
-      return jsonAnswer(`{"events":${events},"revision":${revision}}`, writeHeaders(revision));
+      const [head, tail] = ['{"events":[', `],"revision":${revision}}`];
+      const headers = writeHeaders(revision);
+      if (large === undefined) return jsonAnswer(head + events.join("") + tail, headers);
+      return large.send(headers, [Buffer.from(head), ...events, Buffer.from(`${tail}\n`)].values());
     }
     case "compacted":
       return compactedResponse(polled.oldestRevision);

@@ -7,7 +7,7 @@ import {
   listResponseSchema,
 } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { encodeDelete, encodePut } from "../../../kv/index.ts";
+import { encodeDelete, encodePut, HISTORY_LEVEL } from "../../../kv/index.ts";
 import { type App, answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
 import { nodeHeadersOf } from "../testing/http-fixture.ts";
@@ -190,3 +190,22 @@ test("the record that a write shows goes out in pieces, or is omitted for want o
   assert("current" in shown);
   assert.equal(String(shown.current?.value).length, 8_000_000);
 });
+
+async function ask(target: string): Promise<Response> {
+  const request = new Request(`http://embedded/v1${target}`);
+  return (await play(Promise.resolve(answerFetch(app, nodeHeadersOf(gateway), request))))[0];
+}
+
+for (const target of ["/watch?from=0&wait=30s", "/export"]) {
+  test(`the answer of ${target} counts as memory until its client has read it`, async () => {
+    const value = "\x01é".repeat(600_000);
+    gateway.raiseLevel(HISTORY_LEVEL);
+    await put("k", value);
+    const first = await ask(target);
+    assert.equal((await ask(target)).ok, false);
+    const [text] = await play(first.text());
+    const last = JSON.parse(text.trimEnd().split("\n").at(-1) ?? "");
+    assert.ok((last.events?.[0].changes[0] ?? last).value === value);
+    assert.equal((await ask(target)).status, 200);
+  });
+}

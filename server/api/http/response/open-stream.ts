@@ -51,4 +51,8 @@ class SocketSink {
   end(): void {
     this.#outgoing.end();
   }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
 }

@@ -68,6 +68,10 @@ export class Listener implements Subscriber {
     this.hasEnded = true;
   }
 
+  abort(): void {
+    this.said.push("aborted");
+  }
+
   /** Accepts the unsent messages, and then further ones. */
   drain(): void {
     this.unsentBytes = 0;

@@ -11,11 +11,13 @@ import type { ClusterNode } from "../../support/cluster-process.ts";
 import { type Attempt, MANY, type Outcome, SILENCE_MS, VALUE_BYTES } from "./attempt.ts";
 
 /** Streams and waits for a lock need not end, so they count as answered after this silence. */
-const QUIET_MS = 300;
+const QUIET_MS = 3_000;
 const STREAMS = /watch|observe|keepalive|campaign|lock\/lock/iu;
 /** Escapes make these six times as long in JSON. */
 const VALUE = "\x01".repeat(VALUE_BYTES - 16);
 const LARGE_VALUES = 14;
+/** A body with a few more values is refused before it is parsed. */
+const JSON_VALUES = 1_048_000;
 
 function* inBothWays(
   title: string,
@@ -62,18 +64,20 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
     ...["kv", "keys", "export"].map((name) => ["GET", `/v1/${name}?prefix=large/`] as const),
     ...["kv", "keys"].map((name) => ["GET", `/v1/${name}?prefix=small/&limit=10000`] as const),
     ["GET", "/v1/watch?prefix=&snapshot=true"],
+    ["GET", "/v1/watch?prefix=&from=0"],
+    ["GET", "/v1/watch?prefix=&from=0&wait=30s"],
     ["POST", "/v1/txn", json({ then: times(1_000, (at) => ({ op: "get", key: large(at) })) })],
     [
       "POST",
       "/v1/txn",
       json({
         then: [
-          { op: "put", key: "d", value: times(2_000_000, () => 0) },
+          { op: "put", key: "d", value: times(JSON_VALUES, () => 0) },
           { op: "range", prefix: "large/" },
         ],
       }),
     ],
-    ["POST", "/v1/txn", json({ then: times(1_300_000, () => ({})) })],
+    ["POST", "/v1/txn", json({ then: times(JSON_VALUES, () => ({})) })],
     ["POST", "/v1/collections/hash", json({ type: "hash", add: items })],
     ["GET", "/v1/collections/hash?limit=10000"],
     ["POST", "/v1/queues/jobs", "v".repeat(VALUE_BYTES / 4)],
@@ -81,7 +85,7 @@ export async function* httpAttempts(node: ClusterNode): AsyncIterable<Attempt> {
     ["DELETE", "/v1/kv?prefix=small/"],
   ];
   // A body of many empty objects costs the most to parse.
-  const body = json(times(VALUE_BYTES / 3 - 1, () => ({})));
+  const body = json(times(JSON_VALUES, () => ({})));
   for (const { method, path: route } of ROUTES) {
     const path = route.replace(/:\w+/u, "9");
     cases.push(method === "GET" || method === "DELETE" ? [method, path] : [method, path, body]);
