@@ -53,13 +53,14 @@ function repeatCalls(load: NodeJS.Require): void {
   const timeout = 2_000;
   const agents = new Map<boolean, Agent>();
   const challenges = new Map<string, string>();
-  const calling = new Set<string>();
+  /** The members with a request in progress, and the newest call for each. */
+  const calling = new Map<string, ThreadCall>();
   let timer: NodeJS.Timeout | undefined;
 
   threads.parentPort?.on("message", (order: RepeatedCalls<ThreadCall>) => {
     const untilMs = performance.now() + order.forMs;
     const round = (): void => {
-      for (const call of order.calls) send(call, 3);
+      for (const call of order.calls) send(call);
       if (performance.now() + order.everyMs < untilMs) timer = setTimeout(round, order.everyMs);
     };
     clearTimeout(timer);
@@ -68,10 +69,12 @@ function repeatCalls(load: NodeJS.Require): void {
   });
 
   /** A challenge may be stale, and a connection closed. The member then gives another challenge. */
-  function send(call: ThreadCall, requestsLeft: number): void {
+  function send(call: ThreadCall, requestsLeft = 3): void {
     const { host, port, encryption, challengeHeader, proofHeader, secret, proofText } = call;
     const member = `${host} ${port}`;
-    if (calling.has(member) || requestsLeft === 0) return;
+    const isCalling = calling.has(member);
+    calling.set(member, call);
+    if (isCalling) return;
     const challenge = challenges.get(member);
     challenges.delete(member);
     const headers = { ...call.headers };
@@ -92,7 +95,6 @@ function repeatCalls(load: NodeJS.Require): void {
     const path = challenge === undefined ? call.challengePath : call.path;
     const request = protocol.request({ host, port, path, headers, agent, timeout, ...secure });
     let isVouched = false;
-    calling.add(member);
     request.on("response", (answer) => {
       const next = answer.resume().headers[challengeHeader];
       if (typeof next === "string" && /^[\w.-]{1,100}$/.test(next)) challenges.set(member, next);
@@ -101,11 +103,14 @@ function repeatCalls(load: NodeJS.Require): void {
     request.on("timeout", () => request.destroy());
     // A vouch that does not arrive costs an election at most, and the channels report the cause.
     request.on("error", () => challenges.delete(member));
-    request.on("close", () => {
+    const goOn = (): void => {
+      const newest = calling.get(member) ?? call;
       calling.delete(member);
-      // The agent takes the connection back right after this event.
-      if (!isVouched) setImmediate(send, call, requestsLeft - 1);
-    });
+      if (newest.path !== call.path) send(newest);
+      else if (!isVouched && requestsLeft > 1) send(call, requestsLeft - 1);
+    };
+    // The agent takes the connection back right after this event.
+    request.on("close", () => setImmediate(goOn));
     request.end();
   }
 }

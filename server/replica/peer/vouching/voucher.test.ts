@@ -38,6 +38,13 @@ for (const encryption of ["off", "on"] as const) {
   });
 }
 
+test("the thread calls a member as soon as it is connected, before any work", async (context) => {
+  const order = context.mock.method(VouchThread.prototype, "order");
+  const [, second] = await pair(context);
+  const ports = order.mock.calls.flatMap((call) => call.arguments[0].calls.map(({ port }) => port));
+  assert.ok(ports.includes(second.port));
+});
+
 test("a vouch arrives although its challenge has become stale", async (context) => {
   const [first, second] = await pair(context);
   first.transport.vouch(VOUCHING);

@@ -32,6 +32,8 @@ export class Voucher {
     this.#repeat ??= this.#deps.network.repeater?.(this.#deps.failed);
     this.#members.set(member.id, member);
     this.#ticksLeft = 0;
+    // Work may begin before the next tick, and a member that works gives no first challenge.
+    this.#keepAlive();
   }
 
   peerDown(id: NodeId): void {
@@ -48,6 +50,10 @@ export class Voucher {
     this.#ticksLeft -= 1;
     if (this.#ticksLeft > 0) return;
     this.#ticksLeft = KEEP_ALIVE_TICKS;
+    this.#keepAlive();
+  }
+
+  #keepAlive(): void {
     this.#order(VOUCH_PATH, { afterMs: 0, forMs: 0 });
   }
 
