@@ -43,9 +43,8 @@ export async function runSteady(
   for (const { id } of cluster.nodes) cluster.install(id, options.upgradeFrom);
   cluster.startAll();
   await everybodyReady(cluster);
-  const load = new Load(cluster);
+  const load = new Load(cluster, options.load);
   try {
-    await load.start(options.load);
     const before = wins.length;
     const handOvers = options.upgradeFrom === undefined ? 0 : await upgrade(cluster, load, wins);
     await sleep(options.minutes * 60_000);
@@ -62,7 +61,7 @@ export async function runSteady(
     }
     return { calm, failoversMs };
   } finally {
-    await load.stop();
+    load.stop();
     await cluster.endAll("SIGKILL");
     cluster.dispose();
     network.close();
@@ -83,7 +82,8 @@ async function loseLeader(
   const others = cluster.nodes.map(({ id }) => id).filter((id) => id !== leader);
   if (network === undefined) cluster.process(leader).signal("SIGSTOP");
   else network.set(between([leader], others), { kind: "held" });
-  await Promise.all(others.map((id) => ask(cluster, id, "/livez")));
+  const signal = AbortSignal.timeout(PATIENCE_MS);
+  await Promise.all(others.map((id) => ask(cluster, id, "/livez", { signal })));
   const freeMs = performance.now();
   const patience = { what: "another node leads", limitMs: PATIENCE_MS };
   const { atMs } = await until(patience, async () => wins[length]);
