@@ -6,10 +6,9 @@
 import type { ClusterResponse, NodeEvent, Sample } from "../../clients/contract.ts";
 import { call } from "./api.ts";
 import { after, nowMs } from "./clock.ts";
-import type { World } from "./model.ts";
+import { POLL_MS, type World } from "./model.ts";
 
-const EVERY_MS = 500;
-const WAITS_MS: readonly number[] = [500, 1_000, 2_000, 4_000, 8_000];
+const WAITS_MS: readonly number[] = [POLL_MS, 1_000, 2_000, 4_000, 8_000];
 /** After this time without an answer, the connection counts as lost. */
 const PATIENCE_MS = 3_000;
 const SAMPLES_MAX = 300;
@@ -44,7 +43,7 @@ export class Live {
     this.#isAsking = true;
     void this.#ask().finally(() => {
       this.#isAsking = false;
-      const waitMs = WAITS_MS[Math.min(this.#failures, WAITS_MS.length - 1)] ?? EVERY_MS;
+      const waitMs = WAITS_MS[Math.min(this.#failures, WAITS_MS.length - 1)] ?? POLL_MS;
       this.#cancel();
       this.#cancel = after(waitMs, () => this.look());
     });

@@ -1,6 +1,9 @@
 /** The data that the page has about the cluster. */
 import type { ClusterResponse, NodeEvent, Sample } from "../../clients/contract.ts";
 
+/** The pause between two updates of that data. */
+export const POLL_MS = 500;
+
 export interface World {
   /** Undefined until the first answer. */
   readonly cluster: ClusterResponse | undefined;

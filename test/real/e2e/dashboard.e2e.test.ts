@@ -10,7 +10,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
+import type { Locator, Page } from "playwright-core";
 import { KvClient } from "../../../clients/index.ts";
+import { POLL_MS } from "../../../ui/dashboard/model.ts";
 import { assertAccessible, browse, headline, skip, withPage } from "../support/browser.ts";
 import {
   clientOf,
@@ -27,6 +29,14 @@ const BYTES_MAX = 60 * 1024;
 async function leaderSeenBy(endpoint: string): Promise<number | null> {
   const answer = await fetch(`http://${endpoint}/v1/status`);
   return JSON.parse(await answer.text()).leaderId;
+}
+
+/** Counts the page's polls, since the clock would mostly measure the machine and the browser. */
+async function assertShownInASecond(page: Page, shown: Locator): Promise<void> {
+  let pollsLeft = Math.floor(1_000 / POLL_MS);
+  await page.route(/v1\/cluster/u, (route) => (pollsLeft-- > 0 ? route.continue() : route.abort()));
+  await shown.waitFor();
+  await page.unrouteAll({ behavior: "wait" });
 }
 
 test("an election is in the picture within a second, and a lost node says so", {
@@ -46,10 +56,7 @@ test("an election is in the picture within a second, and a lost node says so", {
       const leader = await leaderSeenBy(follower.client);
       return leader === null || leader === old ? undefined : leader;
     });
-    const elected = performance.now();
-    await page.getByRole("img", { name: `Node ${next}: Leader` }).waitFor();
-    const seenMs = performance.now() - elected;
-    assert.ok(seenMs < 1_000, `${seenMs} ms`);
+    await assertShownInASecond(page, page.getByRole("img", { name: `Node ${next}: Leader` }));
     await page.getByText(`Node ${old} does not answer`).first().waitFor();
     await page
       .getByRole("row", { name: new RegExp(`Node ${old}.*Not heard already`, "u") })
