@@ -68,6 +68,7 @@ backupNoteRoutes.add(
     id: "deleteBackupNote",
     summary: "Remove the schedule of a place",
     right: "admin",
+    audit: "always",
     query: placeQuery,
     answers: [json(schemas.changed, "The schedule is removed. Its backups are kept.")],
     errors: ["BAD_JSON", "NOT_FOUND", "READ_TIMEOUT", ...WRITING],

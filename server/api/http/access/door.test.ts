@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { LEVEL_6 } from "../../../kv/index.ts";
+import { ROUTES } from "../app.ts";
 import { CALLS } from "../openapi/document.ts";
 import {
   errorCode,
@@ -293,6 +294,14 @@ test("calls of admins are told to the log, without a token, a key or a value", a
   assert.match(lines, /"principal":"shop".*"path":"\/v1\/quotas","status":403/u);
   assert.equal(lines.split(`"traceparent":"${trace}"`).length, 2);
   assert.doesNotMatch(lines, /secret|rkv_/u);
+});
+
+test("every route with which an admin changes something is audited", () => {
+  const changes = ROUTES.filter(({ right, method }) => right === "admin" && method !== "GET");
+  assert.deepEqual(
+    changes.filter(({ audit }) => audit === undefined).map(({ id }) => id),
+    [],
+  );
 });
 
 test("a token that asks for too much gets a 429 that says when to come back", async () => {
