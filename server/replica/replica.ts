@@ -223,11 +223,13 @@ export class Replica<Result> implements MembershipView {
 
   /** Whether a write can be expected to commit now. */
   get isReady(): boolean {
-    const { node, stateGuard, commits } = this.#parts;
+    const { node, stateGuard, commits, featureLevels } = this.#parts;
     if (this.isStopping || !this.isCaughtUp || node.leaderId === 0) return false;
     // Supervisors stop the next node once this one is ready, so it must count in the majority.
     if (this.#options.discovers === true && this.#isLearner) return false;
     if (!stateGuard.trustsState || commits.isStandingStill) return false;
+    // Most commands are refused without a feature level.
+    if (featureLevels.isRising) return false;
     if (node.role === "leader") return this.#options.storage.hasRoom(0);
     // A node that hears the leader may still be unable to reach it. A leader receives answers.
     return this.#loop.transport.reaches(node.leaderId);

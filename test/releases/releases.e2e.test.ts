@@ -12,10 +12,8 @@ import { createCluster } from "../../loadtest/cluster.ts";
 import {
   type ClusterNode,
   everybodyReady,
-  PATIENCE_MS,
   ROOT,
   serverScript,
-  until,
   withCluster,
 } from "../real/support/cluster-process.ts";
 import { commandProblems } from "./commands.ts";
@@ -61,11 +59,6 @@ test("what worked with a release goes on working", async (context) => {
 // These clients repeat nothing, so they get a single node, which has no elections under load.
 test("the calls of Redis clients and of etcd's clients have the same replies", async (context) => {
   await withCluster({ nodes: 1, etcd: true }, async (cluster) => {
-    // A new node is ready a moment before it has the feature level that MOVE needs.
-    await until({ what: "the feature level has risen", limitMs: PATIENCE_MS }, async () => {
-      const problems = await redisProblems("> SELECT 1\n< +OK\n", cluster.node(1).redis);
-      return problems.length === 0 || undefined;
-    });
     for (const release of RELEASES) {
       const { redis, etcd } = cluster.node(1);
       await holds(context, release, "redis.txt", (text) => redisProblems(text, redis));

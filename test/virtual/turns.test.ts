@@ -49,10 +49,17 @@ test("values of the largest size are written through a follower, several at a ti
   assert.deepEqual(outcomes, ["applied", "applied", "applied"]);
 });
 
+test("a node of a new cluster is not ready before it has a feature level", () => {
+  const cluster = new GuardedCluster(1);
+  const { leader } = cluster;
+  cluster.until("the leader is ready", () => leader.replica.isReady);
+  assert.ok(leader.machine.featureLevel > 0);
+});
+
 test("a leader whose entries do not commit is not ready, though all say that it leads", () => {
   const cluster = new GuardedCluster(1);
   const { leader } = cluster;
-  assert.equal(leader.replica.isReady, true);
+  cluster.until("the leader is ready", () => leader.replica.isReady);
   cluster.network.conduct = (message) => {
     const isAppend = message.kind === "raft" && message.envelope.message.kind === "append-entries";
     return isAppend ? { isLost: true, delayMs: 0 } : undefined;

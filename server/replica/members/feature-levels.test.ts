@@ -155,6 +155,16 @@ test("a leader that has not applied its log yet is no fresh cluster", () => {
   assert.equal(bench.levels.finish(0, false), "not-now", "it has not looked in this term");
 });
 
+test("the first level is rising from the last member's arrival until it is applied", () => {
+  const bench = new Bench();
+  bench.meet(2, 3);
+  assert.equal(bench.levels.isRising, false);
+  bench.meet(3, 3);
+  assert.equal(bench.levels.isRising, true);
+  bench.featureLevel = 3;
+  assert.equal(bench.levels.isRising, false);
+});
+
 test("a fresh cluster waits for all its members, but for those that will never come", () => {
   const waiting = new Bench();
   waiting.meet(2, 3);

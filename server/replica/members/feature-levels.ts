@@ -104,6 +104,11 @@ export class FeatureLevels<Result> {
     return this.#expected.filter((id) => (this.#known.get(id) ?? 0) === 0);
   }
 
+  /** Whether a new cluster has all its members, and is about to get its first level. */
+  get isRising(): boolean {
+    return this.#deps.machine.featureLevel === 0 && this.unmet.length === 0;
+  }
+
   /** Called on the leader; may be repeated. With `isDryRun` it changes nothing. */
   finish(nowMs: MonotonicMs, isDryRun: boolean): Finishing {
     if (!this.#knowsLevel) return "not-now";
