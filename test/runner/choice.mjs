@@ -102,6 +102,7 @@ const SLOW = [
   "storage/repair/rebuild.test.ts",
   "storage/repair/repair.test.ts",
   "test/conformance/collections.test.ts",
+  "test/conformance/queue-streams.test.ts",
   "test/conformance/queues.test.ts",
   "test/judges/linearizability/verify.test.ts",
   "test/meta/monitoring.test.ts",
