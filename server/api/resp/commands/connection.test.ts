@@ -72,13 +72,29 @@ test("invalid and surplus arguments are refused instead of ignored", async () =>
   for (const line of [
     ...["CLIENT LIST x", "CLIENT LIST ID", "CLIENT LIST ID x", "CLIENT LIST TYPE x"],
     ...["CLIENT ID x", "CLIENT SETNAME", "CLIENT SETNAME a b", "CLIENT NO-EVICT x"],
-    ...["ACL WHOAMI x", "COMMAND LIST x", "COMMAND LIST FILTERBY ACLCAT read", "CONFIG GET"],
-    ...["FLUSHDB SYNC 3", "SCRIPT DEBUG YES", "MEMORY USAGE k SAMPLES x", "OBJECT ENCODING k x"],
+    ...["ACL WHOAMI x", "COMMAND LIST x", "COMMAND LIST FILTERBY x y", "CONFIG GET"],
+    ...["FLUSHDB SYNC 3", "SCRIPT DEBUG x", "MEMORY USAGE k SAMPLES x", "OBJECT ENCODING k x"],
   ]) {
     assert.match(await talker.say(`${line}\r\n`), /^-ERR/u, line);
   }
   assert.equal(await talker.say("COMMAND LIST FILTERBY PATTERN ECH?\r\n"), encode(["echo"]));
   assert.equal(await talker.say("COMMAND LIST FILTERBY MODULE *\r\n"), "*0\r\n");
+});
+
+test("arguments that both Redis and release 0.3.0 accept are not refused", async () => {
+  const talker = start();
+  for (const mode of ["YES", "sync", "NO"])
+    assert.equal(await talker.command("SCRIPT", "DEBUG", mode), "+OK\r\n");
+  for (const [category, expected] of [
+    ["read", "get"],
+    ["WRITE", "del"],
+    ["keyspace", "del"],
+    ["string", "get"],
+    ["x", undefined],
+  ]) {
+    const names = await talker.say(`COMMAND LIST FILTERBY ACLCAT ${category}\r\n`);
+    assert.equal(names.match(/^(?:get|del|-ERR.*)$/gmu)?.join(), expected, category);
+  }
 });
 
 test("there are no modules, and BGSAVE names the command for backups", async () => {

@@ -50,8 +50,9 @@ function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[])
     case "kill":
       return fail("NOTBUSY No scripts in execution right now.");
     case "debug":
-      // A client that debugs a script expects that its writes are rolled back.
-      if (rest[0]?.toUpperCase() !== "NO") return fail("ERR raft-kv has no debugger for scripts");
+      // There is no debugger, but release 0.3.0 accepts each mode.
+      if (!/^(?:yes|sync|no)$/iu.test(rest[0] ?? ""))
+        return fail("ERR Use SCRIPT DEBUG YES/SYNC/NO");
       return now((reply) => reply.ok());
     default:
       return unknownPart("SCRIPT", what);

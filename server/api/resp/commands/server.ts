@@ -117,13 +117,27 @@ function keysAction(all: AllCommands, words: readonly ByteString[]): Action {
     : now((reply) => reply.bulks(keys));
 }
 
+/** The ACL categories whose group or flag has another name. */
+const CATEGORIES: Readonly<Record<string, string>> = {
+  readonly: "read",
+  generic: "keyspace",
+  "sorted-set": "sortedset",
+  transactions: "transaction",
+};
+
+function isInCategory({ group, flags }: Command, category: string): boolean {
+  if (category === "slow") return !flags.includes("fast");
+  return [group, ...flags].some((name) => (CATEGORIES[name] ?? name) === category);
+}
+
 function listSome(all: AllCommands, words: readonly ByteString[]): Action {
   const [keyword, by = "", value = ""] = words.map((word) => word.toLowerCase());
   const isFilter = keyword === "filterby" && ["pattern", "aclcat", "module"].includes(by);
   if (!isFilter || words.length !== 3) return SYNTAX_ERROR;
-  if (by === "aclcat") return fail("ERR raft-kv has no ACL categories: see docs/access.md");
-  const names = Object.keys(all()).filter((name) => by === "pattern" && matches(value, name));
-  return now((reply) => reply.bulks(names));
+  const found = Object.entries(all()).filter(([name, known]) =>
+    by === "aclcat" ? isInCategory(known, value) : by === "pattern" && matches(value, name),
+  );
+  return now((reply) => reply.bulks(found.map(([name]) => name)));
 }
 
 function command(all: AllCommands, [what, ...rest]: readonly ByteString[]): Action {
