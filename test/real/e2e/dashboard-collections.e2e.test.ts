@@ -62,6 +62,9 @@ test("a waiting job of BullMQ is found, and the pending job of a queue in anothe
       .getByRole("table", { name: "Jobs" })
       .getByRole("row", { name: /^2 0 1 0 \S/u })
       .waitFor();
+    await client.database(1).queue("failed").add("letter");
+    await page.getByLabel("Dead-letter queue").fill("failed");
+    await page.getByRole("row", { name: /^2 0 1 1 \S/u }).waitFor();
     await page
       .getByRole("row", { name: `workers ${id} 2 1 1 pending` })
       .getByRole("button")

@@ -9,7 +9,7 @@ import type {
   QueueCounts,
 } from "../../../clients/contract.ts";
 import { outcomeText, type Refused } from "../api.ts";
-import { type ByteString, shown } from "../bytes.ts";
+import { type ByteString, shown, typed } from "../bytes.ts";
 import { sure } from "../sure.ts";
 import { bytesText, duration, grouped } from "../words.ts";
 import { bytesOf, readCounts, readPage, removeElement, type Wanted } from "./elements.ts";
@@ -200,17 +200,28 @@ interface GroupsProps {
   readonly version: number;
 }
 
-/** A stream with the group `workers` is a queue. */
+/** A stream with the group `workers` is a queue. Only its workers know the dead-letter queue. */
 function jobCounts({ target, version }: Omit<GroupsProps, "page">): ComponentChild {
   const [counts, setCounts] = useState<QueueCounts | Refused>();
+  const [name, setName] = useState("");
   useEffect(() => {
     let isWanted = true;
-    void readCounts(target).then((found) => isWanted && setCounts(found));
+    void readCounts(target, typed(name)).then((found) => isWanted && setCounts(found));
     return () => {
       isWanted = false;
     };
-  }, [target, version]);
-  if (counts === undefined) return false;
+  }, [target, version, name]);
+  const onInput = (event: Event): void => {
+    if (event.currentTarget instanceof HTMLInputElement) setName(event.currentTarget.value);
+  };
+  const field = { class: "mono", value: name, placeholder: `${shown(target)}:dead`, onInput };
+  return [
+    h("p", {}, h("label", { class: "name" }, "Dead-letter queue", h("input", field))),
+    counts !== undefined && countsTable(counts),
+  ];
+}
+
+function countsTable(counts: QueueCounts | Refused): ComponentChild {
   if ("kind" in counts) return h("p", { class: "banner", role: "alert" }, counts.message);
   const { waiting, delayed, claimed, dead, oldestMs } = counts;
   const row = [

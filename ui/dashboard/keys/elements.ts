@@ -37,8 +37,12 @@ export async function readPage(
   return answer.kind === "refused" ? answer : answer.response.json();
 }
 
-export async function readCounts(key: ByteString): Promise<QueueCounts | Refused> {
-  const answer = await look(inDatabase(`v1/queues/?key=${escaped(key)}`));
+export async function readCounts(
+  key: ByteString,
+  deadLetter: ByteString,
+): Promise<QueueCounts | Refused> {
+  const chosen = deadLetter === "" ? "" : `&deadLetter=${escaped(deadLetter)}`;
+  const answer = await look(inDatabase(`v1/queues/?key=${escaped(key)}${chosen}`));
   return answer.kind === "refused" ? answer : answer.response.json();
 }
 
