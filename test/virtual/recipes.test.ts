@@ -63,6 +63,21 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
   await kv.close();
 });
 
+test("a queue: the job of a dead worker is done by another worker", async () => {
+  const kv = openKv(":memory:");
+  await run('kv.queue("images").add', { kv });
+  const [dying, done] = [kv.another(), [] as string[]];
+  const given = { process: { once: () => {} }, console: { warn: () => {} } };
+  await run("images.work(", { ...given, kv: dying, resize: () => new Promise(() => {}) });
+  await run("images.work(", { ...given, kv, resize: (file: string) => done.push(file) });
+  await dying.close();
+  assert.equal(done.length, 0);
+  await kv.advance(31_000);
+  assert.deepEqual(done, ["cat.png"]);
+  assert.equal((await kv.elements("images"))?.length, 0);
+  await kv.close();
+});
+
 test("a queue: each job is done once, and one that always fails becomes a dead letter", async () => {
   const kv = openKv(":memory:");
   await run('kv.queue("images").add', { kv });
