@@ -204,6 +204,7 @@ export {
   recordToLinePieces,
   typeOfBytes,
   valueToJsonFields,
+  valueToJsonPieces,
 } from "./text/value.ts";
 export { HISTORY_LEVEL } from "./transaction/executor.ts";
 export { parseInteger } from "./transaction/integer.ts";

@@ -7,7 +7,7 @@ const MEANINGS: ReadonlyMap<number, number> = new Map([
   // Final: release 0.3.0 stores and sends this number.
   [6, 612],
   // Raise it by one with each change of what level 7 means.
-  [7, 704],
+  [7, 705],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

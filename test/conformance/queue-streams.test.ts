@@ -1,6 +1,7 @@
 /** Queues as streams: beside Redis clients, in copies, and below feature level 7. */
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, test } from "node:test";
+import type { Job } from "../../clients/index.ts";
 import { KvClient } from "../../clients/kv-client.ts";
 import { LEVEL_6, LEVEL_7 } from "../../server/kv/index.ts";
 import { closeAll, exported, imported, numbers, openFirst, post, store } from "./two-protocols.ts";
@@ -185,4 +186,64 @@ describe("a queue", () => {
       [400, 400, 400, 400, 409, 409],
     );
   });
+});
+
+for (const level of [LEVEL_6, LEVEL_7]) {
+  test(`XGROUP SETID replays each job without a receipt once, at level ${level}`, async () => {
+    const { gateway, redis } = store;
+    gateway.raiseLevel(level);
+    const claim = async () =>
+      (await post("/v1/queues/q/claim?limit=9")).jobs.map(
+        (job: Job<string>) => `${job.value} ${job.deliveries}`,
+      );
+    for (const job of ["a", "b"]) await post("/v1/queues/q", job);
+    await claim();
+    await redis("XGROUP SETID q workers 0");
+    assert.deepEqual([await claim(), await claim()], [["a 1", "b 1"], []]);
+    await redis("XGROUP SETID q workers 0");
+    gateway.clocks.clusterTime += 30_000;
+    assert.deepEqual(await claim(), ["a 2", "b 2"]);
+  });
+}
+
+test("the counts omit claimed and delayed jobs that a Redis client has deleted", async () => {
+  const { kv, gateway, redis } = store;
+  gateway.raiseLevel(LEVEL_7);
+  const queue = kv.queue("q");
+  for (const job of ["held", "new"]) await queue.add(job);
+  const cancelled = await queue.add("cancelled", { delay: "1h" });
+  await queue.add("later", { delay: "1h" });
+  await queue.receive();
+  for (const [command, expected] of [
+    [`XDEL q ${cancelled}`, [1, 1, 1]],
+    ["XTRIM q MAXLEN 2", [1, 1, 0]],
+    ["XADD q MAXLEN 1 * value last", [1, 0, 0]],
+  ] as const) {
+    await redis(command);
+    const { waiting, delayed, claimed } = await queue.counts();
+    assert.deepEqual([waiting, delayed, claimed], expected, command);
+  }
+});
+
+test("an imported delay of a deleted job hides no other job", async () => {
+  const { kv, gateway, redis } = store;
+  gateway.raiseLevel(LEVEL_7);
+  for (const [key, time] of [
+    ["ordered", { idleMs: 0, dueInMs: 9_000 }],
+    ["unordered", { idleMs: 0 }],
+  ] as const) {
+    for (const id of [1, 3, 4, 5, 6, 7]) await redis(`XADD ${key} ${id} value ${id}`);
+    await redis(`XGROUP CREATE ${key} workers 0`);
+    const delayed = { group: "workers", consumer: "http:delayed", deliveries: 0, ...time };
+    const pending = [1, 2, 4, 5].map((id) => ({ id: `${id}-0`, ...delayed }));
+    const body = JSON.stringify({ type: "stream", pending });
+    assert.equal((await post(`/v1/collections/${key}`, body)).status, 200);
+    const jobs = await kv.queue(key).receive({ limit: 2 });
+    assert.deepEqual(
+      jobs.map(({ value }) => value),
+      ["3", "6"],
+    );
+    assert.match(await redis(`XPENDING ${key} workers`), /^\*4\r\n:5\r/u);
+    assert.match(await redis(`XINFO GROUPS ${key}`), /lag\r\n:1\r/u);
+  }
 });

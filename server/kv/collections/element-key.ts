@@ -45,6 +45,7 @@ const ID_BYTES = 10;
 const ORDER_AT = 1 + ID_BYTES;
 const SCORE_AT = ORDER_AT + 1;
 const SCORE_BYTES = 8;
+const GROUP_NUMBER_BYTES = 4;
 const NAME_BYTES_MAX = 900;
 const ORDERS = { name: 1, score: 2, group: 3, work: 4 } as const;
 const BEHIND_ORDERS = 5;
@@ -129,6 +130,13 @@ export function keyByName(id: CollectionId, name: ByteRange): ByteRange {
 export function keyByBytes(id: CollectionId, order: Order, bytes: Uint8Array): ByteRange {
   const key = begun(id, ORDERS[order], bytes.length);
   key.bytes.set(bytes, key.from + ORDER_AT + 1);
+  return key;
+}
+
+/** Returns the key of a record of a group. The caller fills the last `restBytes`. */
+export function keyOfWork(id: CollectionId, group: number, restBytes: number): ByteRange {
+  const key = begun(id, ORDERS.work, GROUP_NUMBER_BYTES + restBytes);
+  setUint32(key.bytes, key.from + ORDER_AT + 1, group);
   return key;
 }
 

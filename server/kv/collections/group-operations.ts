@@ -87,6 +87,7 @@ export class GroupOperations {
         const aheadMs = change.does === "set-deadline" ? change.dueInMs : -change.idleMs;
         const member = group.member(change.consumer, this.#now);
         group.give(change.id, member, this.#now + aheadMs, change.deliveries);
+        group.releaseIfDeleted(change.id);
         this.#budget.elements -= ELEMENTS_PER_DELIVERY;
         return this.#changed(1);
       }

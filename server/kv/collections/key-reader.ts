@@ -1,4 +1,5 @@
 /** Shows protocols that know collections all keys. */
+import { QueueView } from "../queues/queue-view.ts";
 import { PausableReader } from "../reading/pausable-reader.ts";
 import { keyRangeOf, passingRangeOf, textOf } from "../store/byte-range.ts";
 import type { Expiring } from "../store/deadlines.ts";
@@ -57,6 +58,11 @@ export function keyReader(present: () => Present): KeyReader {
       visitAllChanges(present(), revision, visit, database),
     pausable: (limits) => new PausableReader(present, limits),
     view: () => new KeyView(viewsOf(present())),
+    queue: (key, now) => {
+      const { collections } = present();
+      const head = collections.headOf(passingRangeOf(key));
+      return head?.stream && new QueueView(collections.elements, head.id, now);
+    },
     isUnchanged: (start, end, revision) => {
       const { records, collections } = present();
       if (revision < records.compactedRevision) return false;

@@ -3,8 +3,7 @@
  * store, so it costs the same anywhere in a collection, and other writes do not shift it.
  */
 import { assert } from "../../../raft/index.ts";
-import type { EntryId, StreamTime } from "../command/stream-operation.ts";
-import { QueueView } from "../queues/queue-view.ts";
+import type { EntryId } from "../command/stream-operation.ts";
 import { passingRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
 import { listPage } from "../store/list-page.ts";
 import type { ListPage, ListQuery } from "../store/reader.ts";
@@ -108,10 +107,6 @@ export class KeyView {
       ...groupIn(record.valueBytes),
       name: textOf(nameInKey(record.key)),
     }));
-  }
-
-  queue(key: ByteString, now: StreamTime): QueueView {
-    return new QueueView(this.#elements, this.#head(key).id, now);
   }
 
   hasEntryAfter(key: ByteString, entry: EntryId): boolean {

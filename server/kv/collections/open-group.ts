@@ -17,6 +17,7 @@ import {
   deliveriesFrom,
   deliveryKey,
   entryInKey,
+  entryKey,
   groupKey,
   ownedKey,
   timedKey,
@@ -39,18 +40,22 @@ import {
 
 const NOTHING = wholeOf(Buffer.alloc(0));
 
+type Changing<State> = { -readonly [Field in keyof State]: Changing<State[Field]> };
+
 /** A consumer that may change. */
 export interface Member {
   readonly name: ByteRange;
-  state: ConsumerState;
+  readonly jobState: JobState;
+  readonly state: Changing<ConsumerState>;
 }
 
 export class OpenGroup {
-  state: GroupState;
+  state: Changing<GroupState>;
   readonly #stream: OpenStream;
   readonly #name: ByteRange;
   readonly #members = new Map<number, Member>();
 
+  /** `state` is changed in place. */
   constructor(stream: OpenStream, name: ByteRange, state: GroupState) {
     this.#stream = stream;
     this.#name = name;
@@ -61,14 +66,14 @@ export class OpenGroup {
     const record = this.#stream.find(consumerKey(this.#stream.id, this.state.number, name));
     if (record === undefined) return undefined;
     const state = consumerIn(record.valueBytes);
-    return this.#kept({ name, state });
+    return this.#kept(name, state);
   }
 
   /** Creates the consumer if there is none with this name. To be called once for a name. */
   member(name: ByteRange, now: number): Member {
     const found = this.findMember(name);
     if (found !== undefined) {
-      found.state = { ...found.state, seen: now };
+      found.state.seen = now;
       return found;
     }
     const { id } = this.#stream;
@@ -80,7 +85,7 @@ export class OpenGroup {
       ...{ consumersMade: number, consumers: consumers + 1, nameBytes: nameBytes + length },
     };
     this.#stream.put(consumerNameKey(id, group, number), name);
-    return this.#kept({ name, state: { number, seen: now, pending: 0 } });
+    return this.#kept(name, { number, seen: now, pending: 0 });
   }
 
   /** Its entries must be released already. */
@@ -99,15 +104,17 @@ export class OpenGroup {
     return record === undefined ? undefined : deliveryIn(record.valueBytes);
   }
 
-  /** The group has read these entries. */
-  advance(entries: readonly EntryId[]): void {
+  /** The group has read these entries, and `skipped` others between them. */
+  advance(entries: readonly EntryId[], skipped = 0): void {
     const last = entries.at(-1);
     if (last === undefined) return;
     const { elements, id, length, state } = this.#stream;
     const oldest = length === 0 ? undefined : elements.nth(rangeOfCollection(id, "name"), 0);
     const stream = { ...state, length, first: oldest ? entryInKey(oldest.key) : ZERO_ID };
     const read = entries.reduce((sum, entry) => readWith(stream, sum, entry), this.state.read);
-    this.state = { ...this.state, read, last };
+    this.state.read =
+      read === undefined || skipped === 0 ? read : Math.min(read + skipped, state.added);
+    this.state.last = last;
   }
 
   /** Gives an entry to a consumer, whoever had it before. `receipt` is 0 for none. */
@@ -120,8 +127,8 @@ export class OpenGroup {
     const consumer = member.state.number;
     if (owner !== consumer) {
       if (owner !== undefined) this.#disown(entry, owner);
-      else this.state = { ...this.state, pending: this.state.pending + 1 };
-      member.state = { ...member.state, pending: member.state.pending + 1 };
+      else this.state.pending += 1;
+      member.state.pending += 1;
       this.#stream.put(ownedKey(id, group, consumer, entry), NOTHING);
     }
     const delivery = { consumer, time: Math.max(0, time), count };
@@ -135,8 +142,8 @@ export class OpenGroup {
     if (delivery === undefined) return false;
     this.#removeTimed(entry, delivery);
     this.#disown(entry, delivery.consumer);
-    this.#stream.remove(deliveryKey(this.#stream.id, this.state.number, entry));
-    this.state = { ...this.state, pending: this.state.pending - 1 };
+    this.#stream.remove(deliveryKey(this.#stream.id, this.state.number, entry), true);
+    this.state.pending -= 1;
     return true;
   }
 
@@ -175,13 +182,30 @@ export class OpenGroup {
     const records = order?.records ?? 0;
     const last = records + found.length < this.state.pending ? found.at(-1) : undefined;
     this.state = { ...this.state, order: { upTo: last?.[0] ?? LAST_ID, records } };
-    for (const [entry, delivery] of found) this.#putTimed(entry, delivery, 0);
+    this.#stream.state = { ...this.#stream.state, isQueue: true };
+    for (const [entry, delivery] of found) {
+      this.#putTimed(entry, delivery, 0);
+      this.releaseIfDeleted(entry);
+    }
     return found.length;
   }
 
   /** Whether a job with a deadline is pending before the group has read it, as delayed ones are. */
   isAhead(entry: EntryId): boolean {
-    if (this.state.order === undefined || entry <= this.state.last) return false;
+    return entry > this.state.last && this.#hasDeadline(entry);
+  }
+
+  /**
+   * A job with a deadline is pending only while its entry exists, on which QueueView relies. Other
+   * deleted entries stay pending, as in Redis.
+   */
+  releaseIfDeleted(entry: EntryId): boolean {
+    if (!this.#hasDeadline(entry)) return false;
+    return this.#stream.find(entryKey(this.#stream.id, entry)) === undefined && this.release(entry);
+  }
+
+  #hasDeadline(entry: EntryId): boolean {
+    if (this.state.order === undefined) return false;
     const delivery = this.deliveryOf(entry);
     return delivery !== undefined && this.#jobStateOf(delivery) !== "delivered";
   }
@@ -199,19 +223,19 @@ export class OpenGroup {
   }
 
   #removeTimed(entry: EntryId, delivery: Delivery): void {
-    if (this.#countTimed(entry, -1)) this.#stream.remove(this.#timedKey(entry, delivery));
+    if (this.#countTimed(entry, -1)) this.#stream.remove(this.#timedKey(entry, delivery), true);
   }
 
   /** Returns false if the order by time does not cover the entry. */
   #countTimed(entry: EntryId, by: 1 | -1): boolean {
     const { order } = this.state;
     if (order === undefined || entry > order.upTo) return false;
-    this.state = { ...this.state, order: { upTo: order.upTo, records: order.records + by } };
+    order.records += by;
     return true;
   }
 
   #jobStateOf({ consumer }: Delivery): JobState {
-    return jobStateOf(textOf(this.#memberOf(consumer).name));
+    return this.#memberOf(consumer).jobState;
   }
 
   #timedKey(entry: EntryId, delivery: Delivery): ByteRange {
@@ -221,8 +245,8 @@ export class OpenGroup {
 
   #disown(entry: EntryId, owner: number): void {
     const member = this.#memberOf(owner);
-    this.#stream.remove(ownedKey(this.#stream.id, this.state.number, owner, entry));
-    member.state = { ...member.state, pending: member.state.pending - 1 };
+    this.#stream.remove(ownedKey(this.#stream.id, this.state.number, owner, entry), true);
+    member.state.pending -= 1;
   }
 
   #memberOf(number: number): Member {
@@ -235,11 +259,14 @@ export class OpenGroup {
     return member;
   }
 
-  #kept(member: Member): Member {
-    const { number } = member.state;
-    const known = this.#members.get(number);
-    if (known === undefined) this.#members.set(number, member);
-    return known ?? member;
+  #kept(name: ByteRange, state: ConsumerState): Member {
+    const member = this.#members.get(state.number) ?? {
+      name,
+      jobState: jobStateOf(textOf(name)),
+      state,
+    };
+    this.#members.set(state.number, member);
+    return member;
   }
 }
 

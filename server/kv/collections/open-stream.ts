@@ -16,7 +16,7 @@ import { type GroupState, NEW_GROUP, type StreamState } from "./stream-records.t
 
 const NEW: StreamState = {
   ...{ last: ZERO_ID, deleted: ZERO_ID },
-  ...{ added: 0, records: 0, groups: 0, groupsMade: 0 },
+  ...{ added: 0, records: 0, groups: 0, groupsMade: 0, isQueue: false },
 };
 
 export class OpenStream {
@@ -65,12 +65,12 @@ export class OpenStream {
 
   /** Returns undefined if the id would not be the highest. */
   addEntry(wanted: NewId, value: ByteRange, wallMs: number): EntryId | undefined {
-    const { last, deleted, added, records, groups, groupsMade } = this.state;
+    const { last, deleted, added, records, groups, groupsMade, isQueue } = this.state;
     const id = nextId(wanted, last, wallMs);
     if (id === undefined) return undefined;
     this.put(entryKey(this.id, id), value);
     this.length += 1;
-    this.state = { last: id, deleted, added: added + 1, records, groups, groupsMade };
+    this.state = { last: id, deleted, added: added + 1, records, groups, groupsMade, isQueue };
     return id;
   }
 
@@ -100,8 +100,8 @@ export class OpenStream {
     const { collections, records } = this.#keys;
     const expiresAt = collections.find(key)?.expiresAt ?? 0;
     const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
-    const { last, deleted, added, groups, groupsMade } = this.state;
-    const stream = { last, deleted, added, records: this.#records, groups, groupsMade };
+    const { last, deleted, added, groups, groupsMade, isQueue } = this.state;
+    const stream = { last, deleted, added, records: this.#records, groups, groupsMade, isQueue };
     const { id, length } = this;
     const head: Head = { kind: "stream", id, length, bytes: this.#bytes, stream };
     collections.put(key, head, written);

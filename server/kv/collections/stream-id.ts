@@ -98,6 +98,10 @@ export function textOfId(id: EntryId): string {
   return `${halfAt(bytes, 0)}-${halfAt(bytes, HALF_BYTES)}`;
 }
 
+export function millisecondsOf(id: EntryId): number {
+  return Number(halfAt(bytesOf(id), 0));
+}
+
 function halfAt(bytes: Buffer, at: number): number | bigint {
   const value = uint32At(bytes, at) * TWO_32 + uint32At(bytes, at + 4);
   return Number.isSafeInteger(value) ? value : bytes.readBigUInt64BE(at);

@@ -10,15 +10,18 @@
  *     4 | group 4 | 5 | state 1 | time 6 | id 16     the same by time, if the group is a queue's
  */
 import { LIMITS } from "../../../clients/contract.ts";
+import { writeBytes } from "../bytes.ts";
 import type { EntryId } from "../command/stream-operation.ts";
 import { JOB_STATES, type JobState } from "../queues/job-state.ts";
 import { type ByteRange, lengthOf, pooledRangeOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordView } from "../store/record-store.ts";
+import { setUint32, setUint48 } from "./big-endian.ts";
 import {
   type CollectionId,
   keyBehind,
   keyByBytes,
   keyByName,
+  keyOfWork,
   rangeBehind,
   rangeOfCollection,
 } from "./element-key.ts";
@@ -52,11 +55,22 @@ export function groupKey(id: CollectionId, name: ByteRange): ByteRange {
 
 /** The beginning of all other records of a group. */
 export function workOf(id: CollectionId, group: number): ByteRange {
-  return keyByBytes(id, "work", ordinal(group));
+  return keyOfWork(id, group, 0);
 }
 
-function partKey(id: CollectionId, group: number, part: Part, rest: Uint8Array): ByteRange {
-  return keyByBytes(id, "work", Buffer.concat([ordinal(group), Buffer.of(PARTS[part]), rest]));
+/** The caller fills the `gapBytes` before the ending. */
+function partKey(
+  id: CollectionId,
+  group: number,
+  part: Part,
+  ending: EntryId | Uint8Array,
+  gapBytes = 0,
+): ByteRange {
+  const key = keyOfWork(id, group, 1 + gapBytes + ending.length);
+  const at = key.to - ending.length;
+  key.bytes[at - gapBytes - 1] = PARTS[part];
+  writeBytes(key.bytes, ending, at);
+  return key;
 }
 
 export function consumerKey(id: CollectionId, group: number, name: ByteRange): ByteRange {
@@ -68,7 +82,7 @@ export function consumerNameKey(id: CollectionId, group: number, consumer: numbe
 }
 
 export function deliveryKey(id: CollectionId, group: number, entry: EntryId): ByteRange {
-  return partKey(id, group, "delivery", Buffer.from(entry, "latin1"));
+  return partKey(id, group, "delivery", entry);
 }
 
 export function ownedKey(
@@ -77,8 +91,9 @@ export function ownedKey(
   consumer: number,
   entry: EntryId,
 ): ByteRange {
-  const rest = Buffer.concat([ordinal(consumer), Buffer.from(entry, "latin1")]);
-  return partKey(id, group, "owned", rest);
+  const key = partKey(id, group, "owned", entry, ORDINAL_BYTES);
+  setUint32(key.bytes, key.to - ID_BYTES - ORDINAL_BYTES, consumer);
+  return key;
 }
 
 export function timedKey(
@@ -88,10 +103,11 @@ export function timedKey(
   time: number,
   entry: EntryId,
 ): ByteRange {
-  const rest = Buffer.allocUnsafe(1 + TIME_BYTES + ID_BYTES);
-  rest[0] = JOB_STATES.indexOf(state);
-  rest.write(entry, rest.writeUIntBE(atMost(time), 1, TIME_BYTES), "latin1");
-  return partKey(id, group, "timed", rest);
+  const key = partKey(id, group, "timed", entry, 1 + TIME_BYTES);
+  const at = key.to - ID_BYTES - TIME_BYTES;
+  key.bytes[at - 1] = JOB_STATES.indexOf(state);
+  setUint48(key.bytes, at, atMost(time));
+  return key;
 }
 
 /** The pending entries in one state, up to and including this time. */
@@ -111,7 +127,7 @@ export function timeInKey({ bytes, to }: ByteRange): number {
 
 /** What was delivered to a group and not acknowledged, from this id on. */
 export function deliveriesFrom(id: CollectionId, group: number, first: EntryId): KeyRange {
-  const all = rangeBehind(partKey(id, group, "delivery", Buffer.alloc(0)));
+  const all = rangeBehind(partKey(id, group, "delivery", ""));
   return { ...all, start: deliveryKey(id, group, first) };
 }
 
@@ -127,7 +143,7 @@ export function ownedBehind(
 }
 
 export function consumersOf(id: CollectionId, group: number): KeyRange {
-  return rangeBehind(partKey(id, group, "consumer", Buffer.alloc(0)));
+  return rangeBehind(partKey(id, group, "consumer", ""));
 }
 
 /** Returns the name in the key of a consumer. */

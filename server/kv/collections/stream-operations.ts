@@ -9,6 +9,7 @@ import type {
   StreamChange,
   Trim,
 } from "../command/stream-operation.ts";
+import { releaseDeleted } from "../queues/open-queue.ts";
 import { type ByteRange, pooledCopyOf } from "../store/byte-range.ts";
 import { Budget } from "../transaction/budget.ts";
 import { COMMAND_LIMITS } from "../transaction/limits.ts";
@@ -19,7 +20,7 @@ import { done, type Executed, elementsOf } from "./executed.ts";
 import { GroupOperations } from "./group-operations.ts";
 import { OpenStream } from "./open-stream.ts";
 import { ZERO_ID } from "./stream-id.ts";
-import { entryKey } from "./stream-key.ts";
+import { entryInKey, entryKey } from "./stream-key.ts";
 import { readStream } from "./stream-reads.ts";
 import { examinedInStream, isExact } from "./stream-sizes.ts";
 
@@ -102,6 +103,7 @@ export class StreamOperations {
       }
       case "delete": {
         const count = change.ids.filter((id) => stream.deleteEntry(id)).length;
+        if (stream.state.isQueue) releaseDeleted(stream, change.ids);
         this.#budget.elements -= count;
         return done(count > 0, elementsOf(stream.length, count));
       }
@@ -152,6 +154,7 @@ export class StreamOperations {
       return !isMore && keys.length < surplus;
     });
     for (const key of keys) stream.remove(key, true);
+    if (stream.state.isQueue) releaseDeleted(stream, keys.map(entryInKey));
     stream.length -= keys.length;
     this.#budget.elements -= keys.length;
     return { count: keys.length, isMore: isMore && keys.length < trim.limit };

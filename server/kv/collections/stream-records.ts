@@ -22,6 +22,8 @@ export interface StreamState {
   readonly groups: number;
   /** Each group gets the next number, so that what remains of earlier ones is not confused. */
   readonly groupsMade: number;
+  /** Whether a group was ever ordered by time. Other streams delete entries without a look-up. */
+  readonly isQueue: boolean;
 }
 
 export interface GroupState {
@@ -76,6 +78,8 @@ export const DELIVERY_BYTES = CONSUMER_BYTES;
 /** Clients choose some of the numbers. Higher ones count as this one. */
 const COUNT_MAX = 2 ** 48 - 2;
 const UNKNOWN = COUNT_MAX + 1;
+/** Stored with the number of groups, which is far lower. */
+const QUEUE_BIT = 2 ** 24;
 /** The last number that a group or a consumer can have. */
 export const ORDINAL_MAX = 2 ** 32 - 1;
 
@@ -89,19 +93,21 @@ export function writeStreamState(target: Buffer, at: number, state: StreamState)
   const rest = at + 2 * ID_BYTES;
   setUint48(target, rest, atMost(state.added));
   setUint48(target, rest + NUMBER_BYTES, state.records);
-  setUint32(target, rest + 2 * NUMBER_BYTES, state.groups);
+  setUint32(target, rest + 2 * NUMBER_BYTES, state.groups + (state.isQueue ? QUEUE_BIT : 0));
   setUint32(target, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES, state.groupsMade);
 }
 
 export function streamStateAt(source: Buffer, at: number): StreamState {
   const rest = at + 2 * ID_BYTES;
+  const groups = uint32At(source, rest + 2 * NUMBER_BYTES);
   return {
     last: idIn(source, at),
     deleted: idIn(source, at + ID_BYTES),
     added: uint48At(source, rest),
     records: uint48At(source, rest + NUMBER_BYTES),
-    groups: uint32At(source, rest + 2 * NUMBER_BYTES),
+    groups: groups % QUEUE_BIT,
     groupsMade: uint32At(source, rest + 2 * NUMBER_BYTES + ORDINAL_BYTES),
+    isQueue: groups >= QUEUE_BIT,
   };
 }
 

@@ -69,6 +69,6 @@ test("the operations on queues keep their format of feature level 7 (seed 7)", (
   ].map((operation) => encodeOperation(operation, {}));
   assert.deepEqual(
     [digestOf(commands), digestOf(commands.map(decoded))],
-    ["bdbf3be0fc4f629d", "a8cf0d4e4e6bf7fc"],
+    ["ed671313a31d6a17", "9353e96a07d9eeb6"],
   );
 });

@@ -19,6 +19,8 @@ export type QueueChange<Text> =
   | {
       readonly does: "claim";
       readonly limit: number;
+      /** The size of the entries for which the node of the worker has room. */
+      readonly bytesMax: number;
       /** Also how long a job that was claimed without a deadline must have been idle. */
       readonly visibilityMs: number;
       /** Whether the jobs get a deadline and a receipt. */

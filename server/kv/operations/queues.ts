@@ -21,7 +21,17 @@ const [receipts, deadLetter] = [list(U32, RECEIPT), optional(DEAD_LETTER)];
 
 const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
   add: [0, { value: VALUE, delayMs: UINT }],
-  claim: [1, { limit: U32, visibilityMs: UINT, hasReceipts: FLAG, onlyPending: FLAG, deadLetter }],
+  claim: [
+    1,
+    {
+      limit: U32,
+      bytesMax: U32,
+      visibilityMs: UINT,
+      hasReceipts: FLAG,
+      onlyPending: FLAG,
+      deadLetter,
+    },
+  ],
   acknowledge: [2, { receipts }],
   renew: [3, { receipts, visibilityMs: UINT }],
   release: [4, { receipts, delayMs: UINT, deadLetter }],

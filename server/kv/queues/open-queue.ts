@@ -61,3 +61,11 @@ export class OpenQueue {
     this.stream.save(this.key, this.#revision, this.#moment);
   }
 }
+
+/** Ends the claims and delays of jobs that an operation on the stream has deleted. */
+export function releaseDeleted(stream: OpenStream, ids: readonly EntryId[]): void {
+  const state = queueGroupOf(stream.elements, stream.id);
+  if (state === undefined) return;
+  const group = new OpenGroup(stream, rangeOf(QUEUE_GROUP), state);
+  if (ids.filter((id) => group.releaseIfDeleted(id)).length > 0) group.save();
+}

@@ -114,9 +114,12 @@ class QueueExecution {
     const { limit, visibilityMs, hasReceipts, deadLetter } = change;
     const [queue, { budget, revision }] = [this.#queue, this.#execution];
     const items: Element[] = [];
-    const isMore = this.#take(this.#candidates(change), (id, value) => {
-      if (this.#setAside(id, deadLetter)) return "next";
-      const deliveries = queue.deliveriesOf(id) + 1;
+    let roomBytes = change.bytesMax;
+    const isMore = this.#take(this.#candidates(change, items), ({ id, kind }, value) => {
+      if (kind === "due" && this.#setAside(id, deadLetter)) return "next";
+      roomBytes -= lengthOf(value);
+      if (roomBytes < 0) return "left";
+      const deliveries = kind === "new" ? 1 : queue.deliveriesOf(id) + 1;
       items.push({ name: id, value: textOf(value), score: deliveries });
       budget.answerBytes -= ELEMENT_ANSWER_BYTES + lengthOf(value);
       if (hasReceipts) queue.hide(id, "claimed", visibilityMs, deliveries, revision);
@@ -127,56 +130,69 @@ class QueueExecution {
   }
 
   /** With receipts, a job that failed waits behind the jobs that were added meanwhile. */
-  *#candidates({ visibilityMs, hasReceipts, onlyPending }: Change<"claim">): Iterable<Candidate> {
+  *#candidates(
+    { visibilityMs, hasReceipts, onlyPending }: Change<"claim">,
+    taken: readonly Element[],
+  ): Iterable<Candidate> {
     const view = this.#queue.view();
     if (onlyPending) yield* view.due(visibilityMs);
     else if (hasReceipts) yield* oldestFirst([view.unread(), view.due(visibilityMs)]);
     else {
       yield* view.due(visibilityMs, ["delivered", "claimed"]);
-      yield* oldestFirst([view.unread(), view.due(visibilityMs, ["delayed"])]);
+      for (const job of oldestFirst([view.unread(), view.due(visibilityMs, ["delayed"])])) {
+        // XGROUP SETID makes pending jobs without a deadline new again, as for XREADGROUP.
+        const isReplayed =
+          job.kind === "skipped" &&
+          !this.#queue.group.isAhead(job.id) &&
+          taken.every(({ name }) => name !== job.id);
+        yield isReplayed ? { ...job, kind: "new" } : job;
+      }
     }
   }
 
   #moveWaiting({ to, limit }: Change<"move">): OperationResult {
     const view = this.#queue.view();
     let [count, isFull] = [0, false];
-    const isMore = this.#take(oldestFirst([view.unread(), view.due()]), (id) => {
+    const isMore = this.#take(oldestFirst([view.unread(), view.due()]), ({ id }) => {
       isFull = !this.#move(id, to);
       if (isFull) return "left";
       count += 1;
       return count < limit ? "next" : "enough";
     });
     if (isFull && !this.#isChanged) return { kind: "refused", reason: "over-quota", at: 0 };
-    return { ...elementsOf(this.#queue.stream.length, count), isMore: isMore || isFull };
+    return { ...elementsOf(this.#queue.stream.length, count), isMore };
   }
 
-  /** Offers jobs to `take`. Returns whether the limits of a command ended that early. */
+  /** Offers jobs to `take`. Returns whether a limit ended that early. */
   #take(
     candidates: Iterable<Candidate>,
-    take: (id: EntryId, value: ByteRange) => "next" | "enough" | "left",
+    take: (job: Candidate, value: ByteRange) => "next" | "enough" | "left",
   ): boolean {
     const queue = this.#queue;
     this.#isChanged = queue.group.orderByTime(JOBS_PER_COMMAND) > 0;
     if (!queue.view().isOrdered) return true;
     const read: EntryId[] = [];
-    let [jobs, isMore] = [0, false];
-    for (const { id, kind } of candidates) {
+    let [jobs, omitted, isMore] = [0, 0, false];
+    for (const job of candidates) {
+      const { id, kind } = job;
       isMore =
         jobs === JOBS_PER_COMMAND ||
         read.length === SKIPPED_MAX ||
         this.#execution.budget.isExhausted;
       if (isMore) break;
       const value = kind === "skipped" ? undefined : queue.find(id);
-      const outcome = value && take(id, value);
-      if (outcome === "left") break;
+      const outcome = value && take(job, value);
+      isMore = outcome === "left";
+      if (isMore) break;
+      omitted += job.omitted ?? 0;
       this.#isChanged = true;
       if (kind !== "skipped") jobs += 1;
       if (kind !== "due") read.push(id);
-      // XDEL and XTRIM leave pending entries behind, as in Redis.
+      // XDEL and XTRIM leave entries without a deadline pending, as in Redis.
       else if (value === undefined) queue.group.release(id);
       if (outcome === "enough") break;
     }
-    queue.group.advance(read);
+    queue.group.advance(read, omitted);
     return isMore;
   }
 

@@ -1,6 +1,6 @@
 /** Finds and counts the jobs of a queue, without reading those whose time has not come. */
 import { type CollectionId, keyBehind, rangeOfCollection } from "../collections/element-key.ts";
-import { ZERO_ID } from "../collections/stream-id.ts";
+import { millisecondsOf, ZERO_ID } from "../collections/stream-id.ts";
 import {
   consumerKey,
   deliveriesFrom,
@@ -8,17 +8,25 @@ import {
   entryInKey,
   entryKey,
   groupKey,
+  ownedBehind,
+  ownedKey,
   timedUntil,
   timeInKey,
 } from "../collections/stream-key.ts";
-import { consumerIn, type GroupState, groupIn, NEW_GROUP } from "../collections/stream-records.ts";
+import {
+  type ConsumerState,
+  consumerIn,
+  type GroupState,
+  groupIn,
+  NEW_GROUP,
+} from "../collections/stream-records.ts";
 import { SKIPPED_MAX } from "../collections/stream-sizes.ts";
 import type { EntryId, StreamTime } from "../command/stream-operation.ts";
-import { type ByteRange, copyOf, rangeOf } from "../store/byte-range.ts";
-import type { KeyRange, RecordView } from "../store/record-store.ts";
+import { type ByteRange, lengthOf, pooledCopyOf, rangeOf } from "../store/byte-range.ts";
+import type { KeyRange, RecordStore } from "../store/record-store.ts";
 import { JOB_STATES, type JobState, QUEUE_CONSUMERS, QUEUE_GROUP } from "./job-state.ts";
 
-type Elements = Pick<RecordView, "count" | "find" | "scan">;
+type Elements = Pick<RecordStore, "count" | "find" | "nth" | "scan">;
 
 export interface Candidate {
   readonly id: EntryId;
@@ -26,6 +34,8 @@ export interface Candidate {
   readonly since: number;
   /** `skipped`: the group has not read the entry, but it is pending, as a delayed job is. */
   readonly kind: "new" | "due" | "skipped";
+  /** How many delayed jobs directly before this one were left out. */
+  readonly omitted?: number;
 }
 
 export interface JobCounts {
@@ -65,16 +75,49 @@ export class QueueView {
     return this.#group.pending === (this.#group.order?.records ?? 0);
   }
 
-  /** The entries that the group has not read, in the order of their ids. */
+  /** The entries that the group has not read, by id. Of a series of delayed jobs, only the ends. */
   *unread(): Generator<Candidate, undefined> {
     const { time, wallMs } = this.#now;
-    for (const key of this.#keysIn(this.#unreadRange)) {
+    let keys = this.#keysIn(this.#entriesBehind(this.#group.last));
+    for (let key = keys.next().value; key !== undefined; key = keys.next().value) {
       const id = entryInKey(key);
-      const addedMs = Number(Buffer.from(id, "latin1").readBigUInt64BE());
-      const delivery = this.#elements.find(deliveryKey(this.#id, this.#group.number, id));
-      const since = time - Math.max(0, wallMs - addedMs);
-      yield { id, since, kind: delivery === undefined ? "new" : "skipped" };
+      const isNew =
+        this.#elements.find(deliveryKey(this.#id, this.#group.number, id)) === undefined;
+      const since = time - Math.max(0, wallMs - millisecondsOf(id));
+      yield { id, since, kind: isNew ? "new" : "skipped" };
+      const end = isNew ? undefined : this.#endOfSeries(id);
+      if (end === undefined) continue;
+      yield { ...end, since, kind: "skipped" };
+      keys = this.#keysIn(this.#entriesBehind(end.id));
     }
+  }
+
+  /**
+   * Finds the last of the delayed jobs that directly follow a delayed job, by exponential search.
+   * Each delayed job has an entry, so the nth of both are equal only if no other job is between.
+   */
+  #endOfSeries(first: EntryId): Pick<Candidate, "id" | "omitted"> | undefined {
+    const [elements, group, consumer] = [this.#elements, this.#group.number, this.#delayed?.number];
+    if (consumer === undefined || !elements.find(ownedKey(this.#id, group, consumer, first)))
+      return undefined;
+    const ranges = [this.#entriesBehind(first), ownedBehind(this.#id, group, consumer, first)];
+    let [last, low, high] = [first, 0, Infinity];
+    while (low < high) {
+      const place = Math.min(2 * low, Math.floor((low + high) / 2));
+      const [entry, delayed] = ranges.map((range) => {
+        const record = elements.nth(range, place);
+        return record && entryInKey(record.key);
+      });
+      if (entry === undefined || entry !== delayed) high = place;
+      else [last, low] = [entry, place + 1];
+    }
+    return low === 0 ? undefined : { id: last, omitted: low - 1 };
+  }
+
+  get #delayed(): ConsumerState | undefined {
+    const name = rangeOf(QUEUE_CONSUMERS.delayed);
+    const record = this.#elements.find(consumerKey(this.#id, this.#group.number, name));
+    return record && consumerIn(record.valueBytes);
   }
 
   /** The pending jobs whose time has come. Without a deadline, that is after `idleMs`. */
@@ -85,21 +128,34 @@ export class QueueView {
     return oldestFirst(states.map((state) => this.#due(state, state === "delivered" ? idleMs : 0)));
   }
 
+  /** Estimates the size of the next jobs. The last job may exceed `bytesMax`. */
+  bytesOfNext(limit: number, idleMs: number, bytesMax: number): number {
+    let [jobs, skipped, bytes] = [0, 0, 0];
+    for (const { id, kind } of oldestFirst([this.unread(), this.due(idleMs)])) {
+      const entry = this.#elements.find(entryKey(this.#id, id));
+      bytes += entry === undefined ? 0 : lengthOf(entry.valueBytes);
+      if (kind === "skipped") skipped += 1;
+      else jobs += 1;
+      if (jobs === limit || skipped === SKIPPED_MAX || bytes >= bytesMax) break;
+    }
+    return bytes;
+  }
+
   counts(): JobCounts {
     const [elements, id, { number, last, pending }] = [this.#elements, this.#id, this.#group];
     const dueOf = (state: JobState) =>
       elements.count(timedUntil(id, number, state, this.#now.time));
     const [overdue, ready] = [dueOf("claimed"), dueOf("delayed")];
-    const consumer = elements.find(consumerKey(id, number, rangeOf(QUEUE_CONSUMERS.delayed)));
-    const delayed = consumer === undefined ? 0 : consumerIn(consumer.valueBytes).pending;
+    const delayed = this.#delayed?.pending ?? 0;
     const start = keyBehind(deliveryKey(id, number, last));
     const skipped = elements.count({ ...deliveriesFrom(id, number, ZERO_ID), start });
-    const waiting = Math.max(0, elements.count(this.#unreadRange) - skipped) + overdue + ready;
+    const waiting =
+      Math.max(0, elements.count(this.#entriesBehind(last)) - skipped) + overdue + ready;
     const oldestMs = waiting === 0 ? 0 : this.#oldestMs();
     return { waiting, delayed: delayed - ready, claimed: pending - delayed - overdue, oldestMs };
   }
 
-  /** Behind very many delayed jobs, the result is an upper bound. */
+  /** After XGROUP SETID, behind very many claimed jobs, the result is an upper bound. */
   #oldestMs(): number {
     let left = SKIPPED_MAX;
     for (const { kind, since } of oldestFirst([this.unread(), this.due()])) {
@@ -109,8 +165,8 @@ export class QueueView {
     return 0;
   }
 
-  get #unreadRange(): KeyRange {
-    const start = keyBehind(entryKey(this.#id, this.#group.last));
+  #entriesBehind(id: EntryId): KeyRange {
+    const start = keyBehind(entryKey(this.#id, id));
     return { ...rangeOfCollection(this.#id, "name"), start };
   }
 
@@ -126,7 +182,7 @@ export class QueueView {
   *#keysIn({ start: first, end }: KeyRange): Generator<ByteRange, undefined> {
     for (let [start, size] = [first, 1]; ; size = Math.min(4 * size, PAGE_KEYS_MAX)) {
       const keys: ByteRange[] = [];
-      this.#elements.scan({ start, end }, ({ key }) => keys.push(copyOf(key)) < size);
+      this.#elements.scan({ start, end }, ({ key }) => keys.push(pooledCopyOf(key)) < size);
       yield* keys;
       const last = keys[size - 1];
       if (last === undefined) return;
@@ -141,8 +197,10 @@ export function* oldestFirst(
 ): Generator<Candidate, undefined> {
   const heads = sources.map((source) => source.next().value);
   for (;;) {
-    const times = heads.map((head) => head?.since ?? Number.POSITIVE_INFINITY);
-    const at = times.indexOf(Math.min(...times));
+    let at = 0;
+    for (let other = 1; other < heads.length; other += 1) {
+      if ((heads[other]?.since ?? Infinity) < (heads[at]?.since ?? Infinity)) at = other;
+    }
     const oldest = heads[at];
     if (oldest === undefined) return;
     yield oldest;

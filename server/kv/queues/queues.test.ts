@@ -18,6 +18,7 @@ import { QueueDraws } from "./testing/queue-draws.ts";
 const CLAIM = {
   does: "claim",
   limit: 1,
+  bytesMax: 1_000_000,
   visibilityMs: 1_000,
   hasReceipts: true,
   onlyPending: false,
@@ -46,7 +47,7 @@ function opened(open: OpenStore = openMemoryStore, level = LEVEL_7) {
   return { log, stream, queue };
 }
 
-test("a claim visits as many records beside 600 claimed and delayed jobs as beside 3", () => {
+test("a claim visits as many records beside 600 claimed and delayed jobs as beside 6", () => {
   const visitsBeside = (jobs: number): number => {
     let visits = 0;
     const beside: LoadedStore["beside"] = (_place, sum, ends) => {
@@ -60,14 +61,32 @@ test("a claim visits as many records beside 600 claimed and delayed jobs as besi
     );
     for (let job = 0; job < 2 * jobs; job += 1) stream(ADD);
     for (const hasReceipts of [true, false]) queue({ ...CLAIM, limit: jobs, hasReceipts });
+    // Behind a waiting job, the group cannot pass the delayed jobs when they are added.
+    stream(ADD);
     for (let job = 0; job < jobs; job += 1) queue(LATER);
+    queue(CLAIM);
     stream(ADD);
     visits = 0;
     assert.equal(queue(CLAIM).items[0]?.value, "job");
     assert.ok(visits > 0);
     return visits;
   };
-  assert.equal(visitsBeside(200), visitsBeside(1));
+  assert.equal(visitsBeside(200), visitsBeside(2));
+});
+
+test("a claim finds each job between series of delayed jobs, also on an engine", () => {
+  for (const open of [openMemoryStore, onEngine]) {
+    const { stream, queue } = opened(open);
+    const series = [0, 1, 2, 3, 4, 5, 7, 8, 9, 0, 600, 1];
+    for (const length of series) {
+      stream({ ...ADD, value: `${length}` });
+      for (let job = 0; job < length; job += 1) queue(LATER);
+    }
+    assert.deepEqual(
+      queue({ ...CLAIM, limit: 99 }).items.map((job) => Number(job?.value)),
+      series,
+    );
+  }
 });
 
 test("jobs that were claimed below level 7 are ordered in steps, and all come again", () => {

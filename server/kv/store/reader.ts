@@ -8,7 +8,9 @@ import type { CommandBudget } from "../budget/budget.ts";
 import type { HeldKeys, KeyView } from "../collections/key-view.ts";
 import type { NestedTransaction } from "../command/nested-transaction.ts";
 import type { Transaction } from "../command/operation.ts";
+import type { StreamTime } from "../command/stream-operation.ts";
 import type { Draft } from "../draft/draft.ts";
+import type { QueueView } from "../queues/queue-view.ts";
 import type { PausableLimits, PausableReader } from "../reading/pausable-reader.ts";
 import type { SystemReader } from "../system/system-space.ts";
 import type { Used } from "../system/usage.ts";
@@ -143,6 +145,8 @@ export interface KeyReader
   pausable(limits: PausableLimits): PausableReader;
   /** Returns all keys with their elements. Only valid during this turn. */
   view(): KeyView;
+  /** Returns undefined unless the key is a stream. Only valid during this turn. */
+  queue(key: ByteString, now: StreamTime): QueueView | undefined;
 }
 
 /**

@@ -103,14 +103,23 @@ export function* recordToJsonPieces(
   record: KvRecord,
   clocks?: Clocks,
 ): IterableIterator<Buffer> {
-  const { type, value } = record;
+  const after = `,${numbersToJsonFields(record, clocks)}}`;
+  yield* valueToJsonPieces(`{${keyToJsonFields(key)},`, record, after);
+}
+
+/** The same for `valueToJsonFields`, between two texts. */
+export function* valueToJsonPieces(
+  before: string,
+  { type, value }: Pick<KvRecord, "type" | "value">,
+  after: string,
+): IterableIterator<Buffer> {
   const shownAs = type === "binary" || isTextual(value) ? type : "binary";
   const quotes = shownAs === "json" ? "" : '"';
-  yield Buffer.from(`{${keyToJsonFields(key)},"value":${quotes}`);
+  yield Buffer.from(`${before}"value":${quotes}`);
   for (let at = 0; at < value.length; at += PIECE_BYTES) {
     yield pieceToJson(value.slice(at, at + PIECE_BYTES), shownAs);
   }
-  yield Buffer.from(`${quotes},"type":"${shownAs}",${numbersToJsonFields(record, clocks)}}`);
+  yield Buffer.from(`${quotes},"type":"${shownAs}"${after}`);
 }
 
 const LINE_END = /[\r\n]/;

@@ -85,7 +85,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/collections/open-group.ts",
-        find: "this.#stream.remove(ownedKey(this.#stream.id, this.state.number, owner, entry));",
+        find: "this.#stream.remove(ownedKey(this.#stream.id, this.state.number, owner, entry), true);",
         replace: "",
       },
     ],

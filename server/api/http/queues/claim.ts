@@ -4,7 +4,14 @@
  */
 
 import { ERRORS } from "../../../../clients/contract.ts";
-import { type ByteString, encodeOperation, LEVEL_7, type QueueChange } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  encodeOperation,
+  LEVEL_7,
+  type QueueChange,
+  type QueueView,
+} from "../../../kv/index.ts";
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
@@ -14,24 +21,45 @@ import {
   errorResponse,
   internalErrorResponse,
   readRefusedResponse,
+  refuse,
   writeFailedResponse,
 } from "../response/error-response.ts";
+import { LARGE_BYTES } from "../response/large-answers.ts";
+import { RequestRefusal } from "../response/refusal.ts";
+import type { Call } from "../routing/route.ts";
 import { queueAt } from "./counts.ts";
-import { type Claim, jobsAnswer, jobToJson, receiptText } from "./jobs.ts";
+import { type Claim, jobsAnswer, receiptText } from "./jobs.ts";
 import { claimInStream } from "./stream-claim.ts";
+
+/**
+ * The log decides who gets a job. So a node that sees jobs saves the round trip of a linearizable
+ * read, which only the answers "no job" and "wrong type" need.
+ */
+export async function firstAttempt(call: Call, claim: Claim): Promise<Answer | undefined> {
+  const { gateway } = call;
+  const early = await new Promise<Answer | undefined>((resolve) => {
+    gateway.read({ consistency: "stale", minRevision: 0, forward: true }, ({ kind }) => {
+      const isReady =
+        kind === "granted" && claim.hasReceipts && gateway.reader.featureLevel >= LEVEL_7;
+      const queue = isReady ? queueAt(gateway, claim.key) : undefined;
+      resolve(queue === undefined || isAnswer(queue) ? undefined : claimIn(queue, call, claim));
+    });
+  });
+  return early ?? tryClaim(call, claim, "linearizable", true);
+}
 
 /** Returns undefined if there is no job for the worker. */
 export async function tryClaim(
-  gateway: Gateway,
+  call: Call,
   claim: Claim,
   consistency: ReadRequest["consistency"],
   isDue: boolean,
 ): Promise<Answer | undefined> {
   return new Promise((resolve) => {
-    gateway.read({ consistency, minRevision: 0, forward: claim.forward }, (outcome) => {
+    call.gateway.read({ consistency, minRevision: 0, forward: claim.forward }, (outcome) => {
       resolve(
         outcome.kind === "granted"
-          ? lookAndClaim(gateway, claim, isDue)
+          ? lookAndClaim(call, claim, isDue)
           : readRefusedResponse(outcome),
       );
     });
@@ -39,66 +67,77 @@ export async function tryClaim(
 }
 
 /** The reader may only be used before the first pause. */
-async function lookAndClaim(
-  gateway: Gateway,
-  claim: Claim,
-  isDue: boolean,
-): Promise<Answer | undefined> {
+async function lookAndClaim(call: Call, claim: Claim, isDue: boolean): Promise<Answer | undefined> {
+  const { gateway } = call;
   if (gateway.reader.featureLevel < LEVEL_7) {
     return claim.hasReceipts || claim.deadLetter !== undefined
       ? writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined })
       : claimInStream(gateway, claim, isDue);
   }
   const queue = queueAt(gateway, claim.key);
-  if (queue === undefined || isAnswer(queue)) return queue;
+  return queue === undefined || isAnswer(queue) ? queue : claimIn(queue, call, claim);
+}
+
+async function claimIn(queue: QueueView, call: Call, claim: Claim): Promise<Answer | undefined> {
   const hasDue = !queue.isOrdered || queue.due(claim.visibilityMs).next().done !== true;
   if (!hasDue && queue.unread().next().done === true) return undefined;
-  const answer = await claimJobs(gateway, claim, false);
+  const bytes = queue.bytesOfNext(claim.limit, claim.visibilityMs, VALUE_BYTES_CEILING);
+  const bytesMax = Math.max(bytes, LARGE_BYTES);
+  const answer = await claimJobs(call, claim, bytesMax, false);
   // Only the acknowledgements of pending jobs can make room again.
   return hasDue && answer?.status === ERRORS.QUOTA_EXCEEDED.status
-    ? claimJobs(gateway, claim, true)
+    ? claimJobs(call, claim, bytesMax, true)
     : answer;
 }
 
+/** Reserves memory first, because a refused answer would cost its jobs a delivery. */
 async function claimJobs(
-  gateway: Gateway,
-  { key, forward, ...wanted }: Claim,
+  call: Call,
+  claim: Claim,
+  bytesMax: number,
   onlyPending: boolean,
 ): Promise<Answer | undefined> {
-  const result = await takeJobs(gateway, key, { does: "claim", ...wanted, onlyPending }, forward);
-  if (isAnswer(result)) return result;
+  const [{ deps, gateway, request }, { key, forward, ...wanted }] = [call, claim];
+  const room = bytesMax > LARGE_BYTES ? deps.answers.begin(request, "value", bytesMax) : undefined;
+  if (room instanceof RequestRefusal) return refuse(request, room);
+  const result = await takeJobs(
+    gateway,
+    key,
+    { does: "claim", ...wanted, bytesMax, onlyPending },
+    forward,
+  );
+  if (isAnswer(result) || result.count === 0) {
+    room?.end();
+    if (isAnswer(result)) return result;
+    // Other workers may have taken the jobs of the estimate, so that a larger job is next.
+    return result.isMore ? claimJobs(call, claim, VALUE_BYTES_CEILING, onlyPending) : undefined;
+  }
   const jobs = result.items
-    .filter((job) => job !== undefined)
-    .map((job) =>
-      jobToJson(
-        job,
-        job.score,
-        wanted.hasReceipts ? receiptText(job.name, result.count) : undefined,
-      ),
-    );
-  return jobs.length > 0 ? jobsAnswer(jobs) : undefined;
+    .filter((entry) => entry !== undefined)
+    .map((entry) => {
+      const receipt = wanted.hasReceipts ? receiptText(entry.name, result.count) : undefined;
+      return { entry, deliveries: entry.score, receipt };
+    });
+  return jobsAnswer(jobs, room);
 }
 
-/** Repeats a claim or a move while it meets the limits of a command before its first job. */
+/** Submits a claim or a move, which may meet a limit before its first job (`isMore`). */
 export async function takeJobs(
   gateway: Gateway,
   key: ByteString,
   change: QueueChange<ByteString>,
   forward: boolean,
 ) {
-  for (;;) {
-    const command = encodeOperation({ kind: "change-queue", key, change }, {});
-    const outcome = await submit(gateway, command, forward);
-    if (outcome.kind !== "applied") return writeFailedResponse(outcome);
-    const { result } = outcome;
-    if (result.kind === "refused" && result.reason === "wrong-type") {
-      return errorResponse(
-        "WRONG_TYPE",
-        "The key of the queue or of its dead-letter queue has another type. Nothing changed.",
-      );
-    }
-    if (result.kind === "refused") return collectionRefusedResponse(result);
-    if (result.kind !== "elements") return internalErrorResponse();
-    if (result.count > 0 || !result.isMore) return result;
+  const command = encodeOperation({ kind: "change-queue", key, change }, {});
+  const outcome = await submit(gateway, command, forward);
+  if (outcome.kind !== "applied") return writeFailedResponse(outcome);
+  const { result } = outcome;
+  if (result.kind === "refused" && result.reason === "wrong-type") {
+    return errorResponse(
+      "WRONG_TYPE",
+      "The key of the queue or of its dead-letter queue has another type. Nothing changed.",
+    );
   }
+  if (result.kind === "refused") return collectionRefusedResponse(result);
+  return result.kind === "elements" ? result : internalErrorResponse();
 }

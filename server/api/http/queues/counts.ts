@@ -11,14 +11,10 @@ export function queueAt(
   { reader, clocks }: Gateway,
   key: ByteString,
 ): QueueView | Answer | undefined {
-  const view = reader.withCollections.view();
-  const record = view.get(key);
-  if (record === undefined) return undefined;
-  return record.collection?.kind === "stream"
-    ? view.queue(key, {
-        time: Math.floor(clocks.clusterTime),
-        wallMs: Math.floor(clocks.wallTimeMs),
-      })
+  const now = { time: Math.floor(clocks.clusterTime), wallMs: Math.floor(clocks.wallTimeMs) };
+  const queue = reader.withCollections.queue(key, now);
+  return queue !== undefined || reader.withCollections.get(key) === undefined
+    ? queue
     : collectionRefusedResponse({ kind: "refused", reason: "wrong-type", at: 0 });
 }
 

@@ -12,15 +12,18 @@ import {
   QUEUE_GROUP,
   type Receipt,
   textOfId,
+  unpackFields,
   utf8Of,
   type ValueType,
   valueToJsonFields,
+  valueToJsonPieces,
 } from "../../../kv/index.ts";
-import { textOf } from "../../../kv/utf8.ts";
+import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import { parseJson } from "../../../platform/json.ts";
 import { jsonBytes, pairsIn } from "../collections/collection-json.ts";
-import { type Answer, jsonAnswer } from "../response/answer.ts";
+import { type Answer, jsonAnswer, plainHeaders } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
+import { LARGE_BYTES, type LargeAnswer } from "../response/large-answers.ts";
 
 /** All claims without receipts are one consumer: the time alone decides who gets their jobs. */
 export const WORKERS = { group: QUEUE_GROUP, consumer: QUEUE_CONSUMERS.delivered } as const;
@@ -60,32 +63,57 @@ export function receiptsAnswer(items: readonly (Element | undefined)[]): Answer 
   );
 }
 
-export function jobsAnswer(jobs: readonly string[]): Answer {
-  return jsonAnswer(`{"jobs":[${jobs.join()}]}`);
+export interface Job {
+  readonly entry: Element;
+  readonly deliveries: number;
+  readonly receipt?: string | undefined;
+}
+
+/** With reserved `room`, the answer is sent in pieces. */
+export function jobsAnswer(jobs: readonly Job[], room?: LargeAnswer): Answer {
+  if (room !== undefined) return room.send(plainHeaders(), piecesOf(jobs));
+  const texts = jobs
+    .map(partsOf)
+    .map(([before, value, after]) => before + valueToJsonFields(value) + after);
+  return jsonAnswer(`{"jobs":[${texts.join("")}]}`);
+}
+
+function* piecesOf(jobs: readonly Job[]): Generator<Buffer, undefined> {
+  let text = '{"jobs":[';
+  for (const [at, job] of jobs.entries()) {
+    const [before, shown, after] = partsOf(job, at);
+    if (text.length + shown.value.length <= LARGE_BYTES)
+      text += before + valueToJsonFields(shown) + after;
+    else {
+      yield* valueToJsonPieces(text + before, shown, after);
+      text = "";
+    }
+  }
+  yield Buffer.from(`${text}]}\n`);
 }
 
 export function entryOf(value: ByteString, type: ValueType): ByteString {
   return packFields(type === "text" ? ["value", value] : ["value", value, "type", type]);
 }
 
-export function jobToJson({ name, value }: Element, deliveries: number, receipt?: string): string {
+/** Returns the value of a job, between the JSON before and after the value. */
+function partsOf({ entry, deliveries, receipt }: Job, at: number) {
+  const before = `${at > 0 ? "," : ""}{"id":"${textOfId(entry.name)}",`;
   const last = receipt === undefined ? "" : `,"receipt":"${receipt}"`;
-  return `{"id":"${textOfId(name)}",${valueFieldsOf(value)},"deliveries":${deliveries}${last}}`;
+  return [before, valueIn(entry.value), `,"deliveries":${deliveries}${last}}`] as const;
 }
 
 /** An entry with other fields, from a Redis client, is shown as an object of them. */
-function valueFieldsOf(entry: ByteString): string {
-  const pairs = pairsIn(entry);
-  const { value, type = "text" } = Object.fromEntries(pairs);
-  if (
-    value !== undefined &&
-    (type === "text" || type === "json" || type === "binary") &&
-    entryOf(value, type) === entry
-  ) {
-    return valueToJsonFields({ value, type: type === "json" && !isJson(value) ? "text" : type });
+function valueIn(entry: ByteString): { readonly value: ByteString; readonly type: ValueType } {
+  const texts = unpackFields(entry);
+  const [first, value = "", second, type] = texts;
+  if (first === "value" && texts.length === 2) return { value, type: "text" };
+  if (first === "value" && second === "type" && texts.length === 4) {
+    if (type === "binary") return { value, type };
+    if (type === "json") return { value, type: isJson(value) ? type : "text" };
   }
-  const fields = Object.fromEntries(pairs.map(([name, text]) => [textOf(name), jsonBytes(text)]));
-  return `"value":${JSON.stringify(fields)},"type":"json"`;
+  const fields = pairsIn(entry).map(([name, text]) => [textOf(name), jsonBytes(text)]);
+  return { value: bytesOf(JSON.stringify(Object.fromEntries(fields))), type: "json" };
 }
 
 /** A Redis client can call anything JSON, and the value becomes a part of the answer. */

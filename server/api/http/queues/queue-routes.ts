@@ -34,7 +34,7 @@ import { errorResponse, refuse, writeFailedResponse } from "../response/error-re
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Call, Input } from "../routing/route.ts";
-import { takeJobs, tryClaim } from "./claim.ts";
+import { firstAttempt, takeJobs, tryClaim } from "./claim.ts";
 import { countsAnswer } from "./counts.ts";
 import { type Claim, entryOf, jobsAnswer, WORKERS } from "./jobs.ts";
 import {
@@ -55,7 +55,7 @@ import { claimOf, ensureGroup, NO_QUEUE } from "./stream-claim.ts";
 
 /** A misspelled /claim would otherwise add an empty job to a new queue. */
 const NO_JOB = badRequest(
-  "A job needs a body. The other calls of a queue end with /claim, /ack and /renew.",
+  "A job needs a body. The other calls of a queue end with /claim, /ack and /renew, or are below /v1/jobs.",
 );
 
 const JOB: BodyFormat<SentValue> = {
@@ -208,8 +208,11 @@ queueRoutes.add(
     const refusal = refusalOfDeadKey(c.var);
     if (refusal !== undefined) return toResponse(refuse(request, refusal));
     const move = { does: "move", to: keyIn(query.db, param), limit: query.limit } as const;
-    const result = await takeJobs(gateway, deadKeyOf(c.var), move, query.forward);
-    return isAnswer(result) ? toResponse(result) : respondJson({ count: result.count });
+    for (;;) {
+      const result = await takeJobs(gateway, deadKeyOf(c.var), move, query.forward);
+      if (isAnswer(result)) return toResponse(result);
+      if (result.count > 0 || !result.isMore) return respondJson({ count: result.count });
+    }
   },
 );
 
@@ -249,11 +252,8 @@ function additionOf(key: ByteString, job: SentValue, delayMs: number): Operation
   return { kind: "change-stream", key, change };
 }
 
-async function claimOrWait(
-  { deps, gateway, request }: Call,
-  claim: Claim,
-  waitMs: number,
-): Promise<Answer> {
+async function claimOrWait(call: Call, claim: Claim, waitMs: number): Promise<Answer> {
+  const { deps, request } = call;
   let gone: "client" | "server" | undefined;
   let leave = (): void => {};
   if (waitMs > 0) {
@@ -266,11 +266,11 @@ async function claimOrWait(
     gone === "server"
       ? errorResponse("STOPPING", "This node is stopping. Wait at another node.")
       : jobsAnswer([]);
-  const first = await tryClaim(gateway, claim, "linearizable", true);
+  const first = await firstAttempt(call, claim);
   if (first !== undefined || waitMs === 0 || gone !== undefined) return first ?? none();
   return new Promise((resolve) => {
     const attempt = async (isDue: boolean): Promise<boolean> => {
-      const answer = await tryClaim(gateway, claim, "stale", isDue);
+      const answer = await tryClaim(call, claim, "stale", isDue);
       if (answer !== undefined) resolve(answer);
       return answer !== undefined;
     };

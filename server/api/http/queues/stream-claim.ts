@@ -19,7 +19,7 @@ import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { submit } from "../keys/write.ts";
 import { type Answer, isAnswer } from "../response/answer.ts";
 import { internalErrorResponse, writeFailedResponse } from "../response/error-response.ts";
-import { type Claim, jobsAnswer, jobToJson, WORKERS } from "./jobs.ts";
+import { type Claim, jobsAnswer, WORKERS } from "./jobs.ts";
 
 interface Seen {
   readonly needsGroup: boolean;
@@ -59,7 +59,10 @@ export async function claimInStream(
   for (const change of changes) {
     const got = await changeStream(gateway, claim, change);
     if (isAnswer(got)) return got;
-    const jobs = got.map((job) => jobToJson(job, 1 + (seen.overdue.get(job.name) ?? 0)));
+    const jobs = got.map((entry) => ({
+      entry,
+      deliveries: 1 + (seen.overdue.get(entry.name) ?? 0),
+    }));
     if (jobs.length > 0) return jobsAnswer(jobs);
   }
   return undefined;

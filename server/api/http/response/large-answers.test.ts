@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import {
   conditionFailedBodySchema,
+  jobsSchema,
   LIMITS,
   listKeysResponseSchema,
   listResponseSchema,
 } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { encodeDelete, encodePut, HISTORY_LEVEL } from "../../../kv/index.ts";
+import { encodeDelete, encodePut, HISTORY_LEVEL, LEVEL_7 } from "../../../kv/index.ts";
 import { type App, answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
 import { nodeHeadersOf } from "../testing/http-fixture.ts";
@@ -191,8 +192,8 @@ test("the record that a write shows goes out in pieces, or is omitted for want o
   assert.equal(String(shown.current?.value).length, 8_000_000);
 });
 
-async function ask(target: string): Promise<Response> {
-  const request = new Request(`http://embedded/v1${target}`);
+async function ask(target: string, init: RequestInit = {}): Promise<Response> {
+  const request = new Request(`http://embedded/v1${target}`, init);
   return (await play(Promise.resolve(answerFetch(app, nodeHeadersOf(gateway), request))))[0];
 }
 
@@ -209,3 +210,29 @@ for (const target of ["/watch?from=0&wait=30s", "/export"]) {
     assert.equal((await ask(target)).status, 200);
   });
 }
+
+function postToQueue(ending: string, body = ""): Promise<Response> {
+  return ask(`/queues/q${ending}`, { method: "POST", body });
+}
+
+test("claims of large jobs count until they are read, and a refused claim takes no job", async () => {
+  gateway.raiseLevel(LEVEL_7);
+  const large = 'é"'.padEnd(999_000, "x");
+  // All claims see the small job first, although only one claim gets that job.
+  for (const job of ["small", ...Array(11).fill(large)]) await postToQueue("", job);
+  const values: unknown[] = [];
+  for (const hasRefusals of [true, true, false]) {
+    const length = hasRefusals ? 12 : 1;
+    const claim = () => postToQueue(`/claim?receipts&limit=${hasRefusals ? 1 : 9}`);
+    const answers = await Promise.all(Array.from({ length }, claim));
+    assert.equal(
+      answers.some(({ status }) => status === 503),
+      hasRefusals,
+    );
+    for (const answer of answers.filter(({ ok }) => ok)) {
+      const [body] = await play(answer.json());
+      values.push(...jobsSchema.parse(body).jobs.map(({ value }) => value === large || value));
+    }
+  }
+  assert.deepEqual(values, ["small", ...Array(11).fill(true)]);
+});

@@ -51,7 +51,8 @@ export class QueueDraws {
     const receipts = Array.from({ length: limit }, () => pick(random, this.#receipts));
     const deadLetter = pick(random, [undefined, { to, maxDeliveries: 1 + random.below(3) }]);
     const how = { hasReceipts: random.below(4) > 0, onlyPending: random.below(9) === 0 };
-    const claim = { does: "claim", limit, visibilityMs: ms, deadLetter, ...how } as const;
+    const bytesMax = 2 ** 30;
+    const claim = { does: "claim", limit, bytesMax, visibilityMs: ms, deadLetter, ...how } as const;
     const add = { does: "add", value: `${random.below(1_000)}`, delayMs: ms } as const;
     return pick<QueueChange<string>>(random, [
       ...[claim, claim, claim, add, add],

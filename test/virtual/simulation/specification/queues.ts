@@ -11,6 +11,7 @@ import {
   type Done,
   type Group,
   give,
+  hasDeadline,
   type Item,
   idOf,
   type PlainStream,
@@ -42,6 +43,7 @@ export class PlainQueue {
   do(change: QueueChange<string>, revision: number): Done {
     const done = this.#execute(change, revision);
     if (this.#isChanged) this.#changed().isQueue = true;
+    this.#stream.releaseDeleted();
     return { ...done, isChanged: this.#isChanged };
   }
 
@@ -86,9 +88,10 @@ export class PlainQueue {
     const overdue = due.filter(({ id }) => this.#pending(id)?.owner.name !== DELAYED);
     const first = hasReceipts || onlyPending ? [] : overdue;
     const others = byTime([...unread, ...due.filter((one) => !first.includes(one))]);
-    for (const { id, value } of this.#taken([...first, ...others])) {
-      if (this.#dies(id, value, deadLetter)) continue;
-      const count = 1 + (this.#pending(id)?.count ?? 0);
+    const mayReplay = (id: bigint) => !hasReceipts && items.every(({ name }) => idOf(name) !== id);
+    for (const { id, value, isUnread } of this.#taken([...first, ...others], mayReplay)) {
+      if (!isUnread && this.#dies(id, value, deadLetter)) continue;
+      const count = isUnread ? 1 : 1 + (this.#pending(id)?.count ?? 0);
       if (hasReceipts) this.#hide(id, CLAIMED, visibilityMs, count, revision);
       else this.#hide(id, "http", 0, count);
       if (items.push({ name: textOfId(id), value, score: count }) === limit) break;
@@ -108,16 +111,30 @@ export class PlainQueue {
     return true;
   }
 
-  *#taken(waiting: readonly Waiting[]): Iterable<{ readonly id: bigint; readonly value: string }> {
+  *#taken(
+    waiting: readonly Waiting[],
+    mayReplay = (_id: bigint) => false,
+  ): Iterable<Waiting & { readonly value: string }> {
     const group = this.#stream.group(GROUP);
     if (group?.isQueue !== true && group?.pending.length) this.#changed();
-    for (const { id, isUnread } of waiting) {
-      const value = this.#valueOf(id);
+    for (const job of waiting) {
+      const { id, isUnread } = job;
+      const [value, pending] = [this.#valueOf(id), this.#pending(id)];
       if (value === undefined) this.#delete(id);
-      else {
-        if (isUnread) this.#changed().last = id;
-        if (!isUnread || this.#pending(id) === undefined) yield { id, value };
+      else if (!isUnread) yield { ...job, value };
+      else if (pending?.owner.name === DELAYED && id > this.#changed().last) this.#skipDelayed();
+      else if (id > this.#changed().last) {
+        this.#changed().last = id;
+        if (pending === undefined || (!hasDeadline(pending) && mayReplay(id)))
+          yield { ...job, value };
       }
+    }
+  }
+
+  #skipDelayed(): void {
+    for (const { id } of this.#unread()) {
+      if (this.#pending(id)?.owner.name !== DELAYED) return;
+      this.#changed().last = id;
     }
   }
 

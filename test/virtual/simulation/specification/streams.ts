@@ -107,7 +107,19 @@ export class PlainStream {
   }
 
   /** Returns why nothing is done, or what was. */
-  do(change: Change, { time, wallMs }: StreamTime): Done | Reason {
+  do(change: Change, now: StreamTime): Done | Reason {
+    const done = this.#execute(change, now);
+    this.releaseDeleted();
+    return done;
+  }
+
+  /** A deleted job has no deadline. */
+  releaseDeleted(): void {
+    const group = this.#groups.get("workers");
+    if (group?.isQueue) release(group, (one) => hasDeadline(one) && !this.#find(one.id));
+  }
+
+  #execute(change: Change, { time, wallMs }: StreamTime): Done | Reason {
     switch (change.does) {
       case "add":
         return this.#add(change, wallMs);
@@ -348,8 +360,11 @@ export function consumerIn(group: Group, name: string, now: number): Consumer {
 
 /** Redis consumers get no job with a deadline that the group has not read. */
 function isAhead({ isQueue, last, pending }: Group, id: Id): boolean {
-  const owner = pending.find((one) => one.id === id)?.owner.name;
-  return isQueue === true && id > last && (owner === "http:claimed" || owner === "http:delayed");
+  return isQueue === true && id > last && pending.some((one) => one.id === id && hasDeadline(one));
+}
+
+export function hasDeadline({ owner }: Pending): boolean {
+  return owner.name === "http:claimed" || owner.name === "http:delayed";
 }
 
 /** Nobody else has the entry from now on. */
