@@ -2,7 +2,7 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
-import { safeInteger } from "../numbers.ts";
+import { integer, safeInteger } from "../numbers.ts";
 import type { ClientInfo, Session } from "../session.ts";
 import { setCaching, setTracking, trackingInfo } from "../tracking/commands.ts";
 
@@ -79,8 +79,9 @@ function listFilterOf(options: readonly ByteString[]): Pick<Filter, "matches"> |
   const name = options[0]?.toUpperCase();
   if (name === undefined || (name === "TYPE" && options.length === 2)) return filterOf(options, 0);
   if (name !== "ID" || options.length === 1) return SYNTAX_ERROR;
-  const ids = new Set(options.slice(1).map((id) => safeInteger(id)));
-  return ids.has(undefined) ? fail("ERR Invalid client ID") : { matches: ({ id }) => ids.has(id) };
+  const ids = new Set(options.slice(1).map(integer));
+  if (ids.has(undefined)) return fail("ERR Invalid client ID");
+  return { matches: ({ id }) => ids.has(BigInt(id)) };
 }
 
 function list(options: readonly ByteString[], { node }: Session): Action {

@@ -83,6 +83,8 @@ test("invalid and surplus arguments are refused instead of ignored", async () =>
 
 test("arguments that both Redis and release 0.3.0 accept are not refused", async () => {
   const talker = start();
+  for (const line of ["CLIENT LIST ID", "MEMORY USAGE k SAMPLES"])
+    assert.match(await talker.say(`${line} ${2n ** 63n - 1n}\r\n`), /^\$/u, line);
   for (const mode of ["YES", "sync", "NO"])
     assert.equal(await talker.command("SCRIPT", "DEBUG", mode), "+OK\r\n");
   for (const [category, expected] of [

@@ -2,7 +2,7 @@
 import { type ByteString, DATABASE_COUNT, nameOf, recordBytes } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
 import { matches } from "../glob.ts";
-import { safeInteger } from "../numbers.ts";
+import { integer, safeInteger } from "../numbers.ts";
 import type { Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { type Command, type Commands, keysAmong } from "./command.ts";
@@ -167,7 +167,7 @@ function memory([what = "", key = "", ...options]: readonly ByteString[]): Actio
   if (options.length > 0 && (options.length !== 2 || options[0]?.toUpperCase() !== "SAMPLES")) {
     return SYNTAX_ERROR;
   }
-  if (safeInteger(options[1] ?? "0") === undefined) return NOT_AN_INTEGER;
+  if (integer(options[1] ?? "0") === undefined) return NOT_AN_INTEGER;
   return {
     kind: "read",
     keys: [key],
