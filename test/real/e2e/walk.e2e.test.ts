@@ -5,73 +5,35 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PATIENCE_MS, ROOT, serverScript, until } from "../support/cluster-process.ts";
-import { snippetsOf } from "../support/snippets.ts";
-import { Machines } from "../support/walk/machines.ts";
+import { ROOT, until } from "../support/cluster-process.ts";
+import { pageOf } from "../support/snippets.ts";
+import { Machines, PATIENCE } from "../support/walk/machines.ts";
 
-const PATIENCE = { limitMs: 2 * PATIENCE_MS, everyMs: 250 };
 const FIRST = [1, 2, 3];
-const BLOCKS = snippetsOf("docs/three-machines.md").map(({ text }) => text);
-const untyped = new Set(BLOCKS);
+const { block, untyped } = pageOf("docs/three-machines.md");
 const has = (program: string): boolean => spawnSync("which", [program]).status === 0;
 const hasOpenssl = /^OpenSSL 3/u.test(
   spawnSync("openssl", ["version"], { encoding: "utf8" }).stdout,
 );
 const OPTIONS = { skip: hasOpenssl ? false : "needs OpenSSL 3" };
 
-/** Returns the only block that contains these words. */
-function block(words: string): string {
-  const [found, ...more] = BLOCKS.filter((text) => text.includes(words));
-  assert.ok(found !== undefined && more.length === 0, `one block has ${words}`);
-  untyped.delete(found);
-  return found;
-}
-
 const VARIABLES = block("export RAFT_KV_ENDPOINTS");
 const SERVER = block("--id $ID --cluster");
 const CERTIFICATES = block("for ID in 1 2 3");
 const [REDIS, ETCD, PROMETHEUS] = [block("redis-cli"), block("etcdctl"), block("scrape_configs")];
 
-const home = mkdtempSync(join(tmpdir(), "raft-kv-walk-"));
 const nodes = new Map<number, ChildProcess>();
 let machines: Machines;
 before(async () => {
-  const launcher = join(home, "raft-kv");
-  writeFileSync(launcher, `#!/bin/sh\nexec '${process.execPath}' '${serverScript()}' "$@"\n`);
-  chmodSync(launcher, 0o755);
-  machines = await Machines.start(home, { PATH: `${home}:${process.env["PATH"]}` });
+  machines = await Machines.start();
 });
-after(async () => {
-  await machines.close();
-  rmSync(home, { recursive: true, force: true });
-});
+after(() => machines.close());
 
-/** Types on the first machine. The text must succeed. */
-async function type(text: string): Promise<string> {
-  const { code, output } = await machines.type(1, text);
-  assert.equal(code, 0, `${text}\n${output}`);
-  return output;
-}
-
-/** The document makes no promise about the speed of the machine. */
-function typeUntil(text: string, wanted: RegExp): Promise<string> {
-  return until({ what: `${text} prints ${wanted}`, ...PATIENCE }, async () => {
-    const { output } = await machines.type(1, VARIABLES + text);
-    return wanted.test(output) ? output : undefined;
-  });
-}
+const type = (text: string) => machines.run(text);
+const typeUntil = (text: string, wanted: RegExp) => machines.runUntil(VARIABLES + text, wanted);
 
 function copyTo(id: number, name: string): void {
   if (id === 1) return;
@@ -135,8 +97,7 @@ test("Prometheus reads the rules and scrapes all nodes", OPTIONS, async (context
   const folder = machines.folder(1);
   cpSync(join(ROOT, "docs/monitoring/alerts.yml"), join(folder, "alerts.yml"));
   const settings = `global: { scrape_interval: 1s }\n${PROMETHEUS}`;
-  const written = machines.areApart ? settings : settings.replaceAll("10.0.0.", "127.0.10.");
-  writeFileSync(join(folder, "prometheus.yml"), written);
+  writeFileSync(join(folder, "prometheus.yml"), machines.addressed(settings));
   const where = "--config.file=prometheus.yml --storage.tsdb.path=figures";
   const server = machines.start(1, `exec prometheus ${where} --web.listen-address=10.0.0.1:9090`);
   const api = "http://10.0.0.1:9090/api/v1";
@@ -175,5 +136,5 @@ test("a backup restores keys and tokens after all disks are lost", OPTIONS, asyn
   }
   await typeUntil("raft-kv get greeting", /^hello\n$/u);
   await assertServes(2);
-  assert.deepEqual([...untyped], [], "every block of the page was typed");
+  assert.deepEqual(untyped(), [], "every block of the page was typed");
 });

@@ -1,4 +1,5 @@
 /** Finds the commands and programs in a document for users. */
+import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./cluster-process.ts";
@@ -16,4 +17,17 @@ export function snippetsOf(document: string): readonly Snippet[] {
   return Array.from(markdown.matchAll(block), ([, language = "", text = "", answer]) => {
     return { language, text, answer };
   });
+}
+
+/** `block` returns the only block with these words. `untyped` lists the blocks never asked for. */
+export function pageOf(document: string) {
+  const blocks = snippetsOf(document).map(({ text }) => text);
+  const left = new Set(blocks);
+  const block = (words: string): string => {
+    const [found, ...more] = blocks.filter((text) => text.includes(words));
+    assert.ok(found !== undefined && more.length === 0, `one block of ${document} has ${words}`);
+    left.delete(found);
+    return found;
+  };
+  return { block, untyped: (): readonly string[] => [...left] };
 }

@@ -3,6 +3,7 @@
  * namespaces with a common switch. If those are not permitted, one machine uses five addresses
  * instead.
  */
+import assert from "node:assert/strict";
 import {
   type ChildProcess,
   execFileSync,
@@ -10,14 +11,16 @@ import {
   spawn,
   spawnSync,
 } from "node:child_process";
-import { closeSync, mkdirSync, openSync } from "node:fs";
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { until } from "../cluster-process.ts";
+import { freePorts } from "../../../../loadtest/free-ports.ts";
+import { PATIENCE_MS, serverScript, until } from "../cluster-process.ts";
 
 const DOCUMENTED = "10.0.0.";
-const OWN = "127.0.10.";
 const IDS = [1, 2, 3, 4, 5];
 const LIMIT_MS = 10_000;
+export const PATIENCE = { limitMs: 2 * PATIENCE_MS, everyMs: 250 };
 
 export interface Typed {
   readonly code: number;
@@ -26,21 +29,27 @@ export interface Typed {
 
 export class Machines {
   readonly #home: string;
-  readonly #env: NodeJS.ProcessEnv;
+  readonly #subnet: string;
   readonly #spaces: readonly ChildProcess[];
   readonly #running: ChildProcess[] = [];
 
-  private constructor(home: string, env: NodeJS.ProcessEnv, spaces: readonly ChildProcess[]) {
+  private constructor(home: string, subnet: string, spaces: readonly ChildProcess[]) {
     this.#home = home;
-    this.#env = env;
+    this.#subnet = subnet;
     this.#spaces = spaces;
   }
 
-  /** `home` has a folder for each machine, which is the working directory of its commands. */
-  static async start(home: string, env: NodeJS.ProcessEnv): Promise<Machines> {
+  /** Each machine has the command `raft-kv`, and a folder in which its commands run. */
+  static async start(): Promise<Machines> {
+    const home = mkdtempSync(join(tmpdir(), "raft-kv-walk-"));
+    const launcher = `#!/bin/sh\nexec '${process.execPath}' '${serverScript()}' "$@"\n`;
+    writeFileSync(join(home, "raft-kv"), launcher, { mode: 0o755 });
     for (const id of IDS) mkdirSync(join(home, `${id}`));
     const mayOwnNetworks = spawnSync("unshare", ["--net", "true"]).status === 0;
-    return new Machines(home, env, mayOwnNetworks ? await joinedNetworks() : []);
+    if (mayOwnNetworks) return new Machines(home, DOCUMENTED, await joinedNetworks());
+    // No other test has this port, so no other test gets these addresses.
+    const [port = 0] = await freePorts(1);
+    return new Machines(home, `127.${Math.floor(port / 256)}.${port % 256}.`, []);
   }
 
   get areApart(): boolean {
@@ -49,6 +58,26 @@ export class Machines {
 
   folder(id: number): string {
     return join(this.#home, `${id}`);
+  }
+
+  /** Replaces the documents' addresses with the real ones. */
+  addressed(text: string): string {
+    return text.replaceAll(DOCUMENTED, this.#subnet);
+  }
+
+  /** Types on the first machine. The text must succeed. */
+  async run(text: string): Promise<string> {
+    const { code, output } = await this.type(1, text);
+    assert.equal(code, 0, `${text}\n${output}`);
+    return output;
+  }
+
+  /** The documents make no promise about the speed of the machine. */
+  runUntil(text: string, wanted: RegExp): Promise<string> {
+    return until({ what: `${text} prints ${wanted}`, ...PATIENCE }, async () => {
+      const { output } = await this.type(1, text);
+      return wanted.test(output) ? output : undefined;
+    });
   }
 
   /** Runs a command until it ends. Resolves with both outputs together. */
@@ -76,18 +105,21 @@ export class Machines {
 
   #spawn(id: number, text: string, stdio: StdioOptions): ChildProcess {
     const space = this.#spaces[id];
-    const typed = space === undefined ? text.replaceAll(DOCUMENTED, OWN) : text;
+    const env = { PATH: `${this.#home}:${process.env["PATH"]}` };
     const enter = space === undefined ? [] : ["nsenter", "--target", `${space.pid}`, "--net"];
-    const [command = "", ...args] = [...enter, "sh", "-ec", typed];
-    return spawn(command, args, { cwd: this.folder(id), env: this.#env, stdio });
+    const [command = "", ...args] = [...enter, "sh", "-ec", this.addressed(text)];
+    return spawn(command, args, { cwd: this.folder(id), env, stdio });
   }
 
   async close(): Promise<void> {
-    const left = this.#running.filter(({ exitCode, signalCode }) => !(exitCode ?? signalCode));
+    const left = this.#running.filter(
+      ({ exitCode, signalCode }) => (exitCode ?? signalCode) === null,
+    );
     const ended = left.map((shell) => new Promise((resolve) => shell.once("exit", resolve)));
     for (const shell of left) shell.kill("SIGKILL");
     await Promise.all(ended);
     for (const space of this.#spaces) space.kill("SIGKILL");
+    rmSync(this.#home, { recursive: true, force: true });
   }
 }
 
