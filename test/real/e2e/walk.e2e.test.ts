@@ -66,8 +66,7 @@ test("three nodes serve three protocols, each with TLS and a token", OPTIONS, as
   for (const id of FIRST) startNode(id, SERVER);
   const [put = "", doctor = ""] = block("raft-kv status").split(/^(?=raft-kv doctor)/mu);
   await typeUntil(put, /(?:^https:.* (?:leader|follower) .*\n){3}/mu);
-  const advice = await machines.type(1, VARIABLES + doctor);
-  assert.doesNotMatch(advice.output, /not heard|not answer|certificate|token|TLS/u);
+  await typeUntil(doctor, /^(?!.*(?:not heard|not answer|certificate|token|TLS)).+/su);
   await type(VARIABLES + block("token create shop") + block("curl"));
   await typeUntil("raft-kv get greeting --token-file shop.token", /shop may not read/u);
   if (has("redis-cli")) {

@@ -74,9 +74,12 @@ export class Machines {
 
   /** The documents make no promise about the speed of the machine. */
   runUntil(text: string, wanted: RegExp): Promise<string> {
+    let output = "";
     return until({ what: `${text} prints ${wanted}`, ...PATIENCE }, async () => {
-      const { output } = await this.type(1, text);
+      ({ output } = await this.type(1, text));
       return wanted.test(output) ? output : undefined;
+    }).catch((cause: unknown) => {
+      throw new Error(`the last output was:\n${output}`, { cause });
     });
   }
 
