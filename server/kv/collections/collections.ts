@@ -159,15 +159,24 @@ export class Collections {
 
   headOf(key: ByteRange): Head | undefined {
     const record = this.find(key);
-    return record === undefined ? undefined : headIn(record.valueBytes);
+    return record === undefined ? undefined : this.decode(record);
   }
 
   /** Returns a copy of a head for an operation that may change it. */
   open(key: ByteRange): ChangingHead | undefined {
     const record = this.find(key);
     if (record === undefined) return undefined;
-    const { kind, id, length, bytes, stream } = headIn(record.valueBytes);
+    const { kind, id, length, bytes, stream } = this.decode(record);
     return { kind, id, length, bytes, stream, expiresAt: record.expiresAt };
+  }
+
+  protected decode({ valueBytes }: StoredRecord): Head {
+    return headIn(valueBytes);
+  }
+
+  /** Charges the meter as `find` would, for a head that the caller already has. */
+  chargeFind(): void {
+    if (this.heads.size > 0) this.elements.chargeFind?.();
   }
 
   /** Returns an id that no collection had before. */

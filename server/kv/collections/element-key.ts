@@ -42,7 +42,9 @@ const ELEMENT = 1;
 const PART = 2;
 const REVISION_BYTES = 6;
 const ID_BYTES = 10;
-const ORDER_AT = 1 + ID_BYTES;
+/** All keys of one collection begin with the same so many bytes. */
+export const COLLECTION_PREFIX_BYTES = 1 + ID_BYTES;
+const ORDER_AT = COLLECTION_PREFIX_BYTES;
 const SCORE_AT = ORDER_AT + 1;
 const SCORE_BYTES = 8;
 const GROUP_NUMBER_BYTES = 4;

@@ -72,8 +72,13 @@ const LENGTH_AT = 11;
 const BYTES_AT = 17;
 export const HEAD_BYTES = 23;
 
-export function writeHead({ kind, id, length, bytes, stream }: Head): ByteRange {
-  const range = newRange(HEAD_BYTES + (stream === undefined ? 0 : STREAM_STATE_BYTES));
+export function headBytes({ stream }: Head): number {
+  return HEAD_BYTES + (stream === undefined ? 0 : STREAM_STATE_BYTES);
+}
+
+export function writeHead(head: Head): ByteRange {
+  const { kind, id, length, bytes, stream } = head;
+  const range = newRange(headBytes(head));
   const { bytes: value, from } = range;
   if (stream !== undefined) writeStreamState(value, from + HEAD_BYTES, stream);
   value[from] = COLLECTION_KINDS.indexOf(kind);

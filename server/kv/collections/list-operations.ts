@@ -17,7 +17,7 @@ import type {
 } from "../command/list-operation.ts";
 import { type ByteRange, isSameKey, lengthOf, pooledCopyOf, textOf } from "../store/byte-range.ts";
 import type { StoredRecord } from "../store/record-store.ts";
-import { bytesOfRecord, recordBytes } from "../store/version.ts";
+import { recordBytes } from "../store/version.ts";
 import type { Budget } from "../transaction/budget.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { Collections, KeyStores } from "./collections.ts";
@@ -267,13 +267,12 @@ export class ListOperations {
     this.#budget.elements -= 1;
   }
 
+  /** The item must exist. */
   #remove(head: ChangingHead, place: ByteRange): void {
     const key = keyByName(head.id, place);
-    const record = this.#collections.elements.find(key);
-    if (record === undefined) return;
+    this.#collections.elements.chargeFind?.();
     head.length -= 1;
-    head.bytes -= bytesOfRecord(record);
-    this.#collections.removeElement(key);
+    head.bytes -= this.#collections.removeElement(key);
     this.#budget.elements -= 1;
   }
 

@@ -12,7 +12,7 @@ import type { CollectionId } from "./element-key.ts";
 import type { Head } from "./head.ts";
 import { nextId, ZERO_ID } from "./stream-id.ts";
 import { entryKey } from "./stream-key.ts";
-import { type GroupState, NEW_GROUP, type StreamState } from "./stream-records.ts";
+import { atMost, type GroupState, NEW_GROUP, type StreamState } from "./stream-records.ts";
 
 const NEW: StreamState = {
   ...{ last: ZERO_ID, deleted: ZERO_ID },
@@ -100,7 +100,9 @@ export class OpenStream {
     const { collections, records } = this.#keys;
     const expiresAt = collections.find(key)?.expiresAt ?? 0;
     const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
-    const { last, deleted, added, groups, groupsMade, isQueue } = this.state;
+    const { last, deleted, groups, groupsMade, isQueue } = this.state;
+    // A draft keeps the head without encoding it.
+    const added = atMost(this.state.added);
     const stream = { last, deleted, added, records: this.#records, groups, groupsMade, isQueue };
     const { id, length } = this;
     const head: Head = { kind: "stream", id, length, bytes: this.#bytes, stream };

@@ -2,6 +2,7 @@
  * Executes the operations on streams (command/stream-operation.ts): here those on entries, and in
  * group-operations.ts those on groups. Each costs what it touches, whatever the stream has.
  */
+
 import type { OperationResult } from "../answers/result.ts";
 import type {
   ChangeStreamOperation,
@@ -18,6 +19,7 @@ import type { KeyStores } from "./collections.ts";
 import { rangeOfCollection } from "./element-key.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { GroupOperations } from "./group-operations.ts";
+import type { Head } from "./head.ts";
 import { OpenStream } from "./open-stream.ts";
 import { ZERO_ID } from "./stream-id.ts";
 import { entryInKey, entryKey } from "./stream-key.ts";
@@ -53,12 +55,13 @@ export class StreamOperations {
    */
   change(
     operation: ChangeStreamOperation<ByteRange>,
+    head: Head | undefined,
     revision: number,
     moment: Moment,
   ): OperationResult {
     this.#shared.compared -= examinedInStream(this.#keys.collections, operation);
     this.#budget = this.#shared;
-    if (operation.at === undefined) return this.#change(operation, revision, moment);
+    if (operation.at === undefined) return this.#change(operation, head, revision, moment);
     const budget = new Budget();
     budget.begin();
     // With the last entry, this is less than all operations of a script may answer together, beyond
@@ -66,7 +69,7 @@ export class StreamOperations {
     budget.answerBytes = COMMAND_LIMITS.answerBytesMax / 2;
     const { elements, answerBytes } = budget;
     this.#budget = budget;
-    const result = this.#change(operation, revision, moment);
+    const result = this.#change(operation, head, revision, moment);
     this.#shared.elements -= elements - budget.elements;
     this.#shared.answerBytes -= answerBytes - budget.answerBytes;
     return result;
@@ -74,10 +77,11 @@ export class StreamOperations {
 
   #change(
     { key, at, change }: ChangeStreamOperation<ByteRange>,
+    head: Head | undefined,
     revision: number,
     moment: Moment,
   ): OperationResult {
-    const head = this.#keys.collections.headOf(key);
+    this.#keys.collections.chargeFind();
     const isMade =
       (change.does === "add" && !change.onlyExisting) ||
       (change.does === "create-group" && change.makesStream);

@@ -1,11 +1,16 @@
 /**
  * The keys that a draft has changed, with what is needed to undo that. They are found by their
- * hash, and only sorted when somebody reads a range, which most commands never do.
+ * hash, and only sorted when somebody reads a range, which most commands never do. A range within
+ * one collection leaves the elements of the others unsorted.
  */
+
 import { progressed } from "../../platform/progress.ts";
+import { COLLECTION_PREFIX_BYTES } from "../collections/element-key.ts";
 import type { ByteString } from "../store/record.ts";
 import type { StoredRecord } from "../store/record-store.ts";
-import { ChangeNode, withNode } from "./change-tree.ts";
+import { ChangeNode, type TextRange, withNode } from "./change-tree.ts";
+
+const GROUPS = 1_024;
 
 export class DraftChange extends ChangeNode {
   /** Whether the key is as in the store behind the draft. */
@@ -23,7 +28,8 @@ interface Former extends Pick<DraftChange, "record" | "isHiding"> {
 export class DraftChanges {
   readonly #byKey = new Map<ByteString, DraftChange>();
   #tree: ChangeNode | undefined;
-  #unsorted: DraftChange[] = [];
+  /** By `groupOf` their keys. */
+  readonly #unsorted = new Map<number, DraftChange[]>();
   /** The keys that were first changed in this period. */
   #fresh: DraftChange[] = [];
   /** The state at the beginning of this period of each other key that was changed in it. */
@@ -34,16 +40,23 @@ export class DraftChanges {
     return this.#byKey.size === 0;
   }
 
-  /** Undefined without changes. */
-  get tree(): ChangeNode | undefined {
-    if (this.#unsorted.length === 0) return this.#tree;
-    for (const change of this.#unsorted) {
+  /** Returns a tree that has at least the changes within a range. */
+  treeFor({ start, end }: TextRange): ChangeNode | undefined {
+    if (sharePrefix(start, end)) this.#sort(this.#unsorted.get(groupOf(start)) ?? []);
+    else if (this.#unsorted.size > 0) {
+      for (const group of this.#unsorted.values()) this.#sort(group);
+      this.#unsorted.clear();
+    }
+    return this.#tree;
+  }
+
+  /** Moves the changes into the tree. */
+  #sort(changes: DraftChange[]): void {
+    for (let change = changes.pop(); change !== undefined; change = changes.pop()) {
       progressed();
       change.isSorted = true;
       this.#tree = withNode(this.#tree, change);
     }
-    this.#unsorted = [];
-    return this.#tree;
   }
 
   find(key: ByteString): DraftChange | undefined {
@@ -95,7 +108,26 @@ export class DraftChanges {
     change.record = record;
     if (isCounted && change.isHiding === isHiding) return;
     change.isHiding = isHiding;
-    if (change.isSorted) this.#unsorted.push(change);
+    if (!change.isSorted) return;
     change.isSorted = false;
+    const group = groupOf(change.key);
+    const unsorted = this.#unsorted.get(group);
+    if (unsorted === undefined) this.#unsorted.set(group, [change]);
+    else unsorted.push(change);
   }
+}
+
+/** Keys with the same prefix have the same group. A collision only sorts some changes early. */
+function groupOf(key: ByteString): number {
+  const length = Math.min(key.length, COLLECTION_PREFIX_BYTES);
+  let hash = 0;
+  for (let at = 0; at < length; at += 1) hash = (31 * hash + key.charCodeAt(at)) & (GROUPS - 1);
+  return hash;
+}
+
+function sharePrefix(one: ByteString, other: ByteString): boolean {
+  const length = Math.min(one.length, other.length, COLLECTION_PREFIX_BYTES);
+  let at = 0;
+  while (at < length && one.charCodeAt(at) === other.charCodeAt(at)) at += 1;
+  return at === COLLECTION_PREFIX_BYTES;
 }

@@ -176,3 +176,23 @@ test("of a draft's deletions, the log gets the keys that exist, and checks the a
   log.apply(effects.command);
   assert.equal(log.machine.reader.withCollections.keyCount, 0);
 });
+
+test("effects that are next in the log check keys that may expire or are due, but no absent ones", () => {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(6);
+  const expiry = { kind: "ttl", ttlMs: 100 } as const;
+  const rest = { type: "binary", condition: { kind: "none" }, wantPrevious: false } as const;
+  log.apply(encodeRun([step({ kind: "put", key: "lock", value: "", expiry, ...rest })], {}));
+  const conditions = (key: string, isNext: boolean): number => {
+    const draft = log.machine.reader.draft(log.time, 0, log.time);
+    draft.describe(key);
+    const command = decodeCommand(draft.effects(false, isNext)?.command ?? Buffer.alloc(0));
+    assert(command.kind === "run" && command.run[0]?.kind === "block");
+    return command.run[0].compares.length;
+  };
+  assert.equal(conditions("absent", false), 1);
+  assert.equal(conditions("absent", true), 0);
+  assert.equal(conditions("lock", true), 1);
+  log.wait(100);
+  assert.equal(conditions("lock", true), 1, "the next entry may leave the key to a later one");
+});

@@ -1,7 +1,9 @@
 /** Tests that a draft of elements answers like a store with the same changes, and as cheaply. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
+import { COLLECTION_PREFIX_BYTES } from "../collections/element-key.ts";
 import { HashSum } from "../snapshot/hash-sum.ts";
 import { pooledRangeOf, rangeOf, textOf } from "../store/byte-range.ts";
 import { PackedStore } from "../store/packed/packed-store.ts";
@@ -47,8 +49,9 @@ class CountingStore extends PackedStore {
   }
 }
 
+/** Ten neighbours share the prefix of a collection. */
 function keyOf(number: number): string {
-  return String(number).padStart(5, "0");
+  return String(number).padStart(COLLECTION_PREFIX_BYTES + 1, "0");
 }
 
 /** Without a value, the key is removed. */
@@ -137,9 +140,9 @@ test("scans from changing bounds do not pass the elements that were removed", ()
   for (let number = 1_000; number < 4_000; number += 1) write(draft, keyOf(number), undefined);
   for (let number = 3_999; number >= 1_000; number -= 1) {
     const bound = rangeOf(keyOf(number));
-    assert.deepEqual(scanned(draft, { start: bound, end: undefined }, 1), ["04000=old"]);
+    assert.deepEqual(scanned(draft, { start: bound, end: undefined }, 1), [`${keyOf(4_000)}=old`]);
     assert.deepEqual(scanned(draft, { ...EVERYTHING, end: bound, reverse: true }, 1), [
-      "00999=old",
+      `${keyOf(999)}=old`,
     ]);
   }
   assert.ok(base.visited < 20_000, `${base.visited} records were passed`);
@@ -159,7 +162,8 @@ test("the changes stay balanced in any order of their keys, seed 1", () => {
       const key = keyOf(order(at));
       changes.set(changes.known(key) ?? changes.add(key), undefined, true);
     }
-    assert.ok((changes.tree?.height ?? 0) >= 12 && (changes.tree?.height ?? 0) <= 17);
+    const height = changes.treeFor({ start: "", end: "z" })?.height ?? 0;
+    assert.ok(height >= 12 && height <= 17);
   }
 });
 

@@ -8,7 +8,7 @@ import { revisionInKey } from "../collections/element-key.ts";
 import { type ByteRange, rangeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
-import { type ChangeNode, findRank, growthOf, sumsIn } from "./change-tree.ts";
+import { type ChangeNode, findRank, growthOf } from "./change-tree.ts";
 import { DraftStore } from "./draft-store.ts";
 import { textRangeOf } from "./merged-scan.ts";
 
@@ -46,19 +46,19 @@ export class DraftElements extends DraftStore {
 
   override count(range: KeyRange): number {
     this.meter?.spend(WORK.rank);
-    return this.#base.count(range) + growthOf(sumsIn(this.changeTree, textRangeOf(range)));
+    return this.#base.count(range) + growthOf(this.sumsIn(textRangeOf(range)));
   }
 
   override nth(range: KeyRange, place: number): StoredRecord | undefined {
     if (place <= SCANNED_MAX) return super.nth(range, place);
     this.meter?.spend(WORK.rank);
     const texts = textRangeOf(range);
-    const { added, hidden } = sumsIn(this.changeTree, texts);
+    const { added, hidden } = this.sumsIn(texts);
     if (added + hidden === 0) return this.#base.nth(range, place);
     const isReverse = range.reverse === true;
     const rank = isReverse ? this.#base.count(range) + added - hidden - 1 - place : place;
     if (rank < 0) return undefined;
-    const found = findRank(this.changeTree, texts, rank, (change) =>
+    const found = findRank(this.changesIn(texts), texts, rank, (change) =>
       this.#storedBetween(texts.start, change),
     );
     if (typeof found !== "number") return found;

@@ -16,34 +16,17 @@ import type { KeyedRecord, RecordNumbers, StoredRecord } from "../store/record-s
 const pool = new RangePool();
 let lastNumbers: RecordNumbers | undefined;
 
-export class DraftRecord implements StoredRecord {
-  readonly #bytes: Buffer;
-  readonly #keyAt: number;
-  readonly #valueAt: number;
-  readonly #end: number;
-  readonly #database: number;
+export abstract class DraftRecord implements StoredRecord {
   readonly #numbers: RecordNumbers;
 
-  constructor(key: ByteRange, value: ByteRange, numbers: RecordNumbers) {
-    const { bytes, from, to } = pool.take(lengthOf(key) + lengthOf(value));
-    this.#bytes = bytes;
-    this.#keyAt = from;
-    this.#valueAt = from + lengthOf(key);
-    this.#end = to;
-    copyRange(key, this.#bytes, this.#keyAt);
-    copyRange(value, this.#bytes, this.#valueAt);
-    this.#database = key.database ?? 0;
+  constructor(numbers: RecordNumbers) {
     if (lastNumbers === undefined || !areSame(numbers, lastNumbers)) lastNumbers = numbers;
     this.#numbers = lastNumbers;
   }
 
-  get key(): ByteRange {
-    return rangeIn(this.#database, { bytes: this.#bytes, from: this.#keyAt, to: this.#valueAt });
-  }
-
-  get valueBytes(): ByteRange {
-    return { bytes: this.#bytes, from: this.#valueAt, to: this.#end };
-  }
+  abstract get key(): ByteRange;
+  abstract get valueBytes(): ByteRange;
+  abstract get valueLength(): number;
 
   get value(): ByteString {
     return textOf(this.valueBytes);
@@ -89,6 +72,38 @@ export class DraftRecord implements StoredRecord {
 
   copyWithKey(): KeyedRecord {
     return { key: textOf(this.key), record: this.copy() };
+  }
+}
+
+export class CopiedRecord extends DraftRecord {
+  readonly #bytes: Buffer;
+  readonly #keyAt: number;
+  readonly #valueAt: number;
+  readonly #end: number;
+  readonly #database: number;
+
+  constructor(key: ByteRange, value: ByteRange, numbers: RecordNumbers) {
+    super(numbers);
+    const { bytes, from, to } = pool.take(lengthOf(key) + lengthOf(value));
+    this.#bytes = bytes;
+    this.#keyAt = from;
+    this.#valueAt = from + lengthOf(key);
+    this.#end = to;
+    copyRange(key, this.#bytes, this.#keyAt);
+    copyRange(value, this.#bytes, this.#valueAt);
+    this.#database = key.database ?? 0;
+  }
+
+  get key(): ByteRange {
+    return rangeIn(this.#database, { bytes: this.#bytes, from: this.#keyAt, to: this.#valueAt });
+  }
+
+  get valueBytes(): ByteRange {
+    return { bytes: this.#bytes, from: this.#valueAt, to: this.#end };
+  }
+
+  get valueLength(): number {
+    return this.#end - this.#valueAt;
   }
 }
 

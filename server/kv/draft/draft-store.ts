@@ -21,6 +21,7 @@ import {
   type KeyRange,
   type LoadedStore,
   nthByScan,
+  type RecordNumbers,
   type RecordStore,
   type RecordView,
   type StoredRecord,
@@ -28,9 +29,9 @@ import {
   type Written,
 } from "../store/record-store.ts";
 import { numbersOfWrite, recordBytes } from "../store/version.ts";
-import { type ChangeNode, growthOf, sumsIn } from "./change-tree.ts";
+import { type ChangeNode, growthOf, type Sums, sumsIn, type TextRange } from "./change-tree.ts";
 import { type DraftChange, DraftChanges } from "./draft-changes.ts";
-import { DraftRecord } from "./draft-record.ts";
+import { CopiedRecord, DraftRecord } from "./draft-record.ts";
 import { MergedScan, textRangeOf } from "./merged-scan.ts";
 
 /** Gets each record that comes or goes. */
@@ -52,6 +53,8 @@ export class DraftStore implements LoadedStore {
   changes = 0;
   /** Whether more was read than single keys, so that nothing says whether it is still the same. */
   hasReadRanges = false;
+  /** Whether a record counted as deleted because it is due. One entry deletes only some of them. */
+  hasSeenDue = false;
   /** The revisions of the records that were looked at, before any change; 0 without a record. */
   readonly seen = new Map<ByteString, number>();
   /** About how much memory `seen` uses, with the conditions that it becomes. */
@@ -147,10 +150,18 @@ export class DraftStore implements LoadedStore {
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
     this.meterChange(key, value);
+    return this.write(key, written, (numbers) => new CopiedRecord(key, value, numbers));
+  }
+
+  protected write(
+    key: ByteRange,
+    written: Written,
+    recordWith: (numbers: RecordNumbers, key: ByteString) => DraftRecord,
+  ): StoredRecord {
     const change = this.#open(key);
     const before = this.#before(key, change);
     const numbers = numbersOfWrite(before && numbersOfRecord(before), written);
-    const record = new DraftRecord(key, value, numbers);
+    const record = recordWith(numbers, change.key);
     this.#change(key, change, before, record);
     return record;
   }
@@ -184,7 +195,7 @@ export class DraftStore implements LoadedStore {
   count(range: KeyRange): number {
     if (!isWholeDatabase(range)) return countByScan(this, range);
     this.hasReadRanges = true;
-    return this.#base.count(range) + growthOf(sumsIn(this.changeTree, textRangeOf(range)));
+    return this.#base.count(range) + growthOf(this.sumsIn(textRangeOf(range)));
   }
 
   nth(range: KeyRange, place: number): StoredRecord | undefined {
@@ -215,7 +226,7 @@ export class DraftStore implements LoadedStore {
 
   isUnchanged(range: KeyRange, revision: number, left: { keys: number }): boolean | "unknown" {
     this.meter?.spend(WORK.watched);
-    const { added, hidden } = sumsIn(this.changeTree, textRangeOf(range));
+    const { added, hidden } = this.sumsIn(textRangeOf(range));
     return added + hidden === 0 && this.#base.isUnchanged(range, revision, left);
   }
 
@@ -246,6 +257,7 @@ export class DraftStore implements LoadedStore {
   #alive(record: StoredRecord | undefined): StoredRecord | undefined {
     if (record === undefined) return undefined;
     const isDue = record.expiresAt !== 0 && record.expiresAt <= this.#now;
+    this.hasSeenDue ||= isDue;
     return isDue ? undefined : record;
   }
 
@@ -275,13 +287,13 @@ export class DraftStore implements LoadedStore {
     key: ByteRange,
     change: DraftChange,
     before: StoredRecord | undefined,
-    record: StoredRecord | undefined,
+    record: DraftRecord | undefined,
   ): void {
     const keyBytes = change.isUndone ? CHANGE_BYTES + change.key.length : 0;
     // A command collects the names that it removes, and the store keeps each deletion for a while.
     const removedBytes = change.isUndone && record === undefined ? 2 * change.key.length : 0;
-    const length = record === undefined ? 0 : lengthOf(key) + lengthOf(record.valueBytes);
-    const lengthBefore = before === undefined ? 0 : lengthOf(key) + lengthOf(before.valueBytes);
+    const length = record === undefined ? 0 : lengthOf(key) + record.valueLength;
+    const lengthBefore = before === undefined ? 0 : lengthOf(key) + valueLengthOf(before);
     const freedBytes = memoryOf(change.record, lengthBefore);
     this.meter?.hold(keyBytes + removedBytes + memoryOf(record, length) - freedBytes);
     const added = (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
@@ -293,16 +305,17 @@ export class DraftStore implements LoadedStore {
     this.changes += 1;
   }
 
-  protected get changeTree(): ChangeNode | undefined {
-    return this.#changed.tree;
+  protected changesIn(range: TextRange): ChangeNode | undefined {
+    return this.#changed.treeFor(range);
+  }
+
+  protected sumsIn(range: TextRange): Sums {
+    return sumsIn(this.changesIn(range), range);
   }
 }
 
-/** A head is written with each change of its elements, so its size does not count. */
-export class DraftHeads extends DraftStore {
-  protected override meterChange(): void {
-    this.meter?.keyChanged(0);
-  }
+function valueLengthOf(record: StoredRecord): number {
+  return record instanceof DraftRecord ? record.valueLength : lengthOf(record.valueBytes);
 }
 
 function numbersOfRecord({ revision, createRevision, version }: StoredRecord) {

@@ -12,6 +12,7 @@ import { withRoom } from "../answers/result-room.ts";
 import { namedIn } from "../budget/bounds.ts";
 import { namedMaxOf, REPLY_EXCESS } from "../budget/budget.ts";
 import type { Meter } from "../budget/meter.ts";
+import { describe } from "../collections/described.ts";
 import { keyReader } from "../collections/key-reader.ts";
 import type { Block, Bytes, Compare, Operation, Run, Step } from "../command/operation.ts";
 import type { StreamTime } from "../command/stream-operation.ts";
@@ -186,12 +187,25 @@ export class Draft {
     };
   }
 
+  get #hasSeenDue(): boolean {
+    return this.#store.hasSeenDue || this.#heads.hasSeenDue;
+  }
+
   #changes(): number {
     return this.#store.changes + this.#heads.changes;
   }
 
   get(key: ByteString): KvRecord | undefined {
     return this.#store.find(passingRangeOf(key))?.copy();
+  }
+
+  /** Returns what a key has, without its value or its elements. */
+  describe(key: ByteString): KvRecord | undefined {
+    const range = passingRangeOf(key);
+    const record = this.#store.find(range);
+    if (record !== undefined) return describe(record, undefined);
+    const head = this.#heads.find(range);
+    return head && describe(head, head);
   }
 
   list(query: ListQuery): ListPage {
@@ -334,8 +348,10 @@ export class Draft {
   /**
    * Undefined if nothing was read or changed, unless an entry `isNeeded` for another reason. Reads
    * need an entry, too: only its commit shows that this node still led when it made them.
+   *
+   * `isNext`: the log gets no write before the effects. Keys may then expire, but none can appear.
    */
-  effects(isNeeded = false): Effects | undefined {
+  effects(isNeeded = false, isNext = false): Effects | undefined {
     const seen = new Set([...this.#store.seen.keys(), ...this.#heads.seen.keys()]);
     const hasRead = seen.size > 0 || this.hasReadRanges;
     if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
@@ -343,7 +359,8 @@ export class Draft {
     for (const key of seen) {
       // What changes an element also changes the head.
       const operand = this.#store.revisionOf(key) || this.#heads.revisionOf(key);
-      compares.push({ kind: "revision", key, operator: "=", operand });
+      const staysAbsent = operand === 0 && isNext && !this.#hasSeenDue;
+      if (!staysAbsent) compares.push({ kind: "revision", key, operator: "=", operand });
     }
     const context = this.#author === 0 ? {} : { principal: this.#author };
     const command = encodeEffects(compares, this.#steps, context, this.meter !== undefined);

@@ -30,8 +30,8 @@ export class MergedScan {
 
   /** `visitStored` gets the records of the store, and `visit` those of the draft. */
   scan(range: KeyRange, visitStored: Visit, visit: Visit): void {
-    const { tree } = this.#changes;
     const texts = textRangeOf(range);
+    const tree = this.#changes.treeFor(texts);
     const isReverse = range.reverse === true;
     let next = isReverse ? lastAdded(tree, texts.end) : firstAdded(tree, texts.start, false);
     let isOver = false;

@@ -2,7 +2,6 @@
 import type { BlockDone, StepResult } from "../answers/result.ts";
 import { REPLY_EXCESS } from "../budget/budget.ts";
 import type { Meter } from "../budget/meter.ts";
-import { Collections } from "../collections/collections.ts";
 import { bytesOfCollection } from "../collections/head.ts";
 import type { Block, Step } from "../command/operation.ts";
 import type { StoredRecord } from "../store/record-store.ts";
@@ -13,11 +12,12 @@ import { limitMetBy, limitMetInBlock } from "../transaction/limit-met.ts";
 import { limitsOf, withLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { DraftElements } from "./draft-elements.ts";
-import { DraftHeads, DraftStore } from "./draft-store.ts";
+import { DraftCollections, DraftHeads } from "./draft-heads.ts";
+import { DraftStore } from "./draft-store.ts";
 
 export class Overlay {
   readonly values: DraftStore;
-  readonly heads: DraftStore;
+  readonly heads: DraftHeads;
   readonly elements: DraftElements;
   /** The use of quotas with all changes. */
   readonly usage: Usage;
@@ -35,7 +35,7 @@ export class Overlay {
     this.values = new DraftStore(base.records, dueBy, counting(bytesOfRecord), meter);
     this.heads = new DraftHeads(heads, dueBy, counting(bytesOfCollection), meter);
     this.elements = new DraftElements(elements, meter, base.revision);
-    const collections = new Collections(this.heads, this.elements, deadlines);
+    const collections = new DraftCollections(this.heads, this.elements, deadlines);
     this.executor = base.draft({ records: this.values, collections }, usage, moment);
   }
 

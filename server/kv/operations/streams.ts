@@ -23,8 +23,8 @@ export const STREAM_ROWS: Rows<StreamOperation<unknown>["kind"]> = {
       takenBytes: zero,
     },
     growth: ({ collections }, operation) => [grownByStream(collections, operation)],
-    execute: ({ streams, revision, moment }, operation) =>
-      streams.change(operation, revision, moment),
+    execute: ({ streams, head, revision, moment }, operation) =>
+      streams.change(operation, head, revision, moment),
   },
   "read-stream": {
     code: 27,

@@ -53,6 +53,7 @@ import { type Protocol, Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { finish } from "../steps.ts";
 import { nowOf } from "../streams/reading.ts";
+import type { ReplyCache } from "./reply-cache.ts";
 import { scriptSession } from "./script-session.ts";
 
 /** Groups whose commands need a connection or the node, except for those below. */
@@ -87,6 +88,7 @@ export interface DispatcherParts {
   readonly outbox: Outbox;
   /** Gets the keys of all writes. */
   readonly written?: Keys<ByteString>[] | undefined;
+  readonly replies?: ReplyCache | undefined;
 }
 
 export class Dispatcher {
@@ -102,8 +104,10 @@ export class Dispatcher {
   readonly #clocks: Clocks;
   readonly #session: Session;
   readonly #written: DispatcherParts["written"];
+  readonly #replies: ReplyCache | undefined;
 
-  constructor({ table, draft, caller, clocks, outbox, written }: DispatcherParts) {
+  constructor({ table, draft, caller, clocks, outbox, written, replies }: DispatcherParts) {
+    this.#replies = replies;
     this.#written = written;
     this.#table = table;
     this.#draft = draft;
@@ -130,20 +134,24 @@ export class Dispatcher {
 
   /** Returns the complete reply. */
   carryOut(words: readonly ByteString[], options: DispatchOptions): ByteString {
-    const reply = new Reply();
-    reply.protocol = options.protocol;
+    const { protocol, isScript } = options;
     const name = words[0] ?? "";
     const command = this.#table.named(name);
     const refusal = this.#table.earlyText(name) ?? refusalOf(words, command, options);
-    if (refusal !== undefined || command === undefined) reply.error(refusal ?? "");
-    else {
-      const action =
-        badKeyOf(words, command, this.#table.featureLevel) ?? this.#compile(words, command);
-      const isUnknown = action.kind === "now" && action.isUnknown === true && options.isScript;
-      if (isUnknown) reply.error(UNKNOWN_COMMAND);
-      else this.#act(action, reply);
-    }
-    return reply.take();
+    if (refusal !== undefined || command === undefined) return `-${refusal}\r\n`;
+    const keyed = withKeysIn(this.#session.database.number, words, command);
+    const cached = this.#replies?.find(keyed, protocol);
+    if (cached !== undefined) return cached;
+    const action =
+      badKeyOf(words, command, this.#table.featureLevel) ?? this.#compile(words, keyed, command);
+    const reply = new Reply();
+    reply.protocol = protocol;
+    if (action.kind === "now" && action.isUnknown === true && isScript)
+      reply.error(UNKNOWN_COMMAND);
+    else this.#act(action, reply);
+    const text = reply.take();
+    this.#replies?.offer(keyed, protocol, action, text);
+    return text;
   }
 
   /** Whether the caller has the rights for a command. Undefined if there is no such command. */
@@ -152,12 +160,12 @@ export class Dispatcher {
     if (command === undefined) return undefined;
     const options = { protocol: 2, isReadOnly: false, isScript: true } as const;
     if (refusalOf(words, command, options) !== undefined) return false;
-    const action = this.within(() => this.#compile(words, command));
+    const keyed = withKeysIn(this.#session.database.number, words, command);
+    const action = this.within(() => this.#compile(words, keyed, command));
     return action !== NO_KEYS && action !== NO_CHANNEL;
   }
 
-  #compile(words: readonly ByteString[], command: Command): Action {
-    const keyed = withKeysIn(this.#session.database.number, words, command);
+  #compile(words: readonly ByteString[], keyed: readonly ByteString[], command: Command): Action {
     const action = command.compile(keyed.slice(1), this.#session);
     const caller = this.#caller;
     if (caller === EVERYBODY || caller.isAdmin) return action;
@@ -206,22 +214,25 @@ export class Dispatcher {
   }
 
   #read(action: Extract<Action, { kind: "read" }>, reply: Reply): void {
-    const { withCollections } = this.#draft;
+    const draft = this.#draft;
     const found: (KvRecord | undefined)[] = [];
     let bytes = 0;
     for (const key of action.keys) {
-      const shown = shownOf(withCollections.get(key), action);
+      const shown =
+        action.keysOnly === true
+          ? draft.describe(key)
+          : shownOf(draft.withCollections.get(key), action);
       if (shown === "wrong-type") {
         reply.error(WRONG_TYPE);
         return;
       }
-      if (action.keysOnly !== true) bytes += shown?.value.length ?? 0;
+      bytes += shown?.value.length ?? 0;
       if (bytes > RESP_LIMITS.scriptKeptBytesMax) {
         this.limitsMet += 1;
         reply.error(TOO_MUCH_TO_READ);
         return;
       }
-      found.push(action.keysOnly === true && shown?.value ? { ...shown, value: "" } : shown);
+      found.push(shown);
     }
     finish(action.answer(found, reply, this.#clocks));
   }

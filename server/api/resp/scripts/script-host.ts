@@ -35,6 +35,7 @@ import {
 } from "./call-text.ts";
 import { Interpreter } from "./interpreter.ts";
 import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
+import { ReplyCache } from "./reply-cache.ts";
 import { ScriptTexts } from "./script-texts.ts";
 import { TOO_MUCH, UnitRun } from "./unit-run.ts";
 import {
@@ -76,6 +77,12 @@ interface Answered {
   /** The number of steps of the draft up to here. */
   readonly end: number;
   readonly outbox: Outbox | undefined;
+}
+
+/** What the calls of one author share when they run together. */
+interface Batch {
+  readonly draft: Draft;
+  readonly replies: ReplyCache;
 }
 
 export class ScriptHost implements CallRunner<KvResult> {
@@ -131,6 +138,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
     const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong, roomBytes);
+    const batch: Batch = { draft, replies: new ReplyCache(draft) };
     const [ran, answers]: [number[], (readonly Answered[])[]] = [[], []];
     this.#steps = 0;
     this.#work = 0;
@@ -145,7 +153,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       const answered =
         memoryOf(wordCountOf(payload), payload.length) > RESP_LIMITS.requestBytesMax
           ? [{ text: `-${TOO_LARGE_FOR_NODE}\r\n`, end: draft.stepCount, outbox: undefined }]
-          : this.#answer(decodeCallText(payload), draft, caller, ran.length === 0, room);
+          : this.#answer(decodeCallText(payload), batch, caller, ran.length === 0, room);
       if (draft.needsAlone && !isAlone) return "alone";
       if (answered === undefined && ran.length === 0) return "long";
       if (answered === undefined) break;
@@ -154,7 +162,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     }
     // Without an entry, the scripts would count as not run if this node fails, and publish again.
     const hasMessages = answers.some((units) => units.some(({ outbox }) => outbox?.hasMessages));
-    const effects = draft.effects(hasMessages);
+    const effects = draft.effects(hasMessages, isAlone && !isLong);
     return {
       ran,
       command: effects?.command,
@@ -165,11 +173,12 @@ export class ScriptHost implements CallRunner<KvResult> {
   /** Undefined if it is long, or does not fit to the other calls. Replies have `room` bytes. */
   #answer(
     call: CallText,
-    draft: Draft,
+    batch: Batch,
     caller: Caller | undefined,
     isFirst: boolean,
     room: number,
   ): readonly Answered[] | undefined {
+    const { draft, replies } = batch;
     for (const text of call.scripts) this.#scripts.add(text);
     if (!call.isLastTry && !call.units.every((unit) => this.#knowsScripts(unit))) {
       return [{ text: NEEDS_SCRIPTS, end: draft.stepCount, outbox: undefined }];
@@ -182,12 +191,13 @@ export class ScriptHost implements CallRunner<KvResult> {
       let { text, isUndone, keys } =
         caller === undefined
           ? UNAUTHORIZED
-          : this.#runUnit(unit, call, draft, caller, outbox, room);
+          : this.#runUnit(unit, call, batch, caller, outbox, room);
       replyBytes += keys.length + text.length + REPLY_HEAD_BYTES;
       this.#work += draft.meter?.work ?? 0;
       const problem = problemOf(draft, text, replyBytes > room ? room : undefined);
       if (problem !== undefined || isUndone) {
         draft.undo();
+        replies.clear();
         outbox.clear();
         keys = "";
       }
@@ -217,7 +227,7 @@ export class ScriptHost implements CallRunner<KvResult> {
   #runUnit(
     unit: Unit,
     { protocol, wantsKeys }: CallText,
-    draft: Draft,
+    { draft, replies }: Batch,
     caller: Caller,
     outbox: Outbox,
     replyBytesMax: number,
@@ -230,6 +240,8 @@ export class ScriptHost implements CallRunner<KvResult> {
     const written: Keys<ByteString>[] | undefined = wantsKeys ? [] : undefined;
     const run = new UnitRun({
       written,
+      // The audit log also names the writes that change nothing.
+      replies: wantsKeys ? undefined : replies,
       replyBytesMax,
       stepsMax: isLong ? Number.MAX_SAFE_INTEGER : STEPS_MAX,
       draft,

@@ -16,7 +16,7 @@ import type { ScriptTexts } from "./script-texts.ts";
 import { shebangOf } from "./shebang.ts";
 import type { WorkLimit } from "./work-limit.ts";
 
-interface UnitRunParts extends Pick<DispatcherParts, "written"> {
+interface UnitRunParts extends Pick<DispatcherParts, "replies" | "written"> {
   readonly draft: Draft;
   readonly caller: Caller;
   readonly protocol: Protocol;
@@ -52,9 +52,9 @@ export class UnitRun {
 
   constructor(parts: UnitRunParts) {
     this.#parts = parts;
-    const { table, draft, caller, outbox, written, clusterTime, timeUs } = parts;
+    const { table, draft, caller, outbox, written, replies, clusterTime, timeUs } = parts;
     const clocks: Clocks = { clusterTime, wallTimeMs: Math.floor(timeUs / 1_000) };
-    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox, written });
+    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox, written, replies });
   }
 
   /** Returns its complete reply, which is the error of `excess` if the unit must be undone. */

@@ -43,6 +43,8 @@ export class Leaf {
   #cellsAt = 0;
   /** The size of the cells with whole keys. */
   #plainBytes = 0;
+  /** The index at which the last search ended. */
+  #finger = 0;
   /** By index, if any cell has a long value. */
   #longValues: (Buffer | undefined)[] | undefined;
 
@@ -69,13 +71,17 @@ export class Leaf {
     const hint = hintOf(key.bytes, key.from + this.#prefixLength, key.to);
     let low = 0;
     let high = this.count;
-    while (low < high) {
-      const middle = (low + high) >> 1;
+    // Queues and the fields of one hash are used in order, so most keys lie beside the last one.
+    let middle = Math.min(this.#finger, high - 1);
+    for (let isFirst = true; low < high; isFirst = false) {
+      this.#finger = middle;
       const order = hint - hintAt(slots, middle) || this.#compareWithCell(key, middle);
       if (order === 0) return middle;
       if (order < 0) high = middle;
       else low = middle + 1;
+      middle = isFirst ? middle + Math.sign(order) : (low + high) >> 1;
     }
+    this.#finger = low;
     return ~low;
   }
 
