@@ -24,6 +24,8 @@ const FREE_BYTES_MIN = 512;
 const UNUSED_PART_MAX = 2 / 3;
 /** The same at the end of a queue, whose other cells will soon be gone, too. */
 const DRAINED_PART_MAX = 3;
+/** A page also shrinks when it exceeds what `--state-bytes-max` counts by this part. */
+const UNCOUNTED_PART_MAX = 1 / 4;
 const NO_PAGE: Buffer = Buffer.alloc(0);
 
 /** The cells of a leaf from one index up to another. */
@@ -122,12 +124,12 @@ export class Leaf {
       cell.write(this.#page, offset, this.#prefixLength);
       this.#plainBytes += growth;
     }
-    if (growth < 0) this.#shrink(UNUSED_PART_MAX);
+    if (growth < 0) this.#shrink(false);
   }
 
   remove(index: number): void {
     this.#unlink(index);
-    this.#shrink(index === 0 || index === this.count ? DRAINED_PART_MAX : UNUSED_PART_MAX);
+    this.#shrink(index === 0 || index === this.count);
   }
 
   /** Returns the leaf that takes over the page. This one keeps its records for the holds. */
@@ -214,9 +216,13 @@ export class Leaf {
     if (longValue !== undefined) this.#pages.free(longValue, 1);
   }
 
-  #shrink(unusedPartMax: number): void {
+  #shrink(isAtEnd: boolean): void {
     const used = usedBytes(this.count, this.#plainBytes, this.#prefixLength);
-    if (this.#page.length - used > unusedPartMax * used + 2 * FREE_BYTES_MIN) this.#repack();
+    const counted = usedBytes(this.count, this.#plainBytes, 0);
+    const bytesMax = isAtEnd
+      ? (1 + DRAINED_PART_MAX) * used
+      : Math.min((1 + UNUSED_PART_MAX) * used, (1 + UNCOUNTED_PART_MAX) * counted);
+    if (this.#page.length > bytesMax + 2 * FREE_BYTES_MIN) this.#repack();
   }
 
   #repack(coming?: NewCell, isLast = false): void {

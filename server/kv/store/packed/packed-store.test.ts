@@ -47,6 +47,15 @@ test("memory shrinks with shorter values and with scattered removals", () => {
   assert.ok(store.memoryBytes >= 0 && store.memoryBytes < 2_000, `${store.memoryBytes} bytes`);
 });
 
+test("memory stays near the counted size while long values are removed", () => {
+  const store = filled(undefined, 500);
+  for (let n = 0; n < COUNT / 2; n += 1) {
+    store.remove(keyOf(scattered(n)), store.revision);
+    const times = store.memoryBytes / (store.recordBytes - store.size * store.savedBytes);
+    assert.ok(times < 1.35, `${times} times the count after ${n} removals`);
+  }
+});
+
 test("a hold costs no page for a few writes to it, and each page at most once", () => {
   const store = filled();
   const { memoryBytes } = store;
