@@ -1,3 +1,4 @@
+import { onProgress, progressed, stepsFor } from "../platform/progress.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../storage/testing/manual-clock.ts";
@@ -77,5 +78,24 @@ test("Garbage is collected within long work that began far from the limit", () =
   assert.equal(time.reads, 11);
   [time.ms, process.resident] = [100, 2_000];
   for (let left = 16; left > 0; left -= 1) process.progressed();
+  assert.equal(process.collections, 1);
+});
+
+test("One large copy is enough for a look at the memory, even far from the limit", (context) => {
+  const process = { ms: 0, resident: 0, collections: 0 };
+  const stop = collectNearLimit({
+    clock: { now: () => process.ms, every: () => ({ cancel: () => {} }) },
+    onProgress,
+    memoryBytes: 2_048 * MIB,
+    residentBytes: () => process.resident * MIB,
+    allocatedBytes: () => process.resident * MIB,
+    collect: () => {
+      process.collections += 1;
+    },
+  });
+  context.after(stop);
+  progressed(stepsFor(MIB));
+  Object.assign(process, { ms: 100, resident: 2_000 });
+  progressed(stepsFor(MIB));
   assert.equal(process.collections, 1);
 });

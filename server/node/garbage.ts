@@ -5,7 +5,7 @@
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Clock } from "../../raft/index.ts";
-import { pausing } from "../platform/progress.ts";
+import { type ProgressListener, pausing } from "../platform/progress.ts";
 
 const MIB = 1024 * 1024;
 /** What the largest request may need at once. */
@@ -15,7 +15,7 @@ const GROWTH_BYTES = 16 * MIB;
 const IDLE_LOOK_MS = 100;
 /** Within work, so much time is enough to copy tens of megabytes. */
 const LOOK_MS = 10;
-/** Far from the limit, only one of so many reports of progress reads the clock. */
+/** Far from the limit, only one of so many reports of small steps reads the clock. */
 const FAR_REPORTS = 16;
 /** Collections get a third of the time at most. */
 const PAUSE_TIMES = 2;
@@ -23,7 +23,7 @@ const PAUSE_TIMES = 2;
 export interface GarbageParts {
   readonly clock: Pick<Clock, "every" | "now">;
   /** One command makes most of its garbage before any timer can run. */
-  readonly onProgress: (listener: () => void) => () => void;
+  readonly onProgress: (listener: ProgressListener) => () => void;
   readonly memoryBytes: number;
   readonly residentBytes: () => number;
   /** The heap and the buffers. Unlike the resident memory, they shrink with each collection. */
@@ -52,9 +52,9 @@ export function collectNearLimit(parts: GarbageParts): () => void {
     leastBytes = allocatedBytes();
     nextMs = clock.now() + PAUSE_TIMES * (clock.now() - sinceMs);
   };
-  const progressed = (): void => {
+  const progressed: ProgressListener = (_isPausing, isLarge = false) => {
     reports = (reports + 1) % FAR_REPORTS;
-    if (!isFar || reports === 0) look();
+    if (!isFar || isLarge || reports === 0) look();
   };
   const [timer, unsubscribe] = [clock.every(IDLE_LOOK_MS, look), onProgress(progressed)];
   return () => {

@@ -7,8 +7,8 @@
 /** Listeners read the clock, which costs more than most steps. */
 const STEPS_PER_CALL = 32;
 
-/** `isPausing`: no step may follow for a while. */
-export type ProgressListener = (isPausing?: boolean) => void;
+/** `isPausing`: no step may follow for a while. `isLarge`: the last step copies many bytes. */
+export type ProgressListener = (isPausing?: boolean, isLarge?: boolean) => void;
 
 const listeners = new Set<ProgressListener>();
 let stepsLeft = STEPS_PER_CALL;
@@ -18,7 +18,7 @@ export function progressed(steps = 1): void {
   stepsLeft -= steps;
   if (stepsLeft > 0) return;
   stepsLeft = STEPS_PER_CALL;
-  for (const listener of listeners) listener();
+  for (const listener of listeners) listener(false, steps >= STEPS_PER_CALL);
 }
 
 /** Reports that a stretch without steps begins, such as a collection of garbage. */

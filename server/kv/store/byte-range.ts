@@ -1,6 +1,7 @@
 /**
  * Bytes in a buffer that belongs to other code: a key in a log entry, a value in the store. They
- * must be read or copied at once, since the buffer may have other contents later.
+ * must be read or copied at once, since the buffer may have other contents later. Stores remember
+ * their last key by the identity of its range, so a range must never be used again for other bytes.
  */
 
 import { databaseOf, keyIn } from "./database.ts";
