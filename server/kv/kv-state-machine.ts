@@ -70,6 +70,8 @@ const SLICE_WORK = 24_000;
 export class KvStateMachine implements StateMachine<KvResult> {
   /** How protocols look at the state. */
   readonly reader: KvReader;
+  /** Only affects `stateBytes`. */
+  peers: { readonly hasUnpackedPeer: boolean } = { hasUnpackedPeer: false };
   readonly #sessionLimits: SessionLimits;
   readonly #featureLevelMax: number;
   readonly #window: HistoryWindow;
@@ -133,9 +135,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.recordBytes - this.#executor.collections.elements.size * this.#savedBytes();
   }
 
-  /** Below level 7, a member may run a release that does not pack, and must hold the state, too. */
+  get isUnpacked(): boolean {
+    return this.#executor.collections.elements.savedBytes === undefined;
+  }
+
+  /** Every member must hold the state. Below level 7, one may run a release that does not pack. */
   #savedBytes(): number {
-    return this.featureLevel < LEVEL_7 ? 0 : (this.#executor.collections.elements.savedBytes ?? 0);
+    if (this.featureLevel < LEVEL_7 || this.peers.hasUnpackedPeer) return 0;
+    return this.#executor.collections.elements.savedBytes ?? 0;
   }
 
   /** The memory used by the records, including their history. */

@@ -1,7 +1,7 @@
-import { onProgress, progressed, stepsFor } from "../platform/progress.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../storage/testing/manual-clock.ts";
+import { onProgress, progressed, stepsFor } from "../platform/progress.ts";
 import { collectNearLimit } from "./garbage.ts";
 
 const MIB = 1024 * 1024;

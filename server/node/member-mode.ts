@@ -76,8 +76,8 @@ export function serveMachine(
   { machine, keeper, store, acceptsCommand, quota, stateBytesMax }: Served,
 ): Mode {
   const { config, clock, random, log, insight, channels, discovery } = context;
-  const parts = { config, clock, random, log, insight, channels, discovery, fail: context.fail };
-  const port = new PeerPort({ ...parts, identity: storage.identity, snapshots: storage });
+  const [{ identity }, { isUnpacked }] = [storage, store];
+  const port = new PeerPort({ ...context, discovery, isUnpacked, identity, snapshots: storage });
   const clocks: Clocks = {
     get clusterTime() {
       return replica.clusterTime;
@@ -126,6 +126,7 @@ export function serveMachine(
     onDiverged: diverged,
     onCalledBack: calledBack,
   });
+  store.peers = replica;
   return {
     replica,
     reader: store.reader,

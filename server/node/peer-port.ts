@@ -36,6 +36,8 @@ export interface PeerPortParts {
   readonly insight: Insight;
   readonly channels: Channels;
   readonly discovery: NodeContext["discovery"];
+  /** See `PeerInfo`. */
+  readonly isUnpacked?: boolean;
   /** Ends the process. */
   readonly fail: (error: Error) => void;
 }
@@ -63,6 +65,7 @@ export class PeerPort {
         peerAddress: config.own.peer,
         featureLevel: FEATURE_LEVEL_MAX,
         resultBytesMax: RESULT_BYTES_MAX,
+        isUnpacked: this.#parts.isUnpacked,
         secrets: this.#secrets,
       },
       network: new HttpNetwork(clock, {

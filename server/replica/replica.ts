@@ -88,6 +88,10 @@ export class Replica<Result> implements MembershipView {
     appliedEntries(this.#parts.node, this.#options.storage, from, done);
   }
 
+  get hasUnpackedPeer(): boolean {
+    return this.#parts.requests.room.hasUnpackedPeer;
+  }
+
   /** `listener` is called after each turn that changed the state machine. */
   onAdvance(listener: () => void): void {
     this.#loop.onAdvance(listener);

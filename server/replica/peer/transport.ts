@@ -18,6 +18,8 @@ export interface PeerInfo {
   readonly featureLevel: number;
   /** The largest result that its memory allows. Releases up to 0.3.0 do not say. */
   readonly resultBytesMax?: number | undefined;
+  /** Its engine does not pack the elements of collections. */
+  readonly isUnpacked?: boolean | undefined;
 }
 
 /** The facts that a caller names about itself in its handshake. */

@@ -84,6 +84,30 @@ test("a cluster of three engines, one of them from a file of the user's", async 
   }
 });
 
+test("elements count as unpacked on every node while one member has another engine", async () => {
+  const cluster = await startCluster({ nodes: 3 });
+  try {
+    await cluster.settled(PATIENCE_MS);
+    const kv = clientOf(cluster);
+    await kv.changeElements("h", { type: "hash", add: [{ name: "a", value: "1" }] });
+    await kv.close();
+    const packed = 306;
+    for (const [engine, bytes] of Object.entries({ "skip-list": packed + 244, memory: packed })) {
+      await cluster.end(1, "SIGKILL");
+      cluster.start(1, ["--engine", engine]);
+      await cluster.settled(PATIENCE_MS);
+      const line = new RegExp(`^raft_kv_state_bytes(\\{.*\\})? ${bytes}$`, "mu");
+      await until({ what: `all nodes count ${bytes} bytes`, limitMs: PATIENCE_MS }, async () => {
+        const pages = await Promise.all([1, 2, 3].map((id) => ask(cluster, id, "/metrics")));
+        return pages.every(({ body }) => line.test(body)) ? true : undefined;
+      });
+    }
+  } finally {
+    await cluster.endAll("SIGKILL");
+    cluster.dispose();
+  }
+});
+
 test("an engine that throws ends its own process with its error; the others go on", async () => {
   const cluster = await startCluster({ nodes: 3 });
   try {

@@ -9,7 +9,10 @@ async function replyTo(script: string): Promise<string> {
   await client.command("HSET", "h", "a", "1", "b", "2");
   await client.command("ZADD", "z", "1", "m");
   const reply = await client.command("EVAL", `local c = redis.call ${script}`, "0");
-  return reply.replaceAll(/[$*]\d+\r\n/gu, "").replaceAll("\r\n", " ").trim();
+  return reply
+    .replaceAll(/[$*]\d+\r\n/gu, "")
+    .replaceAll("\r\n", " ")
+    .trim();
 }
 
 for (const [change, expected] of [

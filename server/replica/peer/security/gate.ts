@@ -160,8 +160,8 @@ export class HandshakeGate {
 
   #answer(proof: CallProof, refusal: ProvenRefusal | undefined): Headers {
     const { self, isFresh } = this.#options;
-    const { id, incarnation, featureLevel, resultBytesMax } = self;
-    const info = { id, incarnation, featureLevel, resultBytesMax, fresh: isFresh() };
+    const { id, incarnation, featureLevel, resultBytesMax, isUnpacked } = self;
+    const info = { id, incarnation, featureLevel, resultBytesMax, isUnpacked, fresh: isFresh() };
     return proof.provenAnswer(answerHeaders({ info, refusal }));
   }
 }

@@ -71,6 +71,7 @@ export interface LocalPeer {
   readonly featureLevel: number;
   /** See `PeerInfo`. */
   readonly resultBytesMax?: number;
+  readonly isUnpacked?: boolean | undefined;
   /** The cluster's secret; two while it is being replaced. */
   readonly secrets: readonly string[];
 }
@@ -123,8 +124,9 @@ export const VERSIONS_HEADER = "x-raft-versions";
 export const FROM_HEADER = "x-raft-from";
 const PROOF_HEADER = "x-raft-proof";
 const NOTE_HEADER = "x-raft-note";
-/** Outside the proof, which older releases compute without it. It can only lower a limit. */
+/** Outside the proof, which older releases compute without them. Both only lower a limit. */
 const RESULT_BYTES_HEADER = "x-raft-result-bytes";
+const UNPACKED_HEADER = "x-raft-unpacked";
 
 const HEADER = {
   versions: VERSIONS_HEADER,
@@ -179,6 +181,7 @@ const answerSchema = z.object({
   [ANSWER_HEADER.featureLevel]: unsigned,
   [ANSWER_HEADER.verdict]: z.enum(VERDICTS),
   [RESULT_BYTES_HEADER]: unsigned.optional(),
+  [UNPACKED_HEADER]: flag.optional(),
 });
 
 /** A call for which another thread fetches the challenge, and computes the proof. */
@@ -322,6 +325,7 @@ export function answerHeaders({ info, refusal }: Answer): Headers {
     ...(info.resultBytesMax !== undefined && {
       [RESULT_BYTES_HEADER]: String(info.resultBytesMax),
     }),
+    ...(info.isUnpacked === true && { [UNPACKED_HEADER]: "true" }),
   };
 }
 
@@ -337,6 +341,7 @@ export function readAnswer(headers: ReceivedHeaders): Answer | undefined {
       fresh: parsed.data[ANSWER_HEADER.fresh],
       featureLevel: swapProvisional(parsed.data[ANSWER_HEADER.featureLevel]),
       ...(resultBytesMax !== undefined && { resultBytesMax }),
+      ...(parsed.data[UNPACKED_HEADER] === true && { isUnpacked: true }),
     },
     refusal: verdict === ACCEPTED ? undefined : verdict,
   };
