@@ -40,6 +40,11 @@ export class DraftChanges {
     return this.#byKey.size === 0;
   }
 
+  /** The present root. The tree still has what `treeFor` has sorted since the last change. */
+  get tree(): ChangeNode | undefined {
+    return this.#tree;
+  }
+
   /** Returns a tree that has at least the changes within a range. */
   treeFor({ start, end }: TextRange): ChangeNode | undefined {
     if (sharePrefix(start, end)) this.#sort(this.#unsorted.get(groupOf(start)) ?? []);

@@ -203,3 +203,14 @@ test("the records of a draft do not keep the keys of its reads in memory", () =>
   }
   assert.ok(buffers.size <= 2, `${buffers.size} buffers`);
 });
+
+test("a scan misses nothing if its visits read other collections", () => {
+  const draft = new DraftElements(new CountingStore());
+  for (let number = 0; number < 200; number += 1) write(draft, keyOf(number), "new");
+  let visits = 0;
+  draft.scan({ start: rangeOf(keyOf(100)), end: rangeOf(keyOf(109)) }, () => {
+    visits += 1;
+    return draft.count(EVERYTHING) === 200;
+  });
+  assert.equal(visits, 9);
+});
