@@ -12,6 +12,7 @@ import { runAtLevel5 } from "./level-5/runs.ts";
 import { hasBudget, type KvState } from "./present-state.ts";
 import { SESSIONS_MAX } from "./system/system-space.ts";
 import type { RecordExecutor } from "./transaction/executor.ts";
+import { LEVEL_5_LIMITS } from "./transaction/limits.ts";
 
 const MALFORMED: KvResult = { kind: "malformed" };
 const NO_TOKEN: KvResult = { kind: "refused", reason: "no-token", at: 0 };
@@ -99,10 +100,9 @@ export class Commands {
       case "lease":
         return this.#executor.requestLease(command.request, command.author);
       case "nested":
-        return (hasBudget(this.#state) ? this.#budgeted : this.#executor).nested(
-          command.transaction,
-          command.author,
-        );
+        return hasBudget(this.#state)
+          ? this.#budgeted.nested(command.transaction, command.author)
+          : this.#executor.nested(command.transaction, command.author, LEVEL_5_LIMITS);
       case "open-session":
         return this.#openSession(command, entry);
       case "compact":

@@ -209,4 +209,4 @@ export {
 export { HISTORY_LEVEL } from "./transaction/executor.ts";
 export { parseInteger } from "./transaction/integer.ts";
 export { limitMetBy } from "./transaction/limit-met.ts";
-export { COMMAND_LIMITS } from "./transaction/limits.ts";
+export { LEVEL_5_LIMITS } from "./transaction/limits.ts";

@@ -45,6 +45,7 @@ import { keptFrom } from "./store/version.ts";
 import { SESSIONS_MAX, type SystemReader } from "./system/system-space.ts";
 import type { Used } from "./system/usage.ts";
 import type { RecordExecutor } from "./transaction/executor.ts";
+import { type CommandLimits, LEVEL_5_LIMITS } from "./transaction/limits.ts";
 
 /** What the log has led to; its parts change, and a snapshot replaces them. */
 export interface KvState {
@@ -176,8 +177,9 @@ export class PresentState implements KvReader {
 
   evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused {
     const { executor } = this.#state;
-    const evaluate = (): NestedDone | Refused => executor.evaluateNested(transaction);
-    if (roomBytes === undefined || !hasBudget(this.#state)) return evaluate();
+    const evaluate = (limits: CommandLimits): NestedDone | Refused =>
+      executor.evaluateNested(transaction, limits);
+    if (roomBytes === undefined || !hasBudget(this.#state)) return evaluate(LEVEL_5_LIMITS);
     return roomBytes < REPLY_EXCESS.most && nestedBytes(executor, transaction) > roomBytes
       ? overBudget({ limit: "reply", most: roomBytes })
       : longNested(executor, evaluate);

@@ -19,7 +19,7 @@ import type { Block, Run, Step } from "../command/operation.ts";
 import { Overlay } from "../draft/overlay.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { limitMetInBlock } from "../transaction/limit-met.ts";
-import { limitsOf, withLimits } from "../transaction/limits.ts";
+import { type CommandLimits, limitsOf } from "../transaction/limits.ts";
 import { boundOf, namedIn } from "./bounds.ts";
 import { budgetIn, type CommandBudget, overBudget, REPLY_EXCESS } from "./budget.ts";
 import { BYTES_PER_WORK, Meter, shortWorkOf, WORK } from "./meter.ts";
@@ -78,9 +78,10 @@ export class BudgetedCommands {
     const { executor } = this.#state;
     const budget = budgetIn(executor.system);
     if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
-    const execute = (): NestedDone | Refused => executor.nested(transaction, author);
+    const execute = (limits: CommandLimits): NestedDone | Refused =>
+      executor.nested(transaction, author, limits);
     if (this.isLong) return longNested(executor, execute);
-    const result = withLimits(limitsOf(budget, false), execute);
+    const result = execute(limitsOf(budget, false));
     const { keys, answerBytes, writtenBytes } = executor.nesting.spent;
     const copiedBytes = result.kind === "refused" ? 0 : answerBytes + writtenBytes;
     this.work += keys * WORK.change + Math.floor(copiedBytes / BYTES_PER_WORK);
@@ -93,7 +94,7 @@ export class BudgetedCommands {
 
   #execute(part: Step | Block, author: number, budget: CommandBudget): StepResult | BlockDone {
     const { executor } = this.#state;
-    const result = withLimits(limitsOf(budget, true), () => executor.executeAlone(part, author));
+    const result = executor.executeAlone(part, author, limitsOf(budget, true));
     this.work += Math.floor(executor.left.spentBytes / BYTES_PER_WORK);
     return result;
   }
@@ -135,16 +136,16 @@ export function tried(
 
 export function nestedBytes(executor: RecordExecutor, transaction: NestedTransaction): number {
   const limits = limitsOf(budgetIn(executor.system), true);
-  return withLimits(limits, () => executor.nesting.resultBytesOf(transaction));
+  return executor.nesting.resultBytesOf(transaction, limits);
 }
 
 /** Executes a nested transaction as long work, with the whole budget. */
 export function longNested(
   executor: RecordExecutor,
-  execute: () => NestedDone | Refused,
+  execute: (limits: CommandLimits) => NestedDone | Refused,
 ): NestedDone | Refused {
   const budget = budgetIn(executor.system);
-  const result = withLimits(limitsOf(budget, true), execute);
+  const result = execute(limitsOf(budget, true));
   if (!isBeyondLimits(result)) return result;
   const { elementsMax, bytesMax } = budget;
   if (result.reason === "too-many-keys")

@@ -21,7 +21,6 @@ import { type ByteRange, pooledRangeOf, rangeOf, textOf } from "../store/byte-ra
 
 import type { StoredRecord } from "../store/record-store.ts";
 import { type Budget, ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { Collections, KeyStores } from "./collections.ts";
 import { describe } from "./described.ts";
@@ -67,7 +66,7 @@ export class CollectionOperations {
 
   read(operation: ElementsOperation<ByteRange>, head: Head | undefined): OperationResult {
     const { pick, shows } = operation;
-    this.#budget.compared -= effortOf(operation, head);
+    this.#budget.compared -= effortOf(operation, head, this.#budget.limits);
     const length = head?.length ?? 0;
     const { elements } = this.#collections;
     const items: (Element | undefined)[] = [];
@@ -84,7 +83,7 @@ export class CollectionOperations {
     let isMore = false;
     // The meter does not count the element at which a full answer ends, so it must cost nothing.
     const copied = this.#budget.answerBytes > 0 ? shows : "nothing";
-    visitPicked(elements, head, pick, copied, (element) => {
+    visitPicked(elements, head, pick, this.#budget.limits, copied, (element) => {
       isMore = !this.#takeAnswerBytes(element);
       if (!isMore) items.push(element && keptElement(shownOf(head, element)));
       return !isMore;
@@ -95,7 +94,7 @@ export class CollectionOperations {
 
   rank(operation: RankOperation<ByteRange>, head: Head | undefined): OperationResult {
     const { name, reverse } = operation;
-    this.#budget.compared -= effortOf(operation, head);
+    this.#budget.compared -= effortOf(operation, head, this.#budget.limits);
     const { elements } = this.#collections;
     const record = head === undefined ? undefined : elements.find(keyByName(head.id, name));
     const length = head?.length ?? 0;
@@ -168,7 +167,7 @@ export class CollectionOperations {
       return { kind: "elements", length: 0, count: 0, items, isMore: false };
     }
     const wanted = isByName ? pick.names.length : countPicked(elements, head, pick);
-    const isEmptied = isDropped(head, pick, wanted);
+    const isEmptied = isDropped(head, pick, wanted, this.#budget.limits);
     if (isEmptied && !isAnswered) {
       this.#drop(key, revision, moment);
       return { kind: "elements", length: 0, count: wanted, items: [], isMore: false };
@@ -178,18 +177,25 @@ export class CollectionOperations {
     const found: (Element | undefined)[] = [];
     const budget = this.#budget;
     const isAll = isWhole === true || budget.isWhole;
-    const each = weightOf(pick, head);
-    const drawable = pick.by === "random" ? COMMAND_LIMITS.drawnMax : Number.POSITIVE_INFINITY;
+    const each = weightOf(pick, head, this.#budget.limits);
+    const drawable = pick.by === "random" ? budget.limits.drawnMax : Number.POSITIVE_INFINITY;
     const removable = Math.min(drawable, Math.max(1, Math.floor(budget.removable / each)));
     const most = isEmptied ? wanted : removable;
     if (isAll && wanted > most) return TOO_MANY;
     if (isAnswered && wanted > 0 && !budget.canTell) return TOO_LARGE;
     let isCut = false;
-    visitPicked(elements, head, pick, isAnswered ? shows : "names", (element) => {
-      const isLast = found.length === most && !budget.isWhole;
-      isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, budget.canTell));
-      return !isCut && found.push(isAnswered ? element && keptValue(element) : element) > 0;
-    });
+    visitPicked(
+      elements,
+      head,
+      pick,
+      this.#budget.limits,
+      isAnswered ? shows : "names",
+      (element) => {
+        const isLast = found.length === most && !budget.isWhole;
+        isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, budget.canTell));
+        return !isCut && found.push(isAnswered ? element && keptValue(element) : element) > 0;
+      },
+    );
     if (isCut && isAll) return TOO_LARGE;
     if (isEmptied && !isCut) {
       this.#drop(key, revision, moment);

@@ -3,15 +3,15 @@
  * of what the log means, and never changes.
  */
 import type { ElementPick } from "../command/collection-operation.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 
 type Drawn = Extract<ElementPick<never>, { readonly by: "random" }>;
 
 const TWO_32 = 2 ** 32;
 
 /** Returns ranks below `length`. */
-export function drawRanks(pick: Drawn, length: number): Iterable<number> {
-  return drawAll({ ...pick, count: Math.min(pick.count, COMMAND_LIMITS.drawnMax) }, length);
+export function drawRanks(pick: Drawn, length: number, limits: CommandLimits): Iterable<number> {
+  return drawAll({ ...pick, count: Math.min(pick.count, limits.drawnMax) }, length);
 }
 
 /** The same without the limit of a command. */

@@ -9,7 +9,6 @@ import type { EntryId, StreamChange } from "../command/stream-operation.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import type { Budget } from "../transaction/budget.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Element } from "./element.ts";
 import { keyBehind, rangeOfCollection } from "./element-key.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
@@ -127,7 +126,7 @@ export class GroupOperations {
   /** How many entries consumers may still get. */
   get #deliverable(): number {
     const left = Math.floor(this.#budget.elements / ELEMENTS_PER_DELIVERY);
-    return Math.max(1, Math.min(left, COMMAND_LIMITS.deliveredMax));
+    return Math.max(1, Math.min(left, this.#budget.limits.deliveredMax));
   }
 
   #deliver(group: OpenGroup, { consumer, limit, isForgotten }: Change<"deliver">): Executed {
@@ -225,7 +224,7 @@ export class GroupOperations {
   ): { readonly found: readonly Element[]; readonly cursor: EntryId } {
     const stream = this.#stream;
     const most = Math.min(limit, this.#deliverable);
-    let left = examinedForClaims(most);
+    let left = examinedForClaims(most, this.#budget.limits);
     const found: Element[] = [];
     let cursor: EntryId = ZERO_ID;
     stream.elements.scan(deliveriesFrom(stream.id, group.state.number, first), (record) => {

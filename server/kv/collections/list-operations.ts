@@ -176,7 +176,7 @@ export class ListOperations {
     moment: Moment,
   ): OperationResult {
     const { key } = operation;
-    const trimming = trimmingOf(this.#collections, head, operation);
+    const trimming = trimmingOf(this.#collections, head, operation, this.#budget.limits);
     if (trimming === undefined) return refused("too-many-keys");
     const { from, to, removed, isMoving } = trimming;
     this.#collections.elements.expect?.(isMoving ? to - from : removed);

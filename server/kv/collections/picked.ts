@@ -11,7 +11,7 @@ import type {
 } from "../command/collection-operation.ts";
 import { type ByteRange, compareRanges, copyOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import { drawRanks } from "./draw.ts";
 import { type Element, elementByScore, elementOf } from "./element.ts";
 import {
@@ -44,6 +44,7 @@ export function visitPicked(
   elements: Elements,
   head: Head,
   pick: ElementPick<ByteRange>,
+  limits: CommandLimits,
   copied: "all" | "names" | "nothing",
   visit: Visit,
 ): void {
@@ -59,7 +60,7 @@ export function visitPicked(
     return;
   }
   if (pick.by === "random" && !isOfAll(head, pick)) {
-    const ranks = [...drawRanks(pick, head.length)];
+    const ranks = [...drawRanks(pick, head.length, limits)];
     const find = finderOf(elements, rangeOfCollection(id, "name"), head, ranks);
     for (const rank of ranks) {
       const record = find(rank);
@@ -88,6 +89,7 @@ const ELEMENTS_PER_DRAWN = 5;
 export function effortOf(
   operation: ElementsOperation<ByteRange> | RankOperation<ByteRange>,
   head: Pick<Head, "length"> | undefined,
+  limits: CommandLimits,
 ): number {
   if (head === undefined) return 0;
   if (operation.kind === "rank") return COMPARED_PER_COUNT;
@@ -96,7 +98,7 @@ export function effortOf(
     case "name":
       return pick.names.length * COMPARED_PER_NAME;
     case "random":
-      return drawnBy(pick, head) * COMPARED_PER_COUNT;
+      return drawnBy(pick, head, limits) * COMPARED_PER_COUNT;
     case "rank":
       return shows === "count" || pick.first === 0 ? 0 : COMPARED_PER_COUNT;
     case "after":
@@ -118,13 +120,14 @@ export function recordsPerElement(kind: ElementsOperation<ByteRange>["of"]): num
 export function weightOf(
   pick: ElementPick<ByteRange>,
   head: Pick<Head, "kind" | "length">,
+  limits: CommandLimits,
 ): number {
-  const isDrawn = pick.by === "random" && drawnBy(pick, head) > 0;
+  const isDrawn = pick.by === "random" && drawnBy(pick, head, limits) > 0;
   return isDrawn ? ELEMENTS_PER_DRAWN : recordsPerElement(head.kind);
 }
 
-function drawnBy(pick: Drawn, head: Pick<Head, "length">): number {
-  return isOfAll(head, pick) ? 0 : Math.min(pick.count, COMMAND_LIMITS.drawnMax);
+function drawnBy(pick: Drawn, head: Pick<Head, "length">, limits: CommandLimits): number {
+  return isOfAll(head, pick) ? 0 : Math.min(pick.count, limits.drawnMax);
 }
 
 const ALL = { by: "rank", first: 0, last: -1, reverse: false } as const;
@@ -182,8 +185,13 @@ export function countPicked(
 }
 
 /** Whether all elements go, so that only the head has to go. */
-export function isDropped(head: Head, pick: ElementPick<ByteRange>, count: number): boolean {
-  return isOnceEach(pick) && count === head.length && count > COMMAND_LIMITS.fewElements;
+export function isDropped(
+  head: Head,
+  pick: ElementPick<ByteRange>,
+  count: number,
+  limits: CommandLimits,
+): boolean {
+  return isOnceEach(pick) && count === head.length && count > limits.fewElements;
 }
 
 /** Whether it picks no element twice, and only those that exist. */

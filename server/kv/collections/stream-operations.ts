@@ -13,7 +13,6 @@ import type {
 import { releaseDeleted } from "../queues/open-queue.ts";
 import { type ByteRange, pooledCopyOf } from "../store/byte-range.ts";
 import { Budget } from "../transaction/budget.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { KeyStores } from "./collections.ts";
 import { rangeOfCollection } from "./element-key.ts";
@@ -45,7 +44,11 @@ export class StreamOperations {
   }
 
   read(operation: ReadStreamOperation<ByteRange>): OperationResult {
-    this.#shared.compared -= examinedInStream(this.#keys.collections, operation);
+    this.#shared.compared -= examinedInStream(
+      this.#keys.collections,
+      operation,
+      this.#shared.limits,
+    );
     return readStream(this.#keys, this.#shared, operation);
   }
 
@@ -59,14 +62,18 @@ export class StreamOperations {
     revision: number,
     moment: Moment,
   ): OperationResult {
-    this.#shared.compared -= examinedInStream(this.#keys.collections, operation);
+    this.#shared.compared -= examinedInStream(
+      this.#keys.collections,
+      operation,
+      this.#shared.limits,
+    );
     this.#budget = this.#shared;
     if (operation.at === undefined) return this.#change(operation, head, revision, moment);
     const budget = new Budget();
-    budget.begin();
+    budget.begin(this.#shared.limits);
     // With the last entry, this is less than all operations of a script may answer together, beyond
     // which the script ends (draft/draft.ts).
-    budget.answerBytes = COMMAND_LIMITS.answerBytesMax / 2;
+    budget.answerBytes = budget.limits.answerBytesMax / 2;
     const { elements, answerBytes } = budget;
     this.#budget = budget;
     const result = this.#change(operation, head, revision, moment);

@@ -6,6 +6,7 @@ import type { ReadStreamOperation, StreamPart } from "../command/stream-operatio
 import { type ByteRange, textOf, wholeOf } from "../store/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../store/record-store.ts";
 import type { Budget } from "../transaction/budget.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import type { KeyStores } from "./collections.ts";
 import type { Element } from "./element.ts";
 import { type CollectionId, keyBehind, nameInKey, rangeOfCollection } from "./element-key.ts";
@@ -45,7 +46,7 @@ export function readStream(
   if (head === undefined) return elementsOf(0, 0);
   const items: Element[] = [];
   let isMore = false;
-  const isCut = visitPart(collections.elements, head, part, (item) => {
+  const isCut = visitPart(collections.elements, head, part, budget.limits, (item) => {
     isMore = budget.answerBytes <= 0;
     if (isMore) return false;
     budget.answerBytes -= ITEM_ANSWER_BYTES + item.name.length + item.value.length;
@@ -62,6 +63,7 @@ function visitPart(
   elements: Elements,
   head: Head,
   part: StreamPart<ByteRange>,
+  limits: CommandLimits,
   visit: Visit,
 ): boolean {
   if (part.part === "state" || part.part === "group") {
@@ -71,7 +73,7 @@ function visitPart(
   const scan = scanOfPart(elements, head.id, part);
   if (scan === undefined) return false;
   let [left, examined] = [scan.limit, 0];
-  const most = part.part === "pending" ? examinedMax(part) : Number.POSITIVE_INFINITY;
+  const most = part.part === "pending" ? examinedMax(part, limits) : Number.POSITIVE_INFINITY;
   elements.scan(scan.range, (record) => {
     examined += 1;
     const item = scan.itemOf(record);

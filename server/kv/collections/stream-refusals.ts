@@ -6,7 +6,7 @@ import type {
   StreamChange,
 } from "../command/stream-operation.ts";
 import { type ByteRange, lengthOf } from "../store/byte-range.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import type { KeyStores } from "./collections.ts";
 import { type Head, isOtherThan } from "./head.ts";
 import { itemAt } from "./picked.ts";
@@ -25,9 +25,10 @@ export function refusalOfWrite(
   keys: KeyStores,
   { key, change }: ChangeStreamOperation<ByteRange>,
   head: Head | undefined,
+  limits: CommandLimits,
 ): Reason | undefined {
   if (isOtherThan("stream", keys, key, head)) return "wrong-type";
-  return refusalOfSize(change) ?? refusalOfChange(keys, head, change);
+  return refusalOfSize(change, limits) ?? refusalOfChange(keys, head, change);
 }
 
 function findGroup(
@@ -51,11 +52,11 @@ export function refusalOfRead(
   return "no-such-group";
 }
 
-function refusalOfSize(change: StreamChange<ByteRange>): Reason | undefined {
-  const idsMax = change.does === "claim" ? deliveredMax() : COMMAND_LIMITS.elementsMax;
+function refusalOfSize(change: StreamChange<ByteRange>, limits: CommandLimits): Reason | undefined {
+  const idsMax = change.does === "claim" ? deliveredMax(limits) : limits.elementsMax;
   if ("ids" in change && change.ids.length > idsMax) return "too-many-keys";
   if (change.does === "add") {
-    return lengthOf(change.value) > COMMAND_LIMITS.valueBytesMax ? "too-large" : undefined;
+    return lengthOf(change.value) > limits.valueBytesMax ? "too-large" : undefined;
   }
   const isLong =
     ("group" in change && lengthOf(change.group) > STREAM_NAME_BYTES_MAX) ||

@@ -9,7 +9,7 @@ import type {
 import type { Grown } from "../operations/grown.ts";
 import { type ByteRange, lengthOf } from "../store/byte-range.ts";
 import { recordBytes } from "../store/version.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import type { Collections } from "./collections.ts";
 import { keyBehind, rangeOfCollection } from "./element-key.ts";
 import { HEAD_BYTES } from "./head.ts";
@@ -35,8 +35,8 @@ export const ELEMENTS_PER_DELIVERY = 5;
 /** How many delayed jobs of a queue one delivery skips in search of new entries. */
 export const SKIPPED_MAX = 5_000;
 
-export function deliveredMax(): number {
-  return COMMAND_LIMITS.elementsMax / ELEMENTS_PER_DELIVERY;
+export function deliveredMax(limits: CommandLimits): number {
+  return limits.elementsMax / ELEMENTS_PER_DELIVERY;
 }
 
 /**
@@ -90,17 +90,22 @@ export function emptyStreamBytes(key: ByteRange): number {
 export function changedInStream(
   collections: Collections,
   { key, at, change }: ChangeStreamOperation<ByteRange>,
+  limits: CommandLimits,
 ): number {
   switch (change.does) {
     case "deliver":
     case "deliver-again":
     case "claim-idle": {
       if (at === undefined) return 0;
-      const most = Math.min(change.limit, deliverableBy(collections, key, change), deliveredMax());
+      const most = Math.min(
+        change.limit,
+        deliverableBy(collections, key, change),
+        deliveredMax(limits),
+      );
       return most * ELEMENTS_PER_DELIVERY;
     }
     case "add":
-      return 1 + removedByAdding(collections, key, change);
+      return 1 + removedByAdding(collections, key, change, limits);
     case "delete":
     case "acknowledge":
       return change.ids.length;
@@ -110,7 +115,7 @@ export function changedInStream(
     case "set-pending":
       return ELEMENTS_PER_DELIVERY;
     case "trim":
-      return trimmedBy(collections, key, change.trim, 0);
+      return trimmedBy(collections, key, change.trim, 0, limits);
     case "delete-consumer": {
       const id = collections.headOf(key)?.id;
       const group = id && collections.elements.find(groupKey(id, change.group));
@@ -149,16 +154,19 @@ const COMPARED_PER_OWNED = 20;
 type Pending = Extract<StreamPart<ByteRange>, { readonly part: "pending" }>;
 
 /** Returns how many pending entries a search examines at most. */
-export function examinedMax({ consumer }: Pick<Pending, "consumer">): number {
-  return consumer === undefined ? COMMAND_LIMITS.pendingMax : COMMAND_LIMITS.lookedUpMax;
+export function examinedMax(
+  { consumer }: Pick<Pending, "consumer">,
+  limits: CommandLimits,
+): number {
+  return consumer === undefined ? limits.pendingMax : limits.lookedUpMax;
 }
 /** A claim also looks whether the entry still exists. */
 const COMPARED_PER_CLAIM = 20;
 const EXAMINED_PER_CLAIM = 10;
 
 /** Returns how many pending entries are examined to find so many that can be claimed. */
-export function examinedForClaims(limit: number): number {
-  return Math.min(limit * EXAMINED_PER_CLAIM, COMMAND_LIMITS.lookedUpMax);
+export function examinedForClaims(limit: number, limits: CommandLimits): number {
+  return Math.min(limit * EXAMINED_PER_CLAIM, limits.lookedUpMax);
 }
 
 /**
@@ -168,18 +176,22 @@ export function examinedForClaims(limit: number): number {
 export function examinedInStream(
   collections: Collections,
   operation: StreamOperation<ByteRange>,
+  limits: CommandLimits,
 ): number {
   const { key } = operation;
   if (operation.kind === "change-stream") {
     const { change } = operation;
     if (change.does !== "claim-idle") return 0;
-    const most = examinedForClaims(change.limit);
+    const most = examinedForClaims(change.limit, limits);
     return Math.min(pendingIn(collections, key, change.group), most) * COMPARED_PER_CLAIM;
   }
   const { part } = operation;
   if (part.part !== "pending") return 0;
   const isAnyTime = part.until === Number.MAX_SAFE_INTEGER;
-  const most = Math.min(isAnyTime ? part.limit : examinedMax(part), examinedMax(part));
+  const most = Math.min(
+    isAnyTime ? part.limit : examinedMax(part, limits),
+    examinedMax(part, limits),
+  );
   const each = part.consumer === undefined ? COMPARED_PER_PENDING : COMPARED_PER_OWNED;
   return Math.min(pendingIn(collections, key, part.group), most) * each;
 }
@@ -209,11 +221,18 @@ function removedByAdding(
   collections: Collections,
   key: ByteRange,
   { trim }: Pick<Extract<StreamChange<ByteRange>, { readonly does: "add" }>, "trim">,
+  limits: CommandLimits,
 ): number {
-  return trim !== undefined && isExact(trim) ? trimmedBy(collections, key, trim, 1) : 0;
+  return trim !== undefined && isExact(trim) ? trimmedBy(collections, key, trim, 1, limits) : 0;
 }
 
-function trimmedBy(collections: Collections, key: ByteRange, trim: Trim, added: number): number {
+function trimmedBy(
+  collections: Collections,
+  key: ByteRange,
+  trim: Trim,
+  added: number,
+  limits: CommandLimits,
+): number {
   const head = collections.headOf(key);
   if (head === undefined) return 0;
   const { id, length } = head;
@@ -222,7 +241,7 @@ function trimmedBy(collections: Collections, key: ByteRange, trim: Trim, added: 
   const before = { ...rangeOfCollection(id, "name"), end: entryKey(id, trim.id) };
   collections.elements.scan(before, () => {
     count += 1;
-    return count < trim.limit && count <= COMMAND_LIMITS.elementsMax;
+    return count < trim.limit && count <= limits.elementsMax;
   });
   return count;
 }

@@ -5,7 +5,7 @@
  */
 import type { TrimOperation } from "../command/list-operation.ts";
 import type { ByteRange } from "../store/byte-range.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import type { Collections } from "./collections.ts";
 import type { Head } from "./head.ts";
 import { visitPicked } from "./picked.ts";
@@ -23,17 +23,17 @@ export interface Trimming {
 
 type Kept = Pick<TrimOperation<ByteRange>, "first" | "last">;
 
-function remainderOf({ length }: Head, { first, last }: Kept) {
+function remainderOf({ length }: Head, { first, last }: Kept, limits: CommandLimits) {
   const from = Math.min(length, Math.max(0, first < 0 ? length + first : first));
   const to = Math.min(length, Math.max(from, (last < 0 ? length + last : last) + 1));
   const [kept, removed] = [to - from, length - (to - from)];
-  const isFew = kept < removed && kept <= COMMAND_LIMITS.elementsMax;
-  return { from, to, kept, removed, isMovable: removed > COMMAND_LIMITS.fewElements && isFew };
+  const isFew = kept < removed && kept <= limits.elementsMax;
+  return { from, to, kept, removed, isMovable: removed > limits.fewElements && isFew };
 }
 
 /** Returns how many items are measured to find out whether they can move. */
-export function measuredBy(head: Head, operation: Kept): number {
-  const { kept, isMovable } = remainderOf(head, operation);
+export function measuredBy(head: Head, operation: Kept, limits: CommandLimits): number {
+  const { kept, isMovable } = remainderOf(head, operation, limits);
   return isMovable ? kept : 0;
 }
 
@@ -42,20 +42,22 @@ export function trimmingOf(
   { elements }: Pick<Collections, "elements">,
   head: Head,
   { first, last }: Kept,
+  limits: CommandLimits,
 ): Trimming | undefined {
-  const { from, to, removed, isMovable } = remainderOf(head, { first, last });
-  const { elementsMax } = COMMAND_LIMITS;
+  const { from, to, removed, isMovable } = remainderOf(head, { first, last }, limits);
+  const { elementsMax } = limits;
   if (isMovable) {
-    const writtenBytes = bytesBetween(elements, head, from, to);
-    if (writtenBytes <= movedBytesMax()) return { from, to, removed, isMoving: true, writtenBytes };
+    const writtenBytes = bytesBetween(elements, head, from, to, limits);
+    if (writtenBytes <= movedBytesMax(limits))
+      return { from, to, removed, isMoving: true, writtenBytes };
   }
   if (removed > elementsMax) return undefined;
   return { from, to, removed, isMoving: false, writtenBytes: 0 };
 }
 
 /** Items beyond this stay in their place, so that moving them does not exceed the budget. */
-function movedBytesMax(): number {
-  return Math.min(COMMAND_LIMITS.writtenBytesMax, 16 * 1024 * 1024);
+function movedBytesMax(limits: CommandLimits): number {
+  return Math.min(limits.writtenBytesMax, 16 * 1024 * 1024);
 }
 
 /** Stops when it is too much. */
@@ -64,13 +66,14 @@ function bytesBetween(
   head: Head,
   from: number,
   to: number,
+  limits: CommandLimits,
 ): number {
   let bytes = 0;
   if (from === to) return bytes;
   const pick = { by: "rank", first: from, last: to - 1, reverse: false } as const;
-  visitPicked(elements, head, pick, "all", (item) => {
+  visitPicked(elements, head, pick, limits, "all", (item) => {
     bytes += item?.value.length ?? 0;
-    return bytes <= movedBytesMax();
+    return bytes <= movedBytesMax(limits);
   });
   return bytes;
 }

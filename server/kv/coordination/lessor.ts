@@ -9,7 +9,7 @@ import { LEVEL_6 } from "../feature-level.ts";
 import type { Deadlines } from "../store/deadlines.ts";
 import type { RecordStore } from "../store/record-store.ts";
 import type { SystemReader } from "../system/system-space.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { isLeaseId, type LeaseTable } from "./lease-table.ts";
 import { COORDINATION_LIMITS } from "./limits.ts";
@@ -68,7 +68,7 @@ export class Lessor {
 
   get #keysMax(): number {
     if (this.#hasBudget) return budgetIn(this.#system).elementsMax;
-    return this.#isQuiet ? COMMAND_LIMITS.nestedKeysMax : COORDINATION_LIMITS.keysPerLeaseMax;
+    return this.#isQuiet ? LEVEL_5_LIMITS.nestedKeysMax : COORDINATION_LIMITS.keysPerLeaseMax;
   }
 
   /** Ends the first lease that is due. Returns how many keys were deleted with it. */

@@ -33,7 +33,7 @@ import type { ByteString, KvRecord } from "../store/record.ts";
 import { Usage } from "../system/usage.ts";
 import type { Spent } from "../transaction/budget.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import { type CommandLimits, LEVEL_5_LIMITS } from "../transaction/limits.ts";
 import { DraftSteps } from "./draft-steps.ts";
 import type { DraftStore } from "./draft-store.ts";
 import { Overlay } from "./overlay.ts";
@@ -129,16 +129,16 @@ export class Draft {
     const { answeredBytes, writtenBytes, elements, compared } = this.#size;
     const spent = this.#spent;
     return (
-      spent.answerBytes >= COMMAND_LIMITS.answerBytesMax ||
-      spent.writtenBytes > COMMAND_LIMITS.writtenBytesMax ||
+      spent.answerBytes >= LEVEL_5_LIMITS.answerBytesMax ||
+      spent.writtenBytes > LEVEL_5_LIMITS.writtenBytesMax ||
       // As far as a block may go (transaction/budget.ts).
-      spent.elements >= 2 * COMMAND_LIMITS.elementsMax ||
-      spent.compared >= 2 * COMMAND_LIMITS.comparedMax ||
-      compared > COMMAND_LIMITS.comparedMax ||
-      elements > COMMAND_LIMITS.elementsMax ||
-      answeredBytes > COMMAND_LIMITS.answerBytesMax ||
-      writtenBytes > COMMAND_LIMITS.writtenBytesMax ||
-      this.#bytes > COMMAND_LIMITS.writtenBytesMax ||
+      spent.elements >= 2 * LEVEL_5_LIMITS.elementsMax ||
+      spent.compared >= 2 * LEVEL_5_LIMITS.comparedMax ||
+      compared > LEVEL_5_LIMITS.comparedMax ||
+      elements > LEVEL_5_LIMITS.elementsMax ||
+      answeredBytes > LEVEL_5_LIMITS.answerBytesMax ||
+      writtenBytes > LEVEL_5_LIMITS.writtenBytesMax ||
+      this.#bytes > LEVEL_5_LIMITS.writtenBytesMax ||
       Math.max(this.#steps.count, this.#store.seen.size + this.#heads.seen.size) > COUNT_MAX
     );
   }
@@ -303,8 +303,8 @@ export class Draft {
   }
 
   /** Executes a whole command as the log would. It does not become a part of `effects`. */
-  run(run: Run, author: number): RunDone {
-    const done = runAtLevel5(this.#executor, run, author);
+  run(run: Run, author: number, limits?: CommandLimits): RunDone {
+    const done = runAtLevel5(this.#executor, run, author, limits);
     this.#countSpent();
     return done;
   }
@@ -323,7 +323,7 @@ export class Draft {
   #explained(result: StepResult | undefined, { steps }: Block): StepResult | undefined {
     if (result?.kind !== "refused" || result.reason !== "too-large") return result;
     const { elements, compared } = new BlockSize(this.#executor, steps);
-    const isMany = elements > COMMAND_LIMITS.elementsMax || compared > COMMAND_LIMITS.comparedMax;
+    const isMany = elements > LEVEL_5_LIMITS.elementsMax || compared > LEVEL_5_LIMITS.comparedMax;
     return isMany ? { ...result, reason: "too-many-keys" } : result;
   }
 

@@ -9,7 +9,7 @@ import { type BytesOf, bytesOfRecord } from "../store/version.ts";
 import { Usage } from "../system/usage.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
 import { limitMetBy, limitMetInBlock } from "../transaction/limit-met.ts";
-import { limitsOf, withLimits } from "../transaction/limits.ts";
+import { limitsOf } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { DraftElements } from "./draft-elements.ts";
 import { DraftCollections, DraftHeads } from "./draft-heads.ts";
@@ -43,7 +43,7 @@ export class Overlay {
   try(part: Step | Block, author: number, meter: Meter): StepResult | BlockDone | undefined {
     const { executor } = this;
     const limits = limitsOf(meter.budget, meter.extent !== "short");
-    const done = meter.guard(() => withLimits(limits, () => executor.executeAlone(part, author)));
+    const done = meter.guard(() => executor.executeAlone(part, author, limits));
     if (done === undefined) return undefined;
     meter.spendBytes(executor.left.spentBytes);
     // A delivery ends with the entry that fills the reply, and lacks nothing.

@@ -10,7 +10,7 @@ import type { Operation, Step } from "../command/operation.ts";
 import { rowOf } from "../operations/table.ts";
 import { type ByteRange, textOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
 
 export class BlockSize {
   /** The size of the values that it may return. */
@@ -41,25 +41,25 @@ export class BlockSize {
   #add(operation: Operation): void {
     const { elementCost, valueCost } = rowOf(operation);
     const { collections } = this.#keys;
-    this.compared += elementCost.compared(collections, operation);
+    this.compared += elementCost.compared(collections, operation, LEVEL_5_LIMITS);
     // Counting elements takes time, too.
     if (!this.#isTooLarge) {
-      this.elements += elementCost.changed(collections, operation);
-      this.writtenBytes += elementCost.copiedBytes(collections, operation);
-      this.answeredBytes += elementCost.takenBytes(collections, operation);
+      this.elements += elementCost.changed(collections, operation, LEVEL_5_LIMITS);
+      this.writtenBytes += elementCost.copiedBytes(collections, operation, LEVEL_5_LIMITS);
+      this.answeredBytes += elementCost.takenBytes(collections, operation, LEVEL_5_LIMITS);
     }
     valueCost.inBlock(this, operation);
   }
 
   get #isTooLarge(): boolean {
-    const { answerBytesMax, comparedMax, elementsMax, writtenBytesMax } = COMMAND_LIMITS;
+    const { answerBytesMax, comparedMax, elementsMax, writtenBytesMax } = LEVEL_5_LIMITS;
     const isLong = this.answeredBytes > answerBytesMax || this.writtenBytes > writtenBytesMax;
     return isLong || this.compared > comparedMax || this.elements > elementsMax;
   }
 
   /** The answer contains the new value. A value that would be too long does not change. */
   grows(key: ByteRange, length: number): void {
-    const most = Math.max(this.lengthOf(key), Math.min(length, COMMAND_LIMITS.valueBytesMax));
+    const most = Math.max(this.lengthOf(key), Math.min(length, LEVEL_5_LIMITS.valueBytesMax));
     this.writtenBytes += most;
     this.answeredBytes += most;
     this.becomes(key, most, true);

@@ -9,10 +9,16 @@ import type { Operation, Run } from "../command/operation.ts";
 import { rowOf } from "../operations/table.ts";
 import type { Budget } from "../transaction/budget.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
+import { type CommandLimits, LEVEL_5_LIMITS } from "../transaction/limits.ts";
 import { BlockSize } from "./block-size.ts";
 
-export function runAtLevel5(executor: RecordExecutor, run: Run, author: number): RunDone {
-  const left = executor.beginCommand(author);
+export function runAtLevel5(
+  executor: RecordExecutor,
+  run: Run,
+  author: number,
+  limits: CommandLimits = LEVEL_5_LIMITS,
+): RunDone {
+  const left = executor.beginCommand(author, limits);
   const results: (StepResult | BlockDone)[] = [];
   for (const step of run) {
     if (results.length > 0 && left.isExhausted) break;
@@ -33,7 +39,7 @@ function hasElementsFor(collections: Collections, left: Budget, step: Run[number
   if (step.kind === "block") return true;
   const { whenMet, otherwise } = step.transaction;
   const counts = [...whenMet, ...otherwise].map((operation) =>
-    rowOf(operation).elementCost.changed(collections, operation),
+    rowOf(operation).elementCost.changed(collections, operation, left.limits),
   );
   return canChange(
     left,
@@ -49,10 +55,10 @@ function canChange(left: Budget, elements: number): boolean {
 /** Whether an operation that does everything or nothing would be refused only here. */
 function mustWait(collections: Collections, left: Budget, operation: Operation): boolean {
   const cost = rowOf(operation).elementCost;
-  if (cost.compared(collections, operation) > left.compared) return true;
+  if (cost.compared(collections, operation, left.limits) > left.compared) return true;
   const isPart = operation.kind === "take" && operation.isWhole !== true;
   if (isPart || operation.kind === "remove-items") return false;
-  return !canChange(left, cost.changed(collections, operation));
+  return !canChange(left, cost.changed(collections, operation, left.limits));
 }
 
 /** Whether a whole block can still be executed and answered. */

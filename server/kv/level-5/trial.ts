@@ -19,7 +19,7 @@ import type { ByteRange } from "../store/byte-range.ts";
 import type { KvReader } from "../store/reader.ts";
 import type { Clocks } from "../text/value.ts";
 import { limitMetInBlock } from "../transaction/limit-met.ts";
-import { COMMAND_LIMITS, PAGED_LIMITS, withLimits } from "../transaction/limits.ts";
+import { LEVEL_5_LIMITS, PAGED_LIMITS } from "../transaction/limits.ts";
 
 type Refusal = "over-quota" | "too-large";
 
@@ -85,7 +85,7 @@ function runIn(command: Command): { readonly run: Run; readonly author: number }
 /** A transaction that is refused as a whole goes into the log, which remembers that answer. */
 function isDoneInPart(draft: Draft, transaction: Transaction): boolean {
   const run = [{ kind: "transaction", transaction }] as const;
-  const [done] = withLimits(PAGED_LIMITS, () => draft.run(run, 0)).results;
+  const [done] = draft.run(run, 0, PAGED_LIMITS).results;
   if (done?.kind !== "transaction" || done.results === "omitted") return false;
   return done.results.some(({ kind }) => kind === "refused");
 }
@@ -113,7 +113,7 @@ function isFixed({ steps }: Block): boolean {
   );
   // Names count for nothing in the prediction if an earlier step creates their collection.
   const named = operations.reduce((sum, operation) => sum + recordsNamedBy(operation), 0);
-  return named <= COMMAND_LIMITS.elementsMax && operations.every(hasFixedSize);
+  return named <= LEVEL_5_LIMITS.elementsMax && operations.every(hasFixedSize);
 }
 
 function recordsNamedBy(operation: Operation): number {
@@ -144,5 +144,5 @@ function hasFixedSize(operation: Operation): boolean {
 }
 
 function fitsElement(...parts: readonly ByteRange[]): boolean {
-  return parts.reduce((sum, { from, to }) => sum + to - from, 0) <= COMMAND_LIMITS.valueBytesMax;
+  return parts.reduce((sum, { from, to }) => sum + to - from, 0) <= LEVEL_5_LIMITS.valueBytesMax;
 }

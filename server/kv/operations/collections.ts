@@ -1,4 +1,5 @@
 /** The rows of the operations that several kinds of collections have. */
+
 import type { OperationResult } from "../answers/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
@@ -36,8 +37,9 @@ import { FLAG } from "../format.ts";
 import { type ByteRange, lengthOf, rangeOf } from "../store/byte-range.ts";
 import { recordBytes } from "../store/version.ts";
 import { ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
+import { boundOfElements, boundOfPick, oneRank, oneRecord } from "./bound.ts";
 import { type Grown, grownByRemoval } from "./grown.ts";
 import { readsKey, writesAndReadsKey } from "./rights.ts";
 import {
@@ -57,10 +59,11 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     level: 5,
     format: { key: KEY, of: READ_KIND, shows: SHOWN, pick: PICK },
     rights: readsKey,
-    refusal(keys, { key, of, pick }, head) {
+    refusal(keys, { key, of, pick }, head, limits) {
       if (isOtherThan(of, keys, key, head)) return "wrong-type";
-      return namesIn(pick) > COMMAND_LIMITS.elementsMax ? "too-many-keys" : undefined;
+      return namesIn(pick) > limits.elementsMax ? "too-many-keys" : undefined;
     },
+    bound: boundOfPick,
     valueCost: NO_VALUES,
     elementCost: { changed: zero, compared: effortOfRead, copiedBytes: zero, takenBytes: zero },
     growth: noGrowth,
@@ -73,6 +76,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     rights: readsKey,
     refusal: (keys, { key, of }, head) =>
       isOtherThan(of, keys, key, head) ? "wrong-type" : undefined,
+    bound: oneRank,
     valueCost: NO_VALUES,
     elementCost: { changed: zero, compared: effortOfRead, copiedBytes: zero, takenBytes: zero },
     growth: noGrowth,
@@ -84,6 +88,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     format: { key: KEY },
     rights: readsKey,
     refusal: none,
+    bound: oneRecord,
     valueCost: NO_VALUES,
     elementCost: NO_ELEMENTS,
     growth: noGrowth,
@@ -94,14 +99,15 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     level: 5,
     format: SET_ELEMENTS,
     rights: writesAndReadsKey,
-    refusal(keys, operation, head) {
+    refusal(keys, operation, head, limits) {
       const { key, of, replaces, elements } = operation;
       if (isOtherThan(of, keys, key, head) && replaces !== true) return "wrong-type";
       if (!isWritableByName(operation)) return "wrong-type";
       const records = elements.length * recordsPerElement(of);
-      if (records > COMMAND_LIMITS.elementsMax) return "too-many-keys";
-      return elements.some(isTooLarge) ? "too-large" : undefined;
+      if (records > limits.elementsMax) return "too-many-keys";
+      return elements.some((one) => isTooLarge(one, limits)) ? "too-large" : undefined;
     },
+    bound: ({ elements }) => boundOfElements(elements.length),
     valueCost: NO_VALUES,
     elementCost: {
       changed: (_, { of, elements }) => elements.length * recordsPerElement(of),
@@ -121,11 +127,12 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     level: 5,
     format: { key: KEY, of: KIND, when: WHEN, than: THAN, name: VALUE, by: AMOUNT },
     rights: writesAndReadsKey,
-    refusal(keys, operation, head) {
+    refusal(keys, operation, head, limits) {
       const { key, of, name } = operation;
       if (isOtherThan(of, keys, key, head) || !isWritableByName(operation)) return "wrong-type";
-      return lengthOf(name) > COMMAND_LIMITS.valueBytesMax ? "too-large" : undefined;
+      return lengthOf(name) > limits.valueBytesMax ? "too-large" : undefined;
     },
+    bound: oneRecord,
     valueCost: NO_VALUES,
     elementCost: { changed: () => 1, compared: zero, copiedBytes: zero, takenBytes: zero },
     growth(keys, operation) {
@@ -146,12 +153,13 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     level: 5,
     format: { key: KEY, of: KIND, isWhole: FLAG, shows: SHOWN, pick: PICK },
     rights: writesAndReadsKey,
-    refusal(keys, { key, of, pick }, head) {
+    refusal(keys, { key, of, pick }, head, limits) {
       // Streams are only changed by operations of their own.
       if (isOtherThan(of, keys, key, head) || of === "stream") return "wrong-type";
       const records = namesIn(pick) * recordsPerElement(of);
-      return records > COMMAND_LIMITS.elementsMax ? "too-many-keys" : undefined;
+      return records > limits.elementsMax ? "too-many-keys" : undefined;
     },
+    bound: boundOfPick,
     valueCost: NO_VALUES,
     elementCost: { changed: countTaken, compared: zero, copiedBytes: zero, takenBytes: bytesTaken },
     growth: noGrowth,
@@ -188,31 +196,43 @@ function namesIn(pick: ElementPick<ByteRange>): number {
   return pick.by === "name" ? pick.names.length : 0;
 }
 
-function isTooLarge({ name, value }: ElementOf<ByteRange>): boolean {
-  return lengthOf(name) + lengthOf(value) > COMMAND_LIMITS.valueBytesMax;
+function isTooLarge({ name, value }: ElementOf<ByteRange>, limits: CommandLimits): boolean {
+  return lengthOf(name) + lengthOf(value) > limits.valueBytesMax;
 }
 
-function effortOfRead(collections: Collections, read: OperationOf<"elements" | "rank">): number {
-  return effortOf(read, collections.headOf(read.key));
+function effortOfRead(
+  collections: Collections,
+  read: OperationOf<"elements" | "rank">,
+  limits: CommandLimits,
+): number {
+  return effortOf(read, collections.headOf(read.key), limits);
 }
 
-function countTaken(collections: Collections, { key, pick }: OperationOf<"take">): number {
+function countTaken(
+  collections: Collections,
+  { key, pick }: OperationOf<"take">,
+  limits: CommandLimits,
+): number {
   const head = collections.headOf(key);
   if (head === undefined) return 0;
   // Looking for a name that does not exist costs about as much.
-  const each = weightOf(pick, head);
+  const each = weightOf(pick, head, limits);
   if (pick.by === "name") return pick.names.length * each;
   const count = countPicked(collections.elements, head, pick);
-  return isDropped(head, pick, count) ? 0 : count * each;
+  return isDropped(head, pick, count, limits) ? 0 : count * each;
 }
 
-function bytesTaken(collections: Collections, { key, pick, shows }: OperationOf<"take">): number {
+function bytesTaken(
+  collections: Collections,
+  { key, pick, shows }: OperationOf<"take">,
+  limits: CommandLimits,
+): number {
   const head = collections.headOf(key);
   let bytes = 0;
   if (head === undefined || shows === "count") return bytes;
-  visitPicked(collections.elements, head, pick, shows, (element) => {
+  visitPicked(collections.elements, head, pick, limits, shows, (element) => {
     bytes += ELEMENT_ANSWER_BYTES + (element?.name.length ?? 0) + (element?.value.length ?? 0);
-    return bytes <= COMMAND_LIMITS.answerBytesMax;
+    return bytes <= limits.answerBytesMax;
   });
   return bytes;
 }

@@ -1,4 +1,5 @@
 /** The rows of the operations that only lists have. */
+
 import type { OperationResult } from "../answers/result.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import { bytesOfItem } from "../collections/element-sizes.ts";
@@ -12,8 +13,9 @@ import type { ListOperation, MoveItemOperation } from "../command/list-operation
 import { choice, FLAG, list, U32 } from "../format.ts";
 import { type ByteRange, isSameKey, lengthOf } from "../store/byte-range.ts";
 import { recordBytes } from "../store/version.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
+import { boundOfElements, oneRank, oneValue, unbounded } from "./bound.ts";
 import { type Grown, grownByRemoval } from "./grown.ts";
 import { movesKey, writesAndReadsKey } from "./rights.ts";
 import { type Execution, NO_VALUES, noGrowth, type Rows, zero } from "./row.ts";
@@ -26,11 +28,12 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     level: 5,
     format: { key: KEY, end: END, onlyExisting: FLAG, values: list(U32, VALUE) },
     rights: writesAndReadsKey,
-    refusal(keys, { key, values }, head) {
+    refusal(keys, { key, values }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
-      if (values.length > COMMAND_LIMITS.elementsMax) return "too-many-keys";
-      return values.some(isTooLarge) ? "too-large" : undefined;
+      if (values.length > limits.elementsMax) return "too-many-keys";
+      return values.some((one) => isTooLarge(one, limits)) ? "too-large" : undefined;
     },
+    bound: ({ values }) => boundOfElements(values.length),
     valueCost: NO_VALUES,
     elementCost: {
       changed: (_, { values }) => values.length,
@@ -54,6 +57,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
       if (head === undefined) return undefined;
       return isOtherThan("list", keys, to, keys.collections.headOf(to)) ? "wrong-type" : undefined;
     },
+    bound: oneValue,
     valueCost: NO_VALUES,
     elementCost: {
       changed: () => 2,
@@ -70,13 +74,14 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     level: 5,
     format: { key: KEY, rank: WHOLE, value: VALUE },
     rights: writesAndReadsKey,
-    refusal(keys, operation, head) {
+    refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
       if (head === undefined) return "no-such-key";
       const rank = operation.rank < 0 ? head.length + operation.rank : operation.rank;
       if (rank < 0 || rank >= head.length) return "out-of-range";
-      return isTooLarge(operation.value) ? "too-large" : undefined;
+      return isTooLarge(operation.value, limits) ? "too-large" : undefined;
     },
+    bound: oneRank,
     valueCost: NO_VALUES,
     elementCost: { changed: () => 1, compared: zero, copiedBytes: zero, takenBytes: zero },
     growth: ({ collections }, { key, rank, value }) => [
@@ -89,10 +94,11 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     level: 5,
     format: { key: KEY, isBefore: FLAG, pivot: VALUE, value: VALUE },
     rights: writesAndReadsKey,
-    refusal(keys, { key, value }, head) {
+    refusal(keys, { key, value }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
-      return isTooLarge(value) ? "too-large" : undefined;
+      return isTooLarge(value, limits) ? "too-large" : undefined;
     },
+    bound: unbounded,
     valueCost: NO_VALUES,
     elementCost: { changed: () => 1, compared: allItems, copiedBytes: zero, takenBytes: zero },
     growth(keys, { key, value }) {
@@ -108,6 +114,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     rights: writesAndReadsKey,
     refusal: (keys, { key }, head) =>
       isOtherThan("list", keys, key, head) ? "wrong-type" : undefined,
+    bound: unbounded,
     valueCost: NO_VALUES,
     elementCost: {
       changed(collections, operation) {
@@ -126,27 +133,30 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     level: 5,
     format: { key: KEY, first: WHOLE, last: WHOLE },
     rights: writesAndReadsKey,
-    refusal(keys, operation, head) {
+    refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
-      const isPossible = head === undefined || trimmingOf(keys.collections, head, operation);
+      const isPossible =
+        head === undefined || trimmingOf(keys.collections, head, operation, limits);
       return isPossible === undefined ? "too-many-keys" : undefined;
     },
+    bound: unbounded,
     valueCost: NO_VALUES,
     elementCost: {
-      changed(collections, operation) {
+      changed(collections, operation, limits) {
         const head = collections.headOf(operation.key);
-        const trimming = head === undefined ? undefined : trimmingOf(collections, head, operation);
+        const trimming =
+          head === undefined ? undefined : trimmingOf(collections, head, operation, limits);
         if (head === undefined || trimming === undefined) return 0;
         return trimming.isMoving ? head.length - trimming.removed : trimming.removed;
       },
-      compared(collections, operation) {
+      compared(collections, operation, limits) {
         const head = collections.headOf(operation.key);
-        return head === undefined ? 0 : measuredBy(head, operation);
+        return head === undefined ? 0 : measuredBy(head, operation, limits);
       },
-      copiedBytes(collections, operation) {
+      copiedBytes(collections, operation, limits) {
         const head = collections.headOf(operation.key);
         if (head === undefined) return 0;
-        return trimmingOf(collections, head, operation)?.writtenBytes ?? 0;
+        return trimmingOf(collections, head, operation, limits)?.writtenBytes ?? 0;
       },
       takenBytes: zero,
     },
@@ -171,8 +181,8 @@ function changing<One>(
       : change(lists, operation, lists.begin(head, revision), revision, moment);
 }
 
-function isTooLarge(value: ByteRange): boolean {
-  return lengthOf(value) > COMMAND_LIMITS.valueBytesMax;
+function isTooLarge(value: ByteRange, limits: CommandLimits): boolean {
+  return lengthOf(value) > limits.valueBytesMax;
 }
 
 function allItems(collections: Collections, { key }: ListOperation<ByteRange>): number {

@@ -17,6 +17,7 @@ import { digestOf, outcomeOf, Samples } from "../testing/samples.ts";
 import { emptyRecords, RecordExecutor } from "../transaction/executor.ts";
 import { allLeft, refusalOf } from "../transaction/feasible.ts";
 import { grownBy } from "../transaction/growth.ts";
+import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
 
 const TINY_LIMITS = {
   keysMax: 2,
@@ -38,14 +39,15 @@ function drawOperation(samples: Samples): Operation {
 }
 
 function predictionOf(executor: RecordExecutor, operations: readonly Operation[]): unknown {
-  const left = allLeft();
+  const left = allLeft(LEVEL_5_LIMITS);
   const refusal = refusalOf(executor, ONE_KEY_PER_LEASE, operations, left);
   const steps = operations.map((operation): Step => ({ kind: "operation", operation }));
   // Only the limit on the state reads `elements`, and no log entry depends on that limit.
   const growth = operations.map((operation) =>
     grownBy(executor, operation).map(({ elements: _, ...forQuotas }) => forQuotas),
   );
-  return [refusal, left, new BlockSize(executor, steps), growth];
+  const { limits: _, ...amounts } = left;
+  return [refusal, amounts, new BlockSize(executor, steps), growth];
 }
 
 function resultOf(executor: RecordExecutor, bytes: Buffer): unknown {

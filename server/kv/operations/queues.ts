@@ -1,4 +1,5 @@
 /** The row of the operation on queues. */
+
 import { ELEMENTS_PER_DELIVERY } from "../collections/stream-sizes.ts";
 import { KEY, VALUE } from "../command/field-formats.ts";
 import {
@@ -12,6 +13,7 @@ import { FLAG, type Format, list, optional, struct, U32, UINT, union } from "../
 import { executeInQueue } from "../queues/queue-execution.ts";
 import { grownByQueue, JOBS_PER_COMMAND, refusalInQueue } from "../queues/queue-limits.ts";
 import type { ByteRange } from "../store/byte-range.ts";
+import { unbounded } from "./bound.ts";
 import { writesAndReadsKey } from "./rights.ts";
 import { NO_ELEMENTS, NO_VALUES, type Rows } from "./row.ts";
 
@@ -48,6 +50,7 @@ export const QUEUE_ROWS: Rows<"change-queue"> = {
         key === undefined ? [] : writesAndReadsKey({ key }),
       ),
     refusal: refusalInQueue,
+    bound: unbounded,
     valueCost: NO_VALUES,
     elementCost: { ...NO_ELEMENTS, changed: () => JOBS_PER_COMMAND * ELEMENTS_PER_DELIVERY },
     growth: (keys, operation) => [grownByQueue(keys, operation)],

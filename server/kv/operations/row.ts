@@ -19,6 +19,7 @@ import type { ByteRange } from "../store/byte-range.ts";
 import type { Usage } from "../system/usage.ts";
 import type { Budget } from "../transaction/budget.ts";
 import type { Left } from "../transaction/feasible.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { Leases } from "../transaction/operations.ts";
 import type { ValueOperations } from "../transaction/value-operations.ts";
@@ -37,7 +38,14 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   readonly format: Fields<Omit<One, "kind">> | Format<One> | FlaggedFormat<One>;
   readonly rights: <Text>(operation: OperationOf<Kind, Text>) => readonly Access<Text>[];
   /** Why it cannot be executed. Asked before anything changes; `head` is what its key has. */
-  readonly refusal: (keys: KeyStores, operation: One, head: Head | undefined) => Reason | undefined;
+  readonly refusal: (
+    keys: KeyStores,
+    operation: One,
+    head: Head | undefined,
+    limits: CommandLimits,
+  ) => Reason | undefined;
+  /** Within a small bound, the operation needs no dry run (bound.ts). */
+  readonly bound: (operation: One) => Bound;
   readonly valueCost: ValueCost<One>;
   readonly elementCost: ElementCost<One>;
   /** What it would add to the state or free, for quotas. It must never be too low. */
@@ -47,6 +55,14 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
 }
 
 export type Rows<Kinds extends AnyKind> = { readonly [Kind in Kinds]: Row<Kind> };
+
+export interface Bound {
+  readonly work: number;
+  /** The number of stored values that are shown or copied. */
+  readonly values: number;
+  /** Whether a limit on a value or a stream may refuse the operation. */
+  readonly mayMeetLimit: boolean;
+}
 
 /** What an operation does with values at most. Transactions and blocks have different formulas. */
 export interface ValueCost<One> {
@@ -68,14 +84,16 @@ export interface TransactionCheck {
  */
 export interface ElementCost<One> {
   /** The number of elements that it writes or removes. */
-  readonly changed: (collections: Collections, operation: One) => number;
+  readonly changed: Count<One>;
   /** The number of items that it compares with a value or measures, or what takes as long. */
-  readonly compared: (collections: Collections, operation: One) => number;
+  readonly compared: Count<One>;
   /** The size of the existing elements that it writes again. */
-  readonly copiedBytes: (collections: Collections, operation: One) => number;
+  readonly copiedBytes: Count<One>;
   /** The size of the elements that it removes and shows. */
-  readonly takenBytes: (collections: Collections, operation: One) => number;
+  readonly takenBytes: Count<One>;
 }
+
+type Count<One> = (collections: Collections, operation: One, limits: CommandLimits) => number;
 
 export interface Execution {
   readonly keys: KeyStores & { readonly usage: Usage };

@@ -2,6 +2,7 @@
  * The rows of the operations on values. Some of them also replace, move or delete a collection as a
  * whole.
  */
+
 import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection, type Head, headIn } from "../collections/head.ts";
 import { BIGINT, KEY, LENIENT_FLAG, VALUE } from "../command/field-formats.ts";
@@ -11,7 +12,6 @@ import { choice, U32 } from "../format.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
 import { type ByteRange, lengthOf, textOf } from "../store/byte-range.ts";
 import { addDecimals } from "../transaction/decimal.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
 import {
   appendRefusal,
   bytesUpTo,
@@ -23,6 +23,7 @@ import {
   setRangeRefusal,
   sumOf,
 } from "../transaction/value-sizes.ts";
+import { boundOfWrite, growingValue, oneRecord, oneValue, unbounded } from "./bound.ts";
 import { type Grown, grownByPut, grownByRemoval, recordsOf } from "./grown.ts";
 import {
   type Access,
@@ -84,6 +85,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: PUT,
     rights: overwritesKey,
     refusal: previousNeedsValue,
+    bound: boundOfWrite,
     valueCost: {
       inTransaction: (check, put) =>
         attachRefusal(check, put) ?? wouldWrite(lengthOf(put.value), check.left),
@@ -99,6 +101,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: DELETE,
     rights: overwritesKey,
     refusal: previousNeedsValue,
+    bound: boundOfWrite,
     valueCost: { inTransaction: none, inBlock: (size, deletion) => overwrites(size, deletion, 0) },
     elementCost: NO_ELEMENTS,
     growth: (keys, { key }) => [grownByRemoval(keys, key)],
@@ -110,6 +113,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: DELETE_RANGE,
     rights: ({ start, end }) => [{ right: "write", keys: { start, end } }],
     refusal: none,
+    bound: unbounded,
     valueCost: RANGE_COST,
     elementCost: NO_ELEMENTS,
     // The freed space is not counted, because that would require reading the whole range.
@@ -122,6 +126,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: { key: KEY },
     rights: readsKey,
     refusal: needsValue,
+    bound: oneValue,
     valueCost: {
       inTransaction: none,
       inBlock(size, { key }) {
@@ -138,6 +143,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: READ_RANGE,
     rights: ({ start, end }) => [{ right: "read", keys: { start, end } }],
     refusal: none,
+    bound: unbounded,
     valueCost: RANGE_COST,
     elementCost: NO_ELEMENTS,
     growth: noGrowth,
@@ -149,6 +155,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: { key: KEY, by: BIGINT },
     rights: writesAndReadsKey,
     refusal: needsValue,
+    bound: oneRecord,
     valueCost: {
       inTransaction({ records, left }, operation) {
         const sum = sumOf(records, operation);
@@ -169,9 +176,11 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: { key: KEY, value: VALUE },
     rights: writesAndReadsKey,
     refusal: needsValue,
+    bound: growingValue,
     valueCost: {
       inTransaction: ({ records, left }, operation) =>
-        appendRefusal(records, operation) ?? wouldWrite(lengthAfter(records, operation), left),
+        appendRefusal(records, operation, left.limits) ??
+        wouldWrite(lengthAfter(records, operation), left),
       inBlock: (size, { key, value }) => size.grows(key, size.lengthOf(key) + lengthOf(value)),
     },
     elementCost: NO_ELEMENTS,
@@ -184,6 +193,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: { key: KEY, by: VALUE },
     rights: writesAndReadsKey,
     refusal: needsValue,
+    bound: oneValue,
     valueCost: {
       inTransaction: none,
       inBlock: (size, { key }) => size.grows(key, NUMBER_BYTES_MAX),
@@ -202,9 +212,11 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: { key: KEY, offset: U32, value: VALUE },
     rights: writesAndReadsKey,
     refusal: needsValue,
+    bound: growingValue,
     valueCost: {
       inTransaction: ({ records, left }, operation) =>
-        setRangeRefusal(operation) ?? wouldWrite(lengthWithRange(records, operation), left),
+        setRangeRefusal(operation, left.limits) ??
+        wouldWrite(lengthWithRange(records, operation), left),
       inBlock: (size, { key, offset, value }) => size.grows(key, offset + lengthOf(value)),
     },
     elementCost: NO_ELEMENTS,
@@ -218,6 +230,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     rights: writesKey,
     refusal: (_, { expiry }, head) =>
       head !== undefined && expiry.kind === "lease" ? "wrong-type" : undefined,
+    bound: oneValue,
     valueCost: {
       inTransaction: rewritesValue,
       inBlock(size, { key, when }) {
@@ -234,12 +247,13 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     level: 3,
     format: COPY_FORMAT,
     rights: copiesKey,
-    refusal(_keys, _operation, head) {
+    refusal(_keys, _operation, head, limits) {
       if (head === undefined) return undefined;
-      const { elementsMax, writtenBytesMax } = COMMAND_LIMITS;
+      const { elementsMax, writtenBytesMax } = limits;
       const isLarge = recordsOf(head) > elementsMax || head.bytes > writtenBytesMax;
       return isLarge ? "too-large" : undefined;
     },
+    bound: unbounded,
     valueCost: COPY_COST,
     elementCost: {
       changed: (collections, { key }) => recordsOf(collections.headOf(key)),
@@ -256,6 +270,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: COPY_FORMAT,
     rights: movesKey,
     refusal: none,
+    bound: oneValue,
     valueCost: COPY_COST,
     // The elements stay where they are.
     elementCost: NO_ELEMENTS,
@@ -268,9 +283,11 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     format: { key: KEY, offset: U32, bit: choice(0, 1) },
     rights: writesAndReadsKey,
     refusal: needsValue,
+    bound: growingValue,
     valueCost: {
       inTransaction: ({ records, left }, operation) =>
-        setBitRefusal(operation) ?? wouldWrite(lengthWithBit(records, operation), left),
+        setBitRefusal(operation, left.limits) ??
+        wouldWrite(lengthWithBit(records, operation), left),
       inBlock: (size, { key, offset }) => size.grows(key, bytesUpTo(offset)),
     },
     elementCost: NO_ELEMENTS,

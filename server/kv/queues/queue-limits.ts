@@ -11,7 +11,7 @@ import { type QueueOperation, targetOf } from "../command/queue-operation.ts";
 import type { Grown } from "../operations/grown.ts";
 import type { Reason } from "../operations/row.ts";
 import { type ByteRange, isSameKey, lengthOf, rangeOf } from "../store/byte-range.ts";
-import { COMMAND_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "./job-state.ts";
 import { queueGroupOf } from "./queue-view.ts";
 
@@ -21,9 +21,10 @@ export const JOBS_PER_COMMAND = 500;
 export function refusalInQueue(
   keys: KeyStores,
   { key, change }: QueueOperation<ByteRange>,
+  _head: unknown,
+  limits: CommandLimits,
 ): Reason | undefined {
-  if (change.does === "add" && lengthOf(change.value) > COMMAND_LIMITS.valueBytesMax)
-    return "too-large";
+  if (change.does === "add" && lengthOf(change.value) > limits.valueBytesMax) return "too-large";
   if ("receipts" in change && change.receipts.length > JOBS_PER_COMMAND) return "too-many-keys";
   const to = targetOf(change);
   if (to !== undefined && isSameKey(key, to)) return "out-of-range";

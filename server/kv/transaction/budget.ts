@@ -1,5 +1,5 @@
 /** What the operations of one command may still do together (limits.ts). */
-import { COMMAND_LIMITS } from "./limits.ts";
+import { type CommandLimits, LEVEL_5_LIMITS } from "./limits.ts";
 
 /** A short element costs about as much in an answer as so many bytes. */
 export const ELEMENT_ANSWER_BYTES = 64;
@@ -27,15 +27,16 @@ export class Budget {
    * may cost as much again; beyond that, operations on elements are refused.
    */
   isWhole = false;
-  #limits = COMMAND_LIMITS;
+  /** Of the current command. */
+  limits: CommandLimits = LEVEL_5_LIMITS;
 
   /** Begins a command. */
-  begin(): void {
-    this.#limits = COMMAND_LIMITS;
-    this.answerBytes = COMMAND_LIMITS.answerBytesMax;
-    this.writtenBytes = COMMAND_LIMITS.writtenBytesMax;
-    this.elements = COMMAND_LIMITS.elementsMax;
-    this.compared = COMMAND_LIMITS.comparedMax;
+  begin(limits: CommandLimits): void {
+    this.limits = limits;
+    this.answerBytes = limits.answerBytesMax;
+    this.writtenBytes = limits.writtenBytesMax;
+    this.elements = limits.elementsMax;
+    this.compared = limits.comparedMax;
     this.isWhole = false;
   }
 
@@ -46,9 +47,9 @@ export class Budget {
 
   /** Whether a block did so much that it can change no more elements. */
   get isOverdrawn(): boolean {
-    const isSpent = this.elements <= -COMMAND_LIMITS.elementsMax || !this.canTell;
-    const isLong = this.writtenBytes <= -COMMAND_LIMITS.writtenBytesMax;
-    return this.isWhole && (isSpent || isLong || this.compared <= -COMMAND_LIMITS.comparedMax);
+    const isSpent = this.elements <= -this.limits.elementsMax || !this.canTell;
+    const isLong = this.writtenBytes <= -this.limits.writtenBytesMax;
+    return this.isWhole && (isSpent || isLong || this.compared <= -this.limits.comparedMax);
   }
 
   /**
@@ -56,31 +57,31 @@ export class Budget {
    * last element, that still fits into a message between nodes (FRAME_BYTES_MAX).
    */
   get canTell(): boolean {
-    return this.answerBytes > (this.isWhole ? -COMMAND_LIMITS.answerBytesMax / 2 : 0);
+    return this.answerBytes > (this.isWhole ? -this.limits.answerBytesMax / 2 : 0);
   }
 
   /** How many elements an operation may remove. */
   get removable(): number {
-    return Math.max(1, this.elements + (this.isWhole ? COMMAND_LIMITS.elementsMax : 0));
+    return Math.max(1, this.elements + (this.isWhole ? this.limits.elementsMax : 0));
   }
 
   /** How many items of a list an operation may compare with a value. */
   get comparable(): number {
-    return Math.max(1, this.compared + (this.isWhole ? COMMAND_LIMITS.comparedMax : 0));
+    return Math.max(1, this.compared + (this.isWhole ? this.limits.comparedMax : 0));
   }
 
   get spentBytes(): number {
-    const { answerBytesMax, writtenBytesMax } = this.#limits;
+    const { answerBytesMax, writtenBytesMax } = this.limits;
     return answerBytesMax - this.answerBytes + (writtenBytesMax - this.writtenBytes);
   }
 
   /** What was used since the beginning. */
   get spent(): Spent {
     return {
-      answerBytes: this.#limits.answerBytesMax - this.answerBytes,
-      writtenBytes: this.#limits.writtenBytesMax - this.writtenBytes,
-      elements: this.#limits.elementsMax - this.elements,
-      compared: this.#limits.comparedMax - this.compared,
+      answerBytes: this.limits.answerBytesMax - this.answerBytes,
+      writtenBytes: this.limits.writtenBytesMax - this.writtenBytes,
+      elements: this.limits.elementsMax - this.elements,
+      compared: this.limits.comparedMax - this.compared,
     };
   }
 }

@@ -43,7 +43,7 @@ import { ALL_QUOTAS, type Usage } from "../system/usage.ts";
 import type { Budget } from "./budget.ts";
 import { holds } from "./compare.ts";
 import { allLeft, refusalOf } from "./feasible.ts";
-import { PAGED_LIMITS, withLimits } from "./limits.ts";
+import { type CommandLimits, LEVEL_5_LIMITS, PAGED_LIMITS } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
@@ -271,13 +271,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   execute(command: ExecutableCommand): WriteResult {
-    return this.#hasLargeValues && command.kind !== "put"
-      ? withLimits(PAGED_LIMITS, () => this.#execute(command))
-      : this.#execute(command);
-  }
-
-  #execute(command: ExecutableCommand): WriteResult {
-    this.#operations.begin(this.#momentOf(command.author));
+    const isPaged = this.#hasLargeValues && command.kind !== "put";
+    this.beginCommand(command.author, isPaged ? PAGED_LIMITS : LEVEL_5_LIMITS);
     if (
       "lock" in command &&
       command.lock !== undefined &&
@@ -303,13 +298,13 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** Executes a transaction that only reads. */
   evaluate(transaction: Transaction): TransactionDone | Refused {
-    this.#operations.begin(this.#moment);
+    this.#operations.begin(this.#moment, LEVEL_5_LIMITS);
     return this.#transaction(transaction);
   }
 
   /** Begins a command of steps and blocks. Returns what it may still do, which changes. */
-  beginCommand(author: number): Budget {
-    this.#operations.begin(this.#momentOf(author));
+  beginCommand(author: number, limits: CommandLimits): Budget {
+    this.#operations.begin(this.#momentOf(author), limits);
     return this.#operations.left;
   }
 
@@ -321,8 +316,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   /** The same as a command of its own. */
-  executeAlone(part: Step | Block, author: number): StepResult | BlockDone {
-    this.beginCommand(author);
+  executeAlone(part: Step | Block, author: number, limits: CommandLimits): StepResult | BlockDone {
+    this.beginCommand(author, limits);
     return this.executePart(part);
   }
 
@@ -340,16 +335,20 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#nested;
   }
 
-  nested(transaction: NestedTransaction, author: number): NestedDone | Refused {
-    const result = this.#nested.execute(transaction, this.#momentOf(author));
+  nested(
+    transaction: NestedTransaction,
+    author: number,
+    limits: CommandLimits,
+  ): NestedDone | Refused {
+    const result = this.#nested.execute(transaction, this.#momentOf(author), limits);
     this.#forgetHistory(result.kind === "nested" ? versionsInNested(result) : 1);
     return result;
   }
 
   /** Executes a nested transaction that only reads. A write would be done on this node alone. */
-  evaluateNested(transaction: NestedTransaction): NestedDone | Refused {
+  evaluateNested(transaction: NestedTransaction, limits: CommandLimits): NestedDone | Refused {
     assert(readsOnly(transaction), "what changes the state comes from the log");
-    return this.#nested.execute(transaction, this.#moment);
+    return this.#nested.execute(transaction, this.#moment, limits);
   }
 
   /** Numbers describe a plain write completely: the records are in the store, or deleted. */
@@ -424,7 +423,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** If the history is no longer kept, there may have been changes. */
   #holdAll(compares: Block["compares"]): boolean {
-    const left = allLeft();
+    const left = allLeft(this.left.limits);
     return compares.every((compare) => holds(this, compare, left) === true);
   }
 
@@ -432,7 +431,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     { compares, whenMet, otherwise }: Transaction,
     revision = this.revision + 1,
   ): TransactionDone | Refused {
-    const left = allLeft();
+    const left = allLeft(this.left.limits);
     let succeeded = true;
     for (const [at, compare] of compares.entries()) {
       const answer = holds(this, compare, left);

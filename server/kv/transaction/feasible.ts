@@ -15,11 +15,12 @@ import { type Reason, wouldWrite } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
 import { type ByteRange, compareRanges } from "../store/byte-range.ts";
 import type { KeysLeft } from "../store/record-store.ts";
-import { COMMAND_LIMITS } from "./limits.ts";
+import type { CommandLimits } from "./limits.ts";
 import type { Leases } from "./operations.ts";
 
 /** The remaining limits of a transaction. */
 export interface Left extends KeysLeft {
+  readonly limits: CommandLimits;
   writtenBytes: number;
   /** How many elements of collections can still be written or removed. */
   elements: number;
@@ -31,13 +32,14 @@ export interface Left extends KeysLeft {
   readonly attached: Map<Int64, number>;
 }
 
-export function allLeft(): Left {
+export function allLeft(limits: CommandLimits): Left {
   return {
-    keys: COMMAND_LIMITS.keysMax,
-    writtenBytes: COMMAND_LIMITS.writtenBytesMax,
-    elements: COMMAND_LIMITS.elementsMax,
-    compared: COMMAND_LIMITS.comparedMax,
-    takenBytes: COMMAND_LIMITS.takenBytesMax,
+    limits,
+    keys: limits.keysMax,
+    writtenBytes: limits.writtenBytesMax,
+    elements: limits.elementsMax,
+    compared: limits.comparedMax,
+    takenBytes: limits.takenBytesMax,
     attached: new Map(),
   };
 }
@@ -57,7 +59,7 @@ export function refusalOf(
     const row = rowOf(operation);
     const head = "key" in operation ? keys.collections.headOf(operation.key) : undefined;
     const reason =
-      (builds(operation, deleted) ? undefined : row.refusal(keys, operation, head)) ??
+      (builds(operation, deleted) ? undefined : row.refusal(keys, operation, head, left.limits)) ??
       wouldChange(keys, operation, left) ??
       row.valueCost.inTransaction(check, operation);
     if (reason !== undefined) return { kind: "refused", reason, at };
@@ -78,11 +80,11 @@ function wouldChange(
   left: Left,
 ): Reason | undefined {
   const cost = rowOf(operation).elementCost;
-  left.compared -= cost.compared(collections, operation);
+  left.compared -= cost.compared(collections, operation, left.limits);
   if (left.compared < 0) return "too-many-keys";
-  left.elements -= cost.changed(collections, operation);
+  left.elements -= cost.changed(collections, operation, left.limits);
   if (left.elements < 0) return "too-many-keys";
-  left.takenBytes -= cost.takenBytes(collections, operation);
+  left.takenBytes -= cost.takenBytes(collections, operation, left.limits);
   if (left.takenBytes < 0) return "too-large";
-  return wouldWrite(cost.copiedBytes(collections, operation), left);
+  return wouldWrite(cost.copiedBytes(collections, operation, left.limits), left);
 }

@@ -11,7 +11,7 @@ import type { CommandBudget } from "../budget/budget.ts";
 
 const MIB = 1024 * 1024;
 
-const LEVEL_5_LIMITS = {
+export const LEVEL_5_LIMITS = {
   /** The number of keys that its ranges may read or delete together. */
   keysMax: LIMITS.rangeKeysMax,
   /**
@@ -45,19 +45,6 @@ const LEVEL_5_LIMITS = {
 };
 
 export type CommandLimits = Readonly<Record<keyof typeof LEVEL_5_LIMITS, number>>;
-
-/** The limits of the command that is being executed. No module may keep a copy of one. */
-export let COMMAND_LIMITS: CommandLimits = LEVEL_5_LIMITS;
-
-export function withLimits<Result>(limits: CommandLimits, execute: () => Result): Result {
-  const before = COMMAND_LIMITS;
-  COMMAND_LIMITS = limits;
-  try {
-    return execute();
-  } finally {
-    COMMAND_LIMITS = before;
-  }
-}
 
 /** Level 6 has larger values at every port. */
 export const PAGED_LIMITS: CommandLimits = {

@@ -16,7 +16,7 @@ import { SkipListEngine } from "../engines/skip-list.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 import { EngineStore } from "../store/engine/engine-store.ts";
 import { LogWriter } from "../testing/entries.ts";
-import { COMMAND_LIMITS } from "./limits.ts";
+import { LEVEL_5_LIMITS } from "./limits.ts";
 
 type Operations = readonly NestedOperation<Bytes>[];
 
@@ -165,7 +165,7 @@ test("a range is read whole or refused, and only at revisions that are kept", ()
   done(put("a", "3"));
   machine.leap(5);
   assert.deepEqual(ask({ whenMet: [put("c", "1"), read(ALL, 2)] }), refused("compacted"));
-  const { nestedKeysMax } = COMMAND_LIMITS;
+  const { nestedKeysMax } = LEVEL_5_LIMITS;
   for (let from = 0; from < nestedKeysMax; from += 1_000) {
     done(...Array.from({ length: 1_000 }, (_, at) => put(`many ${from + at}`, "v")));
   }

@@ -37,7 +37,7 @@ import type {
 import { keptFrom } from "../store/version.ts";
 import type { Usage } from "../system/usage.ts";
 import { isOrdered } from "./compare.ts";
-import { COMMAND_LIMITS } from "./limits.ts";
+import type { CommandLimits } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import type { Leases } from "./operations.ts";
 
@@ -82,23 +82,27 @@ export class NestedTransactions {
     this.#usage = usage;
   }
 
-  execute(transaction: NestedTransaction, moment: Moment): NestedDone | Refused {
+  execute(
+    transaction: NestedTransaction,
+    moment: Moment,
+    limits: CommandLimits,
+  ): NestedDone | Refused {
     // The checks count the result, too, but build nothing.
-    const { result: chosen } = withRoom(0, () => this.#check(transaction));
+    const { result: chosen } = withRoom(0, () => this.#check(transaction, limits));
     return "parts" in chosen ? this.#execute(chosen, this.#records.revision + 1, moment) : chosen;
   }
 
   /** Returns the size that the result would have now (../answers/result-room.ts). */
-  resultBytesOf(transaction: NestedTransaction): number {
-    const { result, bytes } = withRoom(0, () => this.#check(transaction));
+  resultBytesOf(transaction: NestedTransaction, limits: CommandLimits): number {
+    const { result, bytes } = withRoom(0, () => this.#check(transaction, limits));
     return "parts" in result ? bytes : 0;
   }
 
-  #check(transaction: NestedTransaction): Chosen | Refused {
+  #check(transaction: NestedTransaction, limits: CommandLimits): Chosen | Refused {
     const left: Left = {
-      keys: COMMAND_LIMITS.nestedKeysMax,
-      answerBytes: COMMAND_LIMITS.answerBytesMax,
-      writtenBytes: COMMAND_LIMITS.nestedBytesMax,
+      keys: limits.nestedKeysMax,
+      answerBytes: limits.answerBytesMax,
+      writtenBytes: limits.nestedBytesMax,
       attached: new Map(),
     };
     const chosen = this.#choose(transaction, left);
@@ -108,9 +112,9 @@ export class NestedTransactions {
         ? { kind: "refused", reason: "too-many-keys", at: 0 }
         : this.#refusalOf(operations, left);
     this.spent = {
-      keys: COMMAND_LIMITS.nestedKeysMax - left.keys + operations.length,
-      answerBytes: COMMAND_LIMITS.answerBytesMax - left.answerBytes,
-      writtenBytes: COMMAND_LIMITS.nestedBytesMax - left.writtenBytes,
+      keys: limits.nestedKeysMax - left.keys + operations.length,
+      answerBytes: limits.answerBytesMax - left.answerBytes,
+      writtenBytes: limits.nestedBytesMax - left.writtenBytes,
     };
     return refusal ?? chosen;
   }

@@ -13,6 +13,7 @@ import type { Operation } from "../command/operation.ts";
 import type { Execution } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
 import { Budget } from "./budget.ts";
+import type { CommandLimits } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { ValueOperations } from "./value-operations.ts";
 
@@ -41,10 +42,10 @@ export class Operations {
   }
 
   /** Begins a command. */
-  begin(moment: Moment): void {
+  begin(moment: Moment, limits: CommandLimits): void {
     this.#moment = moment;
     this.#values.begin(moment);
-    this.left.begin();
+    this.left.begin(limits);
   }
 
   /** Executes operations that were checked together, and of which nobody repeats one. */
@@ -64,9 +65,9 @@ export class Operations {
     const head = hasKey ? collections.open(operation.key) : undefined;
     // The items are measured in order to decide on the refusal, so a refused trim costs as much.
     if (head !== undefined && operation.kind === "trim") {
-      this.left.compared -= measuredBy(head, operation);
+      this.left.compared -= measuredBy(head, operation, this.left.limits);
     }
-    const reason = row.refusal(this.#keys, operation, head);
+    const reason = row.refusal(this.#keys, operation, head, this.left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     const execution = {
       keys: this.#keys,

@@ -42,7 +42,6 @@ import type { Budget } from "./budget.ts";
 import { isMet } from "./compare.ts";
 import { addDecimals } from "./decimal.ts";
 import { deadlineOf, isChanging } from "./expiry-change.ts";
-import { COMMAND_LIMITS } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import type { Leases } from "./operations.ts";
 import { appendRefusal, bytesUpTo, setBitRefusal, setRangeRefusal, sumOf } from "./value-sizes.ts";
@@ -151,7 +150,7 @@ export class ValueOperations {
   }
 
   deleteRange(operation: DeleteRangeOperation<ByteRange>, revision: number): OperationResult {
-    const limit = Math.min(operation.limit, COMMAND_LIMITS.keysMax);
+    const limit = Math.min(operation.limit, this.#left.limits.keysMax);
     const keys: ByteRange[] = [];
     let isMore = false;
     this.#records.scan(operation, ({ key }) => {
@@ -180,7 +179,7 @@ export class ValueOperations {
   }
 
   range(operation: RangeOperation<ByteRange>): OperationResult {
-    const limit = Math.min(operation.limit, COMMAND_LIMITS.keysMax);
+    const limit = Math.min(operation.limit, this.#left.limits.keysMax);
     const items: KeyedRecord[] = [];
     let isMore = false;
     this.#records.scan(operation, (record) => {
@@ -201,7 +200,7 @@ export class ValueOperations {
   }
 
   append(operation: AppendOperation<ByteRange>, revision: number): OperationResult {
-    const reason = appendRefusal(this.#records, operation);
+    const reason = appendRefusal(this.#records, operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull) return TOO_LARGE;
     const { key, value } = operation;
@@ -220,7 +219,7 @@ export class ValueOperations {
 
   setRange(operation: SetRangeOperation<ByteRange>, revision: number): OperationResult {
     const { key, offset, value } = operation;
-    const reason = setRangeRefusal(operation);
+    const reason = setRangeRefusal(operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull) return TOO_LARGE;
     const before = this.#records.find(key)?.value ?? "";
@@ -234,7 +233,7 @@ export class ValueOperations {
   /** A bit that has the right value already changes nothing. */
   setBit(operation: SetBitOperation<ByteRange>, revision: number): OperationResult {
     const { key, offset, bit } = operation;
-    const reason = setBitRefusal(operation);
+    const reason = setBitRefusal(operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull) return TOO_LARGE;
     const before = this.#records.find(key)?.value ?? "";
@@ -292,8 +291,8 @@ export class ValueOperations {
     const { wallMs: time, author: principal } = this.#moment;
     if (head !== undefined) {
       const cost = rowOf(operation).elementCost;
-      this.#left.elements -= cost.changed(this.#collections, operation);
-      this.#left.writtenBytes -= cost.copiedBytes(this.#collections, operation);
+      this.#left.elements -= cost.changed(this.#collections, operation, this.#left.limits);
+      this.#left.writtenBytes -= cost.copiedBytes(this.#collections, operation, this.#left.limits);
       return this.#whole.copy(operation, head, { revision, time, principal });
     }
     if (source === undefined) return NO_SUCH_KEY;

@@ -8,7 +8,7 @@ import type {
 import { type ByteRange, lengthOf } from "../store/byte-range.ts";
 import type { RecordStore } from "../store/record-store.ts";
 import { integerOf, isInRange } from "./integer.ts";
-import { COMMAND_LIMITS } from "./limits.ts";
+import type { CommandLimits } from "./limits.ts";
 
 /** Returns the new number of a key, or the reason why there is none. */
 export function sumOf(
@@ -25,20 +25,24 @@ export function sumOf(
 export function appendRefusal(
   records: RecordStore,
   operation: AppendOperation<ByteRange>,
+  limits: CommandLimits,
 ): "too-large" | undefined {
-  const isTooLarge = lengthAfter(records, operation) > COMMAND_LIMITS.valueBytesMax;
+  const isTooLarge = lengthAfter(records, operation) > limits.valueBytesMax;
   return isTooLarge ? "too-large" : undefined;
 }
 
-export function setRangeRefusal({
-  offset,
-  value,
-}: SetRangeOperation<ByteRange>): "too-large" | undefined {
-  return offset + lengthOf(value) > COMMAND_LIMITS.valueBytesMax ? "too-large" : undefined;
+export function setRangeRefusal(
+  { offset, value }: SetRangeOperation<ByteRange>,
+  limits: CommandLimits,
+): "too-large" | undefined {
+  return offset + lengthOf(value) > limits.valueBytesMax ? "too-large" : undefined;
 }
 
-export function setBitRefusal({ offset }: SetBitOperation<ByteRange>): "too-large" | undefined {
-  return bytesUpTo(offset) > COMMAND_LIMITS.valueBytesMax ? "too-large" : undefined;
+export function setBitRefusal(
+  { offset }: SetBitOperation<ByteRange>,
+  limits: CommandLimits,
+): "too-large" | undefined {
+  return bytesUpTo(offset) > limits.valueBytesMax ? "too-large" : undefined;
 }
 
 /** Returns the length of a value with this bit. */

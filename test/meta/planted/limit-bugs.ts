@@ -107,8 +107,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/resp/parts/remove-equal.ts",
-        find: 'COMMAND_LIMITS.comparedMax) return "refused";',
-        replace: 'COMMAND_LIMITS.comparedMax) return "removing";',
+        find: 'LEVEL_5_LIMITS.comparedMax) return "refused";',
+        replace: 'LEVEL_5_LIMITS.comparedMax) return "removing";',
       },
     ],
     finders: [EXAMPLES],

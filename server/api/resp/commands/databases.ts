@@ -4,10 +4,10 @@ import {
   ALL_DATABASES,
   type ByteString,
   COLLECTIONS_LEVEL,
-  COMMAND_LIMITS,
   DATABASES,
   databaseOf,
   keyIn,
+  LEVEL_5_LIMITS,
   LEVEL_6,
   nameOf,
 } from "../../../kv/index.ts";
@@ -48,7 +48,7 @@ function flush(
   const part = {
     kind: "delete-range",
     ...keys,
-    limit: COMMAND_LIMITS.keysMax,
+    limit: LEVEL_5_LIMITS.keysMax,
     ...withCollections,
   } as const;
   // With a budget, the log deletes all keys or refuses.

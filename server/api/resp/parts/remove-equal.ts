@@ -5,7 +5,7 @@
  */
 import {
   type ByteString,
-  COMMAND_LIMITS,
+  LEVEL_5_LIMITS,
   type Refused,
   type StepResult,
 } from "../../../kv/index.ts";
@@ -32,11 +32,11 @@ export function removeAllEqual(key: ByteString, value: ByteString): Write {
     for (const item of presentIn(page)) {
       read += 1;
       compared += 1;
-      if (compared > COMMAND_LIMITS.comparedMax) return "refused";
+      if (compared > LEVEL_5_LIMITS.comparedMax) return "refused";
       if (item.value !== value) continue;
       equal += 1;
-      if (equal <= COMMAND_LIMITS.elementsMax) continue;
-      compared -= COMMAND_LIMITS.elementsMax;
+      if (equal <= LEVEL_5_LIMITS.elementsMax) continue;
+      compared -= LEVEL_5_LIMITS.elementsMax;
       equal = 1;
     }
     return page.isMore ? "reading" : "removing";
