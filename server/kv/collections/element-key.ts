@@ -82,8 +82,9 @@ export function revisionInKey({ bytes, from }: ByteRange): number {
   return uint48At(bytes, from + 1);
 }
 
-export function isKeyByScore({ bytes, from }: ByteRange): boolean {
-  return bytes[from + ORDER_AT] === ORDERS.score;
+/** The key of a leftover may end before the order, and other bytes follow it in its buffer. */
+export function isKeyByScore({ bytes, from, to }: ByteRange): boolean {
+  return from + ORDER_AT < to && bytes[from + ORDER_AT] === ORDERS.score;
 }
 
 /** The key that says that records whose keys begin like this one remain. */
