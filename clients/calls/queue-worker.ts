@@ -6,6 +6,7 @@ import { VISIBILITY_MS_DEFAULT } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
 import { WORK } from "../encoding/arguments.ts";
 import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
+import { onAbort } from "../transport/aborts.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 import { claimLost, claimWithReceipts, type ReceiptUse } from "./queue-calls.ts";
 import { ReceiptBatches } from "./receipt-batches.ts";
@@ -78,10 +79,7 @@ class Worker<Value> {
       this.#stopping.abort();
       for (const lost of this.#running) lost.abort(new ClientClosedError());
     };
-    const ended = this.#loop(await this.#claim(false)).finally(() =>
-      closing.removeEventListener("abort", abort),
-    );
-    closing.addEventListener("abort", abort);
+    const ended = this.#loop(await this.#claim(false)).finally(onAbort(closing, abort));
     return {
       lastError: () => this.#lastError,
       stop: () => {

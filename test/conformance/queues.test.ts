@@ -208,6 +208,12 @@ describe("a worker", () => {
     assert.equal(signals[0]?.reason.code, "CLIENT_CLOSED");
   });
 
+  test("causes no warning beside many other workers of its client", async (t) => {
+    const warn = t.mock.method(process, "emitWarning");
+    for (let queue = 0; queue < 12; queue += 1) await kv.queue(`q${queue}`).work(() => {});
+    assert.equal(warn.mock.callCount(), 0);
+  });
+
   test("retries with back-off until the job is dead", async () => {
     const queue = kv.queue("q", { maxDeliveries: 3 });
     const failed: unknown[] = [];
