@@ -60,17 +60,6 @@ export function lastAdded(tree: Tree, end: ByteString): Tree {
   );
 }
 
-/** Returns the nearest key of any node behind a key, or before it. */
-export function keyBeside(tree: Tree, key: ByteString, isBefore: boolean): ByteString | undefined {
-  let nearest: ByteString | undefined;
-  for (let node = tree; node !== undefined; ) {
-    const isBeside = isBefore ? node.key < key : node.key > key;
-    if (isBeside) nearest = node.key;
-    node = isBeside === isBefore ? node.right : node.left;
-  }
-  return nearest;
-}
-
 export function sumsIn(tree: Tree, { start, end }: TextRange): Sums {
   const before = sumsBefore(tree, start);
   const upToEnd = end <= start ? before : sumsBefore(tree, end);

@@ -4,11 +4,11 @@
  * A scan remembers where it has found only records that the changes hide, and later scans jump over
  * those. Otherwise, a thousand pops would cost half a million visits.
  */
-import { compareRanges, pooledRangeOf, recentTextOf } from "../store/byte-range.ts";
+import { pooledRangeOf, recentTextOf } from "../store/byte-range.ts";
 import { keyIn } from "../store/database.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordView, StoredRecord, Visit } from "../store/record-store.ts";
-import { firstAdded, keyBeside, lastAdded, type TextRange } from "./change-tree.ts";
+import { firstAdded, lastAdded, type TextRange } from "./change-tree.ts";
 import type { DraftChanges } from "./draft-changes.ts";
 
 /** Passing fewer records costs less than beginning another scan. */
@@ -16,9 +16,6 @@ const JUMPED_MIN = 8;
 
 /** Between each bound and the other one, the store has no record that the draft has not changed. */
 type Jumps = Map<ByteString, ByteString>;
-
-/** Whether the scan meets a record before the next change, so that it needs no look-up. */
-type IsClear = (stored: StoredRecord) => boolean;
 
 export class MergedScan {
   readonly #base: Pick<RecordView, "scan">;
@@ -49,8 +46,9 @@ export class MergedScan {
       }
       return !isOver;
     };
-    this.#scanUnchanged(range, texts, visitAddedUpTo, (stored) => {
-      isOver = !visitStored(stored);
+    this.#scanUnchanged(range, texts, visitAddedUpTo, (stored, key) => {
+      visitAddedUpTo(key);
+      isOver ||= !visitStored(stored);
       return !isOver;
     });
     visitAddedUpTo(isReverse ? texts.start : texts.end);
@@ -60,7 +58,7 @@ export class MergedScan {
     range: KeyRange,
     { start, end }: TextRange,
     goesOnAt: (bound: ByteString) => boolean,
-    visit: Visit,
+    visit: (stored: StoredRecord, key: ByteString) => boolean,
   ): void {
     const reverse = range.reverse === true;
     const jumps = reverse ? this.#backward : this.#forward;
@@ -73,9 +71,7 @@ export class MergedScan {
       for (const one of passed) if (one !== bound) jumps.set(one, bound);
     };
     let next: ByteString | undefined = first;
-    let isClear: IsClear | undefined;
     const pass = (stored: StoredRecord): boolean => {
-      if (isClear?.(stored) === true) return visit(stored);
       const key = recentTextOf(stored.key);
       if (this.#changes.find(key) !== undefined) {
         passed.push(key);
@@ -87,9 +83,7 @@ export class MergedScan {
         passed = [];
         isWorthJump = false;
       }
-      if (!goesOnAt(key) || !visit(stored)) return false;
-      isClear = this.#clearFrom(key, { start, end }, reverse);
-      return true;
+      return visit(stored, key);
     };
     while (next !== undefined) {
       const bound: ByteString = next;
@@ -108,13 +102,6 @@ export class MergedScan {
       this.#base.scan(bound === first ? range : restOf(range, bound), pass);
     }
     arriveAt(next ?? (reverse ? start : end));
-  }
-
-  #clearFrom(key: ByteString, range: TextRange, reverse: boolean): IsClear {
-    const changed = keyBeside(this.#changes.tree, key, reverse);
-    if (changed === undefined || changed < range.start || changed >= range.end) return () => true;
-    const bound = pooledRangeOf(changed);
-    return (stored) => compareRanges(stored.key, bound) * (reverse ? -1 : 1) < 0;
   }
 }
 
