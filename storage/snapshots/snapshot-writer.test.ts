@@ -17,7 +17,7 @@ function* state(clock: ManualClock, chunkMs: number): IterableIterator<Uint8Arra
 }
 
 /** Returns the number of completions for which the writer waited. */
-function passesFor(chunkMs: number, passMs = 0): number {
+function passesFor(chunkMs: number, passMs = 0, stepsMs: number[] = []): number {
   const fileSystem = new SimulatedFileSystem();
   fileSystem.makeDirectorySync(DIRECTORY);
   const clock = new ManualClock();
@@ -38,7 +38,9 @@ function passesFor(chunkMs: number, passMs = 0): number {
   let passes = 0;
   for (; fileSystem.completionsDue > 0; passes += 1) {
     clock.nowMs += passMs;
+    const sinceMs = clock.nowMs;
     fileSystem.deliver();
+    stepsMs.push(clock.nowMs - sinceMs);
   }
   assert.equal(written, fileSystem.bytesOf(path).length);
   assert.ok(written > CHUNKS * CHUNK_BYTES);
@@ -59,4 +61,9 @@ test("a step is longer if the event loop has few passes, but never longer than 2
   const [busy, blocked] = [passesFor(5, 60), passesFor(5, 5_000)];
   assert.ok(busy < CHUNKS / 2, `${busy} passes for ${CHUNKS} chunks`);
   assert.equal(blocked, busy);
+  for (const chunkMs of [1.6, 3]) {
+    const stepsMs: number[] = [];
+    passesFor(chunkMs, 5_000, stepsMs);
+    assert.ok(Math.max(...stepsMs) <= 20, `steps of ${stepsMs} ms`);
+  }
 });

@@ -23,8 +23,11 @@ const READ_BACK_BYTES = 512 * 1024;
  */
 const STEP_MS = 2;
 const STEP_CHUNKS_MAX = 4;
-/** After a long wait for its write, a step is up to so many times longer: a third of the wait. */
-const STEP_TIMES_MAX = 10;
+/**
+ * After a long wait for its write, a step is up to so many times longer: a third of the wait. With
+ * the chunk that passes this time, a step still ends within 20 ms.
+ */
+const STEP_TIMES_MAX = 8;
 const WAIT_MS_PER_TIME = 3 * STEP_MS;
 /** An empty chunk only offers a pause. */
 const STEP_PAUSES_MAX = 32;
