@@ -77,6 +77,17 @@ export function endSoon(socket: Socket, clock: Pick<Clock, "after">): void {
   socket.once("close", () => timer.cancel());
 }
 
+/**
+ * Handles the timeout of a socket. After long work, timers fire before sockets are read, so a
+ * request that arrived in time may still be waiting. Reading it starts the timeout again.
+ */
+export function closeIfSilent(socket: Socket, clock: Pick<Clock, "soon">): void {
+  const { bytesRead } = socket;
+  clock.soon(() => {
+    if (socket.bytesRead === bytesRead) socket.destroy();
+  });
+}
+
 /** `done` only gets the first result, and `failed` the later errors of the server. */
 export function listenAt(
   server: Server,

@@ -13,7 +13,7 @@ import {
   type PortLimits,
   watchPlaces,
 } from "../../platform/places.ts";
-import { endSoon, listenAt, PortSockets } from "../../platform/port-sockets.ts";
+import { closeIfSilent, endSoon, listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { onRefusedCertificate } from "../../platform/tls/refused-certificates.ts";
@@ -89,6 +89,8 @@ export class EtcdServer {
   readonly #arriving = new Set<Socket>();
   /** Their clients also offered HTTP/1.1: probes, which must be answered while the node starts. */
   readonly #offeredBoth = new WeakSet<object>();
+  /** Sockets whose timeout came within a request, where `serveHttp1` decides. */
+  readonly #answering = new WeakSet<Socket>();
   readonly #portSockets: PortSockets;
   readonly #places: Places;
 
@@ -139,6 +141,7 @@ export class EtcdServer {
     const { certificate } = this.#options;
     const answer: RequestListener = (request, response) => {
       const { socket } = request;
+      response.on("timeout", () => this.#answering.add(socket));
       serveHttp1(this.#partsFor(socket), this.#memory.of(socket), request, response);
     };
     if (certificate === undefined) {
@@ -171,6 +174,9 @@ export class EtcdServer {
   /** Keeps the listeners of node:http for connections that do not begin with HTTP/2. */
   #sortConnections(server: Server | SecureServer, event: "connection" | "secureConnection"): void {
     server.timeout = this.#options.silenceMs ?? SILENCE_MS;
+    server.on("timeout", (socket: Socket) => {
+      if (!this.#answering.delete(socket)) closeIfSilent(socket, this.#options.clock);
+    });
     const older = server.listeners(event);
     server.removeAllListeners(event);
     server.on(event, (socket: Socket) => {

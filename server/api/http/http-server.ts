@@ -26,7 +26,7 @@ import {
 } from "../../platform/limits.ts";
 import { scaled } from "../../platform/memory.ts";
 import { type PortLimits, watchPlaces } from "../../platform/places.ts";
-import { listenAt, PortSockets } from "../../platform/port-sockets.ts";
+import { closeIfSilent, listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { Activity } from "../insight/index.ts";
@@ -257,6 +257,7 @@ export class HttpServer {
         : this.#secureServer(settings, certificate, timeouts.headersMs);
     // Otherwise a client that never reads its answer would keep it in memory.
     server.timeout = timeouts.stalledMs;
+    server.on("timeout", (socket: Socket) => closeIfSilent(socket, clock));
     // A client that has sent everything may half-close the connection and still gets its answer.
     Object.assign(server, { httpAllowHalfOpen: true });
     const onRequest = (incoming: IncomingMessage, outgoing: ServerResponse): void =>

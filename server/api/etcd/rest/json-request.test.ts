@@ -48,6 +48,20 @@ test("a watch of a quiet key stays open", async (context) => {
   assert.equal(server.watchCount, 1);
 });
 
+test("a request that arrives during long work does not count as silence", async (context) => {
+  const server = await startServer(new FakeGateway(), { silenceMs: 500 });
+  context.after(() => closeServer(server));
+  const socket = connect(server.port, "127.0.0.1");
+  context.after(() => socket.destroy());
+  socket.write("GET /version HTTP/1.1\r\n");
+  await sleep(SILENCE_MS);
+  // From here, the event loop runs timers before it reads sockets.
+  await new Promise(setImmediate);
+  socket.write("Host: localhost\r\n\r\n");
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
+  assert.match(String(await once(socket, "data")), /^HTTP\/1\.1 200 /u);
+});
+
 test("a request for the metrics does not change how long history is kept", async (context) => {
   const gateway = new FakeGateway();
   const server = await startServer(gateway);

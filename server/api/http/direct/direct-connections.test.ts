@@ -52,6 +52,22 @@ test("a connection is closed when it was idle for too long after an answer", asy
   assert(tookMs >= 800, `it was closed after ${tookMs} ms`);
 });
 
+for (const fastPath of ["on", "off"] as const) {
+  test(`a request that waits for long work is not idle time (fast path ${fastPath})`, async (t) => {
+    const timeouts = { ...HTTP_TIMEOUTS, keepAliveMs: 100, checkMs: 20 };
+    const fixture = await startFixture({ timeouts, fastPath });
+    t.after(() => fixture.close());
+    const socket = await openSocket(fixture.port);
+    socket.write(GET);
+    await once(socket, "data");
+    socket.write(GET);
+    // node:http adds a second to the limit.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_200);
+    assert.match(String(await once(socket, "data")), /^HTTP\/1\.1 404 /u);
+    await once(socket, "close");
+  });
+}
+
 test("requests are counted by route, method and status", async () => {
   const activity = new Activity({ now: () => performance.now() });
   const fixture = await startFixture({ activity });

@@ -36,7 +36,10 @@ export class DirectConnections {
     return clock.after(this.#checkMs, () => {
       this.#timer = this.#nextCheck();
       const nowMs = clock.now();
-      for (const connection of this.#open) connection.check(nowMs);
+      // Requests that arrived during long work must be read first.
+      clock.soon(() => {
+        for (const connection of this.#open) connection.check(nowMs);
+      });
     });
   }
 }
