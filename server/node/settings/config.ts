@@ -181,7 +181,7 @@ export const serverSchema = z.strictObject({
   adminTokenFile: text().optional().meta({
     title: "FILE",
     description:
-      "A file with an admin's token (`raft-kv init`), the same on all nodes. The cluster reads it at its first start, and from then on each call needs a token.",
+      "A file with an admin's token (`raft-kv init`), the same on all nodes. Once a cluster has started with this file, each call needs a token.",
   }),
   survivor: truth().default(false).meta({
     description:
