@@ -61,7 +61,7 @@ export interface Owner {
 
 /** Restores the state machine as the last process left it, then builds everything else. */
 export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner): Parts<Result> {
-  const { storage, machine, log, snapshots: policy } = options;
+  const { storage, machine, keeper, log, snapshots: policy } = options;
   const { askTurn } = owner;
   const restored = restoreState(options);
   // A vote is sent only after this mark is durable: see bootstrap.ts.
@@ -70,7 +70,9 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const startedAtMs = now();
   const node = new RaftNode(raftConfig(options, mayVote), restored, options.random, startedAtMs);
   const linked = new Set<NodeId>();
-  const longWork = buildLongWork(options, owner, node, linked);
+  const checkpoints =
+    keeper && new Checkpoints({ keeper, node, log, now, everyCommands: policy.everyEntries });
+  const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
   const requests = buildRequests(options, { node, restored, longWork }, askTurn);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
@@ -100,7 +102,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     snapshotter: new Snapshotter({
       ...{ node, storage, machine, policy, log, now, askTurn },
       electionTimeoutMs: options.timing.electionTimeoutMs,
-      isKept: options.keeper !== undefined,
+      isKept: keeper !== undefined,
     }),
     leaderDuties,
     featureLevels,
@@ -111,15 +113,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     lender: new Lender({ node, storage, self: storage.identity.nodeId, log, trustsState }),
     stateGuard,
     commits: new CommitWatch(),
-    checkpoints:
-      options.keeper &&
-      new Checkpoints({
-        keeper: options.keeper,
-        node,
-        log,
-        now,
-        everyCommands: policy.everyEntries,
-      }),
+    checkpoints,
     restored,
     linked,
   };
@@ -184,13 +178,12 @@ function buildLongWork<Result>(
     cpuMs = () => clock.now(),
   }: ReplicaOptions<Result>,
   owner: Owner,
-  node: RaftNode,
-  linked: ReadonlySet<NodeId>,
+  parts: Pick<Parts<Result>, "node" | "linked" | "checkpoints">,
 ): LongWork {
   const self = storage.identity.nodeId;
   const busyMs = (): number => longRules?.busyMs ?? 0;
   const times = { clock, cpuMs, timing, busyMs };
-  return new LongWork({ ...owner, ...times, node, machine, self, linked, onLongWork });
+  return new LongWork({ ...owner, ...times, ...parts, machine, self, onLongWork });
 }
 
 function buildRequests<Result>(

@@ -6,6 +6,8 @@
  * - While a node works, a second thread vouches for it (own-work.ts), and its peers start no
  *   election (busy-peers.ts). Work that nobody predicted is vouched for, too.
  * - The timeouts of requests stand still while long work keeps the cluster from answering.
+ * - A long entry may leave more in memory than an engine saves between two entries. The next long
+ *   work then waits for the checkpoint, or memory would grow without limit.
  * - No lease or lock ends while its renewal may wait behind the work (lease-grace.ts).
  *
  * Invariant: a vouch only moves timers (raft/busy.ts). One that is lost, late or wrong costs time
@@ -31,6 +33,8 @@ const REST_PART = 1 / 4;
 const REST_HEARTBEATS_MAX = 3;
 /** The bound of a hold for a state machine or a feature level without long commands. */
 const BOUND_MS = 15_000;
+/** Between these two times after a leader's last message, an election is likely. */
+const [SILENT_HEARTBEATS, SILENT_ELECTION_TIMEOUTS] = [2, 6];
 
 export interface LongWorkDeps {
   readonly node: RaftNode;
@@ -41,6 +45,7 @@ export interface LongWorkDeps {
   readonly timing: ReplicaTiming;
   /** How long the longest work may take; 0 at a feature level without long commands. */
   readonly busyMs: () => number;
+  readonly checkpoints: { readonly isBehind: boolean } | undefined;
   readonly linked: ReadonlySet<NodeId>;
   readonly reaches: (id: NodeId) => boolean;
   readonly tell: (message: ReplicaMessage) => void;
@@ -75,6 +80,8 @@ export class LongWork {
   #skippedMs = 0;
   #tickedMs: MonotonicMs = 0;
   #restsUntilMs: MonotonicMs = 0;
+  #awaitsCheckpoint = false;
+  #leaderHeardMs = Number.NEGATIVE_INFINITY;
   #last = { beganAt: 0, endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
 
   constructor(deps: LongWorkDeps) {
@@ -97,12 +104,12 @@ export class LongWork {
 
   get isAtRest(): boolean {
     const isIdle = this.#beginning.kind === "none" && this.#peers.size === 0;
-    return isIdle && this.own.isAtRest && this.announcements.isAtRest;
+    return isIdle && !this.#awaitsCheckpoint && this.own.isAtRest && this.announcements.isAtRest;
   }
 
   /** Whether the requests that waited behind the last long work have had their turn. */
   get isRested(): boolean {
-    return this.#deps.clock.now() >= this.#restsUntilMs;
+    return !this.#awaitsCheckpoint && this.#deps.clock.now() >= this.#restsUntilMs;
   }
 
   /** When the last long work of this node began. */
@@ -114,7 +121,8 @@ export class LongWork {
 
   /** Does the work if this turn may. Otherwise returns false, and asks for a turn that may. */
   attempt(work: () => void): boolean {
-    const { node, clock, timing, askTurn, onLongWork } = this.#deps;
+    if (this.#awaitsCheckpoint) return false;
+    const { node, clock, timing, checkpoints, askTurn, onLongWork } = this.#deps;
     const fromMs = clock.now();
     if (this.#beginning.kind === "none") {
       const untilMs = fromMs + timing.heartbeatMs;
@@ -130,6 +138,7 @@ export class LongWork {
     const endedMs = clock.now();
     this.#last = { beganAt, endedMs, tookMs: endedMs - fromMs };
     this.#rest(endedMs);
+    this.#awaitsCheckpoint = checkpoints?.isBehind === true;
     onLongWork?.(endedMs - fromMs);
     return true;
   }
@@ -142,7 +151,7 @@ export class LongWork {
   startTurn(): void {
     const beginning = this.#beginning;
     if (beginning.kind === "told") this.#beginning = { kind: "free" };
-    if (beginning.kind !== "asked") return;
+    if (beginning.kind !== "asked" || this.#expectsElection) return;
     const { node, clock, linked, askTurn } = this.#deps;
     node.tellCommit();
     // A follower that is still flushing the entry would otherwise begin when its leader has ended.
@@ -150,6 +159,17 @@ export class LongWork {
     if ((isLate && clock.now() < beginning.untilMs) || !this.announcements.isNoted) return;
     this.#beginning = { kind: "told" };
     askTurn();
+  }
+
+  /** A node that began long work now would not vote until the end of that work. */
+  get #expectsElection(): boolean {
+    const { node, clock, timing } = this.#deps;
+    const silentMs = clock.now() - this.#leaderHeardMs;
+    return (
+      node.role !== "leader" &&
+      silentMs > SILENT_HEARTBEATS * timing.heartbeatMs &&
+      silentMs < SILENT_ELECTION_TIMEOUTS * timing.electionTimeoutMs
+    );
   }
 
   /** Does one piece of the queued work. */
@@ -178,11 +198,13 @@ export class LongWork {
 
   vouched(vouch: Vouch): void {
     if (this.#peers.size === 0) this.#tickedMs = this.#deps.clock.now();
+    if (vouch.from === this.#deps.node.leaderId) this.#leaderHeardMs = this.#deps.clock.now();
     this.#peers.vouched(vouch);
     this.#updateGrace();
   }
 
   heard(id: NodeId, nowMs: MonotonicMs): void {
+    if (id === this.#deps.node.leaderId) this.#leaderHeardMs = nowMs;
     this.#peers.heard(id);
     this.announcements.heard(id, nowMs);
   }
@@ -201,16 +223,29 @@ export class LongWork {
   }
 
   tick(nowMs: MonotonicMs): void {
-    this.own.tick();
+    this.own.tick(this.#awaitsCheckpoint);
     this.grace.look();
     this.#updateGrace();
     if (this.#queued.length > 0 || this.#beginning.kind === "asked") this.#deps.askTurn();
+    if (this.#awaitsCheckpoint) this.#waitForCheckpoint(nowMs);
     if (this.#peers.size > 0) this.#waitForPeers(nowMs);
     this.#tickedMs = nowMs;
   }
 
   #updateGrace(): void {
     this.grace.update(Math.min(this.own.behindSince, this.#peers.behindSince));
+  }
+
+  /** The wait is a part of the work, so it stops the clock of requests, and has the same bound. */
+  #waitForCheckpoint(nowMs: MonotonicMs): void {
+    const { node, checkpoints, busyMs, askTurn } = this.#deps;
+    // Followers with a faster disk must stop their clocks, too.
+    if (node.role === "leader") this.own.vouchForWait();
+    this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
+    this.#tickedMs = nowMs;
+    const isLate = nowMs - this.#last.endedMs > busyMs();
+    this.#awaitsCheckpoint = checkpoints?.isBehind === true && !isLate;
+    askTurn();
   }
 
   /** Stops the clock of requests for as long as they wait for the long work of peers. */
@@ -222,7 +257,7 @@ export class LongWork {
       ({ id }) => id === self || (linked.has(id) && !working.has(id)),
     );
     const isStuck =
-      working.has(node.leaderId) ||
+      this.#peers.has(node.leaderId) ||
       (voters.some(({ id }) => working.has(id)) && 2 * answering.length <= voters.length);
     // A leader begins no long command while a follower needs up to twice as long for the last one.
     // Other followers do not know how long the leader needed, so they assume the most.

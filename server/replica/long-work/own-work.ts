@@ -89,13 +89,20 @@ export class OwnWork {
     return hold;
   }
 
-  /** The event loop turns. */
-  tick(): void {
+  /** The event loop turns. `isWaiting`: requests may still wait because of the last hold. */
+  tick(isWaiting: boolean): void {
     if (this.#hold?.isLong === true) this.#deps.vouch(undefined);
     this.#hold = undefined;
-    if (this.#behind === undefined) return;
+    if (this.#behind === undefined || isWaiting) return;
     this.#behind.ticksLeft -= 1;
     if (this.#behind.ticksLeft < 0) this.#behind = undefined;
+  }
+
+  /** Vouches once for a leader whose wait belongs to its last hold. */
+  vouchForWait(): void {
+    const { node, vouch } = this.#deps;
+    const behindSince = Math.min(this.behindSince, node.clusterTime(this.#deps.clock.now()));
+    vouch({ leadsIn: node.term, behindSince, afterMs: 0, forMs: 0 });
   }
 
   #begin(nowMs: MonotonicMs): Hold {

@@ -77,8 +77,27 @@ test("a state is kept after enough commands, or a while, one at a time", () => {
   checkpoints.takeIfDue(9, 0);
   assert.deepEqual(keeper.told.splice(0), ["keep 9"]);
   keeper.unkeptBytes = 100 * 1024 * 1024;
-  checkpoints.takeIfDue(8, 0);
+  checkpoints.applied(1);
+  checkpoints.takeIfDue(10, 0);
+  // A turn that applies nothing, as in an election, is not held up.
+  checkpoints.takeIfDue(10, 0);
   assert.deepEqual(keeper.told, ["hurry"]);
+});
+
+test("nobody waits for a checkpoint that will not come", () => {
+  const keeper = new Keeper();
+  const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
+  const checkpoints = new Checkpoints({ keeper, node, log: LOG, everyCommands: 1, now: () => 0 });
+  // Removing old versions writes to the engine without a command.
+  keeper.unkeptBytes = 100 * 1024 * 1024;
+  assert.equal(checkpoints.isBehind, false);
+  checkpoints.applied(1);
+  assert.equal(checkpoints.isBehind, true);
+  checkpoints.takeIfDue(1, 0);
+  assert.equal(checkpoints.isBehind, true);
+  checkpoints.applied(1);
+  keeper.end(new FileSystemError("write", "state", "ENOSPC"));
+  assert.equal(checkpoints.isBehind, false);
 });
 
 test("what could not be kept is tried again a second later, and less often on a full disk", () => {

@@ -31,6 +31,7 @@ interface Deps {
 export class Checkpoints {
   readonly #deps: Deps;
   #commands = 0;
+  #hasApplied = false;
   #isKeeping = false;
   #isWanted = false;
   #lastBeganMs: MonotonicMs;
@@ -43,7 +44,13 @@ export class Checkpoints {
     this.#lastBeganMs = deps.now();
   }
 
+  /** Whether too much data waits in memory for a checkpoint that is running or due. */
+  get isBehind(): boolean {
+    return this.#deps.keeper.unkeptBytes > HURRY_BYTES && (this.#isKeeping || this.#isDue());
+  }
+
   applied(commandCount: number): void {
+    this.#hasApplied = true;
     this.#commands += commandCount;
   }
 
@@ -58,7 +65,9 @@ export class Checkpoints {
   /** Called after each turn, unless another state is being installed. */
   takeIfDue(index: LogIndex, checksum: number): void {
     const { keeper, node, log, now } = this.#deps;
-    if (keeper.unkeptBytes > HURRY_BYTES) keeper.hurry();
+    // A hurried step holds the event loop. That slows writers, but must not slow an election.
+    if (this.#hasApplied && keeper.unkeptBytes > HURRY_BYTES) keeper.hurry();
+    this.#hasApplied = false;
     if (!this.#isDue()) return;
     this.#isKeeping = true;
     this.#isWanted = false;

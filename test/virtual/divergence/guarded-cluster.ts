@@ -17,7 +17,7 @@ import {
   LongRules,
 } from "../../../server/kv/index.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
-import type { CallRunner } from "../../../server/replica/index.ts";
+import type { CallRunner, StateKeeper } from "../../../server/replica/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../server/replica/outcome.ts";
 import { Replica } from "../../../server/replica/replica.ts";
 import {
@@ -205,6 +205,7 @@ export class GuardedNode {
       calls: this.#scriptHost(clock),
       trials: new BlockTrials(this.machine.reader, this.clocks),
       longRules: new LongRules(this.machine.reader),
+      keeper: this.#cluster.keeperFor(this),
       onProgress: clock.onProgress,
       cpuMs: () => clock.now() * this.#cluster.cpuShare,
       featureLevelMax: this.#cluster.featureLevel,
@@ -330,6 +331,11 @@ export class GuardedCluster {
   /** Small, so that short tests have snapshots and several segments. */
   get logSizes(): { readonly snapshotEntries: number; readonly segmentBytes: number } {
     return { snapshotEntries: 40, segmentBytes: 64 * 1024 };
+  }
+
+  /** Without a keeper, a node takes no checkpoints. */
+  keeperFor(_node: GuardedNode): StateKeeper | undefined {
+    return undefined;
   }
 
   get leader(): GuardedNode {

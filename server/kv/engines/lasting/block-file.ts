@@ -29,10 +29,8 @@ const BEHIND_VALUES = Buffer.of(VALUE + 1);
 
 /** About a millisecond. */
 const CHANGES_PER_TURN = 200;
-/**
- * After this, the next step waits for the disk, which takes as long for little data as for much.
- */
-const TURNS_PER_WRITE = 5;
+/** The disk takes as long for little data as for much, so several steps share a write. */
+const BLOCKS_PER_WRITE = 800;
 /** More than one turn of a replica writes. */
 const HURRIED_CHANGES = 10_000;
 /** Used during a start, when no requests are served. */
@@ -106,15 +104,15 @@ export class BlockFile implements BlockSource {
    */
   absorb(changes: Iterator<Change>, isCancelled: () => boolean, done: DiskDone): void {
     const merge = new BlockMerge(this, changes);
-    const turn = (number: number): void => {
+    const turn = (): void => {
       if (isCancelled()) {
         done(new Error("the engine is given up"));
         return;
       }
       const isHurried = this.#isHurried;
       merge.work(isHurried ? HURRIED_CHANGES : CHANGES_PER_TURN);
-      if (!merge.isDone && !isHurried && number < TURNS_PER_WRITE) {
-        this.#map.after(0, () => turn(number + 1));
+      if (!merge.isDone && !isHurried && merge.unwritten < BLOCKS_PER_WRITE) {
+        this.#map.after(0, turn);
         return;
       }
       this.#isHurried = false;
@@ -123,13 +121,13 @@ export class BlockFile implements BlockSource {
       this.#map.write(merge.take(), (error) => {
         this.#isWriting = false;
         if (error !== undefined || merge.isDone) done(error);
-        else turn(1);
+        else turn();
       });
     };
-    turn(1);
+    turn();
   }
 
-  /** Uses larger steps from now on, and waits for the disk. */
+  /** Makes the next step a large one, and waits for the disk. */
   hurry(): void {
     this.#isHurried = true;
     this.#map.wait();

@@ -46,6 +46,11 @@ export class BlockMerge {
     return this.#next === undefined;
   }
 
+  /** The number of blocks and long values that `take` would return. */
+  get unwritten(): number {
+    return this.#toWrite.length;
+  }
+
   work(countMax: number): void {
     for (let left = countMax; left > 0 && !this.isDone; ) left -= this.#run(left);
   }

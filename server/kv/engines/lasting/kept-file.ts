@@ -20,6 +20,8 @@ const STATE = 2;
 const CHANGES = 3;
 /** Large, because each chunk waits for a turn of the loop. */
 const CHUNK_BYTES = 512 * 1024;
+/** A few milliseconds, unless the list must hurry. Longer steps would delay an election. */
+const CHANGES_PER_CHUNK = 2_000;
 const CHANGE_HEADER_BYTES = 6;
 const IS_DELETED = 0xffffffff;
 
@@ -50,23 +52,21 @@ export interface Keeping {
   readonly mark: string;
   readonly state: IterableIterator<Uint8Array>;
   readonly changes: Iterable<Change>;
+  /** Asked once for each chunk that could be larger. */
+  readonly mustHurry: () => boolean;
 }
 
 export function saveKept(
   file: StateFile,
   writer: Identity,
-  { description, mark, state, changes }: Keeping,
+  keeping: Keeping,
   isCancelled: () => boolean,
   done: (error: Error | undefined) => void,
 ): void {
-  saveStateFile(file, writer, description, chunksOf(mark, state, changes), isCancelled, done);
+  saveStateFile(file, writer, keeping.description, chunksOf(keeping), isCancelled, done);
 }
 
-function* chunksOf(
-  mark: string,
-  state: Iterable<Uint8Array>,
-  changes: Iterable<Change>,
-): IterableIterator<Uint8Array> {
+function* chunksOf({ mark, state, changes, mustHurry }: Keeping): IterableIterator<Uint8Array> {
   yield chunk(MARK, [bytesOf(mark)]);
   for (const bytes of state) yield chunk(STATE, [bytes]);
   let pieces: Uint8Array[] = [];
@@ -75,7 +75,8 @@ function* chunksOf(
     const encoded = encodeChange(key, value);
     pieces.push(encoded);
     byteCount += encoded.length;
-    if (byteCount < CHUNK_BYTES) continue;
+    const isEnough = pieces.length === CHANGES_PER_CHUNK && !mustHurry();
+    if (!isEnough && byteCount < CHUNK_BYTES) continue;
     yield chunk(CHANGES, pieces);
     pieces = [];
     byteCount = 0;

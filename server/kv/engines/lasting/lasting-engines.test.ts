@@ -5,8 +5,9 @@ import type { CrashKeeps } from "../../../../storage/testing/simulated-disk.ts";
 import { SimulatedFileSystem } from "../../../../storage/testing/simulated-file-system.ts";
 import type { Engine } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
+import { saveKept } from "./kept-file.ts";
 import { LastingEngines } from "./lasting-engines.ts";
-import { bytesOf, textOf } from "./layer.ts";
+import { bytesOf, type Change, textOf } from "./layer.ts";
 
 const WRITER = { clusterId: "test", nodeId: 1, incarnation: 1 };
 const KEEPS: readonly CrashKeeps[] = ["everything", "nothing", "prefix", "subset"];
@@ -221,4 +222,24 @@ test("a process that is not to be trusted leaves nothing to go on with", () => {
   engines.resume();
   engines.distrust();
   assert.equal(starts.next().found, undefined);
+});
+
+test("a list of changes is written in short steps, unless it must hurry", () => {
+  const mostPerStep = (isHurried: boolean): number => {
+    const fileSystem = new SimulatedFileSystem();
+    fileSystem.makeDirectorySync("/engine");
+    let [taken, most] = [0, 0];
+    function* changes(): IterableIterator<Change> {
+      for (; taken < 20_000; taken += 1) yield [`key ${taken}`, Buffer.of(1)];
+    }
+    const list = { description: describe(1), mark: "", state: [].values(), changes: changes() };
+    const file = { fileSystem, directory: "/engine", name: "list" };
+    saveKept(file, WRITER, { ...list, mustHurry: () => isHurried }, () => false, assert.ifError);
+    for (let before = 0; fileSystem.completionsDue > 0; before = taken) {
+      fileSystem.deliver();
+      most = Math.max(most, taken - before);
+    }
+    return most;
+  };
+  assert.deepEqual([mostPerStep(false), mostPerStep(true)], [2_000, 20_000]);
 });

@@ -84,6 +84,7 @@ export class LastingEngines {
   #isProven = false;
   #isKeeping = false;
   #isClosing = false;
+  #isHurried = false;
   #onRest: () => void = () => {};
 
   constructor(options: LastingOptions) {
@@ -168,8 +169,13 @@ export class LastingEngines {
     const { engine, mark, number } = current;
     const closed = engine.beginKeeping();
     const isCancelled = (): boolean => this.#isClosing || this.#current !== current;
+    const mustHurry = (): boolean => {
+      const isHurried = this.#isHurried;
+      this.#isHurried = false;
+      return isHurried;
+    };
     const save = (): void => {
-      const keeping = { description, mark, state, changes: changesOf(closed) };
+      const keeping = { description, mark, state, changes: changesOf(closed), mustHurry };
       saveKept(this.#stateFile(number), this.#options.writer, keeping, isCancelled, (error) => {
         if (error === undefined && this.#current !== current) {
           // Another engine has replaced this one meanwhile.
@@ -197,6 +203,7 @@ export class LastingEngines {
 
   /** Too much data is in memory: waits until the disk has some of it. */
   hurry(): void {
+    this.#isHurried = true;
     this.#current?.engine.hurry();
   }
 

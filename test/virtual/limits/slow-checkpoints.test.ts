@@ -1,0 +1,109 @@
+/** Long commands on an engine that needs longer to save their changes than to make them. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LEVEL_7 } from "../../../server/kv/index.ts";
+import type { StateKeeper } from "../../../server/replica/index.ts";
+import type { GuardedNode } from "../divergence/guarded-cluster.ts";
+import { MANY, PUSH_MANY } from "./long-work.ts";
+import { RedisCluster } from "./redis-cluster.ts";
+
+const ENTRY_BYTES = 100 * 1024 * 1024;
+const WORK_MS = 2_000;
+const COMMANDS = 4;
+
+class SlowKeeper implements StateKeeper {
+  readonly found = undefined;
+  unkeptBytes = 0;
+  peakBytes = 0;
+  /** Longer than the timeout of a request. */
+  msPerEntry = 6_000;
+  readonly #node: GuardedNode;
+
+  constructor(node: GuardedNode) {
+    this.#node = node;
+    node.machine.onLongWork = () => {
+      node.clock.workLong(WORK_MS);
+      this.unkeptBytes += ENTRY_BYTES;
+      this.peakBytes = Math.max(this.peakBytes, this.unkeptBytes);
+    };
+  }
+
+  keep(_metadata: unknown, done: (error: undefined) => void): void {
+    const bytes = this.unkeptBytes;
+    this.#node.clock.after((this.msPerEntry * bytes) / ENTRY_BYTES, () => {
+      this.unkeptBytes -= bytes;
+      done(undefined);
+    });
+  }
+
+  resume(): void {}
+  discard(): void {}
+  hurry(): void {}
+
+  close(done: () => void): void {
+    done();
+  }
+}
+
+const keepers = new WeakMap<GuardedNode, SlowKeeper>();
+
+class DiskCluster extends RedisCluster {
+  override keeperFor(node: GuardedNode): SlowKeeper {
+    const keeper = keepers.get(node) ?? new SlowKeeper(node);
+    keepers.set(node, keeper);
+    return keeper;
+  }
+}
+
+for (const [disks, leaderMs, followerMs] of [
+  ["all disks are slow", 6_000, 6_000],
+  ["only the leader's disk is slow", 6_000, 1],
+  ["only the followers' disks are slow", 1, 6_000],
+] as const) {
+  test(`unsaved changes of long commands do not pile up if ${disks}`, () => {
+    const cluster = new DiskCluster(1, LEVEL_7);
+    const { leader, follower, nodes } = cluster;
+    for (const node of nodes) {
+      cluster.keeperFor(node).msPerEntry = node === leader ? leaderMs : followerMs;
+    }
+    const replies = Array.from({ length: COMMANDS }, () => cluster.send(follower, [PUSH_MANY]));
+    cluster.run(COMMANDS * 9_000);
+    assert.deepEqual(
+      replies,
+      replies.map((_, at) => [`:${(at + 1) * MANY}`]),
+    );
+    assert.ok(cluster.areEqual());
+    for (const node of nodes) assert.equal(cluster.keeperFor(node).peakBytes, ENTRY_BYTES);
+  });
+}
+
+test("small writes go on while a long command waits for a checkpoint", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  cluster.ask(cluster.follower, PUSH_MANY);
+  const waiting = cluster.send(cluster.follower, [PUSH_MANY]);
+  cluster.run(1_000);
+  assert.equal(cluster.ask(cluster.follower, ["INCR", "n"]), ":1");
+  assert.deepEqual(waiting, []);
+});
+
+test("a checkpoint that never ends delays a long command only up to the bound", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  for (const node of cluster.nodes) cluster.keeperFor(node).msPerEntry = 1e9;
+  cluster.ask(cluster.follower, PUSH_MANY);
+  const reply = cluster.send(cluster.follower, [PUSH_MANY]);
+  cluster.run(20_000);
+  assert.deepEqual(reply, [`:${2 * MANY}`]);
+});
+
+test("followers elect a leader before they begin a long entry that has waited", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const { leader, follower, followers } = cluster;
+  cluster.keeperFor(leader).msPerEntry = 1;
+  cluster.ask(follower, PUSH_MANY);
+  cluster.send(follower, [PUSH_MANY]);
+  // The followers' checkpoints end after the leader's last message, and before their timeouts.
+  cluster.run(5_850);
+  leader.clock.end();
+  cluster.run(1_000);
+  assert.ok(followers.some(({ replica }) => replica.raft.role === "leader"));
+});
