@@ -34,7 +34,7 @@ const REST_HEARTBEATS_MAX = 3;
 /** The bound of a hold for a state machine or a feature level without long commands. */
 const BOUND_MS = 15_000;
 /** Between these two times after a leader's last message, an election is likely. */
-const [SILENT_HEARTBEATS, SILENT_ELECTION_TIMEOUTS] = [2, 6];
+const [SILENT_HEARTBEATS, SILENT_ELECTION_TIMEOUTS] = [2, 12];
 
 export interface LongWorkDeps {
   readonly node: RaftNode;
@@ -165,11 +165,20 @@ export class LongWork {
   get #expectsElection(): boolean {
     const { node, clock, timing } = this.#deps;
     const silentMs = clock.now() - this.#leaderHeardMs;
+    const heldMs = this.#last.endedMs > this.#leaderHeardMs ? this.#last.tookMs : 0;
     return (
       node.role !== "leader" &&
       silentMs > SILENT_HEARTBEATS * timing.heartbeatMs &&
-      silentMs < SILENT_ELECTION_TIMEOUTS * timing.electionTimeoutMs
+      silentMs - heldMs < SILENT_ELECTION_TIMEOUTS * timing.electionTimeoutMs
     );
+  }
+
+  /** A message that is read just after long work may be as old as that work. */
+  #noteLeader(from: NodeId, nowMs: MonotonicMs): void {
+    const { node, timing } = this.#deps;
+    if (from !== node.leaderId) return;
+    const { endedMs, tookMs } = this.#last;
+    this.#leaderHeardMs = nowMs - endedMs < timing.heartbeatMs ? endedMs - tookMs : nowMs;
   }
 
   /** Does one piece of the queued work. */
@@ -198,13 +207,13 @@ export class LongWork {
 
   vouched(vouch: Vouch): void {
     if (this.#peers.size === 0) this.#tickedMs = this.#deps.clock.now();
-    if (vouch.from === this.#deps.node.leaderId) this.#leaderHeardMs = this.#deps.clock.now();
+    this.#noteLeader(vouch.from, this.#deps.clock.now());
     this.#peers.vouched(vouch);
     this.#updateGrace();
   }
 
   heard(id: NodeId, nowMs: MonotonicMs): void {
-    if (id === this.#deps.node.leaderId) this.#leaderHeardMs = nowMs;
+    this.#noteLeader(id, nowMs);
     this.#peers.heard(id);
     this.announcements.heard(id, nowMs);
   }

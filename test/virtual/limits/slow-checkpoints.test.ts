@@ -107,3 +107,25 @@ test("followers elect a leader before they begin a long entry that has waited", 
   cluster.run(1_000);
   assert.ok(followers.some(({ replica }) => replica.raft.role === "leader"));
 });
+
+test("followers with several long entries left elect a leader after the current one", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const { leader, followers, nodes } = cluster;
+  cluster.keeperFor(leader).msPerEntry = 1;
+  cluster.ask(leader, PUSH_MANY);
+  cluster.run(100);
+  const working = new Set<GuardedNode>();
+  for (const node of nodes) {
+    node.machine.onLongWork = () => {
+      working.add(node);
+      node.clock.workLong(node === leader ? 1 : 4_000);
+    };
+  }
+  for (let left = 3; left > 0; left -= 1) cluster.ask(leader, PUSH_MANY);
+  cluster.until("the followers work", () => working.size === nodes.length);
+  // These heartbeats wait in the followers' sockets, and look fresh after the work.
+  cluster.run(500);
+  leader.clock.end();
+  cluster.run(3_500 + 1_500);
+  assert.ok(followers.some(({ replica }) => replica.raft.role === "leader"));
+});
