@@ -9,7 +9,7 @@ import { Redis } from "ioredis";
 import { keyName } from "../../../loadtest/key-space.ts";
 import { amount, program, text } from "../../../loadtest/options.ts";
 import { writeByRedis } from "../../../loadtest/redis-writes.ts";
-import { type Cluster, withCluster } from "../support/cluster-process.ts";
+import { type Cluster, everybodyReady, withCluster } from "../support/cluster-process.ts";
 
 const MILLION = 1_000_000;
 const MIB = 1024 * 1024;
@@ -94,6 +94,7 @@ export const RUN = program({
       const flags = ["--engine", each.engine ?? "memory", "--state-bytes-max", "4GiB"];
       const count = Math.ceil(each.count * scale);
       await withCluster({ nodes: 1, flags }, async (cluster) => {
+        await everybodyReady(cluster);
         const sizes = (await measure(cluster, each, count)).map((bytes) =>
           (bytes / MIB).toFixed(1),
         );
