@@ -102,6 +102,10 @@ export class KeptState implements StateKeeper {
     return this.#engines.unkeptBytes;
   }
 
+  get steps(): number {
+    return this.#engines.steps;
+  }
+
   resume(): void {
     const { engine, state } = this.#engines.resume();
     const restore = this.#machine.beginRestore((sum, ends) => new EngineStore(engine, sum, ends));

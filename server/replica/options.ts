@@ -54,6 +54,8 @@ export interface StateKeeper {
   readonly found: SnapshotMetadata | undefined;
   /** The size of the writes since the state was last saved. Much of it is in memory. */
   readonly unkeptBytes: number;
+  /** Grows as long as the saving of a state makes progress. */
+  readonly steps: number;
   /** Continues with the saved state. */
   resume(): void;
   /** Discards the saved state. */

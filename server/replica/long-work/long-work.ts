@@ -6,8 +6,7 @@
  * - While a node works, a second thread vouches for it (own-work.ts), and its peers start no
  *   election (busy-peers.ts). Work that nobody predicted is vouched for, too.
  * - The timeouts of requests stand still while long work keeps the cluster from answering.
- * - A long entry may leave more in memory than an engine saves between two entries. The next long
- *   work then waits for the checkpoint, or memory would grow without limit.
+ * - Long work waits for a checkpoint that has fallen behind (checkpoint-wait.ts).
  * - No lease or lock ends while its renewal may wait behind the work (lease-grace.ts).
  *
  * Invariant: a vouch only moves timers (raft/busy.ts). One that is lost, late or wrong costs time
@@ -25,6 +24,7 @@ import type { ReplicaTiming, ReplicatedMachine } from "../options.ts";
 import type { ReplicaMessage, Vouch, Vouching } from "../peer/index.ts";
 import { Announcements } from "./announcements.ts";
 import { BusyPeers } from "./busy-peers.ts";
+import { type CheckpointProgress, CheckpointWait } from "./checkpoint-wait.ts";
 import { LeaseGrace } from "./lease-grace.ts";
 import { OwnWork } from "./own-work.ts";
 
@@ -45,7 +45,7 @@ export interface LongWorkDeps {
   readonly timing: ReplicaTiming;
   /** How long the longest work may take; 0 at a feature level without long commands. */
   readonly busyMs: () => number;
-  readonly checkpoints: { readonly isBehind: boolean } | undefined;
+  readonly checkpoints: CheckpointProgress | undefined;
   readonly linked: ReadonlySet<NodeId>;
   readonly reaches: (id: NodeId) => boolean;
   readonly tell: (message: ReplicaMessage) => void;
@@ -80,15 +80,14 @@ export class LongWork {
   #skippedMs = 0;
   #tickedMs: MonotonicMs = 0;
   #restsUntilMs: MonotonicMs = 0;
-  #awaitsCheckpoint = false;
+  #checkpointWait: CheckpointWait | undefined;
   #leaderHeardMs = Number.NEGATIVE_INFINITY;
   #last = { beganAt: 0, endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
 
   constructor(deps: LongWorkDeps) {
     this.#deps = deps;
     this.#peers = new BusyPeers(deps.timing);
-    const readUpTo = (): ClusterTime =>
-      Math.min(this.own.behindSince, deps.node.clusterTime(deps.clock.now()));
+    const readUpTo = (): ClusterTime => this.own.readUpTo;
     this.announcements = new Announcements({ ...deps, readUpTo }, this.#peers);
     this.grace = new LeaseGrace(deps);
     this.own = new OwnWork({
@@ -100,6 +99,10 @@ export class LongWork {
         this.#updateGrace();
       },
     });
+  }
+
+  get #awaitsCheckpoint(): boolean {
+    return this.#checkpointWait !== undefined;
   }
 
   get isAtRest(): boolean {
@@ -122,7 +125,7 @@ export class LongWork {
   /** Does the work if this turn may. Otherwise returns false, and asks for a turn that may. */
   attempt(work: () => void): boolean {
     if (this.#awaitsCheckpoint) return false;
-    const { node, clock, timing, checkpoints, askTurn, onLongWork } = this.#deps;
+    const { node, clock, timing, checkpoints, busyMs, askTurn, onLongWork } = this.#deps;
     const fromMs = clock.now();
     if (this.#beginning.kind === "none") {
       const untilMs = fromMs + timing.heartbeatMs;
@@ -138,7 +141,9 @@ export class LongWork {
     const endedMs = clock.now();
     this.#last = { beganAt, endedMs, tookMs: endedMs - fromMs };
     this.#rest(endedMs);
-    this.#awaitsCheckpoint = checkpoints?.isBehind === true;
+    if (checkpoints?.isBehind === true) {
+      this.#checkpointWait = new CheckpointWait(checkpoints, endedMs, busyMs());
+    }
     onLongWork?.(endedMs - fromMs);
     return true;
   }
@@ -245,15 +250,14 @@ export class LongWork {
     this.grace.update(Math.min(this.own.behindSince, this.#peers.behindSince));
   }
 
-  /** The wait is a part of the work, so it stops the clock of requests, and has the same bound. */
+  /** The wait is a part of the work, so it stops the clock of requests. */
   #waitForCheckpoint(nowMs: MonotonicMs): void {
-    const { node, checkpoints, busyMs, askTurn } = this.#deps;
+    const { node, askTurn } = this.#deps;
     // Followers with a faster disk must stop their clocks, too.
-    if (node.role === "leader") this.own.vouchForWait();
+    if (node.role === "leader") this.own.vouchForWait(nowMs);
     this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
     this.#tickedMs = nowMs;
-    const isLate = nowMs - this.#last.endedMs > busyMs();
-    this.#awaitsCheckpoint = checkpoints?.isBehind === true && !isLate;
+    if (this.#checkpointWait?.goesOn(nowMs) === false) this.#checkpointWait = undefined;
     askTurn();
   }
 

@@ -4,7 +4,8 @@
  *
  * The evidence is the work itself, whose loops report their steps (platform/progress.ts). A stopped
  * process, a blocked host program, a hanging disk and most endless loops report none, so the node
- * falls silent. Work that reports steps for ever is vouched for up to a bound.
+ * falls silent. Work that reports steps for ever is vouched for up to a bound. A leader is also
+ * vouched for while it waits for a checkpoint that makes progress (checkpoint-wait.ts).
  */
 import type { Clock, ClusterTime, MonotonicMs, RaftNode } from "../../../raft/index.ts";
 import type { ReplicaTiming } from "../options.ts";
@@ -49,6 +50,7 @@ export class OwnWork {
   #hold: Hold | undefined;
   /** The last hold that outlasted a heartbeat interval, until its requests have been read. */
   #behind: { readonly hold: Hold; ticksLeft: number } | undefined;
+  #waitVouchedMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -61,6 +63,12 @@ export class OwnWork {
   /** The time from which requests may have arrived that this node has not read. */
   get behindSince(): ClusterTime {
     return this.#behind?.hold.behindSince ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The time up to which this node has read all requests. */
+  get readUpTo(): ClusterTime {
+    const { node, clock } = this.#deps;
+    return Math.min(this.behindSince, node.clusterTime(clock.now()));
   }
 
   readonly progressed = (isPausing = false): void => {
@@ -98,11 +106,12 @@ export class OwnWork {
     if (this.#behind.ticksLeft < 0) this.#behind = undefined;
   }
 
-  /** Vouches once for a leader whose wait belongs to its last hold. */
-  vouchForWait(): void {
-    const { node, vouch } = this.#deps;
-    const behindSince = Math.min(this.behindSince, node.clusterTime(this.#deps.clock.now()));
-    vouch({ leadsIn: node.term, behindSince, afterMs: 0, forMs: 0 });
+  /** Vouches once per heartbeat for a leader whose wait belongs to its last hold. */
+  vouchForWait(nowMs: MonotonicMs): void {
+    const { node, timing, vouch } = this.#deps;
+    if (nowMs - this.#waitVouchedMs < timing.heartbeatMs) return;
+    this.#waitVouchedMs = nowMs;
+    vouch({ leadsIn: node.term, behindSince: this.readUpTo, afterMs: 0, forMs: 0 });
   }
 
   #begin(nowMs: MonotonicMs): Hold {

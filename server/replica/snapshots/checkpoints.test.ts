@@ -11,6 +11,7 @@ const LOG = { info: () => {}, warn: () => {}, error: () => {} };
 class Keeper implements StateKeeper {
   readonly told: string[] = [];
   readonly found = undefined;
+  readonly steps = 0;
   unkeptBytes = 0;
   end: (error: Error | undefined) => void = () => {};
 

@@ -49,6 +49,10 @@ export class Checkpoints {
     return this.#deps.keeper.unkeptBytes > HURRY_BYTES && (this.#isKeeping || this.#isDue());
   }
 
+  get steps(): number {
+    return this.#deps.keeper.steps;
+  }
+
   applied(commandCount: number): void {
     this.#hasApplied = true;
     this.#commands += commandCount;

@@ -17,6 +17,7 @@ class SlowKeeper implements StateKeeper {
   peakBytes = 0;
   /** Longer than the timeout of a request. */
   msPerEntry = 6_000;
+  hangs = false;
   readonly #node: GuardedNode;
 
   constructor(node: GuardedNode) {
@@ -26,6 +27,10 @@ class SlowKeeper implements StateKeeper {
       this.unkeptBytes += ENTRY_BYTES;
       this.peakBytes = Math.max(this.peakBytes, this.unkeptBytes);
     };
+  }
+
+  get steps(): number {
+    return this.hangs ? 0 : Math.floor(this.#node.clock.now() / 500);
   }
 
   keep(_metadata: unknown, done: (error: undefined) => void): void {
@@ -92,6 +97,16 @@ test("a checkpoint that never ends delays a long command only up to the bound", 
   cluster.ask(cluster.follower, PUSH_MANY);
   const reply = cluster.send(cluster.follower, [PUSH_MANY]);
   cluster.run(20_000);
+  assert.deepEqual(reply, [`:${2 * MANY}`]);
+});
+
+test("a checkpoint on a hanging disk is not waited for up to the bound", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  Object.assign(cluster.keeperFor(cluster.leader), { msPerEntry: 1e9, hangs: true });
+  for (const node of cluster.followers) cluster.keeperFor(node).msPerEntry = 1;
+  cluster.ask(cluster.follower, PUSH_MANY);
+  const reply = cluster.send(cluster.follower, [PUSH_MANY]);
+  cluster.run(4_000 + WORK_MS);
   assert.deepEqual(reply, [`:${2 * MANY}`]);
 });
 

@@ -51,11 +51,11 @@ class Machine {
     else if (this.#fileSystem.completionsDue > 0) this.#fileSystem.deliver();
   }
 
-  crash(): void {
+  crash(soundCalls = 4): void {
     const keeps = KEEPS[this.#random.below(KEEPS.length)] ?? "nothing";
     if (keeps !== "everything") this.#disk.cutPower();
     // One call of the next process fails, so keeping a state fails and is tried again.
-    const plan = { failAt: 4 + this.#random.below(40), errno: "ENOSPC" };
+    const plan = { failAt: soundCalls + this.#random.below(40), errno: "ENOSPC" };
     this.#fileSystem = this.#fileSystem.restart(keeps, this.#random, plan);
   }
 }
@@ -136,6 +136,33 @@ test("whatever the moment of a crash, an engine is there again as it was kept", 
   assert.ok(resumed > 200, String(resumed));
   assert.ok(failures.length > 50, String(failures.length));
   assert.ok(unsure < resumed / 20, String(unsure));
+});
+
+test("a crash during a second checkpoint at one index leaves a state that matches its file", () => {
+  for (let seed = 1; seed <= 60; seed += 1) {
+    const machine = new Machine(new SeededRandom(seed));
+    const engines = machine.start();
+    const engine = engines.open();
+    for (const steps of [1_000, seed]) {
+      engine.put(bytesOf("key"), bytesOf(String(steps)));
+      engines.keep(describe(1), [bytesOf(contentOf(engine))].values(), assert.ifError);
+      for (let left = steps; left > 0; left -= 1) machine.step();
+    }
+    machine.crash(Number.POSITIVE_INFINITY);
+    const after = machine.start().resume();
+    assert.equal(contentOf(after.engine), Buffer.concat(after.state).toString(), `seed ${seed}`);
+  }
+});
+
+test("a checkpoint counts its steps, and none while the disk hangs", () => {
+  const machine = new Machine(new SeededRandom(1));
+  const engines = machine.start();
+  const engine = engines.open();
+  for (let n = 0; n < 3_000; n += 1) engine.put(bytesOf(`key ${n}`), bytesOf("value"));
+  engines.keep(describe(1), [].values(), assert.ifError);
+  assert.equal(engines.steps, 0);
+  for (let left = 1_000; left > 0; left -= 1) machine.step();
+  assert.ok(engines.steps > 10, String(engines.steps));
 });
 
 /** A series of starts on one machine, with their messages. */

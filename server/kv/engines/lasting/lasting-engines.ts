@@ -85,6 +85,7 @@ export class LastingEngines {
   #isKeeping = false;
   #isClosing = false;
   #isHurried = false;
+  #steps = 0;
   #onRest: () => void = () => {};
 
   constructor(options: LastingOptions) {
@@ -119,6 +120,11 @@ export class LastingEngines {
   /** The size of the writes that were not saved yet. */
   get unkeptBytes(): number {
     return this.#current?.engine.unkeptBytes ?? 0;
+  }
+
+  /** Counts the steps of all saves. */
+  get steps(): number {
+    return this.#steps;
   }
 
   /** Creates an empty engine. */
@@ -159,6 +165,11 @@ export class LastingEngines {
   ): void {
     const current = this.#current;
     if (current === undefined) throw new Error("an engine is in use");
+    // A start could not tell a second list of this name from the first, which serves as well.
+    if (hasAbsorbed(current.file, { description })) {
+      tell(undefined);
+      return;
+    }
     this.#isKeeping = true;
     const done = (error: Error | undefined): void => {
       this.#isKeeping = false;
@@ -168,7 +179,11 @@ export class LastingEngines {
     };
     const { engine, mark, number } = current;
     const closed = engine.beginKeeping();
-    const isCancelled = (): boolean => this.#isClosing || this.#current !== current;
+    // Asked before each step.
+    const isCancelled = (): boolean => {
+      this.#steps += 1;
+      return this.#isClosing || this.#current !== current;
+    };
     const mustHurry = (): boolean => {
       const isHurried = this.#isHurried;
       this.#isHurried = false;
@@ -241,9 +256,7 @@ export class LastingEngines {
       file = this.#fileOf(number);
       const mark = file.get(MARK_KEY);
       if (mark === undefined || textOf(mark) !== kept.mark) throw new Error("it is another one");
-      const last = file.get(DONE_KEY);
-      const isWhole = last !== undefined && textOf(last) === nameOf(kept);
-      if (!isWhole) file.absorbSync(kept.changes.values());
+      if (!hasAbsorbed(file, kept)) file.absorbSync(kept.changes.values());
       const { blocksAtStart = BLOCKS_AT_START } = this.#options;
       if (file.isProvenWithin(blocksAtStart)) this.#endTrial();
       return { ...kept, number, file };
@@ -313,6 +326,11 @@ export class LastingEngines {
     const kind = this.#onTrial === number ? "trial" : "state";
     return { fileSystem, directory, name: `${kind}-${number}` };
   }
+}
+
+function hasAbsorbed(file: BlockFile, list: Pick<Kept, "description">): boolean {
+  const last = file.get(DONE_KEY);
+  return last !== undefined && textOf(last) === nameOf(list);
 }
 
 /** Returns a unique name for each list of an engine. */
