@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LEVEL_6 } from "../../kv/index.ts";
+import { Cell } from "../../kv/store/packed/cell.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
 import { RESP_LIMITS } from "./limits.ts";
@@ -221,4 +222,22 @@ test("A large read is refused while other reads that wait fill their memory", as
     replies.push(reply.slice(0, 9));
   }
   assert.deepEqual(replies, ["", "", "-TRYAGAIN"]);
+});
+
+test("COPY reads no more of a collection than the budget lets it write", async (context) => {
+  const talker = client();
+  for (let left = 100; left > 0; left -= 1) await talker.command("RPUSH", "k", "v".repeat(MIB));
+  const reads = context.mock.getter(Cell.prototype, "valueBytes").mock;
+  assert.match(await talker.command("COPY", "k", "d"), /^-ERR the command writes more than/u);
+  assert.ok(reads.callCount() < 40, `${reads.callCount()} items were read`);
+});
+
+test("COPY of many batches copies each element once", async () => {
+  const talker = client();
+  const members = Array.from({ length: 3_000 }, (_, at) => [`${at}`, `${at}`.padEnd(1_000, "m")]);
+  await talker.command("ZADD", "k", ...members.flat());
+  assert.equal(await talker.command("COPY", "k", "d"), ":1\r\n");
+  const same = "for _, m in ipairs(redis.call('zrange','d',0,-1)) do redis.call('zrem','k',m) end";
+  await talker.command("EVAL", same, "0");
+  assert.equal(await talker.say("ZLEXCOUNT d - +\r\nEXISTS k\r\n"), ":3000\r\n:0\r\n");
 });

@@ -5,11 +5,21 @@
 import type { OperationResult } from "../answers/result.ts";
 import type { CopyOperation } from "../command/operation.ts";
 import { type ByteRange, copyOf, isSameKey } from "../store/byte-range.ts";
-import type { KeyRange, RecordView, Removal, StoredRecord } from "../store/record-store.ts";
+import {
+  countByScan,
+  type KeyRange,
+  type RecordView,
+  type Removal,
+  type StoredRecord,
+} from "../store/record-store.ts";
+import { bytesOfRecord } from "../store/version.ts";
 import type { Collections, KeyStores } from "./collections.ts";
-import { type CollectionId, rangeOfCollection, withId } from "./element-key.ts";
+import { type CollectionId, keyBehind, rangeOfCollection, withId } from "./element-key.ts";
 import { type Head, headIn } from "./head.ts";
 import { rangesOfStream } from "./stream-key.ts";
+
+/** A scan must not write, and a whole collection may not fit into memory. */
+const BATCH_BYTES = 256 * 1024;
 
 /** The fields that every write of a command has. */
 interface Stamp {
@@ -89,17 +99,33 @@ export class WholeKeys {
   }
 
   #copyElements(from: Head, revision: number): CollectionId {
-    this.#collections.elements.expect?.(from.length);
+    const { elements } = this.#collections;
+    elements.expect?.(from.length);
     const id = this.#collections.newId(revision);
-    const copies: { readonly key: ByteRange; value: ByteRange; isLong: boolean }[] = [];
-    for (const range of rangesOf(this.#collections.elements, from)) {
-      this.#collections.elements.scan(range, ({ key, valueBytes, type }) => {
-        const value = copyOf(valueBytes);
-        return copies.push({ key: withId(key, id), value, isLong: type === "text" }) > 0;
-      });
+    const ranges = rangesOf(elements, from);
+    // The counts of the meter are part of the log, and have all visits before the first change.
+    if (elements.unmetered !== undefined) for (const range of ranges) countByScan(elements, range);
+    for (const range of ranges) {
+      let rest: KeyRange | undefined = range;
+      while (rest !== undefined) rest = this.#copyBatch(rest, id);
     }
-    for (const { key, value, isLong } of copies) this.#collections.putElement(key, value, isLong);
     return id;
+  }
+
+  /** Returns the rest of the range, if there is one. */
+  #copyBatch(range: KeyRange, id: CollectionId): KeyRange | undefined {
+    const { elements } = this.#collections;
+    const copies: { readonly key: ByteRange; value: ByteRange; isLong: boolean }[] = [];
+    let bytes = 0;
+    let rest: KeyRange | undefined;
+    (elements.unmetered ?? elements).scan(range, ({ key, valueBytes, type }) => {
+      copies.push({ key: withId(key, id), value: copyOf(valueBytes), isLong: type === "text" });
+      bytes += bytesOfRecord({ key, valueBytes });
+      if (bytes >= BATCH_BYTES) rest = { start: keyBehind(key), end: range.end };
+      return rest === undefined;
+    });
+    for (const { key, value, isLong } of copies) this.#collections.putElement(key, value, isLong);
+    return rest;
   }
 }
 

@@ -181,6 +181,10 @@ export class DraftStore implements LoadedStore {
     else this.meter.scan((counting) => this.#scan(range, counting), visit);
   }
 
+  get unmetered(): Pick<RecordView, "scan"> {
+    return { scan: (range, visit) => this.#scan(range, visit) };
+  }
+
   #scan(range: KeyRange, visit: Visit): void {
     this.hasReadRanges = true;
     const visitStored: Visit = (stored) => this.#alive(stored) === undefined || visit(stored);

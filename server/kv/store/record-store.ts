@@ -161,6 +161,9 @@ export interface RecordStore extends RecordView {
   /** An overlay meters a `find` that the caller skips, since the counts are part of the log. */
   chargeFind?(): void;
 
+  /** Of an overlay: repeats a scan that the meter has counted. */
+  readonly unmetered?: Pick<RecordView, "scan">;
+
   /** Whether `count` and `nth` visit other records. */
   readonly isUncounted?: boolean | undefined;
 
