@@ -19,7 +19,7 @@ import type { LargeReads } from "./large-reads.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
-import { Reply } from "./reply.ts";
+import type { Reply } from "./reply.ts";
 import {
   type ExecutedRequests,
   isLongToEncode,
@@ -93,6 +93,7 @@ function bytesOf(result: ReadResult | undefined): number {
 export function derive(
   parts: DerivingParts,
   action: Derived,
+  reply: Reply,
   done: (answer: Answer | undefined) => void,
   timesLeft = TIMES_MAX,
 ): void {
@@ -111,13 +112,13 @@ export function derive(
         result.kind === "refused"
           ? result.reason === "compacted"
           : result.kind === "transaction" && !result.succeeded;
-      if (!isStale) return done((reply) => answerWrite(write, result, reply));
+      if (!isStale) return done((to) => answerWrite(write, result, to));
       if (action.call !== undefined) return done(undefined);
       if (timesLeft === 0) return fail(CONTENDED);
-      derive(parts, action, done, timesLeft - 1);
+      derive(parts, action, reply, done, timesLeft - 1);
     });
   };
-  read(parts, action, (next) => {
+  read(parts, action, reply, (next) => {
     if (typeof next === "function") return done(next);
     const refusal =
       refusalOfStep(next.step, () => store.reader.budget) ?? refusalToStore(next.step);
@@ -130,21 +131,31 @@ export function derive(
   });
 }
 
-function read(parts: DerivingParts, action: Derived, done: (next: Derivation) => void): void {
+/**
+ * An action without a write is answered within its read. As a second read, the answer would wait
+ * behind all others, and nothing would count the elements that it keeps.
+ */
+function read(
+  parts: DerivingParts,
+  action: Derived,
+  reply: Reply,
+  done: (next: Derivation) => void,
+): void {
   const { store, workClock, largeReads, hasGone } = parts;
   store.read(READ, (outcome) => {
     if (outcome.kind === "refused") return done(errorOf(refusalText(outcome.reason)));
     const reader = pausable(store.reader);
-    let next: Derivation;
+    let next: Derivation = () => {};
     function* steps(): Steps {
       const ask: Asking = (operations) => evaluate(reader, operations);
       const derived = yield* nextOf(action, ask, reader.revision, RESP_LIMITS.keptBytesMax);
-      next = derived === "too-much" ? errorOf(TOO_MUCH_TO_READ) : derived;
+      if (derived === "too-much") reply.error(TOO_MUCH_TO_READ);
+      else if (typeof derived === "function") yield* derived(reply) ?? [];
+      else next = derived;
     }
     const end = (error?: string): void => done(error === undefined ? next : errorOf(error));
     const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
-    if (largeReads.begin({ reader, steps: steps(), reply: new Reply(), hasGone }, untilMs, end))
-      end();
+    if (largeReads.begin({ reader, steps: steps(), reply, hasGone }, untilMs, end)) end();
   });
 }
 

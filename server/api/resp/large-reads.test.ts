@@ -9,6 +9,7 @@ import {
   type OpenStore,
   openMemoryStore,
 } from "../../kv/index.ts";
+import { Leaf } from "../../kv/store/packed/leaf.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { setRespLimits } from "./testing/limits.ts";
 import { encode, Talker } from "./testing/talker.ts";
@@ -202,3 +203,18 @@ test("large reads wait while unread replies fill the memory, and small ones do n
   talker.clock.advance(100);
   assert.equal(await reply, expected);
 });
+
+for (const read of ["SORT_RO l ALPHA", "XINFO STREAM x FULL COUNT 0", "GEORADIUS z 0 0 30000 km"]) {
+  test(`${read} is answered before the next read collects its elements`, async (context) => {
+    const [talker, other] = await filled();
+    const expected = await repliesTo(talker, [read]);
+    setRespLimits({ ...TINY, allReplyBytesMax: 10_000 });
+    const visits = context.mock.method(Leaf.prototype, "at").mock;
+    const [first, second] = [repliesTo(talker, [read]), repliesTo(other, [read])];
+    assert.equal(await first, expected);
+    const untilFirst = visits.callCount();
+    talker.clock.advance(100);
+    assert.equal(await second, expected);
+    assert.ok(untilFirst < 0.75 * visits.callCount(), `${untilFirst} of ${visits.callCount()}`);
+  });
+}

@@ -148,7 +148,7 @@ export class Runs {
     };
     if (action.kind === "derived") {
       const { call } = action;
-      derive(this.#parts, action, (answer) => {
+      derive(this.#parts, action, reply, (answer) => {
         if (answer !== undefined) end(answer);
         else if (call !== undefined) callLeader(this.#parts, [call], reply, done);
       });

@@ -149,7 +149,9 @@ function wordsOf(line: string, dump: string): Words {
 }
 
 export function requestOf(commands: readonly Words[]): Buffer {
-  return Buffer.from([...commands, ["ping", END]].map(encode).join(""), "latin1");
+  // After a refused SELECT, the PING would be refused, too.
+  const selects = commands.some(([name]) => name === "select") ? [["select", "0"]] : [];
+  return Buffer.from([...commands, ...selects, ["ping", END]].map(encode).join(""), "latin1");
 }
 
 /** Reads the replies without parsing them: the data has no line that looks like an error. */
