@@ -11,7 +11,6 @@ import type { Part } from "./command/wide-command.ts";
 import { runAtLevel5 } from "./level-5/runs.ts";
 import { hasBudget, type KvState } from "./present-state.ts";
 import { SESSIONS_MAX } from "./system/system-space.ts";
-import type { RecordExecutor } from "./transaction/executor.ts";
 import { LEVEL_5_LIMITS } from "./transaction/limits.ts";
 
 const MALFORMED: KvResult = { kind: "malformed" };
@@ -39,16 +38,12 @@ export class Commands {
     return work;
   }
 
-  get #executor(): RecordExecutor {
-    return this.#state.executor;
-  }
-
   apply(data: Uint8Array, entry: CommandEntry): KvResult {
     const command = decodeCommand(data);
     if ("level" in command && command.level > this.#state.featureLevel) return MALFORMED;
     if (command.kind === "part") return this.#applyPart(command, entry);
     if (this.#budgeted.mustDefer(command)) return NEEDS_LONG_ENTRY;
-    if (this.#executor.system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
+    if (this.#state.executor.system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
     if (!("requestKey" in command) || command.requestKey === undefined) {
       // The results of other commands may be remembered, which makes them a part of the state.
       const isOptional = command.kind === "run" || command.kind === "nested";
@@ -65,7 +60,7 @@ export class Commands {
 
   #applyPart(part: Part, entry: CommandEntry): KvResult {
     if (!hasBudget(this.#state) || this.#budgeted.isLong) return MALFORMED;
-    const command = stage(this.#executor.collections, part);
+    const command = stage(this.#state.executor.collections, part);
     if (command === undefined) return isLastPart(part) ? MALFORMED : STAGED;
     this.#budgeted.isLong = true;
     const result = this.apply(command, entry);
@@ -79,7 +74,7 @@ export class Commands {
    */
   #isAuthorized(command: Command): boolean {
     if (command.kind === "compact" || command.kind === "malformed") return true;
-    return this.#executor.system.hasToken(command.author);
+    return this.#state.executor.system.hasToken(command.author);
   }
 
   #execute(command: Command, entry: CommandEntry): KvResult {
@@ -89,30 +84,36 @@ export class Commands {
       case "operation":
       case "transaction":
         return command.session === undefined
-          ? this.#executor.execute(command)
-          : executeOnce(this.#state.sessions, this.#executor, command, command.session, entry.time);
+          ? this.#state.executor.execute(command)
+          : executeOnce(
+              this.#state.sessions,
+              this.#state.executor,
+              command,
+              command.session,
+              entry.time,
+            );
       case "run":
         // Redis connections have no sessions and hold no locks.
         if (command.session !== undefined || command.lock !== undefined) return MALFORMED;
         return hasBudget(this.#state)
           ? this.#budgeted.run(command)
-          : runAtLevel5(this.#executor, command.run, command.author);
+          : runAtLevel5(this.#state.executor, command.run, command.author);
       case "lease":
-        return this.#executor.requestLease(command.request, command.author);
+        return this.#state.executor.requestLease(command.request, command.author);
       case "nested":
         return hasBudget(this.#state)
           ? this.#budgeted.nested(command.transaction, command.author)
-          : this.#executor.nested(command.transaction, command.author, LEVEL_5_LIMITS);
+          : this.#state.executor.nested(command.transaction, command.author, LEVEL_5_LIMITS);
       case "open-session":
         return this.#openSession(command, entry);
       case "compact":
-        return this.#executor.compact(command.revision);
+        return this.#state.executor.compact(command.revision);
       case "compact-before":
-        return this.#executor.compactBefore(command.revision);
+        return this.#state.executor.compactBefore(command.revision);
       case "coordination":
-        return this.#executor.coordinate(command.request, command.author);
+        return this.#state.executor.coordinate(command.request, command.author);
       case "system":
-        return this.#executor.writeSystem(command.write, command.author);
+        return this.#state.executor.writeSystem(command.write, command.author);
       case "close-session": {
         const session = this.#state.sessions.find(command.id, command.principal, entry.time);
         if (session === undefined) return SESSION_EXPIRED;
@@ -130,7 +131,7 @@ export class Commands {
 
   #openSession(command: Extract<Command, { kind: "open-session" }>, entry: CommandEntry): KvResult {
     const { random, principal, source } = command;
-    const sessionsMax = this.#executor.system.setting(SESSIONS_MAX);
+    const sessionsMax = this.#state.executor.system.setting(SESSIONS_MAX);
     if (!this.#state.sessions.makeRoomFor(source, entry.time, sessionsMax)) return SESSIONS_FULL;
     const id = this.#state.sessions.open(entry.time, entry.index, random, principal, source);
     return { kind: "session-opened", id, ttlMs: this.#state.sessions.limits.ttlMs };

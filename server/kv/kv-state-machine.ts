@@ -121,7 +121,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   get revision(): number {
-    return this.#executor.revision;
+    return this.#state.executor.revision;
   }
 
   /** The size of the records, as counted for quotas. */

@@ -92,19 +92,19 @@ export class CommandTable {
   }
 
   /** A release that cannot reach their level does not have the commands for collections. */
-  get #hasCollections(): boolean {
+  #hasCollections(): boolean {
     return Math.max(this.#levelMax, this.featureLevel) >= COLLECTIONS_LEVEL;
   }
 
   get #present(): Commands {
-    if (this.#hasCollections) return this.#commands;
+    if (this.#hasCollections()) return this.#commands;
     const present = Object.entries(this.#commands).filter(([name]) => !isOfCollections(name));
     return Object.fromEntries(present);
   }
 
   #find(name: string): Known | undefined {
     const known = this.#known.get(name) ?? this.#known.get(name.toLowerCase());
-    return known?.isOfCollections === true && !this.#hasCollections ? undefined : known;
+    return known?.isOfCollections === true && !this.#hasCollections() ? undefined : known;
   }
 
   /** Undefined if there is no such command. */

@@ -74,7 +74,7 @@ export class Connection {
   /** The messages of subscriptions. Those of one callback are written together. */
   readonly #unread: Unread;
   readonly #continue = (): void => this.#advance();
-  readonly #budget = (): Budget => this.#gateway.reader.budget;
+  readonly #budget = (): Budget => this.#gateway().reader.budget;
   #hasToldSome = false;
   /** The mode of CLIENT REPLY. Unwanted replies are created but not sent. */
   #replies: ReplyMode = "on";
@@ -90,7 +90,7 @@ export class Connection {
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
     const { client, port } = parts;
-    this.#parser = new CommandParser(() => this.#parserLimits);
+    this.#parser = new CommandParser(() => this.#parserLimits());
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
     const { clock, allOutput: all } = parts.accounts.parts;
     const retry = (): void => this.#useRoom();
@@ -111,7 +111,7 @@ export class Connection {
 
   /** The size of the input that waits behind other commands. */
   get pendingBytes(): number {
-    return this.#mayStart ? 0 : this.#parser.pendingBytes;
+    return this.#mayStart() ? 0 : this.#parser.pendingBytes;
   }
 
   get requests(): Requests {
@@ -125,11 +125,11 @@ export class Connection {
     return { bytes: this.#heldBytes + refusableBytes, refusableBytes, refuse };
   }
 
-  get #gateway(): Accounts["parts"]["gateway"] {
+  #gateway(): Accounts["parts"]["gateway"] {
     return this.#parts.accounts.parts.gateway;
   }
 
-  get #parserLimits(): ParserLimits {
+  #parserLimits(): ParserLimits {
     return parserLimits(this.#budget(), this.#parts.valueBytesMax());
   }
 
@@ -191,13 +191,13 @@ export class Connection {
     this.#unread.markDue();
   }
 
-  get #hasMuchInput(): boolean {
+  #hasMuchInput(): boolean {
     return this.#parser.pendingBytes > RESP_LIMITS.waitingBytesMax;
   }
 
-  get #mayStart(): boolean {
+  #mayStart(): boolean {
     if (this.#isBusy || this.#isOver) return false;
-    return !this.#output.isFull || (this.#hasMuchInput && this.#output.hasRoom);
+    return !this.#output.isFull || (this.#hasMuchInput() && this.#output.hasRoom);
   }
 
   #advance(): void {
@@ -206,7 +206,7 @@ export class Connection {
     this.#isAdvancing = true;
     const { workClock } = this.#parts.accounts.parts;
     const sinceMs = workClock.now() - this.#usedMs;
-    while (this.#mayStart) {
+    while (this.#mayStart()) {
       if (this.#usedMs > RESP_LIMITS.sliceMs) this.#yield();
       else if (this.#startNext()) this.#usedMs = workClock.now() - sinceMs;
       else break;
@@ -240,9 +240,9 @@ export class Connection {
 
   /** An unfinished command may grow, but further input stays in the client. */
   #pace(): void {
-    const isWaiting = !this.#mayStart || this.#early !== undefined;
+    const isWaiting = !this.#mayStart() || this.#early !== undefined;
     // After the end, input is dropped, since the client may read only when it has written all.
-    const isMuch = isWaiting && this.#hasMuchInput && !this.#isOver;
+    const isMuch = isWaiting && this.#hasMuchInput() && !this.#isOver;
     if (isMuch === this.#isPaused) return;
     this.#isPaused = isMuch;
     if (isMuch) this.#parts.port.pause();
@@ -368,7 +368,7 @@ export class Connection {
         }
         case "dropped": {
           this.#account.spend(parsed.bytes);
-          const refusal = refusalOfDropped(parsed, this.#parserLimits);
+          const refusal = refusalOfDropped(parsed, this.#parserLimits());
           return this.#keep(this.#session.transaction.refuse(refusal), 0, []);
         }
         case "command":
@@ -396,7 +396,7 @@ export class Connection {
   #announce(): void {
     this.#isBusy = true;
     this.#parts.accounts.parts.work(() => {
-      this.#gateway.doLongWork(() => {
+      this.#gateway().doLongWork(() => {
         [this.#isAnnounced, this.#usedMs] = [true, 0];
         this.#done(0);
         this.#isAnnounced = false;

@@ -8,14 +8,20 @@ export function integer(text: ByteString | undefined): bigint | undefined {
 
 /** The same for positions in a value. Beyond 2^53, all of them are beyond its end. */
 export function placeIn(text: ByteString | undefined): number | undefined {
-  const value = integer(text);
+  const value = nearestNumber(text);
   if (value === undefined) return undefined;
   const most = Number.MAX_SAFE_INTEGER;
-  return Math.max(-most, Math.min(most, Number(value)));
+  return Math.max(-most, Math.min(most, value));
 }
 
 /** The same for numbers that must be below 2^53. */
 export function safeInteger(text: ByteString | undefined): number | undefined {
-  const value = Number(integer(text));
+  const value = nearestNumber(text);
   return Number.isSafeInteger(value) ? value : undefined;
+}
+
+/** Most numbers are short, and need no BigInt. */
+function nearestNumber(text: ByteString = ""): number | undefined {
+  const value = Number(text);
+  return String(value | 0) === text || integer(text) !== undefined ? value : undefined;
 }

@@ -187,7 +187,7 @@ export class Draft {
     };
   }
 
-  get #hasSeenDue(): boolean {
+  #hasSeenDue(): boolean {
     return this.#store.hasSeenDue || this.#heads.hasSeenDue;
   }
 
@@ -359,7 +359,7 @@ export class Draft {
     for (const key of seen) {
       // What changes an element also changes the head.
       const operand = this.#store.revisionOf(key) || this.#heads.revisionOf(key);
-      const staysAbsent = operand === 0 && isNext && !this.#hasSeenDue;
+      const staysAbsent = operand === 0 && isNext && !this.#hasSeenDue();
       if (!staysAbsent) compares.push({ kind: "revision", key, operator: "=", operand });
     }
     const context = this.#author === 0 ? {} : { principal: this.#author };

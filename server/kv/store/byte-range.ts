@@ -5,6 +5,7 @@
  */
 
 import { databaseOf, keyIn } from "./database.ts";
+import { equalBytes } from "./equal-bytes.ts";
 import { recentText } from "./recent-texts.ts";
 import type { ByteString } from "./record.ts";
 import { areWordsWorthIt, wordsOf } from "./words.ts";
@@ -150,6 +151,13 @@ export function copyRange(source: ByteRange, target: Buffer, at: number): void {
       targetWords.setInt32(put, words.getInt32(next, true), true);
     }
   }
+  // V8 checks both buffers once in each iteration.
+  for (; next + 4 <= to; next += 4, put += 4) {
+    target[put] = bytes[next] ?? 0;
+    target[put + 1] = bytes[next + 1] ?? 0;
+    target[put + 2] = bytes[next + 2] ?? 0;
+    target[put + 3] = bytes[next + 3] ?? 0;
+  }
   for (; next < to; next += 1, put += 1) target[put] = bytes[next] ?? 0;
 }
 
@@ -157,10 +165,7 @@ export function isEqual(a: ByteRange, b: ByteRange): boolean {
   const length = a.to - a.from;
   if (length !== b.to - b.from) return false;
   if (length > SHORT_BYTES) return a.bytes.compare(b.bytes, b.from, b.to, a.from, a.to) === 0;
-  for (let at = 0; at < length; at += 1) {
-    if (a.bytes[a.from + at] !== b.bytes[b.from + at]) return false;
-  }
-  return true;
+  return equalBytes(a.bytes, a.from, b.bytes, b.from, length) === length;
 }
 
 /** Compares in byte order: negative if `a` comes first. The first `skipped` bytes must be equal. */
@@ -193,7 +198,5 @@ export function isWholeDatabase(range: {
 /** Returns the length of the common beginning, at most `atMost`. */
 export function sharedLength(a: ByteRange, b: ByteRange, atMost = Number.MAX_SAFE_INTEGER): number {
   const end = Math.min(a.to - a.from, b.to - b.from, atMost);
-  let at = 0;
-  while (at < end && a.bytes[a.from + at] === b.bytes[b.from + at]) at += 1;
-  return at;
+  return equalBytes(a.bytes, a.from, b.bytes, b.from, end);
 }

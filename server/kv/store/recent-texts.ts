@@ -4,6 +4,7 @@
  *
  * Each name has one slot. A collision only costs a new string, so the hash needs no secret.
  */
+import { equalBytes } from "./equal-bytes.ts";
 import type { ByteString } from "./record.ts";
 
 const SLOT_BITS = 11;
@@ -14,15 +15,14 @@ const GOLDEN_RATIO = 0x9e3779b1 | 0;
 
 const texts = Array.from({ length: 2 ** SLOT_BITS }, (): ByteString => "");
 /** The bytes of the texts, which compare faster than characters. */
-const known = new Uint8Array(texts.length * SLOT_BYTES);
+const known = Buffer.alloc(texts.length * SLOT_BYTES);
 
 /** `hash` is any hash of the bytes, if the caller has one. */
 export function recentText(bytes: Buffer, from: number, to: number, hash?: number): ByteString {
   if (to - from > SLOT_BYTES) return bytes.toString("latin1", from, to);
   const slot = Math.imul(hash ?? hashOf(bytes, from, to), GOLDEN_RATIO) >>> (32 - SLOT_BITS);
   const shift = slot * SLOT_BYTES - from;
-  let at = from;
-  while (at < to && known[shift + at] === bytes[at]) at += 1;
+  let at = from + equalBytes(bytes, from, known, shift + from, to - from);
   const recent = texts[slot];
   if (at === to && recent?.length === to - from) return recent;
   for (; at < to; at += 1) known[shift + at] = bytes[at] ?? 0;
@@ -31,8 +31,11 @@ export function recentText(bytes: Buffer, from: number, to: number, hash?: numbe
   return text;
 }
 
+/** Similar names differ near their end, so the steps grow towards the beginning. */
 function hashOf(bytes: Buffer, from: number, to: number): number {
-  let hash = 0;
-  for (let at = from; at < to; at += 1) hash = Math.imul(hash ^ (bytes[at] ?? 0), FNV_PRIME);
+  let hash = to - from;
+  for (let back = 1; back <= to - from; back *= 2) {
+    hash = Math.imul(hash ^ (bytes[to - back] ?? 0), FNV_PRIME);
+  }
   return hash;
 }

@@ -70,8 +70,17 @@ export function pickBetween(
   if (order === "score") {
     const [min, max] = [scoreBound(low), scoreBound(high)];
     if (min === undefined || max === undefined) return NOT_A_FLOAT;
-    const opens = { isMinOpen: min.isOpen, isMaxOpen: max.isOpen };
-    return { by: "score", min: min.value, max: max.value, ...opens, ...sliceOf(slice) };
+    const { offset, limit } = sliceOf(slice);
+    return {
+      by: "score",
+      min: min.value,
+      max: max.value,
+      isMinOpen: min.isOpen,
+      isMaxOpen: max.isOpen,
+      reverse,
+      offset,
+      limit,
+    };
   }
   const [min, max] = [nameBound(low), nameBound(high)];
   if (min === undefined || max === undefined) return NOT_A_NAME;

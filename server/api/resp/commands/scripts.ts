@@ -10,17 +10,17 @@ import type { Commands } from "./command.ts";
 /** The same for a script by its text and by its hash. */
 function evaluate(texts: ScriptTexts, name: "evalsha" | "evalsha_ro", isText: boolean) {
   return (words: readonly ByteString[], session: Session): Action => {
-    const [script = "", count, ...rest] = words;
+    const [script = "", count] = words;
     const keyCount = safeInteger(count);
     if (keyCount === undefined) return NOT_AN_INTEGER;
     if (keyCount < 0) return fail("ERR Number of keys can't be negative");
-    if (keyCount > rest.length) {
+    if (keyCount > words.length - 2) {
       return fail("ERR Number of keys can't be greater than number of args");
     }
     const sha = isText ? texts.add(script) : script.toLowerCase();
     const sent = isText ? [script] : [];
     const database = databaseOfSession(session);
-    return { kind: "call", database, texts, sent, words: [name, sha, String(keyCount), ...rest] };
+    return { kind: "call", database, texts, sent, words: [name, sha].concat(words.slice(1)) };
   };
 }
 

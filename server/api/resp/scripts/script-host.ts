@@ -146,7 +146,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     for (const [at, call] of decoded.entries()) {
       // The log has one author for all effects.
       if (call !== undefined && call.author !== author) continue;
-      if (ran.length > 0 && (this.#isMuch || draft.isFull)) break;
+      if (ran.length > 0 && (this.#isMuch() || draft.isFull)) break;
       const payload = call?.payload ?? "";
       const room = roomFor(draft, calls[at]?.isForwarded === true, roomBytes);
       // A node with more memory may have accepted the call.
@@ -186,7 +186,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     const answered: Answered[] = [];
     let replyBytes = 0;
     for (const unit of call.units) {
-      if (answered.length > 0 && this.#isMuch) break;
+      if (answered.length > 0 && this.#isMuch()) break;
       const outbox = new Outbox(this.#parts.channels);
       let { text, isUndone, keys } =
         caller === undefined
@@ -213,7 +213,7 @@ export class ScriptHost implements CallRunner<KvResult> {
   }
 
   /** Later scripts run another time, so that the node can do other work in between. */
-  get #isMuch(): boolean {
+  #isMuch(): boolean {
     const isMuch = this.#steps > STEPS_TOGETHER_MAX || this.#work > WORK_TOGETHER_MAX;
     return isMuch || this.#limitTogether.isOver;
   }

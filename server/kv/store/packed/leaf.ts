@@ -9,6 +9,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, copyRange, lengthOf, sharedLength, textOf } from "../byte-range.ts";
+import { equalBytes } from "../equal-bytes.ts";
 import type { ByteString } from "../record.ts";
 import { Cell, keyAt, lengthAt, type NewCell, plainBytesAt, suffixAt } from "./cell.ts";
 import type { Pages } from "./pages.ts";
@@ -179,10 +180,8 @@ export class Leaf {
     const page = this.#page;
     const prefixAt = page.length - this.#prefixLength;
     const length = Math.min(to - from, this.#prefixLength);
-    for (let at = 0; at < length; at += 1) {
-      const order = (bytes[from + at] ?? 0) - (page[prefixAt + at] ?? 0);
-      if (order !== 0) return order;
-    }
+    const at = equalBytes(bytes, from, page, prefixAt, length);
+    if (at < length) return (bytes[from + at] ?? 0) - (page[prefixAt + at] ?? 0);
     return length - this.#prefixLength;
   }
 
@@ -194,7 +193,7 @@ export class Leaf {
     const end = Math.min(to, otherTo);
     let at = from + this.#prefixLength;
     const distance = suffixAt(page, offset) - at;
-    while (at < end && bytes[at] === page[at + distance]) at += 1;
+    at += equalBytes(bytes, at, page, at + distance, end - at);
     return at < end ? (bytes[at] ?? 0) - (page[at + distance] ?? 0) : to - otherTo;
   }
 
