@@ -158,6 +158,8 @@ export interface Take {
   /** Undoes it for a client that has gone before its reply. */
   readonly giveBack?: (key: ByteString, taken: Elements) => Operation<Bytes>;
   readonly answerNone: (reply: Reply) => void;
+  /** The reply in a transaction or a script, if it differs from that after a wait. */
+  readonly answerNoneAtOnce?: (reply: Reply) => void;
   /** Undefined for a command that does not wait, and infinite for one without a limit. */
   readonly waitMs: number | undefined;
 }

@@ -262,13 +262,19 @@ function queueableOf(action: Exclude<Action, Call>): Queueable | "at-leader" | "
 }
 
 /** Within a transaction, nothing waits. */
-function takeNow({ keys: [key = ""], operation, answer, answerNone }: Take): Queueable {
+function takeNow({
+  keys: [key = ""],
+  operation,
+  answer,
+  answerNone,
+  answerNoneAtOnce = answerNone,
+}: Take): Queueable {
   return {
     kind: "write",
     step: { kind: "operation", operation: operation(key) },
     answer: (result, reply) => {
       if (result.kind === "elements" && result.items.length > 0) answer(key, result, reply);
-      else answerNone(reply);
+      else answerNoneAtOnce(reply);
     },
   };
 }

@@ -162,6 +162,7 @@ function waitToMove({ key, to, from, end }: Move, timeout: ByteString | undefine
     operation: () => ({ kind: "move-item", key, from, to, end }),
     answer: (_key, { items: [item] }, reply) => reply.bulkOrNone(item?.value),
     answerNone: noList,
+    answerNoneAtOnce: (reply) => reply.none(),
     waitMs,
   };
 }

@@ -307,7 +307,7 @@ export class Dispatcher {
   }
 
   /** Nothing waits here. */
-  #take({ keys, of, operation, answer, answerNone }: Take, reply: Reply): void {
+  #take({ keys, of, operation, answer, answerNone, answerNoneAtOnce }: Take, reply: Reply): void {
     for (const key of keys) {
       const record = this.#draft.withCollections.get(key);
       if (record === undefined) continue;
@@ -318,7 +318,7 @@ export class Dispatcher {
       else reply.error(result?.kind === "refused" ? failureText(result) : WRONG_TYPE);
       return;
     }
-    answerNone(reply);
+    (answerNoneAtOnce ?? answerNone)(reply);
   }
 
   #write(action: Write, reply: Reply): void {

@@ -320,3 +320,27 @@ test("odd arguments of Lua's functions have the effects that they have in Redis 
     assert.equal(answer.slice(0, reply.length), reply, expression);
   }
 });
+
+for (const other of ["DEL a", "SMOVE a b x"]) {
+  test(`BRPOPLPUSH of an empty list gets a missing value in a MULTI with ${other}`, async () => {
+    const client = talker();
+    client.gateway.raiseLevel(COLLECTIONS_LEVEL);
+    const replies = await client.say(`MULTI\r\n${other}\r\nBRPOPLPUSH a b 0\r\nEXEC\r\n`);
+    assert.equal(replies.slice(replies.indexOf("*")), "*2\r\n:0\r\n$-1\r\n");
+  });
+}
+
+test("a script finds the fields of a map in the order of Redis", async () => {
+  const client = talker();
+  client.gateway.raiseLevel(COLLECTIONS_LEVEL);
+  await client.say("XGROUP CREATE x g 0 MKSTREAM ENTRIESREAD 0\r\n");
+  const script = `redis.setresp(3) local names = ""
+    for name in pairs(redis.call("XINFO", "GROUPS", "x")[1].map) do names = names .. " " .. name end
+    return names`;
+  assert.match(await client.command("EVAL", script, "0"), / name consumers pending /u);
+});
+
+test("struct.unpack checks its position before its format", async () => {
+  const reply = await talker().command("EVAL", "return struct.unpack('q', '', 2)", "0");
+  assert.match(reply, /data string too short/u);
+});

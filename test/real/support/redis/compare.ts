@@ -29,7 +29,7 @@ const NOT_IN_SCRIPTS = new Set([
   ...["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME", "KEYS", "SCAN", "DBSIZE"],
 ]);
 /** Redis 7.0 refuses most of these in scripts. */
-const WAITING = /^B[LRZ]/u;
+const WAITING = /^(?:B[LRZ]|XREAD .*BLOCK)/u;
 const IN_ANY_ORDER = new Set([
   ...["KEYS", "SCAN", "HGETALL", "HKEYS", "HVALS", "HSCAN", "HRANDFIELD"],
   ...["SMEMBERS", "SSCAN", "SPOP", "SRANDMEMBER", "SINTER", "SUNION", "SDIFF"],
@@ -94,23 +94,23 @@ export async function compareReplies(
   const differences: Difference[] = [];
   const queued: Words[] = [];
   let isOpen = false;
-  const draw = (now: number): Words | undefined => {
+  const draw = (now: number): readonly Words[] => {
     const drawing = new Drawing(random, Math.floor(now / 1_000));
     const drawn = drawCommand(drawing, family);
-    if (inScripts && (NOT_IN_SCRIPTS.has(drawn[0] ?? "") || isMoment(drawn))) return undefined;
-    if (isOld ? inScripts && WAITING.test(drawn[0] ?? "") : isLowestIndex(drawn)) return undefined;
+    if (inScripts && (NOT_IN_SCRIPTS.has(drawn[0] ?? "") || isMoment(drawn))) return [];
+    if (isOld ? inScripts && WAITING.test(drawn.join(" ")) : isLowestIndex(drawn)) return [];
     const words = inScripts ? drawScript(drawing, drawn) : drawn;
     const [name = ""] = words;
-    if (isOpen && (NOT_IN_MULTI.has(name) || isMoment(words))) return undefined;
+    if (isOpen && (NOT_IN_MULTI.has(name) || isMoment(words))) return [];
     if (name === "MULTI") isOpen = true;
     else if (name === "EXEC" || name === "DISCARD") isOpen = false;
-    return words;
+    return isOld && drawn[0] === "XREADGROUP" ? [consumerFor(drawn), words] : [words];
   };
   for (let left = count; left > 0; ) {
     const now = await passTime(talker);
     const size = together === 1 ? 1 : Math.min(left, 1 + random.below(together));
     left -= size;
-    const batch = Array.from({ length: size }, () => draw(now)).filter((one) => one !== undefined);
+    const batch = Array.from({ length: size }, () => draw(now)).flat();
     const theirs: Parsed[] = [];
     for (const words of batch) {
       // Redis counts expired keys until they are accessed.
@@ -152,6 +152,11 @@ async function answersOf(talker: Talker, batch: readonly Words[]): Promise<reado
 /** A key with a deadline in the past exists until the end of its transaction (docs/redis.md). */
 function isMoment([name, ...words]: Words): boolean {
   return name === "SET" && words.some((word) => word === "EXAT" || word === "PXAT");
+}
+
+/** Redis 7.0 would create the consumer only with its first entry (docs/redis.md). */
+function consumerFor([, , group = "", consumer = "", ...rest]: Words): Words {
+  return ["XGROUP", "CREATECONSUMER", rest[rest.indexOf("STREAMS") + 1] ?? "a", group, consumer];
 }
 
 /** Redis 8 takes the lowest 64-bit number for a place in the list (docs/redis.md). */
@@ -204,6 +209,9 @@ export function isSameReply([name = ""]: Words, theirs: Parsed, ours: Parsed): b
   if (isRefusedHere && NOTHING_THERE.get(name)?.includes(String(theirs)) === true) return true;
   const isMissing = theirs === WRONG_TYPE || ABOUT_THE_KEY.test(String(theirs));
   if (isRefusedHere && isOfCollections(name) && (isMissing || isNothing(theirs))) return true;
+  // Without the key, Redis skips the radius, and finds the error of a later argument.
+  const isOfRadius = name.startsWith("GEORADIUSBYMEMBER") && /^-ERR .*radius/u.test(String(ours));
+  if (isOfRadius && theirs === "-ERR COUNT must be > 0") return true;
   const apart = APART.get(name);
   if (apart !== undefined && typeof theirs === "string" && typeof ours === "string") {
     const difference = Number(theirs.slice(1)) - Number(ours.slice(1));

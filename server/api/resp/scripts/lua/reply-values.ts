@@ -110,8 +110,9 @@ export class ReplyReader {
     }
   }
 
+  /** The table grows as in Redis, since that decides the order of its fields. */
   #pushMap(pairs: number): void {
-    this.#lua.pushTable(0, pairs);
+    this.#lua.pushTable();
     for (let left = pairs; left > 0; left -= 1) {
       this.push();
       this.push();
@@ -120,7 +121,7 @@ export class ReplyReader {
   }
 
   #pushSet(length: number): void {
-    this.#lua.pushTable(0, length);
+    this.#lua.pushTable();
     for (let left = length; left > 0; left -= 1) {
       this.push();
       this.#lua.pushBoolean(true);

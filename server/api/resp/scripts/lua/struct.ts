@@ -140,6 +140,7 @@ function unpack(lua: Lua): number {
   const text = textArgument(lua, 2, "unpack");
   let at = lua.top < 3 ? 0 : numberArgument(lua, 3, "unpack") - 1;
   if (at < 0) argumentAt(3, "unpack", "offset must be 1 or greater");
+  if (at > text.length && lua.lengthAt(1) > 0) argumentAt(2, "unpack", "data string too short");
   lua.cut(0);
   let count = 0;
   /** The last number, which is the length of a text with the format `c0`. */
