@@ -410,13 +410,17 @@ export class Connection {
     const { transaction } = this.#session;
     this.#account.spend(bytes);
     const queuedBytes = transaction.heldBytes;
+    const { executed } = this.#parts.accounts;
+    if (!executed.hasRoomToUnpack(words)) {
+      return this.#keep(transaction.refuse(fail(NO_MEMORY)), 0, words.slice(0, 1));
+    }
     const action = compile(command, this.#session, this.#parts.table, this.#budget);
     this.#session.tracking?.compiled(action, words, this.#session);
     const released = queuedBytes - transaction.heldBytes;
     const ownBytes = memoryOf(words.length, bytes) + unpackedMemoryOf(action);
     const heldBytes = released < 0 ? 0 : released + ownBytes;
     // An immediate reply may stand for something that is done already, such as DISCARD.
-    const fits = action.kind === "now" || this.#parts.accounts.executed.hasRoomFor(heldBytes);
+    const fits = action.kind === "now" || executed.hasRoomFor(heldBytes);
     if (!fits) return this.#keep(fail(NO_MEMORY), 0, words.slice(0, 1));
     return this.#keep(action, bytes, words, heldBytes);
   }

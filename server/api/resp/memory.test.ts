@@ -241,3 +241,20 @@ test("COPY of many batches copies each element once", async () => {
   await talker.command("EVAL", same, "0");
   assert.equal(await talker.say("ZLEXCOUNT d - +\r\nEXISTS k\r\n"), ":3000\r\n:0\r\n");
 });
+
+test("While other commands fill the memory, a large RESTORE is not unpacked", async () => {
+  const talker = client();
+  // Only unpacking would find that the last item is missing.
+  const payload = listPayload(100_001, "\x00".repeat(100_000));
+  talker.accounts.executed.bytes += RESP_LIMITS.allRequestBytesMax;
+  assert.match(await talker.command("RESTORE", "k", "0", payload, "REPLACE"), /^-TRYAGAIN/u);
+});
+
+test("Each entry of a restored stream counts as an operation", async (context) => {
+  const talker = client();
+  await talker.command("EVAL", "for i = 1, 1000 do redis.call('xadd', 'k', i, 'f', 'v') end", "0");
+  const payload = (await talker.command("DUMP", "k")).replace(/^.*\r\n/u, "").slice(0, -2);
+  useRespLimits(context, { requestBytesMax: 300_000 });
+  await talker.command("MULTI");
+  assert.match(await talker.command("RESTORE", "d", "0", payload), /needs too much memory/u);
+});

@@ -4,6 +4,7 @@
  */
 
 import {
+  type ByteString,
   budgetText,
   type CommandBudget,
   DEFAULT_BUDGET,
@@ -21,6 +22,8 @@ export type Budget = CommandBudget | undefined;
 
 /** GEOADD has three for each element. */
 const ARGUMENTS_PER_ELEMENT = 3;
+/** The objects of an operation need the memory of so many arguments. */
+const ARGUMENTS_PER_OPERATION = 3;
 /** The name of a command, its key and its options. */
 const OTHER_ARGUMENTS = 16;
 /** Long values take so many times less time than their size in short arguments. */
@@ -108,7 +111,8 @@ export function isLongToEncode(step: Step<Bytes>): boolean {
 
 /** About how much memory the keys and elements of a step use, besides their bytes. */
 export function memoryOfStep(step: Step<Bytes>): number {
-  return memoryOf(namedIn(step), 0);
+  const operations = step.kind === "transaction" ? step.transaction.whenMet.length : 0;
+  return memoryOf(namedIn(step) + ARGUMENTS_PER_OPERATION * operations, 0);
 }
 
 /** Returns the memory of what a command has unpacked from its arguments. */
@@ -125,6 +129,11 @@ export class ExecutedRequests {
   hasRoomFor(bytes: number): boolean {
     const { runBytesMax, allRequestBytesMax } = RESP_LIMITS;
     return bytes <= 4 * runBytesMax || this.bytes < allRequestBytesMax;
+  }
+
+  /** Whether the command may be compiled, which unpacks the payload of a RESTORE. */
+  hasRoomToUnpack(words: readonly ByteString[]): boolean {
+    return this.hasRoomFor(memoryOf(packedElementsMax(words), 0));
   }
 }
 

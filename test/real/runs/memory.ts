@@ -15,6 +15,7 @@ const CLUSTERS = { small: [512, 512, 512], mixed: [2048, 512, 512] } as const;
 const SHAPES = ["small", "mixed"] as const;
 const PARTS = [...Object.keys(GROUPS), "etcd", "http"];
 const CROWD = 20;
+const LINES_SHOWN = 12;
 
 export const RUN = program({
   details:
@@ -87,6 +88,9 @@ async function runPart(
       const figures = `${ms.toFixed(0).padStart(6)} ms  ${peaks.join(" ")} MiB`;
       const verdict = `${isFault ? "FAULT " : ""}${summary(outcomes)}`;
       console.log(`${figures}  ${attempt.way.padEnd(6)} ${attempt.title}: ${verdict}`);
+      for (const { id } of isFault ? cluster.nodes : []) {
+        console.log(cluster.process(id).lines.slice(-LINES_SHOWN).join("\n"));
+      }
     }
   } catch (error) {
     totals.faults += 1;
