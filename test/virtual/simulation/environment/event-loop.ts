@@ -39,6 +39,8 @@ export class EventLoop {
   #isRunning = false;
   #isAsked = false;
   #hasEnded = false;
+  /** When the last long work ends, which may be after the process was killed. */
+  longWorkEndsMs = 0;
   #endedAtMs = Number.POSITIVE_INFINITY;
   #longWorkMs = 0;
 
@@ -95,6 +97,7 @@ export class EventLoop {
   workLong(durationMs: number): void {
     this.#workMs += durationMs;
     this.#longWorkMs += durationMs;
+    this.longWorkEndsMs = this.nowMs;
   }
 
   /** Starts no step before `untilMs`. A new round begins then, as after SIGSTOP and SIGCONT. */

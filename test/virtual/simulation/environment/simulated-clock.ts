@@ -62,6 +62,10 @@ export class SimulatedClock implements Clock {
     return this.#loop.endedAtMs;
   }
 
+  get longWorkEndsMs(): number {
+    return this.#loop.longWorkEndsMs;
+  }
+
   /** The number of timers that may still fire. */
   get timers(): number {
     return this.#alarms.size;

@@ -104,6 +104,7 @@ export class SimulatedNode {
   #isRetired = false;
   /** The number of times that this machine has founded its cluster. */
   #foundings = 0;
+  #longWorkEndsMs = 0;
   #starts = 0;
 
   constructor(
@@ -155,6 +156,7 @@ export class SimulatedNode {
     const start = this.#starts;
     const { scheduler, trace } = this.#around;
     trace.note(`node ${this.id} starts`);
+    this.#around.earlyExpiry?.restarted(this.#longWorkEndsMs);
     const clock: SimulatedClock = new SimulatedClock(scheduler, {
       rate: this.clockRate,
       originMs: this.#originMs,
@@ -492,6 +494,7 @@ export class SimulatedNode {
     this.#process = undefined;
     this.#repair = undefined;
     clock.end();
+    this.#longWorkEndsMs = clock.longWorkEndsMs;
     const loss = this.drive.crash(keeps);
     if (keeps !== "everything") this.faults.engines.cutPower();
     tally.count(keeps === "everything" ? "process ended" : "power lost");
