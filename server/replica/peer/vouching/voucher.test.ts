@@ -7,7 +7,7 @@ import type { Claim } from "../transport.ts";
 import { vouchPathOf } from "./vouch.ts";
 import { VouchThread } from "./vouch-thread.ts";
 
-const SELF = { id: 1, incarnation: 101, clusterId: "other", peerAddress: "a:1", featureLevel: 7 };
+const SELF = { id: 1, incarnation: 101, peerAddress: "a:1", featureLevel: 7 };
 const VOUCHING = { leadsIn: 7, behindSince: 1_700_000_000_000, afterMs: 0, forMs: 0 };
 
 async function pair(
@@ -22,6 +22,30 @@ async function pair(
   for (const node of nodes) node.transport.setMembers(nodes.map(({ member }) => member));
   await nodes[0].untilUp(2);
   return nodes;
+}
+
+/** The thread has no transport, whose keep-alive would replace the order at each new connection. */
+async function calledByThread(
+  context: TestContext,
+  secret: string,
+): Promise<readonly [callee: LoopbackNode, vouchOnce: (leadsIn: number) => void]> {
+  const callee = new LoopbackNode(2);
+  const thread = new VouchThread(assert.ifError);
+  context.after(() => thread.close());
+  context.after(() => callee.close());
+  await callee.listen();
+  const caller = new PeerCaller({
+    self: { ...SELF, clusterId: secret === SECRET ? "loopback" : "other", secrets: [secret] },
+    ...{ clock: callee.clock, connect: () => undefined },
+    ...{ isFresh: () => false, configurationIndex: () => 0 },
+  });
+  const vouchOnce = (leadsIn: number): void => {
+    const path = vouchPathOf({ ...VOUCHING, leadsIn });
+    const call = caller.openCallFor(callee.member, path);
+    const calls = [{ ...call, host: "127.0.0.1", port: callee.port, encryption: undefined }];
+    thread.order({ calls, afterMs: 0, everyMs: 50, forMs: 0 });
+  };
+  return [callee, vouchOnce];
 }
 
 function vouchesAt({ events }: LoopbackNode): readonly unknown[] {
@@ -46,12 +70,12 @@ test("the thread calls a member as soon as it is connected, before any work", as
 });
 
 test("a vouch arrives although its challenge has become stale", async (context) => {
-  const [first, second] = await pair(context);
-  first.transport.vouch(VOUCHING);
-  await second.until(() => vouchesAt(second).length === 1);
-  for (let ticks = 0; ticks < 11; ticks += 1) second.clock.tick();
-  first.transport.vouch({ ...VOUCHING, leadsIn: 8, forMs: 600_000 });
-  await second.until((event) => event.kind === "vouch" && event.vouch.leadsIn === 8);
+  const [callee, vouchOnce] = await calledByThread(context, SECRET);
+  vouchOnce(7);
+  await callee.until(() => vouchesAt(callee).length === 1);
+  for (let ticks = 0; ticks < 11; ticks += 1) callee.clock.tick();
+  vouchOnce(8);
+  await callee.until((event) => event.kind === "vouch" && event.vouch.leadsIn === 8);
 });
 
 test("neither a keep-alive nor a caller that is no member vouches", async (context) => {
@@ -73,20 +97,11 @@ test("neither a keep-alive nor a caller that is no member vouches", async (conte
 });
 
 test("a vouch with another secret is refused", async (context) => {
-  const [, second] = await pair(context);
-  const caller = new PeerCaller({
-    self: { ...SELF, secrets: ["another secret"] },
-    ...{ clock: second.clock, connect: () => undefined },
-    ...{ isFresh: () => false, configurationIndex: () => 0 },
-  });
-  const call = caller.openCallFor(second.member, vouchPathOf(VOUCHING));
-  const thread = new VouchThread(assert.ifError);
-  context.after(() => thread.close());
+  const [callee, vouchOnce] = await calledByThread(context, "another secret");
   const claimed = new Promise<Claim>((resolve) => {
-    second.claimed = resolve;
+    callee.claimed = resolve;
   });
-  const calls = [{ ...call, host: "127.0.0.1", port: second.port, encryption: undefined }];
-  thread.order({ calls, afterMs: 0, everyMs: 50, forMs: 0 });
+  vouchOnce(7);
   assert.equal((await claimed).isProven, false);
-  assert.deepEqual(vouchesAt(second), []);
+  assert.deepEqual(vouchesAt(callee), []);
 });
