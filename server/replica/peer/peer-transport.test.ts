@@ -3,7 +3,9 @@ import { createServer as createHttpServer } from "node:http";
 import { afterEach, test } from "node:test";
 import type { Envelope } from "../../../raft/index.ts";
 import { answerToCall } from "../../kv/index.ts";
-import { DUPLICATE, OTHER_DISK } from "./outbound/member-calls.ts";
+import { Dial, type DialOutcome } from "./outbound/dial.ts";
+import { DUPLICATE, OTHER_DISK, PeerCaller } from "./outbound/member-calls.ts";
+import { StreamCarrier } from "./outbound/stream-carrier.ts";
 import type { Forward, ForwardResults } from "./peer-message.ts";
 import { Hop } from "./testing/hop.ts";
 import {
@@ -12,6 +14,7 @@ import {
   envelope,
   LoopbackNode,
   memberAt,
+  SECRET,
 } from "./testing/loopback.ts";
 import type { Caller } from "./transport.ts";
 
@@ -216,6 +219,36 @@ test("a forward that waited when the link broke is never sent", TIMEOUT, async (
     second.messages.map((message) => (message.kind === "forward" ? message.sequence : 0)),
     [2],
   );
+});
+
+/** Opens a connection, and returns a function that tells whether a keep-alive on it is answered. */
+async function dial(from: LoopbackNode, to: LoopbackNode): Promise<() => Promise<boolean>> {
+  const { clock, network } = from;
+  const self = { ...from.member, incarnation: 101, clusterId: "loopback", featureLevel: 2 };
+  const caller = new PeerCaller({
+    ...{ self: { ...self, secrets: [SECRET] }, clock, connect: network.connect.bind(network) },
+    ...{ isFresh: () => false, configurationIndex: () => 0 },
+  });
+  const outcome = await new Promise<DialOutcome>(
+    (resolve) => new Dial({ caller, clock, member: to.member, channel: "entries" }, resolve),
+  );
+  assert.ok(outcome.kind === "upgraded");
+  let answered: (isAlive: boolean) => void = () => {};
+  const events = { alive: () => answered(true), lost: () => answered(false) };
+  const carrier = new StreamCarrier(outcome.stream, outcome.keys, events);
+  open.push({ close: async () => carrier.close() });
+  return () =>
+    new Promise((resolve) => {
+      answered = resolve;
+      if (outcome.stream.isClosed) resolve(false);
+      else carrier.ask();
+    });
+}
+
+test("a second connection replaces the first one only when it is used", TIMEOUT, async () => {
+  const [first, second] = [await single(1), await single(2)];
+  const [askOlder, askNewer] = [await dial(first, second), await dial(first, second)];
+  assert.deepEqual([await askOlder(), await askNewer(), await askOlder()], [true, true, false]);
 });
 
 test("a connection that is cut comes back by itself", TIMEOUT, async () => {

@@ -28,7 +28,7 @@ import { DUPLICATE, PeerCaller } from "./outbound/member-calls.ts";
 import type { ChannelContext, PeerChannel } from "./outbound/peer-channel.ts";
 import { type LinkEvents, PeerLink } from "./outbound/peer-link.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "./peer-message.ts";
-import { MemberProcesses } from "./processes/member-processes.ts";
+import { MemberProcesses, processOf } from "./processes/member-processes.ts";
 import { HandshakeGate } from "./security/gate.ts";
 import type { ChannelName, LocalPeer, Membership } from "./security/handshake.ts";
 import { type SnapshotDestination, SnapshotReceiver } from "./snapshots/snapshot-receiver.ts";
@@ -329,15 +329,26 @@ export class PeerTransport implements Transport {
       incoming.close();
       return;
     }
-    // A member has one connection for each channel, so it has given up the previous one.
-    for (const stream of this.#inbound) {
-      if (stream.handshake.from === handshake.from && stream.channel === channel) stream.close();
-    }
+    // A process uses one connection for each channel. Until it sends on the new one, it may still
+    // keep the previous one (outbound/peer-channel.ts), except for asides.
+    const previous = [...this.#inbound].filter(
+      (stream) => stream.handshake.from === handshake.from && stream.channel === channel,
+    );
+    const closePrevious = (): void => {
+      while (previous.length > 0) previous.pop()?.close();
+    };
+    const isSameProcess = previous.every(
+      (old) => processOf(old.handshake) === processOf(handshake),
+    );
+    if (channel === "asides" || !isSameProcess) closePrevious();
     const stream = new InboundStream(accepted, incoming, {
       message: (message) => this.#options.events.message(message),
       aside: (body) => this.asides.received(handshake.from, body),
       term: this.#options.term,
-      heard: () => this.#links.get(handshake.from)?.heard(),
+      heard: () => {
+        closePrevious();
+        this.#links.get(handshake.from)?.heard();
+      },
       protocolError: (_stream, error) => {
         const reason = error.message;
         this.#options.notice({ kind: "protocol-error", id: handshake.from, reason });

@@ -30,6 +30,11 @@ const noteSchema = z.object({
     .max(RECENT_MAX),
 });
 
+/** Undefined for a caller of an older release. */
+export function processOf({ nonce }: Pick<Handshake, "nonce">): string | undefined {
+  return PROCESS_IN_NONCE.exec(nonce)?.[0];
+}
+
 export class MemberProcesses {
   readonly addresses: RecentAddresses;
   readonly #own = randomBytes(8).toString("hex");
@@ -53,7 +58,7 @@ export class MemberProcesses {
 
   /** Notes a member's proven call from the IP address `source`. Returns false for a duplicate. */
   accepts({ from, fromIncarnation, fromAddress, nonce }: Handshake, source: string): boolean {
-    const [process] = PROCESS_IN_NONCE.exec(nonce) ?? [];
+    const process = processOf({ nonce });
     if (process !== undefined && !this.#of(from, fromIncarnation).accepts(process)) return false;
     // A port that listens on IPv6 shows IPv4 addresses as mapped ones.
     const ip = source.replace(/^::ffff:(?=\d+\.)/u, "");
