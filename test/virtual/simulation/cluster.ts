@@ -275,7 +275,6 @@ export class Cluster {
   #node(id: number, settings: NodeSettings, name = `node ${id}`): SimulatedNode {
     const { scheduler, network, ledger, membership, longSteps, trace, tally } = this;
     const around: NodeSurroundings = {
-      earlyExpiry: this.earlyExpiry,
       scheduler,
       network,
       ledger,

@@ -17,22 +17,13 @@ export class EarlyExpiry {
   readonly #sentMs = new Map<number, number>();
   /** The request whose stamp was furthest behind the time at which it was sent. */
   #tightest: { readonly entry: Entry; readonly sentMs: number } | undefined;
-  #skippedMs = 0;
 
   constructor(scheduler: Pick<Scheduler, "nowMs">) {
     this.#scheduler = scheduler;
   }
 
-  /**
-   * A step runs at once, so a node that is killed during long work has already written what follows
-   * that work. If the node starts before the work would have ended, its log has skipped the rest.
-   */
-  restarted(workEndsMs: number): void {
-    this.#skippedMs += Math.max(0, workEndsMs - this.#scheduler.nowMs);
-  }
-
   sent(attempt: number): void {
-    this.#sentMs.set(attempt, this.#scheduler.nowMs + this.#skippedMs);
+    this.#sentMs.set(attempt, this.#scheduler.nowMs);
   }
 
   stamped(attempt: number, entry: Entry): void {
@@ -43,7 +34,7 @@ export class EarlyExpiry {
 
   /** Called when the first node applies an entry. */
   applied({ index, time }: Entry): void {
-    const earlyMs = time - this.#latestAt(this.#scheduler.nowMs + this.#skippedMs);
+    const earlyMs = time - this.#latestAt(this.#scheduler.nowMs);
     require(earlyMs <= SLACK_MS, () =>
       `a deadline of ${this.#tightest?.entry.index} can end ${earlyMs} ms early, at ${index}`);
   }

@@ -1,5 +1,4 @@
 /** The parts of a simulated node, and those that it shares with others. */
-
 import type { Configuration } from "../../../../raft/index.ts";
 import type { HistoryLimits, KvResult, SessionLimits } from "../../../../server/kv/index.ts";
 import type {
@@ -9,7 +8,6 @@ import type {
 } from "../../../../server/replica/options.ts";
 import type { Replica } from "../../../../server/replica/replica.ts";
 import type { Storage, StorageOptions } from "../../../../storage/index.ts";
-import type { EarlyExpiry } from "../checks/early-expiry.ts";
 import type { Ledger } from "../checks/ledger.ts";
 import type { MembershipLedger } from "../checks/membership-ledger.ts";
 import type { WatchedMachine } from "../checks/watched.ts";
@@ -25,7 +23,6 @@ import type { Trace } from "../trace.ts";
 export interface NodeSurroundings {
   readonly scheduler: Scheduler;
   readonly network: SimulatedNetwork;
-  readonly earlyExpiry?: EarlyExpiry;
   readonly ledger: Ledger;
   readonly membership: MembershipLedger;
   readonly longSteps: LongSteps;

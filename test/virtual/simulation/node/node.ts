@@ -152,11 +152,16 @@ export class SimulatedNode {
   /** Starts a process with the data on the disk. */
   start(): void {
     if (this.#process !== undefined || this.#repair !== undefined || this.#isRetired) return;
+    const { scheduler, trace } = this.#around;
+    // A step runs at once, so a node that was killed during long work has already written what
+    // follows that work. An earlier start would find stamps from the future in the log.
+    if (scheduler.nowMs < this.#longWorkEndsMs) {
+      scheduler.after(this.#longWorkEndsMs - scheduler.nowMs + 1, () => this.start());
+      return;
+    }
     this.#starts += 1;
     const start = this.#starts;
-    const { scheduler, trace } = this.#around;
     trace.note(`node ${this.id} starts`);
-    this.#around.earlyExpiry?.restarted(this.#longWorkEndsMs);
     const clock: SimulatedClock = new SimulatedClock(scheduler, {
       rate: this.clockRate,
       originMs: this.#originMs,
