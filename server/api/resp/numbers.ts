@@ -22,6 +22,7 @@ export function safeInteger(text: ByteString | undefined): number | undefined {
 
 /** Most numbers are short, and need no BigInt. */
 function nearestNumber(text: ByteString = ""): number | undefined {
-  const value = Number(text);
-  return String(value | 0) === text || integer(text) !== undefined ? value : undefined;
+  const value = text.length < 10 ? Number(text) : 0;
+  if (String(value | 0) === text) return value;
+  return integer(text) === undefined ? undefined : Number(text);
 }
