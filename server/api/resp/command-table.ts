@@ -123,7 +123,9 @@ export class CommandTable {
   needsLevel([name = "", word]: readonly ByteString[]): boolean {
     if (this.featureLevel > 0) return false;
     if (name.toLowerCase() === "select") return word !== "0";
-    return this.earlyText(name) !== undefined || this.named(name)?.group === "scripting";
+    const command = this.named(name);
+    if (command?.group === "scripting" || command?.flags.includes("write") === true) return true;
+    return this.earlyText(name) !== undefined;
   }
 
   /** Returns the command, or why it does not exist or cannot have these arguments. */

@@ -45,7 +45,7 @@ export interface ConnectionParts extends SessionParts {
   readonly port: Port;
   readonly observer?: Observer | undefined;
   /** These are shared by all connections of a port. */
-  readonly opening: Opening;
+  readonly opening: Pick<Opening, "wait">;
   readonly allUnread: AllUnread;
   readonly valueBytesMax: () => number;
 }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
 import { CommandTable } from "../command-table.ts";
 import { useRespLimits } from "../testing/limits.ts";
 import { Talker } from "../testing/talker.ts";
@@ -96,6 +96,7 @@ test("during an upgrade, the commands say what to do", async () => {
 
 test("in a cluster that has just started, they wait until the nodes know each other", async () => {
   const talker = new Talker();
+  talker.isClusterNew = true;
   assert.equal(await talker.command("PING"), "+PONG\r\n");
   assert.equal(await talker.command("HSET", "h", "f", "1"), "");
   assert.equal(await talker.command("HGET", "h", "f"), "");
@@ -103,8 +104,20 @@ test("in a cluster that has just started, they wait until the nodes know each ot
   assert.equal(await talker.say(""), ":1\r\n$1\r\n1\r\n");
 });
 
+test("every write waits for the feature level of a new cluster", async () => {
+  const manyKeys = `DEL${" k".repeat(10_000)}`;
+  for (const line of ["MOVE a 1", "COPY a b DB 1", "RESTORE a 0 x", "INCR a", manyKeys]) {
+    const talker = new Talker();
+    talker.isClusterNew = true;
+    assert.equal(await talker.command(...line.split(" ")), "");
+    talker.gateway.raiseLevel(LEVEL_6);
+    assert.match(await talker.say(""), /^(?::[01]\r\n|-ERR DUMP payload)/u);
+  }
+});
+
 test("if a new cluster does not become complete, they are refused", async () => {
   const talker = new Talker();
+  talker.isClusterNew = true;
   await talker.command("HSET", "h", "f", "1");
   await talker.command("GET", "a");
   talker.clock.advance(3_000);

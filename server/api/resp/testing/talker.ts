@@ -34,6 +34,8 @@ export class Talker {
   isPaused = false;
   /** Whether the client reads. */
   isTaking = true;
+  /** Whether commands wait for the first feature level, which many tests never set. */
+  isClusterNew = false;
 
   readonly allOutput: { bytes: number };
   readonly allUnread: AllUnread;
@@ -69,6 +71,7 @@ export class Talker {
     const table = new CommandTable(() => gateway.reader.featureLevel);
     this.channels.others.onScriptFlush(() => table.scripts.clear());
     this.allOutput = this.accounts.parts.allOutput;
+    const opening = new Opening(gateway, clock);
     this.connection = new Connection({
       port: {
         write: (text) => {
@@ -114,7 +117,7 @@ export class Talker {
       },
       channels: this.channels,
       notifications: new Notifications(gateway, work),
-      opening: new Opening(gateway, clock),
+      opening: { wait: (again) => this.isClusterNew && opening.wait(again) },
       allUnread: this.allUnread,
       valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
     });
