@@ -68,6 +68,14 @@ export function allocatedBytes(): number {
   return heap + buffers;
 }
 
+/**
+ * The data is outside the heap, so the heap stays small, and V8 would collect all of it after every
+ * 8 MiB of buffers. Each time, it also drops optimized code. A small node needs the memory more.
+ */
+export function letHeapDouble(memoryBytes: number): void {
+  if (memoryBytes >= 1024 * MIB) setFlagsFromString("--heap-growing-percent=100");
+}
+
 let collector: (() => void) | undefined;
 
 /** Sets the flag only when it is needed, since Node.js then stops using its precompiled modules. */

@@ -13,7 +13,7 @@ import { onProgress } from "../platform/progress.ts";
 import { LEAVING_ELECTION_TIMEOUTS } from "../replica/index.ts";
 import { joinArguments } from "../replica/members/invitation.ts";
 import { whenSupervisorIsGone } from "./dev/lifeline.ts";
-import { allocatedBytes, collectGarbage, collectNearLimit } from "./garbage.ts";
+import { allocatedBytes, collectGarbage, collectNearLimit, letHeapDouble } from "./garbage.ts";
 import { serverHelp } from "./settings/cli-help.ts";
 import { loadServerConfig, type ServerConfig } from "./settings/config.ts";
 import { asksForHelp, ConfigError, type OptionSources } from "./settings/options.ts";
@@ -62,6 +62,7 @@ export async function runServer(sources: OptionSources): Promise<number> {
   });
   try {
     const server = await startNode(config, { log, version: readVersion(), fail, removed: end });
+    letHeapDouble(MEMORY_BYTES);
     const stopCollecting = collectNearLimit({
       clock: new SystemClock(),
       memoryBytes: MEMORY_BYTES,
