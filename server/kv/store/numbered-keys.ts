@@ -9,12 +9,20 @@ import { LIMITS } from "../../../clients/contract.ts";
 import { type Int64, sortedAt, writeSorted } from "../../../storage/index.ts";
 import { HashSum } from "../snapshot/hash-sum.ts";
 import { type ByteRange, copyRange, rangeOf, wholeOf } from "./byte-range.ts";
-import { MemoryStore } from "./memory/memory-store.ts";
+import { PackedStore } from "./packed/packed-store.ts";
 
 const NUMBER_BYTES = 8;
 /** These entries add a few bytes to a name. */
 const KEY_BYTES_MAX = LIMITS.keyBytesMax + 16;
 const NOTHING = rangeOf("");
+const WRITTEN = {
+  type: "binary",
+  revision: 1,
+  lease: 0,
+  expiresAt: 0,
+  time: 0,
+  principal: 0,
+} as const;
 
 export interface NumberedKey {
   readonly number: Int64;
@@ -38,7 +46,7 @@ export interface NumberedKeys {
 
 export class NumberedKeysInMemory implements NumberedKeys {
   /** The hash of this store is not used. */
-  readonly #entries = new MemoryStore(new HashSum());
+  readonly #entries = new PackedStore(new HashSum());
   readonly #scratch = Buffer.allocUnsafeSlow(NUMBER_BYTES + KEY_BYTES_MAX);
 
   get size(): number {
@@ -46,17 +54,11 @@ export class NumberedKeysInMemory implements NumberedKeys {
   }
 
   add(number: Int64, key: ByteRange): void {
-    const revision = this.#entries.revision + 1;
-    const attributes = { lease: 0, expiresAt: 0, time: 0, principal: 0 };
-    const written = { type: "binary", revision, ...attributes } as const;
-    this.#entries.put(this.#entryOf(number, key), NOTHING, written);
-    this.#entries.forgetPast();
+    this.#entries.put(this.#entryOf(number, key), NOTHING, WRITTEN);
   }
 
   remove(number: Int64, key: ByteRange): void {
-    const revision = this.#entries.revision + 1;
-    this.#entries.remove(this.#entryOf(number, key), revision);
-    this.#entries.forgetPast();
+    this.#entries.remove(this.#entryOf(number, key), WRITTEN.revision);
   }
 
   first(lowest: Int64 = 0): NumberedKey | undefined {

@@ -13,7 +13,6 @@ import type { Reader, Writer } from "../format.ts";
 import type { ByteRange } from "./byte-range.ts";
 import type { DeletionCause, KvRecord, ValueType } from "./record.ts";
 import type { RecordNumbers } from "./record-store.ts";
-import { areWordsWorthIt, wordsOf } from "./words.ts";
 
 const ASCII_MAX = 0x7f;
 /** Bits that are never set in four ASCII characters. */
@@ -32,9 +31,12 @@ export function checksumOf({ bytes, from, to }: ByteRange): number {
   }
   let sum = -1;
   let at = from;
-  const words = areWordsWorthIt(bytes, to - from) ? wordsOf(bytes) : undefined;
-  for (; words !== undefined && at + 4 <= to; at += 4) {
-    const word = words.getInt32(at, true);
+  for (; at + 4 <= to; at += 4) {
+    const word =
+      (bytes[at] ?? 0) |
+      ((bytes[at + 1] ?? 0) << 8) |
+      ((bytes[at + 2] ?? 0) << 16) |
+      ((bytes[at + 3] ?? 0) << 24);
     if ((word & BEYOND_ASCII) !== 0) break;
     sum = checksumWord(sum, word);
   }

@@ -7,7 +7,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, isEqual } from "../byte-range.ts";
-import { hashSecret, keyedHash } from "../keyed-hash.ts";
+import { type HashSecret, hashSecret, keyedHash } from "../keyed-hash.ts";
 import type { KeyOfSlot } from "./slots.ts";
 
 const TABLE_BITS = 6;
@@ -18,6 +18,23 @@ const PAIR_BYTES = 8;
 const TAKEN_QUARTERS_MAX = 3;
 /** It is halved if less than an eighth are used, so that it does not change its size repeatedly. */
 const PLACES_PER_KEY_MAX = 8;
+
+/** A key is looked up among the values and among the heads, and may then be added. */
+let lastKey: ByteRange | undefined;
+let lastSecret: HashSecret | undefined;
+let lastHash = 0;
+
+function hashOnce(key: ByteRange, secret: HashSecret): number {
+  if (key !== lastKey || secret !== lastSecret) lastHash = keyedHash(key, secret);
+  lastKey = key;
+  lastSecret = secret;
+  return lastHash;
+}
+
+/** Releases the buffer of the last key, which may be a large command. */
+export function forgetHash(): void {
+  lastKey = undefined;
+}
 
 export class HashIndex {
   readonly #keys: KeyOfSlot;
@@ -35,13 +52,13 @@ export class HashIndex {
 
   /** 0 for none. */
   find(key: ByteRange): number {
-    const hash = keyedHash(key, this.#secret);
+    const hash = hashOnce(key, this.#secret);
     return this.#table(hash).find(hash, key, this.#keys);
   }
 
   /** Adds a key that is not in the index yet. */
   add(key: ByteRange, slot: number): void {
-    const hash = keyedHash(key, this.#secret);
+    const hash = hashOnce(key, this.#secret);
     this.#table(hash).add(hash, slot);
   }
 

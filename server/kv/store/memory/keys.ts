@@ -1,7 +1,7 @@
 /** The keys with a slot, found by hash or visited in order. */
 import type { ByteRange } from "../byte-range.ts";
 import type { KeyRange } from "../record-store.ts";
-import { HashIndex } from "./hash-index.ts";
+import { forgetHash, HashIndex } from "./hash-index.ts";
 import type { Item } from "./item.ts";
 import type { Items } from "./items.ts";
 import type { Slots } from "./slots.ts";
@@ -31,6 +31,7 @@ export class Keys {
   /** Also releases the buffer of that key, which may be a large command. */
   forgetLast(): void {
     this.#lastKey = undefined;
+    forgetHash();
   }
 
   /** Visits the living keys, and at least all others that were deleted after `revision`. */
@@ -61,12 +62,11 @@ export class Keys {
   }
 
   /** Adds the first version of a key without a slot. `isLast`: it comes after all others. */
-  add(item: Item, isLast = false): void {
-    const { key } = item;
+  add(key: ByteRange, item: Item, isLast = false): void {
     const slot = this.#slots.take(item.position);
     item.slot = slot;
-    this.forgetLast();
     this.#index.add(key, slot);
+    this.forgetLast();
     this.#tree.insert({ key, slot, isLast });
   }
 

@@ -174,7 +174,7 @@ export class MemoryStore implements LoadedStore {
     progressed();
     const item = writeItem(this.#cleaner, key, value, valueTypeCode(numbers.type), numbers);
     setHash(item);
-    this.#keys.add(item, true);
+    this.#keys.add(key, item, true);
     this.#count(item, 1);
     return item;
   }
@@ -357,7 +357,7 @@ export class MemoryStore implements LoadedStore {
     this.#revision = revision;
     const item = writeItem(this.#log, key, value, code, times);
     setHash(item);
-    if (newest === undefined) this.#keys.add(item);
+    if (newest === undefined) this.#keys.add(key, item);
     else this.#replace(newest, item);
     if (!item.isDeletion) this.#count(item, 1);
     this.#cleaner.work(item.byteCount);
