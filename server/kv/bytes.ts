@@ -17,6 +17,8 @@ export { asBuffer, viewOf } from "../../storage/index.ts";
 const TWO_32 = 4294967296;
 /** Up to this length, a loop is faster than a call of native code. */
 const SHORT_BYTES = 24;
+/** Strings arrive here in so many inner forms that V8 would look this up for each character. */
+const { charCodeAt } = String.prototype;
 
 /** Plain stores keep the low eight bits, and are several times faster than the checked methods. */
 function writeUint32(buffer: Buffer, value: number, offset: number): void {
@@ -32,11 +34,10 @@ export function writeUint64(buffer: Buffer, value: number, offset: number): void
 }
 
 export function writeBytes(buffer: Buffer, bytes: ByteString | Uint8Array, offset: number): void {
+  const { length } = bytes;
   if (typeof bytes !== "string") buffer.set(bytes, offset);
-  else if (bytes.length > SHORT_BYTES) buffer.write(bytes, offset, "latin1");
-  else {
-    for (let i = 0; i < bytes.length; i += 1) buffer[offset + i] = bytes.charCodeAt(i);
-  }
+  else if (length > SHORT_BYTES) buffer.write(bytes, offset, "latin1");
+  else for (let i = 0; i < length; i += 1) buffer[offset + i] = charCodeAt.call(bytes, i);
 }
 
 /** The result may exceed 2^53 in invalid data, so the caller must use Number.isSafeInteger. */

@@ -35,7 +35,7 @@ test("formats work in a process that may not generate code", (t) => {
     throw new EvalError("Code generation from strings disallowed for this context");
   });
   assertWritesAndReads();
-  assert.equal(refusing.mock.callCount(), 2);
+  assert.equal(refusing.mock.callCount(), 3);
 });
 
 test("two cases with the same code are refused", () => {

@@ -230,12 +230,24 @@ function casesOf<Value, R, W extends Writer>(
       return { name, code, write, read };
     }),
   );
-  const write = (writer: W, value: Writable<Value>): void => {
+  const all = table.byCode.filter((one) => one !== undefined);
+  const branches = all.map(
+    ({ name, code }, at) =>
+      `case ${quoted(name)}: writer.u8(${code}); return f${at}.write(writer, value);`,
+  );
+  const lookUp = (writer: W, value: Writable<Value>): void => {
     const found = table.named((value as Named)[tag]);
     writer.u8(found.code);
     found.write(writer, value);
   };
-  return { byCode: table.byCode, write };
+  const code = `(writer, value) => {
+    switch (value[${quoted(tag)}]) { ${branches.join(" ")} }
+    f${all.length}(writer, value);
+  }`;
+  return {
+    byCode: table.byCode,
+    write: generated<typeof lookUp>(code, [...all, lookUp]) ?? lookUp,
+  };
 }
 
 /** Returns the format of one case, without its code. */
@@ -249,27 +261,36 @@ export function formatOfCase<Value, R, W>(
   return isByHand ? (description as Format<Value, R, W>) : formatOf(description, { [tag]: name });
 }
 
-/**
- * Generates the code that one would write by hand, because a loop over the names of the fields
- * takes three times as long. Only the names in descriptions become code, never data.
- */
 export function formatOf<Value, R, W>(fields: object, tags: Named): Format<Value, R, W> {
-  const quoted = (text: unknown): string => JSON.stringify(text);
   const names = Object.keys(fields).map(quoted);
   const constants = Object.entries(tags).map((pair) => pair.map(quoted).join(": "));
   const writes = names.map((name, at) => `f${at}.write(writer, value[${name}]);`);
   const reads = names.map((name, at) => `${name}: f${at}.read(reader)`);
-  const code = `return {
+  const code = `{
     write(writer, value) { ${writes.join(" ")} },
     read: (reader) => ({ ${[...constants, ...reads].join(", ")} }),
-  };`;
+  }`;
+  const format = generated<Format<Value, R, W>>(code, Object.values(fields));
+  if (format !== undefined) return format;
+  const { write, readInto } = fieldsOf<R, W>(fields);
+  return { write, read: (reader) => readInto(reader, { ...tags }) as Value };
+}
+
+function quoted(text: unknown): string {
+  return JSON.stringify(text);
+}
+
+/**
+ * Evaluates the code that one would write by hand, with the parts as `f0`, `f1` and so on. Looking
+ * names up takes three times as long. Only the names in descriptions become code, never data.
+ */
+function generated<Result>(code: string, parts: readonly unknown[]): Result | undefined {
   try {
-    return new Function(...names.map((_, at) => `f${at}`), code)(...Object.values(fields));
+    return new Function(...parts.map((_, at) => `f${at}`), `return ${code};`)(...parts);
   } catch (error) {
     // A program that embeds a node may run with --disallow-code-generation-from-strings.
-    if (!(error instanceof EvalError)) throw error;
-    const { write, readInto } = fieldsOf<R, W>(fields);
-    return { write, read: (reader) => readInto(reader, { ...tags }) as Value };
+    if (error instanceof EvalError) return undefined;
+    throw error;
   }
 }
 

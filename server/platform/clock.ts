@@ -7,6 +7,7 @@
  * - After a delay of the event loop, `every` fires once, not once per missed interval: Node.js
  *   starts an interval again after it has run.
  */
+import { performance } from "node:perf_hooks";
 import type { Clock, MonotonicMs, Timer } from "../../raft/index.ts";
 
 export class SystemClock implements Clock {

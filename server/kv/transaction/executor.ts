@@ -215,9 +215,9 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   /** Returns an executor for `stores` and `usage`, which begin as these do. Only they change. */
-  draft(stores: KeyStores, usage: Usage, moment: Moment): RecordExecutor {
+  draft({ records, collections }: KeyStores, usage: Usage, moment: Moment): RecordExecutor {
     const { system, leases, book } = this;
-    const state = { ...stores, deadlines: this.#deadlines, leases, book, system };
+    const state = { records, collections, deadlines: this.#deadlines, leases, book, system };
     const draft = new RecordExecutor(state, () => {}, usage);
     draft.#moment = moment;
     draft.#canRebuild = this.#canRebuild;
@@ -415,9 +415,10 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #block({ compares, steps }: Block): BlockDone {
     const succeeded = compares.length === 0 || this.#holdAll(compares);
     const revision = this.revision + 1;
-    const results = succeeded
-      ? this.#operations.asWhole(() => steps.map((step) => this.#step(step, revision)))
-      : [];
+    const results: StepResult[] = [];
+    this.#operations.asWhole(() => {
+      if (succeeded) for (const step of steps) results.push(this.#step(step, revision));
+    });
     return { kind: "block", succeeded, results };
   }
 

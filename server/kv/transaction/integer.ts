@@ -14,6 +14,9 @@ export function integerOf(value: ByteRange): bigint | undefined {
 
 /** Returns undefined for other texts, including those with a plus, a leading zero or a space. */
 export function parseInteger(text: ByteString): bigint | undefined {
+  // Most numbers are short, and BigInt parses a text slowly.
+  const short = text.length < 10 ? Number(text) | 0 : 0;
+  if (`${short}` === text) return BigInt(short);
   if (text.length > LENGTH_MAX || !DECIMAL.test(text)) return undefined;
   const integer = BigInt(text);
   return isInRange(integer) ? integer : undefined;

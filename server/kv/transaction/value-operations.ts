@@ -137,7 +137,7 @@ export class ValueOperations {
     const { current, head } = this.#at(key);
     if (!isMet(condition, current, head)) return this.#conditionFailed({ current, head });
     if (head !== undefined) {
-      this.#whole.remove(key, revision, this.#removal);
+      this.#whole.remove(key, revision, this.#removal());
       return { kind: "deleted", deleted: 1, revision };
     }
     if (current === undefined) return { kind: "deleted", deleted: 0, revision: records.revision };
@@ -162,7 +162,7 @@ export class ValueOperations {
     for (const key of keys) this.#remove(key, revision);
     let deleted = keys.length;
     if (operation.withCollections === true && !isMore) {
-      const more = this.#whole.removeRange(operation, limit - deleted, revision, this.#removal);
+      const more = this.#whole.removeRange(operation, limit - deleted, revision, this.#removal());
       deleted += more.deleted;
       isMore = more.isMore;
     }
@@ -170,10 +170,10 @@ export class ValueOperations {
   }
 
   #remove(key: ByteRange, revision: number): void {
-    this.#records.remove(key, revision, this.#removal);
+    this.#records.remove(key, revision, this.#removal());
   }
 
-  get #removal(): Removal {
+  #removal(): Removal {
     const { wallMs: time, author: principal } = this.#moment;
     return { cause: "write", time, principal };
   }
@@ -202,7 +202,7 @@ export class ValueOperations {
   append(operation: AppendOperation<ByteRange>, revision: number): OperationResult {
     const reason = appendRefusal(this.#records, operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
-    if (this.#isFull) return TOO_LARGE;
+    if (this.#isFull()) return TOO_LARGE;
     const { key, value } = operation;
     const before = this.#records.find(key)?.value ?? "";
     const whole = Buffer.from(before + textOf(value), "latin1");
@@ -221,7 +221,7 @@ export class ValueOperations {
     const { key, offset, value } = operation;
     const reason = setRangeRefusal(operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
-    if (this.#isFull) return TOO_LARGE;
+    if (this.#isFull()) return TOO_LARGE;
     const before = this.#records.find(key)?.value ?? "";
     const length = value.to - value.from;
     const whole = Buffer.alloc(Math.max(before.length, offset + length));
@@ -235,7 +235,7 @@ export class ValueOperations {
     const { key, offset, bit } = operation;
     const reason = setBitRefusal(operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
-    if (this.#isFull) return TOO_LARGE;
+    if (this.#isFull()) return TOO_LARGE;
     const before = this.#records.find(key)?.value ?? "";
     const length = bytesUpTo(offset);
     const mask = 0x80 >> (offset % 8);
@@ -264,11 +264,11 @@ export class ValueOperations {
     const isOver = expiry.kind === "ttl" && expiry.ttlMs === 0;
     if (head !== undefined) {
       const { wallMs: time, author: principal } = this.#moment;
-      if (isOver) this.#whole.remove(key, revision, this.#removal);
+      if (isOver) this.#whole.remove(key, revision, this.#removal());
       else this.#whole.touch(head, ending.expiresAt, { revision, time, principal });
     } else if (isOver) {
       this.#remove(key, revision);
-    } else if (this.#isFull) {
+    } else if (this.#isFull()) {
       return TOO_LARGE;
     } else {
       const { wallMs: time, author: principal } = this.#moment;
@@ -281,7 +281,7 @@ export class ValueOperations {
 
   copy(operation: CopyOperation<ByteRange>, revision: number): OperationResult {
     const { kind, key, to, isReplacing } = operation;
-    if (this.#isFull) return TOO_LARGE;
+    if (this.#isFull()) return TOO_LARGE;
     const { current, head } = this.#at(key);
     const source = current?.copy();
     if (source === undefined && head === undefined) return NO_SUCH_KEY;
@@ -296,7 +296,7 @@ export class ValueOperations {
       return this.#whole.copy(operation, head, { revision, time, principal });
     }
     if (source === undefined) return NO_SUCH_KEY;
-    this.#whole.remove(to, revision, this.#removal);
+    this.#whole.remove(to, revision, this.#removal());
     if (kind === "rename") this.#remove(key, revision);
     const { value, type, expiresAt } = source;
     // A lease has a limited number of keys. A renamed key keeps its place, and a copy gets none.
@@ -309,7 +309,7 @@ export class ValueOperations {
 
   /** Changes a value and keeps its expiry. */
   #grow(key: ByteRange, value: ByteRange, type: ValueType, revision: number): OperationResult {
-    if (this.#isFull) return TOO_LARGE;
+    if (this.#isFull()) return TOO_LARGE;
     this.#replaceValue(key, value, type, revision);
     return { kind: "record", record: this.#shown(this.#records.find(key)) };
   }
@@ -323,7 +323,7 @@ export class ValueOperations {
    * Asked before a value is built. A transaction never meets this: its check counts at least as
    * much, and refuses it as a whole.
    */
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return this.#left.writtenBytes < 0;
   }
 

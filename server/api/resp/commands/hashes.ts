@@ -53,7 +53,9 @@ function fields(shows: "all" | "names", answer: (found: Elements, reply: Reply) 
   return ([key = ""]: readonly ByteString[]): Action => ask({ of, key, pick: ALL, shows }, answer);
 }
 
-const ADDED = { kind: "add-to-element", of, when: "always", than: "any" } as const;
+function added<const Amount>(key: ByteString, name: ByteString, by: Amount) {
+  return { kind: "add-to-element", key, of, when: "always", than: "any", name, by } as const;
+}
 
 function answerSum({ items: [item] }: Elements, reply: Reply): void {
   reply.integer(BigInt(item?.value ?? 0));
@@ -62,7 +64,7 @@ function answerSum({ items: [item] }: Elements, reply: Reply): void {
 function add([key = "", name = "", by]: readonly ByteString[]): Action {
   const amount = integer(by);
   if (amount === undefined) return NOT_AN_INTEGER;
-  return takeOrAdd({ key, name, by: { kind: "integer", amount }, ...ADDED }, answerSum, {
+  return takeOrAdd(added(key, name, { kind: "integer", amount }), answerSum, {
     "not-a-number": (reply) => reply.error("ERR hash value is not an integer"),
   });
 }
@@ -73,7 +75,7 @@ function addDecimal([key = "", name = "", by = ""]: readonly ByteString[]): Acti
     return fail(isInfinite ? "ERR value is NaN or Infinity" : "ERR value is not a valid float");
   }
   const answer = ({ items: [item] }: Elements, reply: Reply): void => reply.bulk(item?.value ?? "");
-  return takeOrAdd({ ...ADDED, key, name, by: { kind: "decimal", amount: by } }, answer, {
+  return takeOrAdd(added(key, name, { kind: "decimal", amount: by }), answer, {
     "not-a-number": (reply) => reply.error("ERR hash value is not a float"),
   });
 }

@@ -121,7 +121,8 @@ function setOptionsOf(
   if (deadline === undefined) return options;
   const expiry = expiryOfOption(deadline, command, session);
   if (expiry.kind !== "ttl") return expiry;
-  return { ...options, expiry: { ...expiry, ...expiryIn(expiry.ttlMs) } };
+  options.expiry = expiry.ttlMs > 0 ? expiry : expiryIn(0);
+  return options;
 }
 
 /**
