@@ -13,6 +13,7 @@
 import type { NestedDone } from "../answers/nested-result.ts";
 import type { BlockDone, Deferred, Refused, RunDone, StepResult } from "../answers/result.ts";
 import { type Measured, withRoom } from "../answers/result-room.ts";
+import { plannedWritesOf } from "../collections/head-cache.ts";
 import { type Command, leaseEndedBy } from "../command/command-decoder.ts";
 import type { NestedTransaction } from "../command/nested-transaction.ts";
 import type { Block, Run, Step } from "../command/operation.ts";
@@ -68,7 +69,10 @@ export class BudgetedCommands {
   #tried(run: Run, author: number, budget: CommandBudget): RunDone {
     const results = run.map((part) => {
       if (part.kind === "block") this.work += part.steps.length * 2 * WORK.change;
-      return this.#execute(part, author, budget);
+      const execute = (): StepResult | BlockDone => this.#execute(part, author, budget);
+      const { collections, usage } = this.#state.executor;
+      const planned = part.kind === "block" && !usage.isLimited ? plannedWritesOf(part) : undefined;
+      return planned === undefined ? execute() : collections.withCachedHeads(planned, execute);
     });
     return { kind: "run", results };
   }

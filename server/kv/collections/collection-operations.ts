@@ -268,12 +268,12 @@ export class CollectionOperations {
 
   #save(key: ByteRange, head: ChangingHead, revision: number, moment: Moment): void {
     const { wallMs: time, author: principal } = moment;
-    const { heads } = this.#collections;
-    if (head.length === 0) heads.remove(key, revision, { cause: "write", time, principal });
+    const collections = this.#collections;
+    if (head.length === 0) collections.remove(key, revision, { cause: "write", time, principal });
     else {
       const { expiresAt } = head;
       const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
-      this.#collections.put(key, head, written);
+      collections.save(key, head, written);
     }
     this.#keys.records.advance(revision);
   }

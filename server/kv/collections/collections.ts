@@ -33,6 +33,8 @@ import {
 } from "./element-key.ts";
 import { bytesOfCollection, type ChangingHead, type Head, headIn, writeHead } from "./head.ts";
 
+import { HeadCache, type PlannedWrite } from "./head-cache.ts";
+
 const [HEADS, ELEMENTS] = [0, 1];
 const NOBODY_TOLD: EndingRecords = { add: () => {}, remove: () => {} };
 const NOTHING = wholeOf(Buffer.alloc(0));
@@ -87,6 +89,7 @@ export class Collections {
   #written = 0;
   /** The number of elements that the current entry has put. */
   #added = 0;
+  #cache: HeadCache | undefined;
 
   constructor(heads: LoadedStore, elements: LoadedStore, deadlines: Deadlines) {
     this.heads = heads;
@@ -152,22 +155,39 @@ export class Collections {
 
   // ---- Heads -----------------------------------------------------------------------------------
 
+  /** For work within one revision. Quotas would not see the sizes of cached heads. */
+  withCachedHeads<Result>(planned: readonly PlannedWrite[], work: () => Result): Result {
+    const cache = new HeadCache(this.heads, planned);
+    this.#cache = cache;
+    const result = work();
+    cache.evictAll();
+    this.#cache = undefined;
+    return result;
+  }
+
   /** Returns the record of a head. */
   find(key: ByteRange): StoredRecord | undefined {
+    this.#cache?.evict(key);
     return this.heads.size === 0 ? undefined : this.heads.find(key);
   }
 
+  expiryOf(key: ByteRange): number {
+    return (this.#cache?.find(key)?.written ?? this.find(key))?.expiresAt ?? 0;
+  }
+
   headOf(key: ByteRange): Head | undefined {
+    const cached = this.#cache?.find(key);
+    if (cached !== undefined) return cached.head;
     const record = this.find(key);
     return record === undefined ? undefined : this.decode(record);
   }
 
   /** Returns a copy of a head for an operation that may change it. */
   open(key: ByteRange): ChangingHead | undefined {
+    const cached = this.#cache?.find(key);
+    if (cached !== undefined) return copyOfHead(cached.head, cached.written.expiresAt);
     const record = this.find(key);
-    if (record === undefined) return undefined;
-    const { kind, id, length, bytes, stream } = this.decode(record);
-    return { kind, id, length, bytes, stream, expiresAt: record.expiresAt };
+    return record && copyOfHead(this.decode(record), record.expiresAt);
   }
 
   protected decode({ valueBytes }: StoredRecord): Head {
@@ -187,14 +207,27 @@ export class Collections {
     return { revision, ordinal: this.#created };
   }
 
+  /** Like `put`, for a head that the caller no longer changes, and that keeps its deadline. */
+  save(key: ByteRange, head: Head, written: Written): void {
+    if (this.#cache === undefined) this.put(key, head, written);
+    else this.#cache.put(key, head, written);
+  }
+
+  /** Removes only the head, which must exist. */
+  remove(key: ByteRange, revision: number, by: Removal): void {
+    this.#cache?.evict(key);
+    this.heads.remove(key, revision, by);
+  }
+
   put(key: ByteRange, head: Head, written: Written): StoredRecord {
+    this.#cache?.evict(key);
     return this.heads.put(key, writeHead(head), written);
   }
 
   /** Removes a head, which must exist. Its elements remain for later entries. */
   drop(key: ByteRange, revision: number, by: Removal): void {
     const head = this.headOf(key);
-    this.heads.remove(key, revision, by);
+    this.remove(key, revision, by);
     if (head !== undefined) this.leave(head);
   }
 
@@ -220,7 +253,7 @@ export class Collections {
   // ---- Elements --------------------------------------------------------------------------------
 
   /** Returns by how much the size of all elements grew. */
-  putElement(key: ByteRange, value: ByteRange, isLong: boolean): number {
+  putElement(key: ByteRange, value: ByteRange, isLong: boolean, isNew = false): number {
     const { recordBytes } = this.elements;
     this.#written += 1;
     this.#added += 1;
@@ -232,6 +265,7 @@ export class Collections {
       expiresAt: 0,
       time: 0,
       principal: 0,
+      isNew,
     });
     return this.elements.recordBytes - recordBytes;
   }
@@ -270,4 +304,8 @@ export class Collections {
     });
     return keys;
   }
+}
+
+function copyOfHead({ kind, id, length, bytes, stream }: Head, expiresAt: number): ChangingHead {
+  return { kind, id, length, bytes, stream, expiresAt };
 }

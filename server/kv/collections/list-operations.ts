@@ -261,7 +261,7 @@ export class ListOperations {
     // Also for a list that was emptied before: only ids of this revision are certainly new.
     if (head.length === 0) head.id = this.#collections.newId(this.#revision);
     const key = keyByName(head.id, place);
-    this.#collections.putElement(key, value, false);
+    this.#collections.putElement(key, value, false, true);
     head.length += 1;
     head.bytes += recordBytes(key.to - key.from, value.to - value.from);
     this.#budget.elements -= 1;
@@ -283,9 +283,9 @@ export class ListOperations {
     const { expiresAt } = head;
     if (head.length > 0) {
       const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
-      this.#collections.put(key, head, written);
+      this.#collections.save(key, head, written);
     } else if (this.#collections.find(key) !== undefined) {
-      this.#collections.heads.remove(key, revision, { cause: "write", time, principal });
+      this.#collections.remove(key, revision, { cause: "write", time, principal });
     }
     this.#keys.records.advance(revision);
   }

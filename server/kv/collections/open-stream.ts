@@ -47,10 +47,10 @@ export class OpenStream {
     return this.elements.find(key);
   }
 
-  put(key: ByteRange, value: ByteRange): void {
+  put(key: ByteRange, value: ByteRange, isNew = false): void {
     const { size } = this.elements;
     this.elements.chargeFind?.();
-    this.#bytes += this.#keys.collections.putElement(key, value, false);
+    this.#bytes += this.#keys.collections.putElement(key, value, false, isNew);
     this.#records += this.elements.size - size;
   }
 
@@ -68,7 +68,7 @@ export class OpenStream {
     const { last, deleted, added, records, groups, groupsMade, isQueue } = this.state;
     const id = nextId(wanted, last, wallMs);
     if (id === undefined) return undefined;
-    this.put(entryKey(this.id, id), value);
+    this.put(entryKey(this.id, id), value, true);
     this.length += 1;
     this.state = { last: id, deleted, added: added + 1, records, groups, groupsMade, isQueue };
     return id;
@@ -98,7 +98,7 @@ export class OpenStream {
 
   save(key: ByteRange, revision: number, { wallMs: time, author: principal }: Moment): void {
     const { collections, records } = this.#keys;
-    const expiresAt = collections.find(key)?.expiresAt ?? 0;
+    const expiresAt = collections.expiryOf(key);
     const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
     const { last, deleted, groups, groupsMade, isQueue } = this.state;
     // A draft keeps the head without encoding it.
@@ -106,7 +106,7 @@ export class OpenStream {
     const stream = { last, deleted, added, records: this.#records, groups, groupsMade, isQueue };
     const { id, length } = this;
     const head: Head = { kind: "stream", id, length, bytes: this.#bytes, stream };
-    collections.put(key, head, written);
+    collections.save(key, head, written);
     records.advance(revision);
   }
 }

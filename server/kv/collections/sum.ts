@@ -11,7 +11,7 @@ type Sum = Omit<Element, "name">;
 
 /** Returns what the element becomes, or the reason why it cannot. An absent one counts as 0. */
 export function sumOf(
-  { of, by }: AddToElementOperation<ByteRange>,
+  { of, by }: Pick<AddToElementOperation<ByteRange>, "by" | "of">,
   current: StoredRecord | undefined,
 ): Sum | "not-a-number" | "overflow" | "wrong-type" {
   if ((by.kind === "score") !== (of === "sorted-set")) return "wrong-type";

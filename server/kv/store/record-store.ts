@@ -39,6 +39,8 @@ export interface Removal extends Author {
 export interface Written extends Omit<RecordNumbers, "createRevision" | "version"> {
   /** Only the deadline changes: there is a new revision, but no new version. */
   readonly isTouch?: boolean | undefined;
+  /** The key certainly has no record, so a store need not look for one. */
+  readonly isNew?: boolean;
 }
 
 export interface KeyRange {
