@@ -164,7 +164,6 @@ export type {
   RevisionReader,
   WalkQuery,
 } from "./store/reader.ts";
-export { recentText } from "./store/recent-texts.ts";
 export type {
   ByteString,
   CollectionKind,

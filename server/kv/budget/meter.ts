@@ -83,6 +83,22 @@ export class Meter {
     }
   }
 
+  /** For changes that were counted in advance. It must not be called within `guard`. */
+  without(execute: () => void): void {
+    const { stop, work } = this;
+    const keys = this.#keys;
+    const elements = this.#elements;
+    const bytes = this.#bytes;
+    const heldBytes = this.#heldBytes;
+    execute();
+    this.stop = stop;
+    this.work = work;
+    this.#keys = keys;
+    this.#elements = elements;
+    this.#bytes = bytes;
+    this.#heldBytes = heldBytes;
+  }
+
   spend(work: number): void {
     progressed();
     this.work += work;

@@ -163,7 +163,12 @@ test("of a draft's deletions, the log gets the keys that exist, and checks the a
   );
   const effects = draft.effects();
   assert(effects !== undefined);
-  assert.deepEqual(effects.kinds, ["deleted"]);
+  const command = decodeCommand(effects.command);
+  assert(command.kind === "run" && command.run[0]?.kind === "block");
+  assert.deepEqual(
+    command.run[0].steps.map((one) => one.kind === "operation" && one.operation.kind),
+    ["delete"],
+  );
 
   log.apply(encodeRun([step({ kind: "copy", key: "z", to: "absent", isReplacing: false })], {}));
   log.apply(effects.command);

@@ -17,7 +17,7 @@ export class DraftSteps implements EncodedSteps {
   levelFlags = 0;
   readonly #writer = new ByteWriter(FIRST_CAPACITY);
   readonly #reader = new ByteReader();
-  /** The size of the steps. The one that was read last may follow them. */
+  /** The size of the steps. The one that was written last may follow them. */
   #length = 0;
   #kept = { count: 0, levelFlags: 0, length: 0 };
 
@@ -30,19 +30,29 @@ export class DraftSteps implements EncodedSteps {
     return this.#writer.since(0);
   }
 
-  /** Returns the step as replicas would read it. Its bytes are valid until the next call. */
-  read(step: Step<Bytes>): Step {
+  /** The position of the next step. */
+  get offset(): number {
+    return this.#length;
+  }
+
+  /** Encodes the next step, and returns its size. */
+  write(step: Step<Bytes>): number {
     const writer = this.#writer;
     writer.cut(this.#length);
     writer.isOfLevel6 = false;
     STEP.write(writer, step);
-    const { bytes, from, to } = writer.since(this.#length);
+    return writer.length - this.#length;
+  }
+
+  /** Returns a step as replicas would read it. Its bytes are valid until the next `write`. */
+  read(offset: number): Step {
+    const { bytes, from, to } = this.#writer.since(offset);
     this.#reader.reset(bytes, from, to);
     return STEP.read(this.#reader);
   }
 
-  /** Adds the step that was read last. Returns its size. */
-  add(step: Step): number {
+  /** Adds the step that was written last. Returns its size. */
+  add(step: Step<Bytes>): number {
     const { length, isOfLevel6 } = this.#writer;
     const size = length - this.#length;
     this.#length = length;

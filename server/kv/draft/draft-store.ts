@@ -7,13 +7,7 @@
  */
 import type { ClusterTime } from "../../../raft/index.ts";
 import { type Meter, WORK } from "../budget/meter.ts";
-import {
-  type ByteRange,
-  isWholeDatabase,
-  lengthOf,
-  pooledRangeOf,
-  recentTextOf,
-} from "../store/byte-range.ts";
+import { type ByteRange, isWholeDatabase, lengthOf, pooledRangeOf } from "../store/byte-range.ts";
 import type { ByteString } from "../store/record.ts";
 import {
   countByScan,
@@ -32,6 +26,7 @@ import { numbersOfWrite, recordBytes } from "../store/version.ts";
 import { type ChangeNode, growthOf, type Sums, sumsIn, type TextRange } from "./change-tree.ts";
 import { type DraftChange, DraftChanges } from "./draft-changes.ts";
 import { CopiedRecord, DraftRecord } from "./draft-record.ts";
+import { LastKey } from "./last-key.ts";
 import { MergedScan, textRangeOf } from "./merged-scan.ts";
 
 /** Gets each record that comes or goes. */
@@ -66,8 +61,7 @@ export class DraftStore implements LoadedStore {
   readonly #count: Count | undefined;
   readonly #changed = new DraftChanges();
   #merged: MergedScan | undefined;
-  /** An operation uses its key several times. The bytes of a range in use never change. */
-  #lastKey: ByteRange | undefined;
+  readonly #lastKey: LastKey;
   #lastText: ByteString = "";
   #lastChange: DraftChange | undefined;
   /** What the store behind has under that key, once it was looked at. */
@@ -76,7 +70,14 @@ export class DraftStore implements LoadedStore {
   #keptSize: number;
   #keptBytes: number;
 
-  constructor(base: RecordStore, now: ClusterTime, count?: Count, meter?: Meter) {
+  constructor(
+    base: RecordStore,
+    now: ClusterTime,
+    count?: Count,
+    meter?: Meter,
+    lastKey = new LastKey(),
+  ) {
+    this.#lastKey = lastKey;
     this.meter = meter;
     this.#count = count;
     this.#base = base;
@@ -159,7 +160,7 @@ export class DraftStore implements LoadedStore {
     recordWith: (numbers: RecordNumbers, key: ByteString) => DraftRecord,
   ): StoredRecord {
     const change = this.#open(key);
-    const before = this.#before(key, change);
+    const before = written.isNew === true ? undefined : this.#before(key, change);
     const numbers = numbersOfWrite(before && numbersOfRecord(before), written);
     const record = recordWith(numbers, change.key);
     this.#change(key, change, before, record);
@@ -272,9 +273,7 @@ export class DraftStore implements LoadedStore {
   }
 
   #select(key: ByteRange): void {
-    if (key === this.#lastKey) return;
-    this.#lastKey = key;
-    const text = recentTextOf(key);
+    const text = this.#lastKey.textOf(key);
     if (text === this.#lastText) return;
     this.#lastText = text;
     this.#lastChange = this.#changed.known(text);

@@ -11,33 +11,36 @@ import type { OperationResult, RunDone, StepResult } from "../answers/result.ts"
 import { withRoom } from "../answers/result-room.ts";
 import { namedIn } from "../budget/bounds.ts";
 import { namedMaxOf, REPLY_EXCESS } from "../budget/budget.ts";
-import type { Meter } from "../budget/meter.ts";
+import { type Meter, WORK } from "../budget/meter.ts";
 import { describe } from "../collections/described.ts";
 import { keyReader } from "../collections/key-reader.ts";
+import { MergedKeys } from "../collections/merged-keys.ts";
 import type { Block, Bytes, Compare, Operation, Run, Step } from "../command/operation.ts";
 import type { StreamTime } from "../command/stream-operation.ts";
 import { encodeEffects } from "../command/wide-command.ts";
 import { BlockSize } from "../level-5/block-size.ts";
 import { runAtLevel5 } from "../level-5/runs.ts";
-import { keyRangeOf, passingRangeOf, pooledRangeOf } from "../store/byte-range.ts";
-import { countPage, listPage } from "../store/list-page.ts";
-import type {
-  Counted,
-  KeyReader,
-  ListPage,
-  ListQuery,
-  PinnedReader,
-  WalkQuery,
-} from "../store/reader.ts";
+import { type ByteRange, passingRangeOf } from "../store/byte-range.ts";
+import type { KeyReader } from "../store/reader.ts";
 import type { ByteString, KvRecord } from "../store/record.ts";
 import { Usage } from "../system/usage.ts";
 import type { Spent } from "../transaction/budget.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
-import { type CommandLimits, LEVEL_5_LIMITS } from "../transaction/limits.ts";
+import { type CommandLimits, LEVEL_5_LIMITS, limitsOf } from "../transaction/limits.ts";
 import { DraftSteps } from "./draft-steps.ts";
 import type { DraftStore } from "./draft-store.ts";
 import { Overlay } from "./overlay.ts";
+import { keyOf, type Postponed, PostponedSteps } from "./postponed-steps.ts";
 import { atTime } from "./step-time.ts";
+import {
+  type Contents,
+  canAdd,
+  elementsChangedBy,
+  isBounded,
+  isReplacing,
+  kindChangedBy,
+  UNREFUSABLE_BYTES_MAX,
+} from "./unrefusable.ts";
 
 /** The number of steps, and of conditions, is stored in two bytes. */
 const COUNT_MAX = 60_000;
@@ -50,13 +53,11 @@ const STOPPED: StepResult = { kind: "refused", reason: "too-large", at: 0 };
 /** What has to happen in the log, and what is expected of it. */
 export interface Effects {
   readonly command: Buffer;
-  /** How each of its steps ended here. */
-  readonly kinds: readonly StepResult["kind"][];
+  /** How each of its steps ended here; undefined if it was postponed. */
+  readonly kinds: readonly (StepResult["kind"] | undefined)[];
 }
 
 export class Draft {
-  /** See `KvReader`. */
-  readonly withCollections: Omit<KeyReader, "changesAfter">;
   /** Counts the steps since `keep` or `undo`. */
   readonly meter: Meter | undefined;
   readonly #overlay: Overlay;
@@ -73,7 +74,8 @@ export class Draft {
   /** What streams use as the time, here and in the log. */
   readonly #now: StreamTime;
   readonly #steps = new DraftSteps();
-  readonly #kinds: StepResult["kind"][] = [];
+  readonly #kinds: Effects["kinds"][number][] = [];
+  readonly #postponed = new PostponedSteps((step) => this.#catchUp(step));
   /** The most that the log may have to answer and to write for all steps. */
   readonly #size: BlockSize;
   /** The length of the encoded steps. */
@@ -106,16 +108,10 @@ export class Draft {
     this.#keptUsage.copyFrom(overlay.usage);
     this.#author = author;
     this.#size = new BlockSize(executor, []);
-    this.withCollections = this.#readerOfAllKeys();
   }
 
   get revision(): number {
     return this.#store.revision;
-  }
-
-  get keyCount(): number {
-    this.#store.hasReadRanges = true;
-    return this.#store.size;
   }
 
   /** Whether the keys that were looked at are too many to become the conditions of the effects. */
@@ -144,19 +140,8 @@ export class Draft {
   }
 
   hasChanged(key: ByteString): boolean {
+    if (this.#postponed.lastOf(key) !== undefined) return true;
     return this.#store.hasChanged(key) || this.#heads.hasChanged(key);
-  }
-
-  /** The state as it is now. Must be read before the next step. */
-  pin(): PinnedReader {
-    return {
-      revision: this.revision,
-      get: (key) => this.get(key),
-      list: (query) => this.list(query),
-      count: (query) => this.count(query),
-      countKeys: (start, end) => this.countKeys(start, end),
-      release: () => {},
-    };
   }
 
   /** The number of steps that changed something. */
@@ -173,15 +158,20 @@ export class Draft {
     return this.hasReadRanges || this.#overlay.usage.hasAllowedGrowth;
   }
 
-  #readerOfAllKeys(): Omit<KeyReader, "changesAfter"> {
-    const { records, collections, expiring } = this.#executor;
+  /**
+   * See `KvReader`. Must be read before the next step. It is made on demand, because V8 allocates
+   * getters in its old generation, from where they would keep each draft until a full collection.
+   */
+  get withCollections(): Omit<KeyReader, "changesAfter"> {
+    this.#postponed.executeAll();
+    const { records, collections, expiring, revision } = this.#executor;
     const reader = keyReader(() => ({ records, collections, expiring }));
-    const { revision } = this;
-    const countAll = (): number => this.keyCount + collections.size;
+    const store = this.#store;
     return {
       ...reader,
       get keyCount() {
-        return countAll();
+        store.hasReadRanges = true;
+        return reader.keyCount;
       },
       pin: () => ({ ...reader, revision, release: () => {} }),
     };
@@ -195,29 +185,31 @@ export class Draft {
     return this.#store.changes + this.#heads.changes;
   }
 
+  /** Prepares the stores for a key. */
+  #rangeOf(key: ByteString): ByteRange {
+    this.#postponed.execute(key);
+    return this.#overlay.lastKey.set(passingRangeOf(key), key);
+  }
+
+  /** Spares the stores the conversion of a step's key back into its text. */
+  #withKey(step: Step, key: ByteString | undefined): Step {
+    if (key !== undefined && step.kind === "operation" && "key" in step.operation) {
+      this.#overlay.lastKey.set(step.operation.key, key);
+    }
+    return step;
+  }
+
   get(key: ByteString): KvRecord | undefined {
-    return this.#store.find(passingRangeOf(key))?.copy();
+    return new MergedKeys(this.#store, this.#heads).get(this.#rangeOf(key));
   }
 
   /** Returns what a key has, without its value or its elements. */
   describe(key: ByteString): KvRecord | undefined {
-    const range = passingRangeOf(key);
+    const range = this.#rangeOf(key);
     const record = this.#store.find(range);
     if (record !== undefined) return describe(record, undefined);
     const head = this.#heads.find(range);
     return head && describe(head, head);
-  }
-
-  list(query: ListQuery): ListPage {
-    return listPage(this.#store, query);
-  }
-
-  count(query: WalkQuery): Counted {
-    return countPage(this.#store, query);
-  }
-
-  countKeys(start: ByteString, end: ByteString | undefined): number {
-    return this.#store.count(keyRangeOf(start, end));
   }
 
   do(wanted: Step<Bytes>): StepResult {
@@ -226,42 +218,93 @@ export class Draft {
       const { compares, whenMet } = wanted.transaction;
       if (compares.length === 0 && whenMet.every(isPlainDelete)) return this.#deleteEach(whenMet);
     }
-    const step = this.#steps.read(atTime(wanted, this.#now));
+    const key = this.#postponed.executeBefore(wanted);
+    this.#steps.write(atTime(wanted, this.#now));
+    const step = this.#withKey(this.#steps.read(this.#steps.offset), key);
     const changes = this.#changes();
     // As the log does it: everything, or nothing.
     const block: Block = { kind: "block", compares: [], steps: [step] };
     const result = meter === undefined ? this.#doAtLevel5(block) : this.#try(block, meter);
     if (result === STOPPED || this.#changes() === changes) return result;
-    this.#bytes += this.#steps.add(step);
+    this.#bytes += this.#steps.add(wanted);
     this.#kinds.push(result.kind);
     this.#countSpent();
     if (meter === undefined) this.#size.add(step);
-    else this.#limitEffects(meter, step);
+    else this.#limitEffects(meter, namedIn(step));
     return result;
+  }
+
+  /** For a step whose result is not needed. Returns false if it must be executed with `do`. */
+  postpone(step: Step<Bytes>): boolean {
+    const { meter } = this;
+    const key = keyOf(step);
+    if (meter === undefined || step.kind !== "operation" || key === undefined) return false;
+    const { operation } = step;
+    if ((operation.kind === "take" || isPlainDelete(operation)) && this.#isAbsent(key)) return true;
+    // A long script may come near the budget, so its steps must be counted exactly.
+    if (meter.extent !== "short" || this.#overlay.usage.isLimited) return false;
+    const contents = this.#contentsFor(key, operation);
+    if (contents === undefined && !isReplacing(operation)) return false;
+    const size = this.#steps.write(atTime(step, this.#now));
+    if (size > UNREFUSABLE_BYTES_MAX) return false;
+    this.#postponed.add({ key, offset: this.#steps.offset, contents });
+    this.#bytes += this.#steps.add(step);
+    this.#kinds.push(undefined);
+    const named = namedIn(step);
+    meter.keyChanged(size);
+    if (contents !== undefined) meter.spend(elementsChangedBy(operation, named) * WORK.change);
+    this.#limitEffects(meter, named);
+    return true;
+  }
+
+  /** Returns the collection that an operation changes, if nothing can refuse that. */
+  #contentsFor(key: ByteString, operation: Operation<Bytes>): Contents | undefined {
+    let contents = this.#postponed.lastOf(key)?.contents;
+    const kind = kindChangedBy(operation, contents === undefined);
+    if (kind === undefined) return undefined;
+    if (contents === undefined) {
+      const range = this.#rangeOf(key);
+      const head = this.#executor.collections.headOf(range);
+      if (head === undefined && this.#store.find(range) !== undefined) return undefined;
+      if (!canAdd(operation, head, this.#overlay.elements)) return undefined;
+      contents = head ?? { kind, length: 0 };
+    }
+    return contents.kind === kind && isBounded(operation, contents) ? contents : undefined;
+  }
+
+  #catchUp({ offset, key }: Postponed): void {
+    const { meter } = this;
+    const step = this.#withKey(this.#steps.read(offset), key);
+    meter?.without(() =>
+      this.#executor.executeAlone(step, this.#author, limitsOf(meter.budget, false)),
+    );
   }
 
   /** Nothing can refuse these, so the log needs only the deletions of the keys that exist. */
   #deleteEach(operations: readonly Operation<Bytes>[]): StepResult {
+    const { revision } = this;
     const results: OperationResult[] = [];
     for (const operation of operations) {
-      const result = this.#isAbsent(operation)
-        ? ({ kind: "deleted", deleted: 0, revision: this.revision } as const)
-        : this.do({ kind: "operation", operation });
-      if (result.kind !== "deleted") return result;
-      results.push(result);
+      const step = { kind: "operation", operation } as const;
+      const { stepCount } = this;
+      const result = this.postpone(step) ? undefined : this.do(step);
+      if (result?.kind === "refused") return result;
+      if (this.isFull) return STOPPED;
+      results.push({ kind: "deleted", deleted: this.stepCount - stepCount, revision });
     }
-    return { kind: "transaction", succeeded: true, revision: this.revision, results };
+    return { kind: "transaction", succeeded: true, revision, results };
   }
 
-  #isAbsent(operation: Operation<Bytes>): boolean {
-    if (operation.kind !== "delete" || typeof operation.key !== "string") return false;
-    const key = pooledRangeOf(operation.key);
+  #isAbsent(text: ByteString): boolean {
+    if (this.#postponed.lastOf(text)?.contents !== undefined) return false;
+    const key = this.#rangeOf(text);
     return (this.#store.find(key) ?? this.#executor.collections.find(key)) === undefined;
   }
 
-  /** Executes an operation that only reads. The log never gets it, so it is not encoded. */
-  read(operation: Operation, meter: Meter): StepResult {
-    return this.#try({ kind: "operation", operation }, meter);
+  /** Executes a read of this key. The log never gets it, so it is not encoded. */
+  read(key: ByteString, operation: Operation, meter: Meter): StepResult {
+    this.#postponed.execute(key);
+    return this.#try(this.#withKey({ kind: "operation", operation }, key), meter);
   }
 
   #try(part: Step | Block, meter: Meter): StepResult {
@@ -288,8 +331,8 @@ export class Draft {
   }
 
   /** The log executes all steps as one block, which must fit into its entries and its result. */
-  #limitEffects(meter: Meter, step: Step): void {
-    this.#named += namedIn(step);
+  #limitEffects(meter: Meter, named: number): void {
+    this.#named += named;
     const most = namedMaxOf(meter.budget);
     if (this.#named > most) meter.stop ??= { limit: "elements", most };
     const isShort = meter.extent === "short";
@@ -332,6 +375,7 @@ export class Draft {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.keep();
     this.#keptUsage.copyFrom(this.#overlay.usage);
     this.#steps.keep();
+    this.#postponed.keep();
     this.meter?.restart();
   }
 
@@ -341,6 +385,7 @@ export class Draft {
     if (this.hasSeenTooMuch) for (const store of [this.#store, this.#heads]) store.forgetSeen();
     this.#overlay.usage.copyFrom(this.#keptUsage);
     this.#steps.undo();
+    this.#postponed.undo(this.#steps.offset);
     this.#kinds.length = this.#steps.count;
     this.meter?.restart();
   }
@@ -352,15 +397,19 @@ export class Draft {
    * `isNext`: the log gets no write before the effects. Keys may then expire, but none can appear.
    */
   effects(isNeeded = false, isNext = false): Effects | undefined {
-    const seen = new Set([...this.#store.seen.keys(), ...this.#heads.seen.keys()]);
-    const hasRead = seen.size > 0 || this.hasReadRanges;
+    const [values, heads] = [this.#store, this.#heads];
+    const hasRead = values.seen.size + heads.seen.size > 0 || this.hasReadRanges;
     if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
-    for (const key of seen) {
-      // What changes an element also changes the head.
-      const operand = this.#store.revisionOf(key) || this.#heads.revisionOf(key);
-      const staysAbsent = operand === 0 && isNext && !this.#hasSeenDue();
-      if (!staysAbsent) compares.push({ kind: "revision", key, operator: "=", operand });
+    const staysAbsent = isNext && !this.#hasSeenDue();
+    const require = (key: ByteString, operand: number): void => {
+      if (operand !== 0 || !staysAbsent)
+        compares.push({ kind: "revision", key, operator: "=", operand });
+    };
+    // What changes an element also changes the head.
+    for (const [key, revision] of values.seen) require(key, revision || heads.revisionOf(key));
+    for (const [key, revision] of heads.seen) {
+      if (!values.seen.has(key)) require(key, revision || values.revisionOf(key));
     }
     const context = this.#author === 0 ? {} : { principal: this.#author };
     const command = encodeEffects(compares, this.#steps, context, this.meter !== undefined);
@@ -369,7 +418,5 @@ export class Draft {
 }
 
 function isPlainDelete(operation: Operation<Bytes>): boolean {
-  return (
-    operation.kind === "delete" && operation.condition.kind === "none" && !operation.wantPrevious
-  );
+  return operation.kind === "delete" && isReplacing(operation);
 }

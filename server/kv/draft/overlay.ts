@@ -14,8 +14,10 @@ import type { Moment } from "../transaction/moment.ts";
 import { DraftElements } from "./draft-elements.ts";
 import { DraftCollections, DraftHeads } from "./draft-heads.ts";
 import { DraftStore } from "./draft-store.ts";
+import { LastKey } from "./last-key.ts";
 
 export class Overlay {
+  readonly lastKey = new LastKey();
   readonly values: DraftStore;
   readonly heads: DraftHeads;
   readonly elements: DraftElements;
@@ -32,8 +34,8 @@ export class Overlay {
         ? (record: StoredRecord, sign: 1 | -1) => usage.count(record.key, bytesOf(record), sign)
         : undefined;
     this.usage = usage;
-    this.values = new DraftStore(base.records, dueBy, counting(bytesOfRecord), meter);
-    this.heads = new DraftHeads(heads, dueBy, counting(bytesOfCollection), meter);
+    this.values = new DraftStore(base.records, dueBy, counting(bytesOfRecord), meter, this.lastKey);
+    this.heads = new DraftHeads(heads, dueBy, counting(bytesOfCollection), meter, this.lastKey);
     this.elements = new DraftElements(elements, meter, base.revision);
     const collections = new DraftCollections(this.heads, this.elements, deadlines);
     this.executor = base.draft({ records: this.values, collections }, usage, moment);

@@ -17,10 +17,9 @@ const texts = Array.from({ length: 2 ** SLOT_BITS }, (): ByteString => "");
 /** The bytes of the texts, which compare faster than characters. */
 const known = Buffer.alloc(texts.length * SLOT_BYTES);
 
-/** `hash` is any hash of the bytes, if the caller has one. */
-export function recentText(bytes: Buffer, from: number, to: number, hash?: number): ByteString {
+export function recentText(bytes: Buffer, from: number, to: number): ByteString {
   if (to - from > SLOT_BYTES) return bytes.toString("latin1", from, to);
-  const slot = Math.imul(hash ?? hashOf(bytes, from, to), GOLDEN_RATIO) >>> (32 - SLOT_BITS);
+  const slot = Math.imul(hashOf(bytes, from, to), GOLDEN_RATIO) >>> (32 - SLOT_BITS);
   const shift = slot * SLOT_BYTES - from;
   let at = from + equalBytes(bytes, from, known, shift + from, to - from);
   const recent = texts[slot];

@@ -155,8 +155,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/draft/draft.ts",
-        find: "const hasRead = seen.size > 0 || this.hasReadRanges;",
-        replace: "const hasRead = seen.size > 0;",
+        find: "const hasRead = values.seen.size + heads.seen.size > 0 || this.hasReadRanges;",
+        replace: "const hasRead = values.seen.size + heads.seen.size > 0;",
       },
     ],
     finders: [EXAMPLES],

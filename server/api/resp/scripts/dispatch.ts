@@ -69,6 +69,7 @@ const PUBLISHING: ReadonlySet<string> = new Set(["publish", "spublish"]);
 const REPEATS_MAX = 20;
 /** The work of long commands, which is divided into steps of less than a millisecond. */
 const WORK_STEPS_MAX = 100;
+const OK = "+OK\r\n";
 const UNKNOWN_COMMAND = "ERR Unknown Redis command called from script";
 const TOO_MUCH_WORK = "ERR this command takes too long for a script";
 const TOO_MUCH: Refused = { kind: "refused", reason: "too-large", at: 0 };
@@ -78,6 +79,8 @@ export interface DispatchOptions {
   readonly isReadOnly: boolean;
   /** Scripts get other errors than connections for commands that they cannot call. */
   readonly isScript: boolean;
+  /** The reply only matters if it is an error. */
+  readonly isIgnored?: boolean;
 }
 
 export interface DispatcherParts {
@@ -144,6 +147,8 @@ export class Dispatcher {
     if (cached !== undefined) return cached;
     const action =
       badKeyOf(words, command, this.#table.featureLevel) ?? this.#compile(words, keyed, command);
+    const mayWait = options.isIgnored === true && this.#written === undefined;
+    if (mayWait && action.kind === "write" && this.#draft.postpone(action.step)) return OK;
     const reply = new Reply();
     reply.protocol = protocol;
     if (action.kind === "now" && action.isUnknown === true && isScript)
@@ -219,9 +224,7 @@ export class Dispatcher {
     let bytes = 0;
     for (const key of action.keys) {
       const shown =
-        action.keysOnly === true
-          ? draft.describe(key)
-          : shownOf(draft.withCollections.get(key), action);
+        action.keysOnly === true ? draft.describe(key) : shownOf(draft.get(key), action);
       if (shown === "wrong-type") {
         reply.error(WRONG_TYPE);
         return;
@@ -252,8 +255,9 @@ export class Dispatcher {
     const { limitsMet } = this;
     const { meter, revision } = this.#draft;
     const operation = operations[0];
-    if (meter !== undefined && operations.length === 1 && operation?.kind === "elements") {
-      const read = this.#draft.read(inRanges(operation), meter);
+    const isOne = operations.length === 1 && operation?.kind === "elements";
+    if (meter !== undefined && isOne && typeof operation.key === "string") {
+      const read = this.#draft.read(operation.key, inRanges(operation), meter);
       const isCut = limitMetBy({ kind: "operation", operation }, read) !== undefined;
       if (isCut) this.limitsMet += 1;
       if (read.kind === "refused" || read.kind === "transaction") return read;
@@ -309,7 +313,7 @@ export class Dispatcher {
   /** Nothing waits here. */
   #take({ keys, of, operation, answer, answerNone, answerNoneAtOnce }: Take, reply: Reply): void {
     for (const key of keys) {
-      const record = this.#draft.withCollections.get(key);
+      const record = this.#draft.get(key);
       if (record === undefined) continue;
       const isRight = record.collection?.kind === of;
       const step = { kind: "operation", operation: operation(key) } as const;

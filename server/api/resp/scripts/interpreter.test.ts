@@ -128,3 +128,16 @@ test("one text is not copied out of Lua without end", () => {
   const many = "local a, t = ('x'):rep(2^22), {} for n = 1, 7000 do t[n] = a end";
   assert.match(runLong(`${many} return t`).reply, /^-ERR the script needs too much memory/u);
 });
+
+test("a text is not confused with a collected one that had its address", () => {
+  const script = `for n = 100, 199 do
+    if cjson.encode('t' .. n) ~= '"t' .. n .. '"' then return n end
+    collectgarbage()
+  end return 0`;
+  assert.equal(run(script), ":0\r\n");
+});
+
+test("cmsgpack.unpack returns up to 7,999 values", () => {
+  assert.equal(run("return select('#', cmsgpack.unpack(('a'):rep(7999)))"), ":7999\r\n");
+  assert.match(run("return cmsgpack.unpack(('a'):rep(8000))"), /stack overflow/u);
+});

@@ -1,6 +1,6 @@
 /**
  * The scripts that share a draft send the same commands again and again, for example to read the
- * settings of a queue. A command that names elements and changes nothing has the same reply until
+ * settings of a queue. A command on elements that changes nothing has the same reply until
  * the draft changes its key. The first execution has made that key a condition of the effects.
  */
 import type { ByteString, Draft } from "../../../kv/index.ts";
@@ -39,10 +39,11 @@ export class ReplyCache {
   /** Gets a command that was just executed, and keeps the reply if it can be used again. */
   offer(words: Words, protocol: Protocol, action: Action, reply: ByteString): void {
     const key = words[1] ?? "";
-    if (!namesElementsOf(key, action) || this.#draft.hasChanged(key)) return;
+    if (!dependsOnlyOn(key, action) || this.#draft.hasChanged(key)) return;
     if (words.length > WORDS_MAX || words.some(isLong) || isLong(reply) || reply[0] === "-") return;
     const cached = this.#byKey.get(key) ?? [];
-    if (cached.length < COMMANDS_PER_KEY) cached.push({ words, protocol, reply });
+    if (cached.length === COMMANDS_PER_KEY) cached.pop();
+    cached.push({ words, protocol, reply });
     if (this.#byKey.size < KEYS_MAX) this.#byKey.set(key, cached);
   }
 
@@ -53,14 +54,14 @@ export class ReplyCache {
 }
 
 /** The replies of other actions may depend on chance, the time or other keys. */
-function namesElementsOf(key: ByteString, action: Action): boolean {
+function dependsOnlyOn(key: ByteString, action: Action): boolean {
   if (action.kind === "write" && action.step.kind === "operation") {
     const { operation } = action.step;
     return operation.kind === "set-elements" && operation.key === key;
   }
   if (action.kind !== "ask" || action.operations.length > 1) return false;
   const read = action.operations[0];
-  return read?.kind === "elements" && read.pick.by === "name" && read.key === key;
+  return read?.kind === "elements" && read.pick.by !== "random" && read.key === key;
 }
 
 function areSame(one: Words, other: Words): boolean {

@@ -312,7 +312,7 @@ function hasScripts({ commands }: Unit): boolean {
 /** Undefined if something had changed, so that the log did nothing. */
 function answersFor(
   answers: readonly (readonly Answered[])[],
-  expected: readonly StepResult["kind"][],
+  expected: readonly (StepResult["kind"] | undefined)[],
   result: KvResult | undefined,
 ): readonly KvResult[] | undefined {
   const block = result?.kind === "run" ? result.results[0] : undefined;

@@ -19,6 +19,9 @@ function absent(): never {
 /** Getters in the session would be defined anew for each script. */
 const ABSENT = new Proxy({}, { get: absent, set: absent }) as never;
 
+/** Scripts cannot call MULTI or WATCH, so it never changes. */
+const NO_TRANSACTION = new TransactionState(absent);
+
 export function scriptSession(
   clocks: Clocks,
   featureLevel: number,
@@ -28,7 +31,7 @@ export function scriptSession(
 ): Session {
   return {
     reply: new Reply(),
-    transaction: new TransactionState(absent),
+    transaction: NO_TRANSACTION,
     database,
     node: {
       clocks,

@@ -12,12 +12,15 @@ export class ScriptTexts {
   readonly #texts = new Map<string, ByteString>();
   readonly #hashes = new Map<ByteString, string>();
   #bytes = 0;
+  /** The last one in `#texts`. Calls of one script come in a row. */
+  #newest: { readonly sha: string; readonly text: ByteString } | undefined;
 
   /** Returns its hash. */
   add(text: ByteString): string {
     const sha = this.#hashOf(text);
     if (this.#texts.has(sha)) return sha;
     this.#texts.set(sha, text);
+    this.#newest = { sha, text };
     this.#bytes += text.length;
     for (const [oldest, { length }] of this.#texts) {
       if (this.#texts.size <= SCRIPTS_MAX && this.#bytes <= BYTES_MAX) break;
@@ -38,20 +41,23 @@ export class ScriptTexts {
   }
 
   has(sha: string): boolean {
-    return this.#texts.has(sha.toLowerCase());
+    return sha === this.#newest?.sha || this.#texts.has(sha.toLowerCase());
   }
 
   find(sha: string): ByteString | undefined {
+    if (sha === this.#newest?.sha) return this.#newest.text;
     const lower = sha.toLowerCase();
     const text = this.#texts.get(lower);
     if (text === undefined) return undefined;
     this.#texts.delete(lower);
     this.#texts.set(lower, text);
+    this.#newest = { sha: lower, text };
     return text;
   }
 
   clear(): void {
     this.#texts.clear();
+    this.#newest = undefined;
     this.#hashes.clear();
     this.#bytes = 0;
   }

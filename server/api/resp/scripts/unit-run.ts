@@ -153,10 +153,10 @@ export class UnitRun {
         log,
         isLate: () => limit.isFarOver,
         allows: (words) => this.#dispatcher.allows(words),
-        call: (words, version) =>
+        call: (words, version, isIgnored) =>
           words.length === 1 && words[0]?.toLowerCase() === "time"
             ? timeReply(timeUs)
-            : this.#carryOut(words, { protocol: version, isReadOnly, isScript: true }),
+            : this.#carryOut(words, { protocol: version, isReadOnly, isScript: true, isIgnored }),
       },
       this.#parts.stepsMax - this.steps,
     );

@@ -37,11 +37,9 @@ export interface LuaApi {
   lua_next(state: Int, at: Int): Int;
   lua_objlen(state: Int, at: Int): Int;
   lua_pcall(state: Int, parameters: Int, results: Int, handler: Int): Int;
-  lua_pushboolean(state: Int, value: Int): void;
   lua_pushcclosure(state: Int, work: Int, upvalues: Int): void;
   lua_pushlightuserdata(state: Int, pointer: Int): void;
   lua_pushlstring(state: Int, text: Int, length: Int): void;
-  lua_pushnil(state: Int): void;
   lua_pushnumber(state: Int, value: number): void;
   lua_pushvalue(state: Int, at: Int): void;
   lua_rawget(state: Int, at: Int): void;

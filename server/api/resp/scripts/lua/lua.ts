@@ -2,9 +2,10 @@
  * A Lua state: its stack and its functions, with texts as byte strings. Errors of Lua leave a
  * function as exceptions of the C code, so nothing here may catch them.
  */
-import { type ByteString, recentText, writeBytes } from "../../../../kv/index.ts";
+import { type ByteString, writeBytes } from "../../../../kv/index.ts";
 import { Budget } from "./budget.ts";
 import { type LuaApi, loadLua } from "./lua-api.ts";
+import { LuaTexts, STRING } from "./lua-texts.ts";
 import { callable } from "./web-assembly.ts";
 
 export const TYPE = {
@@ -28,12 +29,13 @@ const GLOBALS = -10_002;
 const FIRST_UPVALUE = -10_003;
 
 /**
- * Offsets in the C structures `lua_State`, `TValue` and `TString` of Lua 5.1 with 32-bit pointers.
- * The most frequent reads use them, because a call into WebAssembly costs more than the read.
+ * Offsets in the C structures of Lua 5.1 with 32-bit pointers (lstate.h and lobject.h).
+ * The most frequent accesses use them, because a call into WebAssembly costs more.
  */
-const STATE = { top: 8, base: 12 } as const;
+const STATE = { top: 8, base: 12, call: 20 } as const;
 const VALUE = { type: 8, size: 16 } as const;
-const STRING = { hash: 8, length: 12, bytes: 16 } as const;
+const CALL = { top: 8, results: 16 } as const;
+const TABLE = { nodeBits: 7, nodes: 16 } as const;
 const NO_VALUE = -1;
 
 /** A function for Lua. Its arguments are on the stack; it returns how many results it pushed. */
@@ -53,7 +55,7 @@ export class LuaError extends Error {
 const SCRATCH_BYTES = 16 * 1024;
 const HOOK_COUNT = 8;
 /** Between two looks at the budget. */
-const STEPS_PER_LOOK = 100;
+const STEPS_PER_LOOK = 500;
 /** What it costs to write out one value. */
 const STEPS_PER_VALUE = 20;
 const BYTES_PER_VALUE = 64;
@@ -67,6 +69,7 @@ export class Lua {
   /** How many of them, at the end, are forgotten with the running script. */
   #oneTime = 0;
   readonly #names = new Map<string, number>();
+  readonly #texts = new LuaTexts();
   readonly #host: number;
   readonly #hook: number;
   readonly #scratch: number;
@@ -125,7 +128,7 @@ export class Lua {
 
   /** Begins to count the steps. */
   restart(steps: number, isLate: () => boolean): void {
-    this.#functions.length -= this.#oneTime;
+    if (this.#oneTime > 0) this.#functions.length -= this.#oneTime;
     this.#oneTime = 0;
     this.#heldBytes = 0;
     this.budget.restart(steps, isLate);
@@ -202,6 +205,18 @@ export class Lua {
     return (this.#addressOf(0) - this.#addressOf(1)) / VALUE.size;
   }
 
+  /** False if the running function was called as a statement. */
+  get wantsResults(): boolean {
+    return this.#wordAt(this.#wordAt(this.#state + STATE.call) + CALL.results) !== 0;
+  }
+
+  /** False for a table that certainly has only the items of a list. */
+  mayHaveFields(at: number): boolean {
+    const table = this.#wordAt(this.#addressOf(at));
+    if (this.#memory[table + TABLE.nodeBits] !== 0) return true;
+    return this.#wordAt(this.#wordAt(table + TABLE.nodes) + VALUE.type) !== TYPE.nil;
+  }
+
   #wordAt(address: number): number {
     return this.#words[address >> 2] ?? 0;
   }
@@ -215,7 +230,16 @@ export class Lua {
 
   /** Removes what is above this place, or counted from the top if it is negative. */
   cut(at: number): void {
-    this.api.lua_settop(this.#state, at);
+    if (at < 0) this.#words[(this.#state + STATE.top) >> 2] = this.#addressOf(at + 1);
+    else this.api.lua_settop(this.#state, at);
+  }
+
+  /** Pushes a value that is no object of Lua. */
+  #pushPlain(type: number, word: number): void {
+    const address = this.#addressOf(0);
+    this.#words[address >> 2] = word;
+    this.#words[(address + VALUE.type) >> 2] = type;
+    this.#words[(this.#state + STATE.top) >> 2] = address + VALUE.size;
   }
 
   typeAt(at: number): number {
@@ -238,10 +262,9 @@ export class Lua {
       return "";
     const text = this.#wordAt(this.#addressOf(at));
     const length = this.#wordAt(text + STRING.length);
-    const from = text + STRING.bytes;
     this.#hold(length);
     this.spendBytes(length);
-    return recentText(this.#memory, from, from + length, this.#wordAt(text + STRING.hash));
+    return this.#texts.at(this.#memory, text, length);
   }
 
   numberAt(at: number): number {
@@ -264,13 +287,15 @@ export class Lua {
 
   /** Makes room on the stack. Returns false if there cannot be more. */
   reserve(slots = SLOTS): boolean {
+    const end = this.#wordAt(this.#wordAt(this.#state + STATE.call) + CALL.top);
+    if (this.#addressOf(0) + slots * VALUE.size <= end) return true;
     return this.api.lua_checkstack(this.#state, slots) !== 0;
   }
 
   /** Must be called before each value that is decoded: the input decides how many there are. */
-  expectValue(): void {
+  expectValue(slots = 2): void {
     this.spend(1);
-    if (!this.reserve(2)) throw new LuaError("stack overflow (too many values at once)");
+    if (!this.reserve(slots)) throw new LuaError("stack overflow (too many values at once)");
   }
 
   pushText(text: ByteString): void {
@@ -283,16 +308,22 @@ export class Lua {
     if (isLong) api.free(at);
   }
 
+  /** Pushes a part of a text on the stack, without copying it out of Lua's memory. */
+  pushSlice(at: number, from: number, length: number): void {
+    const text = this.#wordAt(this.#addressOf(at));
+    this.api.lua_pushlstring(this.#state, text + STRING.bytes + from, length);
+  }
+
   pushNumber(value: number): void {
     this.api.lua_pushnumber(this.#state, value);
   }
 
   pushBoolean(value: boolean): void {
-    this.api.lua_pushboolean(this.#state, value ? 1 : 0);
+    this.#pushPlain(TYPE.boolean, value ? 1 : 0);
   }
 
   pushNil(): void {
-    this.api.lua_pushnil(this.#state);
+    this.#pushPlain(TYPE.nil, 0);
   }
 
   /** A value that equals only itself. */

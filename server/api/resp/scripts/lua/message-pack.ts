@@ -121,6 +121,7 @@ function shapeOf(lua: Lua): { readonly count: number; readonly isList: boolean }
   return { count, isList: isList && longest === count };
 }
 
+/** The text must stay at the bottom of the stack. */
 class Unpacker {
   readonly #lua: Lua;
   readonly #bytes: ByteString;
@@ -138,7 +139,7 @@ class Unpacker {
 
   push(): void {
     const lua = this.#lua;
-    lua.expectValue();
+    lua.expectValue(1);
     const first = this.#unsigned(1);
     if (first <= 0x7f) lua.pushNumber(first);
     else if (first >= 0xe0) lua.pushNumber(first - 0x100);
@@ -161,7 +162,7 @@ class Unpacker {
       case 0xc4:
       case 0xc5:
       case 0xc6:
-        this.#text(this.#unsigned(2 ** (first - 0xc4)));
+        this.#text(this.#unsigned(1 << (first - 0xc4)));
         return;
       case 0xca:
         lua.pushNumber(this.#take(4).readFloatBE());
@@ -172,7 +173,7 @@ class Unpacker {
       case 0xcc:
       case 0xcd:
       case 0xce:
-        lua.pushNumber(this.#unsigned(2 ** (first - 0xcc)));
+        lua.pushNumber(this.#unsigned(1 << (first - 0xcc)));
         return;
       case 0xcf:
         lua.pushNumber(Number(this.#take(8).readBigUInt64BE()));
@@ -180,7 +181,7 @@ class Unpacker {
       case 0xd0:
       case 0xd1:
       case 0xd2: {
-        const length = 2 ** (first - 0xd0);
+        const length = 1 << (first - 0xd0);
         lua.pushNumber(this.#take(length).readIntBE(0, length));
         return;
       }
@@ -190,7 +191,7 @@ class Unpacker {
       case 0xd9:
       case 0xda:
       case 0xdb:
-        this.#text(this.#unsigned(2 ** (first - 0xd9)));
+        this.#text(this.#unsigned(1 << (first - 0xd9)));
         return;
       case 0xdc:
       case 0xdd:
@@ -225,7 +226,7 @@ class Unpacker {
   }
 
   #text(length: number): void {
-    this.#lua.pushText(this.#bytes.slice(this.#skip(length), this.at));
+    this.#lua.pushSlice(1, this.#skip(length), length);
   }
 
   #list(length: number): void {
@@ -254,14 +255,14 @@ function unpack(lua: Lua, name: string, limit: number | undefined, from: number)
     throw new LuaError(`Start offset ${from} greater than input length ${text.length}.`);
   }
   lua.spendBytes(text.length * 16);
-  lua.cut(0);
+  lua.cut(1);
   const unpacker = new Unpacker(lua, text, from);
   if (limit !== undefined) lua.pushNil();
   let count = 0;
   for (; !unpacker.isOver && count < (limit ?? text.length); count += 1) unpacker.push();
   if (limit === undefined) return count;
   lua.pushNumber(unpacker.isOver ? -1 : unpacker.at);
-  lua.replace(1);
+  lua.replace(2);
   return count + 1;
 }
 

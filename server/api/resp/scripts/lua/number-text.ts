@@ -5,7 +5,7 @@ export function numberText(value: number, digits: number): string {
   if (Number.isNaN(value)) return "nan";
   if (!Number.isFinite(value)) return value < 0 ? "-inf" : "inf";
   if (Number.isSafeInteger(value)) {
-    const text = Object.is(value, -0) ? "-0" : String(value);
+    const text = Object.is(value, -0) ? "-0" : `${value}`;
     if (text.length <= digits || value === 0) return text;
   }
   const [mantissa, exponent] = scientific(value, digits - 1);

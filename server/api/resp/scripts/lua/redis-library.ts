@@ -10,8 +10,12 @@ import { failure, pushFailure, ReplyReader } from "./reply-values.ts";
 
 /** What the running script may do. */
 export interface Surroundings {
-  /** Returns the reply to a command. */
-  readonly call: (words: readonly ByteString[], protocol: Protocol) => ByteString;
+  /** Returns the reply to a command. `isIgnored`: it only matters if it is an error. */
+  readonly call: (
+    words: readonly ByteString[],
+    protocol: Protocol,
+    isIgnored: boolean,
+  ) => ByteString;
   /** Whether the caller has the rights for a command. Undefined if there is no such command. */
   readonly allows: (words: readonly ByteString[]) => boolean | undefined;
   readonly log: (text: ByteString) => void;
@@ -132,12 +136,16 @@ export class RedisLibrary {
     const surroundings = this.#surroundings;
     if (surroundings === undefined) throw new Error("no script runs");
     const words = wordsOf(lua);
+    const isIgnored = !lua.wantsResults;
     const reply =
-      typeof words === "string" ? `-${words}\r\n` : surroundings.call(words, this.protocol);
+      typeof words === "string"
+        ? `-${words}\r\n`
+        : surroundings.call(words, this.protocol, isIgnored);
     if (!lua.budget.spend(STEPS_PER_CALL) || !lua.budget.spendBytes(reply.length)) {
       throw failure(lua.budget.excess ?? "");
     }
     if (isRaising && reply.startsWith("-")) throw failure(reply.slice(1, -2));
+    if (isIgnored) return 0;
     new ReplyReader(lua, reply).push();
     return 1;
   }

@@ -205,6 +205,7 @@ export class ResultWriter {
 
   /** A table with a field that says what it is. */
   #special(depth: number): ByteString | undefined {
+    if (!this.#lua.mayHaveFields(-1)) return undefined;
     const failed = this.#field("err", TYPE.string, () => this.#lua.textAt(-1));
     if (failed !== undefined) return `-${this.#line(failed)}\r\n`;
     const ok = this.#field("ok", TYPE.string, () => this.#lua.textAt(-1));
