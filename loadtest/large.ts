@@ -9,7 +9,7 @@ import { cpuMicrosOf } from "./cpu-time.ts";
 import { spreadOf, spreadText } from "./figures.ts";
 import { LARGE_COMMANDS, type LargeCase, SCRIPTS } from "./large-cases.ts";
 import { machineLine } from "./machine.ts";
-import { count, program, text, UsageError, unknown } from "./options.ts";
+import { count, path, program, text, UsageError, unknown } from "./options.ts";
 import { startRedis } from "./peers.ts";
 import { outputOf } from "./program.ts";
 import { timeWork } from "./queue-work.ts";
@@ -43,21 +43,29 @@ export const RUN = program({
     rounds: count("rounds by turns, after one that warms up", 5),
     nodes: count("nodes of the cluster", 3),
     jobs: count("jobs for a queue", 20_000),
+    beside: path("FILE", "the raft-kv.cjs of another build, which runs BullMQ instead of Redis"),
     only: text("A,B", "only the scripts and commands whose names begin like these"),
   },
-  run: async ({ rounds, nodes, jobs, only = "" }, parts) => {
+  run: async ({ rounds, nodes, jobs, beside, only = "" }, parts) => {
     const wrong = parts.find((part) => !PARTS.includes(part));
     if (wrong !== undefined) throw new UsageError(unknown("part", wrong, PARTS));
     const has = (part: string): boolean => parts.length === 0 || parts.includes(part);
     const isChosen = ({ name }: LargeCase): boolean =>
       only.split(",").some((beginning) => name.startsWith(beginning));
     console.log(machineLine());
-    const places = { etcd: undefined, store: undefined, build: undefined };
+    const places = { etcd: undefined, store: undefined, build: beside };
     await using(startSystem({ kind: "ours", nodes }, places), async (ours) => {
       await hasFeatureLevel(ours);
       if (has("scripts")) await compareScripts(ours, SCRIPTS.filter(isChosen), rounds);
       if (has("growth")) await compareSizes(ours, LARGE_COMMANDS.filter(isChosen), rounds);
-      if (has("bullmq")) await compareQueues(ours, jobs, rounds);
+      if (has("bullmq")) {
+        const isRedis = beside === undefined;
+        printHeading("BullMQ", "raft-kv", isRedis ? "redis" : "other");
+        const other = isRedis
+          ? startRedis({ hasReplica: true })
+          : startSystem({ kind: "build", nodes }, places);
+        await using(other, (baseline) => compareQueues(ours, baseline, jobs, rounds));
+      }
       if (has("work")) await compareWork(ours, jobs, rounds);
     });
     return 0;
@@ -98,13 +106,10 @@ async function compareSizes(ours: System, cases: readonly LargeCase[], rounds: n
   }
 }
 
-async function compareQueues(ours: System, jobs: number, rounds: number) {
-  printHeading("BullMQ; goal: 1.4 times", "raft-kv", "redis");
-  await using(startRedis({ hasReplica: true }), async (redis) => {
-    const name = `${jobs.toLocaleString("en-US")} jobs`;
-    const warmUps = [ours, redis].map((system) => queueOf(system, Math.ceil(jobs / 4)));
-    await compare(name, queueOf(ours, jobs), queueOf(redis, jobs), rounds, warmUps);
-  });
+async function compareQueues(ours: System, baseline: System, jobs: number, rounds: number) {
+  const name = `${jobs.toLocaleString("en-US")} jobs`;
+  const warmUps = [ours, baseline].map((system) => queueOf(system, Math.ceil(jobs / 4)));
+  await compare(name, queueOf(ours, jobs), queueOf(baseline, jobs), rounds, warmUps);
 }
 
 async function compareWork(ours: System, jobs: number, rounds: number) {
