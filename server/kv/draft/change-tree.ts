@@ -60,6 +60,23 @@ export function lastAdded(tree: Tree, end: ByteString): Tree {
   );
 }
 
+/** Returns the part of a range up to its first node, or in reverse down to its last one. */
+export function unchangedPart(
+  tree: Tree,
+  { start, end }: TextRange,
+  isReverse: boolean,
+): TextRange {
+  const part = { start, end };
+  for (let node = tree; node !== undefined; ) {
+    const { key } = node;
+    const isInside = key >= start && key < end;
+    if (isInside && isReverse) part.start = `${key}\0`;
+    else if (isInside) part.end = key;
+    node = (isInside ? isReverse : key < start) ? node.right : node.left;
+  }
+  return part;
+}
+
 export function sumsIn(tree: Tree, { start, end }: TextRange): Sums {
   const before = sumsBefore(tree, start);
   const upToEnd = end <= start ? before : sumsBefore(tree, end);

@@ -8,7 +8,7 @@ import { pooledRangeOf, recentTextOf } from "../store/byte-range.ts";
 import { keyIn } from "../store/database.ts";
 import type { ByteString } from "../store/record.ts";
 import type { KeyRange, RecordView, StoredRecord, Visit } from "../store/record-store.ts";
-import { firstAdded, lastAdded, type TextRange } from "./change-tree.ts";
+import { firstAdded, lastAdded, type TextRange, unchangedPart } from "./change-tree.ts";
 import type { DraftChanges } from "./draft-changes.ts";
 
 /** Passing fewer records costs less than beginning another scan. */
@@ -46,8 +46,7 @@ export class MergedScan {
       }
       return !isOver;
     };
-    this.#scanUnchanged(range, texts, visitAddedUpTo, (stored, key) => {
-      visitAddedUpTo(key);
+    this.#scanUnchanged(range, texts, visitAddedUpTo, (stored) => {
       isOver ||= !visitStored(stored);
       return !isOver;
     });
@@ -58,7 +57,7 @@ export class MergedScan {
     range: KeyRange,
     { start, end }: TextRange,
     goesOnAt: (bound: ByteString) => boolean,
-    visit: (stored: StoredRecord, key: ByteString) => boolean,
+    visit: Visit,
   ): void {
     const reverse = range.reverse === true;
     const jumps = reverse ? this.#backward : this.#forward;
@@ -71,9 +70,11 @@ export class MergedScan {
       for (const one of passed) if (one !== bound) jumps.set(one, bound);
     };
     let next: ByteString | undefined = first;
+    let unchanged = 0;
     const pass = (stored: StoredRecord): boolean => {
       const key = recentTextOf(stored.key);
       if (this.#changes.find(key) !== undefined) {
+        unchanged = 0;
         passed.push(key);
         next = jumps.get(key);
         return next === undefined;
@@ -83,7 +84,11 @@ export class MergedScan {
         passed = [];
         isWorthJump = false;
       }
-      return visit(stored, key);
+      if (!goesOnAt(key) || !visit(stored)) return false;
+      // A range without an end has no last bound that a store would take.
+      if (range.end !== undefined) unchanged += 1;
+      if (unchanged === JUMPED_MIN) next = reverse ? key : `${key}\0`;
+      return next === undefined;
     };
     while (next !== undefined) {
       const bound: ByteString = next;
@@ -91,6 +96,15 @@ export class MergedScan {
       const isBeyond = reverse ? bound <= start : bound >= end;
       isWorthJump = true;
       if (isBeyond) break;
+      if (unchanged === JUMPED_MIN) {
+        unchanged = 0;
+        next = this.#scanToChange(
+          reverse ? { start, end: bound } : { start: bound, end },
+          reverse,
+          visit,
+        );
+        continue;
+      }
       passed.push(bound);
       next = jumps.get(bound);
       if (next !== undefined) continue;
@@ -102,6 +116,22 @@ export class MergedScan {
       this.#base.scan(bound === first ? range : restOf(range, bound), pass);
     }
     arriveAt(next ?? (reverse ? start : end));
+  }
+
+  /** Needs no look at the keys. Returns the bound at which the scan goes on, unless it is over. */
+  #scanToChange(rest: TextRange, reverse: boolean, visit: Visit): ByteString | undefined {
+    const { start, end } = unchangedPart(this.#changes.tree, rest, reverse);
+    let goesOn = true;
+    if (start < end) {
+      this.#base.scan(
+        { start: pooledRangeOf(start), end: pooledRangeOf(end), reverse },
+        (stored) => {
+          goesOn = visit(stored);
+          return goesOn;
+        },
+      );
+    }
+    return goesOn ? (reverse ? start : end) : undefined;
   }
 }
 
