@@ -148,7 +148,7 @@ function shownChange(change: RecordChange): RecordChange {
 function recordOfHead(head: StoredRecord): KvRecord {
   const { kind, length } = headIn(head.valueBytes);
   const collection = { bytes: bytesOfCollection(head), kind, length };
-  return { ...describe(head, undefined), collection };
+  return { collection, ...describe(head, undefined) };
 }
 
 function shownHead(head: StoredRecord): StoredRecord {

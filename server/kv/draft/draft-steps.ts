@@ -10,12 +10,15 @@ import { levelFlagsOf } from "../command/wide-command.ts";
 import { LEVEL_6 } from "../feature-level.ts";
 import type { ByteRange } from "../store/byte-range.ts";
 
-const FIRST_CAPACITY = 1_024;
+const [CAPACITY_MIN, CAPACITY_MAX] = [1_024, 64 * 1_024];
+
+/** Drafts in a row have similar sizes, and each growth of the buffer costs an allocation. */
+let lastLength = 0;
 
 export class DraftSteps implements EncodedSteps {
   count = 0;
   levelFlags = 0;
-  readonly #writer = new ByteWriter(FIRST_CAPACITY);
+  readonly #writer = new ByteWriter(Math.min(CAPACITY_MIN + 2 * lastLength, CAPACITY_MAX));
   readonly #reader = new ByteReader();
   /** The size of the steps. The one that was written last may follow them. */
   #length = 0;
@@ -26,6 +29,7 @@ export class DraftSteps implements EncodedSteps {
   }
 
   get bytes(): ByteRange {
+    lastLength = this.#length;
     this.#writer.cut(this.#length);
     return this.#writer.since(0);
   }

@@ -53,13 +53,10 @@ import { type Protocol, Reply } from "../reply.ts";
 import type { Session } from "../session.ts";
 import { finish } from "../steps.ts";
 import { nowOf } from "../streams/reading.ts";
-import type { ReplyCache } from "./reply-cache.ts";
+import { isCachedGroup, type ReplyCache } from "./reply-cache.ts";
 import { scriptSession } from "./script-session.ts";
 
-/** Groups whose commands need a connection or the node, except for those below. */
-const OUTSIDE: ReadonlySet<Command["group"]> = new Set([
-  ...(["connection", "server", "transactions", "scripting"] as const),
-]);
+/** The exceptions to `isOutsideGroup`. */
 const INSIDE: ReadonlySet<string> = new Set([
   ...["ping", "echo", "select", "time", "info", "memory", "dbsize", "flushall", "flushdb"],
 ]);
@@ -99,6 +96,8 @@ export class Dispatcher {
   limitsMet = 0;
   /** A command was given up after some of its parts, so the draft must be undone. */
   isHalfDone = false;
+  /** The last command was postponed, or answered from the cache. */
+  wasInstant = false;
   /** About how much memory the written keys use, if they are collected. */
   writtenBytes = 0;
   readonly #table: CommandTable;
@@ -143,19 +142,22 @@ export class Dispatcher {
     const refusal = this.#table.earlyText(name) ?? refusalOf(words, command, options);
     if (refusal !== undefined || command === undefined) return `-${refusal}\r\n`;
     const keyed = withKeysIn(this.#session.database.number, words, command);
-    const cached = this.#replies?.find(keyed, protocol);
+    const replies = isCachedGroup(command) ? this.#replies : undefined;
+    const cached = replies?.find(keyed, protocol);
+    this.wasInstant = true;
     if (cached !== undefined) return cached;
     const action =
       badKeyOf(words, command, this.#table.featureLevel) ?? this.#compile(words, keyed, command);
     const mayWait = options.isIgnored === true && this.#written === undefined;
     if (mayWait && action.kind === "write" && this.#draft.postpone(action.step)) return OK;
+    this.wasInstant = false;
     const reply = new Reply();
     reply.protocol = protocol;
     if (action.kind === "now" && action.isUnknown === true && isScript)
       reply.error(UNKNOWN_COMMAND);
     else this.#act(action, reply);
     const text = reply.take();
-    this.#replies?.offer(keyed, protocol, action, text);
+    replies?.offer(keyed, protocol, action, text);
     return text;
   }
 
@@ -391,7 +393,7 @@ function refusalOf(
       : `ERR wrong number of arguments for '${nameOf(words)}' command`;
   }
   const { flags, group } = command;
-  const isOutside = OUTSIDE.has(group)
+  const isOutside = isOutsideGroup(group)
     ? !isInside(nameOf(words), isScript)
     : flags.includes("noscript") && (isScript || group === "pubsub");
   if (isOutside) {
@@ -402,6 +404,16 @@ function refusalOf(
   return isReadOnly && (flags.includes("write") || PUBLISHING.has(nameOf(words)))
     ? "ERR Write commands are not allowed from read-only scripts."
     : undefined;
+}
+
+/** The commands of these groups need a connection or the node. */
+function isOutsideGroup(group: Command["group"]): boolean {
+  return (
+    group === "connection" ||
+    group === "server" ||
+    group === "transactions" ||
+    group === "scripting"
+  );
 }
 
 /** Within a transaction, UNWATCH has no effect. */

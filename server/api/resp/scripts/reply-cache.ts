@@ -5,6 +5,7 @@
  */
 import type { ByteString, Draft } from "../../../kv/index.ts";
 import type { Action } from "../action.ts";
+import type { Command } from "../commands/command.ts";
 import type { Protocol } from "../reply.ts";
 
 const KEYS_MAX = 256;
@@ -18,6 +19,11 @@ interface Cached {
   readonly words: Words;
   readonly protocol: Protocol;
   readonly reply: ByteString;
+}
+
+/** Scripts seldom repeat a command on a list or a stream that stays unchanged. */
+export function isCachedGroup({ group }: Command): boolean {
+  return group === "hash" || group === "set" || group === "sorted-set";
 }
 
 export class ReplyCache {
@@ -61,7 +67,12 @@ function dependsOnlyOn(key: ByteString, action: Action): boolean {
   }
   if (action.kind !== "ask" || action.operations.length > 1) return false;
   const read = action.operations[0];
-  return read?.kind === "elements" && read.pick.by !== "random" && read.key === key;
+  return (
+    read?.kind === "elements" &&
+    read.pick.by !== "random" &&
+    read.shows !== "count" &&
+    read.key === key
+  );
 }
 
 function areSame(one: Words, other: Words): boolean {

@@ -122,12 +122,14 @@ export class UnitRun {
     const before = outbox.bytes;
     const reply = this.#dispatcher.carryOut(words, options);
     // The messages of all scripts that run together wait for one entry.
-    draft.meter?.spendBytes(outbox.bytes - before);
+    if (outbox.bytes > before) draft.meter?.spendBytes(outbox.bytes - before);
     const isMuch = draft.isFull || this.#dispatcher.isHalfDone;
     const isLarge =
       draft.hasSeenTooMuch ||
       outbox.bytes + this.#dispatcher.writtenBytes > RESP_LIMITS.scriptKeptBytesMax;
-    const excess = isMuch ? TOO_MUCH : isLarge ? TOO_LARGE : limit.isOver ? TOO_LONG : undefined;
+    // Reading the clock costs as much as such a command. Lua checks the time of many of them.
+    const isLate = !this.#dispatcher.wasInstant && limit.isOver;
+    const excess = isMuch ? TOO_MUCH : isLarge ? TOO_LARGE : isLate ? TOO_LONG : undefined;
     if (excess !== undefined) {
       this.excess = `-${excess}\r\n`;
       interpreter.end(excess);
