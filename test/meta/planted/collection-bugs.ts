@@ -12,7 +12,7 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/collections/whole-keys.ts",
-        find: 'if (kind === "rename") this.#collections.heads.remove(key, revision, by);',
+        find: 'if (kind === "rename") this.#collections.remove(key, revision, by);',
         replace: 'if (kind === "rename") this.#collections.drop(key, revision, by);',
       },
     ],
