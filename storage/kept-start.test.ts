@@ -205,3 +205,14 @@ test("a snapshot that no start has read is read before it is sent, and damage is
     source?.close();
   }
 });
+
+test("the entries of a lost snapshot count towards the next one", () => {
+  const run = written();
+  const description = { metadata: keptAt(run, 25), summary: Buffer.of() };
+  run.step(() => run.storage.saveSnapshot(description, [].values(), assert.ifError));
+  run.step(() => run.compact(25));
+  for (const name of run.fileSystem.listSync(DIRECTORY)) {
+    if (name.endsWith(".snap")) run.fileSystem.unlinkSync(`${DIRECTORY}/${name}`);
+  }
+  assert.equal(restart(run, keptAt(run, 25)).aheadOfSnapshot?.entries, 25);
+});

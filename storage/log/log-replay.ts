@@ -49,10 +49,10 @@ export class Replay {
     }
   }
 
+  /** Entries before the first one that is read. If their snapshot was lost, no segment has them. */
   #countPassed(entries: number): void {
-    if (this.#passedBytes === 0 || entries <= 0) return;
+    if (entries <= 0) return;
     this.applied.addAll({ entries, commands: entries, bytes: this.#passedBytes });
-    this.#passedBytes = 0;
   }
 
   goOnAfter(start: LogStart): void {
@@ -67,8 +67,8 @@ export class Replay {
     const previous = previousOf(encoded);
     // This is the oldest entry on disk. Earlier ones were compacted, or never existed.
     if (this.start === undefined || entry.index <= this.start.index) {
+      if (this.start === undefined) this.#countPassed(entry.index - 1 - this.#coveredIndex);
       this.start = { index: entry.index - 1, ...previous };
-      this.#countPassed(this.start.index - this.#coveredIndex);
       this.entries.length = 0;
       this.chain.restart(entry.index - 1, previous);
     }
