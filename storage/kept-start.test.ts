@@ -214,5 +214,8 @@ test("the entries of a lost snapshot count towards the next one", () => {
   for (const name of run.fileSystem.listSync(DIRECTORY)) {
     if (name.endsWith(".snap")) run.fileSystem.unlinkSync(`${DIRECTORY}/${name}`);
   }
-  assert.equal(restart(run, keptAt(run, 25)).aheadOfSnapshot?.entries, 25);
+  // Entry 20 is in the oldest remaining segment, so that start skips no segment.
+  for (const index of [20, 25]) {
+    assert.equal(restart(run, keptAt(run, index)).aheadOfSnapshot?.entries, index);
+  }
 });
