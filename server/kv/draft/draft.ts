@@ -401,10 +401,10 @@ export class Draft {
     const hasRead = values.seen.size + heads.seen.size > 0 || this.hasReadRanges;
     if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
-    const staysAbsent = isNext && !this.#hasSeenDue();
     const require = (key: ByteString, operand: number): void => {
-      if (operand !== 0 || !staysAbsent)
-        compares.push({ kind: "revision", key, operator: "=", operand });
+      // The look-up of the operand may be the first to meet a record that is due.
+      const staysAbsent = operand === 0 && isNext && !this.#hasSeenDue();
+      if (!staysAbsent) compares.push({ kind: "revision", key, operator: "=", operand });
     };
     // What changes an element also changes the head.
     for (const [key, revision] of values.seen) require(key, revision || heads.revisionOf(key));
