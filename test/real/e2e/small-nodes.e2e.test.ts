@@ -48,6 +48,19 @@ test("Redis replies over HTTP may be larger than a node", { skip }, async (conte
   assert.ok(peak <= 512, `${peak} MiB`);
 });
 
+test("Unread lists of large values do not exhaust a node", { skip }, async (context) => {
+  const cluster = await start(context, 512);
+  for (const key of "abcd") {
+    await send(cluster.node(1), requestOf([["set", key, "v".repeat(VALUE_BYTES)]]), 100);
+  }
+  const headers = { Accept: "application/x-ndjson" };
+  const ask = () => fetch(`${cluster.urlOf(1)}/v1/kv?prefix=`, { headers });
+  const unread = await Promise.all(Array.from({ length: 120 }, ask));
+  await Promise.allSettled(unread.map((answer) => answer.body?.cancel()));
+  const peak = takePeakMiB(cluster.process(1).pid);
+  assert.ok(peak <= 512, `${peak} MiB`);
+});
+
 for (const leaderMiB of [512, 2048]) {
   test(`No request ends a node, with a leader of ${leaderMiB} MiB`, { skip }, async (context) => {
     const cluster = await start(context, leaderMiB);

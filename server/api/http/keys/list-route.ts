@@ -153,7 +153,8 @@ function answerStream({ gateway, answers }: Deps, granted: Granted): Answering {
   const answer = answers.begin(request, "value", STREAM_BYTES);
   if (answer instanceof RequestRefusal) return refuse(request, answer);
   const type = { "Content-Type": "application/x-ndjson" };
-  return answer.send({ ...headers, ...type }, streamList(gateway, granted));
+  const lines = streamList(gateway, granted, (bytes) => answers.resize(answer, bytes));
+  return answer.send({ ...headers, ...type }, lines);
 }
 
 function answerPage({ gateway, work, answers }: Deps, granted: Granted): Answering {

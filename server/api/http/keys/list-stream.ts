@@ -20,20 +20,21 @@ import {
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { compactedJson } from "../response/error-response.ts";
-import { type Cut, LARGE_BYTES } from "../response/large-answers.ts";
+import { type Cut, LARGE_BYTES, type Piece } from "../response/large-answers.ts";
 import { encodeCursor, type Listing } from "./cursor.ts";
 import { queryOf, restFrom } from "./list-page.ts";
 import type { ListRequest } from "./list-request.ts";
 import { readOfPast } from "./read.ts";
 
-/** The memory of a stream: a part of the list and its lines. */
+/** The memory of a stream: a part of the list and its lines, without large values. */
 export const STREAM_BYTES = 8 * LARGE_BYTES;
 const SLICE_ITEMS = 250;
 
 export function* streamList(
   gateway: Gateway,
   { read, listing, shown, limit }: Pick<ListRequest, "read" | "listing" | "shown" | "limit">,
-): Generator<Buffer, Cut | undefined> {
+  resize: (bytes: number) => boolean,
+): Generator<Piece, Cut | undefined> {
   const keysOnly = shown === "keys";
   let left = limit;
   for (let rest = listing; ; ) {
@@ -44,12 +45,28 @@ export function* streamList(
       yield Buffer.from(`${compactedJson(reader.compactedRevision, presentCursor(rest))}\n`);
       return "cut";
     }
-    const page = view.list(queryOf(rest, Math.min(SLICE_ITEMS, left), LARGE_BYTES, keysOnly));
+    const query = queryOf(rest, Math.min(SLICE_ITEMS, left), LARGE_BYTES, keysOnly);
+    let page: ListPage | undefined = view.list(query);
+    const bytes = roomFor(page);
+    if (!resize(bytes)) {
+      // A suspended generator keeps its variables in memory.
+      page = undefined;
+      while (!resize(bytes)) yield "no-room";
+      continue;
+    }
     yield* linesOf(page, keysOnly, gateway.clocks);
     left -= page.items.length;
     if (page.next === undefined || left === 0) return undefined;
     rest = restFrom(page.next, rest);
   }
+}
+
+function roomFor({ items }: ListPage): number {
+  let bytes = STREAM_BYTES;
+  for (const { record } of items) {
+    if (record.value.length > LARGE_BYTES) bytes += record.value.length;
+  }
+  return bytes;
 }
 
 /** Returns the current state, if this node may still show it. */

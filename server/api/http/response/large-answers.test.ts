@@ -236,3 +236,56 @@ test("claims of large jobs count until they are read, and a refused claim takes 
   }
   assert.deepEqual(values, ["small", ...Array(11).fill(true)]);
 });
+
+type Reader = ReadableStreamDefaultReader<Uint8Array>;
+
+/** Returns three streamed lists of one value. The first two have begun it, and fill the room. */
+async function streamsOfLargeValue(): Promise<readonly [Reader, Reader, Reader]> {
+  await put("large", "x".repeat(1_000_000));
+  const largeAnswers = { ...LIMITED, bytes: 3_000_000 };
+  const logger = { error: (_fields: object, message: string) => assert.fail(message) };
+  app = createApp({ gateway, clock, logger, version: "0.0.0", largeAnswers });
+  const open = async (): Promise<Reader> => {
+    const headers = { Accept: "application/x-ndjson" };
+    const request = new Request("http://embedded/v1/kv", { headers });
+    const { body } = await answerFetch(app, nodeHeadersOf(gateway), request);
+    return body?.getReader() ?? assert.fail("no body");
+  };
+  const readers = [await open(), await open(), await open()] as const;
+  await play(Promise.all([readers[0].read(), readers[1].read()]));
+  return readers;
+}
+
+async function restOf(reader: Reader): Promise<string> {
+  const { done, value } = await reader.read();
+  return done ? "" : Buffer.from(value).toString() + (await restOf(reader));
+}
+
+test("a streamed list waits for room behind clients that read slowly", async () => {
+  const [first, second, third] = await streamsOfLargeValue();
+  let hasBegun = false;
+  const waiting = third.read().then(({ value = [] }) => {
+    hasBegun = true;
+    return Buffer.from(value).toString();
+  });
+  for (let round = 0; round < 5; round += 1) {
+    clock.advance(LIMITED.patienceMs / 2);
+    await play(Promise.all([first.read(), second.read()]));
+  }
+  assert.equal(hasBegun, false);
+  await play(restOf(first));
+  clock.advance(LIMITED.patienceMs / 2);
+  const [parts] = await play(Promise.all([waiting, restOf(third)]));
+  assert.equal(JSON.parse(parts.join("")).value, "x".repeat(1_000_000));
+  await play(restOf(second));
+});
+
+test("a streamed list takes the room of a client that has stopped reading", async () => {
+  const [first, second, third] = await streamsOfLargeValue();
+  clock.advance(LIMITED.patienceMs);
+  await play(first.read());
+  const [line] = await play(restOf(third));
+  assert.equal(JSON.parse(line).value, "x".repeat(1_000_000));
+  await assert.rejects(play(restOf(second)), /given up/u);
+  await play(restOf(first));
+});

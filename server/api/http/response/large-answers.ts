@@ -7,6 +7,8 @@
  *   until they are sent.
  * - If there is no room, the answer with the longest waiting time for its client is ended, if that
  *   time was not short. Otherwise the new answer is refused.
+ * - An answer that grows after its start cannot be refused. It waits for room, and only displaces
+ *   answers whose clients have stopped reading.
  * - A client that reads nothing at all is closed by the server's timeout (http-server.ts).
  */
 
@@ -43,7 +45,11 @@ type Kind = "list" | "value" | "backup";
 
 /** The result of the pieces of an incomplete answer. */
 export type Cut = "cut";
-type Pieces = Iterator<Uint8Array, Cut | undefined>;
+/** `no-room`: the next piece waits for memory, and is requested again after a pause. */
+export type Piece = Uint8Array | "no-room";
+type Pieces = Iterator<Piece, Cut | undefined>;
+
+const NO_ROOM_PAUSE_MS = 20;
 
 /** Special behaviour of one answer. */
 interface Habits {
@@ -77,7 +83,7 @@ export class LargeAnswers {
     habits: Habits = {},
   ): LargeAnswer | RequestRefusal {
     while (!this.#hasRoom(kind, bytes)) {
-      const slowest = this.#slowest(kind);
+      const slowest = this.#slowest(kind, "waitedMs");
       if (slowest === undefined) return noRoom(kind);
       slowest.giveUp();
     }
@@ -90,6 +96,19 @@ export class LargeAnswers {
     const answer = new LargeAnswer(request, kind, bytes, this.#clock, this.#work, kept);
     this.#underWay.add(answer);
     return answer;
+  }
+
+  /** Changes the room of an answer. After `false` the answer has no room, and may hold nothing. */
+  resize(answer: LargeAnswer, bytes: number): boolean {
+    const grows = bytes > answer.bytes;
+    answer.bytes = 0;
+    while (grows && !this.#hasRoom("value", bytes)) {
+      const stalled = this.#slowest("value", "stalledMs");
+      if (stalled === undefined) return false;
+      stalled.giveUp();
+    }
+    answer.bytes = bytes;
+    return true;
   }
 
   #hasRoom(kind: Kind, bytes: number): boolean {
@@ -109,13 +128,13 @@ export class LargeAnswers {
    * Returns the answer that has waited longest for its client, among those whose end would free
    * room.
    */
-  #slowest(kind: Kind): LargeAnswer | undefined {
+  #slowest(kind: Kind, measure: "waitedMs" | "stalledMs"): LargeAnswer | undefined {
     if (kind === "backup") return undefined;
     let slowest: LargeAnswer | undefined;
     let longestMs = this.#limits.patienceMs;
     for (const answer of this.#underWay) {
-      const { waitedMs } = answer;
-      if (waitedMs < longestMs || answer.kind === "backup") continue;
+      const waitedMs = answer[measure];
+      if (waitedMs < longestMs || answer.bytes === 0) continue;
       if (kind === "list" && answer.kind !== "list") continue;
       slowest = answer;
       longestMs = waitedMs;
@@ -146,7 +165,8 @@ function noRoom(kind: Kind): RequestRefusal {
 
 export class LargeAnswer {
   readonly kind: Kind;
-  readonly bytes: number;
+  /** The reserved room, which only `LargeAnswers.resize` changes. */
+  bytes: number;
   readonly #request: RequestView;
   readonly #clock: Clock;
   readonly #work: SlicedWork;
@@ -175,8 +195,13 @@ export class LargeAnswer {
 
   /** How long this answer has waited for its client in total. */
   get waitedMs(): number {
+    return this.#waitedMs + this.stalledMs;
+  }
+
+  /** How long the client has not asked for the next piece. */
+  get stalledMs(): number {
     const sinceMs = this.#readySinceMs;
-    return this.#waitedMs + (sinceMs === undefined ? 0 : this.#clock.now() - sinceMs);
+    return sinceMs === undefined ? 0 : this.#clock.now() - sinceMs;
   }
 
   send(headers: Record<string, string>, pieces: Pieces, status = 200): Answer {
@@ -213,7 +238,10 @@ export class LargeAnswer {
     return new Promise((resolve) => {
       const step = (): boolean => {
         if (this.#isOver) this.#break(controller);
-        else this.#give(controller, pieces);
+        else if (!this.#give(controller, pieces)) {
+          this.#clock.after(NO_ROOM_PAUSE_MS, () => this.#work.add(step));
+          return true;
+        }
         resolve();
         return true;
       };
@@ -222,12 +250,14 @@ export class LargeAnswer {
     });
   }
 
-  #give(controller: Controller, pieces: Pieces): void {
+  /** Returns false if the next piece has to wait for room. */
+  #give(controller: Controller, pieces: Pieces): boolean {
     const { pauseMs } = this.#habits;
     const startMs = pauseMs === undefined ? 0 : this.#clock.now();
     const { done, value } = pieces.next();
     if (pauseMs !== undefined) this.#pauseMs = pauseMs(this.#clock.now() - startMs);
     if (done !== true) {
+      if (value === "no-room") return false;
       this.#readySinceMs = this.#clock.now();
       controller.enqueue(value);
     } else if (value === "cut") {
@@ -237,6 +267,7 @@ export class LargeAnswer {
       controller.close();
       this.end();
     }
+    return true;
   }
 
   /** A lost connection cancels this stream. */
