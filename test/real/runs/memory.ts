@@ -2,8 +2,9 @@
  * Sends every request at its largest size to a follower of a cluster with little memory. Each has
  * to be answered or refused, and no node may end or pass its memory.
  */
-import { count, list, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
+import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
 import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
+import { ENGINES } from "../support/redis/large-cluster.ts";
 import { type Attempt, type Outcome, WAYS } from "./memory/attempt.ts";
 import { startWithMemories, takePeakMiB } from "./memory/nodes.ts";
 import { redisAttempts } from "./memory/redis.ts";
@@ -23,13 +24,15 @@ export const RUN = program({
     "if a request got no answer, or a node ended or passed its memory.",
   options: {
     clusters: list("small: three nodes of 512 MiB; mixed: the leader has 2 GiB", oneOf(SHAPES)),
+    engine: one("ENGINE", "the engine of the nodes (memory)", oneOf(ENGINES)),
     parts: list(`only these: ${PARTS.join()}`, oneOf(PARTS)),
     ways: list(`only these: ${WAYS.join()}`, oneOf(WAYS)),
     match: text("PATTERN", "only the requests whose titles match this regular expression"),
     timeout: count("--request-timeout-ms of the nodes; a busy machine needs more", 5_000),
     leader: onOff("sends the requests to the leader"),
   },
-  run: async ({ clusters = SHAPES, parts = PARTS, ways = WAYS, match = "", leader, timeout }) => {
+  run: async ({ clusters = SHAPES, parts = PARTS, ways = WAYS, match = "", ...nodes }) => {
+    const { engine = "memory", leader, timeout } = nodes;
     const isWanted = ({ title, way }: Attempt): boolean =>
       ways.includes(way) && new RegExp(match, "u").test(title);
     const script = serverScript();
@@ -39,7 +42,7 @@ export const RUN = program({
         console.log(`-- ${shape}: ${part}`);
         await runPart(
           CLUSTERS[shape],
-          { script, timeout, part, isWanted, to: leader ? 1 : 2 },
+          { script, engine, timeout, part, isWanted, to: leader ? 1 : 2 },
           totals,
         );
       }
@@ -54,6 +57,7 @@ export const RUN = program({
 
 interface Choice {
   readonly script: string;
+  readonly engine: string;
   readonly timeout: number;
   readonly part: string;
   readonly isWanted: (attempt: Attempt) => boolean;
@@ -62,10 +66,10 @@ interface Choice {
 
 async function runPart(
   memories: readonly number[],
-  { script, timeout, part, isWanted, to }: Choice,
+  { script, engine, timeout, part, isWanted, to }: Choice,
   totals: Record<"attempts" | "faults" | "peakMiB", number>,
 ): Promise<void> {
-  const cluster = await startWithMemories(script, memories, timeout);
+  const cluster = await startWithMemories(script, memories, timeout, engine);
   const node = cluster.node(to);
   const attempts = { etcd: etcdAttempts, http: httpAttempts }[part] ?? redisAttempts;
   try {

@@ -11,10 +11,11 @@ export async function startWithMemories(
   script: string,
   memories: readonly number[],
   timeoutMs: number,
+  engine = "memory",
 ): Promise<Cluster> {
   const stateBytes = Math.floor(Math.min(...memories) * MIB * STATE_SHARE);
   const flags = ["--state-bytes-max", `${stateBytes}`, "--election-timeout-ms", "2000"];
-  flags.push("--request-timeout-ms", `${timeoutMs}`);
+  flags.push("--request-timeout-ms", `${timeoutMs}`, "--engine", engine);
   const options = { script, nodes: 3, etcd: true, flags, nodeFlags: [] };
   // As in the image (Dockerfile).
   Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: MIB, MALLOC_TRIM_THRESHOLD_: 8 * MIB });

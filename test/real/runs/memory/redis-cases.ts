@@ -21,6 +21,11 @@ function values(prefix: string, count: number): readonly string[] {
   return Array.from({ length: count }, (_, at) => `set ${prefix}${at} $V`);
 }
 
+/** Repeats a command with another letter for `@`, to build more than one command may touch. */
+function lettered(count: number, line: string): readonly string[] {
+  return Array.from({ length: count }, (_, at) => line.replace("@", (at + 10).toString(36)));
+}
+
 const BALLAST = values("ballast", 7);
 const OF_COLLECTIONS = ["copy k d", "restore d 0 $D replace", "del k"];
 
@@ -128,6 +133,7 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       "copy k d",
       "zpopmin k 30000",
       "zpopmax k 15000",
+      "zremrangebyrank k 1 -1",
     ],
   },
   stream: {
@@ -147,6 +153,39 @@ export const GROUPS: Readonly<Record<string, Group>> = {
       ...["xadd d * {290000:f v}", "xreadgroup group g c streams k >", "xack k g {#-1}"],
       ...["xclaim k g b 0 {60000:#-1}", "xautoclaim k g b 0 0 count 60000", "xdel k {#-1}"],
       ...["xtrim k maxlen 1", "restore d 0 $D replace"],
+    ],
+  },
+  "huge-list": {
+    fill: lettered(14, "rpush k {@#}"),
+    check: "exists k",
+    times: [1],
+    reads: ["lrange k 0 -1", "lpos k x count 0", "sort_ro k alpha limit 0 1", "dump k"],
+    writes: [
+      ...["copy k d", "sort k alpha store d", "lpop k 2700000", "linsert k before h0 v"],
+      ...["lrem k 0 h1", "ltrim k 1 1"],
+    ],
+  },
+  "huge-set": {
+    fill: lettered(15, "sadd k {@#}"),
+    check: "exists k",
+    times: [1],
+    reads: [
+      ...["smembers k", "srandmember k 2900000", "sscan k 0 count 3000000", "sunion k k"],
+      ...["sinter k k", "sdiff k k", "sintercard 2 k k"],
+    ],
+    writes: ["sunionstore d k", "sinterstore d k k", "sdiffstore d k k", "spop k 2900000"],
+  },
+  "huge-sorted-set": {
+    fill: lettered(12, "zadd k {120000:1 @#}"),
+    check: "zcard k",
+    times: [1],
+    reads: [
+      ...["zrange k 0 -1 withscores", "zrandmember k 1400000", "zunion 2 k k", "zdiff 2 k k"],
+      "geosearch k fromlonlat 0 0 byradius 30000 km asc count 1",
+    ],
+    writes: [
+      ...["zrangestore d k 0 -1", "zinterstore d 2 k k", "zpopmin k 1400000"],
+      "zremrangebyrank k 1 -1",
     ],
   },
   /** Little data, which a command names again and again. */
