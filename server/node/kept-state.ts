@@ -2,6 +2,7 @@
  * The store that `--engine` asks for; and a state of which an engine keeps the records, so that a
  * start goes on with it instead of reading a snapshot.
  */
+
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { SnapshotMetadata } from "../../raft/index.ts";
@@ -14,6 +15,7 @@ import {
 import { chooseEngine } from "../kv/engines/choose-engine.ts";
 import { LastingEngines, type LastingOptions } from "../kv/engines/lasting/lasting-engines.ts";
 import { EngineStore, type KvStateMachine, type OpenStore, openMemoryStore } from "../kv/index.ts";
+import { UNSAVED_BYTES_MAX } from "../platform/memory.ts";
 import type { StateKeeper } from "../replica/index.ts";
 import type { NodeContext } from "./mode.ts";
 import type { ServerConfig } from "./settings/config.ts";
@@ -65,6 +67,12 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
     writer: { clusterId, nodeId, incarnation: 0 },
     files,
     mintMark: randomUUID,
+    spilling: {
+      layerBytesMax: UNSAVED_BYTES_MAX,
+      onFailed: (error) => {
+        log.warn({ directory, error: String(error) }, "could not move unsaved changes to the disk");
+      },
+    },
     onPassedOver: (reason) => {
       log.warn({ directory, reason }, "filling the engine again from the snapshot and the log");
     },

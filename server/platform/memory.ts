@@ -51,6 +51,9 @@ export function pooled(most: number): number {
   return Math.min(scaled(most), scaled(2 * most, spareBytes));
 }
 
+/** How much the disk engine keeps in memory of the changes since a checkpoint began. */
+export const UNSAVED_BYTES_MAX = (MEMORY_BYTES - SMALLEST_BYTES / 2) / 8;
+
 /** How large one command may be for a member with little memory. */
 export interface CommandRoom {
   /** On their way into the store, these bytes are copied about eight times. */

@@ -6,7 +6,7 @@ import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest
 import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
 import { ENGINES } from "../support/redis/large-cluster.ts";
 import { type Attempt, type Outcome, WAYS } from "./memory/attempt.ts";
-import { startWithMemories, takePeakMiB } from "./memory/nodes.ts";
+import { samplePeakMiB, startWithMemories, takePeakMiB } from "./memory/nodes.ts";
 import { redisAttempts } from "./memory/redis.ts";
 import { GROUPS } from "./memory/redis-cases.ts";
 import { etcdAttempts, httpAttempts } from "./memory/web.ts";
@@ -72,6 +72,10 @@ async function runPart(
   const cluster = await startWithMemories(script, memories, timeout, engine);
   const node = cluster.node(to);
   const attempts = { etcd: etcdAttempts, http: httpAttempts }[part] ?? redisAttempts;
+  const peakTakers = cluster.nodes.map(({ id }) => {
+    const { pid } = cluster.process(id);
+    return engine === "disk" ? samplePeakMiB(pid) : () => takePeakMiB(pid);
+  });
   try {
     for await (const attempt of attempts(node, part)) {
       if (!isWanted(attempt)) continue;
@@ -80,7 +84,7 @@ async function runPart(
       const clients = attempt.way === "crowd" ? CROWD : 1;
       const outcomes = await Promise.all(Array.from({ length: clients }, attempt.send));
       await allApplied(cluster, attempt);
-      const peaks = cluster.nodes.map(({ id }) => takePeakMiB(cluster.process(id).pid));
+      const peaks = peakTakers.map((take) => take());
       const isFault =
         peaks.some((peak, at) => peak > (memories[at] ?? 0)) ||
         outcomes.some(({ kind }) => kind === "lost");

@@ -35,6 +35,8 @@ const BLOCKS_PER_WRITE = 800;
 const HURRIED_CHANGES = 10_000;
 /** Used during a start, when no requests are served. */
 const STARTING_CHANGES = 20_000;
+/** The blocks of one write are in memory twice, and the write reports no progress. */
+const LOADED_CHANGES = 10_000;
 /** A tenth of the time, so that requests are served. */
 const PROVEN_PER_TURN = 80;
 const PROVING_PAUSE_MS = 4;
@@ -88,9 +90,9 @@ export class BlockFile implements BlockSource {
     else this.#scanOn(first, behind, visit);
   }
 
-  /** Writes sorted changes together. They are not durable before `flush`. */
+  /** Writes sorted changes. They are not durable before `flush`. */
   load(changes: Iterator<Change>): void {
-    this.#absorbSync(changes, Number.POSITIVE_INFINITY, false);
+    this.#absorbSync(changes, LOADED_CHANGES, false);
   }
 
   /** Writes sorted changes durably. */

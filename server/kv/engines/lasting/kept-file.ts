@@ -22,6 +22,8 @@ const CHANGES = 3;
 const CHUNK_BYTES = 512 * 1024;
 /** A few milliseconds, unless the list must hurry. Longer steps would delay an election. */
 const CHANGES_PER_CHUNK = 2_000;
+/** Each portion that a start reads costs a flush. */
+const PORTION_BYTES = 2 * 1024 * 1024;
 const CHANGE_HEADER_BYTES = 6;
 const IS_DELETED = 0xffffffff;
 
@@ -29,22 +31,36 @@ export interface Kept {
   readonly description: SnapshotDescription;
   readonly mark: string;
   readonly state: readonly Uint8Array[];
-  readonly changes: readonly Change[];
 }
 
 /** Returns undefined if there is no intact list. */
 export function readKept(file: StateFile): Kept | undefined {
   let mark = "";
   const state: Uint8Array[] = [];
-  const changes: Change[] = [];
   const description = readStateFileSync(file, (chunk) => {
+    if (chunk[0] === CHANGES) return;
     // Copies the bytes, because the reader reuses its buffer.
     const bytes = Buffer.from(chunk.subarray(1));
     if (chunk[0] === MARK) mark = bytes.toString("latin1");
-    else if (chunk[0] === STATE) state.push(bytes);
-    else changes.push(...changesIn(bytes));
+    else state.push(bytes);
   });
-  return description === undefined ? undefined : { description, mark, state, changes };
+  return description === undefined ? undefined : { description, mark, state };
+}
+
+/** Reads the changes of an intact list in portions, because they may not fit into memory. */
+export function readChanges(file: StateFile, take: (changes: readonly Change[]) => void): void {
+  const changes: Change[] = [];
+  let byteCount = 0;
+  const description = readStateFileSync(file, (chunk) => {
+    if (chunk[0] !== CHANGES) return;
+    for (const change of changesIn(Buffer.from(chunk.subarray(1)))) changes.push(change);
+    byteCount += chunk.length;
+    if (byteCount < PORTION_BYTES) return;
+    take(changes.splice(0));
+    byteCount = 0;
+  });
+  if (description === undefined) throw new Error("its list of changes is damaged");
+  take(changes);
 }
 
 export interface Keeping {

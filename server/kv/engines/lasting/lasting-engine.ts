@@ -10,9 +10,10 @@
  *   waiting for the disk, because no later process uses such a file.
  * - The list contains everything that the file may lack: layers are removed only when the file has
  *   them durably.
+ * - A layer that outgrows the memory moves to a temporary file (spilled-layer.ts).
  */
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
-import type { BlockFile } from "./block-file.ts";
+import { type BlockFile, RottenFileError } from "./block-file.ts";
 import { Gaps } from "./gaps.ts";
 import {
   bytesOf,
@@ -22,29 +23,45 @@ import {
   engineRange,
   Layer,
   LayersScan,
+  type ReadableLayer,
   textOf,
   textRange,
 } from "./layer.ts";
+import type { SpilledLayer } from "./spilled-layer.ts";
 
 const LOADED_BYTES = 1024 * 1024;
 /** A scan that passes over this many deleted keys before its first one has found a gap. */
 const GAP_KEYS = 32;
 
+export interface Spilling {
+  /** The size at which the newest layer leaves the memory. */
+  readonly layerBytesMax: number;
+  readonly open: () => SpilledLayer;
+  /** The layer stays in memory until it has grown as much again. */
+  readonly onFailed: (error: unknown) => void;
+}
+
 export class LastingEngine implements Engine {
   readonly #file: BlockFile;
   readonly #remove: () => void;
   /** Sorted from the newest, which receives writes. */
-  #layers: readonly [Layer, ...Layer[]] = [new Layer()];
+  #layers: readonly [Layer, ...ReadableLayer[]] = [new Layer()];
+  readonly #spilling: Spilling | undefined;
+  /** The second layer, if it was spilled since the last save began. */
+  #spilled: SpilledLayer | undefined;
+  /** The size of the newest layer when spilling it failed. */
+  #unspilledBytes = 0;
   readonly #gaps = new Gaps();
   #isLoading: boolean;
   /** The size of what was written to the file before the first save. */
   #loadedBytes = 0;
 
   /** `isKept`: an earlier process saved the file. `remove` deletes all files. */
-  constructor(file: BlockFile, isKept: boolean, remove: () => void) {
+  constructor(file: BlockFile, isKept: boolean, remove: () => void, spilling?: Spilling) {
     this.#file = file;
     this.#isLoading = !isKept;
     this.#remove = remove;
+    this.#spilling = spilling;
   }
 
   /** The size of the writes that were not saved yet. */
@@ -62,7 +79,7 @@ export class LastingEngine implements Engine {
   }
 
   put(key: PassingBytes, value: PassingBytes): void {
-    this.#set(key, Buffer.from(value));
+    this.#set(key, value);
   }
 
   delete(key: PassingBytes): void {
@@ -89,7 +106,7 @@ export class LastingEngine implements Engine {
       }
     };
     this.#file.scan(left === whole ? range : engineRange(left), (key, value) => {
-      if (written.next === undefined && !hasDeletions) return visit(key, value);
+      if (written.next === undefined && !hasDeletions && passed <= 0) return visit(key, value);
       const text = textOf(key);
       for (let { next } = written; goesOn && next !== undefined; { next } = written) {
         if (whole.reverse ? next < text : next > text) break;
@@ -107,19 +124,22 @@ export class LastingEngine implements Engine {
 
   /** Whether a key of the file was deleted since, so it has no value in any layer. */
   #hasDeleted(key: string): boolean {
-    return this.#layers.some((layer) => layer.hasDeleted(key));
+    return this.#layers.some((layer) => layer.hasDeleted?.(key));
   }
 
   close(): void {
+    this.#drop(this.#layers);
     this.#file.close();
     this.#remove();
   }
 
   /** Closes the current layer. Returns the layers that the file may lack, newest first. */
-  beginKeeping(): readonly Layer[] {
+  beginKeeping(): readonly ReadableLayer[] {
     const closed = this.#layers;
     this.#isLoading = false;
     this.#loadedBytes = 0;
+    this.#spilled = undefined;
+    this.#unspilledBytes = 0;
     this.#layers = [new Layer(), ...closed];
     return closed;
   }
@@ -134,16 +154,13 @@ export class LastingEngine implements Engine {
    * removes them from memory.
    */
   absorb(
-    closed: readonly Layer[],
+    closed: readonly ReadableLayer[],
     last: Change,
     isCancelled: () => boolean,
     done: (error: Error | undefined) => void,
   ): void {
     this.#file.absorb(withLast(changesOf(closed), last), isCancelled, (error) => {
-      if (error === undefined) {
-        const [newest, ...older] = this.#layers;
-        this.#layers = [newest, ...older.filter((layer) => !closed.includes(layer))];
-      }
+      if (error === undefined) this.#drop(closed);
       done(error);
     });
   }
@@ -158,10 +175,40 @@ export class LastingEngine implements Engine {
     const text = textOf(key);
     newest.set(text, value);
     if (value !== DELETED) this.#gaps.written(text);
-    if (!this.#isLoading || newest.byteCount < LOADED_BYTES) return;
-    this.#file.load(changesOf([newest]));
+    if (this.#isLoading) this.#loadIfDue(newest);
+    else if (this.#spilling !== undefined) this.#spillIfDue(newest, this.#spilling);
+  }
+
+  #loadIfDue(newest: Layer): void {
+    if (newest.byteCount < LOADED_BYTES) return;
+    this.#file.load(newest.changes());
     this.#loadedBytes += newest.byteCount;
     this.#layers = [new Layer()];
+  }
+
+  #spillIfDue(newest: Layer, { layerBytesMax, open, onFailed }: Spilling): void {
+    if (newest.byteCount < this.#unspilledBytes + layerBytesMax) return;
+    try {
+      if (this.#spilled === undefined) {
+        this.#spilled = open();
+        this.#layers = [newest, this.#spilled, ...this.#layers.slice(1)];
+      }
+      this.#spilled.add(newest);
+      this.#layers = [new Layer(), ...this.#layers.slice(1)];
+      this.#unspilledBytes = 0;
+    } catch (error) {
+      // A full disk must not end the node: the newest layer still has all of its changes.
+      if (error instanceof RottenFileError) throw error;
+      this.#unspilledBytes = newest.byteCount;
+      onFailed(error);
+    }
+  }
+
+  /** Removes these layers, except for the newest. */
+  #drop(layers: readonly ReadableLayer[]): void {
+    const [newest, ...older] = this.#layers;
+    this.#layers = [newest, ...older.filter((layer) => !layers.includes(layer))];
+    for (const layer of older) if (layers.includes(layer)) layer.release?.();
   }
 }
 

@@ -5,13 +5,14 @@ import type { CrashKeeps } from "../../../../storage/testing/simulated-disk.ts";
 import { SimulatedFileSystem } from "../../../../storage/testing/simulated-file-system.ts";
 import type { Engine } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
-import { saveKept } from "./kept-file.ts";
+import { readChanges, saveKept } from "./kept-file.ts";
 import { LastingEngines } from "./lasting-engines.ts";
 import { bytesOf, type Change, textOf } from "./layer.ts";
 
 const WRITER = { clusterId: "test", nodeId: 1, incarnation: 1 };
 const KEEPS: readonly CrashKeeps[] = ["everything", "nothing", "prefix", "subset"];
 const EVERYTHING = { start: bytesOf(""), end: bytesOf("\xff"), reverse: false };
+const SPILLING = { layerBytesMax: 1_000, onFailed: assert.ifError };
 
 /** A machine on which one process runs after another. */
 class Machine {
@@ -42,6 +43,7 @@ class Machine {
       },
       onPassedOver: (reason) => this.passedOver.push(reason),
       fail: assert.ifError,
+      spilling: SPILLING,
     });
   }
 
@@ -182,6 +184,7 @@ class Starts {
       writer: WRITER,
       files: new TwinFiles(this.disk, (run) => (runs ? run() : undefined)),
       mintMark: () => mark,
+      spilling: SPILLING,
       ...(isRead ? {} : { blocksAtStart: 1 }),
       onPassedOver: (reason) => this.said.push(reason),
       fail: (error) => this.said.push(`the process ends: ${error.message}`),
@@ -269,4 +272,27 @@ test("a list of changes is written in short steps, unless it must hurry", () => 
     return most;
   };
   assert.deepEqual([mostPerStep(false), mostPerStep(true)], [2_000, 20_000]);
+});
+
+test("a start reads a long list of changes in portions", () => {
+  const fileSystem = new SimulatedFileSystem();
+  fileSystem.makeDirectorySync("/engine");
+  const changes = Array.from({ length: 50 }, (_, n): Change => [`${n}`, Buffer.alloc(100_000, n)]);
+  const list = { description: describe(1), mark: "", state: [].values(), changes };
+  const file = { fileSystem, directory: "/engine", name: "list" };
+  saveKept(file, WRITER, { ...list, mustHurry: () => false }, () => false, assert.ifError);
+  fileSystem.run();
+  const portions: (readonly Change[])[] = [];
+  readChanges(file, (portion) => portions.push(portion));
+  assert.equal(portions.length, 3);
+  assert.deepEqual(portions.flat(), changes);
+});
+
+test("a start removes the temporary files of a process that was killed", () => {
+  const starts = new Starts();
+  starts.keep(1);
+  starts.next().resume().engine.put(keyOf(1), Buffer.alloc(SPILLING.layerBytesMax));
+  assert.equal(starts.disk.held.size, 2);
+  assert.equal(contentOf(starts.next().resume().engine), "key 0000=value 0");
+  assert.equal(starts.disk.held.size, 1);
 });

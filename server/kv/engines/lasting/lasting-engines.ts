@@ -4,7 +4,7 @@
  *
  *     state-N    the saved state of engine N (kept-file.ts)
  *     trial-N    the same, while a process that uses it has not verified the whole file yet
- *     N/         the file of engine N
+ *     N/         the file of engine N, or a temporary one (spilled-layer.ts)
  *
  * - `state-N` decides which engine is valid: when an engine is removed, this file is removed first,
  *   durably.
@@ -24,9 +24,10 @@ import {
 } from "../../../../storage/index.ts";
 import { BlockFile } from "./block-file.ts";
 import type { DiskMap } from "./disk-map.ts";
-import { type Kept, readKept, saveKept } from "./kept-file.ts";
-import { LastingEngine } from "./lasting-engine.ts";
+import { type Kept, readChanges, readKept, saveKept } from "./kept-file.ts";
+import { LastingEngine, type Spilling } from "./lasting-engine.ts";
 import { bytesOf, changesOf, textOf } from "./layer.ts";
+import { SpilledLayer } from "./spilled-layer.ts";
 
 /** The files of the engines. */
 export interface EngineFiles {
@@ -46,6 +47,7 @@ export interface LastingOptions {
   readonly mintMark: () => string;
   /** A file with at most this many blocks is completely read before it is used. */
   readonly blocksAtStart?: number;
+  readonly spilling: Omit<Spilling, "open">;
   /** Reports why a saved state is not used. */
   readonly onPassedOver: (reason: string) => void;
   /** The file in use was damaged and has been removed. The process must end and start again. */
@@ -256,7 +258,7 @@ export class LastingEngines {
       file = this.#fileOf(number);
       const mark = file.get(MARK_KEY);
       if (mark === undefined || textOf(mark) !== kept.mark) throw new Error("it is another one");
-      if (!hasAbsorbed(file, kept)) file.absorbSync(kept.changes.values());
+      if (!hasAbsorbed(file, kept)) this.#complete(file, number);
       const { blocksAtStart = BLOCKS_AT_START } = this.#options;
       if (file.isProvenWithin(blocksAtStart)) this.#endTrial();
       return { ...kept, number, file };
@@ -268,8 +270,25 @@ export class LastingEngines {
     }
   }
 
-  #fileOf(number: number): BlockFile {
-    return new BlockFile(this.#options.files.open(number), (error) => {
+  /** Applies the list whose changes the file may lack. */
+  #complete(file: BlockFile, number: number): void {
+    readChanges(this.#stateFile(number), (changes) => file.absorbSync(changes.values()));
+  }
+
+  #spilledLayerOf(engineNumber: number): SpilledLayer {
+    this.#newest += 1;
+    const number = this.#newest;
+    const remove = (): void => this.#options.files.remove(number);
+    try {
+      return new SpilledLayer(this.#fileOf(engineNumber, number), remove);
+    } catch (error) {
+      remove();
+      throw error;
+    }
+  }
+
+  #fileOf(number: number, fileNumber = number): BlockFile {
+    return new BlockFile(this.#options.files.open(fileNumber), (error) => {
       // Until then, other processes ignore it.
       if (this.#current?.number !== number) return;
       this.#remove(number);
@@ -278,7 +297,8 @@ export class LastingEngines {
   }
 
   #use(number: number, mark: string, file: BlockFile, isKept: boolean): LastingEngine {
-    const engine = new LastingEngine(file, isKept, () => this.#remove(number));
+    const spilling = { ...this.#options.spilling, open: () => this.#spilledLayerOf(number) };
+    const engine = new LastingEngine(file, isKept, () => this.#remove(number), spilling);
     this.#current = { number, mark, file, engine, isFlushed: isKept };
     return engine;
   }

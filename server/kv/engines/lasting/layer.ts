@@ -7,6 +7,7 @@ import sortedBtree from "sorted-btree";
 import { progressed } from "../../../platform/progress.ts";
 import { asBuffer } from "../../bytes.ts";
 import type { EngineRange, PassingBytes } from "../engine.ts";
+import { ValueArena } from "./value-arena.ts";
 
 /** Marks a deleted key. */
 export const DELETED = new Uint8Array(0);
@@ -17,20 +18,37 @@ export type Change = readonly [key: string, value: Uint8Array];
 /** The overhead of an entry. */
 const OVERHEAD_BYTES = 100;
 
+export interface ReadableLayer {
+  /** The approximate size in memory, or before it was spilled. Each write of a key counts. */
+  readonly byteCount: number;
+  /** Only in a layer whose `nextValue` skips deletions instead of returning `DELETED`. */
+  readonly hasDeletions?: boolean;
+  hasDeleted?(key: string): boolean;
+  get(key: string): Uint8Array | undefined;
+  /** Returns the next value in the direction of the scan, or the first one without `after`. */
+  nextValue(range: TextRange, after: string | undefined): Change | undefined;
+  /** Returns all values and deletions, sorted. */
+  changes(): IterableIterator<Change>;
+  /** Called when the layer is not read any more. */
+  release?(): void;
+}
+
 /** Deletions are stored separately, so that scans of a range do not have to skip them. */
-export class Layer {
-  readonly #values = newTree();
+export class Layer implements ReadableLayer {
   readonly #deletions = newTree();
+  readonly #positions = newTree();
+  readonly #values = new ValueArena();
   #byteCount = 0;
 
-  /** The approximate size in memory. A key that is written twice counts twice. */
   get byteCount(): number {
     return this.#byteCount;
   }
 
   get(key: string): Uint8Array | undefined {
     progressed();
-    return this.#values.get(key) ?? this.#deletions.get(key);
+    const position = this.#positions.get(key);
+    if (position !== undefined) return this.#values.at(position);
+    return this.#deletions.get(key) === undefined ? undefined : DELETED;
   }
 
   get hasDeletions(): boolean {
@@ -42,44 +60,40 @@ export class Layer {
     return this.#deletions.get(key) !== undefined;
   }
 
-  /** Stores `value` itself, not a copy. */
-  set(key: string, value: Uint8Array): void {
+  set(key: string, value: PassingBytes): void {
     progressed();
-    const [to, from] =
-      value === DELETED ? [this.#deletions, this.#values] : [this.#values, this.#deletions];
+    const from = value === DELETED ? this.#positions : this.#deletions;
     // To look is much less work than to delete what is not there.
     if (from.get(key) !== undefined) from.delete(key);
-    to.set(key, value);
+    if (value === DELETED) this.#deletions.set(key, 0);
+    else this.#positions.set(key, this.#values.add(value));
     this.#byteCount += OVERHEAD_BYTES + key.length + value.length;
   }
 
-  /**
-   * Returns the next value in the direction of the scan, or the first one if `after` is undefined.
-   */
   nextValue(range: TextRange, after: string | undefined): Change | undefined {
-    return nextIn(this.#values, range, after);
+    const found = nextIn(this.#positions, range, after);
+    return found && [found[0], this.#values.at(found[1])];
   }
 
-  /** Like `nextValue`, but includes deletions. */
-  nextChange(range: TextRange, after: string | undefined): Change | undefined {
-    const value = nextIn(this.#values, range, after);
-    const deletion = nextIn(this.#deletions, range, after);
-    if (value === undefined || deletion === undefined) return value ?? deletion;
-    return value[0] < deletion[0] !== range.reverse ? value : deletion;
+  changes(): IterableIterator<Change> {
+    return merged([
+      changesIn(this.#positions, (position) => this.#values.at(position)),
+      changesIn(this.#deletions, () => DELETED),
+    ]);
   }
 }
 
 type Tree = ReturnType<typeof newTree>;
 
 function newTree() {
-  return new sortedBtree.default<string, Uint8Array>(undefined, compare);
+  return new sortedBtree.default<string, number>(undefined, compare);
 }
 
 function nextIn(
   tree: Tree,
   { start, end, reverse }: TextRange,
   after: string | undefined,
-): Change | undefined {
+): readonly [key: string, position: number] | undefined {
   progressed();
   if (reverse) {
     const found = tree.nextLowerPair(after ?? end);
@@ -105,7 +119,7 @@ export function engineRange({ start, end, reverse }: TextRange): EngineRange {
 
 /** Merges the values of several layers in the order of a scan. */
 export class LayersScan {
-  readonly #layers: readonly Layer[];
+  readonly #layers: readonly ReadableLayer[];
   readonly #range: TextRange;
   /** The next entry of each layer. */
   readonly #heads: (Change | undefined)[];
@@ -113,7 +127,7 @@ export class LayersScan {
   #first: number;
 
   /** `layers` are sorted from the newest. */
-  constructor(layers: readonly Layer[], range: TextRange) {
+  constructor(layers: readonly ReadableLayer[], range: TextRange) {
     this.#layers = layers;
     this.#range = range;
     this.#heads = layers.map((layer) => layer.nextValue(range, undefined));
@@ -130,11 +144,11 @@ export class LayersScan {
     const [layers, heads, first] = [this.#layers, this.#heads, this.#first];
     let value = heads[first]?.[1];
     for (const [at, layer] of layers.entries()) {
-      if (at < first && layer.hasDeleted(key)) value = undefined;
+      if (at < first && layer.hasDeleted?.(key) === true) value = undefined;
       if (heads[at]?.[0] === key) heads[at] = layer.nextValue(this.#range, key);
     }
     this.#first = firstOf(heads, this.#range.reverse);
-    return value;
+    return value === DELETED ? undefined : value;
   }
 }
 
@@ -152,20 +166,27 @@ function firstOf(heads: readonly (Change | undefined)[], isReverse: boolean): nu
 }
 
 /** Returns each key of the layers once, sorted, with its newest change. */
-export function* changesOf(layers: readonly Layer[]): IterableIterator<Change> {
-  const heads = layers.map((layer) => layer.nextChange(EVERYTHING, undefined));
+export function changesOf(layers: readonly ReadableLayer[]): IterableIterator<Change> {
+  return merged(layers.map((layer) => layer.changes()));
+}
+
+/** Of equal keys, the first source wins. */
+function* merged(sources: readonly Iterator<Change, undefined>[]): IterableIterator<Change> {
+  const heads = sources.map((source) => source.next().value);
   for (;;) {
     const next = heads[firstOf(heads, false)];
     if (next === undefined) return;
+    progressed();
     yield next;
-    for (const [at, layer] of layers.entries()) {
-      if (heads[at]?.[0] === next[0]) heads[at] = layer.nextChange(EVERYTHING, next[0]);
+    for (const [at, source] of sources.entries()) {
+      if (heads[at]?.[0] === next[0]) heads[at] = source.next().value;
     }
   }
 }
 
-/** This character is above all bytes. */
-const EVERYTHING: TextRange = { start: "", end: "\u0100", reverse: false };
+function* changesIn(tree: Tree, valueAt: (position: number) => Uint8Array): Generator<Change> {
+  for (const [key, position] of tree.entries()) yield [key, valueAt(position)];
+}
 
 export function textOf(bytes: PassingBytes): string {
   return asBuffer(bytes).toString("latin1");

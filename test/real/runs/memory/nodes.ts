@@ -1,10 +1,11 @@
 /** Three nodes with the heap and the limit on the state that containers would give them. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createCluster } from "../../../../loadtest/cluster.ts";
 import { STATE_SHARE } from "../../../../server/node/memory-share.ts";
 import { type Cluster, PATIENCE_MS, until } from "../../support/cluster-process.ts";
 
 const MIB = 1024 * 1024;
+const SAMPLE_MS = 10;
 
 /** Node.js gives the heap half of a container's memory. Node 1 leads. */
 export async function startWithMemories(
@@ -34,7 +35,32 @@ export async function startWithMemories(
 
 /** Returns the peak since the last call. */
 export function takePeakMiB(pid: number): number {
-  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  const peak = statusMiB(pid, "VmHWM");
   writeFileSync(`/proc/${pid}/clear_refs`, "5");
-  return Math.ceil(Number(/^VmHWM:\s+(\d+)/mu.exec(status)?.[1]) / 1024);
+  return peak;
+}
+
+/**
+ * Linux counts the cached pages of the disk engine's files in the peak, although a container drops
+ * them when it needs the memory. So this takes samples of the rest, and adds the program's own
+ * files. Returns a function like `takePeakMiB`.
+ */
+export function samplePeakMiB(pid: number): () => number {
+  const programMiB = statusMiB(pid, "RssFile");
+  let peak = 0;
+  const timer = setInterval(() => {
+    // This process reaps the node, so the node cannot vanish between the two calls.
+    if (existsSync(`/proc/${pid}`)) peak = Math.max(peak, statusMiB(pid, "RssAnon"));
+    else clearInterval(timer);
+  }, SAMPLE_MS).unref();
+  return () => {
+    const taken = Math.max(peak, statusMiB(pid, "RssAnon"));
+    peak = 0;
+    return programMiB + taken;
+  };
+}
+
+function statusMiB(pid: number, field: string): number {
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  return Math.ceil(Number(new RegExp(`^${field}:\\s+(\\d+)`, "mu").exec(status)?.[1]) / 1024);
 }

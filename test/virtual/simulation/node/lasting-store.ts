@@ -1,4 +1,5 @@
 /** The persistent engine of a simulated node, composed as in server/node/kept-state.ts. */
+import assert from "node:assert/strict";
 import type { SnapshotMetadata } from "../../../../raft/index.ts";
 import { LastingEngines } from "../../../../server/kv/engines/lasting/lasting-engines.ts";
 import { type TwinDisk, TwinFiles } from "../../../../server/kv/engines/testing/twin-files.ts";
@@ -14,6 +15,8 @@ const DIRECTORY = "/engine";
 const NEAR_BYTES_MAX = 12;
 /** This is small, so that requests arrive before everything has been read. */
 const BLOCKS_AT_START = 1;
+/** This is small, so that a few commands spill a layer. */
+const LAYER_BYTES_MAX = 16_000;
 
 export interface LastingStore {
   readonly openStore: OpenStore;
@@ -39,6 +42,7 @@ export function lastingStoreOf(parts: LastingParts): LastingStore {
     files: new TwinFiles(disk, (run) => void clock.after(1, run)),
     mintMark: () => String(mint()),
     blocksAtStart: BLOCKS_AT_START,
+    spilling: { layerBytesMax: LAYER_BYTES_MAX, onFailed: assert.ifError },
     onPassedOver: () => tally.count("kept state passed over"),
     // The error is thrown from a timer, because the caller might handle it and continue. In
     // production the process ends in any case.
