@@ -136,3 +136,15 @@ test("whichever bit flips, what is read is right, or nothing is", () => {
   }
   assert.ok(refused > 100 && answered > 500, `${refused} refused, ${answered} answered`);
 });
+
+test("blocks are split whatever the length of their keys", () => {
+  for (const length of [8, 500, 949, 950, 951, 1_200]) {
+    const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
+    const keys = Array.from({ length: 300 }, (_, n) => `${100 + n}`.padEnd(length));
+    // The second part goes into a block whose range begins with such a key.
+    for (const part of [keys.slice(0, 100), keys.slice(100)]) {
+      file.load(part.map((key) => [key, bytesOf(key)] as const).values());
+    }
+    for (const key of keys) assert.deepEqual(file.get(bytesOf(key)), bytesOf(key));
+  }
+});

@@ -123,7 +123,9 @@ export class BlockMerge {
     entries: readonly Buffer[],
     byteCount: number,
   ): void {
-    const parts = Math.max(1, Math.ceil(byteCount / (BLOCK_BYTES - first.length)));
+    // A key may be longer than a block should be.
+    const roomBytes = Math.max(SHORT_BLOCK_BYTES, BLOCK_BYTES - first.length);
+    const parts = Math.max(1, Math.ceil(byteCount / roomBytes));
     const written: Block[] = [];
     let start = first;
     let from = 0;
