@@ -33,7 +33,7 @@ const SLICE_ITEMS = 250;
 export function* streamList(
   gateway: Gateway,
   { read, listing, shown, limit }: Pick<ListRequest, "read" | "listing" | "shown" | "limit">,
-  resize: (bytes: number) => boolean,
+  reserveValues: (bytes: number) => boolean,
 ): Generator<Piece, Cut | undefined> {
   const keysOnly = shown === "keys";
   let left = limit;
@@ -47,22 +47,23 @@ export function* streamList(
     }
     const query = queryOf(rest, Math.min(SLICE_ITEMS, left), LARGE_BYTES, keysOnly);
     let page: ListPage | undefined = view.list(query);
-    const bytes = roomFor(page);
-    if (!resize(bytes)) {
-      // A suspended generator keeps its variables in memory.
+    const bytes = largeBytesOf(page);
+    if (!reserveValues(bytes)) {
+      // The page has no room, and a suspended generator would keep it in memory.
       page = undefined;
-      while (!resize(bytes)) yield "no-room";
+      while (!reserveValues(bytes)) yield "no-room";
       continue;
     }
     yield* linesOf(page, keysOnly, gateway.clocks);
+    reserveValues(0);
     left -= page.items.length;
     if (page.next === undefined || left === 0) return undefined;
     rest = restFrom(page.next, rest);
   }
 }
 
-function roomFor({ items }: ListPage): number {
-  let bytes = STREAM_BYTES;
+function largeBytesOf({ items }: ListPage): number {
+  let bytes = 0;
   for (const { record } of items) {
     if (record.value.length > LARGE_BYTES) bytes += record.value.length;
   }

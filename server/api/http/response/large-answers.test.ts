@@ -242,7 +242,7 @@ type Reader = ReadableStreamDefaultReader<Uint8Array>;
 /** Returns three streamed lists of one value. The first two have begun it, and fill the room. */
 async function streamsOfLargeValue(): Promise<readonly [Reader, Reader, Reader]> {
   await put("large", "x".repeat(1_000_000));
-  const largeAnswers = { ...LIMITED, bytes: 3_000_000 };
+  const largeAnswers = { ...LIMITED, bytes: 2_000_000 };
   const logger = { error: (_fields: object, message: string) => assert.fail(message) };
   app = createApp({ gateway, clock, logger, version: "0.0.0", largeAnswers });
   const open = async (): Promise<Reader> => {
@@ -288,4 +288,21 @@ test("a streamed list takes the room of a client that has stopped reading", asyn
   assert.equal(JSON.parse(line).value, "x".repeat(1_000_000));
   await assert.rejects(play(restOf(second)), /given up/u);
   await play(restOf(first));
+});
+
+test("the values of streamed lists take no room from other answers", async () => {
+  const [first, second] = await streamsOfLargeValue();
+  clock.advance(LIMITED.patienceMs);
+  assert.equal((await get("/large")).status, 200);
+  await play(Promise.all([restOf(first), restOf(second)]));
+});
+
+test("streamed lists take turns with their large values", async () => {
+  await put("later", "y".repeat(1_000_000));
+  const [first, , third] = await streamsOfLargeValue();
+  const waiting = third.read().then(() => "third");
+  const rest = restOf(first).then(() => "first");
+  for (let pass = 0; pass < 200; pass += 1) await play(Promise.resolve());
+  clock.advance(100);
+  assert.equal((await play(Promise.race([rest, waiting])))[0], "third");
 });

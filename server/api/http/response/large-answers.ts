@@ -7,8 +7,8 @@
  *   until they are sent.
  * - If there is no room, the answer with the longest waiting time for its client is ended, if that
  *   time was not short. Otherwise the new answer is refused.
- * - An answer that grows after its start cannot be refused. It waits for room, and only displaces
- *   answers whose clients have stopped reading.
+ * - A stream meets large values when it cannot be refused any more. Such values have as much room
+ *   again. Streams take turns in it, and only displace those whose clients have stopped reading.
  * - A client that reads nothing at all is closed by the server's timeout (http-server.ts).
  */
 
@@ -64,6 +64,8 @@ export class LargeAnswers {
   readonly #work: SlicedWork;
   readonly #limits: LargeAnswerLimits;
   readonly #underWay = new Set<LargeAnswer>();
+  /** The bytes that streams hold or wait for, in the order of their turns. */
+  readonly #valuesOfStreams = new Map<LargeAnswer, number>();
 
   constructor(clock: Clock, work: SlicedWork, limits = LARGE_ANSWER_LIMITS) {
     this.#clock = clock;
@@ -83,13 +85,14 @@ export class LargeAnswers {
     habits: Habits = {},
   ): LargeAnswer | RequestRefusal {
     while (!this.#hasRoom(kind, bytes)) {
-      const slowest = this.#slowest(kind, "waitedMs");
+      const slowest = this.#slowest(kind);
       if (slowest === undefined) return noRoom(kind);
       slowest.giveUp();
     }
     const { ended, pauseMs } = habits;
     const over = (): void => {
       this.#underWay.delete(answer);
+      this.#valuesOfStreams.delete(answer);
       ended?.();
     };
     const kept = { ended: over, pauseMs };
@@ -98,17 +101,25 @@ export class LargeAnswers {
     return answer;
   }
 
-  /** Changes the room of an answer. After `false` the answer has no room, and may hold nothing. */
-  resize(answer: LargeAnswer, bytes: number): boolean {
-    const grows = bytes > answer.bytes;
-    answer.bytes = 0;
-    while (grows && !this.#hasRoom("value", bytes)) {
-      const stalled = this.#slowest("value", "stalledMs");
-      if (stalled === undefined) return false;
-      stalled.giveUp();
+  /**
+   * Puts a stream in line for `bytes` of large values, and returns whether its turn has come. A
+   * repeated call keeps the place in the line, and 0 bytes give it up.
+   */
+  reserveValues(stream: LargeAnswer, bytes: number): boolean {
+    const line = this.#valuesOfStreams;
+    if (line.get(stream) !== bytes) line.delete(stream);
+    if (bytes === 0) return true;
+    line.set(stream, bytes);
+    let held = 0;
+    let stalled: LargeAnswer | undefined;
+    for (const [answer, wanted] of line) {
+      if (held > 0 && held + wanted > this.#limits.bytes) break;
+      if (answer === stream) return true;
+      if (answer.stalledMs >= this.#limits.patienceMs) stalled ??= answer;
+      held += wanted;
     }
-    answer.bytes = bytes;
-    return true;
+    stalled?.giveUp();
+    return stalled !== undefined && this.reserveValues(stream, bytes);
   }
 
   #hasRoom(kind: Kind, bytes: number): boolean {
@@ -128,13 +139,13 @@ export class LargeAnswers {
    * Returns the answer that has waited longest for its client, among those whose end would free
    * room.
    */
-  #slowest(kind: Kind, measure: "waitedMs" | "stalledMs"): LargeAnswer | undefined {
+  #slowest(kind: Kind): LargeAnswer | undefined {
     if (kind === "backup") return undefined;
     let slowest: LargeAnswer | undefined;
     let longestMs = this.#limits.patienceMs;
     for (const answer of this.#underWay) {
-      const waitedMs = answer[measure];
-      if (waitedMs < longestMs || answer.bytes === 0) continue;
+      const { waitedMs } = answer;
+      if (waitedMs < longestMs || answer.kind === "backup") continue;
       if (kind === "list" && answer.kind !== "list") continue;
       slowest = answer;
       longestMs = waitedMs;
@@ -165,8 +176,7 @@ function noRoom(kind: Kind): RequestRefusal {
 
 export class LargeAnswer {
   readonly kind: Kind;
-  /** The reserved room, which only `LargeAnswers.resize` changes. */
-  bytes: number;
+  readonly bytes: number;
   readonly #request: RequestView;
   readonly #clock: Clock;
   readonly #work: SlicedWork;
