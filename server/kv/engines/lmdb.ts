@@ -16,6 +16,7 @@ import {
   read as readFile,
   rmSync,
   statSync,
+  writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
@@ -30,6 +31,7 @@ export interface Lmdb {
 
 const clock = new SystemClock();
 const FILE = "data.mdb";
+const LOCK_BYTES = 16 * 1024;
 /**
  * Keys are read in random order, so reading the surrounding pages would only displace others. The
  * types of the package lack this option.
@@ -48,6 +50,9 @@ class LmdbMap implements DiskMap {
   constructor({ open }: Lmdb, directory: string) {
     mkdirSync(directory, { recursive: true });
     this.#path = join(directory, FILE);
+    // LMDB would map a lock file without blocks, which crashes the process on a full disk.
+    const lock = `${this.#path}-lock`;
+    if (!existsSync(lock)) writeFileSync(lock, Buffer.alloc(LOCK_BYTES));
     this.#database = open<Buffer, Buffer>({
       path: this.#path,
       keyEncoding: "binary",

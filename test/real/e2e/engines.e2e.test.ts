@@ -163,3 +163,17 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
   assert.equal(file.get(Buffer.from("key 000007"))?.length, 90);
   file.close();
 });
+
+test("opening a new file of the disk engine on a full disk is an error, not a crash", (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "raft-kv-full-"));
+  const disk = RamDisk.mount(join(directory, "disk"), 1);
+  context.after(() => {
+    disk?.unmount();
+    rmSync(directory, { recursive: true, force: true });
+  });
+  if (disk === undefined) return context.skip("this machine does not permit mounting a tmpfs");
+  const choice = chooseEngine("disk", disk.path);
+  assert.ok(choice.kind === "lasting");
+  disk.fill();
+  assert.throws(() => choice.files.open(1), /ENOSPC/u);
+});

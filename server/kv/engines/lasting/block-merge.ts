@@ -19,6 +19,8 @@ const SHORT_BLOCK_BYTES = BLOCK_BYTES / 4;
 const NEAR_BYTES_MAX = 1_300;
 /** After many deletions, this many empty blocks are joined at a time. */
 const JOINED_MAX = 50;
+/** A long key counts as several changes, because it takes pages of memory until it is written. */
+const KEY_BYTES_PER_CHANGE = 128;
 
 export interface BlockSource {
   blockOf(key: Buffer): Block;
@@ -87,7 +89,7 @@ export class BlockMerge {
   #change(block: Block, entries: Buffer[], countMax: number): number {
     let at = 0;
     let count = 0;
-    for (; count < countMax && this.#next !== undefined; count += 1) {
+    while (count < countMax && this.#next !== undefined) {
       const [text, value] = this.#next;
       const key = bytesOf(text);
       if (!block.isBeforeEnd(key)) break;
@@ -98,6 +100,7 @@ export class BlockMerge {
         at += 1;
       }
       if (value !== DELETED) entries.push(encodeEntry(key, this.#placed(value)));
+      count += 1 + Math.floor(key.length / KEY_BYTES_PER_CHANGE);
       this.#pass();
     }
     for (; at < block.count; at += 1) entries.push(block.entryAt(at));
@@ -161,7 +164,10 @@ export class BlockMerge {
 
   #pass(): void {
     const next = this.#changes.next();
+    const before = this.#next;
     this.#next = next.done === true ? undefined : next.value;
+    if (before === undefined || this.#next === undefined) return;
+    assert(before[0] < this.#next[0], "the changes of a merge are sorted");
   }
 }
 

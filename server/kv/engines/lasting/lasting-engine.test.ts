@@ -9,6 +9,9 @@ import { LastingEngine, type Spilling } from "./lasting-engine.ts";
 import { bytesOf, DELETED, Layer, textOf } from "./layer.ts";
 import { SpilledLayer } from "./spilled-layer.ts";
 
+/** The last change of a checkpoint sorts after all others. */
+const LAST = ["\xff".repeat(1_300), DELETED] as const;
+
 function spillingTo(files: TwinFiles, layerBytesMax: number): Spilling {
   const open = (): SpilledLayer => {
     const number = Math.max(...files.numbers) + 1;
@@ -52,7 +55,7 @@ class BusyEngine extends LastingEngine {
     this.#isAbsorbing = true;
     this.absorb(
       closed,
-      ["last", DELETED],
+      LAST,
       () => false,
       (error) => {
         assert.equal(error, undefined);
@@ -203,7 +206,7 @@ test("a temporary file is removed after its checkpoint, or with its engine", () 
   const closed = engine.beginKeeping();
   engine.put(bytesOf("later"), Buffer.alloc(1_000));
   assert.deepEqual(files.numbers, [1, 2, 3]);
-  engine.absorb(closed, ["last", DELETED], () => false, assert.ifError);
+  engine.absorb(closed, LAST, () => false, assert.ifError);
   assert.deepEqual([files.numbers, keysIn(engine)], [[1, 3], KEYS]);
   engine.close();
   assert.deepEqual(files.numbers, [1]);
@@ -223,4 +226,14 @@ test("changes stay in memory while the disk is too full to spill them", (context
   for (const key of KEYS.slice(50)) engine.put(bytesOf(key), bytesOf(""));
   assert.deepEqual(keysIn(engine), KEYS);
   assert.equal(engine.beginKeeping()[0]?.byteCount, 0);
+});
+
+test("a scan does not pass over spilled keys that came and went", (context) => {
+  const files = new TwinFiles(new TwinDisk(), (run) => run());
+  const file = new BlockFile(files.open(1), assert.ifError);
+  const engine = new LastingEngine(file, true, () => {}, spillingTo(files, 1));
+  for (const key of KEYS) engine.put(bytesOf(key), bytesOf(""));
+  for (const key of KEYS.slice(0, -1)) engine.delete(bytesOf(key));
+  const looks = context.mock.method(SpilledLayer.prototype, "nextValue");
+  assert.deepEqual([keysIn(engine), looks.mock.callCount()], [KEYS.slice(-1), 2]);
 });

@@ -37,7 +37,7 @@ export interface Spilling {
   /** The size at which the newest layer leaves the memory. */
   readonly layerBytesMax: number;
   readonly open: () => SpilledLayer;
-  /** The layer stays in memory until it has grown as much again. */
+  /** Called if the disk takes no layer. The next attempt follows after another `layerBytesMax`. */
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -106,7 +106,7 @@ export class LastingEngine implements Engine {
       }
     };
     this.#file.scan(left === whole ? range : engineRange(left), (key, value) => {
-      if (written.next === undefined && !hasDeletions && passed <= 0) return visit(key, value);
+      if (written.next === undefined && !hasDeletions) return visit(key, value);
       const text = textOf(key);
       for (let { next } = written; goesOn && next !== undefined; { next } = written) {
         if (whole.reverse ? next < text : next > text) break;
@@ -124,7 +124,7 @@ export class LastingEngine implements Engine {
 
   /** Whether a key of the file was deleted since, so it has no value in any layer. */
   #hasDeleted(key: string): boolean {
-    return this.#layers.some((layer) => layer.hasDeleted?.(key));
+    return this.#layers.some((layer) => layer.hasDeleted(key));
   }
 
   close(): void {

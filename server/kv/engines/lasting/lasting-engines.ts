@@ -278,17 +278,21 @@ export class LastingEngines {
   #spilledLayerOf(engineNumber: number): SpilledLayer {
     this.#newest += 1;
     const number = this.#newest;
-    const remove = (): void => this.#options.files.remove(number);
+    const { files } = this.#options;
+    const remove = (): void => files.remove(number);
+    let map: DiskMap | undefined;
     try {
-      return new SpilledLayer(this.#fileOf(engineNumber, number), remove);
+      map = files.open(number);
+      return new SpilledLayer(this.#fileOf(engineNumber, map), remove);
     } catch (error) {
+      map?.close();
       remove();
       throw error;
     }
   }
 
-  #fileOf(number: number, fileNumber = number): BlockFile {
-    return new BlockFile(this.#options.files.open(fileNumber), (error) => {
+  #fileOf(number: number, map: DiskMap = this.#options.files.open(number)): BlockFile {
+    return new BlockFile(map, (error) => {
       // Until then, other processes ignore it.
       if (this.#current?.number !== number) return;
       this.#remove(number);

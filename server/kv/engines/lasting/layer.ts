@@ -18,12 +18,13 @@ export type Change = readonly [key: string, value: Uint8Array];
 /** The overhead of an entry. */
 const OVERHEAD_BYTES = 100;
 
+/** Deletions are stored separately, so that scans of a range do not have to skip them. */
 export interface ReadableLayer {
-  /** The approximate size in memory, or before it was spilled. Each write of a key counts. */
+  /** The approximate size that the changes have, or had, in memory. Each write of a key counts. */
   readonly byteCount: number;
-  /** Only in a layer whose `nextValue` skips deletions instead of returning `DELETED`. */
-  readonly hasDeletions?: boolean;
-  hasDeleted?(key: string): boolean;
+  readonly hasDeletions: boolean;
+  /** Only for a key that has no value in this layer. */
+  hasDeleted(key: string): boolean;
   get(key: string): Uint8Array | undefined;
   /** Returns the next value in the direction of the scan, or the first one without `after`. */
   nextValue(range: TextRange, after: string | undefined): Change | undefined;
@@ -33,7 +34,6 @@ export interface ReadableLayer {
   release?(): void;
 }
 
-/** Deletions are stored separately, so that scans of a range do not have to skip them. */
 export class Layer implements ReadableLayer {
   readonly #deletions = newTree();
   readonly #positions = newTree();
@@ -144,11 +144,11 @@ export class LayersScan {
     const [layers, heads, first] = [this.#layers, this.#heads, this.#first];
     let value = heads[first]?.[1];
     for (const [at, layer] of layers.entries()) {
-      if (at < first && layer.hasDeleted?.(key) === true) value = undefined;
+      if (at < first && layer.hasDeleted(key)) value = undefined;
       if (heads[at]?.[0] === key) heads[at] = layer.nextValue(this.#range, key);
     }
     this.#first = firstOf(heads, this.#range.reverse);
-    return value === DELETED ? undefined : value;
+    return value;
   }
 }
 
@@ -171,7 +171,7 @@ export function changesOf(layers: readonly ReadableLayer[]): IterableIterator<Ch
 }
 
 /** Of equal keys, the first source wins. */
-function* merged(sources: readonly Iterator<Change, undefined>[]): IterableIterator<Change> {
+export function* merged(sources: readonly Iterator<Change, undefined>[]): IterableIterator<Change> {
   const heads = sources.map((source) => source.next().value);
   for (;;) {
     const next = heads[firstOf(heads, false)];

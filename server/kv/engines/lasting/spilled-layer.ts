@@ -3,7 +3,8 @@
  * own file must not get those changes before a checkpoint. No later process reads this file, so it
  * is never flushed.
  *
- * A deletion is stored as an empty value, and every other value has one more byte in front.
+ *     16 | key     the value
+ *     17 | key     nothing: the key was deleted, unless it has a value again
  */
 import type { BlockFile } from "./block-file.ts";
 import {
@@ -11,21 +12,22 @@ import {
   type Change,
   DELETED,
   engineRange,
+  merged,
   type ReadableLayer,
   type TextRange,
   textOf,
 } from "./layer.ts";
 
-const EMPTY = Buffer.alloc(0);
-const IN_FRONT = Buffer.of(1);
+/** Behind these bytes, recent-blocks.ts still tells the kinds of keys apart. */
+const [VALUES, DELETIONS, END] = ["\x10", "\x11", "\x12"];
+const NOTHING = Buffer.alloc(0);
 const BYTES_PER_READ = 16 * 1024;
-/** Its end is longer than any key. */
-const EVERYTHING: TextRange = { start: "", end: "\xff".repeat(2_000), reverse: false };
 
 export class SpilledLayer implements ReadableLayer {
   readonly #file: BlockFile;
   readonly #removeFile: () => void;
   #byteCount = 0;
+  #hasDeletions = false;
 
   constructor(file: BlockFile, removeFile: () => void) {
     this.#file = file;
@@ -36,28 +38,33 @@ export class SpilledLayer implements ReadableLayer {
     return this.#byteCount;
   }
 
-  /** Takes over the changes of a newer layer. After an error, it may have some of them. */
+  get hasDeletions(): boolean {
+    return this.#hasDeletions;
+  }
+
+  /** Takes over the changes of a newer layer. After an error, the file may have some of them. */
   add(layer: ReadableLayer): void {
-    this.#file.load(stored(layer.changes()));
+    this.#hasDeletions ||= layer.hasDeletions;
+    this.#file.load(entriesOf(layer));
     this.#byteCount += layer.byteCount;
   }
 
   get(key: string): Uint8Array | undefined {
-    const value = this.#file.get(bytesOf(key));
-    return value && original(value);
+    return this.#file.get(bytesOf(VALUES + key)) ?? (this.hasDeleted(key) ? DELETED : undefined);
   }
 
-  nextValue(range: TextRange, after: string | undefined): Change | undefined {
-    return this.#read(range, after, 0)[0];
+  hasDeleted(key: string): boolean {
+    return this.#hasDeletions && this.#file.get(bytesOf(DELETIONS + key)) !== undefined;
   }
 
-  *changes(): IterableIterator<Change> {
-    let after: string | undefined;
-    do {
-      const changes = this.#read(EVERYTHING, after, BYTES_PER_READ);
-      yield* changes;
-      after = changes.at(-1)?.[0];
-    } while (after !== undefined);
+  nextValue({ start, end, reverse }: TextRange, after: string | undefined): Change | undefined {
+    const from = after === undefined || reverse ? start : `${after}\0`;
+    const to = after !== undefined && reverse ? after : end;
+    return this.#read({ start: VALUES + from, end: VALUES + to, reverse }, 0)[0];
+  }
+
+  changes(): IterableIterator<Change> {
+    return merged([this.#changesIn(VALUES, DELETIONS), this.#changesIn(DELETIONS, END)]);
   }
 
   release(): void {
@@ -65,30 +72,34 @@ export class SpilledLayer implements ReadableLayer {
     this.#removeFile();
   }
 
-  /** Returns the next changes, up to the one that reaches `bytesMax`. */
-  #read(range: TextRange, after: string | undefined, bytesMax: number): readonly Change[] {
-    const changes: Change[] = [];
+  *#changesIn(prefix: string, end: string): IterableIterator<Change> {
+    for (let start = prefix; ; ) {
+      const entries = this.#read({ start, end, reverse: false }, BYTES_PER_READ);
+      const last = entries.at(-1);
+      if (last === undefined) return;
+      for (const [key, value] of entries) yield [key, prefix === VALUES ? value : DELETED];
+      start = `${prefix}${last[0]}\0`;
+    }
+  }
+
+  /** Returns entries without their prefix, up to the one that reaches `bytesMax`. */
+  #read(range: TextRange, bytesMax: number): readonly Change[] {
+    const entries: Change[] = [];
     let byteCount = 0;
-    this.#file.scan(engineRange(restOf(range, after)), (key, value) => {
-      changes.push([textOf(key), original(value)]);
+    this.#file.scan(engineRange(range), (key, value) => {
+      entries.push([textOf(key.subarray(1)), value]);
       byteCount += key.length + value.length;
       return byteCount < bytesMax;
     });
-    return changes;
+    return entries;
   }
 }
 
-function restOf(range: TextRange, after: string | undefined): TextRange {
-  if (after === undefined) return range;
-  return range.reverse ? { ...range, end: after } : { ...range, start: `${after}\0` };
-}
-
-function* stored(changes: Iterable<Change>): IterableIterator<Change> {
-  for (const [key, value] of changes) {
-    yield [key, value === DELETED ? EMPTY : Buffer.concat([IN_FRONT, value])];
+function* entriesOf(layer: ReadableLayer): IterableIterator<Change> {
+  const deleted: string[] = [];
+  for (const [key, value] of layer.changes()) {
+    if (value === DELETED) deleted.push(key);
+    yield [VALUES + key, value];
   }
-}
-
-function original(value: Uint8Array): Uint8Array {
-  return value.length === 0 ? DELETED : value.subarray(IN_FRONT.length);
+  for (const key of deleted) yield [DELETIONS + key, NOTHING];
 }
