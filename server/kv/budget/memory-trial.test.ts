@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Step } from "../command/operation.ts";
 import { encodeRun } from "../command/wide-command.ts";
+import { DraftStore } from "../draft/draft-store.ts";
 import { LEVEL_6, LEVEL_7 } from "../feature-level.ts";
+import { encodePut } from "../index.ts";
 import { KvStateMachine } from "../kv-state-machine.ts";
 import type { KvReader } from "../store/reader.ts";
 import { LogWriter } from "../testing/entries.ts";
@@ -54,4 +56,22 @@ test("A script is stopped when its effects are too large for the smallest member
   assert.equal(draft.isFull, false);
   draft.do(pushing(5));
   assert.deepEqual(draft.meter?.stop, { limit: "memory", most: 12 * MIB });
+});
+
+test("A range delete stops collecting keys at the memory of the smallest member", (context) => {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(LEVEL_7);
+  const value = Buffer.of(1);
+  const plain = { condition: { kind: "none" }, session: undefined, wantPrevious: false } as const;
+  for (let at = 0; at < 300; at += 1) {
+    log.apply(encodePut({ key: `${at}`.padEnd(1_000), value, type: "binary", ...plain }));
+  }
+  const draft = log.machine.reader.draft(0, 0, 0, true, SMALL);
+  assert.ok(draft.meter !== undefined);
+  draft.meter.heldBytesMax = 200_000;
+  const collected = context.mock.method(DraftStore.prototype, "expectRemoved");
+  const operation = { kind: "delete-range", start: "", end: undefined, limit: 300 } as const;
+  draft.do({ kind: "operation", operation });
+  assert.deepEqual(draft.meter.stop, { limit: "memory", most: 200_000 });
+  assert.deepEqual([draft.isFull, collected.mock.callCount()], [true, 101]);
 });

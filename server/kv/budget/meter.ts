@@ -149,6 +149,11 @@ export class Meter {
     if (this.#heldBytes > most) this.#end({ limit: "memory", most });
   }
 
+  /** If the coming changes cannot fit, a scan ends at once, and the command at its next change. */
+  expectHeld(bytes: number): void {
+    if (this.#heldBytes + bytes > this.heldBytesMax) this.hold(Number.POSITIVE_INFINITY);
+  }
+
   /** Stops a command before it collects more elements than it may change. */
   expect(count: number): void {
     const [amount, most] = [this.#elements + count, this.budget.elementsMax];

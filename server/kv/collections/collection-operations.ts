@@ -184,6 +184,7 @@ export class CollectionOperations {
     if (isAll && wanted > most) return TOO_MANY;
     if (isAnswered && wanted > 0 && !budget.canTell) return TOO_LARGE;
     let isCut = false;
+    let nameBytes = 0;
     visitPicked(
       elements,
       head,
@@ -191,6 +192,10 @@ export class CollectionOperations {
       this.#budget.limits,
       isAnswered ? shows : "names",
       (element) => {
+        if (!isAnswered && !isByName) {
+          nameBytes += element?.name.length ?? 0;
+          elements.expectRemoved?.(nameBytes);
+        }
         const isLast = found.length === most && !budget.isWhole;
         isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, budget.canTell));
         return !isCut && found.push(isAnswered ? element && keptValue(element) : element) > 0;

@@ -5,6 +5,7 @@
 import type { OperationResult } from "../answers/result.ts";
 import type { CopyOperation } from "../command/operation.ts";
 import { type ByteRange, copyOf, isSameKey } from "../store/byte-range.ts";
+import { keysToRemove } from "../store/keys-to-remove.ts";
 import {
   countByScan,
   type KeyRange,
@@ -52,13 +53,7 @@ export class WholeKeys {
     revision: number,
     by: Removal,
   ): { readonly deleted: number; readonly isMore: boolean } {
-    const keys: ByteRange[] = [];
-    let isMore = false;
-    this.#collections.heads.scan({ start, end }, ({ key }) => {
-      isMore = keys.length >= limit;
-      if (!isMore) keys.push(copyOf(key));
-      return !isMore;
-    });
+    const { keys, isMore } = keysToRemove(this.#collections.heads, { start, end }, limit);
     for (const key of keys) this.remove(key, revision, by);
     return { deleted: keys.length, isMore };
   }

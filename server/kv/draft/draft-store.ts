@@ -286,6 +286,10 @@ export class DraftStore implements LoadedStore {
     return this.#lastChange;
   }
 
+  expectRemoved(nameBytes: number): void {
+    this.meter?.expectHeld(2 * nameBytes);
+  }
+
   #change(
     key: ByteRange,
     change: DraftChange,

@@ -159,6 +159,8 @@ export interface RecordStore extends RecordView {
 
   /** So many elements are about to change. An overlay stops a command that cannot do that. */
   expect?(count: number): void;
+  /** Names of this total size were collected for removal. An overlay may lack the memory. */
+  expectRemoved?(nameBytes: number): void;
 
   /** An overlay meters a `find` that the caller skips, since the counts are part of the log. */
   chargeFind?(): void;

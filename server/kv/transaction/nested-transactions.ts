@@ -58,6 +58,9 @@ interface Left extends KeysLeft {
   readonly attached: Map<Int64, number>;
 }
 
+/** The keys of a whole range may not fit into memory. */
+const DELETED_AT_ONCE = 1_000;
+
 interface NestedSpent {
   /** The number of keys that were examined, written or deleted. */
   readonly keys: number;
@@ -295,23 +298,23 @@ export class NestedTransactions {
     revision: number,
     { wallMs: time, author: principal }: Moment,
   ): NestedResult {
-    const found: ByteRange[] = [];
     const previous: KeyedRecord[] = [];
-    visit(this.#records, keys, (record) => {
-      // Copies the key, because the next steps write.
-      found.push(copyOf(record.key));
-      if (wantPrevious) previous.push(keptItem(record));
-      return true;
-    });
-    for (const key of found) {
-      this.#records.remove(key, revision, { cause: "write", time, principal });
+    let deleted = 0;
+    for (let rest: Keys | undefined = keys; rest !== undefined; ) {
+      const found: ByteRange[] = [];
+      visit(this.#records, rest, (record) => {
+        if (wantPrevious) previous.push(keptItem(record));
+        // Copies the key, because the next steps write.
+        return found.push(copyOf(record.key)) < DELETED_AT_ONCE;
+      });
+      for (const key of found) {
+        this.#records.remove(key, revision, { cause: "write", time, principal });
+      }
+      deleted += found.length;
+      const start = found[DELETED_AT_ONCE - 1];
+      rest = start === undefined ? undefined : { ...keys, start };
     }
-    return {
-      kind: "deleted",
-      revision: this.#records.revision,
-      deleted: found.length,
-      previous,
-    };
+    return { kind: "deleted", revision: this.#records.revision, deleted, previous };
   }
 
   #read({ keys, revision, limit, wants }: NestedRead): NestedResult {

@@ -27,15 +27,9 @@ import type {
   SetRangeOperation,
 } from "../command/operation.ts";
 import { rowOf } from "../operations/table.ts";
-import {
-  type ByteRange,
-  copyOf,
-  copyRange,
-  rangeOf,
-  textOf,
-  wholeOf,
-} from "../store/byte-range.ts";
+import { type ByteRange, copyRange, rangeOf, textOf, wholeOf } from "../store/byte-range.ts";
 import { nameOf } from "../store/database.ts";
+import { keysToRemove } from "../store/keys-to-remove.ts";
 import type { ValueType } from "../store/record.ts";
 import type { KeyedRecord, RecordStore, Removal, StoredRecord } from "../store/record-store.ts";
 import type { Budget } from "./budget.ts";
@@ -151,14 +145,7 @@ export class ValueOperations {
 
   deleteRange(operation: DeleteRangeOperation<ByteRange>, revision: number): OperationResult {
     const limit = Math.min(operation.limit, this.#left.limits.keysMax);
-    const keys: ByteRange[] = [];
-    let isMore = false;
-    this.#records.scan(operation, ({ key }) => {
-      isMore = keys.length === limit;
-      // Copies the key, because the next steps write.
-      if (!isMore) keys.push(copyOf(key));
-      return !isMore;
-    });
+    let { keys, isMore } = keysToRemove(this.#records, operation, limit);
     for (const key of keys) this.#remove(key, revision);
     let deleted = keys.length;
     if (operation.withCollections === true && !isMore) {

@@ -1,5 +1,7 @@
 /** The worst requests of `npm run long -- memory`, through a follower of 512 MiB. */
 import assert from "node:assert/strict";
+import { watch } from "node:fs";
+import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { VALUE_BYTES } from "../runs/memory/attempt.ts";
 import { startWithMemories, takePeakMiB } from "../runs/memory/nodes.ts";
@@ -59,6 +61,31 @@ test("Unread lists of large values do not exhaust a node", { skip }, async (cont
   await Promise.allSettled(unread.map((answer) => answer.body?.cancel()));
   const peak = takePeakMiB(cluster.process(1).pid);
   assert.ok(peak <= 512, `${peak} MiB`);
+});
+
+test("A small disk node spills a large command, which survives kill -9", async (context) => {
+  const cluster = await startWithMemories(serverScript(), [512], TIMEOUT_MS, "disk");
+  context.after(() => cluster.dispose());
+  const node = cluster.node(1);
+  const names = new Set<string | null>();
+  const watcher = watch(join(node.directory, "engine"), (_event, name) => names.add(name));
+  context.after(() => watcher.close());
+  const ask = async (words: string[]): Promise<string | undefined> => {
+    const { text, reply } = await send(node, requestOf([words]), 100);
+    return text || reply.split("\r", 1)[0];
+  };
+  const keys = Array.from({ length: 7_001 }, (_, at) => `${at}`.padEnd(1_000));
+  for (let from = 0; from < keys.length; from += 1_000) {
+    const pairs = keys.slice(from, from + 1_000).flatMap((key) => [key, key]);
+    assert.equal(await ask(["mset", ...pairs]), "+OK");
+  }
+  assert.equal(await ask(["del", ...keys.slice(1)]), ":7000");
+  const what = "the engine has created a temporary file";
+  await until({ what, limitMs: PATIENCE_MS }, async () => names.has("2") || undefined);
+  await cluster.endAll("SIGKILL");
+  cluster.start(1, [], ["--max-old-space-size=256"]);
+  await cluster.settled(3 * TIMEOUT_MS);
+  assert.equal(await ask(["dbsize"]), ":1");
 });
 
 for (const leaderMiB of [512, 2048]) {

@@ -1,4 +1,4 @@
-/** Three nodes with the heap and the limit on the state that containers would give them. */
+/** Nodes with the heap and the limit on the state that containers would give them. */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createCluster } from "../../../../loadtest/cluster.ts";
 import { STATE_SHARE } from "../../../../server/node/memory-share.ts";
@@ -17,7 +17,7 @@ export async function startWithMemories(
   const stateBytes = Math.floor(Math.min(...memories) * MIB * STATE_SHARE);
   const flags = ["--state-bytes-max", `${stateBytes}`, "--election-timeout-ms", "2000"];
   flags.push("--request-timeout-ms", `${timeoutMs}`, "--engine", engine);
-  const options = { script, nodes: 3, etcd: true, flags, nodeFlags: [] };
+  const options = { script, nodes: memories.length, etcd: true, flags, nodeFlags: [] };
   // As in the image (Dockerfile).
   Object.assign(process.env, { MALLOC_MMAP_THRESHOLD_: MIB, MALLOC_TRIM_THRESHOLD_: 8 * MIB });
   const cluster = await createCluster(options);

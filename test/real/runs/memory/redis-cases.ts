@@ -62,6 +62,13 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     ],
     writes: ["mset {k# w}", "del {k#}", "unlink {k#}", "pfadd d {#}", "pfmerge d {d#}", "flushdb"],
   },
+  "long-keys": {
+    fill: lettered(10, "mset {6000:@#$K v}"),
+    check: "dbsize",
+    times: [1],
+    reads: ["keys *"],
+    writes: ["flushdb"],
+  },
   hash: {
     fill: ["hset k {f# v}", ...BALLAST],
     check: "hlen k",
