@@ -44,8 +44,8 @@ test("a log entry raises the level to 6 only with the meaning of release 0.3.0",
   for (const stored of OTHERS) assert.throws(() => applyStored(stored), REFUSAL);
 });
 
-test("the provisional level 7 is refused with any other meaning than that of this build", () => {
-  const own = swapProvisional(LEVEL_7);
+test("level 7 is refused with any other meaning than its final one", () => {
+  const own = 705;
   assert.equal(swapProvisional(own), LEVEL_7);
   for (const stored of [own - 1, own + 1, LEVEL_7]) {
     const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_7);

@@ -5,10 +5,7 @@ import { UnsupportedFeatureLevelError } from "./errors.ts";
 /** The level of release 0.3.0. Its meaning is final, including what the meter counts. */
 export const LEVEL_6 = 6;
 
-/**
- * The newest level, which no release has yet. Whoever changes its meaning raises its number in
- * storage/encoding/provisional-level.ts.
- */
+/** The newest level. Its meaning is final, too. */
 export const LEVEL_7 = 7;
 
 /** Throws unless a build that knows the levels up to `known` can use data of this level. */

@@ -6,7 +6,7 @@
 const MEANINGS: ReadonlyMap<number, number> = new Map([
   // Final: release 0.3.0 stores and sends this number.
   [6, 612],
-  // Raise it by one with each change of what level 7 means.
+  // Final, too. A new level begins at 801, and its number rises with each change of its meaning.
   [7, 705],
 ]);
 
