@@ -70,7 +70,7 @@ export function chooseStore({ config, storage, log, fail }: StoreContext): Chose
     spilling: {
       layerBytesMax: UNSAVED_BYTES_MAX,
       onFailed: (error) => {
-        log.warn({ directory, error: String(error) }, "could not move unsaved changes to the disk");
+        log.warn({ directory, error: String(error) }, "could not save the state");
       },
     },
     onPassedOver: (reason) => {

@@ -121,8 +121,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/engines/lasting/lasting-engines.ts",
-        find: "file.absorbSync(kept.changes.values());",
-        replace: "file.absorbSync(kept.changes.slice(0, -1).values());",
+        find: "file.absorbSync(changes.values())",
+        replace: "file.absorbSync(changes.slice(0, -1).values())",
       },
     ],
     finders: [LASTING, simulation()],
