@@ -61,6 +61,11 @@ export interface ClusterNode {
   readonly directory: string;
 }
 
+interface Answer {
+  readonly isOk: boolean;
+  readonly body: unknown;
+}
+
 /** How many ports a node needs, with one for a proxy. */
 const PORTS = 5;
 const STATUS_TIMEOUT_MS = 500;
@@ -109,6 +114,7 @@ export class Cluster {
   /** The processes that were told, or are expected, to end. */
   readonly #wasAsked = new WeakSet<ServiceProcess>();
   readonly #dispose = (): void => this.dispose();
+  #hasSettled = false;
 
   constructor(options: ClusterOptions, nodes: readonly ClusterNode[], directory: string) {
     this.#options = options;
@@ -227,18 +233,21 @@ export class Cluster {
 
   /** Returns the node's status, or undefined if it does not answer. */
   async status(id: number): Promise<StatusResponse | undefined> {
-    let answer: unknown;
+    const answer = await this.#get(id, "/v1/status");
+    return answer && statusResponseSchema.parse(answer.body);
+  }
+
+  async #get(id: number, path: string): Promise<Answer | undefined> {
     try {
-      const response = await fetch(`${this.urlOf(id)}/v1/status`, {
+      const response = await fetch(`${this.urlOf(id)}${path}`, {
         signal: AbortSignal.timeout(STATUS_TIMEOUT_MS),
       });
-      answer = await response.json();
+      return { isOk: response.ok, body: await response.json() };
     } catch (error) {
       const cause = error instanceof Error ? (error.cause ?? error) : error;
       this.#silences.set(id, String(cause));
       return undefined;
     }
-    return statusResponseSchema.parse(answer);
   }
 
   /** Waits for a leader that a majority of all nodes follows, including itself. */
@@ -259,25 +268,36 @@ export class Cluster {
     });
   }
 
-  /** Waits until every running node follows the leader, so that all of them can serve requests. */
+  /**
+   * Waits until every running node follows the leader, so that all of them can serve requests. In a
+   * new cluster they must also be ready, because a late founder has no vote until it has caught up.
+   */
   async settled(limitMs = START_LIMIT_MS): Promise<StatusResponse> {
-    const patience = { what: "every node follows the leader", limitMs, everyMs: ASK_EVERY_MS };
-    let statuses: readonly (StatusResponse | undefined)[] = [];
+    const what = this.#hasSettled ? "every node follows the leader" : "every founder is ready";
+    const patience = { what, limitMs, everyMs: ASK_EVERY_MS };
     try {
       return await until(patience, async () => {
         const leader = await this.leader(limitMs);
-        statuses = await Promise.all(this.running.map(({ id }) => this.status(id)));
+        const statuses = await Promise.all(this.running.map(({ id }) => this.status(id)));
         const follow = (status: StatusResponse | undefined): boolean =>
           status?.term === leader.term && status.leaderId === leader.nodeId;
-        return statuses.every(follow) ? leader : undefined;
+        if (!statuses.every(follow)) return undefined;
+        this.#hasSettled ||= await this.#areReady();
+        return this.#hasSettled ? leader : undefined;
       });
     } catch (error) {
-      const seen = this.running.map(({ id }, at) => this.#describe(id, statuses[at]));
+      const seen = await Promise.all(this.running.map(({ id }) => this.#describe(id)));
       throw new Error([String(error), ...seen].join("\n"), { cause: error });
     }
   }
 
-  #describe(id: number, status: StatusResponse | undefined): string {
+  async #areReady(): Promise<boolean> {
+    const answers = await Promise.all(this.running.map(({ id }) => this.#get(id, "/readyz")));
+    return answers.every((answer) => answer?.isOk === true);
+  }
+
+  async #describe(id: number): Promise<string> {
+    const status = await this.status(id);
     const standing =
       status === undefined
         ? `does not answer (${this.#silences.get(id)})`

@@ -8,7 +8,13 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { freePorts } from "../../../loadtest/free-ports.ts";
-import { type ClusterNode, serverScript, withCluster } from "../support/cluster-process.ts";
+import {
+  type ClusterNode,
+  serverScript,
+  startCluster,
+  withCluster,
+} from "../support/cluster-process.ts";
+import { PeerNetwork } from "../support/proxy/peer-network.ts";
 
 const PORTS: readonly (readonly [string, (node: ClusterNode) => string])[] = [
   ["peer", ({ peerListen }) => peerListen],
@@ -57,4 +63,21 @@ test("new members whose data lies apart end, and ask for the file of their secre
   await Promise.all(ended);
   assert.equal(code, 1, said);
   assert.match(said, /are not in one folder: give all of them the same file .*--peer-secret-file/u);
+});
+
+test("a new cluster is settled only when it can survive the loss of its leader", async (t) => {
+  const network = new PeerNetwork();
+  // Node 2 hears the leader, but cannot earn its vote while it reaches nobody.
+  for (const to of [1, 3]) network.link({ from: 2, to }).set({ kind: "cut" });
+  const cluster = await startCluster({ nodes: 3, standBefore: network.standBefore.bind(network) });
+  t.after(() => {
+    cluster.dispose();
+    network.close();
+  });
+  await cluster.leader();
+  await assert.rejects(cluster.settled(1_000), /never happened/u);
+  network.heal();
+  const { nodeId } = await cluster.settled();
+  await cluster.end(nodeId, "SIGKILL");
+  assert.notEqual((await cluster.settled()).nodeId, nodeId);
 });
