@@ -75,3 +75,22 @@ test("A range delete stops collecting keys at the memory of the smallest member"
   assert.deepEqual(draft.meter.stop, { limit: "memory", most: 200_000 });
   assert.deepEqual([draft.isFull, collected.mock.callCount()], [true, 101]);
 });
+
+test("A removal by rank stops collecting names at the memory of the smallest member", (context) => {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(LEVEL_7);
+  const elements = Array.from({ length: 300 }, (_, score) => {
+    return { name: `${score}`.padEnd(1_000), value: "", score };
+  });
+  const set = { key: "k", of: "sorted-set" } as const;
+  const adding = { kind: "set-elements", ...set, when: "always", than: "any", elements } as const;
+  log.apply(encodeRun([{ kind: "operation", operation: adding }], {}));
+  const draft = log.machine.reader.draft(0, 0, 0, true, SMALL);
+  assert.ok(draft.meter !== undefined);
+  draft.meter.heldBytesMax = 200_000;
+  const collected = context.mock.method(DraftStore.prototype, "expectRemoved");
+  const pick = { by: "rank", first: 1, last: -1, reverse: false } as const;
+  draft.do({ kind: "operation", operation: { kind: "take", ...set, pick, shows: "count" } });
+  assert.deepEqual(draft.meter.stop, { limit: "memory", most: 200_000 });
+  assert.equal(collected.mock.callCount(), 101);
+});

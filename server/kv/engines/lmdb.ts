@@ -7,6 +7,7 @@
  *   not verify data (lasting/block-file.ts does).
  */
 import {
+  appendFileSync,
   closeSync,
   existsSync,
   fdatasync,
@@ -16,7 +17,6 @@ import {
   read as readFile,
   rmSync,
   statSync,
-  writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
 import type { Database, open as openDatabase, RootDatabase } from "lmdb";
@@ -31,7 +31,8 @@ export interface Lmdb {
 
 const clock = new SystemClock();
 const FILE = "data.mdb";
-const LOCK_BYTES = 16 * 1024;
+/** The size that LMDB gives its lock file. */
+const LOCK_BYTES = 8_272;
 /**
  * Keys are read in random order, so reading the surrounding pages would only displace others. The
  * types of the package lack this option.
@@ -52,7 +53,8 @@ class LmdbMap implements DiskMap {
     this.#path = join(directory, FILE);
     // LMDB would map a lock file without blocks, which crashes the process on a full disk.
     const lock = `${this.#path}-lock`;
-    if (!existsSync(lock)) writeFileSync(lock, Buffer.alloc(LOCK_BYTES));
+    const lockBytes = statSync(lock, { throwIfNoEntry: false })?.size ?? 0;
+    if (lockBytes < LOCK_BYTES) appendFileSync(lock, Buffer.alloc(LOCK_BYTES - lockBytes));
     this.#database = open<Buffer, Buffer>({
       path: this.#path,
       keyEncoding: "binary",

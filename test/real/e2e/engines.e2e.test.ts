@@ -147,6 +147,10 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
   if (disk === undefined) return context.skip("this machine does not permit mounting a tmpfs");
   const choice = chooseEngine("disk", disk.path);
   assert.ok(choice.kind === "lasting");
+  disk.fill();
+  // The second attempt finds the empty lock file of the first one.
+  for (const _ of [1, 2]) assert.throws(() => choice.files.open(1), /ENOSPC/u);
+  disk.free();
   const file = new BlockFile(choice.files.open(1), (error) => assert.ifError(error));
   const write = (count: number, bytes: number): Promise<Error | undefined> => {
     const changes = Array.from({ length: count }, (_, n): Change => {
@@ -162,18 +166,4 @@ test("a full disk takes nothing from an engine's file, and ends nobody", async (
   assert.equal(await write(10, 90), undefined);
   assert.equal(file.get(Buffer.from("key 000007"))?.length, 90);
   file.close();
-});
-
-test("opening a new file of the disk engine on a full disk is an error, not a crash", (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "raft-kv-full-"));
-  const disk = RamDisk.mount(join(directory, "disk"), 1);
-  context.after(() => {
-    disk?.unmount();
-    rmSync(directory, { recursive: true, force: true });
-  });
-  if (disk === undefined) return context.skip("this machine does not permit mounting a tmpfs");
-  const choice = chooseEngine("disk", disk.path);
-  assert.ok(choice.kind === "lasting");
-  disk.fill();
-  assert.throws(() => choice.files.open(1), /ENOSPC/u);
 });

@@ -21,7 +21,8 @@ const LINES_SHOWN = 12;
 export const RUN = program({
   details:
     "Prints the peak of each node's resident memory, for which it needs Linux. Ends with code 1 " +
-    "if a request got no answer, or a node ended or passed its memory.",
+    "if a request got no answer, or a node ended or passed its memory. With the disk engine, " +
+    "the peaks are sampled, and leave out cached pages of files.",
   options: {
     clusters: list("small: three nodes of 512 MiB; mixed: the leader has 2 GiB", oneOf(SHAPES)),
     engine: one("ENGINE", "the engine of the nodes (memory)", oneOf(ENGINES)),

@@ -139,7 +139,7 @@ test("whichever bit flips, what is read is right, or nothing is", () => {
 
 test("blocks are split whatever the length of their keys", () => {
   for (const length of [8, 500, 949, 950, 951, 1_200]) {
-    const file = new BlockFile(new TwinFiles(new TwinDisk(), () => {}).open(1), assert.ifError);
+    const file = openOn(disk());
     const keys = Array.from({ length: 300 }, (_, n) => `${100 + n}`.padEnd(length));
     // The second part goes into a block whose range begins with such a key.
     for (const part of [keys.slice(0, 100), keys.slice(100)]) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
-import { SeededRandom } from "../../../../raft/index.ts";
+import { InvariantError, SeededRandom } from "../../../../raft/index.ts";
 import { checkEngine } from "../check-engine.ts";
 import type { PassingBytes } from "../engine.ts";
 import { TwinDisk, TwinFiles } from "../testing/twin-files.ts";
@@ -74,7 +74,7 @@ test("an engine answers the same while what was written goes into its file", () 
     engines.push(engine);
     return engine;
   };
-  checkEngine(open, { seeds: 12, calls: 3_000 });
+  checkEngine(open, { seeds: 16, calls: 3_000 });
   assert.ok(engines.every(({ absorbed }) => absorbed > 3));
 });
 
@@ -226,6 +226,19 @@ test("changes stay in memory while the disk is too full to spill them", (context
   for (const key of KEYS.slice(50)) engine.put(bytesOf(key), bytesOf(""));
   assert.deepEqual(keysIn(engine), KEYS);
   assert.equal(engine.beginKeeping()[0]?.byteCount, 0);
+});
+
+test("a broken invariant while spilling is not taken for a full disk", (context) => {
+  const files = new TwinFiles(new TwinDisk(), (run) => run());
+  const file = new BlockFile(files.open(1), assert.ifError);
+  const engine = new LastingEngine(file, true, () => {}, {
+    ...spillingTo(files, 1),
+    onFailed() {},
+  });
+  context.mock.method(BlockFile.prototype, "load", () => {
+    throw new InvariantError("a block fits into a page");
+  });
+  assert.throws(() => engine.put(bytesOf("key"), bytesOf("")), InvariantError);
 });
 
 test("a scan does not pass over spilled keys that came and went", (context) => {

@@ -12,6 +12,7 @@
  *   them durably.
  * - A layer that outgrows the memory moves to a temporary file (spilled-layer.ts).
  */
+import { InvariantError } from "../../../../raft/index.ts";
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import { type BlockFile, RottenFileError } from "./block-file.ts";
 import { Gaps } from "./gaps.ts";
@@ -198,7 +199,7 @@ export class LastingEngine implements Engine {
       this.#unspilledBytes = 0;
     } catch (error) {
       // A full disk must not end the node: the newest layer still has all of its changes.
-      if (error instanceof RottenFileError) throw error;
+      if (error instanceof RottenFileError || error instanceof InvariantError) throw error;
       this.#unspilledBytes = newest.byteCount;
       onFailed(error);
     }
