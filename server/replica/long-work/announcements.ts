@@ -138,7 +138,7 @@ export class Announcements {
     this.#announced.set(id, { untilMs: nowMs + forMs, leadsIn, ...times });
   }
 
-  tick(nowMs: MonotonicMs): void {
+  tick(nowMs: MonotonicMs, awaitsCheckpoint: boolean): void {
     const { node, self, timing, reaches, tell } = this.#deps;
     const { heartbeatMs, electionTimeoutMs, tickMs } = timing;
     for (const [from, peer] of this.#announced) {
@@ -152,6 +152,8 @@ export class Announcements {
     }
     if (this.#own === undefined) return;
     this.#own.ticks += 1;
+    // The leader holds back long commands for this wait, so older followers must stop their clocks.
+    if (awaitsCheckpoint && node.role !== "leader") return;
     // The first election timeout may have passed before the work.
     if (this.#own.ticks * tickMs < (1 + LINGER_ELECTION_TIMEOUTS) * electionTimeoutMs) return;
     this.#own = undefined;

@@ -18,13 +18,19 @@ interface BusyPeer {
 export class BusyPeers {
   readonly #timing: ReplicaTiming;
   readonly #peers = new Map<NodeId, BusyPeer>();
+  #waitingTicksLeft = 0;
 
   constructor(timing: ReplicaTiming) {
     this.#timing = timing;
   }
 
-  get size(): number {
-    return this.#peers.size;
+  get isEmpty(): boolean {
+    return this.#peers.size === 0 && !this.hasWaiting;
+  }
+
+  /** Whether a follower waits for a checkpoint. It answers meanwhile, so it needs no excuse. */
+  get hasWaiting(): boolean {
+    return this.#waitingTicksLeft > 0;
   }
 
   /** The time from which requests may have arrived that some peer has not read. */
@@ -45,7 +51,9 @@ export class BusyPeers {
 
   vouched(vouch: Vouch): void {
     const { electionTimeoutMs, tickMs } = this.#timing;
-    this.#peers.set(vouch.from, { vouch, ticksLeft: electionTimeoutMs / tickMs, isHeard: false });
+    const ticksLeft = electionTimeoutMs / tickMs;
+    if (vouch.isWaiting) this.#waitingTicksLeft = ticksLeft;
+    else this.#peers.set(vouch.from, { vouch, ticksLeft, isHeard: false });
   }
 
   heard(id: NodeId): void {
@@ -63,6 +71,7 @@ export class BusyPeers {
 
   /** Called before the node's own tick, which then finds no silence of a working peer. */
   excuse(node: Pick<RaftNode, "excuse">, nowMs: MonotonicMs): void {
+    if (this.hasWaiting) this.#waitingTicksLeft -= 1;
     for (const [id, peer] of this.#peers) {
       if (!peer.isHeard) node.excuse(id, peer.vouch.leadsIn, nowMs);
       peer.ticksLeft -= 1;

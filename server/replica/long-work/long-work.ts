@@ -83,6 +83,8 @@ export class LongWork {
   #checkpointWait: CheckpointWait | undefined;
   #leaderHeardMs = Number.NEGATIVE_INFINITY;
   #last = { beganAt: 0, endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  /** How long this node has waited for a checkpoint after its last long work. */
+  #waitedMs = 0;
 
   constructor(deps: LongWorkDeps) {
     this.#deps = deps;
@@ -106,13 +108,16 @@ export class LongWork {
   }
 
   get isAtRest(): boolean {
-    const isIdle = this.#beginning.kind === "none" && this.#peers.size === 0;
+    const isIdle = this.#beginning.kind === "none" && this.#peers.isEmpty;
     return isIdle && !this.#awaitsCheckpoint && this.own.isAtRest && this.announcements.isAtRest;
   }
 
   /** Whether the requests that waited behind the last long work have had their turn. */
   get isRested(): boolean {
-    return !this.#awaitsCheckpoint && this.#deps.clock.now() >= this.#restsUntilMs;
+    const { node, clock } = this.#deps;
+    const nowMs = clock.now();
+    if (node.role === "leader" && this.#peers.hasWaiting && this.#isPatient(nowMs)) return false;
+    return !this.#awaitsCheckpoint && nowMs >= this.#restsUntilMs;
   }
 
   /** When the last long work of this node began. */
@@ -140,6 +145,7 @@ export class LongWork {
     this.own.run(work);
     const endedMs = clock.now();
     this.#last = { beganAt, endedMs, tookMs: endedMs - fromMs };
+    this.#waitedMs = 0;
     this.#rest(endedMs);
     if (checkpoints?.isBehind === true) {
       this.#checkpointWait = new CheckpointWait(checkpoints, endedMs, busyMs());
@@ -211,7 +217,7 @@ export class LongWork {
   }
 
   vouched(vouch: Vouch): void {
-    if (this.#peers.size === 0) this.#tickedMs = this.#deps.clock.now();
+    if (this.#peers.isEmpty) this.#tickedMs = this.#deps.clock.now();
     this.#noteLeader(vouch.from, this.#deps.clock.now());
     this.#peers.vouched(vouch);
     this.#updateGrace();
@@ -232,7 +238,7 @@ export class LongWork {
 
   /** Called before the node's own tick. */
   excuse(nowMs: MonotonicMs): void {
-    this.announcements.tick(nowMs);
+    this.announcements.tick(nowMs, this.#awaitsCheckpoint);
     this.#peers.excuse(this.#deps.node, nowMs);
   }
 
@@ -242,7 +248,7 @@ export class LongWork {
     this.#updateGrace();
     if (this.#queued.length > 0 || this.#beginning.kind === "asked") this.#deps.askTurn();
     if (this.#awaitsCheckpoint) this.#waitForCheckpoint(nowMs);
-    if (this.#peers.size > 0) this.#waitForPeers(nowMs);
+    if (!this.#peers.isEmpty) this.#waitForPeers(nowMs);
     this.#tickedMs = nowMs;
   }
 
@@ -252,32 +258,39 @@ export class LongWork {
 
   /** The wait is a part of the work, so it stops the clock of requests. */
   #waitForCheckpoint(nowMs: MonotonicMs): void {
-    const { node, askTurn } = this.#deps;
-    // Followers with a faster disk must stop their clocks, too.
-    if (node.role === "leader") this.own.vouchForWait(nowMs);
+    // Peers with a faster disk must wait, and stop their clocks, too.
+    this.own.vouchForWait(nowMs);
+    this.#waitedMs = nowMs - this.#last.endedMs;
     this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
     this.#tickedMs = nowMs;
     if (this.#checkpointWait?.goesOn(nowMs) === false) this.#checkpointWait = undefined;
-    askTurn();
+    this.#deps.askTurn();
   }
 
   /** Stops the clock of requests for as long as they wait for the long work of peers. */
   #waitForPeers(nowMs: MonotonicMs): void {
-    const { node, self, linked, busyMs } = this.#deps;
+    const { node, self, linked } = this.#deps;
     const voters = node.configuration.members.filter(({ role }) => role === "voter");
-    const { working } = this.#peers;
+    const { working, hasWaiting } = this.#peers;
     const answering = voters.filter(
       ({ id }) => id === self || (linked.has(id) && !working.has(id)),
     );
     const isStuck =
       this.#peers.has(node.leaderId) ||
       (voters.some(({ id }) => working.has(id)) && 2 * answering.length <= voters.length);
-    // A leader begins no long command while a follower needs up to twice as long for the last one.
-    // Other followers do not know how long the leader needed, so they assume the most.
-    const isLeader = node.role === "leader";
-    const awaitedMs = isLeader ? this.#last.tookMs : 2 * busyMs();
-    const isAwaited = working.size > 0 && nowMs - this.#last.endedMs < awaitedMs;
-    if (isAwaited && isLeader) this.#rest(nowMs);
+    const isAwaited = (working.size > 0 || hasWaiting) && this.#isPatient(nowMs);
+    if (isAwaited && working.size > 0 && node.role === "leader") this.#rest(nowMs);
     if (isStuck || isAwaited) this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
+  }
+
+  /**
+   * A leader begins no long command while a follower needs up to twice as long to apply and save
+   * the last one. Other followers do not know how long the leader needed, so they assume the most.
+   */
+  #isPatient(nowMs: MonotonicMs): boolean {
+    const { node, busyMs } = this.#deps;
+    const { endedMs, tookMs } = this.#last;
+    const patienceMs = node.role === "leader" ? tookMs + this.#waitedMs : 2 * busyMs();
+    return nowMs < endedMs + this.#waitedMs + patienceMs;
   }
 }

@@ -4,7 +4,7 @@
  *
  * The evidence is the work itself, whose loops report their steps (platform/progress.ts). A stopped
  * process, a blocked host program, a hanging disk and most endless loops report none, so the node
- * falls silent. Work that reports steps for ever is vouched for up to a bound. A leader is also
+ * falls silent. Work that reports steps for ever is vouched for up to a bound. A node is also
  * vouched for while it waits for a checkpoint that makes progress (checkpoint-wait.ts).
  */
 import type { Clock, ClusterTime, MonotonicMs, RaftNode } from "../../../raft/index.ts";
@@ -106,12 +106,14 @@ export class OwnWork {
     if (this.#behind.ticksLeft < 0) this.#behind = undefined;
   }
 
-  /** Vouches once per heartbeat for a leader whose wait belongs to its last hold. */
+  /** Vouches once per heartbeat for a node whose wait belongs to its last hold. */
   vouchForWait(nowMs: MonotonicMs): void {
     const { node, timing, vouch } = this.#deps;
     if (nowMs - this.#waitVouchedMs < timing.heartbeatMs) return;
     this.#waitVouchedMs = nowMs;
-    vouch({ leadsIn: node.term, behindSince: this.readUpTo, afterMs: 0, forMs: 0 });
+    const once = { behindSince: this.readUpTo, afterMs: 0, forMs: 0 };
+    if (node.role === "leader") vouch({ ...once, leadsIn: node.term });
+    else vouch({ ...once, leadsIn: 0, isWaiting: true });
   }
 
   #begin(nowMs: MonotonicMs): Hold {

@@ -1,10 +1,10 @@
 /** Long commands on an engine that needs longer to save their changes than to make them. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LEVEL_7 } from "../../../server/kv/index.ts";
+import { encodeLease, LEVEL_6, LEVEL_7 } from "../../../server/kv/index.ts";
 import type { StateKeeper } from "../../../server/replica/index.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
-import { MANY, PUSH_MANY } from "./long-work.ts";
+import { MANY, PUSH_MANY, resultOf } from "./long-work.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const ENTRY_BYTES = 100 * 1024 * 1024;
@@ -82,6 +82,42 @@ for (const [disks, leaderMs, followerMs] of [
   });
 }
 
+/** Keeps the leader's queue of long commands full. Returns how many of them `late` then lacks. */
+function lagAfter(cluster: DiskCluster, late: GuardedNode, commands: number): number {
+  const [other = assert.fail()] = cluster.followers.filter((node) => node !== late);
+  const replies = Array.from({ length: commands }, () => cluster.send(other, [PUSH_MANY]));
+  for (const reply of replies) {
+    cluster.until("the next command is answered", () => reply.length > 0);
+    assert.match(`${reply}`, /^:/u);
+  }
+  return cluster.leader.machine.revision - late.machine.revision;
+}
+
+test("a follower with a slower disk keeps up with a steady load of long commands", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const { follower } = cluster;
+  cluster.keeperFor(follower).msPerEntry = 12_000;
+  assert.equal(lagAfter(cluster, follower, 10), 0);
+});
+
+test("a follower that has fallen behind catches up under a steady load of long commands", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const { follower, nodes } = cluster;
+  for (const node of nodes) cluster.keeperFor(node).msPerEntry = node === follower ? 14_000 : 1;
+  assert.ok(lagAfter(cluster, follower, 6) >= 4);
+  for (const node of nodes) cluster.keeperFor(node).msPerEntry = 6_000;
+  assert.equal(lagAfter(cluster, follower, 10), 0);
+});
+
+test("a follower's disk slows long commands to half of the leader's pace at most", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const { follower, nodes, scheduler } = cluster;
+  for (const node of nodes) cluster.keeperFor(node).msPerEntry = node === follower ? 1e9 : 1_000;
+  const fromMs = scheduler.nowMs;
+  lagAfter(cluster, follower, 10);
+  assert.ok(scheduler.nowMs - fromMs < 10 * 2 * (WORK_MS + 1_000));
+});
+
 test("small writes go on while a long command waits for a checkpoint", () => {
   const cluster = new DiskCluster(1, LEVEL_7);
   cluster.ask(cluster.follower, PUSH_MANY);
@@ -143,4 +179,30 @@ test("followers with several long entries left elect a leader after the current 
   leader.clock.end();
   cluster.run(3_500 + 1_500);
   assert.ok(followers.some(({ replica }) => replica.raft.role === "leader"));
+});
+
+test("a follower stays announced to members of 0.3.0 until its checkpoint has ended", () => {
+  const cluster = new DiskCluster(1, LEVEL_6, LEVEL_6);
+  const withdrawn = new Set<number>();
+  cluster.network.conduct = (message) => {
+    if (message.kind === "busy" && message.forMs === 0) withdrawn.add(message.from);
+    return undefined;
+  };
+  cluster.ask(cluster.leader, PUSH_MANY);
+  cluster.run(5_000);
+  assert.deepEqual([...withdrawn], [cluster.leader.id]);
+  cluster.run(WORK_MS + 2_000);
+  assert.equal(withdrawn.size, 3);
+});
+
+test("a follower's checkpoint does not delay the end of a lease", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const { leader, follower, nodes } = cluster;
+  for (const node of nodes) cluster.keeperFor(node).msPerEntry = node === follower ? 12_000 : 1;
+  resultOf(cluster, leader, encodeLease({ kind: "grant", lease: 7, ttlMs: 3_000 }));
+  cluster.send(leader, [PUSH_MANY]);
+  cluster.run(2_900);
+  assert.equal(leader.machine.leaseCount, 1);
+  cluster.run(600);
+  assert.equal(leader.machine.leaseCount, 0);
 });

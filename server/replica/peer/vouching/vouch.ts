@@ -13,7 +13,7 @@ import type { PeerInfo } from "../transport.ts";
 export const VOUCH_PATH = "/raft/vouch";
 /** Builds that support this feature level accept vouches, at any level of the cluster. */
 const VOUCHING_LEVEL = 7;
-const QUERY = /^[^?]+\?leads-in=([0-9]{1,15})&behind-since=([0-9]{1,15})$/;
+const QUERY = /^[^?]+\?leads-in=([0-9]{1,15})&behind-since=([0-9]{1,15})(&waiting)?$/;
 
 export interface Vouch {
   readonly from: NodeId;
@@ -21,6 +21,8 @@ export interface Vouch {
   readonly leadsIn: Term;
   /** The member may have unread requests from this time on. */
   readonly behindSince: ClusterTime;
+  /** The member is a follower that answers, but waits for a checkpoint before more long work. */
+  readonly isWaiting?: true;
 }
 
 /** An order to vouch once after `afterMs`, and then at each heartbeat until `forMs` have passed. */
@@ -33,13 +35,15 @@ export function acceptsVouches({ featureLevel }: PeerInfo): boolean {
   return (otherMeaningOf(featureLevel) ?? featureLevel) >= VOUCHING_LEVEL;
 }
 
-export function vouchPathOf({ leadsIn, behindSince }: Omit<Vouch, "from">): string {
-  return `${VOUCH_PATH}?leads-in=${leadsIn}&behind-since=${behindSince}`;
+export function vouchPathOf({ leadsIn, behindSince, isWaiting }: Omit<Vouch, "from">): string {
+  const path = `${VOUCH_PATH}?leads-in=${leadsIn}&behind-since=${behindSince}`;
+  return isWaiting ? `${path}&waiting` : path;
 }
 
 /** Returns undefined if the path is not that of a vouch. */
 export function vouchIn(path: string, from: NodeId): Vouch | undefined {
-  const [, leadsIn, behindSince] = QUERY.exec(path) ?? [];
+  const [, leadsIn, behindSince, waiting] = QUERY.exec(path) ?? [];
   if (leadsIn === undefined) return undefined;
-  return { from, leadsIn: Number(leadsIn), behindSince: Number(behindSince) };
+  const vouch = { from, leadsIn: Number(leadsIn), behindSince: Number(behindSince) };
+  return waiting === undefined ? vouch : { ...vouch, isWaiting: true };
 }

@@ -52,6 +52,14 @@ function vouchesAt({ events }: LoopbackNode): readonly unknown[] {
   return events.flatMap((event) => (event.kind === "vouch" ? [event.vouch] : []));
 }
 
+test("a vouch tells that its follower waits for a checkpoint", async (context) => {
+  const [first, second] = await pair(context);
+  const vouch = { leadsIn: 0, behindSince: 5, isWaiting: true } as const;
+  first.transport.vouch({ ...vouch, afterMs: 0, forMs: 600_000 });
+  await second.until(() => vouchesAt(second).length > 0);
+  assert.deepEqual(vouchesAt(second)[0], { from: 1, ...vouch });
+});
+
 for (const encryption of ["off", "on"] as const) {
   test(`vouches are repeated for their time, with encryption ${encryption}`, async (context) => {
     const [first, second] = await pair(context, encryption);

@@ -7,6 +7,8 @@ import { between, PeerNetwork } from "../../support/proxy/peer-network.ts";
 import { type LOADS, Load } from "./load.ts";
 
 const PATIENCE_MS = 120_000;
+/** Under this load, 0.3.0 saves its state so rarely that a restart replays minutes of work. */
+const REPLAY_MS = 600_000;
 /** Longer than one piece of work, so that a fault may come at any moment of it. */
 const BETWEEN_FAULTS_MS = 3_000;
 
@@ -101,9 +103,10 @@ async function upgrade(cluster: Cluster, load: Load, wins: Wins): Promise<number
     await cluster.end(id, "SIGTERM");
     cluster.install(id, undefined);
     cluster.start(id);
-    await everybodyReady(cluster);
+    await everybodyReady(cluster, REPLAY_MS);
     console.log(`  node ${id} is upgraded; node ${wins.at(-1)?.id} leads`);
   }
+  await everybodyCaughtUp(cluster);
   await answers(load, 18);
   const client = clientOf(cluster);
   await client.members.finishUpgrade({ timeout: `${PATIENCE_MS}ms` });
@@ -113,14 +116,26 @@ async function upgrade(cluster: Cluster, load: Load, wins: Wins): Promise<number
 }
 
 async function answers(load: Load, count: number): Promise<void> {
-  const wanted = load.answered + count;
   const patience = { what: "the load is answered", limitMs: PATIENCE_MS, everyMs: 50 };
-  await until(patience, async () => (load.answered >= wanted ? true : undefined));
+  const { answered } = load;
+  for (let more = 1; more <= count; more += 1) {
+    await until(patience, () => load.answered >= answered + more || undefined);
+  }
 }
 
-async function everybodyReady(cluster: Cluster): Promise<void> {
+/** A ready node may still lack the entries that were committed since its start. */
+async function everybodyCaughtUp(cluster: Cluster): Promise<void> {
   for (const { id } of cluster.nodes) {
-    await until({ what: `node ${id} is ready`, limitMs: PATIENCE_MS, everyMs: 50 }, async () => {
+    await until({ what: `node ${id} catches up`, limitMs: REPLAY_MS, everyMs: 50 }, async () => {
+      const status = await cluster.status(id);
+      return status !== undefined && status.lastApplied === status.commitIndex ? true : undefined;
+    });
+  }
+}
+
+async function everybodyReady(cluster: Cluster, limitMs = PATIENCE_MS): Promise<void> {
+  for (const { id } of cluster.nodes) {
+    await until({ what: `node ${id} is ready`, limitMs, everyMs: 50 }, async () => {
       cluster.assertAlive();
       const answer = await ask(cluster, id, "/readyz").catch(() => undefined);
       return answer?.status === 200 ? true : undefined;

@@ -232,7 +232,7 @@ export class SimulatedNetwork {
   }
 
   /** Vouches have their own connections, so they keep no order with messages. */
-  vouch(from: Port, { leadsIn, behindSince }: Vouching): void {
+  vouch(from: Port, vouching: Vouching): void {
     const { drop, delay, delayMsMax } = this.faults;
     for (const id of from.isOpen ? from.links : []) {
       if ((this.port(id)?.featureLevel ?? 0) < LEVEL_7) continue;
@@ -244,7 +244,7 @@ export class SimulatedNetwork {
         if (port === undefined || this.isCut(from.id, id) || this.isCut(id, from.id)) return;
         port.clock.deliver(() => {
           if (!port.isOpen || !isHeard(standingOf(from, port))) return;
-          port.events.vouched?.({ from: from.id, leadsIn, behindSince });
+          port.events.vouched?.({ ...vouching, from: from.id });
         });
       });
     }
