@@ -78,6 +78,12 @@ test("a server with another state comes back from the leader once, and then stay
   );
   const client = new KvClient({ endpoints });
   try {
+    for (const endpoint of endpoints) {
+      await eventually(
+        "a founder is ready",
+        async () => (await fetch(`http://${endpoint}/readyz`)).ok,
+      );
+    }
     for (let n = 0; n < 50; n += 1) await client.put(`key-${n}`, `value-${n}`);
     const firstMachines = new Set<KvStateMachine>();
     // The third machine to apply the entry is a follower. A later replay of the entry is correct.

@@ -50,7 +50,7 @@ export class ProcessWorld implements World {
     this.ids = cluster.nodes.map(({ id }) => id);
   }
 
-  /** Resolves when every server answers, even if there is no leader yet. */
+  /** Resolves when every server may vote, so that a test may cut off any of them. */
   static async start(test: LabTest, seed: number): Promise<ProcessWorld> {
     const random = new SeededRandom(seed);
     const network = new MessageNetwork(new SeededRandom(seed + 1));
@@ -61,7 +61,7 @@ export class ProcessWorld implements World {
     });
     network.secretFile = cluster.peerSecretFile;
     const world = new ProcessWorld(cluster, network, random);
-    await Promise.all(world.ids.map((id) => world.#serves(id)));
+    await cluster.settled();
     world.setWeather({ isUnreliable: test.isUnreliable ?? false, hasLongReordering: false });
     return world;
   }
