@@ -31,7 +31,7 @@ export interface Lmdb {
 
 const clock = new SystemClock();
 const FILE = "data.mdb";
-/** The size that LMDB gives its lock file. */
+/** The size that LMDB gives its lock file on Linux. */
 const LOCK_BYTES = 8_272;
 /**
  * Keys are read in random order, so reading the surrounding pages would only displace others. The

@@ -3,7 +3,7 @@
  * work, such a member announces "busy for at most N ms", and expects the same of its peers.
  *
  * - Work begins when these members have noted the announcement, or after one election timeout.
- *   The announcement is withdrawn shortly after the work.
+ *   The announcement is withdrawn shortly after the work, or after a follower's checkpoint.
  * - While such a member is announced and silent, it counts as if it sent vouches.
  */
 import type {
@@ -95,6 +95,13 @@ export class Announcements {
     this.#tell(busyMs());
   }
 
+  /** Keeps the announcement up for at least one more election timeout. */
+  prolong(): void {
+    const { electionTimeoutMs, tickMs } = this.#deps.timing;
+    const ageMs = (this.#own?.ticks ?? Number.POSITIVE_INFINITY) * tickMs;
+    if (ageMs >= LINGER_ELECTION_TIMEOUTS * electionTimeoutMs) this.announce();
+  }
+
   noted({ from, number }: BusyNoted): void {
     if (number === this.#number) this.#own?.awaited.delete(from);
   }
@@ -138,7 +145,7 @@ export class Announcements {
     this.#announced.set(id, { untilMs: nowMs + forMs, leadsIn, ...times });
   }
 
-  tick(nowMs: MonotonicMs, awaitsCheckpoint: boolean): void {
+  tick(nowMs: MonotonicMs): void {
     const { node, self, timing, reaches, tell } = this.#deps;
     const { heartbeatMs, electionTimeoutMs, tickMs } = timing;
     for (const [from, peer] of this.#announced) {
@@ -152,8 +159,6 @@ export class Announcements {
     }
     if (this.#own === undefined) return;
     this.#own.ticks += 1;
-    // The leader holds back long commands for this wait, so older followers must stop their clocks.
-    if (awaitsCheckpoint && node.role !== "leader") return;
     // The first election timeout may have passed before the work.
     if (this.#own.ticks * tickMs < (1 + LINGER_ELECTION_TIMEOUTS) * electionTimeoutMs) return;
     this.#own = undefined;

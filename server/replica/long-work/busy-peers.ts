@@ -51,9 +51,11 @@ export class BusyPeers {
 
   vouched(vouch: Vouch): void {
     const { electionTimeoutMs, tickMs } = this.#timing;
-    const ticksLeft = electionTimeoutMs / tickMs;
-    if (vouch.isWaiting) this.#waitingTicksLeft = ticksLeft;
-    else this.#peers.set(vouch.from, { vouch, ticksLeft, isHeard: false });
+    this.#peers.set(vouch.from, { vouch, ticksLeft: electionTimeoutMs / tickMs, isHeard: false });
+  }
+
+  noteWaiting(): void {
+    this.#waitingTicksLeft = this.#timing.electionTimeoutMs / this.#timing.tickMs;
   }
 
   heard(id: NodeId): void {

@@ -112,7 +112,7 @@ export class LongWork {
     return isIdle && !this.#awaitsCheckpoint && this.own.isAtRest && this.announcements.isAtRest;
   }
 
-  /** Whether the requests that waited behind the last long work have had their turn. */
+  /** Whether the last long work is saved, and the requests behind it have had their turn. */
   get isRested(): boolean {
     const { node, clock } = this.#deps;
     const nowMs = clock.now();
@@ -219,7 +219,8 @@ export class LongWork {
   vouched(vouch: Vouch): void {
     if (this.#peers.isEmpty) this.#tickedMs = this.#deps.clock.now();
     this.#noteLeader(vouch.from, this.#deps.clock.now());
-    this.#peers.vouched(vouch);
+    if (vouch.isWaiting) this.#peers.noteWaiting();
+    else this.#peers.vouched(vouch);
     this.#updateGrace();
   }
 
@@ -238,7 +239,7 @@ export class LongWork {
 
   /** Called before the node's own tick. */
   excuse(nowMs: MonotonicMs): void {
-    this.announcements.tick(nowMs, this.#awaitsCheckpoint);
+    this.announcements.tick(nowMs);
     this.#peers.excuse(this.#deps.node, nowMs);
   }
 
@@ -260,6 +261,11 @@ export class LongWork {
   #waitForCheckpoint(nowMs: MonotonicMs): void {
     // Peers with a faster disk must wait, and stop their clocks, too.
     this.own.vouchForWait(nowMs);
+    if (this.#deps.node.role !== "leader") {
+      // The leader's clock stands until the last vouch ends. No follower's clock may run sooner.
+      this.#peers.noteWaiting();
+      this.announcements.prolong();
+    }
     this.#waitedMs = nowMs - this.#last.endedMs;
     this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
     this.#tickedMs = nowMs;
@@ -271,13 +277,14 @@ export class LongWork {
   #waitForPeers(nowMs: MonotonicMs): void {
     const { node, self, linked } = this.#deps;
     const voters = node.configuration.members.filter(({ role }) => role === "voter");
-    const { working, hasWaiting } = this.#peers;
+    const { working } = this.#peers;
     const answering = voters.filter(
       ({ id }) => id === self || (linked.has(id) && !working.has(id)),
     );
     const isStuck =
       this.#peers.has(node.leaderId) ||
       (voters.some(({ id }) => working.has(id)) && 2 * answering.length <= voters.length);
+    const hasWaiting = this.#peers.hasWaiting && node.leaderId !== 0;
     const isAwaited = (working.size > 0 || hasWaiting) && this.#isPatient(nowMs);
     if (isAwaited && working.size > 0 && node.role === "leader") this.#rest(nowMs);
     if (isStuck || isAwaited) this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);

@@ -206,3 +206,27 @@ test("a follower's checkpoint does not delay the end of a lease", () => {
   cluster.run(600);
   assert.equal(leader.machine.leaseCount, 0);
 });
+
+test("a queue of long commands through the slowest follower has no unknown outcome", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const { follower } = cluster;
+  cluster.keeperFor(follower).msPerEntry = 12_000;
+  const replies = Array.from({ length: 30 }, () => cluster.send(follower, [PUSH_MANY]));
+  for (const reply of replies) {
+    cluster.until("the next command is answered", () => reply.length > 0);
+    assert.match(`${reply}`, /^(:|-TRYAGAIN overloaded)/u);
+  }
+});
+
+test("without a leader, another follower's checkpoint does not delay a refusal", () => {
+  const cluster = new DiskCluster(1, LEVEL_7);
+  const [slow, fast = assert.fail()] = cluster.followers;
+  for (const node of cluster.nodes) cluster.keeperFor(node).msPerEntry = node === slow ? 1e9 : 1;
+  cluster.ask(fast, PUSH_MANY);
+  cluster.run(WORK_MS);
+  cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });
+  cluster.run(1_000);
+  const reply = cluster.send(fast, [["GET", "k"]]);
+  cluster.run(6_000);
+  assert.match(`${reply}`, /^-/u);
+});
