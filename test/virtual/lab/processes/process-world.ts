@@ -15,7 +15,7 @@ import { SeededRandom } from "../../../../raft/index.ts";
 import { SystemClock } from "../../../../server/platform/clock.ts";
 import { NodeFileSystem, openStorage } from "../../../../storage/index.ts";
 import type { ObservedRecord } from "../../../judges/linearizability/index.ts";
-import { type Cluster, startCluster, until } from "../../../real/support/cluster-process.ts";
+import { type Cluster, startCluster } from "../../../real/support/cluster-process.ts";
 import { entryBytesOf } from "../entry-bytes.ts";
 import { LabFailure } from "../lab.ts";
 import { type LabTest, type SnapshotRule, TIMING } from "../lab-test.ts";
@@ -23,7 +23,6 @@ import type { LabClient, ProposalOutcome, ServerView, Traffic, Weather, World } 
 import { MessageNetwork } from "./message-proxy.ts";
 import { ProcessClient } from "./process-client.ts";
 
-const START_MS_MAX = 20_000;
 const PROPOSE_MS_MAX = 30_000;
 const LOOK_MS_MAX = 2_000;
 const KIB = 1024;
@@ -201,14 +200,6 @@ export class ProcessWorld implements World {
 
   #isRunning(id: number): boolean {
     return this.#cluster.running.some((node) => node.id === id);
-  }
-
-  async #serves(id: number): Promise<void> {
-    const patience = { what: `server ${id} answers`, limitMs: START_MS_MAX };
-    await until(patience, () => {
-      this.#cluster.assertAlive();
-      return this.#cluster.status(id);
-    });
   }
 
   /** Returns undefined if there is no answer. */
