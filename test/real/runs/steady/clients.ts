@@ -11,7 +11,7 @@ const SCRIPT_MS = 1_000;
 const SCRIPT = "local x = 0 for i = 1, tonumber(ARGV[1]) do x = x + i % 7 end return 1";
 const TRIAL_ROUNDS = 5_000_000;
 /** What clients get when their node stops for an upgrade, or is stopped as a fault. */
-const CLOSED = /Connection is closed|isn't writeable/u;
+const CLOSED = /Connection is closed|isn't writeable|this node is stopping; nothing was done/u;
 
 type Command = readonly [name: string, ...words: string[]];
 
@@ -45,6 +45,7 @@ async function scriptOfASecond(): Promise<Command> {
 }
 
 async function repeat(client: Redis.Redis, commands: readonly Command[]): Promise<never> {
+  const id = clients.indexOf(client) + 1;
   for (let at = 0; ; at = (at + 1) % commands.length) {
     const [name, ...words] = commands[at] ?? ["PING"];
     try {
@@ -52,7 +53,7 @@ async function repeat(client: Redis.Redis, commands: readonly Command[]): Promis
       await client.callBuffer(name, words);
       report({ kind: "answer" });
     } catch (error) {
-      const text = `${name}: ${error instanceof Error ? error.message : error}`;
+      const text = `${name} at node ${id}: ${error instanceof Error ? error.message : error}`;
       if (!CLOSED.test(text)) report({ kind: "error", text });
       await sleep(100);
     }

@@ -100,7 +100,9 @@ async function upgrade(cluster: Cluster, load: Load, wins: Wins): Promise<number
   for (const { id } of cluster.nodes) {
     await answers(load, 18);
     if (wins.at(-1)?.id === id) handOvers += 1;
+    console.log(`  node ${id} stops; errors so far:`, load.errors);
     await cluster.end(id, "SIGTERM");
+    console.log(`  node ${id} has stopped; errors so far:`, load.errors);
     cluster.install(id, undefined);
     cluster.start(id);
     await everybodyReady(cluster, REPLAY_MS);
