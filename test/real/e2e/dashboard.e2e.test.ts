@@ -200,6 +200,8 @@ test("JSON is changed in lines, and a conflict shows what the other writer did",
     assert.ok(!(await theirs.innerText()).includes("60"));
     await assertAccessible(page);
     await page.getByRole("button", { name: `Write mine over ${revision}` }).click();
+    // The conflict shows the new text, too, until the write has succeeded.
+    await theirs.waitFor({ state: "detached" });
     await page.getByText('"rate": 60,').waitFor();
     const stored = new TextDecoder().decode(await client.getBytes("app/limits"));
     assert.equal(stored, '{"id":12345678901234567890,"rate":60,"names":["a","b"]}');
