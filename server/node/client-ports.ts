@@ -18,6 +18,7 @@ import { Certificate } from "../platform/tls/certificate.ts";
 import { completion } from "./completion.ts";
 import type { Modes } from "./modes.ts";
 import { openFilesLimit, type Shares, shareFiles } from "./open-files.ts";
+import type { PausingClock } from "./pausing-clock.ts";
 import { readPage } from "./read-page.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
@@ -123,13 +124,13 @@ export class ClientPorts {
   }
 
   /** Takes no new requests; `done` when those under way are answered, or out of time. */
-  close(graceMs: number, done: () => void): void {
+  close(graceMs: number, done: () => void, clock: PausingClock): void {
     this.#certificate?.close();
     if (this.#http === undefined) done();
-    else this.#http.drain(graceMs, done);
+    else this.#http.drain(graceMs, done, clock);
     // Nothing waits for these ports, because an idle client may take seconds to notice its end.
-    this.#redis?.close(graceMs);
-    this.#etcd?.close(graceMs);
+    this.#redis?.close(graceMs, undefined, clock);
+    this.#etcd?.close(graceMs, undefined, clock);
   }
 
   #limitsOf(protocol: Protocol): PortLimits {

@@ -65,6 +65,8 @@ export interface Mode extends Pick<NodeGateway, "reader" | "clocks" | "readLog" 
   listen(done: (error: Error | undefined) => void): void;
   /** Transfers leadership, if this node leads, and continues to serve clients. */
   leave(done: () => void): void;
+  /** How long the stop has waited for long work, which only members do. */
+  readonly stopPausedMs?: () => number;
   /** Finishes the current requests within a time limit, and releases the port and the disk. */
   close(done: () => void): void;
 }

@@ -71,6 +71,10 @@ export class Modes implements NodeName {
     this.#present.leave(done);
   }
 
+  get stopPausedMs(): number {
+    return this.#present.stopPausedMs?.() ?? 0;
+  }
+
   close(done: () => void): void {
     this.#isClosing = true;
     if (this.#changing === undefined) this.#present.close(done);

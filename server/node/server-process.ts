@@ -106,7 +106,7 @@ function stopSignal(log: Logger): Promise<void> {
 }
 
 function stopServer(server: RunningNode, patienceMs: number, log: Logger): Promise<void> {
-  const clock = new SystemClock();
+  const clock = server.stopClock;
   const endsMs = clock.now() + patienceMs;
   const exit = (code: number): void => {
     const open = [...new Set(process.getActiveResourcesInfo())].join(", ");

@@ -25,6 +25,7 @@ import type { NodeContext } from "./mode.ts";
 import { Modes } from "./modes.ts";
 import { nodeContext, type Surroundings } from "./node-context.ts";
 import { openFilesLimit } from "./open-files.ts";
+import { type PausingClock, pausingClock } from "./pausing-clock.ts";
 import type { ServerConfig } from "./settings/config.ts";
 
 /** What was under way is answered by then. */
@@ -38,6 +39,8 @@ export interface RunningNode {
   readonly insight: Insight;
   readonly keyring: Keyring;
   readonly redis: RespService;
+  /** The clock for the deadlines of a stop, which pauses during long work. */
+  readonly stopClock: PausingClock;
   /** Answers what is under way, hands leadership over, closes everything. */
   stop(done: () => void): void;
 }
@@ -81,9 +84,10 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   });
   logStart(config, directory, { log, hasClientPort, gateway });
   const adminToken = admin ? new AdminToken(admin, gateway, clock, log) : undefined;
-  const running = { clients, modes, lock, adminToken, insight, discovering };
-  const redis = clients.redisService;
-  return { gateway, name: modes, insight, keyring, redis, stop: (done) => stop(running, done) };
+  const stopClock = pausingClock(clock, () => modes.stopPausedMs);
+  const running = { clients, modes, lock, adminToken, insight, discovering, stopClock };
+  const parts = { gateway, name: modes, insight, keyring, redis: clients.redisService };
+  return { ...parts, stopClock, stop: (done) => stop(running, done) };
 }
 
 function insightOf(
@@ -140,6 +144,7 @@ interface Running {
   readonly lock: DirectoryLock;
   readonly insight: Insight;
   readonly adminToken: AdminToken | undefined;
+  readonly stopClock: PausingClock;
 }
 
 /**
@@ -152,7 +157,8 @@ function stop(running: Running, done: () => void): void {
   modes.leave(() => clients.dismiss(() => end(running, done)));
 }
 
-function end({ clients, modes, lock, insight, adminToken }: Running, done: () => void): void {
+function end(running: Running, done: () => void): void {
+  const { clients, modes, lock, insight, adminToken, stopClock } = running;
   insight.stop();
   adminToken?.stop();
   let left = 2;
@@ -160,6 +166,6 @@ function end({ clients, modes, lock, insight, adminToken }: Running, done: () =>
     left--;
     if (left === 0) void Promise.allSettled([insight.audit?.flush(), lock.release()]).then(done);
   };
-  clients.close(PORTS_GRACE_MS, oneDone);
+  clients.close(PORTS_GRACE_MS, oneDone, stopClock);
   modes.close(oneDone);
 }

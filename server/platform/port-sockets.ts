@@ -53,8 +53,8 @@ export class PortSockets {
    * Accepts no more connections, and closes those that never sent anything. The protocol has
    * `graceMs` to close the others, and then they are cut off. `done` is called once none is left.
    */
-  close(graceMs: number, done: () => void): void {
-    const deadline = this.#clock.after(graceMs, () => {
+  close(graceMs: number, done: () => void, clock = this.#clock): void {
+    const deadline = clock.after(graceMs, () => {
       for (const socket of this.#sockets) socket.destroy();
     });
     this.#server.close(() => {

@@ -11,6 +11,8 @@ import type { Parts } from "./parts.ts";
 
 /** How long a departing leader looks for a successor while it still serves clients. */
 export const LEAVING_ELECTION_TIMEOUTS = 2;
+/** How long a stop waits for long work. Supervisors commonly kill a process after 30 s. */
+const PAUSE_MS_MAX = 20_000;
 
 export class Ending<Result> {
   readonly #options: ReplicaOptions<Result>;
@@ -18,6 +20,7 @@ export class Ending<Result> {
   readonly #loop: Loop<Result>;
   /** Callbacks for the time when storage and network are closed; undefined afterwards. */
   #waiting: (() => void)[] | undefined = [];
+  #skippedBeforeMs: number | undefined;
 
   constructor(options: ReplicaOptions<Result>, parts: Parts<Result>, loop: Loop<Result>) {
     this.#options = options;
@@ -29,13 +32,20 @@ export class Ending<Result> {
     return this.#parts.requests.service.isLeaving || this.#loop.isClosed;
   }
 
+  /** How long the deadlines of the stop have paused for long work, like those of requests. */
+  get pausedMs(): number {
+    const { skippedMs } = this.#parts.longWork;
+    return Math.min(skippedMs - (this.#skippedBeforeMs ?? skippedMs), PAUSE_MS_MAX);
+  }
+
   /**
    * Transfers leadership, if this member leads. It serves its clients until then, and afterwards
    * names the new leader to them. Calls `done` after the transfer, or if no member can take over.
    */
   leave(done: () => void): void {
     const { clock, timing } = this.#options;
-    const { node, requests, leaderDuties } = this.#parts;
+    const { node, requests, leaderDuties, longWork } = this.#parts;
+    this.#skippedBeforeMs ??= longWork.skippedMs;
     requests.service.leave();
     const endsMs = clock.now() + LEAVING_ELECTION_TIMEOUTS * timing.electionTimeoutMs;
     const isUnderWay = (): boolean => {
@@ -64,9 +74,10 @@ export class Ending<Result> {
     const { requests, stateGuard, leaderDuties } = this.#parts;
     if (requests.service.isStopping || this.#loop.isClosed) return;
     requests.stop();
-    const endsMs = clock.now() + graceMs;
+    const endsMs = clock.now() - this.pausedMs + graceMs;
     const wait = clock.every(timing.tickMs, () => {
-      if (this.#isBusy && stateGuard.trust !== "fenced" && clock.now() < endsMs) {
+      const hasTime = clock.now() - this.pausedMs < endsMs;
+      if (this.#isBusy && stateGuard.trust !== "fenced" && hasTime) {
         leaderDuties.handOver(clock.now());
         this.#loop.askTurn();
         return;

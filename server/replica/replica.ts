@@ -140,6 +140,11 @@ export class Replica<Result> implements MembershipView {
     this.#ending.leave(done);
   }
 
+  /** How long the deadlines of a stop have paused for long work since `leave`. */
+  get stopPausedMs(): number {
+    return this.#ending.pausedMs;
+  }
+
   /** Refuses new writes, transfers leadership, finishes pending requests and closes everything. */
   close(graceMs: number, done: () => void): void {
     this.#ending.close(graceMs, done);

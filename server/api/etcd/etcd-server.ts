@@ -340,14 +340,15 @@ export class EtcdServer {
    * Accepts no more connections, and closes each one after its calls were answered, or after
    * `graceMs`. `done` is called once none is left.
    */
-  close(graceMs: number, done: () => void = () => {}): void {
+  close(graceMs: number, done: () => void = () => {}, clock?: Pick<Clock, "after">): void {
     this.#opening.stop();
     // node:http keeps a connection open after an answer that was in progress.
     const look = this.#options.clock.every(IDLE_LOOK_MS, () => this.#server.closeIdleConnections());
-    this.#portSockets.close(graceMs, () => {
+    const closed = (): void => {
       look.cancel();
       done();
-    });
+    };
+    this.#portSockets.close(graceMs, closed, clock);
     for (const socket of this.#arriving) socket.destroy();
     this.dismiss();
   }

@@ -200,9 +200,9 @@ export class HttpServer {
    * Accepts no more connections, completes requests in progress, and closes idle connections. After
    * `deadlineMs` the rest is cut off. `done` is called once nothing is left.
    */
-  drain(deadlineMs: number, done: () => void): void {
+  drain(deadlineMs: number, done: () => void, clock?: Pick<Clock, "after">): void {
     this.#isDraining = true;
-    this.#portSockets.close(deadlineMs, done);
+    this.#portSockets.close(deadlineMs, done, clock);
     this.#streams.end();
     for (const stop of this.#waiting) stop();
     for (const socket of this.#connections.all()) this.#retire(socket);

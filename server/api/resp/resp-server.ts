@@ -94,8 +94,8 @@ export class RespServer {
    * Accepts no more connections, and closes each one after its commands were answered, or after
    * `graceMs`. `done` is called once none is left.
    */
-  close(graceMs: number, done: () => void = () => {}): void {
-    this.#portSockets.close(graceMs, done);
+  close(graceMs: number, done: () => void = () => {}, clock?: Pick<Clock, "after">): void {
+    this.#portSockets.close(graceMs, done, clock);
     for (const connection of this.#connections.values()) connection.stop();
   }
 

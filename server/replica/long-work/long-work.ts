@@ -82,9 +82,8 @@ export class LongWork {
   #restsUntilMs: MonotonicMs = 0;
   #checkpointWait: CheckpointWait | undefined;
   #leaderHeardMs = Number.NEGATIVE_INFINITY;
-  #last = { beganAt: 0, endedMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
-  /** How long this node has waited for a checkpoint after its last long work. */
-  #waitedMs = 0;
+  /** The last long work. `waitedMs` is the wait for a checkpoint after its end. */
+  #last = { beganAt: 0, endedMs: Number.NEGATIVE_INFINITY, tookMs: 0, waitedMs: 0 };
 
   constructor(deps: LongWorkDeps) {
     this.#deps = deps;
@@ -105,6 +104,11 @@ export class LongWork {
 
   get #awaitsCheckpoint(): boolean {
     return this.#checkpointWait !== undefined;
+  }
+
+  /** How long the clock of requests has stood still in total. */
+  get skippedMs(): number {
+    return this.#skippedMs;
   }
 
   get isAtRest(): boolean {
@@ -144,8 +148,7 @@ export class LongWork {
     const beganAt = node.clusterTime(fromMs);
     this.own.run(work);
     const endedMs = clock.now();
-    this.#last = { beganAt, endedMs, tookMs: endedMs - fromMs };
-    this.#waitedMs = 0;
+    this.#last = { beganAt, endedMs, tookMs: endedMs - fromMs, waitedMs: 0 };
     this.#rest(endedMs);
     if (checkpoints?.isBehind === true) {
       this.#checkpointWait = new CheckpointWait(checkpoints, endedMs, busyMs());
@@ -266,7 +269,7 @@ export class LongWork {
       this.#peers.noteWaiting();
       this.announcements.prolong();
     }
-    this.#waitedMs = nowMs - this.#last.endedMs;
+    this.#last.waitedMs = nowMs - this.#last.endedMs;
     this.#skippedMs += Math.max(0, nowMs - this.#tickedMs);
     this.#tickedMs = nowMs;
     if (this.#checkpointWait?.goesOn(nowMs) === false) this.#checkpointWait = undefined;
@@ -296,8 +299,8 @@ export class LongWork {
    */
   #isPatient(nowMs: MonotonicMs): boolean {
     const { node, busyMs } = this.#deps;
-    const { endedMs, tookMs } = this.#last;
-    const patienceMs = node.role === "leader" ? tookMs + this.#waitedMs : 2 * busyMs();
-    return nowMs < endedMs + this.#waitedMs + patienceMs;
+    const { endedMs, tookMs, waitedMs } = this.#last;
+    const patienceMs = node.role === "leader" ? tookMs + waitedMs : 2 * busyMs();
+    return nowMs < endedMs + waitedMs + patienceMs;
   }
 }

@@ -102,3 +102,18 @@ for (const how of ["encrypted connections", "POSTs"]) {
     });
   });
 }
+
+test("a stopping follower answers a script that outlasts its grace period", (context) =>
+  withCluster({ nodes: 3, flags: TIMING }, async (cluster) => {
+    const followerId = ((await cluster.leader()).nodeId % 3) + 1;
+    const redis = connectTo(context, cluster, followerId);
+    await until({ what: "databases exist", limitMs: REPLACED_MS }, () =>
+      redis.select(1).catch(() => undefined),
+    );
+    await redis.script("LOAD", ENDLESS);
+    const endless = assert.rejects(redis.eval(ENDLESS, 0), /runs too long; nothing was done/u);
+    // The follower has forwarded the script when it answers a later connection.
+    await connectTo(context, cluster, followerId).ping();
+    const [exit] = await Promise.all([cluster.end(followerId, "SIGTERM"), endless]);
+    assert.deepEqual(exit, { code: 0, signal: null });
+  }));

@@ -314,3 +314,52 @@ test("the first script costs no election, although Lua is slow to load", () => {
   );
   assert.deepEqual(termsOf(cluster), terms);
 });
+
+const GRACE_MS = 1_000;
+
+/** Stops a node as a signal does. Returns how long that took. */
+function msUntilStopped(cluster: GuardedCluster, { clock, replica }: GuardedNode): number {
+  const fromMs = cluster.scheduler.nowMs;
+  const ends: number[] = [];
+  clock.deliver(() =>
+    replica.leave(() => replica.close(GRACE_MS, () => ends.push(cluster.scheduler.nowMs))),
+  );
+  cluster.run(60_000);
+  return (ends[0] ?? assert.fail("the node has not stopped")) - fromMs;
+}
+
+for (const [generation, level, buildLevel] of GENERATIONS) {
+  test(`a stopping follower answers the long work that it has forwarded, ${generation}`, () => {
+    const cluster = open(1, level, buildLevel);
+    const { follower } = cluster;
+    // A new script is stored before it is run, which takes a second request to the leader.
+    cluster.ask(follower, LONG_SCRIPT);
+    cluster.run(2 * WORK_MS);
+    const replies = [LONG_SCRIPT, PUSH_MANY].map((words) => cluster.send(follower, [words]));
+    cluster.run(100);
+    msUntilStopped(cluster, follower);
+    assert.deepEqual(replies, [[":1"], [`:${MANY}`]]);
+  });
+}
+
+test("a queue of long commands delays a stop by about twenty seconds at most", () => {
+  const cluster = open();
+  const { follower } = cluster;
+  const replies = Array.from({ length: 12 }, () => cluster.send(follower, [PUSH_MANY]));
+  cluster.run(100);
+  const tookMs = msUntilStopped(cluster, follower);
+  assert.ok(tookMs > 20_000 && tookMs < GRACE_MS + 20_000 + 2 * WORK_MS, `${tookMs}`);
+  assert.match(`${replies.at(-1)}`, /outcome unknown/u);
+});
+
+test("earlier long work does not delay the stop of a node that is cut off", () => {
+  const cluster = open();
+  const { follower } = cluster;
+  cluster.ask(follower, PUSH_MANY);
+  cluster.run(WORK_MS);
+  cluster.network.conduct = () => ({ isLost: true, delayMs: 0 });
+  const reply = cluster.send(follower, [["INCR", "n"]]);
+  cluster.run(10);
+  assert.ok(msUntilStopped(cluster, follower) < 2 * GRACE_MS);
+  assert.match(`${reply}`, /outcome unknown/u);
+});
