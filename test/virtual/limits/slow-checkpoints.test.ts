@@ -216,6 +216,8 @@ test("a queue of long commands through the slowest follower has no unknown outco
     cluster.until("the next command is answered", () => reply.length > 0);
     assert.match(`${reply}`, /^(:|-TRYAGAIN overloaded)/u);
   }
+  const applied = replies.filter((reply) => `${reply}`.startsWith(":")).length;
+  assert.ok(applied >= 10, `${applied}`);
 });
 
 test("without a leader, another follower's checkpoint does not delay a refusal", () => {
