@@ -70,7 +70,7 @@ interface Answer {
 const PORTS = 5;
 const STATUS_TIMEOUT_MS = 500;
 const START_LIMIT_MS = 20_000;
-const STOP_LIMIT_MS = 15_000;
+const STOP_LIMIT_MS = 30_000;
 /** The number of log lines per node that are shown if a cluster does not become ready. */
 const LINES_SHOWN = 20;
 const ASK_EVERY_MS = 10;

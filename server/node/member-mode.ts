@@ -35,7 +35,7 @@ import type { ServerConfig } from "./settings/config.ts";
  */
 const LISTEN_MS = 700;
 
-/** How long a stop waits for the current requests, apart from long work. */
+/** How long a stop waits for the current requests. Time spent on long work does not count. */
 export const GRACE_MS = 4_000;
 
 /** The state machine that a node replicates, with its rules and limits. */
@@ -136,7 +136,6 @@ export function serveMachine(
     onHandOver: (listener) => store.onHandOver(listener),
     listen: (done) => port.listen(done),
     leave: (done) => replica.leave(done),
-    stopPausedMs: () => replica.stopPausedMs,
     close: (done) => replica.close(GRACE_MS, done),
   };
 }

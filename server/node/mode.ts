@@ -55,7 +55,7 @@ export type Answering = Pick<
   Replica<KvResult>,
   "submit" | "read" | "askMembers" | "onAdvance" | "leader" | "isReady"
 > &
-  Partial<Pick<Replica<KvResult>, "doLongWork" | "admit">>;
+  Partial<Pick<Replica<KvResult>, "doLongWork" | "admit" | "stopPausedMs">>;
 
 /** A mode, to which the gateway of the node passes requests. */
 export interface Mode extends Pick<NodeGateway, "reader" | "clocks" | "readLog" | "onHandOver"> {
@@ -65,8 +65,6 @@ export interface Mode extends Pick<NodeGateway, "reader" | "clocks" | "readLog" 
   listen(done: (error: Error | undefined) => void): void;
   /** Transfers leadership, if this node leads, and continues to serve clients. */
   leave(done: () => void): void;
-  /** How long the stop has waited for long work, which only members do. */
-  readonly stopPausedMs?: () => number;
   /** Finishes the current requests within a time limit, and releases the port and the disk. */
   close(done: () => void): void;
 }

@@ -24,6 +24,8 @@ export class Modes implements NodeName {
   readonly gateway: ModeGateway;
   #context: NodeContext;
   #present: Mode;
+  /** The mode in which the stop began. Its pause still counts if another mode follows. */
+  #leaving: Mode | undefined;
   #clusterId: string;
   #onRecalled: () => void = () => {};
   #isClosing = false;
@@ -68,11 +70,12 @@ export class Modes implements NodeName {
   }
 
   leave(done: () => void): void {
+    this.#leaving = this.#present;
     this.#present.leave(done);
   }
 
   get stopPausedMs(): number {
-    return this.#present.stopPausedMs?.() ?? 0;
+    return this.#leaving?.replica.stopPausedMs ?? 0;
   }
 
   close(done: () => void): void {

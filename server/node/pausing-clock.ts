@@ -1,3 +1,4 @@
+/** The clock for the deadlines of a stop, which pause during long work. */
 import type { Clock } from "../../raft/index.ts";
 
 export type PausingClock = Pick<Clock, "now" | "after">;

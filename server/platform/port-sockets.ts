@@ -52,6 +52,7 @@ export class PortSockets {
   /**
    * Accepts no more connections, and closes those that never sent anything. The protocol has
    * `graceMs` to close the others, and then they are cut off. `done` is called once none is left.
+   * `clock` measures the grace, which a stopping node pauses during long work.
    */
   close(graceMs: number, done: () => void, clock = this.#clock): void {
     const deadline = clock.after(graceMs, () => {

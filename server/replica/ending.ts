@@ -11,7 +11,7 @@ import type { Parts } from "./parts.ts";
 
 /** How long a departing leader looks for a successor while it still serves clients. */
 export const LEAVING_ELECTION_TIMEOUTS = 2;
-/** How long a stop waits for long work. Supervisors commonly kill a process after 30 s. */
+/** The longest pause of the grace period. Supervisors commonly kill a process after 30 s. */
 const PAUSE_MS_MAX = 20_000;
 
 export class Ending<Result> {
@@ -35,7 +35,7 @@ export class Ending<Result> {
   /** How long the deadlines of the stop have paused for long work, like those of requests. */
   get pausedMs(): number {
     const { skippedMs } = this.#parts.longWork;
-    return Math.min(skippedMs - (this.#skippedBeforeMs ?? skippedMs), PAUSE_MS_MAX);
+    return skippedMs - (this.#skippedBeforeMs ?? skippedMs);
   }
 
   /**
@@ -74,10 +74,10 @@ export class Ending<Result> {
     const { requests, stateGuard, leaderDuties } = this.#parts;
     if (requests.service.isStopping || this.#loop.isClosed) return;
     requests.stop();
-    const endsMs = clock.now() - this.pausedMs + graceMs;
+    const now = (): number => clock.now() - Math.min(this.pausedMs, PAUSE_MS_MAX);
+    const endsMs = now() + graceMs;
     const wait = clock.every(timing.tickMs, () => {
-      const hasTime = clock.now() - this.pausedMs < endsMs;
-      if (this.#isBusy && stateGuard.trust !== "fenced" && hasTime) {
+      if (this.#isBusy && stateGuard.trust !== "fenced" && now() < endsMs) {
         leaderDuties.handOver(clock.now());
         this.#loop.askTurn();
         return;

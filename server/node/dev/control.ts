@@ -33,7 +33,7 @@ const answerSchema = z.strictObject({ ok: z.boolean(), text: z.string() });
 const LINE_CHARACTERS_MAX = 4096;
 const REQUEST_TIMEOUT_MS = 2000;
 /** Longer than a node may need to stop or to start. */
-const ANSWER_TIMEOUT_MS = 15_000;
+const ANSWER_TIMEOUT_MS = 37_000;
 
 export class ControlServer {
   readonly #server: Server;

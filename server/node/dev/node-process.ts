@@ -25,8 +25,8 @@ export interface NodeEvents {
 /** A larger young generation, so that fewer short-lived objects of a busy node are copied. */
 const NODE_FLAGS = ["--max-semi-space-size=64"];
 
-/** How long a node may take to stop before it is killed. */
-const STOP_PATIENCE_MS = 8000;
+/** How long a node may take to stop, even during long work, before it is killed. */
+const STOP_PATIENCE_MS = 30_000;
 
 export class NodeProcess {
   readonly name: string;

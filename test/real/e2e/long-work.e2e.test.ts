@@ -103,7 +103,7 @@ for (const how of ["encrypted connections", "POSTs"]) {
   });
 }
 
-test("a stopping follower answers a script that outlasts its grace period", (context) =>
+test("a stopping follower answers a script that outlasts the grace period", (context) =>
   withCluster({ nodes: 3, flags: TIMING }, async (cluster) => {
     const followerId = ((await cluster.leader()).nodeId % 3) + 1;
     const redis = connectTo(context, cluster, followerId);
@@ -112,7 +112,7 @@ test("a stopping follower answers a script that outlasts its grace period", (con
     );
     await redis.script("LOAD", ENDLESS);
     const endless = assert.rejects(redis.eval(ENDLESS, 0), /runs too long; nothing was done/u);
-    // The follower has forwarded the script when it answers a later connection.
+    // The follower has read the script when it answers a later connection.
     await connectTo(context, cluster, followerId).ping();
     const [exit] = await Promise.all([cluster.end(followerId, "SIGTERM"), endless]);
     assert.deepEqual(exit, { code: 0, signal: null });

@@ -317,22 +317,25 @@ test("the first script costs no election, although Lua is slow to load", () => {
 
 const GRACE_MS = 1_000;
 
-/** Stops a node as a signal does. Returns how long that took. */
+/** Stops a node as a signal does. Returns the time from when the node noticed the signal. */
 function msUntilStopped(cluster: GuardedCluster, { clock, replica }: GuardedNode): number {
-  const fromMs = cluster.scheduler.nowMs;
-  const ends: number[] = [];
-  clock.deliver(() =>
-    replica.leave(() => replica.close(GRACE_MS, () => ends.push(cluster.scheduler.nowMs))),
-  );
+  let tookMs: number | undefined;
+  clock.deliver(() => {
+    const fromMs = clock.now();
+    const ended = (): void => {
+      tookMs = clock.now() - fromMs;
+    };
+    replica.leave(() => replica.close(GRACE_MS, ended));
+  });
   cluster.run(60_000);
-  return (ends[0] ?? assert.fail("the node has not stopped")) - fromMs;
+  return tookMs ?? assert.fail("the node has not stopped");
 }
 
 for (const [generation, level, buildLevel] of GENERATIONS) {
   test(`a stopping follower answers the long work that it has forwarded, ${generation}`, () => {
     const cluster = open(1, level, buildLevel);
     const { follower } = cluster;
-    // A new script is stored before it is run, which takes a second request to the leader.
+    // A script that the leader does not know takes a second request, which a stop refuses.
     cluster.ask(follower, LONG_SCRIPT);
     cluster.run(2 * WORK_MS);
     const replies = [LONG_SCRIPT, PUSH_MANY].map((words) => cluster.send(follower, [words]));
@@ -348,7 +351,9 @@ test("a queue of long commands delays a stop by about twenty seconds at most", (
   const replies = Array.from({ length: 12 }, () => cluster.send(follower, [PUSH_MANY]));
   cluster.run(100);
   const tookMs = msUntilStopped(cluster, follower);
-  assert.ok(tookMs > 20_000 && tookMs < GRACE_MS + 20_000 + 2 * WORK_MS, `${tookMs}`);
+  assert.ok(tookMs > 20_000 && tookMs < GRACE_MS + 20_000 + WORK_MS, `${tookMs}`);
+  // The ports and the process still have time for the last answers.
+  assert.ok(tookMs - follower.replica.stopPausedMs < GRACE_MS);
   assert.match(`${replies.at(-1)}`, /outcome unknown/u);
 });
 
