@@ -1,89 +1,54 @@
 /**
- * Manages writes until they are answered: proposals of this node, for its clients or a follower,
- * and writes that were forwarded to the leader.
+ * Decides where a write goes, and answers it. A write waits in one of these places:
+ *
+ * - on a leader, in the queue (leader-queue.ts), then in the entry of this turn (proposer.ts), and
+ *   then for that entry to be applied (pending-proposals.ts);
+ * - on another node, for a leader and for the leader's answer (forwarder.ts);
+ * - if it must not be forwarded, until a change of the leader has ended (held-writes.ts).
  *
  * Invariant: every callback is called exactly once, with a true outcome.
  */
 
 import {
-  type Clock,
   type CommandEntry,
   type Entry,
   type EntryId,
-  encodeCommands,
   forEachCommand,
   type LogIndex,
   type MonotonicMs,
   type RaftNode,
 } from "../../../raft/index.ts";
-import type { Storage } from "../../../storage/index.ts";
-import { COMMAND_BYTES_MAX, LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
-import type { LongWork } from "../long-work/long-work.ts";
-import type { Quota, ReplicatedMachine } from "../options.ts";
-import type { Milestones, Refusal, WriteOutcome } from "../outcome.ts";
+import type { Milestones, WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
-import { type CallRunner, Calls, type Waiting } from "./calls.ts";
-import { CommandBatch, LIST_LEVEL } from "./command-batch.ts";
 import { ExplainedWrites } from "./explained-writes.ts";
 import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
 import { HeldWrites } from "./held-writes.ts";
-import { LongCommands, type LongRules } from "./long-commands.ts";
+import { LeaderQueue, type LeaderQueueDeps } from "./leader-queue.ts";
 import { PendingProposals, type Waiter } from "./pending-proposals.ts";
-import type { ResultRoom } from "./result-room.ts";
-import type { Service } from "./service.ts";
+import { Proposer, type ProposerDeps } from "./proposer.ts";
 import { type TrialRunner, Trials } from "./trials.ts";
 
-interface Deps<Result> {
-  readonly node: Pick<
-    RaftNode,
-    "role" | "term" | "leaderId" | "lastIndex" | "isLeaderChanging" | "uncommittedBytes" | "propose"
-  >;
-  readonly storage: Pick<Storage, "hasRoom">;
-  readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel">;
-  readonly clock: Pick<Clock, "now">;
+interface OwnDeps {
+  readonly node: Pick<RaftNode, "role" | "leaderId" | "isLeaderChanging">;
   readonly self: { readonly id: number; readonly incarnation: number };
-  readonly wallClock: () => number;
-  readonly requestTimeoutMs: number;
   readonly appliedIndex: LogIndex;
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
-  readonly quota: Quota | undefined;
-  readonly calls?: CallRunner<Result> | undefined;
   readonly trials?: TrialRunner | undefined;
-  readonly longRules?: LongRules<Result> | undefined;
-  readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
-  readonly grace: Pick<LongWork["grace"], "leasesEndBy">;
-  /** For timeouts (../long-work/). */
-  readonly requestClock: Pick<Clock, "now">;
-  readonly service: Service;
-  readonly room: Pick<ResultRoom, "bytes">;
-  /** Asks the loop for a turn. */
-  readonly askTurn: () => void;
 }
 
+type Deps<Result> = OwnDeps & ProposerDeps & LeaderQueueDeps<Result>;
 type Done<Result> = (outcome: WriteOutcome<Result>) => void;
 
-/** The additional size of a command in the log. */
-const RECORD_BYTES = 64;
-const LONG_PATIENCE_PART = 3 / 4;
-
 export class Writes<Result> {
-  readonly #deps: Deps<Result>;
-  /** The commands of this turn that are not proposed yet. */
-  readonly #batch = new CommandBatch<Result>();
-  /** The size of this turn's commands in the log, which the storage does not know yet. */
-  #bytesOfTurn = 0;
-  /** Whether a client asked for the milestones of a write in the batch. */
-  #isExplained = false;
   readonly explained = new ExplainedWrites();
+  readonly #deps: Deps<Result>;
   readonly #held = new HeldWrites<Result>();
-  readonly #proposals: PendingProposals<Result>;
   readonly #origin: ForwardOrigin<Result>;
   readonly #intake: ForwardIntake<Result>;
-  readonly #calls: Calls<Result>;
   readonly #trials: Trials;
-  readonly #long: LongCommands<Result>;
-  /** Writes that wait until the calls before them have run alone. */
-  #behindCalls: Waiting<Result>[] = [];
+  readonly #accepted: LeaderQueue<Result>;
+  readonly #proposer: Proposer<Result>;
+  readonly #proposals: PendingProposals<Result>;
   #appliedIndex: LogIndex;
 
   constructor(deps: Deps<Result>) {
@@ -91,28 +56,24 @@ export class Writes<Result> {
     this.#appliedIndex = deps.appliedIndex;
     const answer = (waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void =>
       this.#answer(waiter, outcome);
-    const { longRules: rules, longWork, room, service, askTurn } = deps;
-    const defer = (command: Uint8Array, waiter: Waiter<Result>): void =>
-      this.#addLong(command, waiter);
-    this.#calls = new Calls({ runner: deps.calls, longWork, room, answer, defer, askTurn });
-    this.#long = new LongCommands({
-      ...{ rules, longWork, calls: this.#calls, room, service, answer, askTurn },
-      refusalOf: (command) => service.distrust ?? this.#refusalOf(command, LONG_COMMAND_BYTES_MAX),
-      propose: (part, done, asOf) => this.#proposeAlone(part, done, asOf),
-    });
-    this.#trials = new Trials(deps.trials);
+    const trials = new Trials(deps.trials);
+    const proposals = new PendingProposals(answer);
+    const proposer = new Proposer(deps, { trials, proposals, explained: this.explained, answer });
+    this.#trials = trials;
+    this.#proposals = proposals;
+    this.#proposer = proposer;
+    this.#accepted = new LeaderQueue(deps, { proposer, trials, answer });
     this.#origin = new ForwardOrigin(deps.self, deps.appliedIndex, {
-      isCall: (command) => this.#calls.isCall(command),
-      endedBy: (entry) => rules?.endedBy(entry),
+      isCall: (command) => deps.calls?.isCall(command) === true,
+      endedBy: (entry) => deps.longRules?.endedBy(entry),
     });
     this.#intake = new ForwardIntake(deps.self.id);
-    this.#proposals = new PendingProposals((waiter, outcome) => this.#answer(waiter, outcome));
   }
 
   /** The number of waiting entries and commands, here or at the leader. */
   get size(): number {
-    const calls = this.#calls.size + this.#behindCalls.length + this.#long.size;
-    return calls + this.#batch.size + this.#held.size + this.#proposals.size + this.#origin.size;
+    const unproposed = this.#accepted.size + this.#proposer.batch.size + this.#held.size;
+    return unproposed + this.#proposals.size + this.#origin.size;
   }
 
   /** The number of processes whose forwarded writes are counted. */
@@ -121,7 +82,7 @@ export class Writes<Result> {
   }
 
   get longRoomBytes(): number {
-    return this.#long.roomBytes;
+    return this.#accepted.long.roomBytes;
   }
 
   // ---- From clients and peers ------------------------------------------------------------------
@@ -149,13 +110,13 @@ export class Writes<Result> {
     const { service, accepts, machine } = this.#deps;
     this.#giveBackStale();
     if (!accepts(command, machine.featureLevel)) done(service.writeRefusal("upgrading"));
-    else if (this.#long.isTooLarge(command)) done(service.writeRefusal("too-large"));
+    else if (this.#accepted.long.isTooLarge(command)) done(service.writeRefusal("too-large"));
     else if (service.isStopping) done(this.#stoppingRefusal(forward));
     else if (service.distrust !== undefined) done(service.writeRefusal(service.distrust));
     else if (this.#mayPropose && !this.#isSettling) {
       this.#takeWaiting();
       this.#origin.overtake();
-      this.#take(command, { kind: "local", forward, done, milestones });
+      this.#accepted.add(command, { kind: "local", forward, done, milestones });
     } else if (!forward) this.#holdOrRefuse(command, done, milestones);
     else if (!this.#origin.hasRoomFor(command)) done(service.writeRefusal("overloaded"));
     else this.#queue(command, done);
@@ -211,7 +172,7 @@ export class Writes<Result> {
       if (isMeant && service.distrust === "disputed") {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("disputed"));
       } else if (isMeant && service.isOpen && accepts(command, machine.featureLevel)) {
-        this.#take(command, { kind: "forwarded", from, incarnation, id });
+        this.#accepted.add(command, { kind: "forwarded", from, incarnation, id });
       } else {
         this.#intake.answer(from, incarnation, id, service.writeRefusal("no-leader"));
       }
@@ -238,12 +199,8 @@ export class Writes<Result> {
     this.#origin.tick(nowMs);
     const { node, service, askTurn } = this.#deps;
     for (const { done } of this.#held.expire(nowMs)) done(service.writeRefusal("no-leader"));
-    for (const { waiter } of [...this.#calls.take(nowMs), ...this.#long.take(nowMs)]) {
-      this.#answer(waiter, service.writeRefusal("overloaded"));
-    }
-    if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
-    if (this.#long.size > 0) askTurn();
-    if (this.#mayPropose && this.#batch.size === 0) this.#long.dropLeftovers();
+    this.#accepted.tick(nowMs);
+    if (this.#mayPropose && this.#proposer.batch.size === 0) this.#accepted.long.dropLeftovers();
     if (node.isLeaderChanging) return;
     if (this.#held.size > 0 || (this.#origin.hasWaiting && node.leaderId !== 0)) askTurn();
   }
@@ -255,15 +212,13 @@ export class Writes<Result> {
     if (this.#mayPropose) {
       if (!this.#isSettling) {
         this.#takeWaiting();
-        if (this.#long.size > 0) this.#long.advance();
-        // The loop asks for another turn meanwhile.
-        if (this.#calls.size > 0 && transport.isBehindWithResults?.() !== true) this.#runCalls();
+        this.#accepted.advance(this.#appliedIndex, transport);
       }
-      this.#propose();
-    } else if (node.role !== "leader")
+      this.#proposer.propose();
+    } else if (node.role !== "leader") {
       this.#origin.flush(node.leaderId, node.term, (message) => transport.forward(message));
-    // The storage gets all of them before other input arrives.
-    this.#bytesOfTurn = 0;
+    }
+    this.#proposer.turnProposed();
   }
 
   endTurn(transport: Transport<Result>): void {
@@ -281,8 +236,8 @@ export class Writes<Result> {
     forEachCommand(entry.data, (command, at) => {
       if (at !== ordinal) return;
       if (!this.#mayPropose || this.#deps.node.term !== entry.term) this.#return(command, waiter);
-      else if (deferral === "long") this.#addLong(command, waiter);
-      else this.#take(command, waiter);
+      else if (deferral === "long") this.#accepted.addLong(command, waiter);
+      else this.#accepted.add(command, waiter);
     });
   }
 
@@ -293,8 +248,7 @@ export class Writes<Result> {
   entriesApplied(entries: readonly Entry[]): void {
     this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
     this.#origin.applied(entries, this.#deps.requestClock.now());
-    const isCallDue =
-      this.#calls.needsAlone && this.#trials.isAllApplied(this.#deps.node, this.#appliedIndex);
+    const isCallDue = this.#accepted.isCallDue(this.#appliedIndex);
     if (this.#origin.hasWaiting || this.#held.size > 0 || isCallDue) this.#deps.askTurn();
     if (this.#proposals.size === 0) return;
     for (const entry of entries) {
@@ -328,7 +282,7 @@ export class Writes<Result> {
   #queue(command: Uint8Array, done: Done<Result>): void {
     const { requestClock, service, requestTimeoutMs, askTurn } = this.#deps;
     const nowMs = requestClock.now();
-    const timeoutMs = requestTimeoutMs + this.#long.stagingMsOf(command);
+    const timeoutMs = requestTimeoutMs + this.#accepted.long.stagingMsOf(command);
     this.#origin.queue(command, nowMs + service.patienceMs, nowMs + timeoutMs, done);
     askTurn();
   }
@@ -339,7 +293,7 @@ export class Writes<Result> {
     const waiting = this.#origin.takeWaiting();
     if (waiting.length > 0) this.#origin.overtake();
     for (const { command, done } of waiting) {
-      this.#take(command, { kind: "local", forward: true, done });
+      this.#accepted.add(command, { kind: "local", forward: true, done });
     }
   }
 
@@ -355,19 +309,17 @@ export class Writes<Result> {
 
   /** Returns commands that were accepted in another term to the front of the queue for a leader. */
   #giveBackStale(): void {
-    const hasCalls = this.#calls.size + this.#behindCalls.length + this.#long.size > 0;
-    if (this.#batch.size === 0 && !(hasCalls && !this.#mayPropose)) return;
-    if (!this.#mayPropose || this.#deps.node.term !== this.#batch.term) this.#giveBack();
+    const { batch } = this.#proposer;
+    const mayPropose = this.#mayPropose;
+    const isStale =
+      batch.size === 0
+        ? !mayPropose && this.#accepted.size > 0
+        : !mayPropose || this.#deps.node.term !== batch.term;
+    if (isStale) this.#giveBack();
   }
 
   #giveBack(): void {
-    const { commands, waiters } = this.#batch.take();
-    const behind = this.#behindCalls.splice(0);
-    const left = commands.map((command, at) => ({ command, waiter: waiters[at] }));
-    const earlier = [...this.#long.take(), ...this.#calls.take()];
-    for (const { command, waiter } of [...earlier, ...left, ...behind]) {
-      if (waiter !== undefined) this.#return(command, waiter);
-    }
+    for (const { command, waiter } of this.#accepted.take()) this.#return(command, waiter);
   }
 
   /** This node does not propose a command that it had accepted. */
@@ -376,120 +328,6 @@ export class Writes<Result> {
       this.#answer(waiter, this.#deps.service.writeRefusal("no-leader"));
     } else if (waiter.forward) this.#queue(command, waiter.done);
     else this.#holdOrRefuse(command, waiter.done, waiter.milestones);
-  }
-
-  /** Refused before its origin gives up, so that the client knows that nothing was done. */
-  #addLong(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { requestClock, requestTimeoutMs } = this.#deps;
-    const patientUntilMs = requestClock.now() + LONG_PATIENCE_PART * requestTimeoutMs;
-    this.#long.add({ command, waiter, patientUntilMs });
-  }
-
-  /** Accepts a command on the leader, to be proposed with the others of this turn. */
-  #take(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, requestClock: clock, requestTimeoutMs, service, longRules } = this.#deps;
-    const isCall = this.#calls.isCall(command);
-    if (longRules?.isLarge(command) === true) this.#addLong(command, waiter);
-    else if (isCall || this.#trials.isNeeded(command, node.term)) {
-      const patientUntilMs = clock.now() + requestTimeoutMs;
-      this.#calls.add({ command, waiter, patientUntilMs, needsTrial: !isCall });
-    } else if (this.#calls.needsAlone) {
-      const patientUntilMs = clock.now() + service.patienceMs;
-      this.#behindCalls.push({ command, waiter, patientUntilMs });
-    } else this.#add(command, waiter);
-  }
-
-  /** Runs calls. If they need it, other writes wait until everything in the log is applied. */
-  #runCalls(): void {
-    const { node } = this.#deps;
-    const isAlone = this.#batch.size === 0 && this.#trials.isAllApplied(node, this.#appliedIndex);
-    if (isAlone) this.#trials.allApplied(node.term);
-    const next = this.#calls.run(isAlone, this.#trials.areQuotasKnown(node.term));
-    if (next === "trial") this.#runTrials();
-    else if (next?.isLong === true) this.#long.proposeEffects(next.command, next.settle);
-    else if (next !== undefined) {
-      this.#add(next.command, { kind: "local", forward: false, done: next.settle });
-    }
-    if (!this.#calls.needsAlone) this.#goOn();
-  }
-
-  /** The commands that pass share one entry, so that nothing can come between them. */
-  #runTrials(): void {
-    const trial = this.#trials.begin();
-    const refused: (readonly [Waiter<Result>, Refusal])[] = [];
-    this.#calls.takeTrials(({ command, waiter }) => {
-      if (trial?.isFull === true || !this.#batch.hasRoomFor(command)) return false;
-      const refusal = this.#refusalOf(command) ?? trial?.refusalOf(command);
-      if (refusal === undefined) this.#addToBatch(command, waiter);
-      else refused.push([waiter, refusal]);
-      return true;
-    });
-    const { service } = this.#deps;
-    for (const [waiter, refusal] of refused) this.#answer(waiter, service.writeRefusal(refusal));
-  }
-
-  /** A quota among the waiting writes makes a trial necessary for some behind it. */
-  #goOn(): void {
-    const { node } = this.#deps;
-    for (const { command, waiter } of this.#behindCalls.splice(0)) {
-      if (this.#trials.isNeeded(command, node.term)) this.#take(command, waiter);
-      else this.#add(command, waiter);
-    }
-  }
-
-  #add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const refusal = this.#refusalOf(command);
-    if (refusal === undefined) this.#addToBatch(command, waiter);
-    else this.#answer(waiter, this.#deps.service.writeRefusal(refusal));
-  }
-
-  #addToBatch(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, machine, askTurn } = this.#deps;
-    this.#trials.accepted(command);
-    if (!this.#batch.hasRoomFor(command)) this.#propose();
-    if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
-    this.#batch.add(command, waiter, node.term);
-    this.#bytesOfTurn += command.length + RECORD_BYTES;
-    if (machine.featureLevel < LIST_LEVEL) this.#propose();
-    askTurn();
-  }
-
-  #proposeAlone(command: Uint8Array, done: Done<Result>, asOf?: number): void {
-    this.#propose();
-    this.#add(command, { kind: "local", forward: false, done });
-    this.#propose(asOf);
-  }
-
-  /** Proposes the accepted commands as one entry. */
-  #propose(asOf?: number): void {
-    if (this.#batch.size === 0) return;
-    const { node, machine, clock, requestClock, wallClock, requestTimeoutMs, service } = this.#deps;
-    const { commands, waiters } = this.#batch.take();
-    const [only] = commands;
-    const isOld = machine.featureLevel < LIST_LEVEL && only !== undefined;
-    const nowMs = clock.now();
-    const data = isOld ? only : encodeCommands(commands, wallClock(), this.#deps.grace.leasesEndBy);
-    const proposed = node.propose(data, nowMs, asOf);
-    if (proposed.kind === "appended") {
-      const { index, term } = proposed.id;
-      this.#trials.proposed(proposed.id);
-      this.#proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs);
-      if (this.#isExplained) this.explained.proposed(index, waiters, nowMs);
-      this.#isExplained = false;
-      return;
-    }
-    const reason = proposed.kind === "overloaded" ? "overloaded" : "no-leader";
-    for (const waiter of waiters) this.#answer(waiter, service.writeRefusal(reason));
-  }
-
-  /** Why a leader refuses a command before it appends it, since the log cannot refuse anything. */
-  #refusalOf(command: Uint8Array, bytesMax = COMMAND_BYTES_MAX): Refusal | undefined {
-    const { node, storage, quota } = this.#deps;
-    if (command.length > bytesMax) return "too-large";
-    if (!storage.hasRoom(this.#bytesOfTurn + command.length)) return "disk-full";
-    return quota?.admits(command, node.uncommittedBytes + this.#batch.bytes) === false
-      ? "over-quota"
-      : undefined;
   }
 
   #answer(waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void {

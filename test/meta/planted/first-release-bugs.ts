@@ -253,7 +253,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "writes that come together on full disks take the space that elections need",
     edits: [
       {
-        file: "server/replica/requests/writes.ts",
+        file: "server/replica/requests/proposer.ts",
         find: "storage.hasRoom(this.#bytesOfTurn + command.length)",
         replace: "storage.hasRoom(command.length)",
       },

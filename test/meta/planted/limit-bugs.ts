@@ -58,8 +58,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a transaction or a script does not see a quota that is proposed before it",
     edits: [
       {
-        file: "server/replica/requests/writes.ts",
-        find: "this.#trials.accepted(command);",
+        file: "server/replica/requests/proposer.ts",
+        find: "this.#parts.trials.accepted(command);",
         replace: "",
       },
     ],

@@ -28,7 +28,7 @@ export const NEXT_EDITS: readonly Edit[] = [
   },
   // Lists of commands begin with a 3, which the current build treats as an unknown command.
   {
-    file: "server/replica/requests/writes.ts",
+    file: "server/replica/requests/proposer.ts",
     find: "const proposed = node.propose(data, nowMs, asOf);",
     replace:
       `if (machine.featureLevel >= ${NEXT_LEVEL}) data[0] = 3;\n` +

@@ -1,0 +1,169 @@
+/**
+ * Decides when a command that the leader has accepted goes to the proposer. Most commands go at
+ * once. The others wait in one of three places:
+ *
+ * - with the calls (calls.ts), if the leader must run or try the command first;
+ * - with the long commands (long-commands.ts), which take turns;
+ * - behind the calls, while a call needs a state that no write changes.
+ */
+import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import { LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import type { LongWork } from "../long-work/long-work.ts";
+import type { Refusal, WriteOutcome } from "../outcome.ts";
+import type { Transport } from "../peer/index.ts";
+import { type CallRunner, Calls, type Waiting } from "./calls.ts";
+import { LongCommands, type LongRules } from "./long-commands.ts";
+import type { Waiter } from "./pending-proposals.ts";
+import type { Proposer, ProposerDeps, Unproposed } from "./proposer.ts";
+import type { ResultRoom } from "./result-room.ts";
+import type { Trials } from "./trials.ts";
+
+export interface LeaderQueueDeps<Result>
+  extends Pick<ProposerDeps, "requestClock" | "requestTimeoutMs" | "service" | "askTurn"> {
+  readonly node: Pick<RaftNode, "term" | "lastIndex">;
+  readonly calls?: CallRunner<Result> | undefined;
+  readonly longRules?: LongRules<Result> | undefined;
+  readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
+  readonly room: Pick<ResultRoom, "bytes">;
+}
+
+interface Parts<Result> {
+  readonly proposer: Proposer<Result>;
+  readonly trials: Trials;
+  readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
+}
+
+/** A long command is refused before its origin gives up, so the client learns a certain outcome. */
+const LONG_PATIENCE_PART = 3 / 4;
+
+export class LeaderQueue<Result> {
+  readonly long: LongCommands<Result>;
+  readonly #deps: LeaderQueueDeps<Result>;
+  readonly #parts: Parts<Result>;
+  readonly #calls: Calls<Result>;
+  /** Writes that wait until the calls before them have run alone. */
+  #behindCalls: Waiting<Result>[] = [];
+
+  constructor(deps: LeaderQueueDeps<Result>, parts: Parts<Result>) {
+    this.#deps = deps;
+    this.#parts = parts;
+    const { longWork, room, service, askTurn } = deps;
+    const { proposer, answer } = parts;
+    this.#calls = new Calls({
+      runner: deps.calls,
+      longWork,
+      room,
+      answer,
+      defer: (command, waiter) => this.addLong(command, waiter),
+      askTurn,
+    });
+    this.long = new LongCommands({
+      rules: deps.longRules,
+      longWork,
+      calls: this.#calls,
+      room,
+      service,
+      answer,
+      askTurn,
+      refusalOf: (command) =>
+        service.distrust ?? proposer.refusalOf(command, LONG_COMMAND_BYTES_MAX),
+      propose: (part, done, asOf) =>
+        proposer.proposeAlone(part, { kind: "local", forward: false, done }, asOf),
+    });
+  }
+
+  get size(): number {
+    return this.#calls.size + this.#behindCalls.length + this.long.size;
+  }
+
+  add(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { node, requestClock: clock, requestTimeoutMs, service, longRules } = this.#deps;
+    const { trials, proposer } = this.#parts;
+    const isCall = this.#calls.isCall(command);
+    if (longRules?.isLarge(command) === true) this.addLong(command, waiter);
+    else if (isCall || trials.isNeeded(command, node.term)) {
+      const patientUntilMs = clock.now() + requestTimeoutMs;
+      this.#calls.add({ command, waiter, patientUntilMs, needsTrial: !isCall });
+    } else if (this.#calls.needsAlone) {
+      const patientUntilMs = clock.now() + service.patienceMs;
+      this.#behindCalls.push({ command, waiter, patientUntilMs });
+    } else proposer.add(command, waiter);
+  }
+
+  addLong(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { requestClock, requestTimeoutMs } = this.#deps;
+    const patientUntilMs = requestClock.now() + LONG_PATIENCE_PART * requestTimeoutMs;
+    this.long.add({ command, waiter, patientUntilMs });
+  }
+
+  /** Called in each turn in which this node may propose. */
+  advance(appliedIndex: LogIndex, transport: Pick<Transport<Result>, "isBehindWithResults">): void {
+    if (this.long.size > 0) this.long.advance();
+    // While results wait, the loop asks for another turn.
+    if (this.#calls.size > 0 && transport.isBehindWithResults?.() !== true) {
+      this.#runCalls(appliedIndex);
+    }
+  }
+
+  /** Whether a call has waited for the state at this index. */
+  isCallDue(appliedIndex: LogIndex): boolean {
+    return this.#calls.needsAlone && this.#parts.trials.isAllApplied(this.#deps.node, appliedIndex);
+  }
+
+  tick(nowMs: MonotonicMs): void {
+    const { service, askTurn } = this.#deps;
+    for (const { waiter } of [...this.#calls.take(nowMs), ...this.long.take(nowMs)]) {
+      this.#parts.answer(waiter, service.writeRefusal("overloaded"));
+    }
+    if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
+    if (this.long.size > 0) askTurn();
+  }
+
+  /** Removes all commands that have done nothing yet, also the proposer's, the oldest first. */
+  take(): readonly Unproposed<Result>[] {
+    const batch = this.#parts.proposer.take();
+    const behind = this.#behindCalls.splice(0);
+    return [...this.long.take(), ...this.#calls.take(), ...batch, ...behind];
+  }
+
+  /** Runs calls. If a call needs it, other writes wait until everything in the log is applied. */
+  #runCalls(appliedIndex: LogIndex): void {
+    const { node } = this.#deps;
+    const { trials, proposer } = this.#parts;
+    const isAlone = proposer.batch.size === 0 && trials.isAllApplied(node, appliedIndex);
+    if (isAlone) trials.allApplied(node.term);
+    const next = this.#calls.run(isAlone, trials.areQuotasKnown(node.term));
+    if (next === "trial") this.#runTrials();
+    else if (next?.isLong === true) this.long.proposeEffects(next.command, next.settle);
+    else if (next !== undefined) {
+      proposer.add(next.command, { kind: "local", forward: false, done: next.settle });
+    }
+    if (!this.#calls.needsAlone) this.#goOn();
+  }
+
+  /** The commands that pass share one entry, so that nothing can come between them. */
+  #runTrials(): void {
+    const { trials, proposer, answer } = this.#parts;
+    const trial = trials.begin();
+    const refused: (readonly [Waiter<Result>, Refusal])[] = [];
+    this.#calls.takeTrials(({ command, waiter }) => {
+      if (trial?.isFull === true || !proposer.hasRoomFor(command)) return false;
+      const refusal = proposer.refusalOf(command) ?? trial?.refusalOf(command);
+      if (refusal === undefined) proposer.addChecked(command, waiter);
+      else refused.push([waiter, refusal]);
+      return true;
+    });
+    const { service } = this.#deps;
+    for (const [waiter, refusal] of refused) answer(waiter, service.writeRefusal(refusal));
+  }
+
+  /** Releases the writes behind the calls. A quota among them makes later ones need a trial. */
+  #goOn(): void {
+    const { node } = this.#deps;
+    const { trials, proposer } = this.#parts;
+    for (const { command, waiter } of this.#behindCalls.splice(0)) {
+      if (trials.isNeeded(command, node.term)) this.add(command, waiter);
+      else proposer.add(command, waiter);
+    }
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Appends a leader's commands to the log. The commands of one turn share an entry. The log cannot
+ * refuse anything, so the limits on size, disk space and state are checked here.
+ */
+import {
+  type Clock,
+  type ClusterTime,
+  encodeCommands,
+  type RaftNode,
+  type Term,
+} from "../../../raft/index.ts";
+import type { Storage } from "../../../storage/index.ts";
+import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import type { LongWork } from "../long-work/long-work.ts";
+import type { Quota, ReplicatedMachine } from "../options.ts";
+import type { Refusal, WriteOutcome } from "../outcome.ts";
+import { CommandBatch, LIST_LEVEL } from "./command-batch.ts";
+import type { ExplainedWrites } from "./explained-writes.ts";
+import type { PendingProposals, Waiter } from "./pending-proposals.ts";
+import type { Service } from "./service.ts";
+import type { Trials } from "./trials.ts";
+
+export interface ProposerDeps {
+  readonly node: Pick<RaftNode, "term" | "uncommittedBytes" | "propose">;
+  readonly storage: Pick<Storage, "hasRoom">;
+  readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel">;
+  readonly clock: Pick<Clock, "now">;
+  /** For timeouts (../long-work/). */
+  readonly requestClock: Pick<Clock, "now">;
+  readonly wallClock: () => number;
+  readonly requestTimeoutMs: number;
+  readonly quota: Quota | undefined;
+  readonly grace: Pick<LongWork["grace"], "leasesEndBy">;
+  readonly service: Service;
+  /** Asks the loop for a turn. */
+  readonly askTurn: () => void;
+}
+
+interface Parts<Result> {
+  readonly trials: Pick<Trials, "accepted" | "proposed">;
+  readonly proposals: Pick<PendingProposals<Result>, "add">;
+  readonly explained: Pick<ExplainedWrites, "proposed">;
+  readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
+}
+
+/** A command that the leader has accepted, and has not proposed. */
+export interface Unproposed<Result> {
+  readonly command: Uint8Array;
+  readonly waiter: Waiter<Result>;
+}
+
+/** The additional size of a command in the log. */
+const RECORD_BYTES = 64;
+
+export class Proposer<Result> {
+  readonly #deps: ProposerDeps;
+  readonly #parts: Parts<Result>;
+  readonly #batch = new CommandBatch<Result>();
+  /** The size of this turn's commands in the log, which the storage does not know yet. */
+  #bytesOfTurn = 0;
+  /** Whether a client asked for the milestones of a write in the batch. */
+  #isExplained = false;
+
+  constructor(deps: ProposerDeps, parts: Parts<Result>) {
+    this.#deps = deps;
+    this.#parts = parts;
+  }
+
+  /** The commands of this turn that are not proposed yet. */
+  get batch(): { readonly size: number; readonly term: Term } {
+    return this.#batch;
+  }
+
+  hasRoomFor(command: Uint8Array): boolean {
+    return this.#batch.hasRoomFor(command);
+  }
+
+  /** Why the leader must not append the command. */
+  refusalOf(command: Uint8Array, bytesMax = COMMAND_BYTES_MAX): Refusal | undefined {
+    const { node, storage, quota } = this.#deps;
+    if (command.length > bytesMax) return "too-large";
+    if (!storage.hasRoom(this.#bytesOfTurn + command.length)) return "disk-full";
+    return quota?.admits(command, node.uncommittedBytes + this.#batch.bytes) === false
+      ? "over-quota"
+      : undefined;
+  }
+
+  /** Adds the command to the entry of this turn, or refuses the command. */
+  add(command: Uint8Array, waiter: Waiter<Result>): void {
+    const refusal = this.refusalOf(command);
+    if (refusal === undefined) this.addChecked(command, waiter);
+    else this.#parts.answer(waiter, this.#deps.service.writeRefusal(refusal));
+  }
+
+  /** Adds a command for which `refusalOf` has found no reason. */
+  addChecked(command: Uint8Array, waiter: Waiter<Result>): void {
+    const { node, machine, askTurn } = this.#deps;
+    this.#parts.trials.accepted(command);
+    if (!this.#batch.hasRoomFor(command)) this.propose();
+    if (waiter.kind === "local" && waiter.milestones !== undefined) this.#isExplained = true;
+    this.#batch.add(command, waiter, node.term);
+    this.#bytesOfTurn += command.length + RECORD_BYTES;
+    if (machine.featureLevel < LIST_LEVEL) this.propose();
+    askTurn();
+  }
+
+  /** Proposes the command in an entry of its own, after the commands that were added before. */
+  proposeAlone(command: Uint8Array, waiter: Waiter<Result>, asOf?: ClusterTime): void {
+    this.propose();
+    this.add(command, waiter);
+    this.propose(asOf);
+  }
+
+  /** Proposes the added commands as one entry. */
+  propose(asOf?: ClusterTime): void {
+    if (this.#batch.size === 0) return;
+    const { node, machine, clock, requestClock, wallClock, requestTimeoutMs, service } = this.#deps;
+    const { trials, proposals, explained, answer } = this.#parts;
+    const { commands, waiters } = this.#batch.take();
+    const [only] = commands;
+    const isOld = machine.featureLevel < LIST_LEVEL && only !== undefined;
+    const nowMs = clock.now();
+    const data = isOld ? only : encodeCommands(commands, wallClock(), this.#deps.grace.leasesEndBy);
+    const proposed = node.propose(data, nowMs, asOf);
+    if (proposed.kind === "appended") {
+      const { index, term } = proposed.id;
+      trials.proposed(proposed.id);
+      proposals.add(index, term, waiters, requestClock.now() + requestTimeoutMs);
+      if (this.#isExplained) explained.proposed(index, waiters, nowMs);
+      this.#isExplained = false;
+      return;
+    }
+    const reason = proposed.kind === "overloaded" ? "overloaded" : "no-leader";
+    for (const waiter of waiters) answer(waiter, service.writeRefusal(reason));
+  }
+
+  /** The storage gets the entries of this turn before other input arrives. */
+  turnProposed(): void {
+    this.#bytesOfTurn = 0;
+  }
+
+  /** Removes the commands that are not proposed yet, and returns them in their order. */
+  take(): readonly Unproposed<Result>[] {
+    const { commands, waiters } = this.#batch.take();
+    return commands.flatMap((command, at) => {
+      const waiter = waiters[at];
+      return waiter === undefined ? [] : [{ command, waiter }];
+    });
+  }
+}
