@@ -43,7 +43,7 @@ const EMBEDDED = [
   "server/node/embed/replica/create-replica",
 ];
 /** Emitted module by module. */
-const MODULES = ["server/kv/engines/index", "raft/index"];
+const MODULES = ["server/kv/1-store/engines/index", "raft/index"];
 
 /** Everybody has the same client: its errors are told apart by their classes. */
 const clientApart = {

@@ -1,6 +1,7 @@
 /**
  * A backup that a node sends, on any port: the whole state of one revision as a file
- * (kv/snapshot/archive.ts). The state is pinned, without a copy, and encoded piece by piece.
+ * (kv/5-machine/snapshot/archive.ts). The state is pinned, without a copy, and encoded piece by
+ * piece.
  *
  * - While others write, a backup takes a twentieth of a leader's time, and a tenth of a follower's.
  * - It is abandoned after an hour, or if the history that it needs exceeds its limit.

@@ -129,10 +129,9 @@ export interface Gateway {
   readonly clocks: Clocks;
 
   /**
-   * `command` is one encoded command (server/kv/command/); the gateway owns the bytes from here.
-   * With `forward` false a node that does not lead refuses instead of forwarding.
-   * `done` may be called before `submit` returns (a refusal) or later. `milestones` are filled in
-   * by then.
+   * `command` is one encoded command (server/kv/2-commands/command/); the gateway owns the bytes
+   * from here. With `forward` false a node that does not lead refuses instead of forwarding. `done`
+   * may be called before `submit` returns (a refusal) or later. `milestones` are filled in by then.
    */
   submit(
     command: Uint8Array,

@@ -1,65 +1,71 @@
 /** The entry point of the key-value state machine: commands go in, results and records come out. */
 
 export { type Int64, int64Of } from "../../storage/index.ts";
-export type { NestedDone, NestedResult } from "./answers/nested-result.ts";
+export {
+  type ByteRange,
+  copyOf,
+  pooledRangeOf,
+  rangeIn,
+  rangeOf,
+  textOf,
+  textOf as byteStringOf,
+  wholeOf,
+} from "./1-store/bytes/byte-range.ts";
+export { writeBytes } from "./1-store/bytes/bytes.ts";
+export { KeySet } from "./1-store/bytes/key-set.ts";
+export { EngineStore } from "./1-store/engine-store/engine-store.ts";
+export { UnsupportedFeatureLevelError } from "./1-store/errors.ts";
+export { checkFeatureLevel, LEVEL_6, LEVEL_7 } from "./1-store/feature-level.ts";
+export { drawHashSecret } from "./1-store/hashes/keyed-hash.ts";
+export type { StateHash } from "./1-store/hashes/state-hash.ts";
+export { openMemoryStore } from "./1-store/memory/memory-store.ts";
+export {
+  ALL_DATABASES,
+  DATABASE_COUNT,
+  DATABASES,
+  databaseOf,
+  keyIn,
+  nameOf,
+} from "./1-store/records/database.ts";
 export type {
-  AnsweredRecord,
-  Excess,
-  KvResult,
-  LockResult,
-  OperationResult,
-  Refused,
-  RequestFate,
-  RunDone,
-  StepResult,
-  TransactionDone,
-} from "./answers/result.ts";
-export { SESSION_LIMITS, type SessionLimits } from "./answers/sessions.ts";
-export { shownKey } from "./answers/shown-keys.ts";
-export { namedIn } from "./budget/bounds.ts";
+  ByteString,
+  CollectionKind,
+  DeletionCause,
+  KvRecord,
+  ValueType,
+} from "./1-store/records/record.ts";
+export type { OpenStore, RecordChange, VisitChange } from "./1-store/records/record-store.ts";
+export { recordBytes } from "./1-store/records/version.ts";
+export { JsonCheck } from "./1-store/text/json-check.ts";
+export { JsonReader, kindOf } from "./1-store/text/json-reader.ts";
+export { keyFromUrl, keyToJsonFields, prefixEnd, textOf as utf8Of } from "./1-store/text/key.ts";
 export {
-  BUDGET_RECORDS,
-  budgetText,
-  type CommandBudget,
-  DEFAULT_BUDGET,
-  namedMaxOf,
-  REPLY_EXCESS,
-} from "./budget/budget.ts";
-export { isBeyondLimits } from "./budget/budgeted-commands.ts";
-export { LongRules } from "./budget/long-rules.ts";
-export { inOnePart } from "./budget/staging.ts";
-export { writeBytes } from "./bytes.ts";
-export type { Element } from "./collections/element.ts";
-export type { HeldKeys, KeyView, Paged, PageQuery, PendingEntry } from "./collections/key-view.ts";
-export { idBehind, idFrom, idOf, LAST_ID, textOfId, ZERO_ID } from "./collections/stream-id.ts";
-export { lagOf } from "./collections/stream-progress.ts";
-export {
-  CURSOR,
-  consumerIn,
-  DELIVERY_BYTES,
-  deliveryIn,
-  GONE,
-  type GroupState,
-  groupIn,
-  packFields,
-  streamStateAt,
-  unpackFields,
-} from "./collections/stream-records.ts";
-export { isExact } from "./collections/stream-sizes.ts";
-export { withAuthor } from "./command/author.ts";
+  type Clocks,
+  classifyValue,
+  hasLineEnds,
+  numbersToJsonFields,
+  principalToJson,
+  recordToJson,
+  recordToJsonPieces,
+  recordToLinePieces,
+  typeOfBytes,
+  valueToJsonFields,
+  valueToJsonPieces,
+} from "./1-store/text/value.ts";
+export { withAuthor } from "./2-commands/command/author.ts";
 export {
   answerToCall,
   decodeCall,
   encodeCall,
   isCall,
   textsOfAnswer,
-} from "./command/call.ts";
+} from "./2-commands/command/call.ts";
 export {
   COLLECTIONS_LEVEL,
   type CollectionOperation,
   type ElementOf,
   type ElementPick,
-} from "./command/collection-operation.ts";
+} from "./2-commands/command/collection-operation.ts";
 export {
   encodeCloseSession,
   encodeDelete,
@@ -67,19 +73,23 @@ export {
   encodePut,
   type PlainCondition,
   type SessionStamp,
-} from "./command/command.ts";
-export { decodeCommand, isSupportedCommand, leaseEndedBy } from "./command/command-decoder.ts";
-export { SESSION_RANDOM_BYTES } from "./command/command-layout.ts";
-export type { Coordination } from "./command/coordination.ts";
-export { type LeaseRequest, QUIET_LEASES_LEVEL } from "./command/lease-request.ts";
-export type { ListOperation } from "./command/list-operation.ts";
+} from "./2-commands/command/command.ts";
+export {
+  decodeCommand,
+  isSupportedCommand,
+  leaseEndedBy,
+} from "./2-commands/command/command-decoder.ts";
+export { SESSION_RANDOM_BYTES } from "./2-commands/command/command-layout.ts";
+export type { Coordination } from "./2-commands/command/coordination.ts";
+export { type LeaseRequest, QUIET_LEASES_LEVEL } from "./2-commands/command/lease-request.ts";
+export type { ListOperation } from "./2-commands/command/list-operation.ts";
 export type {
   Keys,
   NestedCompare,
   NestedOperation,
   NestedTransaction,
-} from "./command/nested-transaction.ts";
-export { readsOnly } from "./command/nested-transaction.ts";
+} from "./2-commands/command/nested-transaction.ts";
+export { readsOnly } from "./2-commands/command/nested-transaction.ts";
 export type {
   Block,
   Compare,
@@ -91,11 +101,16 @@ export type {
   Run,
   Step,
   Transaction,
-} from "./command/operation.ts";
-export type { DeadLetter, QueueChange, Receipt } from "./command/queue-operation.ts";
-export { SortedPuts } from "./command/sorted-puts.ts";
-export type { NewId, StreamChange, StreamPart, Trim } from "./command/stream-operation.ts";
-export type { SystemWrite } from "./command/system-write.ts";
+} from "./2-commands/command/operation.ts";
+export type { DeadLetter, QueueChange, Receipt } from "./2-commands/command/queue-operation.ts";
+export { SortedPuts } from "./2-commands/command/sorted-puts.ts";
+export type {
+  NewId,
+  StreamChange,
+  StreamPart,
+  Trim,
+} from "./2-commands/command/stream-operation.ts";
+export type { SystemWrite } from "./2-commands/command/system-write.ts";
 export {
   COMPACTION_LEVEL,
   encodeCompactBefore,
@@ -108,46 +123,95 @@ export {
   encodeSystemWrite,
   encodeTransaction,
   type RequestKey,
-} from "./command/wide-command.ts";
-export { writesTwice } from "./command/written-twice.ts";
-export type { HandOver } from "./coordination/coordinator.ts";
-export { Draft } from "./draft/draft.ts";
-export { UnsupportedFeatureLevelError } from "./errors.ts";
-export { checkFeatureLevel, LEVEL_6, LEVEL_7 } from "./feature-level.ts";
-export { type HistoryLimits, historyLimits } from "./history-window.ts";
-export { FEATURE_LEVEL_MAX, KvStateMachine } from "./kv-state-machine.ts";
-export { BlockTrials } from "./level-5/trial.ts";
-export { rightsOf } from "./operations/table.ts";
-export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./queues/job-state.ts";
-export type { QueueView } from "./queues/queue-view.ts";
-export { StateQuota } from "./quota.ts";
-export { ITEM_BYTES, type PagedElements, type ReadResult, type Steps } from "./reading/pages.ts";
-export type { PausableReader } from "./reading/pausable-reader.ts";
-export { ARCHIVE_TYPE, archiveOf, describeArchive, withChecksum } from "./snapshot/archive.ts";
-export { decodeSummary } from "./snapshot/snapshot-format.ts";
-export type { StateHash } from "./snapshot/state-hash.ts";
+} from "./2-commands/command/wide-command.ts";
+export { writesTwice } from "./2-commands/command/written-twice.ts";
+export type { NestedDone, NestedResult } from "./2-commands/results/nested-result.ts";
+export type {
+  AnsweredRecord,
+  Excess,
+  KvResult,
+  LockResult,
+  OperationResult,
+  Refused,
+  RequestFate,
+  RunDone,
+  StepResult,
+  TransactionDone,
+} from "./2-commands/results/result.ts";
+export { shownKey } from "./2-commands/results/shown-keys.ts";
+export type { Element } from "./3-execution/collections/element.ts";
+export type { HandOver } from "./3-execution/coordination/coordinator.ts";
+export { rightsOf } from "./3-execution/operations/table.ts";
+export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./3-execution/queues/job-state.ts";
+export type { QueueView } from "./3-execution/queues/queue-view.ts";
+export { SESSION_LIMITS, type SessionLimits } from "./3-execution/sessions/sessions.ts";
 export {
-  type ByteRange,
-  copyOf,
-  pooledRangeOf,
-  rangeIn,
-  rangeOf,
-  textOf,
-  textOf as byteStringOf,
-  wholeOf,
-} from "./store/byte-range.ts";
+  idBehind,
+  idFrom,
+  idOf,
+  LAST_ID,
+  textOfId,
+  ZERO_ID,
+} from "./3-execution/streams/stream-id.ts";
+export { lagOf } from "./3-execution/streams/stream-progress.ts";
 export {
-  ALL_DATABASES,
-  DATABASE_COUNT,
-  DATABASES,
-  databaseOf,
-  keyIn,
-  nameOf,
-} from "./store/database.ts";
-export { EngineStore } from "./store/engine/engine-store.ts";
-export { KeySet } from "./store/key-set.ts";
-export { drawHashSecret } from "./store/keyed-hash.ts";
-export { openMemoryStore } from "./store/memory/memory-store.ts";
+  CURSOR,
+  consumerIn,
+  DELIVERY_BYTES,
+  deliveryIn,
+  GONE,
+  type GroupState,
+  groupIn,
+  packFields,
+  streamStateAt,
+  unpackFields,
+} from "./3-execution/streams/stream-records.ts";
+export { isExact } from "./3-execution/streams/stream-sizes.ts";
+export {
+  BUDGET_RECORDS,
+  budgetText,
+  type CommandBudget,
+  DEFAULT_BUDGET,
+  namedMaxOf,
+  REPLY_EXCESS,
+} from "./3-execution/system/budget.ts";
+export {
+  HISTORY_MS,
+  NODE_AUTHOR,
+  SESSIONS_MAX,
+  type SystemReader,
+  type SystemRecord,
+  TOKENS_NEEDED,
+} from "./3-execution/system/system-space.ts";
+export {
+  ALL_QUOTAS,
+  isWarned,
+  QUOTAS,
+  quotaToName,
+  quotaToValue,
+  type Used,
+} from "./3-execution/system/usage.ts";
+export { HISTORY_LEVEL } from "./3-execution/transaction/executor.ts";
+export { parseInteger } from "./3-execution/transaction/integer.ts";
+export { limitMetBy } from "./3-execution/transaction/limit-met.ts";
+export { LEVEL_5_LIMITS } from "./3-execution/transaction/limits.ts";
+export { Draft } from "./4-views/draft/draft.ts";
+export { namedIn } from "./4-views/dry-run/bounds.ts";
+export { BlockTrials } from "./4-views/dry-run/trial.ts";
+export type {
+  HeldKeys,
+  KeyView,
+  Paged,
+  PageQuery,
+  PendingEntry,
+} from "./4-views/reader/key-view.ts";
+export {
+  ITEM_BYTES,
+  type PagedElements,
+  type ReadResult,
+  type Steps,
+} from "./4-views/reader/pages.ts";
+export type { PausableReader } from "./4-views/reader/pausable-reader.ts";
 export type {
   Counted,
   Grouping,
@@ -163,49 +227,17 @@ export type {
   PinnedReader,
   RevisionReader,
   WalkQuery,
-} from "./store/reader.ts";
-export type {
-  ByteString,
-  CollectionKind,
-  DeletionCause,
-  KvRecord,
-  ValueType,
-} from "./store/record.ts";
-export type { OpenStore, RecordChange, VisitChange } from "./store/record-store.ts";
-export { recordBytes } from "./store/version.ts";
+} from "./4-views/reader/reader.ts";
+export { isBeyondLimits } from "./5-machine/budgeted-commands.ts";
+export { type HistoryLimits, historyLimits } from "./5-machine/history-window.ts";
+export { FEATURE_LEVEL_MAX, KvStateMachine } from "./5-machine/kv-state-machine.ts";
+export { LongRules } from "./5-machine/long-rules.ts";
+export { StateQuota } from "./5-machine/quota.ts";
 export {
-  HISTORY_MS,
-  NODE_AUTHOR,
-  SESSIONS_MAX,
-  type SystemReader,
-  type SystemRecord,
-  TOKENS_NEEDED,
-} from "./system/system-space.ts";
-export {
-  ALL_QUOTAS,
-  isWarned,
-  QUOTAS,
-  quotaToName,
-  quotaToValue,
-  type Used,
-} from "./system/usage.ts";
-export { JsonCheck } from "./text/json-check.ts";
-export { JsonReader, kindOf } from "./text/json-reader.ts";
-export { keyFromUrl, keyToJsonFields, prefixEnd, textOf as utf8Of } from "./text/key.ts";
-export {
-  type Clocks,
-  classifyValue,
-  hasLineEnds,
-  numbersToJsonFields,
-  principalToJson,
-  recordToJson,
-  recordToJsonPieces,
-  recordToLinePieces,
-  typeOfBytes,
-  valueToJsonFields,
-  valueToJsonPieces,
-} from "./text/value.ts";
-export { HISTORY_LEVEL } from "./transaction/executor.ts";
-export { parseInteger } from "./transaction/integer.ts";
-export { limitMetBy } from "./transaction/limit-met.ts";
-export { LEVEL_5_LIMITS } from "./transaction/limits.ts";
+  ARCHIVE_TYPE,
+  archiveOf,
+  describeArchive,
+  withChecksum,
+} from "./5-machine/snapshot/archive.ts";
+export { decodeSummary } from "./5-machine/snapshot/snapshot-format.ts";
+export { inOnePart } from "./5-machine/staging.ts";

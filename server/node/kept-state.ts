@@ -12,8 +12,11 @@ import {
   NodeFileSystem,
   StorageFailedError,
 } from "../../storage/index.ts";
-import { chooseEngine } from "../kv/engines/choose-engine.ts";
-import { LastingEngines, type LastingOptions } from "../kv/engines/lasting/lasting-engines.ts";
+import { chooseEngine } from "../kv/1-store/engines/choose-engine.ts";
+import {
+  LastingEngines,
+  type LastingOptions,
+} from "../kv/1-store/engines/lasting/lasting-engines.ts";
 import { EngineStore, type KvStateMachine, type OpenStore, openMemoryStore } from "../kv/index.ts";
 import { UNSAVED_BYTES_MAX } from "../platform/memory.ts";
 import type { StateKeeper } from "../replica/index.ts";

@@ -4,7 +4,7 @@
  */
 import { Session } from "node:inspector/promises";
 import { SeededRandom } from "../../raft/index.ts";
-import { drawHashSecret } from "../../server/kv/store/keyed-hash.ts";
+import { drawHashSecret } from "../../server/kv/1-store/hashes/keyed-hash.ts";
 import { CountedCluster } from "./cluster.ts";
 import { WORKLOADS } from "./workloads.ts";
 

@@ -182,7 +182,7 @@ describe("the layout rule", () => {
       ["server/api/http/a.ts", "../../../clients/contract.ts"],
       ["server/api/http/a.ts", "../../kv/index.ts"],
       ["server/api/a.ts", "../platform/clock.ts"],
-      ["server/node/a.ts", "../kv/snapshot/archive.ts"],
+      ["server/node/a.ts", "../kv/5-machine/snapshot/archive.ts"],
       ["server/kv/testing/a.ts", "../../../storage/testing/memory-file-system.ts"],
       ["server/node/main.ts", "../../clients/index.ts"],
       ["loadtest/a.ts", "../clients/index.ts"],

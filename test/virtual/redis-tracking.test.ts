@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
-import { encodeCompaction } from "../../server/kv/command/wide-command.ts";
+import { encodeCompaction } from "../../server/kv/2-commands/command/wide-command.ts";
 import { keyIn, LEVEL_6 } from "../../server/kv/index.ts";
 import type { Parsed } from "../real/support/redis/reply.ts";
 import type { GuardedNode } from "./divergence/guarded-cluster.ts";

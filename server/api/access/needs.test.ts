@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SAMPLE_COMMANDS } from "../../kv/command/testing/sample-commands.ts";
+import { SAMPLE_COMMANDS } from "../../kv/2-commands/command/testing/sample-commands.ts";
 import { decodeCommand } from "../../kv/index.ts";
 import { digestOf, outcomeOf, Samples } from "../../kv/testing/samples.ts";
 import { unmetNeed } from "./needs.ts";

@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
-import { SkipListEngine } from "../../kv/engines/skip-list.ts";
+import { SkipListEngine } from "../../kv/1-store/engines/skip-list.ts";
 import { EngineStore, type KvResult, KvStateMachine, type OpenStore } from "../../kv/index.ts";
 import { captureChunks, restoreFrom } from "../../kv/testing/entries.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";

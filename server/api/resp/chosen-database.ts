@@ -1,6 +1,6 @@
 /**
  * The database that a connection or a script has selected. Commands are compiled with keys that
- * carry it (server/kv/store/database.ts), so nothing that executes them needs to know it.
+ * carry it (server/kv/1-store/records/database.ts), so nothing that executes them needs to know it.
  *
  * Commands are refused after a failed SELECT: some clients ignore the error and continue, so they
  * would read or delete the keys of another application. A successful SELECT ends this.

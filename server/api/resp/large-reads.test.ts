@@ -1,7 +1,8 @@
 /** Reads that take many turns, with pages of one or a few elements. */
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
-import { SkipListEngine } from "../../kv/engines/skip-list.ts";
+import { SkipListEngine } from "../../kv/1-store/engines/skip-list.ts";
+import { Leaf } from "../../kv/1-store/packed/leaf.ts";
 import {
   COLLECTIONS_LEVEL,
   EngineStore,
@@ -9,7 +10,6 @@ import {
   type OpenStore,
   openMemoryStore,
 } from "../../kv/index.ts";
-import { Leaf } from "../../kv/store/packed/leaf.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { setRespLimits } from "./testing/limits.ts";
 import { encode, Talker } from "./testing/talker.ts";

@@ -20,7 +20,8 @@ const suspects = new WeakSet<Short>();
 export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, done: Done): void {
   const firstAt = waiting.findIndex(({ kind }) => kind !== "now");
   const first = waiting[firstAt];
-  // The leader looks for blocks only in a command that begins with one (kv/level-5/trial.ts).
+  // The leader looks for blocks only in a command that begins with one
+  // (kv/4-views/dry-run/trial.ts).
   const blockAt = first?.kind === "exec" ? -1 : waiting.findIndex(({ kind }) => kind === "exec");
   const end = first?.kind === "exec" && suspects.has(first) ? firstAt + 1 : blockAt;
   const run = end === -1 ? waiting : waiting.slice(0, end);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeCompaction, encodeTransaction } from "../../kv/command/wide-command.ts";
+import { encodeCompaction, encodeTransaction } from "../../kv/2-commands/command/wide-command.ts";
 import { encodeDelete, encodePut, HISTORY_LEVEL, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
 import { EVENT_FORMAT, EventStream, type Interest, type Start, type Wanted } from "./index.ts";

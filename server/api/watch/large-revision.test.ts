@@ -1,8 +1,11 @@
 /** One revision may have a million changes, and be larger than all the history that is kept. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encodeCompaction } from "../../kv/command/wide-command.ts";
-import { SkipListEngine } from "../../kv/engines/index.ts";
+import { EngineStore } from "../../kv/1-store/engine-store/engine-store.ts";
+import { SkipListEngine } from "../../kv/1-store/engines/index.ts";
+import { openMemoryStore } from "../../kv/1-store/memory/memory-store.ts";
+import type { OpenStore } from "../../kv/1-store/records/record-store.ts";
+import { encodeCompaction } from "../../kv/2-commands/command/wide-command.ts";
 import {
   encodeRun,
   historyLimits,
@@ -12,9 +15,6 @@ import {
   LEVEL_6,
   textOf,
 } from "../../kv/index.ts";
-import { EngineStore } from "../../kv/store/engine/engine-store.ts";
-import { openMemoryStore } from "../../kv/store/memory/memory-store.ts";
-import type { OpenStore } from "../../kv/store/record-store.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../kv/testing/entries.ts";
 import { Bookmark, type Place, readOn } from "./index.ts";
 

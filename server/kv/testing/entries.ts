@@ -1,9 +1,9 @@
 /** Helpers for tests that write a log by hand. */
 import { type CommandEntry, type Entry, encodeCommands } from "../../../raft/index.ts";
-import type { KvResult } from "../answers/result.ts";
-import { encodeOpenSession } from "../command/command.ts";
-import type { KvStateMachine } from "../kv-state-machine.ts";
-import type { KvRecord, ValueType } from "../store/record.ts";
+import type { KvRecord, ValueType } from "../1-store/records/record.ts";
+import { encodeOpenSession } from "../2-commands/command/command.ts";
+import type { KvResult } from "../2-commands/results/result.ts";
+import type { KvStateMachine } from "../5-machine/kv-state-machine.ts";
 
 export function commandEntry(index: number, time: number, data: Uint8Array): CommandEntry {
   return { type: "command", group: 0, term: 1, index, time, data };

@@ -1,5 +1,9 @@
 /** Makes the limits of one command a parameter of tests, so that a few elements exceed them. */
-import { type CommandLimits, LEVEL_5_LIMITS, PAGED_LIMITS } from "../transaction/limits.ts";
+import {
+  type CommandLimits,
+  LEVEL_5_LIMITS,
+  PAGED_LIMITS,
+} from "../3-execution/transaction/limits.ts";
 
 export type { CommandLimits };
 

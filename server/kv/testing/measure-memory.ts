@@ -5,8 +5,8 @@
  *     node --expose-gc --import tsx server/kv/testing/measure-memory.ts 1000000
  */
 import type { CommandEntry } from "../../../raft/index.ts";
-import { encodePut } from "../command/command.ts";
-import { KvStateMachine } from "../kv-state-machine.ts";
+import { encodePut } from "../2-commands/command/command.ts";
+import { KvStateMachine } from "../5-machine/kv-state-machine.ts";
 import { bytes, captureChunks, commandEntry, restoreFrom } from "./entries.ts";
 import { liveBytes, round } from "./heap.ts";
 

@@ -6,8 +6,8 @@
  *     node --expose-gc --import tsx server/kv/testing/measure-sessions.ts [SESSIONS] [WRITES]
  */
 import type { CommandEntry } from "../../../raft/index.ts";
-import { encodeOpenSession, encodePut, type SessionStamp } from "../command/command.ts";
-import { FEATURE_LEVEL_MAX, KvStateMachine } from "../kv-state-machine.ts";
+import { encodeOpenSession, encodePut, type SessionStamp } from "../2-commands/command/command.ts";
+import { FEATURE_LEVEL_MAX, KvStateMachine } from "../5-machine/kv-state-machine.ts";
 import { commandEntry } from "./entries.ts";
 import { liveHeapBytes, round } from "./heap.ts";
 

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { SeededRandom } from "../../../raft/index.ts";
-import { type ByteRange, textOf } from "../store/byte-range.ts";
+import { type ByteRange, textOf } from "../1-store/bytes/byte-range.ts";
 
 export class Samples extends SeededRandom {
   of<const Values extends readonly unknown[]>(...values: Values): Values[number] {

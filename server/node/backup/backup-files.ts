@@ -1,6 +1,6 @@
 /** The backup functions of the command line: writing, verifying and removing backups. */
 import { basename, dirname } from "node:path";
-import type { Archive } from "../../kv/snapshot/archive.ts";
+import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
 import { JournalKeeper } from "./journal-keeper.ts";
 import { checkFounding, type Founding, keepNewest } from "./keep.ts";
 import { LocalPlace } from "./local-place.ts";

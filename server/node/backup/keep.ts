@@ -11,7 +11,7 @@
  *   the new cluster has overtaken the lost one.
  */
 import { CorruptionError, UnsupportedFormatError } from "../../../storage/index.ts";
-import type { Archive } from "../../kv/snapshot/archive.ts";
+import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
 import { piecesOf } from "./journal.ts";
 import { type BackupName, backupsIn, isNamedFor } from "./names.ts";
 import type { Place } from "./place.ts";

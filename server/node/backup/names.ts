@@ -6,7 +6,7 @@
  * name contains a hash of the whole id.
  */
 import { createHash } from "node:crypto";
-import type { Archive } from "../../kv/snapshot/archive.ts";
+import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
 
 export const NAME_PREFIX = "raft-kv-";
 const DIGITS = 8;

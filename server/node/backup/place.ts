@@ -2,7 +2,7 @@
  * The interface of places for backups. In every place, a backup gets its name only when it is
  * complete and durable.
  */
-import { type Archive, ArchiveParser } from "../../kv/snapshot/archive.ts";
+import { type Archive, ArchiveParser } from "../../kv/5-machine/snapshot/archive.ts";
 
 /** A backup that is being written. */
 export interface Sink {

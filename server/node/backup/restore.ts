@@ -24,9 +24,9 @@ import {
   vacateUnused,
 } from "../../../storage/index.ts";
 import { tokensIn } from "../../api/access/tokens.ts";
+import type { LoadedStore } from "../../kv/1-store/records/record-store.ts";
+import { type Archive, ArchiveParser } from "../../kv/5-machine/snapshot/archive.ts";
 import { KvStateMachine, type OpenStore, openMemoryStore } from "../../kv/index.ts";
-import { type Archive, ArchiveParser } from "../../kv/snapshot/archive.ts";
-import type { LoadedStore } from "../../kv/store/record-store.ts";
 import type { Logger } from "../../platform/logger.ts";
 import { isBolt } from "./etcd/bolt-file.ts";
 import { type EtcdSnapshot, loadEtcdSnapshot, markOfEtcdSnapshot } from "./etcd/etcd-snapshot.ts";

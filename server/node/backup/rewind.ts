@@ -7,8 +7,8 @@
  */
 import { basename, dirname } from "node:path";
 import { type Entry, wallClockOf } from "../../../raft/index.ts";
+import type { Archive } from "../../kv/5-machine/snapshot/archive.ts";
 import { KvStateMachine } from "../../kv/index.ts";
-import type { Archive } from "../../kv/snapshot/archive.ts";
 import {
   follows,
   JournalParser,

@@ -1,7 +1,11 @@
 /** Writes a loaded state to a file, as a backup. */
 import { basename, dirname } from "node:path";
+import {
+  type ArchiveDescription,
+  archiveOf,
+  describeArchive,
+} from "../../kv/5-machine/snapshot/archive.ts";
 import { decodeSummary, type KvStateMachine } from "../../kv/index.ts";
-import { type ArchiveDescription, archiveOf, describeArchive } from "../../kv/snapshot/archive.ts";
 import { readVersion } from "../version.ts";
 import { LocalPlace } from "./local-place.ts";
 import { BackupWriter, type Written } from "./place.ts";

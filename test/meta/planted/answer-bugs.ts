@@ -1,7 +1,7 @@
 /** Bugs in the remembered answers to writes that may be repeated. */
 import { type PlantedBug, testFile } from "./planted-bug.ts";
 
-const KEYED = testFile("server/kv/answers/keyed-answers.test.ts");
+const KEYED = testFile("server/kv/3-execution/sessions/keyed-answers.test.ts");
 
 export const ANSWER_BUGS: readonly PlantedBug[] = [
   {
@@ -9,7 +9,7 @@ export const ANSWER_BUGS: readonly PlantedBug[] = [
     title: "ours: a write is called not applied without a mark that stops its late copy",
     edits: [
       {
-        file: "server/kv/answers/keyed-answers.ts",
+        file: "server/kv/3-execution/sessions/keyed-answers.ts",
         find: "return fate(this.#keep(key, place, NOTHING), place.time);",
         replace: 'return { kind: "request-settled", leftMs: key.keepMs };',
       },
@@ -21,7 +21,7 @@ export const ANSWER_BUGS: readonly PlantedBug[] = [
     title: "ours: a restored node does not know the writes that it answered by key",
     edits: [
       {
-        file: "server/kv/kv-state-machine.ts",
+        file: "server/kv/5-machine/kv-state-machine.ts",
         find: "this.#state.keyedAnswers = new KeyedAnswers(keyedAnswers);",
         replace:
           "if (keyedAnswers.store.size > 0) this.#state.keyedAnswers = new KeyedAnswers(noKeyedAnswers(sum));",
@@ -34,12 +34,12 @@ export const ANSWER_BUGS: readonly PlantedBug[] = [
     title: "ours: the repeat of a transaction is done again when its answer was long",
     edits: [
       {
-        file: "server/kv/answers/exactly-once.ts",
+        file: "server/kv/3-execution/sessions/exactly-once.ts",
         find: "if (known !== undefined) {",
         replace:
           "if (known !== undefined && (known.whole !== undefined || known.result[0] !== 11)) {",
       },
     ],
-    finders: [testFile("server/kv/answers/whole-answer.test.ts")],
+    finders: [testFile("server/kv/3-execution/sessions/whole-answer.test.ts")],
   },
 ];

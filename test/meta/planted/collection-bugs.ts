@@ -1,9 +1,9 @@
 /** Bugs in hashes, sets and sorted sets. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
-const MODEL = testFile("server/kv/collections/collections.test.ts");
-const WHOLE = testFile("server/kv/collections/whole-keys.test.ts");
-const LISTS = testFile("server/kv/collections/lists.test.ts");
+const MODEL = testFile("server/kv/3-execution/collections/collections.test.ts");
+const WHOLE = testFile("server/kv/3-execution/collections/whole-keys.test.ts");
+const LISTS = testFile("server/kv/3-execution/collections/lists.test.ts");
 
 export const COLLECTION_BUGS: readonly PlantedBug[] = [
   {
@@ -11,7 +11,7 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a renamed hash loses its fields, one entry after the other",
     edits: [
       {
-        file: "server/kv/collections/whole-keys.ts",
+        file: "server/kv/3-execution/collections/whole-keys.ts",
         find: 'if (kind === "rename") this.#collections.remove(key, revision, by);',
         replace: 'if (kind === "rename") this.#collections.drop(key, revision, by);',
       },
@@ -23,7 +23,7 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a copied hash shares its fields with the first one",
     edits: [
       {
-        file: "server/kv/collections/whole-keys.ts",
+        file: "server/kv/3-execution/collections/whole-keys.ts",
         find: 'kind === "rename" ? head.id : this.#copyElements(head, revision)',
         replace: "head.id",
       },
@@ -35,7 +35,7 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a snapshot has fields that were written after it",
     edits: [
       {
-        file: "server/kv/collections/all-stores.ts",
+        file: "server/kv/3-execution/collections/all-stores.ts",
         find: "elements: elements.hold(elements.revision),",
         replace: "elements: elements.hold(Number.MAX_SAFE_INTEGER),",
       },
@@ -47,7 +47,7 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a lock of an etcd client takes the key of a hash",
     edits: [
       {
-        file: "server/kv/transaction/nested-transactions.ts",
+        file: "server/kv/3-execution/transaction/nested-transactions.ts",
         find: "if (head !== undefined) return isOrdered(orderOf(head, compare), compare);",
         replace: "",
       },
@@ -59,7 +59,7 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a list that was cut loses its items with those that were cut off",
     edits: [
       {
-        file: "server/kv/collections/list-operations.ts",
+        file: "server/kv/3-execution/collections/list-operations.ts",
         find: "this.#collections.newId(this.#revision)",
         replace: "this.#collections.newId(head.id.revision)",
       },
@@ -71,19 +71,19 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a pop that is sent again pops another item",
     edits: [
       {
-        file: "server/kv/answers/remembered-result.ts",
+        file: "server/kv/3-execution/sessions/remembered-result.ts",
         find: 'new Set(["range", "described", "elements"])',
         replace: 'new Set(["range", "described"])',
       },
     ],
-    finders: [testFile("server/kv/answers/repeated-pop.test.ts")],
+    finders: [testFile("server/kv/3-execution/sessions/repeated-pop.test.ts")],
   },
   {
     number: 154,
     title: "an item is pushed onto the place of the last one, which is lost",
     edits: [
       {
-        file: "server/kv/collections/list-operations.ts",
+        file: "server/kv/3-execution/collections/list-operations.ts",
         find: "place === undefined ? FIRST_PLACE : placeBeyond(place, isBehind)",
         replace: "place ?? FIRST_PLACE",
       },
@@ -95,7 +95,7 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a popped item stays in the queue, so two consumers get it",
     edits: [
       {
-        file: "server/kv/collections/collection-operations.ts",
+        file: "server/kv/3-execution/collections/collection-operations.ts",
         find: "one !== undefined && this.#remove(head, one, isOnce, at) ? one : undefined",
         replace:
           'head.kind === "list" || (one && this.#remove(head, one, isOnce, at)) ? one : undefined',

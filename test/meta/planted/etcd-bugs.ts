@@ -7,24 +7,24 @@ export const ETCD_BUGS: readonly PlantedBug[] = [
     title: "an inner transaction is a revision of its own, so a watch sees half of the outer one",
     edits: [
       {
-        file: "server/kv/transaction/nested-transactions.ts",
+        file: "server/kv/3-execution/transaction/nested-transactions.ts",
         find: 'if ("parts" in part) return this.#execute(part, revision, moment);',
         replace: 'if ("parts" in part) return this.#execute(part, revision + 1, moment);',
       },
     ],
-    finders: [testFile("server/kv/transaction/nested-transactions.test.ts")],
+    finders: [testFile("server/kv/3-execution/transaction/nested-transactions.test.ts")],
   },
   {
     number: 148,
     title: "a client is granted the lease of another one, whose keys then live and end with it",
     edits: [
       {
-        file: "server/kv/coordination/lessor.ts",
+        file: "server/kv/3-execution/coordination/lessor.ts",
         find: "if (found !== undefined) return TAKEN;",
         replace: "",
       },
     ],
-    finders: [testFile("server/kv/coordination/coordinator.test.ts")],
+    finders: [testFile("server/kv/3-execution/coordination/coordinator.test.ts")],
   },
   {
     number: 149,

@@ -6,7 +6,7 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     number: 57,
     title: "remembered answers hold whole values: one client makes a snapshot of any size",
     reason:
-      "a session remembers numbers: no value fits in (server/kv/answers/remembered-result.ts)",
+      "a session remembers numbers: no value fits in (server/kv/3-execution/sessions/remembered-result.ts)",
   },
   {
     number: 58,
@@ -133,12 +133,12 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "one client may hold all sessions there are",
     edits: [
       {
-        file: "server/kv/answers/sessions.ts",
+        file: "server/kv/3-execution/sessions/sessions.ts",
         find: "return !this.#isBounded || source === 0 || 2 * held < sessionsMax - (size - held);",
         replace: "return held <= size;",
       },
     ],
-    finders: [testFile("server/kv/answers/sessions.test.ts")],
+    finders: [testFile("server/kv/3-execution/sessions/sessions.test.ts")],
   },
   {
     number: 69,
@@ -229,24 +229,24 @@ export const FIRST_RELEASE_BUGS: readonly PlantedBug[] = [
     title: "the answers that clients do not fetch have no bound in all",
     edits: [
       {
-        file: "server/kv/answers/sessions.ts",
+        file: "server/kv/3-execution/sessions/sessions.ts",
         find: "if (!this.#isBounded || this.#index.answers < answersMax || sequence === lowest) return true;",
         replace: "if (answersMax > 0 || sequence === lowest) return true;",
       },
     ],
-    finders: [testFile("server/kv/answers/sessions.test.ts")],
+    finders: [testFile("server/kv/3-execution/sessions/sessions.test.ts")],
   },
   {
     number: 77,
     title: "all expired sessions are removed by one entry",
     edits: [
       {
-        file: "server/kv/answers/sessions.ts",
+        file: "server/kv/3-execution/sessions/sessions.ts",
         find: "if (!this.#isBounded) left = Number.POSITIVE_INFINITY;",
         replace: "if (left > 0) left = Number.POSITIVE_INFINITY;",
       },
     ],
-    finders: [testFile("server/kv/answers/sessions.test.ts")],
+    finders: [testFile("server/kv/3-execution/sessions/sessions.test.ts")],
   },
   {
     number: 89,

@@ -1,7 +1,7 @@
 /** Bugs in how history is stored, compacted and transferred. */
 import { type PlantedBug, testFile } from "./planted-bug.ts";
 
-const COMPACTION = testFile("server/kv/compaction.test.ts");
+const COMPACTION = testFile("server/kv/5-machine/compaction.test.ts");
 
 export const HISTORY_BUGS: readonly PlantedBug[] = [
   {
@@ -9,7 +9,7 @@ export const HISTORY_BUGS: readonly PlantedBug[] = [
     title: "each node compacts by its own settings",
     edits: [
       {
-        file: "server/kv/kv-state-machine.ts",
+        file: "server/kv/5-machine/kv-state-machine.ts",
         find: "      records.trim(TRIMMED_PER_TICK);",
         replace:
           "    const own = this.#window.due(this.#state.clusterTime, records);\n" +
@@ -24,23 +24,23 @@ export const HISTORY_BUGS: readonly PlantedBug[] = [
     title: "a deletion right behind the compacted revision goes with what is before it",
     edits: [
       {
-        file: "server/kv/store/memory/memory-store.ts",
+        file: "server/kv/1-store/memory/memory-store.ts",
         find: "item.revision > readable) return;",
         replace: "item.revision > readable + 1) return;",
       },
     ],
-    finders: [testFile("server/kv/store/memory/memory-store.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/memory-store.test.ts")],
   },
   {
     number: 99,
     title: "a snapshot has the records and not their history",
     edits: [
       {
-        file: "server/kv/kv-state-machine.ts",
+        file: "server/kv/5-machine/kv-state-machine.ts",
         find: "...holdAll(this.#executor, revision),",
         replace: "...holdAll(this.#executor, this.revision),",
       },
     ],
-    finders: [testFile("server/kv/history.test.ts")],
+    finders: [testFile("server/kv/5-machine/history.test.ts")],
   },
 ];

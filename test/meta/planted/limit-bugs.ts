@@ -22,7 +22,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "the read of a MULTI fails for its size, and the delete behind it is applied",
     edits: [
       {
-        file: "server/kv/transaction/limit-met.ts",
+        file: "server/kv/3-execution/transaction/limit-met.ts",
         find: "return result.isMore && !isPage(operation);",
         replace: "return result.isMore && isPage(operation);",
       },
@@ -34,7 +34,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a script goes on behind a write that the log refuses for a quota",
     edits: [
       {
-        file: "server/kv/draft/draft-store.ts",
+        file: "server/kv/4-views/draft/draft-store.ts",
         find: "if (record !== undefined) this.#count?.(record, 1);",
         replace: "",
       },
@@ -46,7 +46,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a script counts on room in a quota that an earlier write takes",
     edits: [
       {
-        file: "server/kv/draft/draft.ts",
+        file: "server/kv/4-views/draft/draft.ts",
         find: "return this.hasReadRanges || this.#overlay.usage.hasAllowedGrowth;",
         replace: "return this.hasReadRanges;",
       },
@@ -154,7 +154,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a former leader answers a script that only reads ranges",
     edits: [
       {
-        file: "server/kv/draft/draft.ts",
+        file: "server/kv/4-views/draft/draft.ts",
         find: "const hasRead = values.seen.size + heads.seen.size > 0 || this.hasReadRanges;",
         replace: "const hasRead = values.seen.size + heads.seen.size > 0;",
       },
@@ -166,7 +166,7 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     title: "a change of a stream goes on behind a group for which there is no room",
     edits: [
       {
-        file: "server/kv/collections/stream-trial.ts",
+        file: "server/kv/4-views/dry-run/stream-trial.ts",
         find: "whenMet.filter(createsInStream).length;",
         replace: "0 * whenMet.filter(createsInStream).length;",
       },

@@ -9,7 +9,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     title: "a holder that was stopped for too long writes after the next one",
     edits: [
       {
-        file: "server/kv/transaction/executor.ts",
+        file: "server/kv/3-execution/transaction/executor.ts",
         find: "!this.#coordinator.isHeld(command.lock)",
         replace: "command.lock.token < 0",
       },
@@ -21,12 +21,12 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     title: "who asks for a lock again goes to the end of the line",
     edits: [
       {
-        file: "server/kv/coordination/coordinator.ts",
+        file: "server/kv/3-execution/coordination/coordinator.ts",
         find: "place: known ?? revision",
         replace: "place: revision",
       },
     ],
-    finders: [testFile("server/kv/coordination/coordinator.test.ts")],
+    finders: [testFile("server/kv/3-execution/coordination/coordinator.test.ts")],
   },
   {
     number: 93,

@@ -34,7 +34,7 @@ export const LONG_BUGS: readonly PlantedBug[] = [
     title: "a step beyond the budget is refused, and executed all the same",
     edits: [
       {
-        file: "server/kv/budget/budgeted-commands.ts",
+        file: "server/kv/5-machine/budgeted-commands.ts",
         find: 'if (refusal?.reason === "over-budget") break;',
         replace:
           'if (refusal?.reason === "over-budget" && this.#execute(part, author, budget)) break;',

@@ -64,7 +64,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "the revision goes back after a snapshot (etcd 17780, 14571)",
     edits: [
       {
-        file: "server/kv/snapshot/state-reader.ts",
+        file: "server/kv/5-machine/snapshot/state-reader.ts",
         find: "records.begin(summary.revision);",
         replace: "records.begin(this.#lastRecord?.revision ?? 0);",
       },
@@ -76,7 +76,7 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "a long list shows what was written while it was made",
     edits: [
       {
-        file: "server/kv/store/revision-reader.ts",
+        file: "server/kv/4-views/reader/revision-reader.ts",
         find: "...readerOf(() => held)",
         replace: "...readerOf(() => records)",
       },
@@ -136,12 +136,12 @@ export const SERVICE_BUGS: readonly PlantedBug[] = [
     title: "clients that are never closed keep out all others behind the same address",
     edits: [
       {
-        file: "server/kv/answers/crowding.ts",
+        file: "server/kv/3-execution/sessions/crowding.ts",
         find: "if (left <= 0 || now < this.#looksAgainAt) return NONE;",
         replace: "if (left <= sessionsMax) return NONE;",
       },
     ],
-    finders: [testFile("server/kv/answers/crowding.test.ts")],
+    finders: [testFile("server/kv/3-execution/sessions/crowding.test.ts")],
   },
   {
     number: 129,

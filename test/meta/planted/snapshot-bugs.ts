@@ -7,12 +7,12 @@ export const SNAPSHOT_BUGS: readonly PlantedBug[] = [
     title: "the state in a snapshot is newer than its applied index (etcd 13766, 13514)",
     edits: [
       {
-        file: "server/kv/store/memory/memory-store.ts",
+        file: "server/kv/1-store/memory/memory-store.ts",
         find: "const readable = Math.min(this.#compactedRevision, this.#holds.oldest);",
         replace: "const readable = this.#compactedRevision;",
       },
     ],
-    finders: [simulation(), testFile("server/kv/store/memory/memory-store.test.ts")],
+    finders: [simulation(), testFile("server/kv/1-store/memory/memory-store.test.ts")],
   },
   {
     number: 42,

@@ -1,8 +1,8 @@
 /** Bugs in transactions, history, expiry, leases, locks and watches. */
 import { type PlantedBug, simulation, testFile } from "./planted-bug.ts";
 
-const BLOCKS = testFile("server/kv/engines/lasting/block-file.test.ts");
-const LASTING = testFile("server/kv/engines/lasting/lasting-engines.test.ts");
+const BLOCKS = testFile("server/kv/1-store/engines/lasting/block-file.test.ts");
+const LASTING = testFile("server/kv/1-store/engines/lasting/lasting-engines.test.ts");
 
 export const STORE_BUGS: readonly PlantedBug[] = [
   {
@@ -22,7 +22,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "records expire by the leader's wall clock",
     edits: [
       {
-        file: "server/kv/transaction/executor.ts",
+        file: "server/kv/3-execution/transaction/executor.ts",
         find: "this.#deadlines.due(moment.time, ",
         replace: "this.#deadlines.due(moment.wallMs, ",
       },
@@ -34,7 +34,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a lock goes to who came last",
     edits: [
       {
-        file: "server/kv/coordination/book.ts",
+        file: "server/kv/3-execution/coordination/book.ts",
         find: "return first === undefined;",
         replace: "return true;",
       },
@@ -46,19 +46,19 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "what a snapshot still reads is let go",
     edits: [
       {
-        file: "server/kv/store/memory/memory-store.ts",
+        file: "server/kv/1-store/memory/memory-store.ts",
         find: "Math.min(this.#compactedRevision, this.#holds.oldest)",
         replace: "this.#compactedRevision",
       },
     ],
-    finders: [testFile("server/kv/store/memory/memory-store.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/memory-store.test.ts")],
   },
   {
     number: 103,
     title: "a transaction that cannot be done is done in part",
     edits: [
       {
-        file: "server/kv/transaction/executor.ts",
+        file: "server/kv/3-execution/transaction/executor.ts",
         find: "if (refusal !== undefined) return refusal;",
         replace: "if (refusal !== undefined && refusal.at < 0) return refusal;",
       },
@@ -70,7 +70,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a range counts as unchanged although a key of it was deleted",
     edits: [
       {
-        file: "server/kv/store/memory/memory-store.ts",
+        file: "server/kv/1-store/memory/memory-store.ts",
         find: "if (this.#isChangedAfter(revision, newest)) answer = false;",
         replace:
           "if (!newest.isDeletion && this.#isChangedAfter(revision, newest)) answer = false;",
@@ -83,7 +83,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a value that grows lives forever",
     edits: [
       {
-        file: "server/kv/transaction/value-operations.ts",
+        file: "server/kv/3-execution/transaction/value-operations.ts",
         find: 'type, expiry: { kind: "keep" } }, revision);',
         replace: 'type, expiry: { kind: "none" } }, revision);',
       },
@@ -95,7 +95,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a lease ends, and leaves a key behind",
     edits: [
       {
-        file: "server/kv/coordination/lessor.ts",
+        file: "server/kv/3-execution/coordination/lessor.ts",
         find: "for (const key of keys) this.#records.remove(",
         replace: "for (const key of keys.slice(1)) this.#records.remove(",
       },
@@ -107,7 +107,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "each operation of a transaction is a revision of its own",
     edits: [
       {
-        file: "server/kv/transaction/executor.ts",
+        file: "server/kv/3-execution/transaction/executor.ts",
         find: "operations.map((operation) => this.#operations.do(operation, revision)),",
         replace:
           "operations.map((operation) => this.#operations.do(operation, this.revision + 1)),",
@@ -120,7 +120,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "an engine that was left half written is gone on with as it is",
     edits: [
       {
-        file: "server/kv/engines/lasting/lasting-engines.ts",
+        file: "server/kv/1-store/engines/lasting/lasting-engines.ts",
         find: "file.absorbSync(changes.values())",
         replace: "file.absorbSync(changes.slice(0, -1).values())",
       },
@@ -132,7 +132,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "the list beside an engine lacks what did not reach the engine before",
     edits: [
       {
-        file: "server/kv/engines/lasting/lasting-engine.ts",
+        file: "server/kv/1-store/engines/lasting/lasting-engine.ts",
         find: "return closed;",
         replace: "return closed.slice(0, 1);",
       },
@@ -144,7 +144,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "keys can be chosen that stand in one place of a table, whatever its secret is",
     edits: [
       {
-        file: "server/kv/store/keyed-hash.ts",
+        file: "server/kv/1-store/hashes/keyed-hash.ts",
         find: "  const hash = v1 ^ v3;",
         replace: `  let hash = low ^ length;
   for (let at = from; at < to; at += 1) {
@@ -157,14 +157,14 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   hash ^= hash >>> 16;`,
       },
     ],
-    finders: [testFile("server/kv/store/memory/hash-index.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/hash-index.test.ts")],
   },
   {
     number: 124,
     title: "a range is read past every key that was deleted from it",
     edits: [
       {
-        file: "server/kv/store/memory/memory-store.ts",
+        file: "server/kv/1-store/memory/memory-store.ts",
         find: "this.#keys.scan(range, PRESENT, (slot) => visit(this.#items.newestOf(slot)));",
         replace: `this.#keys.scan(range, 0, (slot) => {
       const newest = this.#items.newestOf(slot);
@@ -172,14 +172,14 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     });`,
       },
     ],
-    finders: [testFile("server/kv/store/memory/memory-store.test.ts")],
+    finders: [testFile("server/kv/1-store/memory/memory-store.test.ts")],
   },
   {
     number: 125,
     title: "a key that comes back after its deletion is in no list",
     edits: [
       {
-        file: "server/kv/store/memory/memory-store.ts",
+        file: "server/kv/1-store/memory/memory-store.ts",
         find: "if (newest.isDeletion !== item.isDeletion) this.#keys.turn(item);",
         replace: "if (item.isDeletion) this.#keys.turn(item);",
       },
@@ -191,19 +191,19 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "a read of the past misses what was deleted since",
     edits: [
       {
-        file: "server/kv/store/engine/past-keys.ts",
+        file: "server/kv/1-store/engine-store/past-keys.ts",
         find: "while (goesOn && deleted?.next !== undefined) visitDeleted(deleted.next);",
         replace: "",
       },
     ],
-    finders: [testFile("server/kv/store/engine/engine-store.test.ts")],
+    finders: [testFile("server/kv/1-store/engine-store/engine-store.test.ts")],
   },
   {
     number: 127,
     title: "a damaged block of an engine's file is answered from",
     edits: [
       {
-        file: "server/kv/engines/lasting/block.ts",
+        file: "server/kv/1-store/engines/lasting/block.ts",
         find: "if (bytes.length < PLACES || bytes.readUInt32LE(0) !== checksumOf(start, bytes)) return",
         replace: "if (bytes.length < PLACES) return",
       },
@@ -215,7 +215,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "where a block of an engine's file is missing, there were no keys",
     edits: [
       {
-        file: "server/kv/engines/lasting/block-file.ts",
+        file: "server/kv/1-store/engines/lasting/block-file.ts",
         find: 'if (!block.isBeforeEnd(key)) this.#rot("a block is missing");',
         replace: "",
       },
@@ -227,7 +227,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     title: "an engine's file counts as whole before it was read",
     edits: [
       {
-        file: "server/kv/engines/lasting/lasting-engines.ts",
+        file: "server/kv/1-store/engines/lasting/lasting-engines.ts",
         find: "if (file.isProvenWithin(blocksAtStart)) this.#endTrial();",
         replace: "this.#endTrial();",
       },

@@ -11,7 +11,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "nobody can claim the entries of a consumer that has gone",
     edits: [
       {
-        file: "server/kv/collections/group-operations.ts",
+        file: "server/kv/3-execution/streams/group-operations.ts",
         find: "if (!isForgotten) for (const { name } of items)",
         replace: "if (isForgotten) for (const { name } of items)",
       },
@@ -23,7 +23,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "entries of the same millisecond replace each other",
     edits: [
       {
-        file: "server/kv/collections/stream-id.ts",
+        file: "server/kv/3-execution/streams/stream-id.ts",
         find: "return id > last ? id : idBehind(last);",
         replace: "return id;",
       },
@@ -35,7 +35,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "a snapshot that is restored has no entries that wait for an acknowledgement",
     edits: [
       {
-        file: "server/kv/snapshot/state-reader.ts",
+        file: "server/kv/5-machine/snapshot/state-reader.ts",
         find: "this.#lastRecord = this.#store.load(key, value, numbers);",
         replace:
           "const isWork = this.#section === SECTION_ELEMENTS && key.bytes[key.from + 11] === 4;\n" +
@@ -43,7 +43,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
           "    this.#lastRecord = this.#store.load(key, value, numbers);",
       },
       {
-        file: "server/kv/snapshot/state-reader.ts",
+        file: "server/kv/5-machine/snapshot/state-reader.ts",
         find: "if (found === value) return;",
         replace: 'if (found !== "") return;',
       },
@@ -55,7 +55,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "a new leader's clock makes entries idle, so a second consumer gets them",
     edits: [
       {
-        file: "server/kv/collections/stream-operations.ts",
+        file: "server/kv/3-execution/streams/stream-operations.ts",
         find: "new GroupOperations(stream, this.#budget, now.time)",
         replace: "new GroupOperations(stream, this.#budget, now.wallMs)",
       },
@@ -67,12 +67,12 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "a stream that was emptied gives an id a second time",
     edits: [
       {
-        file: "server/kv/collections/open-stream.ts",
+        file: "server/kv/3-execution/streams/open-stream.ts",
         find: "const id = nextId(wanted, last, wallMs);",
         replace: "const id = nextId(wanted, this.length > 0 ? last : ZERO_ID, wallMs);",
       },
       {
-        file: "server/kv/collections/stream-refusals.ts",
+        file: "server/kv/3-execution/streams/stream-refusals.ts",
         find: "const last = head?.stream?.last ?? ZERO_ID;",
         replace: "const last = (head?.length && head.stream?.last) || ZERO_ID;",
       },
@@ -84,7 +84,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "an acknowledged entry comes back when its consumer begins again",
     edits: [
       {
-        file: "server/kv/collections/open-group.ts",
+        file: "server/kv/3-execution/streams/open-group.ts",
         find: "this.#stream.remove(ownedKey(this.#stream.id, this.state.number, owner, entry), true);",
         replace: "",
       },
@@ -96,7 +96,7 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     title: "a late acknowledgement deletes a job that another worker holds",
     edits: [
       {
-        file: "server/kv/queues/queue-execution.ts",
+        file: "server/kv/3-execution/queues/queue-execution.ts",
         find: "queue.group.receiptOf(id) === revision",
         replace: "(queue.group.receiptOf(id) ?? 0) >= revision",
       },

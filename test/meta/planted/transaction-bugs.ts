@@ -7,24 +7,24 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
     title: "an operation that cannot be done leaves those before it done",
     edits: [
       {
-        file: "server/kv/transaction/executor.ts",
+        file: "server/kv/3-execution/transaction/executor.ts",
         find: "if (refusal !== undefined) return refusal;",
         replace: "if (refusal !== undefined && operations.length === 0) return refusal;",
       },
     ],
-    finders: [testFile("server/kv/transaction/transaction.test.ts")],
+    finders: [testFile("server/kv/3-execution/transaction/transaction.test.ts")],
   },
   {
     number: 109,
     title: "each condition on a range may look at as many keys as all of them together",
     edits: [
       {
-        file: "server/kv/transaction/compare.ts",
+        file: "server/kv/3-execution/transaction/compare.ts",
         find: "records.isUnchanged(range, revision, left)",
         replace: "records.isUnchanged(range, revision, { ...left })",
       },
     ],
-    finders: [testFile("server/kv/transaction/transaction.test.ts")],
+    finders: [testFile("server/kv/3-execution/transaction/transaction.test.ts")],
   },
   {
     number: 110,
@@ -62,7 +62,7 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
           "if (!readsOnly(transaction) && request.success.every(({ request_txn }) => !request_txn)) {",
       },
       {
-        file: "server/kv/transaction/executor.ts",
+        file: "server/kv/3-execution/transaction/executor.ts",
         find: 'assert(readsOnly(transaction), "what changes the state comes from the log");',
         replace: "",
       },

@@ -55,7 +55,7 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
     title: "a watch goes on over a snapshot, with the changes that were held of the state before",
     edits: [
       {
-        file: "server/kv/kv-state-machine.ts",
+        file: "server/kv/5-machine/kv-state-machine.ts",
         find: "for (const held of this.#heldChanges) held.release();",
         replace: "",
       },

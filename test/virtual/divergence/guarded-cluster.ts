@@ -5,7 +5,7 @@
 import { type Entry, type Member, type OnResult, SeededRandom } from "../../../raft/index.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
-import type { HistoryLimits } from "../../../server/kv/history-window.ts";
+import type { HistoryLimits } from "../../../server/kv/5-machine/history-window.ts";
 import {
   BlockTrials,
   type Clocks,

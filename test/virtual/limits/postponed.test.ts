@@ -4,15 +4,15 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
 import { FakeGateway } from "../../../server/api/http/testing/fake-gateway.ts";
 import { encode, Talker } from "../../../server/api/resp/testing/talker.ts";
-import { Collections } from "../../../server/kv/collections/collections.ts";
-import { Draft } from "../../../server/kv/draft/draft.ts";
-import { DraftElements } from "../../../server/kv/draft/draft-elements.ts";
-import { PostponedSteps } from "../../../server/kv/draft/postponed-steps.ts";
-import { SkipListEngine } from "../../../server/kv/engines/skip-list.ts";
+import { textOf } from "../../../server/kv/1-store/bytes/byte-range.ts";
+import { EngineStore } from "../../../server/kv/1-store/engine-store/engine-store.ts";
+import { SkipListEngine } from "../../../server/kv/1-store/engines/skip-list.ts";
+import type { OpenStore } from "../../../server/kv/1-store/records/record-store.ts";
+import { Collections } from "../../../server/kv/3-execution/collections/collections.ts";
+import { Draft } from "../../../server/kv/4-views/draft/draft.ts";
+import { DraftElements } from "../../../server/kv/4-views/draft/draft-elements.ts";
+import { PostponedSteps } from "../../../server/kv/4-views/draft/postponed-steps.ts";
 import { KvStateMachine, LEVEL_6 } from "../../../server/kv/index.ts";
-import { textOf } from "../../../server/kv/store/byte-range.ts";
-import { EngineStore } from "../../../server/kv/store/engine/engine-store.ts";
-import type { OpenStore } from "../../../server/kv/store/record-store.ts";
 
 const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";
-import { ArchiveParser } from "../../../kv/snapshot/archive.ts";
+import { ArchiveParser } from "../../../kv/5-machine/snapshot/archive.ts";
 import { withPort } from "../testing/etcd-port.ts";
 import type { GrpcClient, GrpcStream } from "../testing/grpc-client.ts";
 import { SNAPSHOT_RESPONSE } from "../wire/cluster-messages.ts";

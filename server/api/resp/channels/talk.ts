@@ -4,7 +4,16 @@
  * ones keep their format.
  */
 import { ByteReader, type ByteRules, ByteWriter } from "../../../../storage/index.ts";
-import { choice, type Format, list, STRING, struct, U32, UINT, union } from "../../../kv/format.ts";
+import {
+  choice,
+  type Format,
+  list,
+  STRING,
+  struct,
+  U32,
+  UINT,
+  union,
+} from "../../../kv/1-store/bytes/format.ts";
 import { type ByteString, DATABASES, databaseOf, keyIn, nameOf } from "../../../kv/index.ts";
 import { NAME_KINDS, type NameKind } from "./names.ts";
 import { WAITED_KINDS, type Wait } from "./waits.ts";

@@ -23,7 +23,9 @@ export const SHORT_TIME: TimeLimit = { mostMs: 50, farMs: 50 };
 export const LONG_TIME: TimeLimit = { mostMs: 5_000, farMs: 5_000 };
 /** After this, the scripts that came together go on in another turn. */
 export const TOGETHER_TIME: TimeLimit = { mostMs: 100, farMs: 100 };
-/** Even on a busy machine, a script ends while the peers still wait (kv/budget/long-rules.ts). */
+/**
+ * Even on a busy machine, a script ends while the peers still wait (kv/5-machine/long-rules.ts).
+ */
 export const WALL_MS_MAX = 12_000;
 /** Reading the CPU time is a call of the system, so short scripts share one reading. */
 const FRESH_MS = 2;

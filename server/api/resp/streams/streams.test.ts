@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PausableReader } from "../../../kv/4-views/reader/pausable-reader.ts";
 import { COLLECTIONS_LEVEL } from "../../../kv/index.ts";
-import { PausableReader } from "../../../kv/reading/pausable-reader.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { Talker } from "../testing/talker.ts";
 

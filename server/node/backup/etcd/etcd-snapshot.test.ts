@@ -10,7 +10,7 @@ import { keyValueOf } from "../../../api/etcd/services/keys.ts";
 import { JSON_FORM } from "../../../api/etcd/wire/form.ts";
 import { KEY_VALUE, RANGE_RESPONSE } from "../../../api/etcd/wire/kv-messages.ts";
 import { ProtobufWriter } from "../../../api/etcd/wire/protobuf.ts";
-import { SkipListEngine } from "../../../kv/engines/skip-list.ts";
+import { SkipListEngine } from "../../../kv/1-store/engines/skip-list.ts";
 import {
   EngineStore,
   encodeLease,

@@ -19,6 +19,13 @@ import { KEY_VALUE } from "../../../api/etcd/wire/kv-messages.ts";
 import { id, int, message } from "../../../api/etcd/wire/message.ts";
 import { decodeProtobuf } from "../../../api/etcd/wire/protobuf.ts";
 import { WireError } from "../../../api/etcd/wire/wire-error.ts";
+import type { LoadedStore } from "../../../kv/1-store/records/record-store.ts";
+import {
+  type Archive,
+  describeArchive,
+  markOf,
+  SUM_BYTES,
+} from "../../../kv/5-machine/snapshot/archive.ts";
 import {
   type ByteString,
   encodeLease,
@@ -28,8 +35,6 @@ import {
   rangeOf,
   typeOfBytes,
 } from "../../../kv/index.ts";
-import { type Archive, describeArchive, markOf, SUM_BYTES } from "../../../kv/snapshot/archive.ts";
-import type { LoadedStore } from "../../../kv/store/record-store.ts";
 import { SystemClock } from "../../../platform/clock.ts";
 import { BoltFile, type Bytes } from "./bolt-file.ts";
 

@@ -1,10 +1,11 @@
 /** Creates backups of state machines, as a node does. */
-import { decodeSummary, type KvStateMachine } from "../../../kv/index.ts";
+
 import {
   type ArchiveDescription,
   archiveOf,
   describeArchive,
-} from "../../../kv/snapshot/archive.ts";
+} from "../../../kv/5-machine/snapshot/archive.ts";
+import { decodeSummary, type KvStateMachine } from "../../../kv/index.ts";
 
 export function descriptionOf(machine: KvStateMachine): ArchiveDescription {
   const held = machine.capture();

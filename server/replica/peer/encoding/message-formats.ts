@@ -13,7 +13,6 @@ import {
   type SnapshotMetadata,
 } from "../../../../raft/index.ts";
 import { type ByteReader, type ByteWriter, decodeEntry } from "../../../../storage/index.ts";
-import { readResult, writeResult } from "../../../kv/answers/result-codec.ts";
 import {
   type CaseOf,
   CaseTable,
@@ -28,7 +27,8 @@ import {
   U32,
   UINT,
   union,
-} from "../../../kv/format.ts";
+} from "../../../kv/1-store/bytes/format.ts";
+import { readResult, writeResult } from "../../../kv/2-commands/results/result-codec.ts";
 import type { Refusal, WriteOutcome } from "../../outcome.ts";
 import { PeerProtocolError } from "../errors.ts";
 import type { Forward, ForwardResults, ReplicaMessage } from "../peer-message.ts";

@@ -1,7 +1,7 @@
 /** At least one message of every kind and form, with integers at both ends of their range. */
 import type { Message } from "../../../../raft/index.ts";
-import type { KvResult } from "../../../kv/answers/result.ts";
-import type { KvRecord } from "../../../kv/store/record.ts";
+import type { KvRecord } from "../../../kv/1-store/records/record.ts";
+import type { KvResult } from "../../../kv/2-commands/results/result.ts";
 import type { WriteOutcome } from "../../outcome.ts";
 import type { PeerMessage } from "../peer-message.ts";
 import { commandEntry, envelope, memberAt } from "./loopback.ts";

@@ -18,11 +18,11 @@ export const NEXT_VERSION = "999.0.0";
 export const NEXT_LEVEL = FEATURE_LEVEL_MAX + 1;
 
 const COMMAND_LIST = "raft/command-list.ts";
-const SNAPSHOT_FORMAT = "server/kv/snapshot/snapshot-format.ts";
+const SNAPSHOT_FORMAT = "server/kv/5-machine/snapshot/snapshot-format.ts";
 
 export const NEXT_EDITS: readonly Edit[] = [
   {
-    file: "server/kv/kv-state-machine.ts",
+    file: "server/kv/5-machine/kv-state-machine.ts",
     find: `export const FEATURE_LEVEL_MAX = ${FEATURE_LEVEL_MAX};`,
     replace: `export const FEATURE_LEVEL_MAX = ${NEXT_LEVEL};`,
   },
@@ -58,7 +58,7 @@ export const NEXT_EDITS: readonly Edit[] = [
   // The hash includes the level again, so a member that raised its level at another entry has a
   // different hash.
   {
-    file: "server/kv/snapshot/state-hash.ts",
+    file: "server/kv/1-store/hashes/state-hash.ts",
     find: "sum.uint(numbers.featureLevel);",
     replace:
       "sum.uint(numbers.featureLevel);\n" +

@@ -1,14 +1,14 @@
 /** At the end of a run: checks what became of the items of all queues and streams. */
 
 import { inRanges } from "../../../../server/api/resp/ranges-of-texts.ts";
-import type { Operation } from "../../../../server/kv/command/operation.ts";
+import { rangeOf } from "../../../../server/kv/1-store/bytes/byte-range.ts";
+import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
 import {
   groupIn,
   type KvReader,
   type KvResult,
   unpackFields,
 } from "../../../../server/kv/index.ts";
-import { rangeOf } from "../../../../server/kv/store/byte-range.ts";
 import { textOfId } from "../specification/streams.ts";
 import type { Histories } from "../workload/collection-wishes.ts";
 import { REDIS_JOBS, REDIS_QUEUE } from "../workload/redis-worker.ts";

@@ -15,12 +15,12 @@ import {
   leasesEndByOf,
   wallClockOf,
 } from "../../../../raft/index.ts";
-import { decodeCommand } from "../../../../server/kv/command/command-decoder.ts";
+import { decodeCommand } from "../../../../server/kv/2-commands/command/command-decoder.ts";
 import {
   decodePart,
   requestIdOf,
   WIDE_VERSION,
-} from "../../../../server/kv/command/wide-command.ts";
+} from "../../../../server/kv/2-commands/command/wide-command.ts";
 import {
   type KvRecord,
   type KvResult,
@@ -489,7 +489,10 @@ export class Ledger {
   }
 }
 
-/** The position of the request id in a command's header (server/kv/command/command-layout.ts). */
+/**
+ * The position of the request id in a command's header
+ * (server/kv/2-commands/command/command-layout.ts).
+ */
 const REQUEST_ID_AT = 21;
 
 function commandAt({ index, data }: CommandEntry, wanted: number): Uint8Array {

@@ -3,7 +3,7 @@
  * that it acknowledged. damage-faults.ts decides when that happens.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { TwinDisk } from "../../../../server/kv/engines/testing/twin-files.ts";
+import { TwinDisk } from "../../../../server/kv/1-store/engines/testing/twin-files.ts";
 import { require } from "../checks/violation.ts";
 import type { Drive } from "../environment/drive.ts";
 import type { SimulatedNode } from "../node/node.ts";

@@ -1,8 +1,11 @@
 /** The persistent engine of a simulated node, composed as in server/node/kept-state.ts. */
 import assert from "node:assert/strict";
 import type { SnapshotMetadata } from "../../../../raft/index.ts";
-import { LastingEngines } from "../../../../server/kv/engines/lasting/lasting-engines.ts";
-import { type TwinDisk, TwinFiles } from "../../../../server/kv/engines/testing/twin-files.ts";
+import { LastingEngines } from "../../../../server/kv/1-store/engines/lasting/lasting-engines.ts";
+import {
+  type TwinDisk,
+  TwinFiles,
+} from "../../../../server/kv/1-store/engines/testing/twin-files.ts";
 import type { OpenStore } from "../../../../server/kv/index.ts";
 import { KeptState, lastingStore } from "../../../../server/node/kept-state.ts";
 import type { FileSystem } from "../../../../storage/index.ts";

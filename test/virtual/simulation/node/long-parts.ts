@@ -1,6 +1,7 @@
 /** What a simulated replica knows of long commands: tiny parts, and a stand-in for scripts. */
-import { partsOf } from "../../../../server/kv/budget/staging.ts";
-import { isBudgeted } from "../../../../server/kv/command/wide-command.ts";
+
+import { isBudgeted } from "../../../../server/kv/2-commands/command/wide-command.ts";
+import { partsOf } from "../../../../server/kv/5-machine/staging.ts";
 import {
   decodeCall,
   encodeCall,

@@ -13,9 +13,9 @@ import type {
   NodeGateway,
   ReplicaStatus,
 } from "../../../../server/api/gateway.ts";
-import { decodeCommand } from "../../../../server/kv/command/command-decoder.ts";
-import { OFFSET_REQUEST_ID } from "../../../../server/kv/command/command-layout.ts";
-import { WIDE_VERSION } from "../../../../server/kv/command/wide-command.ts";
+import { decodeCommand } from "../../../../server/kv/2-commands/command/command-decoder.ts";
+import { OFFSET_REQUEST_ID } from "../../../../server/kv/2-commands/command/command-layout.ts";
+import { WIDE_VERSION } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import { type KvReader, SESSION_RANDOM_BYTES } from "../../../../server/kv/index.ts";
 import { memberStatus } from "../../../../server/node/member-status.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../../server/replica/outcome.ts";
@@ -79,7 +79,10 @@ export class ProcessGateway implements NodeGateway {
     return command;
   }
 
-  /** The random bytes are at the end of the command (server/kv/command/command-layout.ts). */
+  /**
+   * The random bytes are at the end of the command
+   * (server/kv/2-commands/command/command-layout.ts).
+   */
   #drawSessionId(command: Buffer): void {
     for (let at = command.length - SESSION_RANDOM_BYTES; at < command.length; at += 1) {
       command[at] = this.#random.below(256);

@@ -8,15 +8,18 @@ import type {
   AddToElementOperation,
   ElementPick,
   SetElementsOperation,
-} from "../../../../server/kv/command/collection-operation.ts";
-import type { Operation } from "../../../../server/kv/command/operation.ts";
-import { type QueueOperation, targetOf } from "../../../../server/kv/command/queue-operation.ts";
+} from "../../../../server/kv/2-commands/command/collection-operation.ts";
+import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
+import {
+  type QueueOperation,
+  targetOf,
+} from "../../../../server/kv/2-commands/command/queue-operation.ts";
 import type {
   ChangeStreamOperation,
   ReadStreamOperation,
   StreamOperation,
   StreamTime,
-} from "../../../../server/kv/command/stream-operation.ts";
+} from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
 import { PlainQueue } from "./queues.ts";
 import { PlainStream } from "./streams.ts";

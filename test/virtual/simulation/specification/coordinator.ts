@@ -3,9 +3,9 @@
  * it has a holder. Waiting clients are in the order of their requests.
  */
 import { unreachable } from "../../../../raft/index.ts";
-import type { Coordination } from "../../../../server/kv/command/coordination.ts";
-import type { LeaseRequest } from "../../../../server/kv/command/lease-request.ts";
-import type { LockGuard } from "../../../../server/kv/command/operation.ts";
+import type { Coordination } from "../../../../server/kv/2-commands/command/coordination.ts";
+import type { LeaseRequest } from "../../../../server/kv/2-commands/command/lease-request.ts";
+import type { LockGuard } from "../../../../server/kv/2-commands/command/operation.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import type { Versions } from "./versions.ts";

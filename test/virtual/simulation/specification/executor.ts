@@ -14,7 +14,7 @@ import type {
   Run,
   Step,
   Transaction,
-} from "../../../../server/kv/command/operation.ts";
+} from "../../../../server/kv/2-commands/command/operation.ts";
 import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";

@@ -2,13 +2,17 @@
  * The effects of nested transactions, implemented a second time with strings and plain maps. Of
  * their limits, only the one on keys is repeated: simulated clients stay far below the others.
  */
-import type { NestedDone, NestedResult } from "../../../../server/kv/answers/nested-result.ts";
+
 import type {
   Keys,
   NestedCompare,
   NestedOperation,
   NestedTransaction,
-} from "../../../../server/kv/command/nested-transaction.ts";
+} from "../../../../server/kv/2-commands/command/nested-transaction.ts";
+import type {
+  NestedDone,
+  NestedResult,
+} from "../../../../server/kv/2-commands/results/nested-result.ts";
 import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
 import type { Stamp } from "./executor.ts";

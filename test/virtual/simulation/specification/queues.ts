@@ -4,8 +4,8 @@ import type {
   DeadLetter,
   QueueChange,
   Receipt,
-} from "../../../../server/kv/command/queue-operation.ts";
-import type { StreamTime } from "../../../../server/kv/command/stream-operation.ts";
+} from "../../../../server/kv/2-commands/command/queue-operation.ts";
+import type { StreamTime } from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import {
   consumerIn,
   type Done,

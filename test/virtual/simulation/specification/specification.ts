@@ -5,7 +5,7 @@
  * specification/.
  */
 import { unreachable } from "../../../../raft/index.ts";
-import type { Run } from "../../../../server/kv/command/operation.ts";
+import type { Run } from "../../../../server/kv/2-commands/command/operation.ts";
 import type {
   KvRecord,
   KvResult,

@@ -1,6 +1,7 @@
 /** The parts of a long command, put together a second time from what the log has. */
-import type { Part } from "../../../../server/kv/command/wide-command.ts";
-import { textOf } from "../../../../server/kv/store/byte-range.ts";
+
+import { textOf } from "../../../../server/kv/1-store/bytes/byte-range.ts";
+import type { Part } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import { require } from "../checks/violation.ts";
 
 /** More than a snapshot needs for a part besides its bytes. */

@@ -9,7 +9,7 @@ import type {
   StreamPart,
   StreamTime,
   Trim,
-} from "../../../../server/kv/command/stream-operation.ts";
+} from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 
 type Change = StreamChange<string>;

@@ -1,5 +1,5 @@
 /** The cluster's data about itself, implemented a second time as a map of names. */
-import type { SystemWrite } from "../../../../server/kv/command/system-write.ts";
+import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import { RECORD_BYTES, type Versions } from "./versions.ts";
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { Session } from "../../../../clients/transport/session.ts";
+import { PresentState } from "../../../../server/kv/5-machine/present-state.ts";
 import type { ListQuery } from "../../../../server/kv/index.ts";
-import { PresentState } from "../../../../server/kv/present-state.ts";
 import type { Violation } from "../checks/violation.ts";
 import type { FaultKind } from "../faults/faults.ts";
 import { drawShape } from "../shape.ts";

@@ -8,10 +8,13 @@
  * stream-wishes.ts has those on streams.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { ElementOf, ElementPick } from "../../../../server/kv/command/collection-operation.ts";
-import type { Operation } from "../../../../server/kv/command/operation.ts";
+import type {
+  ElementOf,
+  ElementPick,
+} from "../../../../server/kv/2-commands/command/collection-operation.ts";
+import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
+import { QueueDraws } from "../../../../server/kv/3-execution/queues/testing/queue-draws.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
-import { QueueDraws } from "../../../../server/kv/queues/testing/queue-draws.ts";
 import type { GroupHistory } from "../../../judges/queues/group-history.ts";
 import type { Pop, QueueHistory } from "../../../judges/queues/queue-history.ts";
 import { chance, pick } from "../environment/chance.ts";

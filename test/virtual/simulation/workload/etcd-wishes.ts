@@ -3,13 +3,13 @@
  * requests for leases whose ids they choose.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { LeaseRequest } from "../../../../server/kv/command/lease-request.ts";
+import type { LeaseRequest } from "../../../../server/kv/2-commands/command/lease-request.ts";
 import type {
   Keys,
   NestedCompare,
   NestedOperation,
   NestedTransaction,
-} from "../../../../server/kv/command/nested-transaction.ts";
+} from "../../../../server/kv/2-commands/command/nested-transaction.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { chance, pick } from "../environment/chance.ts";
 

@@ -4,7 +4,7 @@
  * exactly those beyond the budget are refused.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { Operation, Step } from "../../../../server/kv/command/operation.ts";
+import type { Operation, Step } from "../../../../server/kv/2-commands/command/operation.ts";
 import { BUDGET_RECORDS, type KvResult, LEVEL_6 } from "../../../../server/kv/index.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { require } from "../checks/violation.ts";

@@ -1,15 +1,15 @@
 /** The intents of clients, and the state of each attempt to execute one. */
-import type { Coordination } from "../../../../server/kv/command/coordination.ts";
-import type { LeaseRequest } from "../../../../server/kv/command/lease-request.ts";
-import type { NestedTransaction } from "../../../../server/kv/command/nested-transaction.ts";
+import type { Coordination } from "../../../../server/kv/2-commands/command/coordination.ts";
+import type { LeaseRequest } from "../../../../server/kv/2-commands/command/lease-request.ts";
+import type { NestedTransaction } from "../../../../server/kv/2-commands/command/nested-transaction.ts";
 import type {
   LockGuard,
   Operation,
   Run,
   Transaction,
-} from "../../../../server/kv/command/operation.ts";
-import type { SystemWrite } from "../../../../server/kv/command/system-write.ts";
-import type { RequestKey } from "../../../../server/kv/command/wide-command.ts";
+} from "../../../../server/kv/2-commands/command/operation.ts";
+import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
+import type { RequestKey } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import type { PlainCondition, SessionStamp } from "../../../../server/kv/index.ts";
 
 /** The meaning of a command. */

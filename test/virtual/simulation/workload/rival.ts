@@ -5,8 +5,8 @@
  * must be refused.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { Coordination } from "../../../../server/kv/command/coordination.ts";
-import type { LockGuard } from "../../../../server/kv/command/operation.ts";
+import type { Coordination } from "../../../../server/kv/2-commands/command/coordination.ts";
+import type { LockGuard } from "../../../../server/kv/2-commands/command/operation.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pick } from "../environment/chance.ts";

@@ -12,7 +12,7 @@
  */
 
 import { type SeededRandom, unreachable } from "../../../../raft/index.ts";
-import type { Coordination } from "../../../../server/kv/command/coordination.ts";
+import type { Coordination } from "../../../../server/kv/2-commands/command/coordination.ts";
 import type {
   Compare,
   CompareOperator,
@@ -21,9 +21,9 @@ import type {
   LockGuard,
   Operation,
   Transaction,
-} from "../../../../server/kv/command/operation.ts";
-import type { SystemWrite } from "../../../../server/kv/command/system-write.ts";
-import type { RequestKey } from "../../../../server/kv/command/wide-command.ts";
+} from "../../../../server/kv/2-commands/command/operation.ts";
+import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
+import type { RequestKey } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import type { AppendHistory, AppendOperation } from "../../../judges/appends/append-history.ts";
 import { promised } from "../checks/violation.ts";

@@ -7,13 +7,13 @@
  * - "some stream N": arbitrary operations, with deadlines.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { Operation } from "../../../../server/kv/command/operation.ts";
+import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
 import type {
   EntryId,
   NewId,
   StreamChange,
   Trim,
-} from "../../../../server/kv/command/stream-operation.ts";
+} from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import type { Entry, GroupHistory, Wanted } from "../../../judges/queues/group-history.ts";
 import { chance, pick, pickAny } from "../environment/chance.ts";

@@ -4,7 +4,7 @@
  * token. The order of the log decides which commands are refused, and the specification knows it.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { SystemChange } from "../../../../server/kv/command/system-write.ts";
+import type { SystemChange } from "../../../../server/kv/2-commands/command/system-write.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { chance, exponential, fork, pickAny } from "../environment/chance.ts";

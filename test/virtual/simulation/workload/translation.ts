@@ -1,6 +1,7 @@
 /** Converts intents to production commands and back, and answers to the types of the history. */
 import { type SeededRandom, unreachable } from "../../../../raft/index.ts";
-import type { Command } from "../../../../server/kv/command/command-decoder.ts";
+import { textOf } from "../../../../server/kv/1-store/bytes/byte-range.ts";
+import type { Command } from "../../../../server/kv/2-commands/command/command-decoder.ts";
 import {
   encodeCompactBefore,
   encodeCoordination,
@@ -11,7 +12,7 @@ import {
   encodeSettle,
   encodeSystemWrite,
   encodeTransaction,
-} from "../../../../server/kv/command/wide-command.ts";
+} from "../../../../server/kv/2-commands/command/wide-command.ts";
 import {
   encodeCloseSession,
   encodeDelete,
@@ -21,7 +22,6 @@ import {
   type KvResult,
   SESSION_RANDOM_BYTES,
 } from "../../../../server/kv/index.ts";
-import { textOf } from "../../../../server/kv/store/byte-range.ts";
 import type { ObservedRecord, Output } from "../../../judges/linearizability/index.ts";
 import { require, Violation } from "../checks/violation.ts";
 import { pick } from "../environment/chance.ts";

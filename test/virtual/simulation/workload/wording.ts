@@ -1,11 +1,12 @@
 /** Operations and compares as in the log, but with strings instead of bytes. */
 import { unreachable } from "../../../../raft/index.ts";
-import type { ElementPick } from "../../../../server/kv/command/collection-operation.ts";
+import { type ByteRange, textOf } from "../../../../server/kv/1-store/bytes/byte-range.ts";
+import type { ElementPick } from "../../../../server/kv/2-commands/command/collection-operation.ts";
 import type {
   Keys,
   NestedOperation,
   NestedTransaction,
-} from "../../../../server/kv/command/nested-transaction.ts";
+} from "../../../../server/kv/2-commands/command/nested-transaction.ts";
 import type {
   Compare,
   LockGuard,
@@ -14,9 +15,8 @@ import type {
   Run,
   Step,
   Transaction,
-} from "../../../../server/kv/command/operation.ts";
-import type { StreamChange } from "../../../../server/kv/command/stream-operation.ts";
-import { type ByteRange, textOf } from "../../../../server/kv/store/byte-range.ts";
+} from "../../../../server/kv/2-commands/command/operation.ts";
+import type { StreamChange } from "../../../../server/kv/2-commands/command/stream-operation.ts";
 
 export function transactionOf(transaction: Transaction): Transaction<string> {
   return {

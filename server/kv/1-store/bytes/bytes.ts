@@ -1,0 +1,286 @@
+/**
+ * Little-endian integers and byte strings in buffers.
+ *
+ * - Every integer is safe: eight bytes in the format, below 2^53 in memory.
+ * - `ByteReader` never reads beyond its end; a short or unsafe read is a SnapshotFormatError.
+ */
+
+import { assert } from "../../../../raft/index.ts";
+import { type Int64, int64At, setInt64, viewOf } from "../../../../storage/index.ts";
+import { progressed, stepsFor } from "../../../platform/progress.ts";
+import { SnapshotFormatError } from "../errors.ts";
+import type { ByteString } from "../records/record.ts";
+import { type ByteRange, copyRange } from "./byte-range.ts";
+
+export { asBuffer, viewOf } from "../../../../storage/index.ts";
+
+const TWO_32 = 4294967296;
+/** Up to this length, a loop is faster than a call of native code. */
+const SHORT_BYTES = 24;
+/** Strings arrive here in so many inner forms that V8 would look this up for each character. */
+const { charCodeAt } = String.prototype;
+
+/** Plain stores keep the low eight bits, and are several times faster than the checked methods. */
+function writeUint32(buffer: Buffer, value: number, offset: number): void {
+  buffer[offset] = value;
+  buffer[offset + 1] = value >>> 8;
+  buffer[offset + 2] = value >>> 16;
+  buffer[offset + 3] = value >>> 24;
+}
+
+export function writeUint64(buffer: Buffer, value: number, offset: number): void {
+  writeUint32(buffer, value >>> 0, offset);
+  writeUint32(buffer, (value / TWO_32) >>> 0, offset + 4);
+}
+
+export function writeBytes(buffer: Buffer, bytes: ByteString | Uint8Array, offset: number): void {
+  const { length } = bytes;
+  if (typeof bytes !== "string") buffer.set(bytes, offset);
+  else if (length > SHORT_BYTES) buffer.write(bytes, offset, "latin1");
+  else for (let i = 0; i < length; i += 1) buffer[offset + i] = charCodeAt.call(bytes, i);
+}
+
+/** The result may exceed 2^53 in invalid data, so the caller must use Number.isSafeInteger. */
+export function readUint64(buffer: Buffer, offset: number): number {
+  return buffer.readUInt32LE(offset) + buffer.readUInt32LE(offset + 4) * TWO_32;
+}
+
+function highWord(value: number): number {
+  assert(Number.isSafeInteger(value) && value >= 0, "an integer on the wire is a safe one");
+  return (value / TWO_32) >>> 0;
+}
+
+/** A growing buffer that is written at its end and read from its front. */
+export class ByteWriter {
+  /** Set when a field is written in a form of feature level 6 (command/field-formats.ts). */
+  isOfLevel6 = false;
+  #buffer: Buffer;
+  #view: DataView;
+  /** The written bytes that were not taken yet are between these positions. */
+  #start = 0;
+  #end = 0;
+
+  constructor(capacity: number) {
+    this.#buffer = Buffer.allocUnsafeSlow(capacity);
+    this.#view = viewOf(this.#buffer);
+  }
+
+  get length(): number {
+    return this.#end - this.#start;
+  }
+
+  u8(value: number): void {
+    const at = this.#extend(1);
+    this.#view.setUint8(at, value);
+  }
+
+  u16(value: number): void {
+    const at = this.#extend(2);
+    this.#view.setUint16(at, value, true);
+  }
+
+  u32(value: number): void {
+    const at = this.#extend(4);
+    this.#view.setUint32(at, value, true);
+  }
+
+  uint(value: number): void {
+    const low = value >>> 0;
+    const high = low === value ? 0 : highWord(value);
+    const at = this.#extend(8);
+    this.#view.setUint32(at, low, true);
+    this.#view.setUint32(at + 4, high, true);
+  }
+
+  int64(value: bigint): void {
+    const at = this.#extend(8);
+    this.#view.setBigInt64(at, value, true);
+  }
+
+  f64(value: number): void {
+    const at = this.#extend(8);
+    this.#view.setFloat64(at, value, true);
+  }
+
+  /** Writes an integer that need not be safe. Safe ones have the same bytes as with `uint`. */
+  int(value: Int64): void {
+    const at = this.#extend(8);
+    setInt64(this.#view, at, value);
+  }
+
+  bytes(value: ByteString): void {
+    progressed(stepsFor(value.length));
+    const at = this.#extend(value.length);
+    writeBytes(this.#buffer, value, at);
+  }
+
+  /** Writes the bytes of a range without a length. */
+  range(source: ByteRange): void {
+    progressed(stepsFor(source.to - source.from));
+    const at = this.#extend(source.to - source.from);
+    copyRange(source, this.#buffer, at);
+  }
+
+  /** Writes the length in four bytes, then the bytes. */
+  latin1(value: ByteString): void {
+    this.u32(value.length);
+    this.bytes(value);
+  }
+
+  /** Overwrites four earlier bytes, for lengths that are known only at the end. */
+  patchU32(offset: number, value: number): void {
+    this.#view.setUint32(this.#start + offset, value, true);
+  }
+
+  /** Returns the bytes from this offset on, without a copy. */
+  since(offset: number): ByteRange {
+    return { bytes: this.#buffer, from: this.#start + offset, to: this.#end };
+  }
+
+  /** Keeps only the first `count` bytes. */
+  cut(count: number): void {
+    assert(count <= this.length, "no more is kept than was written");
+    this.#end = this.#start + count;
+  }
+
+  /** Removes the first `count` bytes and returns a copy of them. */
+  take(count: number): Buffer {
+    assert(count <= this.length, "no more is taken than was written");
+    const taken = Buffer.allocUnsafe(count);
+    this.#buffer.copy(taken, 0, this.#start, this.#start + count);
+    this.#start += count;
+    return taken;
+  }
+
+  #extend(count: number): number {
+    if (this.#end + count > this.#buffer.length) this.#makeRoom(count);
+    const at = this.#end;
+    this.#end += count;
+    return at;
+  }
+
+  /** Moves the remaining bytes to the front if the buffer has as much free space after them. */
+  #makeRoom(count: number): void {
+    const { length } = this;
+    const needed = length + count;
+    const isRoomy = 2 * needed <= this.#buffer.length;
+    const buffer = isRoomy ? this.#buffer : Buffer.allocUnsafeSlow(2 * needed);
+    this.#buffer.copy(buffer, 0, this.#start, this.#end);
+    this.#start = 0;
+    this.#end = length;
+    if (isRoomy) return;
+    this.#buffer = buffer;
+    this.#view = viewOf(buffer);
+  }
+}
+
+const NO_BYTES = Buffer.alloc(0);
+const NO_VIEW = viewOf(NO_BYTES);
+
+/** Reads what a ByteWriter wrote, between two offsets of a buffer. */
+export class ByteReader {
+  /** Whether fields may have the forms of feature level 6 (command/field-formats.ts). */
+  isOfLevel6 = false;
+  #buffer: Buffer = NO_BYTES;
+  #view: DataView = NO_VIEW;
+  #at = 0;
+  #end = 0;
+
+  /** Selects a range, so that one reader can read a million items. */
+  reset(buffer: Buffer, start: number, end: number): void {
+    assert(start >= 0 && start <= end && end <= buffer.length, "a range lies in its buffer");
+    if (buffer !== this.#buffer) this.#view = viewOf(buffer);
+    this.#buffer = buffer;
+    this.#at = start;
+    this.#end = end;
+  }
+
+  get remaining(): number {
+    return this.#end - this.#at;
+  }
+
+  u8(): number {
+    return this.#view.getUint8(this.#advance(1));
+  }
+
+  u16(): number {
+    return this.#view.getUint16(this.#advance(2), true);
+  }
+
+  u32(): number {
+    return this.#view.getUint32(this.#advance(4), true);
+  }
+
+  uint(): number {
+    const at = this.#advance(8);
+    const value = this.#view.getUint32(at, true) + this.#view.getUint32(at + 4, true) * TWO_32;
+    if (value > Number.MAX_SAFE_INTEGER) {
+      throw new SnapshotFormatError("an integer is above 2^53 - 1");
+    }
+    return value;
+  }
+
+  int64(): bigint {
+    return this.#view.getBigInt64(this.#advance(8), true);
+  }
+
+  /** Reads a number that is not NaN. */
+  f64(): number {
+    const value = this.#view.getFloat64(this.#advance(8), true);
+    if (Number.isNaN(value)) throw new SnapshotFormatError("a number is none");
+    return value;
+  }
+
+  /** Reads a whole number from eight bytes of `f64`, which may be negative. */
+  whole(): number {
+    const value = this.f64();
+    if (Number.isInteger(value)) return value;
+    throw new SnapshotFormatError("a number is not whole");
+  }
+
+  int(): Int64 {
+    return int64At(this.#view, this.#advance(8));
+  }
+
+  /** Reads what `ByteWriter.latin1` wrote. */
+  latin1(): ByteString {
+    return this.bytes(this.u32());
+  }
+
+  /** Reads one byte, the position in a closed list. */
+  choice<Value>(values: readonly (Value | undefined)[]): Value {
+    const position = this.u8();
+    const value = values[position];
+    if (value !== undefined) return value;
+    throw new SnapshotFormatError(`${position} is outside a list of ${values.length}`);
+  }
+
+  /** Returns the position of the next bytes and skips them. */
+  range(count: number): ByteRange {
+    progressed();
+    const from = this.#advance(count);
+    // If one position arrives as a boxed number, V8 boxes those of every range from then on.
+    return { bytes: this.#buffer, from: from >>> 0, to: (from + count) >>> 0 };
+  }
+
+  /** Returns a new string that does not keep the buffer in memory. */
+  bytes(count: number): ByteString {
+    progressed(stepsFor(count));
+    const at = this.#advance(count);
+    return this.#buffer.toString("latin1", at, at + count);
+  }
+
+  /** Checks that everything was read. */
+  finish(): void {
+    if (this.remaining !== 0) {
+      throw new SnapshotFormatError(`an item has ${this.remaining} bytes too many`);
+    }
+  }
+
+  #advance(count: number): number {
+    const at = this.#at;
+    if (count > this.#end - at) throw new SnapshotFormatError("an item is shorter than it says");
+    this.#at = at + count;
+    return at;
+  }
+}

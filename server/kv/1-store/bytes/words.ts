@@ -1,0 +1,31 @@
+/**
+ * Reads four bytes at a time. A Buffer returns single bytes, and creating a DataView costs more
+ * than reading a short value. So the views of the last two buffers are kept: most reads and copies
+ * use the same two buffers many times in a row.
+ */
+import { viewOf } from "../../../../storage/index.ts";
+
+/** Below this length, a loop over the bytes is as fast. */
+const WORDS_WORTH_BYTES = 24;
+/** A shorter buffer, such as the key of an element, is seldom used again. */
+const VIEW_WORTH_BYTES = 160;
+
+let buffer: Uint8Array = new Uint8Array(0);
+let view = viewOf(buffer);
+let otherBuffer = buffer;
+let otherView = view;
+
+/** Whether so many bytes of this buffer are read or written faster as words. */
+export function areWordsWorthIt(bytes: Uint8Array, count: number): boolean {
+  return count >= WORDS_WORTH_BYTES && bytes.length >= VIEW_WORTH_BYTES;
+}
+
+export function wordsOf(bytes: Uint8Array): DataView {
+  if (bytes === buffer) return view;
+  if (bytes === otherBuffer) return otherView;
+  otherBuffer = buffer;
+  otherView = view;
+  buffer = bytes;
+  view = viewOf(bytes);
+  return view;
+}

@@ -1,0 +1,500 @@
+/**
+ * A store for records in an engine (../engines/engine.ts), which is an ordered map of bytes without
+ * revisions. Each version is a separate entry, and so is each change that can still be read
+ * (entry-keys.ts).
+ *
+ * - Its results are those of the store in memory, so replicas with different engines are equal.
+ * - Current records are separate from their history: a read of a range meets only its records, and
+ *   a read of the past also the keys that were deleted since then (deleted-keys.ts).
+ * - The version before a change is removed when nobody can read it any more, and so is a deletion
+ *   without a later version.
+ * - If the engine survived the process, the store continues with it; the data that is not in its
+ *   entries was saved beside them (store-numbers.ts).
+ */
+import { assert } from "../../../../raft/index.ts";
+import { type ByteRange, rangeOf, textOf, wholeOf } from "../bytes/byte-range.ts";
+import type { Engine } from "../engines/engine.ts";
+import type { Lanes, Summing } from "../hashes/hash-sum.ts";
+import { assertIntact, setHash } from "../hashes/version-hash.ts";
+import { Holds } from "../records/holds.ts";
+import { deletionCode, valueTypeCode } from "../records/record-codec.ts";
+import {
+  type ChangeScope,
+  countByScan,
+  type EndingRecords,
+  type HeldView,
+  type KeyRange,
+  type KeysLeft,
+  type LoadedStore,
+  type RecordNumbers,
+  type RecordView,
+  type Removal,
+  type StoredRecord,
+  type Visit,
+  type VisitChange,
+  type Written,
+} from "../records/record-store.ts";
+import { changeOf, isUnseen, NOBODY, numbersOfWrite, recordBytes } from "../records/version.ts";
+import { DeletedKeys } from "./deleted-keys.ts";
+import { BY_DEADLINE, BY_LEASE, EndingKeys } from "./ending-keys.ts";
+import { EngineSpaces } from "./engine-spaces.ts";
+import { changeKey, recordKey, valueKey, versionKey } from "./entry-keys.ts";
+import { HistorySizes } from "./history-sizes.ts";
+import { KeyRanks } from "./key-ranks.ts";
+import { PastKeys, scanChanges } from "./past-keys.ts";
+import {
+  readNumbers,
+  readRanks,
+  type StoreNumbers,
+  writeNumbers,
+  writeRanks,
+} from "./store-numbers.ts";
+import { bytesOfChange, changeValue, type StoredChange } from "./stored-change.ts";
+import { newVersion, type StoredVersion, withoutValue } from "./stored-version.ts";
+import { VersionReader } from "./version-reader.ts";
+
+/** Some of them share a page of a file. */
+const NEAR_BYTES_MAX = 1_024;
+/** Examining them takes a millisecond. */
+const FEW_CHANGES = 1_000;
+const NOTHING = wholeOf(Buffer.alloc(0));
+
+export class EngineStore implements LoadedStore {
+  readonly isUncounted = true;
+  readonly #engine: Engine;
+  readonly #spaces: EngineSpaces;
+  readonly #nearBytesMax: number;
+  /** Covers the records, together with other items. */
+  readonly #sum: Summing;
+  readonly #ends: EndingRecords;
+  readonly #versions: VersionReader;
+  readonly #deleted: DeletedKeys;
+  readonly #past: PastKeys;
+  readonly #holds = new Holds();
+  readonly #history: HistorySizes;
+  /** Numbers the changes, to keep their order within a revision. */
+  #place: number;
+  /** The last trimmed change. The next one has this revision or a later one. */
+  #trimmed: StoreNumbers["trimmed"];
+  #untrimmedRevision = 0;
+  #size: number;
+  #recordBytes: number;
+  /** The part of the records in the sum. */
+  #laneA: number;
+  #laneB: number;
+  #revision: number;
+  #compactedRevision: number;
+  #isClosing = false;
+  readonly #isOfPresent: boolean;
+  readonly #ranks: KeyRanks;
+
+  /**
+   * Values above `nearBytesMax` are separate entries. Up to `fewChanges` changes are examined one
+   * by one. `isOfPresent`: see `LoadedStore.beside`.
+   */
+  constructor(
+    engine: Engine,
+    sum: Summing,
+    ends: EndingRecords,
+    nearBytesMax: number = NEAR_BYTES_MAX,
+    fewChanges: number = FEW_CHANGES,
+    isOfPresent = false,
+  ) {
+    this.#engine = engine;
+    this.#spaces = new EngineSpaces(engine);
+    this.#nearBytesMax = nearBytesMax;
+    this.#sum = sum;
+    this.#ends = ends;
+    this.#versions = new VersionReader(engine);
+    this.#deleted = new DeletedKeys(engine);
+    this.#past = new PastKeys(engine, this.#versions, this.#deleted, fewChanges);
+    const numbers = readNumbers(engine);
+    this.#history = new HistorySizes(numbers.history);
+    this.#place = numbers.place;
+    this.#trimmed = numbers.trimmed;
+    this.#size = numbers.size;
+    this.#recordBytes = numbers.recordBytes;
+    [this.#laneA, this.#laneB] = [numbers.lanes.a, numbers.lanes.b];
+    this.#revision = numbers.revision;
+    this.#compactedRevision = numbers.compactedRevision;
+    sum.addHashed(this.#laneA, this.#laneB);
+    this.#isOfPresent = isOfPresent;
+    this.#ranks = new KeyRanks(this, isOfPresent ? readRanks(engine) : undefined);
+    ends.keepWith?.(new EndingKeys(engine, BY_DEADLINE), new EndingKeys(engine, BY_LEASE));
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get recordBytes(): number {
+    return this.#recordBytes;
+  }
+
+  get historyBytes(): number {
+    return this.#history.total;
+  }
+
+  /** The memory that the engine uses is unknown. */
+  get memoryBytes(): number {
+    return this.#recordBytes + this.historyBytes;
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  get compactedRevision(): number {
+    return this.#compactedRevision;
+  }
+
+  revisionBefore(bytes: number): number {
+    return this.#history.revisionBefore(bytes, this.#revision);
+  }
+
+  find(key: ByteRange): StoredRecord | undefined {
+    return this.#versions.record(key);
+  }
+
+  scan(range: KeyRange, visit: Visit): void {
+    this.#versions.scan(range, visit);
+  }
+
+  count(range: KeyRange): number {
+    return this.#ranks.count(range);
+  }
+
+  nth(range: KeyRange, place: number): StoredRecord | undefined {
+    return this.#ranks.nth(range, place);
+  }
+
+  put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
+    const code = valueTypeCode(written.type);
+    const isOnly = this.#hasOnlyPresent;
+    const newest = isOnly ? this.#versions.record(key) : this.#versions.at(key)?.toKeep();
+    const numbers = numbersOfWrite(newest, written);
+    if (!isOnly) return this.#write(newest, key, value, code, numbers);
+    this.advance(written.revision);
+    if (newest !== undefined) this.#forget(newest);
+    return this.#add(key, value, code, numbers);
+  }
+
+  remove(key: ByteRange, revision: number, { cause, time, principal }: Removal = NOBODY): void {
+    const current = this.#versions.record(key);
+    assert(current !== undefined, "a key that is removed has a record");
+    if (this.#hasOnlyPresent) {
+      this.advance(revision);
+      this.#forget(current);
+      this.#engine.delete(recordKey(key));
+      return;
+    }
+    const newest = current.toKeep();
+    const { createRevision, version } = newest;
+    const numbers = { revision, createRevision, version, lease: 0, expiresAt: 0, time, principal };
+    this.#write(newest, key, NOTHING, deletionCode(cause), numbers);
+  }
+
+  advance(revision: number): void {
+    assert(revision >= this.#revision, "revisions never fall");
+    this.#revision = revision;
+  }
+
+  load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
+    // Copies the key, because the next record may use the same memory.
+    return this.#add(rangeOf(textOf(key)), value, valueTypeCode(numbers.type), numbers);
+  }
+
+  begin(revision: number): void {
+    this.#revision = revision;
+    this.#compactedRevision = revision;
+  }
+
+  replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
+    const newest = this.#versions.at(key)?.toKeep();
+    this.#write(newest, key, value, valueTypeCode(numbers.type), numbers);
+  }
+
+  at(revision: number): RecordView {
+    assert(revision >= this.#compactedRevision, "a compacted revision is not read");
+    return this.#viewAt(revision);
+  }
+
+  hold(revision: number): HeldView {
+    assert(revision >= this.#compactedRevision, "a compacted revision is not held");
+    this.#holds.add(revision);
+    return {
+      ...this.#viewAt(revision),
+      changesBetween: (after, last, visit, { behind } = {}) =>
+        this.#visitChanges(after, behind, (change) => {
+          const { key, revision } = change;
+          if (revision > last) return false;
+          return visit(change, this.#versions.at(key, last)?.revision === revision);
+        }),
+      release: () => {
+        this.#holds.remove(revision);
+        this.#closeWhenFree();
+      },
+    };
+  }
+
+  changesAfter(revision: number, visit: VisitChange, { behind }: ChangeScope = {}): void {
+    assert(revision >= this.#compactedRevision, "changes are known from the compacted revision on");
+    this.#visitChanges(revision, behind, visit);
+  }
+
+  versionsOf(key: ByteRange, revision: number, visit: VisitChange): void {
+    let version = this.#versions.at(key, revision);
+    while (version !== undefined && version.revision > this.#compactedRevision) {
+      const previous = this.#versions.before(version);
+      if (!isUnseen(version, previous) && !visit(changeOf(version, previous))) return;
+      version = previous;
+    }
+    // The versions before this one are compacted, even if they are not trimmed yet.
+    if (version?.isDeletion === false) visit(changeOf(version, undefined));
+  }
+
+  isUnchanged(range: KeyRange, revision: number, left: KeysLeft): boolean | "unknown" {
+    assert(revision >= this.#compactedRevision, "changes are known from the compacted revision on");
+    let answer: boolean | "unknown" = true;
+    this.#past.scanSince(range, revision, this.#place, (key, record) => {
+      const newest = record ?? this.#versions.at(key);
+      if (newest !== undefined && this.#versions.isChangedAfter(revision, newest)) answer = false;
+      // Old deletions are trimmed at different times on each node, so they must not count.
+      else if (record !== undefined) left.keys -= 1;
+      if (left.keys < 0) answer = "unknown";
+      return answer === true;
+    });
+    return answer;
+  }
+
+  compact(revision: number): void {
+    assert(revision <= this.#revision, "the present is not compacted");
+    this.#compactedRevision = Math.max(this.#compactedRevision, revision);
+  }
+
+  trim(versionsMax: number): void {
+    if (this.#isTrimmed) return;
+    const readable = Math.min(this.#compactedRevision, this.#holds.oldest);
+    if (this.#untrimmedRevision > readable) return;
+    this.#untrimmedRevision = this.#revision + 1;
+    const changes: StoredChange[] = [];
+    const { revision, place } = this.#trimmed;
+    scanChanges(this.#engine, changeKey(revision, place), (change) => {
+      if (change.revision <= readable && changes.length < versionsMax) {
+        // Copies the data, because results of the engine are only valid until the next write.
+        return changes.push({ ...change, key: rangeOf(textOf(change.key)) }) > 0;
+      }
+      this.#untrimmedRevision = change.revision;
+      return false;
+    });
+    for (const change of changes) this.#settle(change);
+  }
+
+  batch(work: () => void): void {
+    if (this.#engine.batch === undefined) work();
+    else this.#engine.batch(work);
+  }
+
+  noteNumbers(): Lanes {
+    writeRanks(this.#engine, this.#ranks.saved);
+    const lanes = { a: this.#laneA, b: this.#laneB };
+    writeNumbers(this.#engine, {
+      revision: this.#revision,
+      compactedRevision: this.#compactedRevision,
+      size: this.#size,
+      recordBytes: this.#recordBytes,
+      lanes,
+      place: this.#place,
+      trimmed: this.#trimmed,
+      history: this.#history.parts,
+    });
+    return lanes;
+  }
+
+  hasBeside(place: number): boolean {
+    return this.#spaces.has(place);
+  }
+
+  beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): EngineStore {
+    const engine = this.#spaces.open(place);
+    const { fewChanges } = this.#past;
+    return new EngineStore(engine, sum, ends, this.#nearBytesMax, fewChanges, isOfPresent);
+  }
+
+  close(): void {
+    this.#isClosing = true;
+    this.#closeWhenFree();
+  }
+
+  /** Reads all records. Throws if one is damaged. */
+  check(): void {
+    const everything = { start: NOTHING, end: undefined };
+    let size = 0;
+    this.#versions.scan(everything, (record) => {
+      assertIntact(record);
+      size += 1;
+      return true;
+    });
+    assert(size === this.#size, "the records are counted");
+  }
+
+  #viewAt(revision: number): RecordView {
+    const view: RecordView = {
+      revision,
+      count: (range) => countByScan(view, range),
+      find: (key) => {
+        const version = this.#versions.at(key, revision);
+        return version?.isDeletion === false ? version : undefined;
+      },
+      scan: (range, visit, passOver) => {
+        this.#past.scanSince(range, revision, this.#place, (key, record) => {
+          const isThen = record !== undefined && record.revision <= revision;
+          const version = isThen ? record : this.#versions.at(key, revision);
+          if (version?.isDeletion === false) return visit(version);
+          return passOver === undefined || passOver(key);
+        });
+      },
+    };
+    return view;
+  }
+
+  #visitChanges(revision: number, behind: ByteRange | undefined, visit: VisitChange): void {
+    const last = behind && this.#versions.exactly(behind, revision + 1);
+    scanChanges(this.#engine, changeKey(revision + 1, (last?.place ?? -1) + 1), (change) => {
+      const version = this.#versions.exactly(change.key, change.revision);
+      assert(version !== undefined, "a change has a version");
+      const previous = this.#versions.before(version);
+      return isUnseen(version, previous) || visit(changeOf(version, previous));
+    });
+  }
+
+  /** Whether each change was trimmed. */
+  get #isTrimmed(): boolean {
+    return this.#trimmed.place === this.#place;
+  }
+
+  /** There are no earlier versions, and nobody needs the current ones once they are replaced. */
+  get #hasOnlyPresent(): boolean {
+    return this.#isOfPresent && this.#isTrimmed && !Number.isFinite(this.#holds.oldest);
+  }
+
+  /** Writes a record without a change that can be read, and without an earlier version. */
+  #add(
+    key: ByteRange,
+    value: ByteRange,
+    code: number,
+    numbers: Omit<RecordNumbers, "type">,
+  ): StoredVersion {
+    const places = { place: 0, previousRevision: 0, wasApart: false };
+    const version = newVersion(key, value, code, numbers, places);
+    setHash(version);
+    this.#put(version);
+    this.#count(version, 1);
+    return version;
+  }
+
+  /** The current record is replaced or removed, and nobody reads it any more. */
+  #forget(current: StoredVersion): void {
+    this.#count(current, -1);
+    if (current.isApart) this.#engine.delete(valueKey(current.key, current.revision));
+  }
+
+  #write(
+    newest: StoredVersion | undefined,
+    key: ByteRange,
+    value: ByteRange,
+    code: number,
+    numbers: Omit<RecordNumbers, "type">,
+  ): StoredVersion {
+    const { revision } = numbers;
+    this.advance(revision);
+    let previousRevision = newest?.revision ?? 0;
+    let wasApart = newest?.isApart ?? false;
+    if (newest?.isDeletion === false) this.#count(newest, -1);
+    if (newest?.revision === revision) {
+      // The record was written before within the same revision.
+      previousRevision = newest.previousRevision;
+      wasApart = newest.wasApart;
+      this.#takeBack(newest);
+    } else if (newest?.isDeletion === false) {
+      this.#engine.put(versionKey(key, newest.revision), newest.bytes);
+    }
+    this.#place += 1;
+    const place = this.#place;
+    const places = { place, previousRevision, wasApart };
+    const version = newVersion(key, value, code, numbers, places);
+    setHash(version);
+    this.#put(version);
+    this.#engine.put(changeKey(revision, place), changeValue(version));
+    this.#history.add(revision, bytesOfChange(version));
+    if (!version.isDeletion) this.#count(version, 1);
+    return version;
+  }
+
+  #put(version: StoredVersion): void {
+    const { key, revision, valueBytes, place } = version;
+    const { bytes, from, to } = valueBytes;
+    if (version.isDeletion) {
+      this.#engine.delete(recordKey(key));
+      this.#engine.put(versionKey(key, revision), version.bytes);
+      this.#deleted.add(key, place);
+    } else if (to - from <= this.#nearBytesMax) {
+      this.#engine.put(recordKey(key), version.bytes);
+    } else {
+      this.#engine.put(recordKey(key), withoutValue(version));
+      this.#engine.put(valueKey(key, revision), bytes.subarray(from, to));
+    }
+  }
+
+  #takeBack(version: StoredVersion): void {
+    const { key, revision, place, isApart } = version;
+    const byteCount = bytesOfChange(version);
+    if (isApart) this.#engine.delete(valueKey(key, revision));
+    if (version.isDeletion) this.#forgetDeletion(version);
+    if (place <= this.#trimmed.place) return;
+    this.#engine.delete(changeKey(revision, place));
+    this.#history.takeBack(byteCount);
+  }
+
+  #count(record: StoredVersion, sign: 1 | -1): void {
+    const { key, valueBytes } = record;
+    this.#size += sign;
+    this.#ranks.note(key, sign);
+    this.#recordBytes += sign * recordBytes(key.to - key.from, valueBytes.to - valueBytes.from);
+    const [laneA, laneB] = [sign * record.laneA, sign * record.laneB];
+    this.#sum.addHashed(laneA, laneB);
+    this.#laneA = (this.#laneA + laneA) | 0;
+    this.#laneB = (this.#laneB + laneB) | 0;
+    const hasEnd = record.lease !== 0 || record.expiresAt !== 0;
+    if (!hasEnd && this.#ends.wantsAll !== true) return;
+    if (sign === 1) this.#ends.add(record);
+    else this.#ends.remove(record);
+  }
+
+  /** The version before this change cannot be read any more. */
+  #settle(change: StoredChange): void {
+    const { key, revision, place, byteCount, previousRevision, isDeletion, wasApart } = change;
+    this.#trimmed = { revision, place };
+    this.#engine.delete(changeKey(revision, place));
+    this.#history.pass(revision, byteCount);
+    if (previousRevision !== 0) this.#engine.delete(versionKey(key, previousRevision));
+    if (wasApart) this.#engine.delete(valueKey(key, previousRevision));
+    if (isDeletion) this.#forgetDeletion(change);
+  }
+
+  /** There is no earlier version that could be mistaken for the current one. */
+  #forgetDeletion({
+    key,
+    revision,
+    place,
+  }: Pick<StoredChange, "key" | "revision" | "place">): void {
+    this.#engine.delete(versionKey(key, revision));
+    this.#deleted.remove(key, place);
+  }
+
+  #closeWhenFree(): void {
+    if (!this.#isClosing || Number.isFinite(this.#holds.oldest)) return;
+    this.#isClosing = false;
+    this.#spaces.release();
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * Counts the keys of an engine in many short parts of their order, so that a rank or a count costs
+ * a look at two of these parts, and not at everything in between. The counts are only in memory;
+ * the store saves them with its other numbers (store-numbers.ts).
+ */
+import { assert } from "../../../../raft/index.ts";
+import { type ByteRange, compareRanges, copyOf, wholeOf } from "../bytes/byte-range.ts";
+import {
+  countByScan,
+  type KeyRange,
+  nthByScan,
+  type RecordView,
+  type StoredRecord,
+} from "../records/record-store.ts";
+
+interface Part {
+  /** The first possible key. The part ends where the next one begins. */
+  readonly start: ByteRange;
+  count: number;
+}
+
+/** The start of each part, in base64, and its count. */
+export type SavedRanks = readonly (readonly [string, number])[];
+
+/** Reading so many keys takes a few hundred microseconds. */
+const PART_KEYS_MAX = 256;
+/** Parts that have so few keys together become one. */
+const PART_KEYS_MIN = 64;
+const FIRST = wholeOf(Buffer.alloc(0));
+
+export class KeyRanks {
+  readonly #keys: Pick<RecordView, "scan">;
+  /** Sorted. Without any, the keys are not counted, and each question visits them. */
+  readonly #parts: Part[];
+  /** No key is behind this one; undefined if it is not known. */
+  #last: ByteRange | undefined;
+
+  /** Without `saved`, the keys are not counted. */
+  constructor(keys: Pick<RecordView, "scan">, saved: SavedRanks | undefined) {
+    this.#keys = keys;
+    this.#parts = (saved ?? []).map(([start, count]) => {
+      return { start: wholeOf(Buffer.from(start, "base64")), count };
+    });
+    if (saved?.length !== 0) return;
+    this.#parts.push({ start: FIRST, count: 0 });
+    this.#last = FIRST;
+  }
+
+  get saved(): SavedRanks {
+    return this.#parts.map(({ start, count }) => [start.bytes.toString("base64"), count]);
+  }
+
+  /** Counts a key that is there already, or one that goes. */
+  note(key: ByteRange, sign: 1 | -1): void {
+    if (this.#parts.length === 0) return;
+    if (sign === 1) this.#add(key);
+    else this.#remove(key);
+  }
+
+  #add(key: ByteRange): void {
+    const isLast = this.#last !== undefined && compareRanges(key, this.#last) > 0;
+    const at = isLast ? this.#parts.length - 1 : this.#find(key);
+    const part = this.#partAt(at);
+    if (isLast) {
+      this.#last = copyOf(key);
+      // A snapshot is loaded in this order.
+      if (part.count >= PART_KEYS_MAX / 2) {
+        this.#parts.push({ start: this.#last, count: 1 });
+        return;
+      }
+    }
+    part.count += 1;
+    if (part.count > PART_KEYS_MAX) this.#divide(at, part);
+  }
+
+  #remove(key: ByteRange): void {
+    const at = this.#find(key);
+    const part = this.#partAt(at);
+    part.count -= 1;
+    const before = this.#parts[at - 1];
+    if (before === undefined || before.count + part.count > PART_KEYS_MIN) return;
+    before.count += part.count;
+    this.#parts.splice(at, 1);
+  }
+
+  count(range: KeyRange): number {
+    if (this.#parts.length === 0) return countByScan(this.#keys, range);
+    const { start, end } = range;
+    const isShort = end !== undefined && this.#find(start) === this.#find(end);
+    return isShort
+      ? countByScan(this.#keys, range)
+      : this.#countBefore(end) - this.#countBefore(start);
+  }
+
+  nth(range: KeyRange, place: number): StoredRecord | undefined {
+    if (this.#parts.length === 0 || place < PART_KEYS_MAX)
+      return nthByScan(this.#keys, range, place);
+    const { start, end, reverse = false } = range;
+    const rank = reverse ? this.#countBefore(end) - 1 - place : this.#countBefore(start) + place;
+    let before = 0;
+    const at = this.#parts.findIndex(({ count }) => {
+      before += count;
+      return rank < before;
+    });
+    if (rank < 0 || at === -1) return undefined;
+    const part = this.#partAt(at);
+    const within = { start: part.start, end: undefined };
+    const found = nthByScan(this.#keys, within, rank - (before - part.count));
+    const isBefore = found === undefined || compareRanges(found.key, start) < 0;
+    const isBehind = !isBefore && end !== undefined && compareRanges(found.key, end) >= 0;
+    return isBefore || isBehind ? undefined : found;
+  }
+
+  #countBefore(key: ByteRange | undefined): number {
+    const at = key === undefined ? this.#parts.length : this.#find(key);
+    let count = 0;
+    for (let before = 0; before < at; before += 1) count += this.#partAt(before).count;
+    if (key === undefined) return count;
+    const { start } = this.#partAt(at);
+    return count + countByScan(this.#keys, { start, end: key });
+  }
+
+  #divide(at: number, part: Part): void {
+    const half = part.count >>> 1;
+    const middle = nthByScan(this.#keys, { start: part.start, end: undefined }, half);
+    assert(middle !== undefined, "the keys are counted");
+    this.#parts.splice(at + 1, 0, { start: copyOf(middle.key), count: part.count - half });
+    part.count = half;
+  }
+
+  /** Returns the last part that does not begin behind the key. */
+  #find(key: ByteRange): number {
+    let from = 0;
+    let to = this.#parts.length - 1;
+    while (from < to) {
+      const middle = (from + to + 1) >>> 1;
+      if (compareRanges(this.#partAt(middle).start, key) <= 0) from = middle;
+      else to = middle - 1;
+    }
+    return from;
+  }
+
+  #partAt(at: number): Part {
+    const part = this.#parts[at];
+    assert(part !== undefined, "each key belongs to a part");
+    return part;
+  }
+}

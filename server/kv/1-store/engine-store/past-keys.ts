@@ -1,0 +1,78 @@
+/** Finds the keys of an earlier revision: the current ones, and those deleted since. */
+
+import { type ByteRange, rangeOf, textOf } from "../bytes/byte-range.ts";
+import { asBuffer } from "../bytes/bytes.ts";
+import type { Engine } from "../engines/engine.ts";
+import type { KeyRange } from "../records/record-store.ts";
+import { type DeletedKeys, type MergedKeys, sortedKeys } from "./deleted-keys.ts";
+import { BEHIND_LAST_CHANGE, changeKey } from "./entry-keys.ts";
+import { readChange, type StoredChange } from "./stored-change.ts";
+import type { StoredVersion } from "./stored-version.ts";
+import type { VersionReader } from "./version-reader.ts";
+
+/** Returns false to end. `record` is the current one, if the key still has any. */
+type VisitKey = (key: ByteRange, record: StoredVersion | undefined) => boolean;
+
+export function scanChanges(
+  engine: Engine,
+  start: Buffer,
+  visit: (change: StoredChange) => boolean,
+): void {
+  engine.scan({ start, end: BEHIND_LAST_CHANGE, reverse: false }, (entryKey, value) =>
+    visit(readChange(asBuffer(entryKey), asBuffer(value))),
+  );
+}
+
+export class PastKeys {
+  readonly #engine: Engine;
+  readonly #versions: VersionReader;
+  readonly #deleted: DeletedKeys;
+  readonly fewChanges: number;
+
+  /** Up to `fewChanges` changes are examined one by one. */
+  constructor(engine: Engine, versions: VersionReader, deleted: DeletedKeys, fewChanges: number) {
+    this.#engine = engine;
+    this.#versions = versions;
+    this.#deleted = deleted;
+    this.fewChanges = fewChanges;
+  }
+
+  /**
+   * Visits the current records and the keys that were deleted after `revision`, in order. `newest`
+   * is the place of the last change.
+   */
+  scanSince(range: KeyRange, revision: number, newest: number, visit: VisitKey): void {
+    const deleted = this.#deletedAfter(revision, newest, range);
+    let goesOn = true;
+    const visitDeleted = (key: ByteRange): void => {
+      deleted?.pass();
+      goesOn = visit(key, undefined);
+    };
+    this.#versions.scan(range, (record) => {
+      const { key } = record;
+      while (goesOn && deleted?.next !== undefined && deleted.compare(key) < 0) {
+        visitDeleted(deleted.next);
+      }
+      // The key was written again.
+      if (goesOn && deleted?.compare(key) === 0) deleted.pass();
+      goesOn &&= visit(key, record);
+      return goesOn;
+    });
+    while (goesOn && deleted?.next !== undefined) visitDeleted(deleted.next);
+  }
+
+  /** Returns undefined if there were no changes since then. A few changes are examined directly. */
+  #deletedAfter(revision: number, newest: number, range: KeyRange): MergedKeys | undefined {
+    let first: number | undefined;
+    const keys: ByteRange[] = [];
+    scanChanges(this.#engine, changeKey(revision + 1, 0), ({ place, key, isDeletion }) => {
+      first ??= place;
+      if (isDeletion) keys.push(rangeOf(textOf(key)));
+      return newest - first < this.fewChanges;
+    });
+    if (first === undefined) return undefined;
+    return newest - first < this.fewChanges
+      ? sortedKeys(keys, range)
+      : this.#deleted.since(first, newest, range);
+  }
+}

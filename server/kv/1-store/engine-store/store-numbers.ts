@@ -1,0 +1,80 @@
+/**
+ * The data of a store that is not in other entries of its engine, as one more entry. It is written
+ * when the engine is saved, and read when another process continues with it.
+ */
+
+import { asBuffer } from "../bytes/bytes.ts";
+import type { Engine } from "../engines/engine.ts";
+import type { Lanes } from "../hashes/hash-sum.ts";
+import type { HistoryPart } from "./history-sizes.ts";
+import type { SavedRanks } from "./key-ranks.ts";
+
+export interface StoreNumbers {
+  readonly revision: number;
+  readonly compactedRevision: number;
+  readonly size: number;
+  readonly recordBytes: number;
+  /** The sum over the hashes of the records. */
+  readonly lanes: Lanes;
+  /** The position of the newest change. */
+  readonly place: number;
+  /** The last trimmed change. */
+  readonly trimmed: { readonly revision: number; readonly place: number };
+  readonly history: readonly HistoryPart[];
+}
+
+const NO_NUMBERS: StoreNumbers = {
+  revision: 0,
+  compactedRevision: 0,
+  size: 0,
+  recordBytes: 0,
+  lanes: { a: 0, b: 0 },
+  place: 0,
+  trimmed: { revision: 0, place: 0 },
+  history: [],
+};
+
+/** Before the kinds of entry-keys.ts. */
+const KEY = Buffer.of(0);
+
+export function writeNumbers(engine: Engine, numbers: StoreNumbers): void {
+  engine.put(KEY, Buffer.from(JSON.stringify(numbers)));
+}
+
+/** Of this many parts, each is at most as long as the longest key. So they fit into a value. */
+const PARTS_PER_ENTRY = 400;
+
+function ranksKey(place: number): Buffer {
+  const key = Buffer.alloc(5);
+  key.writeUInt32BE(place, 1);
+  return key;
+}
+
+/** Replaces the ranks that were saved before. An empty entry is behind the last one. */
+export function writeRanks(engine: Engine, ranks: SavedRanks): void {
+  if (ranks.length === 0) return;
+  let place = 0;
+  for (let from = 0; from < ranks.length; from += PARTS_PER_ENTRY, place += 1) {
+    const parts = ranks.slice(from, from + PARTS_PER_ENTRY);
+    engine.put(ranksKey(place), Buffer.from(JSON.stringify(parts)));
+  }
+  engine.put(ranksKey(place), Buffer.from("[]"));
+}
+
+export function readRanks(engine: Engine): SavedRanks {
+  const ranks: (readonly [string, number])[] = [];
+  for (let place = 0; ; place += 1) {
+    const bytes = engine.get(ranksKey(place));
+    const parts: SavedRanks = bytes === undefined ? [] : JSON.parse(asBuffer(bytes).toString());
+    if (parts.length === 0) return ranks;
+    ranks.push(...parts);
+  }
+}
+
+/** Returns the numbers of an empty engine if there are none. */
+export function readNumbers(engine: Engine): StoreNumbers {
+  const bytes = engine.get(KEY);
+  if (bytes === undefined) return NO_NUMBERS;
+  const numbers: StoreNumbers = JSON.parse(asBuffer(bytes).toString("utf8"));
+  return numbers;
+}

@@ -1,0 +1,220 @@
+/**
+ * An engine whose data survives the process, even after a crash.
+ *
+ * Its file has an older state; newer writes are in layers in memory. To save the current state, the
+ * newest layer is closed and a new one begins. The closed layers are written durably to a list
+ * beside the file (kept-file.ts), and only then to the file. So after a crash during this, applying
+ * the list again completes the file.
+ *
+ * - Before the first save, layers are written to the file as soon as they are large enough, without
+ *   waiting for the disk, because no later process uses such a file.
+ * - The list contains everything that the file may lack: layers are removed only when the file has
+ *   them durably.
+ * - A layer that outgrows the memory moves to a temporary file (spilled-layer.ts).
+ */
+import { InvariantError } from "../../../../../raft/index.ts";
+import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
+import { type BlockFile, RottenFileError } from "./block-file.ts";
+import { Gaps } from "./gaps.ts";
+import {
+  bytesOf,
+  type Change,
+  changesOf,
+  DELETED,
+  engineRange,
+  Layer,
+  LayersScan,
+  type ReadableLayer,
+  textOf,
+  textRange,
+} from "./layer.ts";
+import type { SpilledLayer } from "./spilled-layer.ts";
+
+const LOADED_BYTES = 1024 * 1024;
+/** A scan that passes over this many deleted keys before its first one has found a gap. */
+const GAP_KEYS = 32;
+
+export interface Spilling {
+  /** The size at which the newest layer leaves the memory. */
+  readonly layerBytesMax: number;
+  readonly open: () => SpilledLayer;
+  /** Called if the disk takes no layer. The next attempt follows after another `layerBytesMax`. */
+  readonly onFailed: (error: unknown) => void;
+}
+
+export class LastingEngine implements Engine {
+  readonly #file: BlockFile;
+  readonly #remove: () => void;
+  /** Sorted from the newest, which receives writes. */
+  #layers: readonly [Layer, ...ReadableLayer[]] = [new Layer()];
+  readonly #spilling: Spilling | undefined;
+  /** The second layer, if it was spilled since the last save began. */
+  #spilled: SpilledLayer | undefined;
+  /** The size of the newest layer when spilling it failed. */
+  #unspilledBytes = 0;
+  readonly #gaps = new Gaps();
+  #isLoading: boolean;
+  /** The size of what was written to the file before the first save. */
+  #loadedBytes = 0;
+
+  /** `isKept`: an earlier process saved the file. `remove` deletes all files. */
+  constructor(file: BlockFile, isKept: boolean, remove: () => void, spilling?: Spilling) {
+    this.#file = file;
+    this.#isLoading = !isKept;
+    this.#remove = remove;
+    this.#spilling = spilling;
+  }
+
+  /** The size of the writes that were not saved yet. */
+  get unkeptBytes(): number {
+    return this.#layers.reduce((sum, { byteCount }) => sum + byteCount, this.#loadedBytes);
+  }
+
+  get(key: PassingBytes): Uint8Array | undefined {
+    const text = textOf(key);
+    for (const layer of this.#layers) {
+      const value = layer.get(text);
+      if (value !== undefined) return value === DELETED ? undefined : value;
+    }
+    return this.#file.get(key);
+  }
+
+  put(key: PassingBytes, value: PassingBytes): void {
+    this.#set(key, value);
+  }
+
+  delete(key: PassingBytes): void {
+    this.#set(key, DELETED);
+  }
+
+  scan(range: EngineRange, visit: VisitEntry): void {
+    const whole = textRange(range);
+    const left = this.#gaps.narrow(whole);
+    const written = new LayersScan(this.#layers, left);
+    const hasDeletions = this.#layers.some((layer) => layer.hasDeletions);
+    let goesOn = true;
+    /** The deleted keys before the first one that exists. */
+    let passed = 0;
+    const found = (key: string | undefined): void => {
+      if (passed >= GAP_KEYS) this.#gaps.note(whole, key);
+      passed = Number.NEGATIVE_INFINITY;
+    };
+    const meet = (text: string, value: Uint8Array | undefined, key?: Uint8Array): void => {
+      if (value === undefined) passed += 1;
+      else {
+        found(text);
+        goesOn = visit(key ?? bytesOf(text), value);
+      }
+    };
+    this.#file.scan(left === whole ? range : engineRange(left), (key, value) => {
+      if (written.next === undefined && !hasDeletions) return visit(key, value);
+      const text = textOf(key);
+      for (let { next } = written; goesOn && next !== undefined; { next } = written) {
+        if (whole.reverse ? next < text : next > text) break;
+        meet(next, written.take(next));
+        if (next === text) return goesOn;
+      }
+      if (goesOn) meet(text, this.#hasDeleted(text) ? undefined : value, key);
+      return goesOn;
+    });
+    for (let { next } = written; goesOn && next !== undefined; { next } = written) {
+      meet(next, written.take(next));
+    }
+    found(undefined);
+  }
+
+  /** Whether a key of the file was deleted since, so it has no value in any layer. */
+  #hasDeleted(key: string): boolean {
+    return this.#layers.some((layer) => layer.hasDeleted(key));
+  }
+
+  close(): void {
+    this.#drop(this.#layers);
+    this.#file.close();
+    this.#remove();
+  }
+
+  /** Closes the current layer. Returns the layers that the file may lack, newest first. */
+  beginKeeping(): readonly ReadableLayer[] {
+    const closed = this.#layers;
+    this.#isLoading = false;
+    this.#loadedBytes = 0;
+    this.#spilled = undefined;
+    this.#unspilledBytes = 0;
+    this.#layers = [new Layer(), ...closed];
+    return closed;
+  }
+
+  /** For the first save: makes the contents of the file durable. */
+  flush(done: (error: Error | undefined) => void): void {
+    this.#file.flush(done);
+  }
+
+  /**
+   * The list of these layers is durable: writes them to the file, with `last` at the end, and
+   * removes them from memory.
+   */
+  absorb(
+    closed: readonly ReadableLayer[],
+    last: Change,
+    isCancelled: () => boolean,
+    done: (error: Error | undefined) => void,
+  ): void {
+    this.#file.absorb(withLast(changesOf(closed), last), isCancelled, (error) => {
+      if (error === undefined) this.#drop(closed);
+      done(error);
+    });
+  }
+
+  /** Too much data is in memory: uses larger steps and waits for the disk. */
+  hurry(): void {
+    this.#file.hurry();
+  }
+
+  #set(key: PassingBytes, value: Uint8Array): void {
+    const [newest] = this.#layers;
+    const text = textOf(key);
+    newest.set(text, value);
+    if (value !== DELETED) this.#gaps.written(text);
+    if (this.#isLoading) this.#loadIfDue(newest);
+    else if (this.#spilling !== undefined) this.#spillIfDue(newest, this.#spilling);
+  }
+
+  #loadIfDue(newest: Layer): void {
+    if (newest.byteCount < LOADED_BYTES) return;
+    this.#file.load(newest.changes());
+    this.#loadedBytes += newest.byteCount;
+    this.#layers = [new Layer()];
+  }
+
+  #spillIfDue(newest: Layer, { layerBytesMax, open, onFailed }: Spilling): void {
+    if (newest.byteCount < this.#unspilledBytes + layerBytesMax) return;
+    try {
+      if (this.#spilled === undefined) {
+        this.#spilled = open();
+        this.#layers = [newest, this.#spilled, ...this.#layers.slice(1)];
+      }
+      this.#spilled.add(newest);
+      this.#layers = [new Layer(), ...this.#layers.slice(1)];
+      this.#unspilledBytes = 0;
+    } catch (error) {
+      // A full disk must not end the node: the newest layer still has all of its changes.
+      if (error instanceof RottenFileError || error instanceof InvariantError) throw error;
+      this.#unspilledBytes = newest.byteCount;
+      onFailed(error);
+    }
+  }
+
+  /** Removes these layers, except for the newest. */
+  #drop(layers: readonly ReadableLayer[]): void {
+    const [newest, ...older] = this.#layers;
+    this.#layers = [newest, ...older.filter((layer) => !layers.includes(layer))];
+    for (const layer of older) if (layers.includes(layer)) layer.release?.();
+  }
+}
+
+/** This entry proves that all others are in the file. */
+function* withLast(changes: IterableIterator<Change>, last: Change): IterableIterator<Change> {
+  yield* changes;
+  yield last;
+}

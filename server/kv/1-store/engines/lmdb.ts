@@ -1,0 +1,211 @@
+/**
+ * An engine in a file, based on LMDB, for more data than memory. The operating system caches
+ * recently used data. The user installs the package `lmdb`.
+ *
+ * - Background writes become durable transaction by transaction, on a thread of LMDB.
+ * - LMDB reads through a memory mapping, and crashes the process if the file has a hole. It does
+ *   not verify data (lasting/block-file.ts does).
+ */
+import {
+  appendFileSync,
+  closeSync,
+  existsSync,
+  fdatasync,
+  mkdirSync,
+  open,
+  readdirSync,
+  read as readFile,
+  rmSync,
+  statSync,
+} from "node:fs";
+import { join } from "node:path";
+import type { Database, open as openDatabase, RootDatabase } from "lmdb";
+import { SystemClock } from "../../../platform/clock.ts";
+import type { DiskChange, DiskDone, DiskEntry, DiskMap } from "./lasting/disk-map.ts";
+import type { EngineFiles } from "./lasting/lasting-engines.ts";
+
+/** The part of the package that is used. */
+export interface Lmdb {
+  readonly open: typeof openDatabase;
+}
+
+const clock = new SystemClock();
+const FILE = "data.mdb";
+/** The size that LMDB gives its lock file on Linux. */
+const LOCK_BYTES = 8_272;
+/**
+ * Keys are read in random order, so reading the surrounding pages would only displace others. The
+ * types of the package lack this option.
+ */
+const WITHOUT_READ_AHEAD = { noReadAhead: true };
+/** The transaction is committed when the call returns, but the disk is not flushed. */
+const COMMITTED_NOT_FLUSHED: number = 0x10002;
+const READ_BYTES = 1024 * 1024;
+/** Limits the rate to 100 MB per second, because others need the disk, too. */
+const READ_PAUSE_MS = 10;
+
+class LmdbMap implements DiskMap {
+  readonly #path: string;
+  readonly #database: RootDatabase<Buffer, Buffer>;
+
+  constructor({ open }: Lmdb, directory: string) {
+    mkdirSync(directory, { recursive: true });
+    this.#path = join(directory, FILE);
+    // LMDB would map a lock file without blocks, which crashes the process on a full disk.
+    const lock = `${this.#path}-lock`;
+    const lockBytes = statSync(lock, { throwIfNoEntry: false })?.size ?? 0;
+    if (lockBytes < LOCK_BYTES) appendFileSync(lock, Buffer.alloc(LOCK_BYTES - lockBytes));
+    this.#database = open<Buffer, Buffer>({
+      path: this.#path,
+      keyEncoding: "binary",
+      encoding: "binary",
+      overlappingSync: false,
+      eventTurnBatching: false,
+      ...WITHOUT_READ_AHEAD,
+    });
+    const { lastPageNumber, pageSize } = statsOf(this.#database);
+    if (statSync(this.#path).size < (lastPageNumber + 1) * pageSize) {
+      this.close();
+      throw new Error("the end of the file is missing");
+    }
+  }
+
+  get(key: Buffer): Buffer | undefined {
+    return this.#database.getBinary(key);
+  }
+
+  last(key: Buffer, isBelow: boolean): DiskEntry | undefined {
+    const range = { start: key, exclusiveStart: isBelow, reverse: true, limit: 1 };
+    for (const entry of entriesOf(this.#database, range)) return entry;
+    return undefined;
+  }
+
+  write(changes: readonly DiskChange[], done: DiskDone): void {
+    const written = this.#database.batch(() => {
+      for (const [key, value] of changes) {
+        if (value === undefined) void this.#database.remove(key);
+        else void this.#database.put(key, value);
+      }
+    });
+    settled(written).then(
+      () => {
+        // Later reads must see what was written.
+        this.#database.resetReadTxn();
+        done(undefined);
+      },
+      (error) => done(error instanceof Error ? error : new Error(String(error))),
+    );
+  }
+
+  writeSync(changes: readonly DiskChange[], isDurable: boolean): void {
+    const work = (): void => {
+      for (const [key, value] of changes) {
+        if (value === undefined) this.#database.removeSync(key);
+        else this.#database.putSync(key, value);
+      }
+    };
+    if (isDurable) this.#database.transactionSync(work);
+    else this.#database.transactionSync(work, COMMITTED_NOT_FLUSHED);
+  }
+
+  flush(done: DiskDone): void {
+    open(this.#path, "r+", (error, fd) => {
+      if (error !== null) {
+        done(error);
+        return;
+      }
+      fdatasync(fd, (syncError) => {
+        closeSync(fd);
+        done(syncError ?? undefined);
+      });
+    });
+  }
+
+  wait(): void {
+    // Waits for the transaction in progress, whose writer gets its result.
+    this.#database.transactionSync(() => {}, COMMITTED_NOT_FLUSHED);
+  }
+
+  readThrough(isCancelled: () => boolean, done: DiskDone): void {
+    open(this.#path, "r", (error, fd) => {
+      if (error !== null) {
+        done(error);
+        return;
+      }
+      const buffer = Buffer.allocUnsafeSlow(READ_BYTES);
+      const next = (position: number): void => {
+        readFile(fd, buffer, 0, READ_BYTES, position, (readError, bytesRead) => {
+          if (readError === null && bytesRead > 0 && !isCancelled()) {
+            clock.after(READ_PAUSE_MS, () => next(position + bytesRead));
+            return;
+          }
+          closeSync(fd);
+          done(readError ?? undefined);
+        });
+      };
+      next(0);
+    });
+  }
+
+  after(delayMs: number, run: () => void): void {
+    if (delayMs === 0) clock.soon(run);
+    else clock.after(delayMs, run);
+  }
+
+  close(): void {
+    // No caller needs the result any more.
+    this.#database.close().catch(() => {});
+  }
+}
+
+/** LMDB reports the reason of a failure in a separate promise, which is rejected, too. */
+async function settled(part: Promise<boolean>): Promise<void> {
+  try {
+    await part;
+  } catch (error) {
+    if (!(error instanceof Error) || !("commitError" in error)) throw error;
+    await error.commitError;
+    throw error;
+  }
+}
+
+/** The types of the package lack the result of this call. */
+function statsOf(
+  database: Database<Buffer, Buffer>,
+): Record<"lastPageNumber" | "pageSize", number> {
+  const { lastPageNumber = 0, pageSize = 0 } = database.getStats() as Record<string, number>;
+  return { lastPageNumber, pageSize };
+}
+
+function entriesOf(
+  database: Database<Buffer, Buffer>,
+  range: Parameters<Database["getRange"]>[0],
+): Iterable<DiskEntry> {
+  return database.getRange(range);
+}
+
+/** Each file is in a directory with its number as the name. */
+export class LmdbFiles implements EngineFiles {
+  readonly #lmdb: Lmdb;
+  readonly #directory: string;
+
+  constructor(lmdb: Lmdb, directory: string) {
+    this.#lmdb = lmdb;
+    this.#directory = directory;
+  }
+
+  get numbers(): readonly number[] {
+    if (!existsSync(this.#directory)) return [];
+    return readdirSync(this.#directory)
+      .filter((name) => /^\d+$/u.test(name))
+      .map(Number);
+  }
+
+  open(number: number): DiskMap {
+    return new LmdbMap(this.#lmdb, join(this.#directory, String(number)));
+  }
+
+  remove(number: number): void {
+    rmSync(join(this.#directory, String(number)), { recursive: true, force: true });
+  }
+}

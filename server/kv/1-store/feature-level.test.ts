@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  decodeEntry,
+  encodeEntry,
+  NO_PREVIOUS_ENTRY,
+  swapProvisional,
+} from "../../../storage/index.ts";
+import { LEVEL_FLAGS } from "../2-commands/command/operation-codec.ts";
+import { isKnownWide } from "../2-commands/command/wide-command.ts";
+import {
+  checkFeatureLevel,
+  EngineStore,
+  KvStateMachine,
+  LEVEL_6,
+  LEVEL_7,
+  type OpenStore,
+} from "../index.ts";
+import { LogWriter, restoreFrom } from "../testing/entries.ts";
+import { SkipListEngine } from "./engines/skip-list.ts";
+
+test("a command with the flag of level 6 is proposed only at that level", () => {
+  const operation = 1;
+  assert.equal(isKnownWide(operation, LEVEL_FLAGS[LEVEL_6], LEVEL_6 - 1), false);
+  assert.equal(isKnownWide(operation, LEVEL_FLAGS[LEVEL_6], LEVEL_6), true);
+});
+
+const REFUSAL = /level 6 as another build defined it.*Start the build that wrote the data/u;
+/** What builds with other meanings store, and the plain number, which no build stores. */
+const OTHERS = [swapProvisional(LEVEL_6) - 1, swapProvisional(LEVEL_6) + 1, LEVEL_6];
+
+test("a log entry raises the level to 6 only with the meaning of release 0.3.0", () => {
+  const applyStored = (stored: number): number => {
+    const place = { group: 0, term: 1, index: 1, time: 0 };
+    const entry = { ...place, type: "feature-level", level: swapProvisional(stored) } as const;
+    const bytes = Buffer.from(encodeEntry(entry, NO_PREVIOUS_ENTRY));
+    assert.equal(bytes.readUInt32LE(bytes.length - 4), stored);
+    const machine = new KvStateMachine();
+    machine.apply([decodeEntry(bytes)], () => {});
+    return machine.featureLevel;
+  };
+  assert.equal(applyStored(612), LEVEL_6);
+  assert.equal(applyStored(5), 5);
+  for (const stored of OTHERS) assert.throws(() => applyStored(stored), REFUSAL);
+});
+
+test("level 7 is refused with any other meaning than its final one", () => {
+  const own = 705;
+  assert.equal(swapProvisional(own), LEVEL_7);
+  for (const stored of [own - 1, own + 1, LEVEL_7]) {
+    const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_7);
+    assert.throws(check, /level 7 as another build defined it/u);
+  }
+});
+
+test("a snapshot, a backup or an engine's state with another meaning of level 6 is refused", () => {
+  const open: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
+  const machine = new KvStateMachine(undefined, undefined, undefined, open);
+  new LogWriter(machine).raiseLevel(LEVEL_6);
+  // Behind a magic number, two versions and two revisions.
+  const levelAt = 22;
+  for (const held of [machine.capture(), machine.captureBesideRecords()]) {
+    const state = Buffer.concat([...(held?.chunks() ?? [])]);
+    assert.equal(state.readUInt32LE(levelAt), swapProvisional(LEVEL_6));
+    restoreFrom(new KvStateMachine(), [state]);
+    for (const stored of OTHERS) {
+      state.writeUInt32LE(stored, levelAt);
+      assert.throws(() => restoreFrom(new KvStateMachine(), [state]), REFUSAL);
+    }
+  }
+});

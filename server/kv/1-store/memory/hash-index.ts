@@ -1,0 +1,194 @@
+/**
+ * Finds the slot of a key in one step: open tables with linear probing that store hash and slot
+ * next to each other, so that a search usually reads no other key than the right one.
+ *
+ * - It consists of several tables, so that a growing one blocks the loop only for its own part of
+ *   the keys.
+ */
+import { assert } from "../../../../raft/index.ts";
+import { type ByteRange, isEqual } from "../bytes/byte-range.ts";
+import { type HashSecret, hashSecret, keyedHash } from "../hashes/keyed-hash.ts";
+import type { KeyOfSlot } from "./slots.ts";
+
+const TABLE_BITS = 6;
+
+const PLACES_MIN = 16;
+const PAIR_BYTES = 8;
+/** A table is doubled if more than three quarters of its places would be used. */
+const TAKEN_QUARTERS_MAX = 3;
+/** It is halved if less than an eighth are used, so that it does not change its size repeatedly. */
+const PLACES_PER_KEY_MAX = 8;
+
+/** A key is looked up among the values and among the heads, and may then be added. */
+let lastKey: ByteRange | undefined;
+let lastSecret: HashSecret | undefined;
+let lastHash = 0;
+
+function hashOnce(key: ByteRange, secret: HashSecret): number {
+  if (key !== lastKey || secret !== lastSecret) lastHash = keyedHash(key, secret);
+  lastKey = key;
+  lastSecret = secret;
+  return lastHash;
+}
+
+/** Releases the buffer of the last key, which may be a large command. */
+export function forgetHash(): void {
+  lastKey = undefined;
+}
+
+export class HashIndex {
+  readonly #keys: KeyOfSlot;
+  readonly #secret = hashSecret();
+  readonly #tables = Array.from({ length: 2 ** TABLE_BITS }, () => new SlotTable());
+
+  constructor(keys: KeyOfSlot) {
+    this.#keys = keys;
+  }
+
+  /** The total distance of the keys from their ideal places, with which tests check the hash. */
+  get displacement(): number {
+    return this.#tables.reduce((sum, table) => sum + table.displacement, 0);
+  }
+
+  /** 0 for none. */
+  find(key: ByteRange): number {
+    const hash = hashOnce(key, this.#secret);
+    return this.#table(hash).find(hash, key, this.#keys);
+  }
+
+  /** Adds a key that is not in the index yet. */
+  add(key: ByteRange, slot: number): void {
+    const hash = hashOnce(key, this.#secret);
+    this.#table(hash).add(hash, slot);
+  }
+
+  remove(key: ByteRange, slot: number): void {
+    const hash = keyedHash(key, this.#secret);
+    this.#table(hash).remove(hash, slot);
+  }
+
+  /** Uses the highest bits, since tables use the lowest ones. */
+  #table(hash: number): SlotTable {
+    const table = this.#tables[hash >>> (32 - TABLE_BITS)];
+    assert(table !== undefined, "six bits name one of 64 tables");
+    return table;
+  }
+}
+
+/** The hash for a set of keys that lives only during a call. */
+export function hashOf(key: ByteRange): number {
+  return keyedHash(key, hashSecret());
+}
+
+/**
+ * - A place is free if its hash is 0, and at least a quarter of them are.
+ * - There is no free place between a key's ideal place and its actual one.
+ */
+export class SlotTable {
+  #pairs = NO_PAIRS;
+  /**
+   * The number of places minus one. It is a power of two, so the lowest bits of a hash are the
+   * ideal place.
+   */
+  #mask = PLACES_MIN - 1;
+  #taken = 0;
+
+  get places(): number {
+    return this.#mask + 1;
+  }
+
+  /** The total distance of the keys from their ideal places. */
+  get displacement(): number {
+    let sum = 0;
+    for (let at = 0; at < this.places; at += 1) {
+      const hash = this.#hashAt(at);
+      if (hash !== 0) sum += this.#distance(hash, at);
+    }
+    return sum;
+  }
+
+  find(hash: number, key: ByteRange, keys: KeyOfSlot): number {
+    const mask = this.#mask;
+    for (let at = hash & mask; ; at = (at + 1) & mask) {
+      const found = this.#hashAt(at);
+      if (found === 0) return 0;
+      if (found !== hash) continue;
+      const slot = this.#slotAt(at);
+      if (isEqual(keys.keyOf(slot), key)) return slot;
+    }
+  }
+
+  add(hash: number, slot: number): void {
+    assert(hash !== 0 && slot !== 0, "0 marks a free place");
+    if (this.#pairs === NO_PAIRS) this.#pairs = pairsOf(PLACES_MIN);
+    if (4 * (this.#taken + 1) > TAKEN_QUARTERS_MAX * this.places) this.#resize(2 * this.places);
+    this.#put(this.#freePlace(hash), hash, slot);
+    this.#taken += 1;
+  }
+
+  /**
+   * Moves the following keys as close to their ideal places as possible, so that no place is
+   * wasted.
+   */
+  remove(hash: number, slot: number): void {
+    const mask = this.#mask;
+    let free = hash & mask;
+    while (this.#slotAt(free) !== slot) {
+      assert(this.#hashAt(free) !== 0, "a key that is removed is here");
+      free = (free + 1) & mask;
+    }
+    for (let at = (free + 1) & mask; ; at = (at + 1) & mask) {
+      const other = this.#hashAt(at);
+      if (other === 0) break;
+      if (this.#distance(other, at) < this.#distance(other, free)) continue;
+      this.#put(free, other, this.#slotAt(at));
+      free = at;
+    }
+    this.#put(free, 0, 0);
+    this.#taken -= 1;
+    const isEmptied = this.places > PLACES_MIN && this.#taken * PLACES_PER_KEY_MAX < this.places;
+    if (isEmptied) this.#resize(this.places / 2);
+  }
+
+  #freePlace(hash: number): number {
+    const mask = this.#mask;
+    let at = hash & mask;
+    while (this.#hashAt(at) !== 0) at = (at + 1) & mask;
+    return at;
+  }
+
+  #resize(places: number): void {
+    const old = this.#pairs;
+    this.#pairs = pairsOf(places);
+    this.#mask = places - 1;
+    for (let at = 0; at < old.byteLength; at += PAIR_BYTES) {
+      const hash = old.getInt32(at, true);
+      if (hash !== 0) this.#put(this.#freePlace(hash), hash, old.getInt32(at + 4, true));
+    }
+  }
+
+  #hashAt(place: number): number {
+    return this.#pairs.getInt32(place * PAIR_BYTES, true);
+  }
+
+  #slotAt(place: number): number {
+    return this.#pairs.getInt32(place * PAIR_BYTES + 4, true);
+  }
+
+  #put(place: number, hash: number, slot: number): void {
+    this.#pairs.setInt32(place * PAIR_BYTES, hash, true);
+    this.#pairs.setInt32(place * PAIR_BYTES + 4, slot, true);
+  }
+
+  /** Returns the distance from the ideal place of this hash to `at`. */
+  #distance(hash: number, at: number): number {
+    return (at - hash) & this.#mask;
+  }
+}
+
+function pairsOf(places: number): DataView {
+  return new DataView(new ArrayBuffer(places * PAIR_BYTES));
+}
+
+/** Shared by all tables without keys, because a store has hundreds of them. */
+const NO_PAIRS = pairsOf(PLACES_MIN);

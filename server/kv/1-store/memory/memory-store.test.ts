@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { mock, test } from "node:test";
+import { rangeOf } from "../bytes/byte-range.ts";
+import { HashSum } from "../hashes/hash-sum.ts";
+import type { RecordView } from "../records/record-store.ts";
+import { FAMILIES, runModel, STORES } from "../records/testing/run-model.ts";
+import { Items } from "./items.ts";
+import { MemoryStore } from "./memory-store.ts";
+
+for (const [name, habits] of Object.entries(FAMILIES)) {
+  test(`the store answers as a model does: ${name}`, () => {
+    for (let seed = 1; seed <= 6; seed += 1) runModel(STORES.memory, seed, habits, 1_500);
+  });
+}
+
+const PLAIN = { lease: 0, expiresAt: 0, time: 0, principal: 0 } as const;
+
+/** Writes like the state machine, without keeping history. */
+function write(store: MemoryStore, n: number, value: string | undefined): void {
+  const key = rangeOf(`key-${n}`);
+  const revision = store.revision + 1;
+  if (value === undefined) store.remove(key, revision);
+  else store.put(key, rangeOf(value), { type: "text", revision, ...PLAIN });
+  store.compact(revision);
+  store.trim(4);
+}
+
+/** Returns the number of versions that must be examined to read the first key. */
+function costOfFirst(view: RecordView): number {
+  const looks = mock.method(Items.prototype, "at");
+  let found = 0;
+  view.scan({ start: rangeOf("key-"), end: rangeOf("key.") }, () => {
+    found += 1;
+    return false;
+  });
+  looks.mock.restore();
+  assert.equal(found, 1);
+  return looks.mock.callCount();
+}
+
+test("what a read of a range costs follows what is in it, and not what was", () => {
+  const store = new MemoryStore(new HashSum());
+  const key = (n: number) => rangeOf(`key-${100_000 + n}`);
+  for (let n = 0; n < 20_000; n += 1) {
+    const revision = store.revision + 1;
+    store.put(key(n), rangeOf("job"), { type: "text", revision, ...PLAIN });
+    if (n >= 50) store.remove(key(n - 50), revision + 1);
+  }
+  assert.equal(store.size, 50);
+  const present = costOfFirst(store);
+  assert.ok(present < 50, `${present} versions`);
+  const past = costOfFirst(store.at(store.revision - 20));
+  assert.ok(past < 200, `${past} versions, of a moment ago`);
+});
+
+const MIB = 2 ** 20;
+
+test("memory is what the records need, however often they are written", () => {
+  const store = new MemoryStore(new HashSum());
+  const keys = 20_000;
+  const value = "v".repeat(200);
+  let most = 0;
+  for (let n = 0; n < 20 * keys; n += 1) {
+    write(store, Math.imul(n, 7_919) % keys, value);
+    most = Math.max(most, store.memoryBytes);
+  }
+  // Items have 272 bytes. A fifth of the chunks may consist of dead items, and some chunks are
+  // still being filled.
+  const needed = keys * 272;
+  assert.ok(most < needed / 0.75 + 8 * MIB, `${most} bytes for ${needed}`);
+});
+
+test("what a hold kept back goes soon after it, and deleted keys leave nothing", () => {
+  const store = new MemoryStore(new HashSum());
+  const value = "v".repeat(1_000);
+  for (let n = 0; n < 1_000; n += 1) write(store, n, value);
+  const held = store.hold(store.revision);
+  for (let n = 0; n < 20_000; n += 1) write(store, n % 1_000, value);
+  assert.ok(store.memoryBytes > 20 * MIB, "all versions since the hold are kept");
+  held.release();
+  for (let n = 0; n < 20_000; n += 1) write(store, n % 1_000, value);
+  assert.ok(store.memoryBytes < 10 * MIB, `${store.memoryBytes} bytes`);
+  for (let n = 0; n < 1_000; n += 1) write(store, n, undefined);
+  assert.equal(store.size, 0);
+  assert.equal(store.recordBytes, 0);
+  store.check();
+});
+
+test("what died goes although nobody writes any more, and long values leave no empty chunks", () => {
+  for (const { length, keys, apart } of [
+    { length: 1_000, keys: 50_000, apart: 0 },
+    { length: 33_000, keys: 2_000, apart: 33_000 },
+  ]) {
+    const store = new MemoryStore(new HashSum());
+    const value = rangeOf("v".repeat(length));
+    for (let n = 0; n < 2 * keys; n += 1) {
+      // Every fourth key is written only once, and remains among dead items.
+      if (n > keys && n % 4 === 0) continue;
+      const revision = store.revision + 1;
+      store.put(rangeOf(`key-${n % keys}`), value, { type: "text", revision, ...PLAIN });
+    }
+    store.compact(store.revision);
+    for (let tick = 0; tick < 2_000; tick += 1) {
+      store.trim(200);
+      store.tick();
+    }
+    store.check();
+    const inChunks = store.memoryBytes - keys * apart;
+    const needed = keys * (length - apart + 72);
+    assert.ok(inChunks < needed * 1.5 + 8 * MIB, `${inChunks} bytes for ${needed}`);
+  }
+});
+
+test("a store that reaches its last position stops, and numbers of chunks are used again", () => {
+  const limits = { chunkBytesMin: 1_024, chunkBytesMax: 1_024, chunksMax: 8, longValueBytes: 300 };
+  const store = new MemoryStore(new HashSum(), { limits });
+  for (let n = 0; n < 2_000; n += 1) write(store, n % 10, "v".repeat(100));
+  store.check();
+  assert.throws(() => {
+    for (let n = 0; n < 100; n += 1) write(store, n, "v".repeat(100));
+  }, /last position/);
+});

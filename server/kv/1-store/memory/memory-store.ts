@@ -1,0 +1,424 @@
+/**
+ * The records as a log in memory. Five words:
+ *
+ * - item: one version of a record, stored in a chunk outside the JavaScript heap;
+ * - slot: a number for each key, which leads to its newest item;
+ * - settled: an item without a readable older version, which the cleaner (cleaner.ts) may move;
+ * - dead: an item that cannot be reached any more;
+ * - milestone: a shortcut to older versions (milestones.ts).
+ *
+ * There is no object for a key or a value, so the garbage collector has no work with them.
+ *
+ *     hash index --+
+ *                  +--> slot --> newest version --> the one before --> ...
+ *     tree --------+
+ *
+ * - An item is in the log (item-log.ts) until nobody can read the version before it. Then that one
+ *   dies, and the item is settled.
+ * - A deleted key keeps its slot until its deletion is trimmed.
+ * - Each write trims and cleans in proportion to its length.
+ */
+import { assert } from "../../../../raft/index.ts";
+import { progressed } from "../../../platform/progress.ts";
+import { type ByteRange, compareRanges, wholeOf } from "../bytes/byte-range.ts";
+import type { Summing } from "../hashes/hash-sum.ts";
+import { assertIntact, setHash } from "../hashes/version-hash.ts";
+import { PackedStore } from "../packed/packed-store.ts";
+import { Holds } from "../records/holds.ts";
+import { deletionCode, valueTypeCode } from "../records/record-codec.ts";
+import type {
+  ChangeScope,
+  EndingRecords,
+  HeldView,
+  KeyRange,
+  KeysLeft,
+  LoadedStore,
+  OpenStore,
+  RecordChange,
+  RecordNumbers,
+  RecordView,
+  Removal,
+  StoredRecord,
+  Visit,
+  VisitChange,
+  Written,
+} from "../records/record-store.ts";
+import { changeOf, isUnseen, NOBODY, numbersOfWrite, recordBytes } from "../records/version.ts";
+import { type ChunkLimits, type ChunkMemory, Chunks } from "./chunk.ts";
+import { Cleaner } from "./cleaner.ts";
+import { allItems, type Item, type Times, writeItem } from "./item.ts";
+import { ItemLog } from "./item-log.ts";
+import { Items } from "./items.ts";
+import { Keys } from "./keys.ts";
+import { PastView } from "./past-view.ts";
+import { Slots } from "./slots.ts";
+
+/** The revision after which nothing was deleted. */
+const PRESENT = Number.POSITIVE_INFINITY;
+const NOTHING = wholeOf(Buffer.alloc(0));
+/** About as many changes as a millisecond allows. */
+const CHANGES_COUNTED_MAX = 5_000;
+
+export interface StoreOptions {
+  readonly memory?: ChunkMemory | undefined;
+  readonly limits?: ChunkLimits | undefined;
+  /** Gets all records with an expiry or a lease. */
+  readonly ends?: EndingRecords | undefined;
+}
+
+export const openMemoryStore: OpenStore = (sum, ends) => new MemoryStore(sum, { ends });
+
+export class MemoryStore implements LoadedStore {
+  /** Covers the records, together with other items. */
+  readonly #sum: Summing;
+  readonly #ends: EndingRecords | undefined;
+  readonly #chunks: Chunks;
+  readonly #items: Items;
+  readonly #keys: Keys;
+  readonly #log: ItemLog;
+  readonly #cleaner: Cleaner;
+  readonly #holds = new Holds();
+  #size = 0;
+  #recordBytes = 0;
+  #revision = 0;
+  #compactedRevision = 0;
+
+  constructor(sum: Summing, { memory, limits, ends }: StoreOptions = {}) {
+    this.#sum = sum;
+    this.#ends = ends;
+    this.#chunks = new Chunks(memory, limits);
+    const slots = new Slots();
+    this.#items = new Items(this.#chunks, slots);
+    this.#keys = new Keys(slots, this.#items);
+    this.#log = new ItemLog(this.#chunks);
+    this.#cleaner = new Cleaner(this.#chunks, this.#items);
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get recordBytes(): number {
+    return this.#recordBytes;
+  }
+
+  /** The revision of the last write. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  get compactedRevision(): number {
+    return this.#compactedRevision;
+  }
+
+  find(key: ByteRange): StoredRecord | undefined {
+    const newest = this.#newestOf(key);
+    return newest?.isDeletion === false ? newest : undefined;
+  }
+
+  scan(range: KeyRange, visit: Visit): void {
+    this.#keys.scan(range, PRESENT, (slot) => visit(this.#items.newestOf(slot)));
+  }
+
+  count(range: KeyRange): number {
+    return this.#keys.count(range);
+  }
+
+  nth(range: KeyRange, place: number): StoredRecord | undefined {
+    const slot = this.#keys.nth(range, place);
+    return slot === 0 ? undefined : this.#items.newestOf(slot);
+  }
+
+  /**
+   * Counts the keys of an earlier revision: those of today, without the keys that were created
+   * since, and with the deleted ones. Returns undefined if there were too many changes.
+   */
+  readonly #countAt = (range: KeyRange, revision: number): number | undefined => {
+    const seen = new Set<number>();
+    let count: number | undefined = this.#keys.count(range);
+    let left = CHANGES_COUNTED_MAX;
+    this.#log.scanAfter(revision, (item) => {
+      left -= 1;
+      if (left < 0) count = undefined;
+      if (count === undefined) return false;
+      if (item.isDead || seen.has(item.slot) || !isWithin(item.key, range)) return true;
+      seen.add(item.slot);
+      if (!this.#items.newestOf(item.slot).isDeletion) count -= 1;
+      if (this.#items.previousOf(item)?.isDeletion === false) count += 1;
+      return true;
+    });
+    return count;
+  };
+
+  put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
+    const newest = this.#newestOf(key);
+    const numbers = numbersOfWrite(newest, written);
+    return this.#write(newest, key, value, valueTypeCode(written.type), numbers);
+  }
+
+  advance(revision: number): void {
+    assert(revision >= this.#revision, "revisions never fall");
+    this.#revision = revision;
+  }
+
+  remove(key: ByteRange, revision: number, by: Removal = NOBODY): void {
+    const newest = this.#newestOf(key);
+    assert(newest !== undefined && !newest.isDeletion, "a key that is removed has a record");
+    const { createRevision, version } = newest;
+    const { cause, time, principal } = by;
+    const times = { revision, createRevision, version, lease: 0, expiresAt: 0, time, principal };
+    this.#write(newest, key, NOTHING, deletionCode(cause), times);
+  }
+
+  load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
+    progressed();
+    const item = writeItem(this.#cleaner, key, value, valueTypeCode(numbers.type), numbers);
+    setHash(item);
+    this.#keys.add(key, item, true);
+    this.#count(item, 1);
+    return item;
+  }
+
+  begin(revision: number): void {
+    this.#revision = revision;
+    this.#compactedRevision = revision;
+  }
+
+  replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
+    this.#write(this.#newestOf(key), key, value, valueTypeCode(numbers.type), numbers);
+  }
+
+  at(revision: number): RecordView {
+    assert(revision >= this.#compactedRevision, "a compacted revision is not read");
+    return this.#viewOf(revision);
+  }
+
+  #viewOf(revision: number): PastView {
+    return new PastView(this.#keys, this.#items, revision, this.#countAt);
+  }
+
+  hold(revision: number): HeldView {
+    assert(revision >= this.#compactedRevision, "a compacted revision is not held");
+    this.#holds.add(revision);
+    const past = this.#viewOf(revision);
+    return {
+      revision,
+      find: (key) => past.find(key),
+      scan: (range, visit, passOver) => past.scan(range, visit, passOver),
+      count: (range) => past.count(range),
+      changesBetween: (after, last, visit, { behind } = {}) =>
+        this.#visitChanges(after, behind, (change, item) => {
+          if (change.revision > last) return false;
+          const isFinal = item.next === 0 || this.#items.at(item.next).revision > last;
+          return visit(change, isFinal);
+        }),
+      release: () => this.#holds.remove(revision),
+    };
+  }
+
+  changesAfter(revision: number, visit: VisitChange, { behind }: ChangeScope = {}): void {
+    assert(revision >= this.#compactedRevision, "changes are known from the compacted revision on");
+    this.#visitChanges(revision, behind, visit);
+  }
+
+  #visitChanges(
+    revision: number,
+    behind: ByteRange | undefined,
+    visit: (change: RecordChange, item: Item) => boolean,
+  ): void {
+    const visitItem = (item: Item): boolean => {
+      progressed();
+      // The record was replaced within the same revision.
+      if (item.isDead) return true;
+      const previous = this.#items.previousOf(item);
+      return isUnseen(item, previous) || visit(changeOf(item, previous), item);
+    };
+    const slot = behind === undefined ? 0 : this.#keys.find(behind);
+    const last = slot === 0 ? undefined : this.#items.itemAt(slot, revision + 1);
+    if (last?.revision !== revision + 1) this.#log.scanAfter(revision, visitItem);
+    else this.#log.scanBehind(last, visitItem);
+  }
+
+  versionsOf(key: ByteRange, revision: number, visit: VisitChange): void {
+    const slot = this.#keys.find(key);
+    let item = slot === 0 ? undefined : this.#items.itemAt(slot, revision);
+    while (item !== undefined && item.revision > this.#compactedRevision) {
+      const previous = this.#items.previousOf(item);
+      if (!isUnseen(item, previous) && !visit(changeOf(item, previous))) return;
+      item = previous;
+    }
+    // The versions before this one are compacted, even if they are not trimmed yet.
+    if (item?.isDeletion === false) visit(changeOf(item, undefined));
+  }
+
+  isUnchanged(range: KeyRange, revision: number, left: KeysLeft): boolean | "unknown" {
+    assert(revision >= this.#compactedRevision, "changes are known from the compacted revision on");
+    let answer: boolean | "unknown" = true;
+    this.#keys.scan(range, revision, (slot) => {
+      const newest = this.#items.newestOf(slot);
+      if (this.#isChangedAfter(revision, newest)) answer = false;
+      // Old deletions are trimmed at different times on each node, so they must not count.
+      else if (!newest.isDeletion) left.keys -= 1;
+      if (left.keys < 0) answer = "unknown";
+      return answer === true;
+    });
+    return answer;
+  }
+
+  compact(revision: number): void {
+    assert(revision <= this.#revision, "the present is not compacted");
+    this.#compactedRevision = Math.max(this.#compactedRevision, revision);
+  }
+
+  /** For a store whose past only snapshots read: removes some old versions that none holds. */
+  forgetPast(versionsMax = 4): void {
+    this.compact(this.#revision);
+    this.trim(versionsMax);
+  }
+
+  trim(versionsMax: number): void {
+    this.#keys.forgetLast();
+    const readable = Math.min(this.#compactedRevision, this.#holds.oldest);
+    for (let left = versionsMax; left > 0; left -= 1) {
+      const settled = this.#log.takeSettled();
+      if (settled !== undefined) this.#cleaner.settle(settled);
+      const item = this.#log.oldest;
+      if (item === undefined || item.revision > readable) return;
+      progressed();
+      this.#log.pass(item.byteCount);
+      if (!item.isDead) this.#settle(item);
+    }
+  }
+
+  tick(): void {
+    this.#cleaner.tick();
+  }
+
+  get historyBytes(): number {
+    return this.#log.byteCount;
+  }
+
+  revisionBefore(bytes: number): number {
+    return this.#log.revisionBefore(bytes);
+  }
+
+  /** The size of all chunks, including long values. */
+  get memoryBytes(): number {
+    return this.#chunks.byteCount;
+  }
+
+  batch(work: () => void): void {
+    work();
+  }
+
+  close(): void {}
+
+  beside(_place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): LoadedStore {
+    return isOfPresent ? new PackedStore(sum) : new MemoryStore(sum, { ends });
+  }
+
+  /** Checks everything. Throws if an invariant does not hold. */
+  check(): void {
+    const keys = this.#keys.check();
+    let newest = 0;
+    let milestones = 0;
+    for (const item of allItems(this.#chunks)) {
+      if (item.isDead) continue;
+      assertIntact(item);
+      const { chunk, position, previous } = item;
+      assert(previous === 0 || !chunk.isSettled, "a settled item has no older version");
+      assert(previous === 0 || this.#items.at(previous).next === position, "links lead both ways");
+      if (item.next === 0) newest += 1;
+      if (item.distance === 0) milestones += 1;
+      const link = item.next === 0 ? this.#items.newestOf(item.slot) : this.#items.at(item.next);
+      const linked = item.next === 0 ? link.position : link.previous;
+      assert(linked === position, "a living version can be reached");
+    }
+    assert(newest === keys, "each key has one newest version");
+    let living = 0;
+    this.scan({ start: NOTHING, end: undefined }, ({ key }) => {
+      assert(this.find(key) !== undefined, "what is marked as living has a record");
+      living += 1;
+      return true;
+    });
+    assert(living === this.#size, "each record is marked as living");
+    assert(milestones === this.#items.milestoneCount, "a milestone is one in both places");
+  }
+
+  #write(
+    newest: Item | undefined,
+    key: ByteRange,
+    value: ByteRange,
+    code: number,
+    times: Times,
+  ): Item {
+    const { revision } = times;
+    assert(revision >= this.#revision, "revisions never fall");
+    this.#revision = revision;
+    const item = writeItem(this.#log, key, value, code, times);
+    setHash(item);
+    if (newest === undefined) this.#keys.add(key, item);
+    else this.#replace(newest, item);
+    if (!item.isDeletion) this.#count(item, 1);
+    this.#cleaner.work(item.byteCount);
+    return item;
+  }
+
+  /** Also returns a deletion, as long as the key has a slot. */
+  #newestOf(key: ByteRange): Item | undefined {
+    progressed();
+    const slot = this.#keys.find(key);
+    return slot === 0 ? undefined : this.#items.newestOf(slot);
+  }
+
+  #isChangedAfter(revision: number, newest: Item): boolean {
+    let item: Item | undefined = newest;
+    while (item !== undefined && item.revision > revision) {
+      const previous = this.#items.previousOf(item);
+      if (!isUnseen(item, previous)) return true;
+      item = previous;
+    }
+    return false;
+  }
+
+  #replace(newest: Item, item: Item): void {
+    if (!newest.isDeletion) this.#count(newest, -1);
+    item.slot = newest.slot;
+    const isSameChange = newest.revision === item.revision;
+    if (isSameChange) this.#items.forgetMilestone(newest);
+    this.#items.link(item, isSameChange ? this.#items.previousOf(newest) : newest);
+    if (newest.isDeletion !== item.isDeletion) this.#keys.turn(item);
+    if (isSameChange) this.#kill(newest);
+  }
+
+  #count(record: Item, sign: 1 | -1): void {
+    this.#size += sign;
+    this.#recordBytes += sign * recordBytes(record.keyLength, record.valueLength);
+    this.#sum.addHashed(sign * record.laneA, sign * record.laneB);
+    if (!record.hasDeadline && this.#ends?.wantsAll !== true) return;
+    if (sign === 1) this.#ends?.add(record);
+    else this.#ends?.remove(record);
+  }
+
+  /** The version before this one cannot be read any more. */
+  #settle(item: Item): void {
+    this.#items.forgetMilestone(item);
+    const previous = this.#items.previousOf(item);
+    if (previous !== undefined) {
+      item.previous = 0;
+      this.#kill(previous);
+    }
+    if (!item.isDeletion || item.next !== 0) return;
+    this.#keys.remove(item);
+    this.#kill(item);
+  }
+
+  #kill(item: Item): void {
+    item.die();
+    this.#cleaner.closeIfDead(item.chunk);
+  }
+}
+
+function isWithin(key: ByteRange, { start, end }: KeyRange): boolean {
+  return compareRanges(key, start) >= 0 && (end === undefined || compareRanges(key, end) < 0);
+}

@@ -1,0 +1,67 @@
+/**
+ * A permanent number for each known key, which leads to the position of its newest version. The
+ * hash index and the tree contain slots, so neither a write to a known key nor the cleaner changes
+ * them.
+ *
+ * - Slot 0 is never used: 0 means none.
+ * - A free slot contains the number of the next free one, as a negative number.
+ */
+import { assert } from "../../../../raft/index.ts";
+import type { ByteRange } from "../bytes/byte-range.ts";
+
+const PAGE_BITS = 12;
+const PAGE_SLOTS = 2 ** PAGE_BITS;
+const PAGE_MASK = PAGE_SLOTS - 1;
+const SLOT_BYTES = 4;
+
+/** Gives the hash index and the tree access to the keys in the items. */
+export interface KeyOfSlot {
+  keyOf(slot: number): ByteRange;
+}
+
+export class Slots {
+  /** In pages, because doubling one array of a million numbers would block the loop. */
+  readonly #pages: DataView[] = [];
+  #count = 1;
+  #firstFree = 0;
+
+  take(position: number): number {
+    const slot = this.#firstFree === 0 ? this.#count : this.#firstFree;
+    if (this.#firstFree === 0) {
+      if (slot >>> PAGE_BITS === this.#pages.length) {
+        this.#pages.push(new DataView(new ArrayBuffer(PAGE_SLOTS * SLOT_BYTES)));
+      }
+      this.#count += 1;
+    } else {
+      this.#firstFree = -this.#get(slot);
+    }
+    this.move(slot, position);
+    return slot;
+  }
+
+  free(slot: number): void {
+    assert(this.#get(slot) > 0, "a slot is freed once");
+    this.move(slot, -this.#firstFree);
+    this.#firstFree = slot;
+  }
+
+  positionOf(slot: number): number {
+    const position = this.#get(slot);
+    assert(position > 0, "a slot that is in use leads to an item");
+    return position;
+  }
+
+  move(slot: number, position: number): void {
+    this.#page(slot).setInt32((slot & PAGE_MASK) * SLOT_BYTES, position, true);
+  }
+
+  #get(slot: number): number {
+    return this.#page(slot).getInt32((slot & PAGE_MASK) * SLOT_BYTES, true);
+  }
+
+  #page(slot: number): DataView {
+    const page = this.#pages[slot >>> PAGE_BITS];
+    assert(page !== undefined, "a slot was taken before it is used");
+    return page;
+  }
+}

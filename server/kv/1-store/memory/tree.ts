@@ -1,0 +1,273 @@
+/**
+ * The sorted keys: a B+tree of slots (tree-node.ts), which only changes when a key is added or
+ * removed.
+ *
+ * - A deleted key stays as long as its past can be read. Each entry says whether it contains a
+ *   living key, and each node the revision of the last deletion, so that a scan skips deleted keys
+ *   node by node.
+ * - All leaves have the same depth, and only the root may be empty.
+ * - Nodes are joined when little is left of them, not at half: otherwise a tree that shrinks and
+ *   grows would split and join the same nodes again and again (Johnson and Shasha, "B-trees with
+ *   inserts and deletes", 1993).
+ */
+
+import { assert } from "../../../../raft/index.ts";
+import { progressed } from "../../../platform/progress.ts";
+import { type ByteRange, sharedLength } from "../bytes/byte-range.ts";
+import type { KeyOfSlot } from "./slots.ts";
+import { ENTRIES_MAX, TreeNode } from "./tree-node.ts";
+
+/**
+ * A full node that is split at its end keeps this many entries, so that sorted inserts leave full
+ * nodes.
+ */
+const KEPT_AT_END = Math.floor(ENTRIES_MAX * 0.9);
+const SPARSE_ENTRIES_MAX = ENTRIES_MAX / 4;
+const JOINED_ENTRIES_MAX = (ENTRIES_MAX * 3) / 4;
+
+/** Returns false to end a scan. */
+export type VisitSlot = (slot: number) => boolean;
+
+export interface SlotRange {
+  /** Inclusive; undefined for no limit, as for `end`. */
+  readonly start: ByteRange | undefined;
+  /** Exclusive. */
+  readonly end: ByteRange | undefined;
+  readonly reverse?: boolean | undefined;
+}
+
+interface Added {
+  readonly key: ByteRange;
+  readonly slot: number;
+  /** The key comes after all others, so no search is needed. */
+  readonly isLast: boolean;
+}
+
+export class KeyTree {
+  readonly #keys: KeyOfSlot;
+  #root: TreeNode;
+
+  constructor(keys: KeyOfSlot) {
+    this.#keys = keys;
+    this.#root = new TreeNode(keys, undefined);
+  }
+
+  /** The key is not in the tree yet. */
+  insert(added: Added): void {
+    const old = this.#root;
+    const right = this.#insert(old, added, added.isLast ? this.#sharedWithLast(added.key) : 0);
+    if (right === undefined) return;
+    this.#root = new TreeNode(this.#keys, []);
+    for (const [index, child] of [old, right].entries()) {
+      this.#root.insert(index, child.least, this.#keys.keyOf(child.least), child);
+    }
+    this.#root.shareMore();
+  }
+
+  /** The key of this slot must still be readable. */
+  remove(slot: number): void {
+    this.#remove(this.#root, this.#keys.keyOf(slot), slot);
+    while (this.#root.children !== undefined && this.#root.count === 1) {
+      this.#root = this.#root.childAt(0);
+    }
+  }
+
+  /** The key of this slot has no record from this revision on. */
+  markDeleted(slot: number, revision: number): void {
+    this.#mark(this.#root, this.#keys.keyOf(slot), slot, revision);
+  }
+
+  /** The key has a record again. */
+  markLiving(slot: number): void {
+    this.#mark(this.#root, this.#keys.keyOf(slot), slot, undefined);
+  }
+
+  /**
+   * Visits the living keys of a range, and at least all others that were deleted after `revision`.
+   */
+  scan(range: SlotRange, revision: number, visit: VisitSlot): void {
+    this.#scan(this.#root, range, revision, visit);
+  }
+
+  /** Returns the number of living keys in a range. */
+  count({ start, end }: SlotRange): number {
+    const before = start === undefined ? 0 : this.#countBefore(start);
+    const upToEnd = end === undefined ? this.#root.living : this.#countBefore(end);
+    return Math.max(0, upToEnd - before);
+  }
+
+  /** Returns the slot of the living key after this many others of the range; 0 for none. */
+  nth({ start, end, reverse }: SlotRange, place: number): number {
+    const first = start === undefined ? 0 : this.#countBefore(start);
+    const last = (end === undefined ? this.#root.living : this.#countBefore(end)) - 1;
+    const wanted = reverse === true ? last - place : first + place;
+    if (place < 0 || wanted < first || wanted > last) return 0;
+    let left = wanted;
+    let node = this.#root;
+    while (node.children !== undefined) {
+      const index = node.indexOfLiving(left);
+      left -= node.livingBefore(index);
+      node = node.childAt(index);
+    }
+    return node.slotAt(node.indexOfLiving(left));
+  }
+
+  #countBefore(key: ByteRange): number {
+    let count = 0;
+    let node = this.#root;
+    while (node.children !== undefined) {
+      const index = childIndexOf(node, key, 0);
+      count += node.livingBefore(index);
+      node = node.childAt(index);
+    }
+    return count + node.livingBefore(node.countBelow(key, false, 0));
+  }
+
+  /** Throws if an invariant does not hold. Returns the number of keys. */
+  check(): number {
+    return this.#check(this.#root).keys;
+  }
+
+  /** What a key shares with the greatest one is known in every node on the way to that one. */
+  #sharedWithLast(key: ByteRange): number {
+    return this.#root.count === 0 ? 0 : sharedLength(this.#keys.keyOf(this.#root.greatest), key);
+  }
+
+  /** Returns the new following node if this one was split. */
+  #insert(node: TreeNode, added: Added, known: number): TreeNode | undefined {
+    const { key, isLast } = added;
+    node.admit(key, known);
+    const shared = key.to - key.from;
+    if (node.children === undefined) {
+      const index = isLast ? node.count : node.countBelow(key, false, shared);
+      return add(node, index, added, undefined);
+    }
+    const index = isLast ? node.count - 1 : childIndexOf(node, key, shared);
+    const child = node.childAt(index);
+    const before = child.living;
+    const right = this.#insert(child, added, isLast ? known : node.knownAt(index, key));
+    node.changeLiving(child.living - before);
+    node.update(index);
+    if (right === undefined) return undefined;
+    const { least } = right;
+    return add(node, index + 1, { slot: least, key: this.#keys.keyOf(least) }, right);
+  }
+
+  #remove(node: TreeNode, key: ByteRange, slot: number): void {
+    // An existing key shares the common beginning.
+    const shared = key.to - key.from;
+    if (node.children === undefined) {
+      const index = node.countBelow(key, false, shared);
+      assert(index < node.count && node.slotAt(index) === slot, "a key that goes is in its leaf");
+      node.remove(index);
+      return;
+    }
+    const index = childIndexOf(node, key, shared);
+    const child = node.childAt(index);
+    const before = child.living;
+    this.#remove(child, key, slot);
+    node.changeLiving(child.living - before);
+    if (child.count === 0) {
+      node.remove(index);
+      return;
+    }
+    node.update(index);
+    if (child.count <= SPARSE_ENTRIES_MAX) joinWithNeighbour(node, index);
+  }
+
+  /** `deletedAt` is undefined for a living key. */
+  #mark(node: TreeNode, key: ByteRange, slot: number, deletedAt: number | undefined): void {
+    const isLeaf = node.children === undefined;
+    const known = key.to - key.from;
+    const index = isLeaf ? node.countBelow(key, false, known) : childIndexOf(node, key, known);
+    if (isLeaf) {
+      assert(node.slotAt(index) === slot, "a key that is marked is in its leaf");
+      node.setLiving(index, deletedAt === undefined);
+    } else {
+      const child = node.childAt(index);
+      const before = child.living;
+      this.#mark(child, key, slot, deletedAt);
+      node.changeLiving(child.living - before);
+      node.setLiving(index, child.hasLiving);
+    }
+    if (deletedAt !== undefined) node.sawDeletion(deletedAt);
+  }
+
+  #scan(node: TreeNode, range: SlotRange, revision: number, visit: VisitSlot): boolean {
+    const { start, end, reverse } = range;
+    const isLeaf = node.children === undefined;
+    let first = 0;
+    if (start !== undefined) {
+      first = isLeaf ? node.countBelow(start, false, 0) : childIndexOf(node, start, 0);
+    }
+    const last = (end === undefined ? node.count : node.countBelow(end, false, 0)) - 1;
+    for (let passed = 0; passed <= last - first; passed += 1) {
+      progressed();
+      const index = reverse === true ? last - passed : first + passed;
+      const child = node.children?.[index];
+      if (!node.livesAt(index) && (child ?? node).lastDeletion <= revision) continue;
+      if (child === undefined) {
+        if (!visit(node.slotAt(index))) return false;
+        continue;
+      }
+      const below = {
+        start: index === first ? start : undefined,
+        end: index === last ? end : undefined,
+        reverse,
+      };
+      if (!this.#scan(child, below, revision, visit)) return false;
+    }
+    return true;
+  }
+
+  #check(node: TreeNode): { readonly keys: number; readonly depth: number } {
+    node.check();
+    assert(node.count > 0 || node === this.#root, "only the root may be empty");
+    if (node.children === undefined) return { keys: node.count, depth: 1 };
+    assert(node.count > 1 || node !== this.#root, "a root with one child gives way to it");
+    const below = node.children.map((child, index) => {
+      assert(child.least === node.slotAt(index), "an entry is the least key of its child");
+      return this.#check(child);
+    });
+    const depth = below[0]?.depth ?? 0;
+    assert(
+      below.every((each) => each.depth === depth),
+      "all leaves are equally deep",
+    );
+    return { keys: below.reduce((sum, { keys }) => sum + keys, 0), depth: depth + 1 };
+  }
+}
+
+/** Returns the child for a key. */
+function childIndexOf(node: TreeNode, key: ByteRange, known: number): number {
+  return Math.max(node.countBelow(key, true, known) - 1, 0);
+}
+
+function add(
+  node: TreeNode,
+  index: number,
+  { slot, key }: Pick<Added, "slot" | "key">,
+  child: TreeNode | undefined,
+): TreeNode | undefined {
+  if (node.count < ENTRIES_MAX) {
+    node.insert(index, slot, key, child);
+    return undefined;
+  }
+  const right = node.split(index === node.count ? KEPT_AT_END : ENTRIES_MAX / 2);
+  if (index > node.count) right.insert(index - node.count, slot, key, child);
+  else node.insert(index, slot, key, child);
+  node.shareMore();
+  right.shareMore();
+  return right;
+}
+
+function joinWithNeighbour(parent: TreeNode, index: number): void {
+  const leftIndex = index + 1 < parent.count ? index : index - 1;
+  if (leftIndex < 0) return;
+  const left = parent.childAt(leftIndex);
+  const right = parent.childAt(leftIndex + 1);
+  if (left.count + right.count > JOINED_ENTRIES_MAX) return;
+  left.append(right);
+  parent.remove(leftIndex + 1);
+  parent.update(leftIndex);
+}

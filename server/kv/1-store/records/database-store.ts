@@ -1,0 +1,215 @@
+/**
+ * The records of all databases, with a store for each that was ever written.
+ *
+ * - The store of database 0 has the revision of all of them. The others learn it when they compact.
+ * - Sizes are those of all databases together.
+ * - Changes are those of database 0 unless another one is asked for, so a watch sees no others.
+ */
+
+import { type ByteRange, isWholeDatabase, rangeIn } from "../bytes/byte-range.ts";
+import { addLanes, inDatabase, type Lanes, type Summing } from "../hashes/hash-sum.ts";
+import { DATABASE_COUNT } from "./database.ts";
+import { changeIn, DatabaseView, namesOf, recordIn } from "./database-view.ts";
+import type {
+  ChangeScope,
+  EndingRecords,
+  HeldView,
+  KeyRange,
+  KeysLeft,
+  LoadedStore,
+  RecordNumbers,
+  RecordView,
+  Removal,
+  StoredRecord,
+  VisitChange,
+  VisitHeldChange,
+  Written,
+} from "./record-store.ts";
+
+/** The stores of the databases from 1 on. */
+export interface OtherStores {
+  /** Whether an engine has the store from an earlier process. */
+  exists(database: number): boolean;
+  open(database: number): LoadedStore;
+}
+
+export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedStore {
+  readonly #source: OtherStores;
+  readonly #others: LoadedStore[] = [];
+
+  constructor(zero: LoadedStore, source: OtherStores) {
+    super([zero]);
+    this.#source = source;
+    for (let database = 1; database < DATABASE_COUNT; database += 1) {
+      if (source.exists(database)) this.storeOf(database);
+    }
+  }
+
+  /** Opens the store if it is needed for the first time. Its keys are names. */
+  storeOf(database: number): LoadedStore {
+    const known = this.views[database];
+    if (known !== undefined) return known;
+    const store = this.#source.open(database);
+    compactTo(store, this.compactedRevision);
+    this.views[database] = store;
+    this.#others.push(store);
+    return store;
+  }
+
+  get size(): number {
+    let { size } = this.zero;
+    for (const store of this.#others) size += store.size;
+    return size;
+  }
+
+  get recordBytes(): number {
+    return this.#others.reduce((sum, store) => sum + store.recordBytes, this.zero.recordBytes);
+  }
+
+  get memoryBytes(): number {
+    return this.#others.reduce((sum, store) => sum + store.memoryBytes, this.zero.memoryBytes);
+  }
+
+  get historyBytes(): number {
+    return this.#others.reduce((sum, store) => sum + store.historyBytes, this.zero.historyBytes);
+  }
+
+  get compactedRevision(): number {
+    return this.zero.compactedRevision;
+  }
+
+  /** An engine would read a whole database in order to count it. */
+  override count(range: KeyRange): number {
+    if (!isWholeDatabase(range)) return super.count(range);
+    return this.views[range.start.database ?? 0]?.size ?? 0;
+  }
+
+  nth(range: KeyRange, place: number): StoredRecord | undefined {
+    const { database = 0 } = range.start;
+    const record = this.views[database]?.nth(namesOf(range), place);
+    return record && recordIn(database, record);
+  }
+
+  put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
+    const { database } = key;
+    if (database === undefined) return this.zero.put(key, value, written);
+    this.advance(written.revision);
+    return recordIn(database, this.storeOf(database).put(rangeIn(0, key), value, written));
+  }
+
+  remove(key: ByteRange, revision: number, by?: Removal): void {
+    this.advance(revision);
+    this.storeOf(key.database ?? 0).remove(rangeIn(0, key), revision, by);
+  }
+
+  advance(revision: number): void {
+    this.zero.advance(revision);
+  }
+
+  at(revision: number): RecordView {
+    const others = this.views.slice(1).map((store) => store?.at(revision));
+    return new DatabaseView([this.zero.at(revision), ...others]);
+  }
+
+  hold(revision: number): HeldView {
+    const others = this.views.slice(1).map((store) => store?.hold(revision));
+    return new HeldDatabases([this.zero.hold(revision), ...others]);
+  }
+
+  changesAfter(revision: number, visit: VisitChange, scope: ChangeScope = {}): void {
+    const { database = 0 } = scope;
+    this.views[database]?.changesAfter(revision, visitIn(database, visit), scope);
+  }
+
+  versionsOf(key: ByteRange, revision: number, visit: VisitChange): void {
+    const { database = 0 } = key;
+    this.views[database]?.versionsOf(rangeIn(0, key), revision, visitIn(database, visit));
+  }
+
+  isUnchanged(range: KeyRange, revision: number, left: KeysLeft): boolean | "unknown" {
+    const store = this.views[range.start.database ?? 0];
+    return store?.isUnchanged(namesOf(range), revision, left) ?? true;
+  }
+
+  /** Each store keeps its share. */
+  revisionBefore(bytes: number): number {
+    if (this.#others.length === 0) return this.zero.revisionBefore(bytes);
+    const part = bytes / Math.max(1, this.historyBytes);
+    const stores = [this.zero, ...this.#others].filter(({ historyBytes }) => historyBytes > 0);
+    return Math.max(0, ...stores.map((store) => store.revisionBefore(store.historyBytes * part)));
+  }
+
+  compact(revision: number): void {
+    this.zero.compact(revision);
+    for (const store of this.#others) compactTo(store, revision);
+  }
+
+  trim(versionsMax: number): void {
+    this.zero.trim(versionsMax);
+    for (const store of this.#others) store.trim(versionsMax);
+  }
+
+  tick(): void {
+    for (const store of this.views) store?.tick?.();
+  }
+
+  batch(work: () => void): void {
+    this.zero.batch(work);
+  }
+
+  /** A snapshot fills the other databases through `storeOf`. */
+  load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
+    return this.zero.load(key, value, numbers);
+  }
+
+  begin(revision: number): void {
+    this.zero.begin(revision);
+  }
+
+  replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
+    this.zero.replay(key, value, numbers);
+  }
+
+  noteNumbers(): Lanes | undefined {
+    const [zero, ...others] = this.views.map((store, database) => {
+      const lanes = store?.noteNumbers?.();
+      return lanes && { a: inDatabase(database, lanes.a), b: inDatabase(database, lanes.b) };
+    });
+    return zero && others.reduce<Lanes>(addLanes, zero);
+  }
+
+  beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent?: boolean): LoadedStore {
+    return this.zero.beside(place, sum, ends, isOfPresent);
+  }
+
+  close(): void {
+    for (const store of this.views) store?.close();
+  }
+}
+
+class HeldDatabases extends DatabaseView<HeldView> implements HeldView {
+  changesBetween(
+    after: number,
+    last: number,
+    visit: VisitHeldChange,
+    scope: ChangeScope = {},
+  ): void {
+    const { database = 0 } = scope;
+    const visitChange: VisitHeldChange = (change, isFinal) =>
+      visit(changeIn(database, change), isFinal);
+    this.views[database]?.changesBetween(after, last, database === 0 ? visit : visitChange, scope);
+  }
+
+  release(): void {
+    for (const view of this.views) view?.release();
+  }
+}
+
+function visitIn(database: number, visit: VisitChange): VisitChange {
+  return database === 0 ? visit : (change) => visit(changeIn(database, change));
+}
+
+function compactTo(store: LoadedStore, revision: number): void {
+  if (revision > store.revision) store.advance(revision);
+  store.compact(revision);
+}

@@ -1,0 +1,29 @@
+/**
+ * A key is a name in one of the databases 0 to 15. As a string, a key of database 0 is its name.
+ * Any other begins with a mark that is no byte, so no client can name it, and keys sort by database
+ * first. The mark is never stored: a `ByteRange` has the number beside the bytes of the name.
+ */
+import { LIMITS } from "../../../../clients/contract.ts";
+import type { ByteString } from "./record.ts";
+
+export const DATABASE_COUNT: number = LIMITS.databases;
+export const DATABASES: readonly number[] = [...Array(DATABASE_COUNT).keys()];
+
+/** Marks are unpaired surrogates, with which no valid text begins, either. */
+const MARKS = 0xdc00;
+
+export function keyIn(database: number, name: ByteString): ByteString {
+  return database === 0 ? name : String.fromCharCode(MARKS + database) + name;
+}
+
+export function databaseOf(key: ByteString): number {
+  const database = key.length === 0 ? 0 : key.charCodeAt(0) - MARKS;
+  return database > 0 && database <= DATABASE_COUNT ? database : 0;
+}
+
+export function nameOf(key: ByteString): ByteString {
+  return databaseOf(key) === 0 ? key : key.slice(1);
+}
+
+/** The only range that is not within one database. It can only be deleted. */
+export const ALL_DATABASES = { start: "", end: keyIn(DATABASE_COUNT, "") } as const;

@@ -1,0 +1,136 @@
+/**
+ * Records that expire or belong to a lease, sorted by expiry and by lease. It follows from the
+ * records, so it is not in snapshots. Each database has its own, and that of database 0 answers
+ * for all of them.
+ */
+import { type Int64, nextInt64 } from "../../../../storage/index.ts";
+import { Usage } from "../../3-execution/system/usage.ts";
+import { type ByteRange, rangeIn } from "../bytes/byte-range.ts";
+import { type NumberedKeys, NumberedKeysInMemory } from "./numbered-keys.ts";
+import type { EndingRecords, StoredRecord } from "./record-store.ts";
+import { type BytesOf, bytesOfRecord } from "./version.ts";
+
+/** The records that expire. */
+export interface Expiring {
+  /** When the next one does, in cluster time; passed, while the log has not said so yet. */
+  readonly next: number | undefined;
+  /** Undefined where an engine does not count them. */
+  countIn(database: number): number | undefined;
+}
+
+export class Deadlines implements EndingRecords, Expiring {
+  /** The use of quotas, for which all records count. */
+  readonly usage: Usage;
+  readonly #bytesOf: BytesOf;
+  #byDeadline: NumberedKeys = new NumberedKeysInMemory();
+  #byLease: NumberedKeys = new NumberedKeysInMemory();
+  readonly #countByLease = new Map<Int64, number>();
+  /** Infinity if nothing expires; undefined until somebody asks for it again. */
+  #next: number | undefined = Number.POSITIVE_INFINITY;
+
+  readonly #database: number;
+  /** In the order of their databases, which is the same on all replicas. */
+  readonly #others: Deadlines[] = [];
+
+  constructor(usage = new Usage(), bytesOf = bytesOfRecord, database = 0) {
+    this.#database = database;
+    this.usage = usage;
+    this.#bytesOf = bytesOf;
+  }
+
+  /** Returns the deadlines for the new store of another database. */
+  open(database: number): Deadlines {
+    const other = new Deadlines(this.usage, this.#bytesOf, database);
+    this.#others.push(other);
+    this.#others.sort((a, b) => a.#database - b.#database);
+    return other;
+  }
+
+  get next(): number | undefined {
+    this.#next ??= Number(this.#byDeadline.first()?.number ?? Number.POSITIVE_INFINITY);
+    let next = this.#next;
+    for (const other of this.#others) next = Math.min(next, other.next ?? next);
+    return Number.isFinite(next) ? next : undefined;
+  }
+
+  countIn(database: number): number | undefined {
+    const found = [this, ...this.#others].find((one) => one.#database === database);
+    return found === undefined ? 0 : found.#byDeadline.size;
+  }
+
+  get wantsAll(): boolean {
+    return this.usage.isLimited;
+  }
+
+  keepWith(byDeadline: NumberedKeys, byLease: NumberedKeys): void {
+    this.#byDeadline = byDeadline;
+    this.#byLease = byLease;
+    this.#next = undefined;
+    this.#countByLease.clear();
+    let next = byLease.first();
+    while (next !== undefined) {
+      this.#countByLease.set(next.number, byLease.keysOf(next.number).length);
+      next = byLease.first(nextInt64(next.number));
+    }
+  }
+
+  add(record: StoredRecord): void {
+    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), this.#bytesOf(record), 1);
+    const { key, expiresAt, lease } = record;
+    if (expiresAt !== 0) {
+      this.#byDeadline.add(expiresAt, key);
+      if (this.#next !== undefined) this.#next = Math.min(this.#next, expiresAt);
+    }
+    if (lease === 0) return;
+    this.#byLease.add(lease, key);
+    this.#countByLease.set(lease, (this.#countByLease.get(lease) ?? 0) + 1);
+  }
+
+  remove(record: StoredRecord): void {
+    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), this.#bytesOf(record), -1);
+    const { key, expiresAt, lease } = record;
+    if (expiresAt !== 0) {
+      this.#byDeadline.remove(expiresAt, key);
+      if (expiresAt === this.#next) this.#next = undefined;
+    }
+    if (lease === 0) return;
+    this.#byLease.remove(lease, key);
+    const left = (this.#countByLease.get(lease) ?? 0) - 1;
+    if (left > 0) this.#countByLease.set(lease, left);
+    else this.#countByLease.delete(lease);
+  }
+
+  /** Returns a copy of the key of the first expired record. */
+  firstDue(now: number): ByteRange | undefined {
+    const [first] = this.due(now, 1);
+    return first;
+  }
+
+  /** The keys of the first records that are due, by database and then by their end; copies. */
+  due(now: number, countMax: number): readonly ByteRange[] {
+    const { next } = this;
+    if (next === undefined || next > now) return [];
+    const keys = this.#byDeadline.upTo(now, countMax).map((name) => this.#keyOf(name));
+    for (const other of this.#others) {
+      if (keys.length < countMax) keys.push(...other.due(now, countMax - keys.length));
+    }
+    return keys;
+  }
+
+  /** Returns the number of keys of this lease. */
+  countOf(lease: Int64): number {
+    const own = this.#countByLease.get(lease) ?? 0;
+    return this.#others.reduce((sum, other) => sum + other.countOf(lease), own);
+  }
+
+  /** Returns copies of the keys of this lease, sorted. */
+  keysOf(lease: Int64): readonly ByteRange[] {
+    const names = this.#countByLease.has(lease) ? this.#byLease.keysOf(lease) : [];
+    const others = this.#others.flatMap((other) => other.keysOf(lease));
+    return [...names.map((name) => this.#keyOf(name)), ...others];
+  }
+
+  #keyOf(name: ByteRange): ByteRange {
+    return rangeIn(this.#database, name);
+  }
+}

@@ -1,0 +1,248 @@
+/**
+ * The interface between the key-value machine and its store: sorted records, at the current and at
+ * earlier revisions.
+ *
+ * - Keys and values are passed as ranges of bytes and copied.
+ * - Results must be read before the next write, or copied.
+ * - Revisions never decrease. All writes at one revision are one change: a key that is written
+ *   twice in it gets one version.
+ */
+
+import type { ByteRange } from "../bytes/byte-range.ts";
+import type { Lanes, Summing } from "../hashes/hash-sum.ts";
+import type { NumberedKeys } from "./numbered-keys.ts";
+import type { ByteString, DeletionCause, KvRecord } from "./record.ts";
+
+export interface StoredRecord extends KvRecord {
+  readonly key: ByteRange;
+  readonly valueBytes: ByteRange;
+  copy(): KvRecord;
+  /** Copies the record with its key, which costs less than two copies. */
+  copyWithKey(): KeyedRecord;
+}
+
+export interface KeyedRecord {
+  readonly key: ByteString;
+  readonly record: KvRecord;
+}
+
+/** All fields of a record but its value. */
+export type RecordNumbers = Omit<KvRecord, "value">;
+
+/** When something was written, and by whom. */
+export type Author = Pick<KvRecord, "time" | "principal">;
+
+export interface Removal extends Author {
+  readonly cause: DeletionCause;
+}
+
+/** The fields of a write. The store counts versions and remembers the first revision. */
+export interface Written extends Omit<RecordNumbers, "createRevision" | "version"> {
+  /** Only the deadline changes: there is a new revision, but no new version. */
+  readonly isTouch?: boolean | undefined;
+  /** The key certainly has no record, so a store need not look for one. */
+  readonly isNew?: boolean;
+}
+
+export interface KeyRange {
+  /** Inclusive. */
+  readonly start: ByteRange;
+  /** Exclusive; undefined for "to the last key of the database". */
+  readonly end: ByteRange | undefined;
+  /** From the last key to the first. */
+  readonly reverse?: boolean;
+}
+
+/** How many keys may still be read; negative if the limit was exceeded. */
+export interface KeysLeft {
+  keys: number;
+}
+
+/** Returns false to end a scan. It must not write. */
+export type Visit = (record: StoredRecord) => boolean;
+/** Visits a key that has no record at this revision, but at an earlier or a later one. */
+export type PassOver = (key: ByteRange) => boolean;
+
+/** The records of one moment. */
+export interface RecordView {
+  readonly revision: number;
+  find(key: ByteRange): StoredRecord | undefined;
+  scan(range: KeyRange, visit: Visit, passOver?: PassOver): void;
+  /** Returns the number of records in a range. The store in memory need not visit them. */
+  count(range: KeyRange): number;
+}
+
+/** For stores that cannot count otherwise. */
+export function countByScan(view: Pick<RecordView, "scan">, range: KeyRange): number {
+  let count = 0;
+  view.scan(range, () => {
+    count += 1;
+    return true;
+  });
+  return count;
+}
+
+/** For stores that cannot find it otherwise. */
+export function nthByScan(
+  view: Pick<RecordView, "scan">,
+  range: KeyRange,
+  place: number,
+): StoredRecord | undefined {
+  let left = place;
+  let found: StoredRecord | undefined;
+  view.scan(range, (record) => {
+    if (left === 0) found = record;
+    left -= 1;
+    return left >= 0;
+  });
+  return found;
+}
+
+export interface ChangeScope {
+  /** Only a `DatabaseStore` has other databases than 0. */
+  readonly database?: number | undefined;
+  /** Continues within the first revision, behind its change of this key. */
+  readonly behind?: ByteRange | undefined;
+}
+
+/** Does not change when others write, until it is released. */
+export interface HeldView extends RecordView {
+  /** Visits the changes after `after`, which must not be below the held revision, up to `last`. */
+  changesBetween(after: number, last: number, visit: VisitHeldChange, scope?: ChangeScope): void;
+  release(): void;
+}
+
+/** The change of one key by one revision. Like all results of a store, it must be read at once. */
+export type RecordChange = RecordPut | RecordDeletion;
+
+interface KeyChange {
+  readonly key: ByteRange;
+  readonly revision: number;
+  /** Undefined if the key was created, or if the previous record is compacted. */
+  readonly previous: StoredRecord | undefined;
+}
+
+export interface RecordPut extends KeyChange {
+  readonly kind: "put";
+  readonly record: StoredRecord;
+}
+
+export interface RecordDeletion extends KeyChange, Removal {
+  readonly kind: "delete";
+}
+
+/** Returns false to end. It must not write. */
+export type VisitChange = (change: RecordChange) => boolean;
+/** `isFinal`: up to the last revision that is asked for, no other change of the key follows. */
+export type VisitHeldChange = (change: RecordChange, isFinal: boolean) => boolean;
+
+/** Tracks the records with a lease or an expiry. */
+export interface EndingRecords {
+  /** Whether it needs all records, not only those that expire. */
+  readonly wantsAll?: boolean | undefined;
+  /** Called if the store can keep this data beside the records, where some may exist already. */
+  keepWith?(byDeadline: NumberedKeys, byLease: NumberedKeys): void;
+  add(record: StoredRecord): void;
+  /** The record was replaced or deleted. */
+  remove(record: StoredRecord): void;
+}
+
+export interface RecordStore extends RecordView {
+  readonly size: number;
+  /** The size of the records, as counted for limits on the state. */
+  readonly recordBytes: number;
+  /** A store that packs its records needs so much less for each than `recordBytes` counts. */
+  readonly savedBytes?: number;
+  /** The memory in use, including history and unused space. */
+  readonly memoryBytes: number;
+  /** The oldest revision whose records can be read. */
+  readonly compactedRevision: number;
+
+  /** So many elements are about to change. An overlay stops a command that cannot do that. */
+  expect?(count: number): void;
+  /** Names of this total size were collected for removal. An overlay may lack the memory. */
+  expectRemoved?(nameBytes: number): void;
+
+  /** An overlay meters a `find` that the caller skips, since the counts are part of the log. */
+  chargeFind?(): void;
+
+  /** Of an overlay: repeats a scan that the meter has counted. */
+  readonly unmetered?: Pick<RecordView, "scan">;
+
+  /** Whether `count` and `nth` visit other records. */
+  readonly isUncounted?: boolean | undefined;
+
+  /**
+   * Returns the record of a range that comes after this many others. The store in memory need not
+   * visit them.
+   */
+  nth(range: KeyRange, place: number): StoredRecord | undefined;
+
+  put(key: ByteRange, value: ByteRange, written: Written): StoredRecord;
+  /** Uses a revision for a change outside the records. */
+  advance(revision: number): void;
+  /** Deletes a key, which must have a record. */
+  remove(key: ByteRange, revision: number, by?: Removal): void;
+
+  /** Returns the records at a revision that is not compacted. */
+  at(revision: number): RecordView;
+  /** Like `at`, but keeps the versions until it is released. */
+  hold(revision: number): HeldView;
+  /** Visits the changes after `revision`, which must not be below the compacted one, in order. */
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
+  /** Visits the kept versions of a key up to `revision`, newest first. */
+  versionsOf(key: ByteRange, revision: number, visit: VisitChange): void;
+
+  /**
+   * Whether nothing in the range was written or deleted after `revision`, which must not be below
+   * the compacted one. Each examined key reduces `left`; returns `unknown` if there are too many.
+   */
+  isUnchanged(range: KeyRange, revision: number, left: KeysLeft): boolean | "unknown";
+
+  /** The size of all kept changes, including long values. */
+  readonly historyBytes: number;
+  /** The size of the old versions alone, if the store knows it. */
+  readonly oldBytes?: number;
+  /** Returns the oldest revision after which at most this many bytes of changes followed. */
+  revisionBefore(bytes: number): number;
+
+  /** New readers cannot use older revisions. `trim` removes their versions. */
+  compact(revision: number): void;
+  /** Removes versions that cannot be read any more, after examining at most this many. */
+  trim(versionsMax: number): void;
+  /** Continues the work that writes leave for later, for a short time. */
+  tick?(): void;
+}
+
+/** A store that is being filled from a snapshot. */
+export interface LoadedStore extends RecordStore {
+  /** An engine may execute the writes in `work` as one transaction. */
+  batch(work: () => void): void;
+  /** Adds a record of a snapshot, sorted by key, with its original numbers. */
+  load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord;
+  /** All records were added. They belong to this revision. */
+  begin(revision: number): void;
+  /** Like `put`, for a write with known numbers that was applied before, in this order. */
+  replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void;
+  /**
+   * For a store whose engine may survive the process: writes data that is only in memory to the
+   * engine. Returns the sum over the hashes of the records, or undefined for other stores.
+   */
+  noteNumbers?(): Lanes | undefined;
+  /**
+   * Opens another store in the same engine, which continues with the data of an earlier process as
+   * this one does. `place` identifies it, from 0 to 31.
+   *
+   * `isOfPresent`: of this store, nobody reads earlier revisions but those that are held. So it
+   * need not keep others, and `count` and `nth` visit only a few hundred records. Its records
+   * have no deadline and no author, and only its present revision can be held.
+   */
+  beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent?: boolean): LoadedStore;
+  /** Whether an earlier process has written to the store at this place. */
+  hasBeside?(place: number): boolean;
+  /** Another store replaces this one. Held revisions can be read until they are released. */
+  close(): void;
+}
+
+/** Makes an empty store. */
+export type OpenStore = (sum: Summing, ends: EndingRecords) => LoadedStore;

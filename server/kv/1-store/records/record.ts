@@ -1,0 +1,52 @@
+/**
+ * One key's value and its revisions, as they were at one moment.
+ */
+
+import type { Int64 } from "../../../../storage/index.ts";
+
+/** The declared type of a value, which determines its form in JSON answers. */
+export type ValueType = "json" | "text" | "binary";
+
+/** What a key can have instead of a value. */
+export type CollectionKind = "hash" | "set" | "sorted-set" | "list" | "stream";
+
+/** Why a key was deleted: by a command, by its own deadline, or with its lease. */
+export type DeletionCause = "write" | "expired" | "lease";
+
+/**
+ * Keys and values are latin1 strings with one character per byte, so that `<` is byte order and a
+ * small value needs no Buffer. Never use a substring of a longer string, which would stay in
+ * memory.
+ */
+export type ByteString = string;
+
+export interface CollectionView {
+  readonly kind: CollectionKind;
+  readonly length: number;
+  /** With its elements, as counted for limits on the state. Results of commands lack it. */
+  readonly bytes?: number | undefined;
+}
+
+export interface KvRecord {
+  readonly value: ByteString;
+  readonly type: ValueType;
+  /** The revision of the store that wrote this value. */
+  readonly revision: number;
+  /** The revision of the store that created the key. */
+  readonly createRevision: number;
+  /** The number of writes since then, from 1. */
+  readonly version: number;
+  /** The lease with which the record ends; 0 for none. */
+  readonly lease: Int64;
+  /** In cluster time; 0 for never. */
+  readonly expiresAt: number;
+  /** The leader's wall-clock time of the write, for display; 0 if unknown. */
+  readonly time: number;
+  /** The number of the author; 0 if there are no tokens. */
+  readonly principal: number;
+  /**
+   * The key has a collection, and `value` is empty. Only readers that were asked for collections
+   * return such records.
+   */
+  readonly collection?: CollectionView | undefined;
+}

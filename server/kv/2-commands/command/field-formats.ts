@@ -1,0 +1,144 @@
+/** The formats of the numbers, keys and values in commands. Numbers are little-endian. */
+
+import { LIMITS } from "../../../../clients/contract.ts";
+import { type ByteRange, rangeIn, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import { asBuffer, type ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FLAG, type Format } from "../../1-store/bytes/format.ts";
+import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
+import { DATABASE_COUNT, databaseOf, nameOf } from "../../1-store/records/database.ts";
+import type { ByteString, ValueType } from "../../1-store/records/record.ts";
+import { valueTypeCode, valueTypeOf } from "../../1-store/records/record-codec.ts";
+import type { Bytes, Range } from "./operation.ts";
+
+export const U16: Format<number> = {
+  write: (writer, number) => writer.u16(number),
+  read: (reader) => reader.u16(),
+};
+
+const LARGE_COUNT = 0xffff;
+
+/** Two bytes. In a command of feature level 6, the highest number says that four bytes follow. */
+export const COUNT: Format<number> = {
+  write(writer, count) {
+    writer.u16(Math.min(count, LARGE_COUNT));
+    if (count < LARGE_COUNT) return;
+    writer.isOfLevel6 = true;
+    writer.u32(count);
+  },
+  read(reader) {
+    const count = reader.u16();
+    return count === LARGE_COUNT && reader.isOfLevel6 ? reader.u32() : count;
+  },
+};
+
+export const BIGINT: Format<bigint> = {
+  write: (writer, number) => writer.int64(number),
+  read: (reader) => reader.int64(),
+};
+
+export const F64: Format<number> = {
+  write: (writer, number) => writer.f64(number),
+  read: (reader) => reader.f64(),
+};
+
+/** A whole number that may be negative. */
+export const WHOLE: Format<number> = { write: F64.write, read: (reader) => reader.whole() };
+
+/** The flags of feature level 3, in which every byte except 1 means false. */
+export const LENIENT_FLAG: Format<boolean> = {
+  write: FLAG.write,
+  read: (reader) => reader.u8() === 1,
+};
+
+export const VALUE_TYPE: Format<ValueType> = {
+  write: (writer, type) => writer.u8(valueTypeCode(type)),
+  read(reader) {
+    const code = reader.u8();
+    const type = valueTypeOf(code);
+    if (type === undefined) throw unsupportedCommand("value type", code);
+    return type;
+  },
+};
+
+/** The length in four bytes, then the bytes, which stay in the buffer when they are read. */
+export const VALUE: Format<ByteRange> = {
+  write(writer, value) {
+    writer.u32(lengthOf(value));
+    writeBytes(writer, value);
+  },
+  read: (reader) => reader.range(reader.u32()),
+};
+
+/** From feature level 6 on, the two bytes of a key's length also have its database. */
+const DATABASE_SHIFT = 11;
+
+/** An end of a range: like a key, but it may be empty, and behind the last database. */
+export const BOUND: Format<ByteRange> = {
+  write(writer, key) {
+    const database = databaseIn(key);
+    const name = database !== 0 && typeof key === "string" ? nameOf(key) : key;
+    writer.isOfLevel6 ||= database !== 0;
+    writer.u16(lengthOf(name) + (database << DATABASE_SHIFT));
+    writeBytes(writer, name);
+  },
+  read(reader) {
+    const both = reader.u16();
+    if (both <= LIMITS.keyBytesMax) return reader.range(both);
+    const [database, length] = [both >> DATABASE_SHIFT, both % 2 ** DATABASE_SHIFT];
+    const isValid = reader.isOfLevel6 && database <= DATABASE_COUNT;
+    if (isValid && length <= LIMITS.keyBytesMax) return rangeIn(database, reader.range(length));
+    throw new SnapshotFormatError("a key is longer than any can be");
+  },
+};
+
+/** The length in two bytes, then from 1 to LIMITS.keyBytesMax bytes. */
+export const KEY: Format<ByteRange> = {
+  write: BOUND.write,
+  read(reader) {
+    const key = BOUND.read(reader);
+    if (key.to > key.from && key.database !== DATABASE_COUNT) return key;
+    throw new SnapshotFormatError("a key is not empty, and its database exists");
+  },
+};
+
+/** The names of locks, owners and system records follow the rules of keys in database 0. */
+export const NAME: Format<ByteString> = {
+  write: KEY.write,
+  read(reader) {
+    const name = KEY.read(reader);
+    if (name.database === undefined) return textOf(name);
+    throw new SnapshotFormatError("a name has no database");
+  },
+};
+
+/** Whether there is an end, then the start and the end. */
+export const RANGE: Format<Range<ByteRange>> = {
+  write(writer, { start, end }) {
+    LENIENT_FLAG.write(writer, end !== undefined);
+    BOUND.write(writer, start);
+    if (end !== undefined) BOUND.write(writer, end);
+  },
+  read(reader) {
+    const hasEnd = LENIENT_FLAG.read(reader);
+    return { start: BOUND.read(reader), end: hasEnd ? BOUND.read(reader) : undefined };
+  },
+};
+
+function lengthOf(bytes: Bytes): number {
+  return isRange(bytes) ? bytes.to - bytes.from : bytes.length;
+}
+
+function databaseIn(key: Bytes): number {
+  if (typeof key === "string") return databaseOf(key);
+  return isRange(key) ? (key.database ?? 0) : 0;
+}
+
+function isRange(bytes: Bytes): bytes is ByteRange {
+  return typeof bytes !== "string" && !(bytes instanceof Uint8Array);
+}
+
+function writeBytes(writer: ByteWriter, bytes: Bytes): void {
+  if (typeof bytes === "string") writer.bytes(bytes);
+  else if (isRange(bytes)) writer.range(bytes);
+  else writer.range(wholeOf(asBuffer(bytes)));
+}

@@ -1,0 +1,74 @@
+/**
+ * The bytes of the commands of each feature level, what they are decoded to, and how damaged ones
+ * are refused. Logs with them exist, so `bytes` may never change; a new feature level gets samples
+ * and digests of its own. `damaged` may only change because a code or a flag that was unknown has
+ * got a meaning.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "../../../../raft/index.ts";
+import { QueueDraws } from "../../3-execution/queues/testing/queue-draws.ts";
+import { encodeOperation, encodeRun } from "../../index.ts";
+import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
+import { decodeCommand } from "./command-decoder.ts";
+import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
+
+const DIGESTS = [
+  [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "7aed900afba1ad14" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "e45d5c47b8a2725c" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "0a58c2c0a4b0f82f" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "57323287a7a0b40a" }],
+] as const;
+
+function decoded(command: Buffer): string {
+  return outcomeOf(() => decodeCommand(command));
+}
+
+for (const [level, digests] of DIGESTS) {
+  test(`the commands of feature level ${level} keep their format (seed ${level})`, () => {
+    const samples = new Samples(level);
+    const commands = Array.from({ length: 1_000 }, () => SAMPLE_COMMANDS[level](samples));
+    const damaged = commands.flatMap((command) => samples.damaged(command));
+    assert.deepEqual(
+      {
+        bytes: digestOf(commands),
+        decoded: digestOf(commands.map(decoded)),
+        damaged: digestOf(damaged.map(decoded)),
+      },
+      digests,
+    );
+  });
+}
+
+test("a pending entry that is set keeps its format, and has the flag of feature level 6", () => {
+  const given = { group: "g", consumer: "c", id: "0123456789abcdef", idleMs: 5, deliveries: 7 };
+  const change = { does: "set-pending", ...given } as const;
+  const operation = { kind: "change-stream", key: "k", change } as const;
+  const command = Buffer.from(encodeRun([{ kind: "operation", operation }], {}));
+  assert.equal(
+    command.toString("hex"),
+    "0303400100011a0001006b000e010000006701000000633031323334353637383961626364656605000000000000000700000000000000",
+  );
+  assert.match(decoded(command), /"deliveries":7/u);
+});
+
+test("an expiry with a deadline keeps its format, and has the flag of feature level 6", () => {
+  const expiry = { kind: "ttl", ttlMs: 5, deadline: 7 } as const;
+  const operation = { kind: "set-expiry", key: "k", expiry, when: "always" } as const;
+  const command = Buffer.from(encodeRun([{ kind: "operation", operation }], {}));
+  assert.equal(command.toString("hex"), "0303400100010a50050000000000000007000000000000000001006b");
+  assert.match(decoded(command), /"deadline":7/u);
+});
+
+test("the operations on queues keep their format of feature level 7 (seed 7)", () => {
+  const draws = new QueueDraws(new SeededRandom(7));
+  const given = { group: "g", consumer: "c", id: "0123456789abcdef", dueInMs: 5, deliveries: 7 };
+  const commands = [
+    ...Array.from({ length: 100 }, () => draws.draw()),
+    { kind: "change-stream", key: "k", change: { does: "set-deadline", ...given } } as const,
+  ].map((operation) => encodeOperation(operation, {}));
+  assert.deepEqual(
+    [digestOf(commands), digestOf(commands.map(decoded))],
+    ["ed671313a31d6a17", "9353e96a07d9eeb6"],
+  );
+});

@@ -1,0 +1,57 @@
+/**
+ * The format of operations:
+ *
+ *     code 1 | flags 1 | the fields that its row describes (operations/row.ts)
+ */
+import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { CaseTable, type Format, formatOfCase } from "../../1-store/bytes/format.ts";
+import { unsupportedCommand } from "../../1-store/errors.ts";
+import { ROWS } from "../../3-execution/operations/table.ts";
+import { COLLECTIONS_LEVEL } from "./collection-operation.ts";
+import type { Bytes, Operation } from "./operation.ts";
+import type { FlaggedFormat } from "./value-codec.ts";
+
+const KINDS = new CaseTable(
+  Object.entries(ROWS).map(([name, { code, level, format }]) => {
+    const own = formatOfCase<Operation, ByteReader, ByteWriter>("kind", name, format);
+    const { flagsOf, write, read }: FlaggedFormat<Operation> = { flagsOf: () => 0, ...own };
+    return { name, code, level, flagsOf, write, read };
+  }),
+);
+
+import { hasDeadline } from "./value-codec.ts";
+
+/**
+ * The flag that a command has in its header if it contains an operation of this feature level. So a
+ * leader sees without decoding it whether all members can read it.
+ */
+export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000 } as const;
+
+export function levelFlagOf(operation: Operation<Bytes>): number {
+  if ("expiry" in operation && hasDeadline(operation.expiry)) return LEVEL_FLAGS[6];
+  if (operation.kind === "change-stream") {
+    if (operation.change.does === "set-pending") return LEVEL_FLAGS[6];
+    if (operation.change.does === "set-deadline") return LEVEL_FLAGS[7];
+  }
+  // A release without collections would ignore this field.
+  const isWider = operation.kind === "delete-range" && operation.withCollections === true;
+  return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ROWS[operation.kind].level];
+}
+
+export const OPERATION: Format<Operation> = {
+  write(writer, operation) {
+    const { code, flagsOf, write } = KINDS.named(operation.kind);
+    writer.u8(code);
+    writer.u8(flagsOf(operation));
+    write(writer, operation);
+  },
+  read(reader) {
+    const code = reader.u8();
+    const found = KINDS.byCode[code];
+    if (found === undefined) throw unsupportedCommand("operation", code);
+    const flags = reader.u8();
+    // Level 3 ignores unknown flags. Later ones may mean more than this release would read.
+    if (flags !== 0 && found.level >= COLLECTIONS_LEVEL) throw unsupportedCommand("flags", flags);
+    return found.read(reader, flags);
+  },
+};

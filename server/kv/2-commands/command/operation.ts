@@ -1,0 +1,217 @@
+/**
+ * The operations of the store, from which writes, transactions and all protocols are built. Types
+ * only; each has a row in operations/.
+ *
+ * `Text` is the type of keys and values: strings or bytes when encoding, positions in a log entry
+ * when executing.
+ */
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { ByteString, ValueType } from "../../1-store/records/record.ts";
+import type { CollectionOperation } from "./collection-operation.ts";
+import type { ListOperation } from "./list-operation.ts";
+import type { QueueOperation } from "./queue-operation.ts";
+import type { StreamOperation } from "./stream-operation.ts";
+
+/** Bytes as a protocol has them. */
+export type Bytes = ByteString | Uint8Array | ByteRange;
+
+/** A condition on the current record; if it does not hold, nothing changes. */
+export type Condition =
+  | { readonly kind: "none" }
+  /** If-Match: "N". */
+  | { readonly kind: "revision"; readonly revision: number }
+  /** If-Match: *. */
+  | { readonly kind: "exists" }
+  /** If-None-Match: *. */
+  | { readonly kind: "absent" }
+  | { readonly kind: "value"; readonly value: ByteString };
+
+/**
+ * When a record expires. It depends on cluster time, which only advances while there is a leader.
+ */
+export type Expiry =
+  | { readonly kind: "none" }
+  /** Keeps the expiry of the current record, if there is one. */
+  | { readonly kind: "keep" }
+  /**
+   * `deadline` is the cluster time that the sender means, from feature level 6 on. It counts only
+   * if it is near the end of the ttl, since the sender's reading of that time may be an old one.
+   */
+  | { readonly kind: "ttl"; readonly ttlMs: number; readonly deadline?: number }
+  /** Expires with the lease, which must exist. */
+  | { readonly kind: "lease"; readonly lease: number };
+
+export interface PutOperation<Text> {
+  readonly kind: "put";
+  readonly key: Text;
+  readonly value: Text;
+  readonly type: ValueType;
+  readonly condition: Condition;
+  readonly expiry: Expiry;
+  readonly wantPrevious: boolean;
+}
+
+export interface DeleteOperation<Text> {
+  readonly kind: "delete";
+  readonly key: Text;
+  readonly condition: Condition;
+  readonly wantPrevious: boolean;
+}
+
+/** Keys in order, from `start` up to and excluding `end`; without an end up to the last key. */
+export interface Range<Text> {
+  readonly start: Text;
+  readonly end: Text | undefined;
+}
+
+export interface DeleteRangeOperation<Text> extends Range<Text> {
+  readonly kind: "delete-range";
+  /** Deletes at most this many keys, and says whether there are more. */
+  readonly limit: number;
+  /** Also deletes collections, which lists do not show. From feature level 5 on. */
+  readonly withCollections?: boolean | undefined;
+}
+
+export interface GetOperation<Text> {
+  readonly kind: "get";
+  readonly key: Text;
+}
+
+export interface RangeOperation<Text> extends Range<Text> {
+  readonly kind: "range";
+  readonly limit: number;
+}
+
+/** Adds to a 64-bit integer in decimal digits; an absent key counts as 0. */
+export interface AddOperation<Text> {
+  readonly kind: "add";
+  readonly key: Text;
+  readonly by: bigint;
+}
+
+export interface AppendOperation<Text> {
+  readonly kind: "append";
+  readonly key: Text;
+  readonly value: Text;
+}
+
+/** Adds a decimal fraction exactly. `by` consists of digits, with an optional exponent. */
+export interface AddDecimalOperation<Text> {
+  readonly kind: "add-decimal";
+  readonly key: Text;
+  readonly by: Text;
+}
+
+/** Overwrites from `offset` on. Missing bytes before it become zeros. */
+export interface SetRangeOperation<Text> {
+  readonly kind: "set-range";
+  readonly key: Text;
+  readonly offset: number;
+  readonly value: Text;
+}
+
+/**
+ * Sets a bit of a value, counting from the highest one of the first byte. Missing bytes become
+ * zeros.
+ */
+export interface SetBitOperation<Text> {
+  readonly kind: "set-bit";
+  readonly key: Text;
+  readonly offset: number;
+  readonly bit: 0 | 1;
+}
+
+/** Changes only the expiry of a record. A ttl of 0 deletes it. */
+export interface SetExpiryOperation<Text> {
+  readonly kind: "set-expiry";
+  readonly key: Text;
+  readonly expiry: Expiry;
+  /**
+   * `unset` and `set` apply only to records without or with an expiry; a missing one counts as
+   * latest.
+   */
+  readonly when: "always" | "unset" | "set" | "later" | "earlier" | "set-earlier";
+}
+
+/** Copies value and expiry of `key` to another key, but not its lease; `rename` moves all three. */
+export interface CopyOperation<Text> {
+  readonly kind: "copy" | "rename";
+  readonly key: Text;
+  readonly to: Text;
+  /** Whether an existing record may be replaced. */
+  readonly isReplacing: boolean;
+}
+
+export type ValueOperation<Text> =
+  | PutOperation<Text>
+  | DeleteOperation<Text>
+  | DeleteRangeOperation<Text>
+  | GetOperation<Text>
+  | RangeOperation<Text>
+  | AddOperation<Text>
+  | AppendOperation<Text>
+  | AddDecimalOperation<Text>
+  | SetRangeOperation<Text>
+  | SetBitOperation<Text>
+  | SetExpiryOperation<Text>
+  | CopyOperation<Text>;
+
+export type Operation<Text = ByteRange> =
+  | ValueOperation<Text>
+  | CollectionOperation<Text>
+  | ListOperation<Text>
+  | QueueOperation<Text>
+  | StreamOperation<Text>;
+
+export type CompareOperator = "=" | "!=" | "<" | ">" | "<=" | ">=";
+
+/** One condition of a transaction. For an absent key, all numbers are 0. */
+export type Compare<Text = ByteRange> =
+  | {
+      readonly kind: "revision" | "create-revision" | "version";
+      readonly key: Text;
+      readonly operator: CompareOperator;
+      readonly operand: number;
+    }
+  /** Compares byte by byte. For an absent key only `!=` is true. */
+  | {
+      readonly kind: "value";
+      readonly key: Text;
+      readonly operator: CompareOperator;
+      readonly operand: Text;
+    }
+  | { readonly kind: "exists"; readonly key: Text; readonly operand: boolean }
+  /** Nothing in the range was written or deleted after `revision`. */
+  | ({ readonly kind: "unchanged-since"; readonly revision: number } & Range<Text>);
+
+/** Executes `whenMet` if all conditions hold, and `otherwise` if not, as one revision. */
+export interface Transaction<Text = ByteRange> {
+  readonly compares: readonly Compare<Text>[];
+  readonly whenMet: readonly Operation<Text>[];
+  readonly otherwise: readonly Operation<Text>[];
+}
+
+/** One command of a connection, which is a separate transaction. */
+export type Step<Text = ByteRange> =
+  | { readonly kind: "operation"; readonly operation: Operation<Text> }
+  | { readonly kind: "transaction"; readonly transaction: Transaction<Text> };
+
+/**
+ * Several commands as one revision. Commands that cannot be executed return an error; the others
+ * are executed.
+ */
+export interface Block<Text = ByteRange> {
+  readonly kind: "block";
+  /** Nothing is executed unless all of them hold. */
+  readonly compares: readonly Compare<Text>[];
+  readonly steps: readonly Step<Text>[];
+}
+
+/** The commands that arrived together over one connection, in order. */
+export type Run<Text = ByteRange> = readonly (Step<Text> | Block<Text>)[];
+
+/** `If-Lock`: nothing is executed unless this lock is held under this token. */
+export interface LockGuard<Text = ByteRange> {
+  readonly name: Text;
+  readonly token: number;
+}

@@ -1,0 +1,176 @@
+/**
+ * The formats of the operations that use their byte of flags, or have a range. The flags say which
+ * condition (bits 0 to 2) and which expiry (bits 3 and 4) follow, and whether the previous record
+ * is requested (bit 5).
+ */
+import { unreachable } from "../../../../raft/index.ts";
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { choice, type Format, type Writable } from "../../1-store/bytes/format.ts";
+import { unsupportedCommand } from "../../1-store/errors.ts";
+import { KEY, RANGE, VALUE, VALUE_TYPE } from "./field-formats.ts";
+import type {
+  Condition,
+  DeleteOperation,
+  DeleteRangeOperation,
+  Expiry,
+  PutOperation,
+  RangeOperation,
+  SetExpiryOperation,
+} from "./operation.ts";
+
+export interface FlaggedFormat<Operation> {
+  readonly flagsOf: (operation: Writable<Operation>) => number;
+  readonly write: (writer: ByteWriter, operation: Writable<Operation>) => void;
+  readonly read: (reader: ByteReader, flags: number) => Operation;
+}
+
+const CONDITIONS: readonly Condition["kind"][] = ["none", "exists", "absent", "revision", "value"];
+const EXPIRIES: readonly Expiry["kind"][] = ["none", "keep", "ttl", "lease"];
+const EXPIRY_CHANGE = choice("always", "unset", "set", "later", "earlier", "set-earlier");
+
+const CONDITION_MASK = 0b111;
+const EXPIRY_SHIFT = 3;
+const EXPIRY_MASK = 0b11;
+const WANT_PREVIOUS = 0b10_0000;
+const WITH_DEADLINE = 0b100_0000;
+/** Of a `delete-range`. */
+const WITH_COLLECTIONS = 1;
+
+export const PUT: FlaggedFormat<PutOperation<ByteRange>> = {
+  flagsOf: ({ condition, expiry, wantPrevious }) => flagsOf(condition, expiry, wantPrevious),
+  write(writer, { condition, expiry, type, key, value }) {
+    writeCondition(writer, condition);
+    writeExpiry(writer, expiry);
+    VALUE_TYPE.write(writer, type);
+    KEY.write(writer, key);
+    VALUE.write(writer, value);
+  },
+  read(reader, flags) {
+    const condition = readCondition(reader, flags);
+    const expiry = readExpiry(reader, flags);
+    const type = VALUE_TYPE.read(reader);
+    const wantPrevious = (flags & WANT_PREVIOUS) !== 0;
+    const key = KEY.read(reader);
+    return { kind: "put", key, value: VALUE.read(reader), type, condition, expiry, wantPrevious };
+  },
+};
+
+export const DELETE: FlaggedFormat<DeleteOperation<ByteRange>> = {
+  flagsOf: ({ condition, wantPrevious }) => flagsOf(condition, NO_EXPIRY, wantPrevious),
+  write(writer, { condition, key }) {
+    writeCondition(writer, condition);
+    KEY.write(writer, key);
+  },
+  read(reader, flags) {
+    const condition = readCondition(reader, flags);
+    const wantPrevious = (flags & WANT_PREVIOUS) !== 0;
+    return { kind: "delete", key: KEY.read(reader), condition, wantPrevious };
+  },
+};
+
+export const SET_EXPIRY: FlaggedFormat<SetExpiryOperation<ByteRange>> = {
+  flagsOf: ({ expiry }) => flagsOf(NO_CONDITION, expiry, false),
+  write(writer, { expiry, when, key }) {
+    writeExpiry(writer, expiry);
+    EXPIRY_CHANGE.write(writer, when);
+    KEY.write(writer, key);
+  },
+  read(reader, flags) {
+    const expiry = readExpiry(reader, flags);
+    const when = EXPIRY_CHANGE.read(reader);
+    return { kind: "set-expiry", key: KEY.read(reader), expiry, when };
+  },
+};
+
+export const READ_RANGE: Format<RangeOperation<ByteRange>> = {
+  write: writeLimitedRange,
+  read(reader) {
+    const { start, end } = RANGE.read(reader);
+    return { kind: "range", start, end, limit: reader.u32() };
+  },
+};
+
+export const DELETE_RANGE: FlaggedFormat<DeleteRangeOperation<ByteRange>> = {
+  flagsOf: ({ withCollections }) => (withCollections === true ? WITH_COLLECTIONS : 0),
+  write: writeLimitedRange,
+  read(reader, flags) {
+    const { start, end } = RANGE.read(reader);
+    const deletion = { kind: "delete-range", start, end, limit: reader.u32() } as const;
+    return (flags & WITH_COLLECTIONS) === 0 ? deletion : { ...deletion, withCollections: true };
+  },
+};
+
+function writeLimitedRange(
+  writer: ByteWriter,
+  operation: Writable<DeleteRangeOperation<ByteRange> | RangeOperation<ByteRange>>,
+): void {
+  RANGE.write(writer, operation);
+  writer.u32(operation.limit);
+}
+
+function flagsOf(condition: Condition, expiry: Expiry, wantPrevious: boolean): number {
+  const expiryBits =
+    (EXPIRIES.indexOf(expiry.kind) << EXPIRY_SHIFT) | (hasDeadline(expiry) ? WITH_DEADLINE : 0);
+  return CONDITIONS.indexOf(condition.kind) | expiryBits | (wantPrevious ? WANT_PREVIOUS : 0);
+}
+
+export function hasDeadline(expiry: Expiry): expiry is Expiry & { readonly deadline: number } {
+  return expiry.kind === "ttl" && expiry.deadline !== undefined;
+}
+
+function writeCondition(writer: ByteWriter, condition: Condition): void {
+  if (condition.kind === "revision") writer.uint(condition.revision);
+  else if (condition.kind === "value") writer.latin1(condition.value);
+}
+
+function writeExpiry(writer: ByteWriter, expiry: Expiry): void {
+  if (expiry.kind === "ttl") writer.uint(expiry.ttlMs);
+  else if (expiry.kind === "lease") writer.uint(expiry.lease);
+  if (hasDeadline(expiry)) writer.uint(expiry.deadline);
+}
+
+const NO_CONDITION: Condition = { kind: "none" };
+const NO_EXPIRY: Expiry = { kind: "none" };
+const KEEP_EXPIRY: Expiry = { kind: "keep" };
+
+function readCondition(reader: ByteReader, flags: number): Condition {
+  const kind = knownOf(CONDITIONS, flags & CONDITION_MASK, "condition");
+  switch (kind) {
+    case "none":
+      return NO_CONDITION;
+    case "exists":
+    case "absent":
+      return { kind };
+    case "revision":
+      return { kind, revision: reader.uint() };
+    case "value":
+      return { kind, value: reader.latin1() };
+    default:
+      return unreachable(kind);
+  }
+}
+
+function readExpiry(reader: ByteReader, flags: number): Expiry {
+  const kind = knownOf(EXPIRIES, (flags >> EXPIRY_SHIFT) & EXPIRY_MASK, "expiry");
+  switch (kind) {
+    case "none":
+      return NO_EXPIRY;
+    case "keep":
+      return KEEP_EXPIRY;
+    case "ttl":
+      return (flags & WITH_DEADLINE) === 0
+        ? { kind, ttlMs: reader.uint() }
+        : { kind, ttlMs: reader.uint(), deadline: reader.uint() };
+    case "lease":
+      return { kind, lease: reader.uint() };
+    default:
+      return unreachable(kind);
+  }
+}
+
+function knownOf<Name>(names: readonly (Name | undefined)[], code: number, what: string): Name {
+  const name = names[code];
+  if (name === undefined) throw unsupportedCommand(what, code);
+  return name;
+}

@@ -1,0 +1,458 @@
+/**
+ * Commands that say more than a plain write of one key: with a deadline, a lock or several
+ * operations. From feature level 3 on; below it nobody could read them.
+ *
+ *     0  version 3 (1) | kind (1) | flags (1)
+ *        then what the flags name, in this order:
+ *        1   request id 8
+ *        2   session id length 1, session id, sequence 8, lowest unanswered sequence 8
+ *        4   principal 4
+ *        8   lock: name length 2, name, token 8
+ *        16  request key: length 1, key, source 4, milliseconds to remember the answer 4
+ *        32  nothing: some operation is of feature level 5 (`LEVEL_FLAGS`)
+ *        64  nothing: the same for level 6, or some key is in another database than 0
+ *        128 nothing: the leader has tried this run, which has the effects of scripts
+ *        then the body of its kind (`BODIES`)
+ *
+ * The byte of flags is full, so the flag of level 7 is the highest bit of the kind.
+ *
+ * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
+ * the level rises must send the same body, or its session would take it for another write.
+ */
+
+import { assert } from "../../../../raft/index.ts";
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import { asBuffer, ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import {
+  type CaseOf,
+  CaseTable,
+  type Fields,
+  type Format,
+  fieldsOf,
+  struct,
+  U32,
+  UINT,
+  type Writable,
+} from "../../1-store/bytes/format.ts";
+import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
+import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { SessionStamp } from "./command.ts";
+import { AUTHOR_BYTES, fingerprintOf } from "./command-layout.ts";
+import { COORDINATION, type Coordination } from "./coordination.ts";
+import { KEY, VALUE } from "./field-formats.ts";
+import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
+import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
+import type { Bytes, Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";
+import { LEVEL_FLAGS, levelFlagOf, OPERATION } from "./operation-codec.ts";
+import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
+import {
+  BLOCK_CODE,
+  type EncodedSteps,
+  RUN,
+  TRANSACTION,
+  writeBlock,
+} from "./transaction-codec.ts";
+
+export const WIDE_VERSION = 3;
+/** The feature level from which on the log may contain most of these commands. */
+const WIDE_LEVEL = 3;
+
+/** The feature level from which on clients may compact the history. */
+export const COMPACTION_LEVEL = 4;
+
+const HAS_REQUEST_ID = 1;
+const HAS_SESSION = 2;
+export const HAS_PRINCIPAL = 4;
+const HAS_LOCK = 8;
+const HAS_REQUEST_KEY = 16;
+const IS_TRIED = 128;
+const CODE_BITS = 0x7f;
+const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
+const LEVELS = [
+  ...Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag })),
+  { level: LEVEL_6, flag: IS_TRIED },
+];
+const KNOWN_FLAGS = LEVELS.reduce((flags, { flag }) => flags | flag, FLAGS_OF_FIELDS);
+/** Nested transactions and requests for leases have neither sessions nor locks. */
+const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL;
+
+const HEADER_BYTES = 3;
+const NUMBER_BYTES = 8;
+const COUNT_BYTES = 2;
+
+/**
+ * The Idempotency-Key of a write, with which repetitions are safe without a session; see
+ * answers/keyed-answers.ts.
+ */
+export interface RequestKey {
+  /** 1 to 255 bytes. */
+  readonly name: ByteString;
+  /** Identifies the address of the client; 0 if unknown. */
+  readonly source: number;
+  /** How long the answer is remembered. */
+  readonly keepMs: number;
+}
+
+/** Optional header fields. */
+export interface WideContext {
+  readonly requestId?: number | undefined;
+  readonly session?: SessionStamp | undefined;
+  readonly principal?: number | undefined;
+  readonly lock?: LockGuard<Bytes> | undefined;
+  readonly requestKey?: RequestKey | undefined;
+}
+
+/** The fields of a command apart from its operations. */
+interface Decoded {
+  readonly session: SessionStamp | undefined;
+  /** These sessions have no principal. */
+  readonly principal: "";
+  readonly author: number;
+  readonly lock: LockGuard | undefined;
+  readonly requestKey: RequestKey | undefined;
+  /** Distinguishes different commands with the same sequence number or key; 0 without either. */
+  readonly fingerprint: number;
+  /** The feature level that its flags demand; 0 for none. */
+  readonly level: number;
+  /** Set for the effects of scripts. */
+  isTried?: true;
+}
+
+/** A piece of a long command, whose length and checksum it names (../../5-machine/staging.ts). */
+export interface Part<Text = ByteRange> {
+  readonly length: number;
+  readonly checksum: number;
+  readonly offset: number;
+  readonly bytes: Text;
+}
+
+type Body =
+  | ({ readonly kind: "part" } & Part)
+  | { readonly kind: "operation"; readonly operation: Operation }
+  | { readonly kind: "transaction"; readonly transaction: Transaction }
+  | { readonly kind: "coordination"; readonly request: Coordination }
+  | { readonly kind: "run"; readonly run: Run }
+  | { readonly kind: "nested"; readonly transaction: NestedTransaction }
+  | { readonly kind: "lease"; readonly request: LeaseRequest }
+  | { readonly kind: "settle" }
+  | { readonly kind: "system"; readonly write: SystemWrite }
+  /** Nobody reads what was there before `revision` any more; `compact-before` is from a client. */
+  | { readonly kind: "compact" | "compact-before"; readonly revision: number };
+
+export type WideCommand = Decoded & Body;
+
+const BODIES: {
+  readonly [Kind in Body["kind"]]: {
+    readonly code: number;
+    /** The feature level from which on the log may contain it. */
+    readonly level: number;
+    readonly fields: Fields<Omit<CaseOf<Body, "kind", Kind>, "kind">>;
+  };
+} = {
+  operation: { code: 1, level: WIDE_LEVEL, fields: { operation: OPERATION } },
+  transaction: { code: 2, level: WIDE_LEVEL, fields: { transaction: TRANSACTION } },
+  run: { code: 3, level: WIDE_LEVEL, fields: { run: RUN } },
+  compact: { code: 4, level: WIDE_LEVEL, fields: { revision: UINT } },
+  coordination: { code: 5, level: WIDE_LEVEL, fields: { request: COORDINATION } },
+  settle: { code: 6, level: WIDE_LEVEL, fields: {} },
+  system: { code: 7, level: WIDE_LEVEL, fields: { write: SYSTEM_WRITE } },
+  nested: { code: 8, level: NESTED_LEVEL, fields: { transaction: NESTED_TRANSACTION } },
+  lease: { code: 9, level: QUIET_LEASES_LEVEL, fields: { request: LEASE_REQUEST } },
+  "compact-before": { code: 10, level: COMPACTION_LEVEL, fields: { revision: UINT } },
+  part: {
+    code: 11,
+    level: LEVEL_6,
+    fields: { length: U32, checksum: U32, offset: U32, bytes: VALUE },
+  },
+};
+
+const KINDS = new CaseTable(
+  Object.entries(BODIES).map(([name, { code, level, fields }]) => {
+    const { write, readInto } = fieldsOf<ByteReader, ByteWriter>(fields);
+    return { name, code, level, write, readInto };
+  }),
+);
+
+const LOCK: Format<LockGuard> = struct({ name: KEY, token: UINT });
+
+const FIRST_CAPACITY = 4_096;
+/** The writer below keeps its memory for commands up to this size. */
+const KEPT_CAPACITY = 256 * 1024;
+let scratch = new ByteWriter(FIRST_CAPACITY);
+
+export function encodeOperation(operation: Operation<Bytes>, context: WideContext): Buffer {
+  return encode({ kind: "operation", operation }, context, levelFlagOf(operation));
+}
+
+export function encodeTransaction(transaction: Transaction<Bytes>, context: WideContext): Buffer {
+  return encode({ kind: "transaction", transaction }, context, inTransaction(transaction));
+}
+
+export function encodeNested(
+  transaction: NestedTransaction<Bytes>,
+  { requestId }: Pick<WideContext, "requestId"> = {},
+): Buffer {
+  return encode({ kind: "nested", transaction }, { requestId });
+}
+
+export function encodeLease(
+  request: LeaseRequest,
+  { requestId }: Pick<WideContext, "requestId"> = {},
+): Buffer {
+  return encode({ kind: "lease", request }, { requestId });
+}
+
+export function encodeRun(run: Run<Bytes>, context: WideContext): Buffer {
+  return encode({ kind: "run", run }, context, inSteps(run));
+}
+
+/** Encodes the effects of scripts. With `isTried`, replicas do not try them again. */
+export function encodeEffects(
+  compares: readonly Compare<Bytes>[],
+  steps: EncodedSteps,
+  context: WideContext,
+  isTried: boolean,
+): Buffer {
+  const writer = begin(BODIES.run.code, context, steps.levelFlags | (isTried ? IS_TRIED : 0));
+  writeBlock(writer, compares, steps);
+  return end(writer);
+}
+
+export function encodePart(part: Part<Bytes>): Buffer {
+  return encode({ kind: "part", ...part }, {}, LEVEL_FLAGS[LEVEL_6]);
+}
+
+/** Returns undefined for any other command, without decoding it. */
+export function decodePart(command: Uint8Array): Part | undefined {
+  if (codeOf(command) !== BODIES.part.code) return undefined;
+  const decoded = decodeWideCommand(command);
+  return decoded?.kind === "part" ? decoded : undefined;
+}
+
+/** Whether it is a command of a Redis or an etcd client, which has the budget at level 6. */
+export function isBudgeted(command: Uint8Array): boolean {
+  const code = codeOf(command);
+  return code === BODIES.run.code || code === BODIES.nested.code;
+}
+
+/** Returns the code of the kind; undefined for a command of another version. */
+function codeOf(command: Uint8Array): number | undefined {
+  return command[0] === WIDE_VERSION ? (command[1] ?? 0) & CODE_BITS : undefined;
+}
+
+function flagsOf(kind: number, flags: number): number {
+  return ((kind & ~CODE_BITS) << 8) | flags;
+}
+
+/** Returns the flags for the feature levels of all operations. */
+function inSteps(steps: Run<Bytes>): number {
+  let flags = 0;
+  for (const step of steps) flags |= levelFlagsOf(step);
+  return flags;
+}
+
+export function levelFlagsOf(step: Run<Bytes>[number]): number {
+  if (step.kind === "operation") return levelFlagOf(step.operation);
+  return step.kind === "block" ? inSteps(step.steps) : inTransaction(step.transaction);
+}
+
+function inTransaction({ whenMet, otherwise }: Transaction<Bytes>): number {
+  let flags = 0;
+  for (const operation of whenMet) flags |= levelFlagOf(operation);
+  for (const operation of otherwise) flags |= levelFlagOf(operation);
+  return flags;
+}
+
+export function encodeCoordination(request: Coordination, context: WideContext = {}): Buffer {
+  return encode({ kind: "coordination", request }, context);
+}
+
+/** Encodes the command that settles the outcome of a key. */
+export function encodeSettle(requestKey: RequestKey, context: WideContext = {}): Buffer {
+  return encode({ kind: "settle" }, { ...context, requestKey });
+}
+
+export function encodeSystemWrite(write: SystemWrite, context: WideContext = {}): Buffer {
+  return encode({ kind: "system", write }, context);
+}
+
+export function encodeCompaction(revision: number): Buffer {
+  return encode({ kind: "compact", revision }, {});
+}
+
+/** Encodes the request of a client to remove the history before a revision. */
+export function encodeCompactBefore(
+  revision: number,
+  { requestId }: Pick<WideContext, "requestId"> = {},
+): Buffer {
+  return encode({ kind: "compact-before", revision }, { requestId });
+}
+
+function encode(body: Writable<Body>, context: WideContext, levelFlags = 0): Buffer {
+  const { code, write } = KINDS.named(body.kind);
+  const writer = begin(code, context, levelFlags);
+  write(writer, body);
+  return end(writer);
+}
+
+/** Returns the writer with the header of a command. */
+function begin(
+  code: number,
+  { requestId, session, principal, lock, requestKey }: WideContext,
+  levelFlags: number,
+): ByteWriter {
+  const writer = scratch;
+  assert(writer.length === 0, "one command is encoded at a time");
+  writer.isOfLevel6 = false;
+  writer.u8(WIDE_VERSION);
+  writer.u8(code | (levelFlags >> 8));
+  writer.u8(
+    (levelFlags & 0xff) |
+      (requestId === undefined ? 0 : HAS_REQUEST_ID) |
+      (session === undefined ? 0 : HAS_SESSION) |
+      (principal === undefined ? 0 : HAS_PRINCIPAL) |
+      (lock === undefined ? 0 : HAS_LOCK) |
+      (requestKey === undefined ? 0 : HAS_REQUEST_KEY),
+  );
+  if (requestId !== undefined) writer.uint(requestId);
+  if (session !== undefined) {
+    writer.u8(session.id.length);
+    writer.bytes(session.id);
+    writer.uint(session.sequence);
+    writer.uint(session.lowestUnanswered);
+  }
+  if (principal !== undefined) writer.u32(principal);
+  if (lock !== undefined) LOCK.write(writer, lock);
+  if (requestKey !== undefined) {
+    writer.u8(requestKey.name.length);
+    writer.bytes(requestKey.name);
+    writer.u32(requestKey.source);
+    writer.u32(requestKey.keepMs);
+  }
+  return writer;
+}
+
+function end(writer: ByteWriter): Buffer {
+  const { length } = writer;
+  const command = writer.take(length);
+  if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];
+  if (length > KEPT_CAPACITY) scratch = new ByteWriter(FIRST_CAPACITY);
+  return command;
+}
+
+/**
+ * Returns undefined for malformed bytes, the same on every replica. If only a newer build can have
+ * written them, an error stops the node.
+ */
+export function decodeWideCommand(data: Uint8Array): WideCommand | undefined {
+  try {
+    return decode(asBuffer(data));
+  } catch (error) {
+    if (error instanceof SnapshotFormatError) return undefined;
+    throw error;
+  }
+}
+
+function decode(command: Buffer): WideCommand | undefined {
+  const reader = new ByteReader();
+  reader.reset(command, 0, command.length);
+  reader.u8();
+  const kindByte = reader.u8();
+  const code = kindByte & CODE_BITS;
+  const flags = flagsOf(kindByte, reader.u8());
+  if ((flags & ~KNOWN_FLAGS) !== 0) throw unsupportedCommand("flags", flags);
+  if ((flags & HAS_REQUEST_ID) !== 0) reader.uint();
+  const session = (flags & HAS_SESSION) === 0 ? undefined : readSession(reader);
+  const author = (flags & HAS_PRINCIPAL) === 0 ? 0 : reader.u32();
+  const lock = (flags & HAS_LOCK) === 0 ? undefined : LOCK.read(reader);
+  const requestKey = (flags & HAS_REQUEST_KEY) === 0 ? undefined : readRequestKey(reader);
+  const found = KINDS.byCode[code];
+  if (found === undefined) throw unsupportedCommand("kind", kindByte);
+  const kind = found.name;
+  if ((kind === "nested" || kind === "lease") && (flags & ~FLAGS_OF_NESTED) !== 0) return undefined;
+  const isRepeatable = session !== undefined || requestKey !== undefined;
+  const fingerprint = isRepeatable
+    ? fingerprintOf(command.subarray(command.length - reader.remaining), WIDE_VERSION * 256 + code)
+    : 0;
+  const decoded: Decoded & { readonly kind: string } = {
+    kind,
+    session,
+    principal: "",
+    author,
+    lock,
+    requestKey,
+    fingerprint,
+    level: levelOfFlags(flags),
+  };
+  reader.isOfLevel6 = decoded.level >= LEVEL_6;
+  if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
+  found.readInto(reader, decoded);
+  reader.finish();
+  return decoded as WideCommand;
+}
+
+/** Whether every member can read such a command at this feature level. */
+export function isKnownWide(kind: number, flagByte: number, featureLevel: number): boolean {
+  const flags = flagsOf(kind, flagByte);
+  const level = KINDS.byCode[kind & CODE_BITS]?.level ?? Number.POSITIVE_INFINITY;
+  return featureLevel >= Math.max(level, levelOfFlags(flags)) && (flags & ~KNOWN_FLAGS) === 0;
+}
+
+function levelOfFlags(flags: number): number {
+  let highest = 0;
+  for (const { level, flag } of LEVELS)
+    if ((flags & flag) !== 0) highest = Math.max(highest, level);
+  return highest;
+}
+
+/** Returns the request id of a command, by which tests find their commands. */
+export function requestIdOf(command: Uint8Array): number | undefined {
+  const reader = new ByteReader();
+  reader.reset(asBuffer(command), HEADER_BYTES, command.length);
+  return ((command[2] ?? 0) & HAS_REQUEST_ID) === 0 ? undefined : reader.uint();
+}
+
+export function isSystemWrite(command: Uint8Array): boolean {
+  return codeOf(command) === BODIES.system.code;
+}
+
+/** Whether it is a transaction with operations of the levels that have streams. */
+export function mayChangeStreamInSteps(command: Uint8Array): boolean {
+  if (codeOf(command) !== BODIES.transaction.code) return false;
+  return ((command[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
+}
+
+/** Whether it is a run whose first step is a block. Runs have no session and no lock. */
+export function beginsWithBlock(command: Uint8Array): boolean {
+  if (codeOf(command) !== BODIES.run.code) return false;
+  const flags = command[2] ?? 0;
+  const idBytes = (flags & HAS_REQUEST_ID) === 0 ? 0 : NUMBER_BYTES;
+  const authorBytes = (flags & HAS_PRINCIPAL) === 0 ? 0 : AUTHOR_BYTES;
+  return command[HEADER_BYTES + idBytes + authorBytes + COUNT_BYTES] === BLOCK_CODE;
+}
+
+/** Returns where the number of the author belongs in a command without one. */
+export function authorAt(command: Uint8Array): number {
+  const flags = command[2] ?? 0;
+  assert((flags & HAS_PRINCIPAL) === 0, "a command has one author");
+  const sessionAt = HEADER_BYTES + ((flags & HAS_REQUEST_ID) === 0 ? 0 : NUMBER_BYTES);
+  if ((flags & HAS_SESSION) === 0) return sessionAt;
+  return sessionAt + 1 + (command[sessionAt] ?? 0) + 2 * NUMBER_BYTES;
+}
+
+function readSession(reader: ByteReader): SessionStamp {
+  const id = reader.bytes(reader.u8());
+  const sequence = reader.uint();
+  const lowestUnanswered = reader.uint();
+  if (sequence >= 1 && lowestUnanswered >= 1) return { id, sequence, lowestUnanswered };
+  throw new SnapshotFormatError("sequences count from 1");
+}
+
+function readRequestKey(reader: ByteReader): RequestKey {
+  const name = reader.bytes(reader.u8());
+  const source = reader.u32();
+  const keepMs = reader.u32();
+  if (name.length > 0 && keepMs > 0) return { name, source, keepMs };
+  throw new SnapshotFormatError("a request has a key, and is remembered");
+}

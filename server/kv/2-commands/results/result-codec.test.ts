@@ -1,0 +1,52 @@
+/**
+ * The bytes and the numbers of results, and how damaged ones are refused. Snapshots and older nodes
+ * have them, so no digest here may ever change.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import {
+  fromNumbers,
+  toNumbers,
+  withoutRecords,
+} from "../../3-execution/sessions/remembered-result.ts";
+import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
+import type { KvResult } from "./result.ts";
+import { readResult, writeResult } from "./result-codec.ts";
+import { sampleResult, sampleStepResult } from "./testing/sample-results.ts";
+
+const writer = new ByteWriter(1_024);
+
+function encode(result: KvResult): Buffer {
+  writeResult(writer, result);
+  return writer.take(writer.length);
+}
+
+function decode(bytes: Buffer): KvResult {
+  const reader = new ByteReader();
+  reader.reset(bytes, 0, bytes.length);
+  const result = readResult(reader);
+  reader.finish();
+  return result;
+}
+
+test("results keep their bytes, and come back with every field (seed 1)", () => {
+  const samples = new Samples(1);
+  const results = Array.from({ length: 1_000 }, () => sampleResult(samples));
+  const encoded = results.map(encode);
+  assert.deepEqual(encoded.map(decode), results);
+  const damaged = encoded.flatMap((bytes) => samples.damaged(bytes));
+  const outcomes = damaged.map((bytes) => outcomeOf(() => decode(bytes)));
+  assert.deepEqual(
+    { bytes: digestOf(encoded), damaged: digestOf(outcomes) },
+    { bytes: "257f8010eb1fc4fc", damaged: "8170be8030800a37" },
+  );
+});
+
+test("the results that sessions remember keep their numbers (seed 2)", () => {
+  const samples = new Samples(2);
+  const results = Array.from({ length: 1_000 }, () => sampleStepResult(samples));
+  const numbers = results.map(toNumbers);
+  assert.deepEqual(numbers.map(fromNumbers), results.map(withoutRecords));
+  assert.equal(digestOf([JSON.stringify(numbers)]), "1f250d54f20ac9ef");
+});

@@ -1,0 +1,230 @@
+/**
+ * The format of a result: as bytes in the answers to forwarded writes, and as numbers in sessions,
+ * and so in snapshots and in the hash of the state.
+ */
+import { assert } from "../../../../raft/index.ts";
+import {
+  type CaseOf,
+  choice,
+  FLAG,
+  INT,
+  list,
+  optional,
+  type PortableFormat,
+  type Reader,
+  STRING,
+  struct,
+  UINT,
+  union,
+  type Writer,
+} from "../../1-store/bytes/format.ts";
+import { DESCRIPTION, ELEMENTS } from "./element-result.ts";
+import { NESTED_DONE } from "./nested-result.ts";
+import type {
+  AnsweredRecord,
+  BlockDone,
+  KeyedAnswer,
+  KvResult,
+  OperationResult,
+  Refused,
+  RequestFate,
+  StepResult,
+  TransactionDone,
+} from "./result.ts";
+import { ITEMS, RECORD } from "./result-items.ts";
+
+/** `none`: the result does not have this field. */
+const RECORDS = ["none", "absent", "present", "omitted"] as const;
+/** With an additional value for the deletion of a range: whether it still has keys. */
+const DELETIONS = [...RECORDS, "whole", "more"] as const;
+
+const ANSWERED_RECORD: PortableFormat<AnsweredRecord> = {
+  write(writer, record) {
+    const isPresent = typeof record === "object";
+    writer.u8(RECORDS.indexOf(isPresent ? "present" : (record ?? "absent")));
+    if (isPresent) RECORD.write(writer, record);
+  },
+  read: (reader) => readAnswered(reader, reader.choice(RECORDS)),
+};
+
+function readAnswered(reader: Reader, what: (typeof RECORDS)[number]): AnsweredRecord {
+  if (what === "present") return RECORD.read(reader);
+  return what === "omitted" ? what : undefined;
+}
+
+function writePrevious(writer: Writer, result: { readonly previous?: AnsweredRecord }): void {
+  if ("previous" in result) ANSWERED_RECORD.write(writer, result.previous);
+  else writer.u8(RECORDS.indexOf("none"));
+}
+
+const PUT: PortableFormat<CaseOf<OperationResult, "kind", "put">> = {
+  write(writer, result) {
+    writer.uint(result.revision);
+    writer.uint(result.createRevision);
+    writer.uint(result.version);
+    writePrevious(writer, result);
+  },
+  read(reader) {
+    const revision = reader.uint();
+    const createRevision = reader.uint();
+    const version = reader.uint();
+    const what = reader.choice(RECORDS);
+    if (what === "none") return { kind: "put", revision, createRevision, version };
+    return { kind: "put", revision, createRevision, version, previous: readAnswered(reader, what) };
+  },
+};
+
+const DELETED: PortableFormat<CaseOf<OperationResult, "kind", "deleted">> = {
+  write(writer, result) {
+    writer.uint(result.deleted);
+    writer.uint(result.revision);
+    if (result.isMore === undefined) writePrevious(writer, result);
+    else writer.u8(DELETIONS.indexOf(result.isMore ? "more" : "whole"));
+  },
+  read(reader) {
+    const kind = "deleted";
+    const deleted = reader.uint();
+    const revision = reader.uint();
+    const what = reader.choice(DELETIONS);
+    if (what === "none") return { kind, deleted, revision };
+    if (what === "whole" || what === "more") {
+      return { kind, deleted, revision, isMore: what === "more" };
+    }
+    return { kind, deleted, revision, previous: readAnswered(reader, what) };
+  },
+};
+
+const REASON = choice(
+  "not-a-number",
+  "overflow",
+  "too-large",
+  "too-many-keys",
+  "lock-lost",
+  "no-such-lease",
+  "compacted",
+  "lease-full",
+  "no-room",
+  "no-such-key",
+  "no-token",
+  "over-quota",
+  "future-revision",
+  "lease-exists",
+  "wrong-type",
+  "out-of-range",
+  "no-such-group",
+  "over-budget",
+);
+const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
+
+const REFUSED: PortableFormat<Refused> = {
+  write(writer, { reason, at, excess }) {
+    REASON.write(writer, reason);
+    writer.uint(at);
+    if (excess === undefined) return;
+    LIMIT.write(writer, excess.limit);
+    writer.uint(excess.most);
+  },
+  read(reader) {
+    const refused = { kind: "refused", reason: REASON.read(reader), at: reader.uint() } as const;
+    if (refused.reason !== "over-budget") return refused;
+    return { ...refused, excess: { limit: LIMIT.read(reader), most: reader.uint() } };
+  },
+};
+
+const OF_OPERATIONS = {
+  put: [0, PUT],
+  deleted: [1, DELETED],
+  "condition-failed": [2, { revision: UINT, currentRevision: UINT, current: ANSWERED_RECORD }],
+  record: [9, { record: ANSWERED_RECORD }],
+  range: [10, { isMore: FLAG, items: ITEMS }],
+  refused: [12, REFUSED],
+  number: [20, { value: UINT }],
+  elements: [22, ELEMENTS],
+  changed: [23, { length: UINT, created: UINT, changed: UINT }],
+  described: [24, { record: optional(DESCRIPTION) }],
+} as const;
+
+const OPERATION_RESULT: PortableFormat<OperationResult> = union("kind", OF_OPERATIONS);
+
+/** Replaces the number of results if they are omitted. */
+const OMITTED = 0xffff_ffff;
+
+const OPERATION_RESULTS: PortableFormat<TransactionDone["results"]> = {
+  write(writer, results) {
+    writer.uint(results === "omitted" ? OMITTED : results.length);
+    if (results === "omitted") return;
+    for (const result of results) OPERATION_RESULT.write(writer, result);
+  },
+  read(reader) {
+    const count = reader.uint();
+    if (count === OMITTED) return "omitted";
+    const results: OperationResult[] = [];
+    while (results.length < count) results.push(OPERATION_RESULT.read(reader));
+    return results;
+  },
+};
+
+const OF_STEPS = {
+  ...OF_OPERATIONS,
+  transaction: [11, { succeeded: FLAG, revision: UINT, results: OPERATION_RESULTS }],
+} as const;
+
+const STEP_RESULT: PortableFormat<StepResult> = union("kind", OF_STEPS);
+
+const BLOCK: PortableFormat<Omit<BlockDone, "kind">> = struct({
+  succeeded: FLAG,
+  results: list(UINT, STEP_RESULT),
+});
+
+/** A flag says whether it is a block. */
+const STEP_OR_BLOCK: PortableFormat<StepResult | BlockDone> = {
+  write(writer, result) {
+    FLAG.write(writer, result.kind === "block");
+    if (result.kind === "block") BLOCK.write(writer, result);
+    else STEP_RESULT.write(writer, result);
+  },
+  read: (reader) =>
+    FLAG.read(reader) ? { kind: "block", ...BLOCK.read(reader) } : STEP_RESULT.read(reader),
+};
+
+const KEYED_ANSWER: PortableFormat<KeyedAnswer> = {
+  write: (writer, answer) => writeResult(writer, answer),
+  read(reader) {
+    const answer = readResult(reader);
+    assert(!isFate(answer), "what is remembered by key is the answer to a write");
+    return answer;
+  },
+};
+
+const LOCK_STATE = choice("held", "waiting", "taken");
+
+const RESULT: PortableFormat<KvResult> = union("kind", {
+  ...OF_STEPS,
+  "session-opened": [3, { id: STRING, ttlMs: UINT }],
+  "session-closed": [4, {}],
+  "session-expired": [5, {}],
+  "session-conflict": [6, {}],
+  "sessions-full": [7, {}],
+  malformed: [8, {}],
+  lease: [13, { lease: INT, ttlMs: UINT }],
+  lock: [14, { state: LOCK_STATE, token: UINT, revision: UINT, expiresAt: UINT }],
+  run: [15, { results: list(UINT, STEP_OR_BLOCK) }],
+  keyed: [16, { leftMs: UINT, keys: list(UINT, STRING), answer: KEYED_ANSWER }],
+  "request-settled": [17, { leftMs: UINT }],
+  "request-conflict": [18, {}],
+  "requests-full": [19, {}],
+  nested: [21, NESTED_DONE],
+  deferred: [25, { isLong: FLAG }],
+});
+
+export const writeResult = RESULT.write;
+export const readResult = RESULT.read;
+
+/** Distinguishes the outcome of an earlier write from the result of a command. */
+export function isFate(result: KvResult): result is RequestFate {
+  return result.kind === "keyed" || result.kind === "request-settled";
+}
+
+export function isWriteResult(result: KvResult): result is StepResult {
+  return Object.hasOwn(OF_STEPS, result.kind);
+}

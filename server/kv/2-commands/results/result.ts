@@ -1,0 +1,233 @@
+/** The results of commands, the same on every replica. */
+import type { Int64 } from "../../../../storage/index.ts";
+import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
+import type { KeyedRecord } from "../../1-store/records/record-store.ts";
+import type { Element } from "../../3-execution/collections/element.ts";
+import type { NestedDone } from "./nested-result.ts";
+
+/**
+ * A record in an answer; undefined if the key did not exist. Sessions remember no records, so the
+ * answer to a repetition may lack one.
+ */
+export type AnsweredRecord = KvRecord | "omitted" | undefined;
+
+/** The result of one operation. */
+export type OperationResult =
+  | {
+      readonly kind: "put";
+      readonly revision: number;
+      readonly createRevision: number;
+      readonly version: number;
+      /** The previous record, if the command asked for it. */
+      readonly previous?: AnsweredRecord;
+    }
+  | {
+      readonly kind: "deleted";
+      /** The number of deleted keys. */
+      readonly deleted: number;
+      readonly revision: number;
+      readonly previous?: AnsweredRecord;
+      /** For a range: whether it still has keys. */
+      readonly isMore?: boolean;
+    }
+  | ConditionFailed
+  /** The record after a read or a change. */
+  | { readonly kind: "record"; readonly record: AnsweredRecord }
+  /** A number about a value, such as the previous bit. */
+  | { readonly kind: "number"; readonly value: number }
+  | {
+      readonly kind: "range";
+      readonly items: readonly KeyedRecord[];
+      readonly isMore: boolean;
+    }
+  | ElementsResult
+  | ChangedResult
+  /** A key without its value or its elements. */
+  | { readonly kind: "described"; readonly record: KvRecord | undefined }
+  | Refused;
+
+/** What was read of a collection, or removed from it. */
+export interface ElementsResult {
+  readonly kind: "elements";
+  /** The number of elements that the collection has now. */
+  readonly length: number;
+  /** How many elements this is about. There may be more than `items`. */
+  readonly count: number;
+  /** Undefined for a name without an element. */
+  readonly items: readonly (Element | undefined)[];
+  /** The limits of one command did not allow more. */
+  readonly isMore: boolean;
+}
+
+/** What was written to a collection. */
+export interface ChangedResult {
+  readonly kind: "changed";
+  readonly length: number;
+  readonly created: number;
+  /** The number of existing elements that are different now. */
+  readonly changed: number;
+}
+
+export type KvResult =
+  | OperationResult
+  | TransactionDone
+  | NestedDone
+  | RunDone
+  /** A session was opened. The id contains its creation in cluster time. */
+  | { readonly kind: "session-opened"; readonly id: string; readonly ttlMs: number }
+  | { readonly kind: "session-closed" }
+  /** A lease was created or renewed. */
+  | { readonly kind: "lease"; readonly lease: Int64; readonly ttlMs: number }
+  | LockResult
+  | RequestFate
+  | Unexecuted
+  | Deferred
+  /** The command is malformed; nothing changed. */
+  | { readonly kind: "malformed" };
+
+/** Nothing changed, and the leader proposes the command again. No client gets this result. */
+export interface Deferred {
+  readonly kind: "deferred";
+  /** Whether the command needs a long entry, or only one with more room. */
+  readonly isLong: boolean;
+}
+
+export interface TransactionDone {
+  readonly kind: "transaction";
+  /** Whether all conditions held. */
+  readonly succeeded: boolean;
+  /** The revision of the store after it. */
+  readonly revision: number;
+  /** In the order of the operations; omitted if they are no longer remembered. */
+  readonly results: readonly OperationResult[] | "omitted";
+}
+
+export type StepResult = OperationResult | TransactionDone;
+
+export interface BlockDone {
+  readonly kind: "block";
+  /** Whether all conditions held; there are no results otherwise. */
+  readonly succeeded: boolean;
+  readonly results: readonly StepResult[];
+}
+
+export interface RunDone {
+  readonly kind: "run";
+  /**
+   * Fewer results than steps if execution stopped before a step that would have exceeded a limit.
+   */
+  readonly results: readonly (StepResult | BlockDone)[];
+}
+
+/**
+ * An operation that cannot be executed. Nothing changed, and a transaction is refused as a whole.
+ *
+ * - `not-a-number`, `overflow`: the value is not a 64-bit integer, or the result would not be one.
+ * - `too-large`: a value, or the whole command, would write too much.
+ * - `too-many-keys`: its ranges have more keys than one command may read.
+ * - `lock-lost`: the lock in `If-Lock` is not held under that token.
+ * - `no-such-lease`: the lease is unknown, expired or revoked.
+ * - `lease-exists`: another lease has this id.
+ * - `compacted`: a condition refers to a revision that is no longer kept.
+ * - `lease-full`: the lease has the maximum number of keys.
+ * - `no-room`: the maximum number of leases, locks or waiting clients is reached.
+ * - `no-such-key`: there is nothing to copy, or to keep.
+ * - `over-quota`: a quota would be exceeded.
+ * - `future-revision`: a range is read at a revision that does not exist yet.
+ * - `wrong-type`: the key has a collection of another kind, or a value where one is needed, or the
+ *   other way around.
+ * - `out-of-range`: the list has no item with this rank.
+ * - `no-such-group`: the stream has no group with this name.
+ * - `no-token`: the author has no token any more, or needs one now.
+ */
+export interface Refused {
+  readonly kind: "refused";
+  readonly reason:
+    | "not-a-number"
+    | "overflow"
+    | "too-large"
+    | "too-many-keys"
+    | "lock-lost"
+    | "no-such-lease"
+    | "compacted"
+    | "lease-full"
+    | "no-room"
+    | "no-such-key"
+    | "no-token"
+    | "over-quota"
+    | "over-budget"
+    | "future-revision"
+    | "lease-exists"
+    | "no-such-group"
+    | "out-of-range"
+    | "wrong-type";
+  /** The position of the operation or condition, from 0. */
+  readonly at: number;
+  /** For `over-budget`: the limit that the command exceeds. */
+  readonly excess?: Excess | undefined;
+}
+
+/** The limit that a command exceeds (budget/budget.ts). */
+export interface Excess {
+  /** Only a leader refuses for `memory`, before the log has the command. */
+  readonly limit: "elements" | "bytes" | "examined" | "reply" | "memory";
+  readonly most: number;
+  /** Unknown for a command that was stopped when it passed the limit. */
+  readonly amount?: number | undefined;
+}
+
+/** The result of a request for a lock. */
+export interface LockResult {
+  readonly kind: "lock";
+  /** `taken`: another owner has it, and this one does not wait. */
+  readonly state: "held" | "waiting" | "taken";
+  /** The token of the holder, or the place of a waiting client. */
+  readonly token: number;
+  /** The revision of its last renewal. */
+  readonly revision: number;
+  /** In cluster time. */
+  readonly expiresAt: number;
+}
+
+/** A condition did not hold; nothing changed. */
+export interface ConditionFailed {
+  readonly kind: "condition-failed";
+  readonly revision: number;
+  /** The revision of the record that did not meet it; 0 if the key did not exist. */
+  readonly currentRevision: number;
+  /** That record. Omitted from the answer to a repetition if the key has a newer record. */
+  readonly current: AnsweredRecord;
+}
+
+/** The answer to an executed command. */
+export type KeyedAnswer = Exclude<KvResult, RequestFate>;
+
+/** What is remembered of a write with an Idempotency-Key. */
+export type RequestFate =
+  | {
+      readonly kind: "keyed";
+      /** The answer to the write. */
+      readonly answer: KeyedAnswer;
+      /** The keys that its results are shown with (shown-keys.ts). */
+      readonly keys: readonly ByteString[];
+      /** How long it is still remembered, in cluster time. */
+      readonly leftMs: number;
+    }
+  /** The write was not executed, and will not be while this is remembered. */
+  | { readonly kind: "request-settled"; readonly leftMs: number };
+
+/** Reasons why a command was not executed. */
+export type Unexecuted =
+  /** Its session is unknown or expired (410). */
+  | { readonly kind: "session-expired" }
+  /**
+   * The sequence number was used for another command, or its answer was forgotten, or it is too far
+   * ahead of the lowest unanswered one (409).
+   */
+  | { readonly kind: "session-conflict" }
+  /** There is no room for another session, or for another answer of this one (429). */
+  | { readonly kind: "sessions-full" }
+  /** The idempotency key was used for another write (409). */
+  | { readonly kind: "request-conflict" }
+  /** The source has no room for another idempotency key (429). */
+  | { readonly kind: "requests-full" };

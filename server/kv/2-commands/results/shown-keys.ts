@@ -1,0 +1,27 @@
+/**
+ * Results are sent and remembered without keys, because the command has them. This file finds the
+ * keys to show in an answer.
+ */
+
+import { textOf } from "../../1-store/bytes/byte-range.ts";
+import { nameOf } from "../../1-store/records/database.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { Operation } from "../command/operation.ts";
+import type { WideCommand } from "../command/wide-command.ts";
+import type { KeyedAnswer } from "./result.ts";
+
+/** Returns an empty key if the answer to an operation of a transaction has none. */
+export function shownKey(operation: Operation): ByteString {
+  const { kind } = operation;
+  return kind === "get" || kind === "add" || kind === "append" ? nameOf(textOf(operation.key)) : "";
+}
+
+/** Returns one key for each result of the answer. */
+export function shownKeysOf(command: WideCommand, answer: KeyedAnswer): readonly ByteString[] {
+  if (command.kind === "operation") {
+    return "key" in command.operation ? [nameOf(textOf(command.operation.key))] : [];
+  }
+  if (command.kind !== "transaction" || answer.kind !== "transaction") return [];
+  const { whenMet, otherwise } = command.transaction;
+  return (answer.succeeded ? whenMet : otherwise).map(shownKey);
+}

@@ -1,0 +1,95 @@
+/** What the stores for values and for collections do together. */
+
+import { addLanes } from "../../1-store/hashes/hash-sum.ts";
+import type { HeldView, RecordStore, RecordView } from "../../1-store/records/record-store.ts";
+import type { HeldRecords } from "../../5-machine/snapshot/capture-state.ts";
+import { NO_RECORDS } from "../../5-machine/snapshot/state-capture.ts";
+import type { KeyStores } from "./collections.ts";
+
+/** The history that all of them keep. */
+export type History = Pick<
+  RecordStore,
+  "compactedRevision" | "historyBytes" | "revision" | "revisionBefore"
+>;
+
+export function historyOf({ records, collections: { heads } }: KeyStores): History {
+  const { revision, compactedRevision } = records;
+  const historyBytes = records.historyBytes + heads.historyBytes;
+  return {
+    revision,
+    compactedRevision,
+    historyBytes,
+    // Each store keeps its share.
+    revisionBefore: (bytes) => {
+      const part = bytes / Math.max(1, historyBytes);
+      const ofHeads =
+        heads.historyBytes === 0 ? 0 : heads.revisionBefore(heads.historyBytes * part);
+      return Math.max(records.revisionBefore(records.historyBytes * part), ofHeads);
+    },
+  };
+}
+
+/**
+ * Returns a number that rises and falls with the size of the old versions. History also has the
+ * newest versions, so what they add to the records is subtracted.
+ */
+export function oldBytesOf({ records, collections }: KeyStores): number {
+  const of = (store: RecordStore): number =>
+    store.oldBytes ?? store.historyBytes - store.recordBytes;
+  return of(records) + of(collections.heads) + of(collections.elements);
+}
+
+/** Makes older revisions unreadable. */
+export function compactAll({ records, collections }: KeyStores, revision: number): void {
+  records.compact(revision);
+  collections.compact(revision);
+}
+
+/** The values, the heads of collections and their elements, at one moment. */
+export type Views<View = RecordView> = Readonly<Record<"elements" | "heads" | "records", View>>;
+
+export function viewsOf({ records, collections: { heads, elements } }: KeyStores): Views {
+  return { records, heads, elements };
+}
+
+/** Holds the records at `revision`, with the changes since then, and the present elements. */
+export function holdAll(
+  { records, collections }: KeyStores,
+  revision = records.revision,
+): Omit<HeldRecords, "recordCount"> {
+  const { heads, elements } = collections;
+  return {
+    records: records.hold(revision),
+    heads: heads.hold(revision),
+    elements: elements.hold(elements.revision),
+    elementCount: elements.size,
+  };
+}
+
+export function releaseAll({ records, heads, elements }: Views<HeldView>): void {
+  for (const view of [records, heads, elements]) view.release();
+}
+
+/**
+ * Writes data that is only in memory to the engine. Returns what a capture has of records that stay
+ * there, or undefined without an engine.
+ */
+export function keepAll(
+  { records, collections }: KeyStores,
+  hasCollections: boolean,
+): Omit<HeldRecords, "recordCount"> | undefined {
+  const lanes = records.noteNumbers?.();
+  if (lanes === undefined) return undefined;
+  const { heads, elements } = collections;
+  const others = hasCollections ? [heads.noteNumbers?.(), elements.noteNumbers?.()] : [];
+  const elsewhere = others.reduce(addLanes, lanes);
+  const nothing = { records: NO_RECORDS, heads: NO_RECORDS, elements: NO_RECORDS };
+  return { ...nothing, elementCount: 0, elsewhere };
+}
+
+/** Other stores replace these. Held revisions can be read until they are released. */
+export function closeAll({ records, collections }: KeyStores): void {
+  records.close();
+  collections.heads.close();
+  collections.elements.close();
+}

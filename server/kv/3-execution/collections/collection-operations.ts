@@ -1,0 +1,338 @@
+/**
+ * Executes the operations on collections (command/collection-operation.ts). What changes an element
+ * also changes the head, so that conditions, watches and history see one change of the key.
+ *
+ * - An operation that cannot be executed changes nothing and returns the reason.
+ * - A collection without elements does not exist.
+ */
+
+import { type ByteRange, pooledRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import type { StoredRecord } from "../../1-store/records/record-store.ts";
+import type {
+  AddToElementOperation,
+  ElementOf,
+  ElementsOperation,
+  Permission,
+  RankOperation,
+  SetElementsOperation,
+  TakeOperation,
+} from "../../2-commands/command/collection-operation.ts";
+import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
+import { type Budget, ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
+import type { Moment } from "../transaction/moment.ts";
+import { keptElement, keptValue } from "../transaction/result-room.ts";
+import type { Collections, KeyStores } from "./collections.ts";
+import { describe } from "./described.ts";
+import { type Element, keysOfElement, scoreOf, valueOfElement } from "./element.ts";
+import { isLongName, keyByName, keyByScore } from "./element-key.ts";
+import { type ChangingHead, type Head, newHead } from "./head.ts";
+import {
+  countPicked,
+  effortOf,
+  isDropped,
+  isOnceEach,
+  rankOf,
+  recordsPerElement,
+  visitPicked,
+  weightOf,
+} from "./picked.ts";
+import { sumOf } from "./sum.ts";
+
+const NO_TEXT = rangeOf("");
+const ALWAYS: Permission = { when: "always", than: "any" };
+const TOO_LARGE: Refused = { kind: "refused", reason: "too-large", at: 0 };
+const TOO_MANY: Refused = { kind: "refused", reason: "too-many-keys", at: 0 };
+
+export class CollectionOperations {
+  readonly #keys: KeyStores;
+  readonly #collections: Collections;
+  readonly #budget: Budget;
+
+  constructor(keys: KeyStores, budget: Budget) {
+    this.#keys = keys;
+    this.#collections = keys.collections;
+    this.#budget = budget;
+  }
+
+  // ---- Reads -----------------------------------------------------------------------------------
+
+  describe(key: ByteRange): OperationResult {
+    const head = this.#collections.find(key);
+    const record = this.#keys.records.find(key) ?? head;
+    const described = record === undefined ? undefined : describe(record, head);
+    return { kind: "described", record: described };
+  }
+
+  read(operation: ElementsOperation<ByteRange>, head: Head | undefined): OperationResult {
+    const { pick, shows } = operation;
+    this.#budget.compared -= effortOf(operation, head, this.#budget.limits);
+    const length = head?.length ?? 0;
+    const { elements } = this.#collections;
+    const items: (Element | undefined)[] = [];
+    if (head === undefined) {
+      const absent = pick.by === "name" && shows !== "count" ? pick.names.length : 0;
+      while (items.length < absent && this.#takeAnswerBytes(undefined)) items.push(undefined);
+      return { kind: "elements", length, count: 0, items, isMore: items.length < absent };
+    }
+    const wanted =
+      shows === "count" || pick.by === "random" ? countPicked(elements, head, pick) : 0;
+    if (shows === "count") {
+      return { kind: "elements", length, count: wanted, items, isMore: false };
+    }
+    let isMore = false;
+    // The meter does not count the element at which a full answer ends, so it must cost nothing.
+    const copied = this.#budget.answerBytes > 0 ? shows : "nothing";
+    visitPicked(elements, head, pick, this.#budget.limits, copied, (element) => {
+      isMore = !this.#takeAnswerBytes(element);
+      if (!isMore) items.push(element && keptElement(shownOf(head, element)));
+      return !isMore;
+    });
+    isMore ||= items.length < wanted;
+    return { kind: "elements", length, count: countOf(items), items, isMore };
+  }
+
+  rank(operation: RankOperation<ByteRange>, head: Head | undefined): OperationResult {
+    const { name, reverse } = operation;
+    this.#budget.compared -= effortOf(operation, head, this.#budget.limits);
+    const { elements } = this.#collections;
+    const record = head === undefined ? undefined : elements.find(keyByName(head.id, name));
+    const length = head?.length ?? 0;
+    if (head === undefined || record === undefined) {
+      return { kind: "elements", length, count: 0, items: [], isMore: false };
+    }
+    const score = head.kind === "sorted-set" ? scoreOf(record) : 0;
+    const keys = keysOfElement(head, name, score);
+    const count = rankOf(elements, head, keys.at(-1) ?? NO_TEXT, reverse);
+    const items = [{ name: textOf(name), value: "", score }];
+    return { kind: "elements", length, count, items, isMore: false };
+  }
+
+  // ---- Writes ----------------------------------------------------------------------------------
+
+  set(
+    operation: SetElementsOperation<ByteRange>,
+    found: ChangingHead,
+    revision: number,
+    moment: Moment,
+  ): OperationResult {
+    const { key } = operation;
+    const isNew = operation.replaces === true;
+    if (isNew) this.#clear(key, revision, moment);
+    const head = isNew ? newHead(operation.of, revision) : found;
+    const before = head.length;
+    let changed = 0;
+    for (const element of operation.elements) {
+      const length = head.length;
+      if (this.#put(head, element, operation) && head.length === length) changed += 1;
+    }
+    this.#budget.elements -= operation.elements.length * recordsPerElement(head.kind);
+    const created = head.length - before;
+    if (created + changed > 0) this.#save(key, head, revision, moment);
+    return { kind: "changed", length: head.length, created, changed };
+  }
+
+  add(
+    operation: AddToElementOperation<ByteRange>,
+    head: ChangingHead,
+    revision: number,
+    moment: Moment,
+  ): OperationResult {
+    const { key, name } = operation;
+    const current = head.length === 0 ? undefined : this.#recordOf(head, name);
+    const sum = sumOf(operation, current);
+    if (typeof sum === "string") return { kind: "refused", reason: sum, at: 0 };
+    const element = { name, value: pooledRangeOf(sum.value), score: sum.score };
+    const isAllowed = isPermitted(operation, sum.score, current);
+    this.#budget.elements -= 1;
+    if (isAllowed && this.#put(head, element, ALWAYS)) this.#save(key, head, revision, moment);
+    const { value, score } = sum;
+    const items = [isAllowed ? { name: textOf(name), value, score } : undefined];
+    const count = isAllowed ? 1 : 0;
+    return { kind: "elements", length: head.length, count, items, isMore: false };
+  }
+
+  take(
+    operation: TakeOperation<ByteRange>,
+    head: ChangingHead,
+    revision: number,
+    moment: Moment,
+  ): OperationResult {
+    const { key, pick, shows, isWhole } = operation;
+    const { elements } = this.#collections;
+    const isByName = pick.by === "name";
+    const isAnswered = shows !== "count";
+    if (head.length === 0) {
+      const items = isByName && isAnswered ? pick.names.map(() => undefined) : [];
+      return { kind: "elements", length: 0, count: 0, items, isMore: false };
+    }
+    const wanted = isByName ? pick.names.length : countPicked(elements, head, pick);
+    const isEmptied = isDropped(head, pick, wanted, this.#budget.limits);
+    if (isEmptied && !isAnswered) {
+      this.#drop(key, revision, moment);
+      return { kind: "elements", length: 0, count: wanted, items: [], isMore: false };
+    }
+    const isOnce = isOnceEach(pick);
+    if (isOnce && !isEmptied) elements.expect?.(wanted);
+    const found: (Element | undefined)[] = [];
+    const budget = this.#budget;
+    const isAll = isWhole === true || budget.isWhole;
+    const each = weightOf(pick, head, this.#budget.limits);
+    const drawable = pick.by === "random" ? budget.limits.drawnMax : Number.POSITIVE_INFINITY;
+    const removable = Math.min(drawable, Math.max(1, Math.floor(budget.removable / each)));
+    const most = isEmptied ? wanted : removable;
+    if (isAll && wanted > most) return TOO_MANY;
+    if (isAnswered && wanted > 0 && !budget.canTell) return TOO_LARGE;
+    let isCut = false;
+    let nameBytes = 0;
+    visitPicked(
+      elements,
+      head,
+      pick,
+      this.#budget.limits,
+      isAnswered ? shows : "names",
+      (element) => {
+        if (!isAnswered && !isByName) {
+          nameBytes += element?.name.length ?? 0;
+          elements.expectRemoved?.(nameBytes);
+        }
+        const isLast = found.length === most && !budget.isWhole;
+        isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, budget.canTell));
+        return !isCut && found.push(isAnswered ? element && keptValue(element) : element) > 0;
+      },
+    );
+    if (isCut && isAll) return TOO_LARGE;
+    if (isEmptied && !isCut) {
+      this.#drop(key, revision, moment);
+      const items = found.map((one) => one && shownOf(head, one));
+      return { kind: "elements", length: 0, count: wanted, items, isMore: false };
+    }
+    if (found.length > removable) found.length = removable;
+    const items = found.map((one, at) =>
+      one !== undefined && this.#remove(head, one, isOnce, at) ? one : undefined,
+    );
+    const count = countOf(items);
+    // As operations/collections.ts counts them.
+    budget.elements -= (isByName ? found.length : count) * each;
+    if (count > 0) this.#save(key, head, revision, moment);
+    const isMore = isByName ? found.length < pick.names.length : count < wanted;
+    // Whoever asks again also sends again what follows, so nothing of that may happen now.
+    if (isMore) budget.elements = Math.min(budget.elements, 0);
+    const answered = isAnswered ? items.map((one) => one && shownOf(head, one)) : [];
+    return { kind: "elements", length: head.length, count, items: answered, isMore };
+  }
+
+  /** Returns false if the element stays as it is. */
+  #put(head: ChangingHead, element: ElementOf<ByteRange>, permission: Permission): boolean {
+    const { kind } = head;
+    const collections = this.#collections;
+    const isFirst = head.length === 0;
+    // An id is only used up by what uses up its revision, too.
+    const takeId = (): void => {
+      if (isFirst) head.id = collections.newId(head.id.revision);
+    };
+    const isLong = isLongName(element.name);
+    if (kind === "hash" && permission.when === "always") {
+      takeId();
+      const { size } = collections.elements;
+      const key = keyByName(head.id, element.name);
+      head.bytes += collections.putElement(key, valueOfElement(kind, element), isLong);
+      head.length += collections.elements.size - size;
+      return true;
+    }
+    const current = isFirst ? undefined : this.#recordOf(head, element.name);
+    if (!isPermitted(permission, element.score, current)) return false;
+    const before = current !== undefined && kind === "sorted-set" ? scoreOf(current) : 0;
+    if (current === undefined) {
+      takeId();
+      head.length += 1;
+    } else if (kind === "set" || (kind === "sorted-set" && before === element.score)) return false;
+    const key = keyByName(head.id, element.name);
+    head.bytes += collections.putElement(key, valueOfElement(kind, element), isLong);
+    if (kind !== "sorted-set") return true;
+    if (current !== undefined) {
+      head.bytes -= collections.removeElement(keyByScore(head.id, before, element.name));
+    }
+    const byScore = keyByScore(head.id, element.score, element.name);
+    head.bytes += collections.putElement(byScore, NO_TEXT, isLong);
+    return true;
+  }
+
+  /** `isOnce`: it is certainly there. Otherwise, returns false if it is gone already. */
+  #remove(head: ChangingHead, { name, score }: Element, isOnce: boolean, at: number): boolean {
+    const range = pooledRangeOf(name);
+    // The first element repeats no other.
+    if (!isOnce && at === 0) this.#collections.elements.chargeFind?.();
+    else if (!isOnce && this.#recordOf(head, range) === undefined) return false;
+    head.length -= 1;
+    for (const key of keysOfElement(head, range, score)) {
+      head.bytes -= this.#collections.removeElement(key);
+    }
+    return true;
+  }
+
+  #save(key: ByteRange, head: ChangingHead, revision: number, moment: Moment): void {
+    const { wallMs: time, author: principal } = moment;
+    const collections = this.#collections;
+    if (head.length === 0) collections.remove(key, revision, { cause: "write", time, principal });
+    else {
+      const { expiresAt } = head;
+      const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
+      collections.save(key, head, written);
+    }
+    this.#keys.records.advance(revision);
+  }
+
+  /** Removes whatever the key has. */
+  #clear(key: ByteRange, revision: number, moment: Moment): void {
+    const { records } = this.#keys;
+    if (this.#collections.find(key) !== undefined) this.#drop(key, revision, moment);
+    if (records.find(key) === undefined) return;
+    const { wallMs: time, author: principal } = moment;
+    records.remove(key, revision, { cause: "write", time, principal });
+  }
+
+  #drop(key: ByteRange, revision: number, { wallMs: time, author: principal }: Moment): void {
+    this.#collections.drop(key, revision, { cause: "write", time, principal });
+    this.#keys.records.advance(revision);
+  }
+
+  #recordOf({ id }: Head, name: ByteRange): StoredRecord | undefined {
+    return this.#collections.elements.find(keyByName(id, name));
+  }
+
+  /** The last one may be too much: what a command asks for first is always answered. */
+  #takeAnswerBytes(
+    element: Element | undefined,
+    hasRoom: boolean = this.#budget.answerBytes > 0,
+  ): boolean {
+    const budget = this.#budget;
+    if (!hasRoom) return false;
+    const bytes = element === undefined ? 0 : element.name.length + element.value.length;
+    budget.answerBytes -= ELEMENT_ANSWER_BYTES + bytes;
+    return true;
+  }
+}
+
+function isPermitted(
+  { when, than }: Permission,
+  score: number,
+  current: StoredRecord | undefined,
+): boolean {
+  if (current === undefined) return when !== "present";
+  if (when === "absent") return false;
+  if (than === "any") return true;
+  const before = scoreOf(current);
+  return than === "greater" ? score > before : score < before;
+}
+
+/** The items of a list are stored under names that nobody else knows (place.ts). */
+function shownOf({ kind }: Head, element: Element): Element {
+  if (kind !== "list") return element;
+  return { name: "", value: element.value, score: element.score };
+}
+
+function countOf(items: readonly (Element | undefined)[]): number {
+  let count = 0;
+  for (const item of items) if (item !== undefined) count += 1;
+  return count;
+}

@@ -1,0 +1,311 @@
+/**
+ * The collections of the state, in two stores beside that of the values:
+ *
+ * - `heads` has one record for each collection, under the key's name (head.ts). It has revisions,
+ *   history and expiry like any key. A key has a value or a head, never both.
+ * - `elements` has the elements, under the id of their collection (element-key.ts). Their records
+ *   are numbered by log index, and only the current ones are kept.
+ *
+ * So protocols that know only values read their own store, and need not skip anything. Deleting a
+ * collection of any size removes its head, and leaves the elements: each later log entry removes a
+ * fixed number of them, the same on every replica, since they are part of the state's hash.
+ */
+
+import { type ByteRange, pooledCopyOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import { type HashSum, sumOfDatabase } from "../../1-store/hashes/hash-sum.ts";
+import { DatabaseStore, type OtherStores } from "../../1-store/records/database-store.ts";
+import { Deadlines } from "../../1-store/records/deadlines.ts";
+import type {
+  EndingRecords,
+  KeyRange,
+  LoadedStore,
+  OpenStore,
+  Removal,
+  StoredRecord,
+  Written,
+} from "../../1-store/records/record-store.ts";
+import {
+  type CollectionId,
+  LEFTOVERS,
+  leftoverKey,
+  leftoverOf,
+  rangeOfLeftover,
+} from "./element-key.ts";
+import { bytesOfCollection, type ChangingHead, type Head, headIn, writeHead } from "./head.ts";
+
+import { HeadCache, type PlannedWrite } from "./head-cache.ts";
+
+const [HEADS, ELEMENTS] = [0, 1];
+const NOBODY_TOLD: EndingRecords = { add: () => {}, remove: () => {} };
+const NOTHING = wholeOf(Buffer.alloc(0));
+/** About a millisecond in memory, and twenty with an engine on disk. */
+const LEFTOVERS_PER_ENTRY = 500;
+/** A write leaves one version, and removes several, like those of values. */
+const TRIMMED_PER_WRITE = 4;
+/** Or as many as were written, since otherwise a busy node would keep more and more. */
+const TRIMMED_PER_ENTRY = 1_000;
+
+/** Everything that keys can have. */
+export interface KeyStores {
+  readonly records: LoadedStore;
+  readonly collections: Collections;
+}
+
+export interface OpenKeys extends KeyStores {
+  readonly records: DatabaseStore;
+  readonly heads: DatabaseStore;
+  /** Those of the values. */
+  readonly deadlines: Deadlines;
+}
+
+/** `sum` covers the records of all stores. The elements of all databases share one store. */
+export function openKeys(open: OpenStore, sum: HashSum): OpenKeys {
+  const deadlines = new Deadlines();
+  const ofHeads = new Deadlines(deadlines.usage, bytesOfCollection);
+  const first = open(sum, deadlines);
+  // Each database has two places in the engine, behind those of database 0.
+  const others = (offset: number, ends: Deadlines): OtherStores => ({
+    exists: (database) => first.hasBeside?.(2 * database + offset) === true,
+    open: (database) =>
+      first.beside(2 * database + offset, sumOfDatabase(sum, database), ends.open(database)),
+  });
+  const records = new DatabaseStore(first, others(0, deadlines));
+  const heads = new DatabaseStore(first.beside(HEADS, sum, ofHeads), others(1, ofHeads));
+  const elements = first.beside(ELEMENTS, sum, NOBODY_TOLD, true);
+  return { records, heads, collections: new Collections(heads, elements, ofHeads), deadlines };
+}
+
+export class Collections {
+  readonly heads: LoadedStore;
+  readonly elements: LoadedStore;
+  readonly deadlines: Deadlines;
+  /** The log index of the current entry. */
+  #index = 0;
+  /** The number of collections that the newest revision created. */
+  #created = 0;
+  #createdAt = 0;
+  /** Undefined until somebody asks. */
+  #hasLeftovers: boolean | undefined;
+  #written = 0;
+  /** The number of elements that the current entry has put. */
+  #added = 0;
+  #cache: HeadCache | undefined;
+
+  constructor(heads: LoadedStore, elements: LoadedStore, deadlines: Deadlines) {
+    this.heads = heads;
+    this.elements = elements;
+    this.deadlines = deadlines;
+  }
+
+  /** The number of collections. */
+  get size(): number {
+    return this.heads.size;
+  }
+
+  get recordBytes(): number {
+    return this.heads.recordBytes + this.elements.recordBytes;
+  }
+
+  get memoryBytes(): number {
+    return this.heads.memoryBytes + this.elements.memoryBytes;
+  }
+
+  /** Whether elements without a head remain. */
+  get hasLeftovers(): boolean {
+    this.#hasLeftovers ??= this.elements.nth(LEFTOVERS, 0) !== undefined;
+    return this.#hasLeftovers;
+  }
+
+  /** Begins a log entry. */
+  begin(index: number): void {
+    this.#index = Math.max(index, this.elements.revision);
+    const most = Math.max(TRIMMED_PER_ENTRY, this.#written);
+    this.#trim(Math.min(this.#written * TRIMMED_PER_WRITE, most));
+    this.#written = 0;
+    this.#added = 0;
+    if (this.hasLeftovers) this.#removeLeftovers(LEFTOVERS_PER_ENTRY);
+  }
+
+  /**
+   * Ends a log entry, which removes as many leftovers as it wrote elements. So they cannot become
+   * more and more, however many commands an entry has.
+   */
+  end(isLong: boolean): void {
+    if (this.#added > 0 && this.hasLeftovers) this.#removeLeftovers(this.#added);
+    this.#added = 0;
+    // Peers wait for a long entry, but not for the one behind it.
+    if (!isLong) return;
+    this.#trim(this.#written);
+    this.#written = 0;
+  }
+
+  /** Removes old versions of elements, which nobody reads but a snapshot that is being written. */
+  #trim(versionsMax: number): void {
+    if (versionsMax === 0) return;
+    this.elements.compact(this.elements.revision);
+    this.elements.trim(versionsMax);
+  }
+
+  tidy(versionsMax: number): void {
+    this.heads.trim(versionsMax);
+    this.#trim(versionsMax);
+    this.heads.tick?.();
+    this.elements.tick?.();
+  }
+
+  // ---- Heads -----------------------------------------------------------------------------------
+
+  /** For work within one revision. Quotas would not see the sizes of cached heads. */
+  withCachedHeads<Result>(planned: readonly PlannedWrite[], work: () => Result): Result {
+    const cache = new HeadCache(this.heads, planned);
+    this.#cache = cache;
+    const result = work();
+    cache.evictAll();
+    this.#cache = undefined;
+    return result;
+  }
+
+  /** Returns the record of a head. */
+  find(key: ByteRange): StoredRecord | undefined {
+    this.#cache?.evict(key);
+    return this.heads.size === 0 ? undefined : this.heads.find(key);
+  }
+
+  expiryOf(key: ByteRange): number {
+    return (this.#cache?.find(key)?.written ?? this.find(key))?.expiresAt ?? 0;
+  }
+
+  headOf(key: ByteRange): Head | undefined {
+    const cached = this.#cache?.find(key);
+    if (cached !== undefined) return cached.head;
+    const record = this.find(key);
+    return record === undefined ? undefined : this.decode(record);
+  }
+
+  /** Returns a copy of a head for an operation that may change it. */
+  open(key: ByteRange): ChangingHead | undefined {
+    const cached = this.#cache?.find(key);
+    if (cached !== undefined) return copyOfHead(cached.head, cached.written.expiresAt);
+    const record = this.find(key);
+    return record && copyOfHead(this.decode(record), record.expiresAt);
+  }
+
+  protected decode({ valueBytes }: StoredRecord): Head {
+    return headIn(valueBytes);
+  }
+
+  /** Charges the meter as `find` would, for a head that the caller already has. */
+  chargeFind(): void {
+    if (this.heads.size > 0) this.elements.chargeFind?.();
+  }
+
+  /** Returns an id that no collection had before. */
+  newId(revision: number): CollectionId {
+    if (revision !== this.#createdAt) this.#created = 0;
+    this.#createdAt = revision;
+    this.#created += 1;
+    return { revision, ordinal: this.#created };
+  }
+
+  /** Like `put`, for a head that the caller no longer changes, and that keeps its deadline. */
+  save(key: ByteRange, head: Head, written: Written): void {
+    if (this.#cache === undefined) this.put(key, head, written);
+    else this.#cache.put(key, head, written);
+  }
+
+  /** Removes only the head, which must exist. */
+  remove(key: ByteRange, revision: number, by: Removal): void {
+    this.#cache?.evict(key);
+    this.heads.remove(key, revision, by);
+  }
+
+  put(key: ByteRange, head: Head, written: Written): StoredRecord {
+    this.#cache?.evict(key);
+    return this.heads.put(key, writeHead(head), written);
+  }
+
+  /** Removes a head, which must exist. Its elements remain for later entries. */
+  drop(key: ByteRange, revision: number, by: Removal): void {
+    const head = this.headOf(key);
+    this.remove(key, revision, by);
+    if (head !== undefined) this.leave(head);
+  }
+
+  /** Leaves the elements of a collection that no head has any more to later entries. */
+  leave({ id, bytes }: Head): void {
+    if (bytes === 0) return;
+    this.putElement(leftoverKey(id), NOTHING, false);
+    this.#hasLeftovers = true;
+  }
+
+  /** Leaves the records whose keys begin like this to later entries. */
+  leavePart(beginning: ByteRange): void {
+    this.putElement(leftoverOf(beginning), NOTHING, false);
+    this.#hasLeftovers = true;
+  }
+
+  /** Makes older revisions of heads unreadable, as those of values. */
+  compact(revision: number): void {
+    if (revision > this.heads.revision) this.heads.advance(revision);
+    this.heads.compact(revision);
+  }
+
+  // ---- Elements --------------------------------------------------------------------------------
+
+  /** Returns by how much the size of all elements grew. */
+  putElement(key: ByteRange, value: ByteRange, isLong: boolean, isNew = false): number {
+    const { recordBytes } = this.elements;
+    this.#written += 1;
+    this.#added += 1;
+    this.elements.put(key, value, {
+      // An element has no type of its own, so this one says which form the value has.
+      type: isLong ? "text" : "binary",
+      revision: this.#index,
+      lease: 0,
+      expiresAt: 0,
+      time: 0,
+      principal: 0,
+      isNew,
+    });
+    return this.elements.recordBytes - recordBytes;
+  }
+
+  /** Returns its size. */
+  removeElement(key: ByteRange): number {
+    const { recordBytes } = this.elements;
+    this.#written += 1;
+    this.elements.remove(key, this.#index);
+    return recordBytes - this.elements.recordBytes;
+  }
+
+  #removeLeftovers(countMax: number): void {
+    let left = countMax;
+    while (left > 0) {
+      const next = this.elements.nth(LEFTOVERS, 0);
+      if (next === undefined) {
+        this.#hasLeftovers = false;
+        return;
+      }
+      const range = rangeOfLeftover(next.key);
+      const leftover = leftoverOf(range.start);
+      const keys = this.#keysIn(range, left);
+      for (const key of keys) this.removeElement(key);
+      if (keys.length < left) this.removeElement(leftover);
+      left -= keys.length + 1;
+    }
+  }
+
+  /** Returns copies of the first keys of a range. */
+  #keysIn(range: KeyRange, countMax: number): readonly ByteRange[] {
+    const keys: ByteRange[] = [];
+    this.elements.scan(range, ({ key }) => {
+      keys.push(pooledCopyOf(key));
+      return keys.length < countMax;
+    });
+    return keys;
+  }
+}
+
+function copyOfHead({ kind, id, length, bytes, stream }: Head, expiresAt: number): ChangingHead {
+  return { kind, id, length, bytes, stream, expiresAt };
+}

@@ -1,0 +1,118 @@
+/**
+ * The head of a collection says how many records it has, and how large they are. Limits, quotas and
+ * what remains of deleted collections depend on it, so it must say what the elements are.
+ */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeededRandom } from "../../../../raft/index.ts";
+import { pick } from "../../../../raft/testing/dice.ts";
+import { wholeOf } from "../../1-store/bytes/byte-range.ts";
+import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
+import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
+import { bytesOfRecord } from "../../1-store/records/version.ts";
+import type { Step } from "../../2-commands/command/operation.ts";
+import { encodeOperation, encodeRun } from "../../2-commands/command/wide-command.ts";
+import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
+import { LogWriter } from "../../testing/entries.ts";
+import { QueueDraws } from "../queues/testing/queue-draws.ts";
+import { ZERO_ID } from "../streams/stream-id.ts";
+import { consumersOf, deliveriesFrom, rangesOfStream } from "../streams/stream-key.ts";
+import { consumerIn, type GroupState, groupIn } from "../streams/stream-records.ts";
+import { LEFTOVERS, rangeBehind, rangeOfCollection } from "./element-key.ts";
+import { type Head, headIn } from "./head.ts";
+import { drawOnList } from "./testing/list-draws.ts";
+import { ModelledCollections } from "./testing/model.ts";
+import { drawOnStream } from "./testing/stream-draws.ts";
+
+const ALL_KEYS = { start: wholeOf(Buffer.alloc(0)), end: undefined };
+const ALL_ELEMENTS = rangeBehind(wholeOf(Buffer.of(1)));
+
+function newMachine() {
+  const opened: LoadedStore[] = [];
+  const open: OpenStore = (sum, ends) =>
+    Object.assign(openMemoryStore(sum, ends), {
+      beside: (...[place, ownSum, ownEnds]: Parameters<LoadedStore["beside"]>) => {
+        const store = openMemoryStore(ownSum, ownEnds);
+        opened[place] = store;
+        return store;
+      },
+    });
+  const machine = new KvStateMachine(undefined, 7, undefined, open);
+  const [heads, elements] = opened;
+  assert(heads !== undefined && elements !== undefined);
+  return { machine, heads, elements };
+}
+
+/** Returns the number of its records. */
+function check(elements: LoadedStore, head: Head): number {
+  const { id, stream } = head;
+  let [records, bytes] = [0, 0];
+  for (const range of stream ? rangesOfStream(elements, id) : [rangeOfCollection(id)]) {
+    elements.scan(range, (record) => {
+      records += 1;
+      bytes += bytesOfRecord(record);
+      return true;
+    });
+  }
+  const length = elements.count(rangeOfCollection(id, "name"));
+  assert.deepEqual([head.length, head.bytes], [length, bytes], head.kind);
+  if (stream === undefined) return records;
+  const groups: GroupState[] = [];
+  elements.scan(rangeOfCollection(id, "group"), ({ valueBytes }) => {
+    return groups.push(groupIn(valueBytes)) > 0;
+  });
+  assert.deepEqual([stream.records, stream.groups], [records, groups.length]);
+  for (const { number, pending, consumers } of groups) {
+    const owned: number[] = [];
+    elements.scan(consumersOf(id, number), ({ valueBytes }) => {
+      return owned.push(consumerIn(valueBytes).pending) > 0;
+    });
+    assert.equal(consumers, owned.length);
+    assert.equal(pending, elements.count(deliveriesFrom(id, number, ZERO_ID)));
+    assert.equal(
+      pending,
+      owned.reduce((sum, count) => sum + count, 0),
+    );
+  }
+  return records;
+}
+
+test("a head says what its elements are, and no others remain", () => {
+  for (let seed = 1; seed <= 4; seed += 1) {
+    const random = new SeededRandom(seed);
+    const model = new ModelledCollections(random);
+    const { machine, heads, elements } = newMachine();
+    const log = new LogWriter(machine);
+    log.raiseLevel(5);
+    const onStream = (): ReturnType<typeof drawOnStream> => drawOnStream(random);
+    const draws = [() => drawOnList(random), onStream, onStream, () => model.draw()];
+    for (let entry = 0; entry < 150; entry += 1) {
+      const steps = Array.from({ length: 1 + random.below(3) }, (): Step<string> => {
+        return { kind: "operation", operation: pick(random, draws)() };
+      });
+      const isBlock = random.below(2) === 0;
+      log.wait(random.below(4) * 10);
+      log.apply(encodeRun(isBlock ? [{ kind: "block", compares: [], steps }] : steps, {}));
+      let records = 0;
+      heads.scan(ALL_KEYS, ({ valueBytes }) => {
+        records += check(elements, headIn(valueBytes));
+        return true;
+      });
+      const hasLeftovers = elements.count(LEFTOVERS) > 0;
+      if (!hasLeftovers) assert.equal(elements.count(ALL_ELEMENTS), records, `seed ${seed}`);
+    }
+  }
+});
+
+test("the head of a queue counts the records of its order by time (seed 1)", () => {
+  const draws = new QueueDraws(new SeededRandom(1));
+  const { machine, heads, elements } = newMachine();
+  const log = new LogWriter(machine);
+  log.raiseLevel(7);
+  for (let entry = 0; entry < 600; entry += 1) {
+    const operation = draws.draw();
+    draws.learn(operation, log.apply(encodeOperation(operation, {})));
+    log.wait(30);
+    heads.scan(ALL_KEYS, ({ valueBytes }) => check(elements, headIn(valueBytes)) >= 0);
+  }
+});

@@ -1,0 +1,128 @@
+/**
+ * Elements as their records have them. The value of a hash's field and the score of a member are
+ * the value of the record. If the key could not take the whole name, the name comes before it:
+ *
+ *     length of the name 4 | name | value
+ */
+
+import {
+  type ByteRange,
+  copyRange,
+  newRange,
+  textOf,
+  wholeOf,
+} from "../../1-store/bytes/byte-range.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { RecordView, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { ElementOf } from "../../2-commands/command/collection-operation.ts";
+import {
+  type CollectionId,
+  isLongName,
+  keyByBytes,
+  keyByName,
+  keyByScore,
+  nameInKey,
+  scoreAt,
+  scoreInKey,
+  writeScore,
+} from "./element-key.ts";
+import type { Head } from "./head.ts";
+
+export type Element = ElementOf<ByteString>;
+
+const LENGTH_BYTES = 4;
+const SCORE_BYTES = 8;
+const NO_TEXT = wholeOf(Buffer.alloc(0));
+
+function hasValues(kind: Head["kind"]): boolean {
+  return kind === "hash" || kind === "list" || kind === "stream";
+}
+
+/** Returns the value of an element's record. */
+export function valueOfElement(
+  kind: Head["kind"],
+  { name, value, score }: ElementOf<ByteRange>,
+): ByteRange {
+  const own = hasValues(kind) ? value : kind === "sorted-set" ? scoreBytes(score) : NO_TEXT;
+  if (!isLongName(name)) return own;
+  const nameBytes = name.to - name.from;
+  const whole = Buffer.allocUnsafe(LENGTH_BYTES + nameBytes + own.to - own.from);
+  whole.writeUInt32LE(nameBytes, 0);
+  copyRange(name, whole, LENGTH_BYTES);
+  copyRange(own, whole, LENGTH_BYTES + nameBytes);
+  return wholeOf(whole);
+}
+
+interface Parts {
+  readonly name: ByteRange;
+  readonly value: ByteRange;
+}
+
+/** Reads a record that is ordered by name. */
+export function partsOf({ key, valueBytes, type }: StoredRecord): Parts {
+  if (type !== "text") return { name: nameInKey(key), value: valueBytes };
+  const { bytes, from, to } = valueBytes;
+  const nameAt = from + LENGTH_BYTES;
+  const end = nameAt + bytes.readUInt32LE(from);
+  return { name: { bytes, from: nameAt, to: end }, value: { bytes, from: end, to } };
+}
+
+/** Spares the store the work of assembling the key. */
+export function valueIn(record: StoredRecord): ByteRange {
+  return record.type === "text" ? partsOf(record).value : record.valueBytes;
+}
+
+export function scoreOf(record: StoredRecord): number {
+  const { bytes, from } = valueIn(record);
+  return scoreAt(bytes, from);
+}
+
+/** Returns a copy of an element. The values of a hash are only copied if they are asked for. */
+export function elementOf(kind: Head["kind"], record: StoredRecord, hasValue: boolean): Element {
+  const { name, value } = partsOf(record);
+  return {
+    name: textOf(name),
+    value: hasValues(kind) && hasValue ? textOf(value) : "",
+    score: kind === "sorted-set" ? scoreAt(value.bytes, value.from) : 0,
+  };
+}
+
+/** Returns a copy of an element from its record that is ordered by score. */
+export function elementByScore(
+  elements: Pick<RecordView, "find">,
+  id: CollectionId,
+  { key, type }: StoredRecord,
+  hasLongName = true,
+): Element {
+  const score = scoreInKey(key);
+  const name = nameInKey(key);
+  if (type !== "text") return { name: textOf(name), value: "", score };
+  // The key is that of the other record, which has the whole name.
+  const record = elements.find(keyByStoredName(id, name));
+  return {
+    name: record === undefined || !hasLongName ? "" : textOf(partsOf(record).name),
+    value: "",
+    score,
+  };
+}
+
+/** For a name as the key of another record has it. */
+function keyByStoredName(id: CollectionId, name: ByteRange): ByteRange {
+  return keyByBytes(id, "name", name.bytes.subarray(name.from, name.to));
+}
+
+/** Returns the keys of the records of one element. */
+export function keysOfElement(
+  { kind, id }: Pick<Head, "kind" | "id">,
+  name: ByteRange,
+  score: number,
+): readonly ByteRange[] {
+  const key = keyByName(id, name);
+  return kind === "sorted-set" ? [key, keyByScore(id, score, name)] : [key];
+}
+
+function scoreBytes(score: number): ByteRange {
+  const range = newRange(SCORE_BYTES);
+  writeScore(range.bytes, range.from, score);
+  return range;
+}

@@ -1,0 +1,111 @@
+/**
+ * A write-back cache for heads during the effects of scripts, which may change the same few
+ * collections hundreds of times. Each of these steps changes its keys, so the cache can look ahead.
+ *
+ * The store gets the first write of a head, and so always has the right keys and revisions. It also
+ * gets the last one at once, since the order of changes decides which waiting client comes first.
+ */
+
+import { type ByteRange, isSameKey } from "../../1-store/bytes/byte-range.ts";
+import type { RecordStore, Written } from "../../1-store/records/record-store.ts";
+import type { Block } from "../../2-commands/command/operation.ts";
+import { type Head, writeHead } from "./head.ts";
+
+/** Also limits the number of cached heads. */
+const LOOK_AHEAD = 16;
+/** Fewer steps seldom repeat a key often enough. */
+const STEPS_MIN = 32;
+
+/** A key of a step. A postponed trim (draft/unrefusable.ts) is not certain to change it. */
+export interface PlannedWrite {
+  readonly key: ByteRange;
+  readonly isCertain: boolean;
+}
+
+interface Cached {
+  key: ByteRange;
+  head: Head;
+  readonly written: Written;
+  isStored: boolean;
+}
+
+/** Returns undefined if the block must be executed without a cache. */
+export function plannedWritesOf({ steps }: Block): readonly PlannedWrite[] | undefined {
+  if (steps.length < STEPS_MIN) return undefined;
+  const planned: PlannedWrite[] = [];
+  for (const step of steps) {
+    // These keep one record while they look up the next, so no eviction may write in between.
+    if (step.kind === "transaction") return undefined;
+    const { operation } = step;
+    if (operation.kind === "copy" || operation.kind === "rename") return undefined;
+    if (!("key" in operation)) continue;
+    const isTrim = operation.kind === "change-stream" && operation.change.does === "trim";
+    planned.push({ key: operation.key, isCertain: !isTrim });
+    if (operation.kind === "move-item" && !isSameKey(operation.key, operation.to)) {
+      planned.push({ key: operation.to, isCertain: true });
+    }
+  }
+  return planned;
+}
+
+export class HeadCache {
+  readonly #store: Pick<RecordStore, "put">;
+  readonly #planned: readonly PlannedWrite[];
+  /** The position of the last write among the planned ones. */
+  #at = 0;
+  readonly #cached: Cached[] = [];
+
+  constructor(store: Pick<RecordStore, "put">, planned: readonly PlannedWrite[]) {
+    this.#store = store;
+    this.#planned = planned;
+  }
+
+  find(key: ByteRange): Cached | undefined {
+    for (const cached of this.#cached) {
+      if (cached.key === key || isSameKey(cached.key, key)) return cached;
+    }
+    return undefined;
+  }
+
+  put(key: ByteRange, head: Head, written: Written): void {
+    const cached = this.find(key);
+    const next = this.#nextWriteOf(key);
+    if (cached === undefined) {
+      this.#store.put(key, writeHead(head), written);
+      if (next !== undefined) this.#cached.push({ key: next, head, written, isStored: true });
+      return;
+    }
+    cached.head = head;
+    cached.isStored = false;
+    if (next === undefined) this.#evict(cached);
+    else cached.key = next;
+  }
+
+  /** Must precede every other use of the key's record. */
+  evict(key: ByteRange): void {
+    const cached = this.find(key);
+    if (cached !== undefined) this.#evict(cached);
+  }
+
+  /** The state must be right even if a planned write did not happen. */
+  evictAll(): void {
+    for (const cached of [...this.#cached]) this.#evict(cached);
+  }
+
+  /** Returns the same key as a later step has it, by which that step finds the head faster. */
+  #nextWriteOf(key: ByteRange): ByteRange | undefined {
+    const planned = this.#planned;
+    while (this.#at < planned.length && planned[this.#at]?.key !== key) this.#at += 1;
+    const end = Math.min(planned.length, this.#at + 1 + LOOK_AHEAD);
+    for (let at = this.#at + 1; at < end; at += 1) {
+      const write = planned[at];
+      if (write?.isCertain === true && isSameKey(write.key, key)) return write.key;
+    }
+    return undefined;
+  }
+
+  #evict(cached: Cached): void {
+    this.#cached.splice(this.#cached.indexOf(cached), 1);
+    if (!cached.isStored) this.#store.put(cached.key, writeHead(cached.head), cached.written);
+  }
+}

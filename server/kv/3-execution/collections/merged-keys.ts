@@ -1,0 +1,170 @@
+/**
+ * Values and collections together, in the order of their keys or of their changes. The heads are
+ * copied page by page while the values are scanned. A head is shown as a record with an empty
+ * value, which says what the collection is.
+ */
+
+import {
+  type ByteRange,
+  compareRanges,
+  copyOf,
+  textOf,
+  wholeOf,
+} from "../../1-store/bytes/byte-range.ts";
+import type { KvRecord } from "../../1-store/records/record.ts";
+import type {
+  KeyRange,
+  PassOver,
+  RecordChange,
+  RecordStore,
+  RecordView,
+  StoredRecord,
+  Visit,
+  VisitChange,
+} from "../../1-store/records/record-store.ts";
+import type { KeyStores } from "./collections.ts";
+import { describe } from "./described.ts";
+import { keyBehind } from "./element-key.ts";
+import { bytesOfCollection, headIn } from "./head.ts";
+
+type Scanned = Pick<RecordView, "count" | "find" | "scan">;
+
+const PAGE_HEADS = 64;
+const NOTHING = wholeOf(Buffer.alloc(0));
+
+export class MergedKeys implements Scanned {
+  readonly #records: Scanned;
+  readonly #heads: Scanned;
+
+  /** Both as they are now, or as they were at one revision. */
+  constructor(records: Scanned, heads: Scanned) {
+    this.#records = records;
+    this.#heads = heads;
+  }
+
+  find(key: ByteRange): StoredRecord | undefined {
+    const record = this.#records.find(key);
+    if (record !== undefined) return record;
+    const head = this.#heads.find(key);
+    return head === undefined ? undefined : shownHead(head);
+  }
+
+  /** Returns a copy, which costs less than `find`. */
+  get(key: ByteRange): KvRecord | undefined {
+    const record = this.#records.find(key);
+    if (record !== undefined) return record.copy();
+    const head = this.#heads.find(key);
+    return head === undefined ? undefined : recordOfHead(head);
+  }
+
+  count(range: KeyRange): number {
+    return this.#records.count(range) + this.#heads.count(range);
+  }
+
+  scan(range: KeyRange, visit: Visit, passOver?: PassOver): void {
+    const direction = range.reverse === true ? -1 : 1;
+    const heads = headsIn(this.#heads, range);
+    let head = heads.next();
+    let goesOn = true;
+    const visitRecord = (record: StoredRecord): boolean => {
+      while (goesOn && !head.done && compareRanges(head.value.key, record.key) * direction < 0) {
+        goesOn = visit(head.value);
+        head = heads.next();
+      }
+      goesOn &&= visit(record);
+      return goesOn;
+    };
+    this.#records.scan(range, visitRecord, passOver);
+    while (goesOn && !head.done) {
+      goesOn = visit(head.value);
+      head = heads.next();
+    }
+  }
+}
+
+/** Visits the changes after `revision`, which must not be below the compacted one, in order. */
+export function visitAllChanges(
+  { records, collections }: KeyStores,
+  revision: number,
+  visit: VisitChange,
+  database: number,
+): void {
+  const changes = headChanges(collections.heads, revision, database);
+  let change = changes.next();
+  let goesOn = true;
+  const visitValue: VisitChange = (one) => {
+    while (goesOn && !change.done && change.value.revision <= one.revision) {
+      goesOn = visit(change.value);
+      change = changes.next();
+    }
+    goesOn &&= visit(one);
+    return goesOn;
+  };
+  records.changesAfter(revision, visitValue, { database });
+  while (goesOn && !change.done) {
+    goesOn = visit(change.value);
+    change = changes.next();
+  }
+}
+
+function* headsIn(heads: Scanned, range: KeyRange): Generator<StoredRecord, undefined> {
+  let rest = range;
+  let page: StoredRecord[] = [];
+  do {
+    page = [];
+    heads.scan(rest, (head) => page.push(shownHead(head)) < PAGE_HEADS);
+    yield* page;
+    const last = page.at(-1)?.key;
+    if (last === undefined) return;
+    rest = range.reverse === true ? { ...range, end: last } : { ...range, start: keyBehind(last) };
+  } while (page.length === PAGE_HEADS);
+}
+
+/** A page has whole revisions. */
+function* headChanges(
+  heads: RecordStore,
+  after: number,
+  database: number,
+): Generator<RecordChange, undefined> {
+  let last = Math.max(after, heads.compactedRevision);
+  let page: RecordChange[] = [];
+  const visit: VisitChange = (change) => {
+    if (page.length >= PAGE_HEADS && change.revision > (page.at(-1)?.revision ?? 0)) return false;
+    return page.push(shownChange(change)) > 0;
+  };
+  do {
+    page = [];
+    heads.changesAfter(last, visit, { database });
+    yield* page;
+    last = page.at(-1)?.revision ?? last;
+  } while (page.length >= PAGE_HEADS);
+}
+
+function shownChange(change: RecordChange): RecordChange {
+  const { revision } = change;
+  const key = copyOf(change.key);
+  const previous = change.previous === undefined ? undefined : shownHead(change.previous);
+  if (change.kind === "put") {
+    return { kind: "put", key, revision, previous, record: shownHead(change.record) };
+  }
+  const { cause, time, principal } = change;
+  return { kind: "delete", key, revision, previous, cause, time, principal };
+}
+
+function recordOfHead(head: StoredRecord): KvRecord {
+  const { kind, length } = headIn(head.valueBytes);
+  const collection = { bytes: bytesOfCollection(head), kind, length };
+  return { collection, ...describe(head, undefined) };
+}
+
+function shownHead(head: StoredRecord): StoredRecord {
+  const key = copyOf(head.key);
+  const record = recordOfHead(head);
+  return {
+    key,
+    valueBytes: NOTHING,
+    copy: () => record,
+    copyWithKey: () => ({ key: textOf(key), record }),
+    ...record,
+  };
+}

@@ -1,0 +1,38 @@
+/** Adds to the value of a field, or to a score. */
+import { unreachable } from "../../../../raft/index.ts";
+import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
+import type { StoredRecord } from "../../1-store/records/record-store.ts";
+import type { AddToElementOperation } from "../../2-commands/command/collection-operation.ts";
+import { addDecimals } from "../transaction/decimal.ts";
+import { integerOf, isInRange } from "../transaction/integer.ts";
+import { type Element, partsOf, scoreOf } from "./element.ts";
+
+type Sum = Omit<Element, "name">;
+
+/** Returns what the element becomes, or the reason why it cannot. An absent one counts as 0. */
+export function sumOf(
+  { of, by }: Pick<AddToElementOperation<ByteRange>, "by" | "of">,
+  current: StoredRecord | undefined,
+): Sum | "not-a-number" | "overflow" | "wrong-type" {
+  if ((by.kind === "score") !== (of === "sorted-set")) return "wrong-type";
+  switch (by.kind) {
+    case "integer": {
+      const integer = current === undefined ? 0n : integerOf(partsOf(current).value);
+      if (integer === undefined) return "not-a-number";
+      const sum = integer + by.amount;
+      return isInRange(sum) ? { value: String(sum), score: 0 } : "overflow";
+    }
+    case "decimal": {
+      const before = current === undefined ? "0" : textOf(partsOf(current).value);
+      const value = addDecimals(before, textOf(by.amount));
+      return value === undefined ? "not-a-number" : { value, score: 0 };
+    }
+    case "score": {
+      const score = (current === undefined ? 0 : scoreOf(current)) + by.amount;
+      // Infinity and its opposite have no sum.
+      return Number.isNaN(score) ? "not-a-number" : { value: "", score };
+    }
+    default:
+      return unreachable(by);
+  }
+}

@@ -1,0 +1,19 @@
+/** The public view of locks. */
+
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { ListedLock, LockView } from "../../4-views/reader/reader.ts";
+import type { Book } from "./book.ts";
+
+export function lockView(book: Book, name: ByteString): LockView | undefined {
+  const holder = book.find({ kind: "holder", name });
+  if (holder === undefined) return undefined;
+  const { owner, created: token, expiresAt } = holder;
+  return { owner, token, expiresAt, waiting: book.waitersOf(name) };
+}
+
+export function locksAfter(book: Book, name: ByteString, limit: number): readonly ListedLock[] {
+  return book.after({ kind: "holder", name }, limit).flatMap(([place]) => {
+    const lock = lockView(book, place.name);
+    return lock === undefined ? [] : [{ name: place.name, ...lock }];
+  });
+}

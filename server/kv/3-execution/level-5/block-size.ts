@@ -1,0 +1,81 @@
+/**
+ * Computes the maximum size of a block's answers and writes before its first step: if the answers
+ * would not fit, the transaction is not executed at all.
+ *
+ * Lengths are tracked from step to step, as if each step had its largest effect. So a block
+ * slightly below the limit may be refused, but none above it is executed.
+ */
+
+import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { Operation, Step } from "../../2-commands/command/operation.ts";
+import type { KeyStores } from "../collections/collections.ts";
+import { rowOf } from "../operations/table.ts";
+import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
+
+export class BlockSize {
+  /** The size of the values that it may return. */
+  answeredBytes = 0;
+  /** The size of the values that it may create from others. */
+  writtenBytes = 0;
+  /** How many elements of collections it may write or remove. */
+  elements = 0;
+  /** How many items of lists it may compare with a value. */
+  compared = 0;
+  readonly #keys: KeyStores;
+  /** The lengths of keys that its steps may have changed. */
+  readonly #lengths = new Map<ByteString, number>();
+
+  constructor(keys: KeyStores, steps: readonly Step[]) {
+    this.#keys = keys;
+    for (const step of steps) this.add(step);
+  }
+
+  add(step: Step): void {
+    if (step.kind === "operation") this.#add(step.operation);
+    else {
+      for (const operation of step.transaction.whenMet) this.#add(operation);
+      for (const operation of step.transaction.otherwise) this.#add(operation);
+    }
+  }
+
+  #add(operation: Operation): void {
+    const { elementCost, valueCost } = rowOf(operation);
+    const { collections } = this.#keys;
+    this.compared += elementCost.compared(collections, operation, LEVEL_5_LIMITS);
+    // Counting elements takes time, too.
+    if (!this.#isTooLarge) {
+      this.elements += elementCost.changed(collections, operation, LEVEL_5_LIMITS);
+      this.writtenBytes += elementCost.copiedBytes(collections, operation, LEVEL_5_LIMITS);
+      this.answeredBytes += elementCost.takenBytes(collections, operation, LEVEL_5_LIMITS);
+    }
+    valueCost.inBlock(this, operation);
+  }
+
+  get #isTooLarge(): boolean {
+    const { answerBytesMax, comparedMax, elementsMax, writtenBytesMax } = LEVEL_5_LIMITS;
+    const isLong = this.answeredBytes > answerBytesMax || this.writtenBytes > writtenBytesMax;
+    return isLong || this.compared > comparedMax || this.elements > elementsMax;
+  }
+
+  /** The answer contains the new value. A value that would be too long does not change. */
+  grows(key: ByteRange, length: number): void {
+    const most = Math.max(this.lengthOf(key), Math.min(length, LEVEL_5_LIMITS.valueBytesMax));
+    this.writtenBytes += most;
+    this.answeredBytes += most;
+    this.becomes(key, most, true);
+  }
+
+  /** Returns the length that the value of a key may have after the steps so far. */
+  lengthOf(key: ByteRange): number {
+    const known = this.#lengths.size === 0 ? undefined : this.#lengths.get(textOf(key));
+    if (known !== undefined) return known;
+    const value = this.#keys.records.find(key)?.valueBytes;
+    return value === undefined ? 0 : value.to - value.from;
+  }
+
+  /** Without `isSure`, the value may also stay as it is. */
+  becomes(key: ByteRange, length: number, isSure: boolean): void {
+    this.#lengths.set(textOf(key), isSure ? length : Math.max(length, this.lengthOf(key)));
+  }
+}

@@ -1,0 +1,258 @@
+/** The rows of the operations that several kinds of collections have. */
+
+import { type ByteRange, lengthOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
+import { FLAG } from "../../1-store/bytes/format.ts";
+import { recordBytes } from "../../1-store/records/version.ts";
+import {
+  AMOUNT,
+  KIND,
+  PICK,
+  READ_KIND,
+  SET_ELEMENTS,
+  SHOWN,
+  THAN,
+  WHEN,
+} from "../../2-commands/command/collection-codec.ts";
+import type {
+  CollectionOperation,
+  ElementOf,
+  ElementPick,
+  OnCollection,
+  Permission,
+} from "../../2-commands/command/collection-operation.ts";
+import { KEY, VALUE } from "../../2-commands/command/field-formats.ts";
+import type { OperationResult } from "../../2-commands/results/result.ts";
+import type { CollectionOperations } from "../collections/collection-operations.ts";
+import type { Collections, KeyStores } from "../collections/collections.ts";
+import { keyByName } from "../collections/element-key.ts";
+import { grownByElement } from "../collections/element-sizes.ts";
+import { type ChangingHead, HEAD_BYTES, isOtherThan, newHead } from "../collections/head.ts";
+import {
+  countPicked,
+  effortOf,
+  isDropped,
+  recordsPerElement,
+  visitPicked,
+  weightOf,
+} from "../collections/picked.ts";
+import { sumOf } from "../collections/sum.ts";
+import { ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
+import type { Moment } from "../transaction/moment.ts";
+import { boundOfElements, boundOfPick, oneRank, oneRecord } from "./bound.ts";
+import { type Grown, grownByRemoval } from "./grown.ts";
+import { readsKey, writesAndReadsKey } from "./rights.ts";
+import {
+  type Execution,
+  NO_ELEMENTS,
+  NO_VALUES,
+  noGrowth,
+  none,
+  type OperationOf,
+  type Rows,
+  zero,
+} from "./row.ts";
+
+export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
+  elements: {
+    code: 14,
+    level: 5,
+    format: { key: KEY, of: READ_KIND, shows: SHOWN, pick: PICK },
+    rights: readsKey,
+    refusal(keys, { key, of, pick }, head, limits) {
+      if (isOtherThan(of, keys, key, head)) return "wrong-type";
+      return namesIn(pick) > limits.elementsMax ? "too-many-keys" : undefined;
+    },
+    bound: boundOfPick,
+    valueCost: NO_VALUES,
+    elementCost: { changed: zero, compared: effortOfRead, copiedBytes: zero, takenBytes: zero },
+    growth: noGrowth,
+    execute: ({ elements, head }, operation) => elements.read(operation, head),
+  },
+  rank: {
+    code: 15,
+    level: 5,
+    format: { key: KEY, of: KIND, name: VALUE, reverse: FLAG },
+    rights: readsKey,
+    refusal: (keys, { key, of }, head) =>
+      isOtherThan(of, keys, key, head) ? "wrong-type" : undefined,
+    bound: oneRank,
+    valueCost: NO_VALUES,
+    elementCost: { changed: zero, compared: effortOfRead, copiedBytes: zero, takenBytes: zero },
+    growth: noGrowth,
+    execute: ({ elements, head }, operation) => elements.rank(operation, head),
+  },
+  describe: {
+    code: 16,
+    level: 5,
+    format: { key: KEY },
+    rights: readsKey,
+    refusal: none,
+    bound: oneRecord,
+    valueCost: NO_VALUES,
+    elementCost: NO_ELEMENTS,
+    growth: noGrowth,
+    execute: ({ elements }, { key }) => elements.describe(key),
+  },
+  "set-elements": {
+    code: 17,
+    level: 5,
+    format: SET_ELEMENTS,
+    rights: writesAndReadsKey,
+    refusal(keys, operation, head, limits) {
+      const { key, of, replaces, elements } = operation;
+      if (isOtherThan(of, keys, key, head) && replaces !== true) return "wrong-type";
+      if (!isWritableByName(operation)) return "wrong-type";
+      const records = elements.length * recordsPerElement(of);
+      if (records > limits.elementsMax) return "too-many-keys";
+      return elements.some((one) => isTooLarge(one, limits)) ? "too-large" : undefined;
+    },
+    bound: ({ elements }) => boundOfElements(elements.length),
+    valueCost: NO_VALUES,
+    elementCost: {
+      changed: (_, { of, elements }) => elements.length * recordsPerElement(of),
+      compared: zero,
+      copiedBytes: zero,
+      takenBytes: zero,
+    },
+    growth(keys, operation) {
+      const { key, replaces, elements } = operation;
+      const grown = grownByElements(keys, operation, elements, replaces);
+      return replaces === true ? [grown, grownByRemoval(keys, key)] : [grown];
+    },
+    execute: changing((elements, ...args) => elements.set(...args)),
+  },
+  "add-to-element": {
+    code: 18,
+    level: 5,
+    format: { key: KEY, of: KIND, when: WHEN, than: THAN, name: VALUE, by: AMOUNT },
+    rights: writesAndReadsKey,
+    refusal(keys, operation, head, limits) {
+      const { key, of, name } = operation;
+      if (isOtherThan(of, keys, key, head) || !isWritableByName(operation)) return "wrong-type";
+      return lengthOf(name) > limits.valueBytesMax ? "too-large" : undefined;
+    },
+    bound: oneRecord,
+    valueCost: NO_VALUES,
+    elementCost: { changed: () => 1, compared: zero, copiedBytes: zero, takenBytes: zero },
+    growth(keys, operation) {
+      const { key, of, name } = operation;
+      const { collections } = keys;
+      const head = collections.headOf(key);
+      if (head !== undefined && head.kind !== of) return [];
+      const current = head && collections.elements.find(keyByName(head.id, name));
+      const sum = sumOf(operation, current);
+      if (typeof sum === "string") return [];
+      const element = { name, value: rangeOf(sum.value), score: sum.score };
+      return [grownByElements(keys, operation, [element])];
+    },
+    execute: changing((elements, ...args) => elements.add(...args)),
+  },
+  take: {
+    code: 19,
+    level: 5,
+    format: { key: KEY, of: KIND, isWhole: FLAG, shows: SHOWN, pick: PICK },
+    rights: writesAndReadsKey,
+    refusal(keys, { key, of, pick }, head, limits) {
+      // Streams are only changed by operations of their own.
+      if (isOtherThan(of, keys, key, head) || of === "stream") return "wrong-type";
+      const records = namesIn(pick) * recordsPerElement(of);
+      return records > limits.elementsMax ? "too-many-keys" : undefined;
+    },
+    bound: boundOfPick,
+    valueCost: NO_VALUES,
+    elementCost: { changed: countTaken, compared: zero, copiedBytes: zero, takenBytes: bytesTaken },
+    growth: noGrowth,
+    execute: changing((elements, ...args) => elements.take(...args)),
+  },
+};
+
+/** An absent key is an empty collection. A block that has done too much changes no more of them. */
+function changing<One extends OnCollection<ByteRange>>(
+  change: (
+    elements: CollectionOperations,
+    operation: One,
+    head: ChangingHead,
+    revision: number,
+    moment: Moment,
+  ) => OperationResult,
+): (execution: Execution, operation: One) => OperationResult {
+  return ({ elements, budget, head, revision, moment }, operation) =>
+    budget.isOverdrawn
+      ? { kind: "refused", reason: "too-many-keys", at: 0 }
+      : change(elements, operation, head ?? newHead(operation.of, revision), revision, moment);
+}
+
+/**
+ * The items of a list have places instead of names, and streams have operations of their own. Only
+ * scores are greater or less than others.
+ */
+function isWritableByName({ of, than }: OnCollection<ByteRange> & Permission): boolean {
+  return of !== "list" && of !== "stream" && (than === "any" || of === "sorted-set");
+}
+
+/** Each name is looked up, whether it exists or not. */
+function namesIn(pick: ElementPick<ByteRange>): number {
+  return pick.by === "name" ? pick.names.length : 0;
+}
+
+function isTooLarge({ name, value }: ElementOf<ByteRange>, limits: CommandLimits): boolean {
+  return lengthOf(name) + lengthOf(value) > limits.valueBytesMax;
+}
+
+function effortOfRead(
+  collections: Collections,
+  read: OperationOf<"elements" | "rank">,
+  limits: CommandLimits,
+): number {
+  return effortOf(read, collections.headOf(read.key), limits);
+}
+
+function countTaken(
+  collections: Collections,
+  { key, pick }: OperationOf<"take">,
+  limits: CommandLimits,
+): number {
+  const head = collections.headOf(key);
+  if (head === undefined) return 0;
+  // Looking for a name that does not exist costs about as much.
+  const each = weightOf(pick, head, limits);
+  if (pick.by === "name") return pick.names.length * each;
+  const count = countPicked(collections.elements, head, pick);
+  return isDropped(head, pick, count, limits) ? 0 : count * each;
+}
+
+function bytesTaken(
+  collections: Collections,
+  { key, pick, shows }: OperationOf<"take">,
+  limits: CommandLimits,
+): number {
+  const head = collections.headOf(key);
+  let bytes = 0;
+  if (head === undefined || shows === "count") return bytes;
+  visitPicked(collections.elements, head, pick, limits, shows, (element) => {
+    bytes += ELEMENT_ANSWER_BYTES + (element?.name.length ?? 0) + (element?.value.length ?? 0);
+    return bytes <= limits.answerBytesMax;
+  });
+  return bytes;
+}
+
+/** An element that is named twice counts twice, so the result is never too low. */
+function grownByElements(
+  { collections }: KeyStores,
+  { key, of }: OnCollection<ByteRange>,
+  elements: readonly ElementOf<ByteRange>[],
+  replaces = false,
+): Grown {
+  if (elements.length === 0) return { key, bytes: 0, keys: 0 };
+  const head = replaces ? undefined : collections.headOf(key);
+  const created = head === undefined ? 1 : 0;
+  let bytes = created * recordBytes(lengthOf(key), HEAD_BYTES);
+  let records = 0;
+  for (const element of elements) {
+    const grown = grownByElement(collections, of, head, element);
+    bytes += grown.bytes;
+    records += grown.records;
+  }
+  return { key, bytes, keys: created, elements: records };
+}

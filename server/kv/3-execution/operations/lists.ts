@@ -1,0 +1,219 @@
+/** The rows of the operations that only lists have. */
+
+import { type ByteRange, isSameKey, lengthOf } from "../../1-store/bytes/byte-range.ts";
+import { choice, FLAG, list, U32 } from "../../1-store/bytes/format.ts";
+import { recordBytes } from "../../1-store/records/version.ts";
+import { KEY, VALUE, WHOLE } from "../../2-commands/command/field-formats.ts";
+import type { ListOperation, MoveItemOperation } from "../../2-commands/command/list-operation.ts";
+import type { OperationResult } from "../../2-commands/results/result.ts";
+import type { Collections, KeyStores } from "../collections/collections.ts";
+import { bytesOfItem } from "../collections/element-sizes.ts";
+import { type ChangingHead, HEAD_BYTES, isOtherThan } from "../collections/head.ts";
+import type { ListOperations } from "../collections/list-operations.ts";
+import { itemAt } from "../collections/picked.ts";
+import { countEqual } from "../collections/searching.ts";
+import { measuredBy, trimmingOf } from "../collections/trimming.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
+import type { Moment } from "../transaction/moment.ts";
+import { boundOfElements, oneRank, oneValue, unbounded } from "./bound.ts";
+import { type Grown, grownByRemoval } from "./grown.ts";
+import { movesKey, writesAndReadsKey } from "./rights.ts";
+import { type Execution, NO_VALUES, noGrowth, type Rows, zero } from "./row.ts";
+
+const END = choice("first", "last");
+
+export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
+  push: {
+    code: 20,
+    level: 5,
+    format: { key: KEY, end: END, onlyExisting: FLAG, values: list(U32, VALUE) },
+    rights: writesAndReadsKey,
+    refusal(keys, { key, values }, head, limits) {
+      if (isOtherThan("list", keys, key, head)) return "wrong-type";
+      if (values.length > limits.elementsMax) return "too-many-keys";
+      return values.some((one) => isTooLarge(one, limits)) ? "too-large" : undefined;
+    },
+    bound: ({ values }) => boundOfElements(values.length),
+    valueCost: NO_VALUES,
+    elementCost: {
+      changed: (_, { values }) => values.length,
+      compared: zero,
+      copiedBytes: zero,
+      takenBytes: zero,
+    },
+    growth(keys, { key, values, onlyExisting }) {
+      const isLeft = onlyExisting && keys.collections.find(key) === undefined;
+      return isLeft ? [] : [grownByItems(keys, key, values.map(lengthOf))];
+    },
+    execute: changing((lists, ...args) => lists.push(...args)),
+  },
+  "move-item": {
+    code: 21,
+    level: 5,
+    format: { key: KEY, from: END, to: KEY, end: END },
+    rights: movesKey,
+    refusal(keys, { key, to }, head) {
+      if (isOtherThan("list", keys, key, head)) return "wrong-type";
+      if (head === undefined) return undefined;
+      return isOtherThan("list", keys, to, keys.collections.headOf(to)) ? "wrong-type" : undefined;
+    },
+    bound: oneValue,
+    valueCost: NO_VALUES,
+    elementCost: {
+      changed: () => 2,
+      compared: zero,
+      copiedBytes: zero,
+      takenBytes: (collections, { key, from }) =>
+        itemLength(collections, key, from === "first" ? 0 : -1),
+    },
+    growth: grownByMove,
+    execute: changing((lists, ...args) => lists.move(...args)),
+  },
+  "set-item": {
+    code: 22,
+    level: 5,
+    format: { key: KEY, rank: WHOLE, value: VALUE },
+    rights: writesAndReadsKey,
+    refusal(keys, operation, head, limits) {
+      if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
+      if (head === undefined) return "no-such-key";
+      const rank = operation.rank < 0 ? head.length + operation.rank : operation.rank;
+      if (rank < 0 || rank >= head.length) return "out-of-range";
+      return isTooLarge(operation.value, limits) ? "too-large" : undefined;
+    },
+    bound: oneRank,
+    valueCost: NO_VALUES,
+    elementCost: { changed: () => 1, compared: zero, copiedBytes: zero, takenBytes: zero },
+    growth: ({ collections }, { key, rank, value }) => [
+      { key, bytes: lengthOf(value) - itemLength(collections, key, rank), keys: 0 },
+    ],
+    execute: changing((lists, ...args) => lists.set(...args)),
+  },
+  "insert-item": {
+    code: 23,
+    level: 5,
+    format: { key: KEY, isBefore: FLAG, pivot: VALUE, value: VALUE },
+    rights: writesAndReadsKey,
+    refusal(keys, { key, value }, head, limits) {
+      if (isOtherThan("list", keys, key, head)) return "wrong-type";
+      return isTooLarge(value, limits) ? "too-large" : undefined;
+    },
+    bound: unbounded,
+    valueCost: NO_VALUES,
+    elementCost: { changed: () => 1, compared: allItems, copiedBytes: zero, takenBytes: zero },
+    growth(keys, { key, value }) {
+      const isLeft = keys.collections.find(key) === undefined;
+      return isLeft ? [] : [grownByItems(keys, key, [lengthOf(value)])];
+    },
+    execute: changing((lists, ...args) => lists.insert(...args)),
+  },
+  "remove-items": {
+    code: 24,
+    level: 5,
+    format: { key: KEY, count: WHOLE, value: VALUE },
+    rights: writesAndReadsKey,
+    refusal: (keys, { key }, head) =>
+      isOtherThan("list", keys, key, head) ? "wrong-type" : undefined,
+    bound: unbounded,
+    valueCost: NO_VALUES,
+    elementCost: {
+      changed(collections, operation) {
+        const head = collections.headOf(operation.key);
+        return head === undefined ? 0 : countEqual(collections.elements, head, operation);
+      },
+      compared: allItems,
+      copiedBytes: zero,
+      takenBytes: zero,
+    },
+    growth: noGrowth,
+    execute: changing((lists, ...args) => lists.removeEqual(...args)),
+  },
+  trim: {
+    code: 25,
+    level: 5,
+    format: { key: KEY, first: WHOLE, last: WHOLE },
+    rights: writesAndReadsKey,
+    refusal(keys, operation, head, limits) {
+      if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
+      const isPossible =
+        head === undefined || trimmingOf(keys.collections, head, operation, limits);
+      return isPossible === undefined ? "too-many-keys" : undefined;
+    },
+    bound: unbounded,
+    valueCost: NO_VALUES,
+    elementCost: {
+      changed(collections, operation, limits) {
+        const head = collections.headOf(operation.key);
+        const trimming =
+          head === undefined ? undefined : trimmingOf(collections, head, operation, limits);
+        if (head === undefined || trimming === undefined) return 0;
+        return trimming.isMoving ? head.length - trimming.removed : trimming.removed;
+      },
+      compared(collections, operation, limits) {
+        const head = collections.headOf(operation.key);
+        return head === undefined ? 0 : measuredBy(head, operation, limits);
+      },
+      copiedBytes(collections, operation, limits) {
+        const head = collections.headOf(operation.key);
+        if (head === undefined) return 0;
+        return trimmingOf(collections, head, operation, limits)?.writtenBytes ?? 0;
+      },
+      takenBytes: zero,
+    },
+    growth: noGrowth,
+    execute: changing((lists, ...args) => lists.trim(...args)),
+  },
+};
+
+/** An absent key is an empty list. A block that has done too much changes no more lists. */
+function changing<One>(
+  change: (
+    lists: ListOperations,
+    operation: One,
+    head: ChangingHead,
+    revision: number,
+    moment: Moment,
+  ) => OperationResult,
+): (execution: Execution, operation: One) => OperationResult {
+  return ({ lists, budget, head, revision, moment }, operation) =>
+    budget.isOverdrawn
+      ? { kind: "refused", reason: "too-many-keys", at: 0 }
+      : change(lists, operation, lists.begin(head, revision), revision, moment);
+}
+
+function isTooLarge(value: ByteRange, limits: CommandLimits): boolean {
+  return lengthOf(value) > limits.valueBytesMax;
+}
+
+function allItems(collections: Collections, { key }: ListOperation<ByteRange>): number {
+  return collections.headOf(key)?.length ?? 0;
+}
+
+function grownByItems(keys: KeyStores, key: ByteRange, lengths: readonly number[]): Grown {
+  const created = keys.collections.find(key) === undefined ? 1 : 0;
+  const headBytes = created * recordBytes(lengthOf(key), HEAD_BYTES);
+  const bytes = lengths.reduce((sum, length) => sum + bytesOfItem(length), headBytes);
+  return { key, bytes, keys: created, elements: lengths.length };
+}
+
+/** The two keys may have different quotas. */
+function grownByMove(
+  keys: KeyStores,
+  { key, from, to }: MoveItemOperation<ByteRange>,
+): readonly Grown[] {
+  const length = keys.collections.headOf(key)?.length ?? 0;
+  if (length === 0 || isSameKey(key, to)) return [];
+  const moved = itemLength(keys.collections, key, from === "first" ? 0 : -1);
+  const isLast = length === 1;
+  const left = isLast
+    ? grownByRemoval(keys, key)
+    : { key, bytes: -bytesOfItem(moved), keys: 0, elements: -1 };
+  return [left, grownByItems(keys, to, [moved])];
+}
+
+function itemLength(collections: Collections, key: ByteRange, rank: number): number {
+  const head = collections.headOf(key);
+  if (head === undefined) return 0;
+  const item = itemAt(collections.elements, head, rank < 0 ? head.length + rank : rank);
+  return item === undefined ? 0 : lengthOf(item.valueBytes);
+}

@@ -1,0 +1,22 @@
+/**
+ * A queue is a stream with the group `workers`. Its claimed and delayed jobs are pending entries,
+ * whose consumer tells their state. Their time of delivery is their deadline, so they become idle
+ * only then: XAUTOCLAIM respects deadlines, and a copy of the stream keeps them.
+ */
+import type { ByteString } from "../../1-store/records/record.ts";
+
+export const QUEUE_GROUP = "workers";
+
+/** `delivered` has no deadline: a claim without a receipt, or any consumer of a Redis client. */
+export const JOB_STATES = ["delivered", "claimed", "delayed"] as const;
+export type JobState = (typeof JOB_STATES)[number];
+
+export const QUEUE_CONSUMERS: Readonly<Record<JobState, ByteString>> = {
+  delivered: "http",
+  claimed: "http:claimed",
+  delayed: "http:delayed",
+};
+
+export function jobStateOf(consumer: ByteString): JobState {
+  return JOB_STATES.find((state) => QUEUE_CONSUMERS[state] === consumer) ?? "delivered";
+}

@@ -1,0 +1,244 @@
+/**
+ * Executes one operation on a queue (command/queue-operation.ts). A job leaves its queue only by an
+ * acknowledgement, or in the revision in which another queue gets it.
+ */
+import { assert } from "../../../../raft/index.ts";
+import { type ByteRange, copyOf, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import type {
+  DeadLetter,
+  QueueChange,
+  QueueOperation,
+  Receipt,
+} from "../../2-commands/command/queue-operation.ts";
+import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import type { OperationResult } from "../../2-commands/results/result.ts";
+import type { Element } from "../collections/element.ts";
+import type { Execution } from "../operations/row.ts";
+import { elementsOf } from "../streams/executed.ts";
+import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
+import { entryBytes, SKIPPED_MAX } from "../streams/stream-sizes.ts";
+import { ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
+import { OpenQueue } from "./open-queue.ts";
+import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
+import { type Candidate, oldestFirst } from "./queue-view.ts";
+
+type Change<Does> = Extract<QueueChange<ByteRange>, { readonly does: Does }>;
+
+/** A dead letter without room is delayed for this time, so that other jobs can pass it. */
+const FULL_TARGET_DELAY_MS = 10_000;
+
+export function executeInQueue(
+  execution: Execution,
+  { key, change }: QueueOperation<ByteRange>,
+): OperationResult {
+  if (execution.head !== undefined || change.does === "add")
+    return new QueueExecution(execution, key).do(change);
+  // Opening an absent stream would use up an id, which a replica that restarts would not know.
+  return elementsOf(
+    0,
+    0,
+    "receipts" in change ? change.receipts.map((one) => used(one, false)) : [],
+  );
+}
+
+function used({ id, revision }: Receipt, isHeld: boolean): Element {
+  return { name: id, value: isHeld ? "held" : "lost", score: revision };
+}
+
+class QueueExecution {
+  readonly #execution: Execution;
+  readonly #queue: OpenQueue;
+  #target: OpenQueue | undefined;
+  #movedBytes = 0;
+  #freedBytes = 0;
+  #isChanged = false;
+
+  constructor(execution: Execution, key: ByteRange) {
+    this.#execution = execution;
+    this.#queue = this.#open(key);
+  }
+
+  do(change: QueueChange<ByteRange>): OperationResult {
+    const result = this.#execute(change);
+    if (this.#isChanged) this.#queue.save();
+    this.#target?.save();
+    return result;
+  }
+
+  #open(key: ByteRange): OpenQueue {
+    const { keys, revision, moment } = this.#execution;
+    return new OpenQueue(keys, key, revision, moment);
+  }
+
+  #execute(change: QueueChange<ByteRange>): OperationResult {
+    const queue = this.#queue;
+    switch (change.does) {
+      case "add":
+        return this.#add(change);
+      case "claim":
+        return this.#claim(change);
+      case "move":
+        return this.#moveWaiting(change);
+      case "acknowledge":
+        return this.#withReceipts(change.receipts, ({ id }) => queue.delete(id));
+      case "renew":
+        return this.#withReceipts(change.receipts, ({ id, revision }) =>
+          queue.hide(id, "claimed", change.visibilityMs, queue.deliveriesOf(id), revision),
+        );
+      case "release":
+        return this.#withReceipts(change.receipts, ({ id }) => {
+          if (this.#setAside(id, change.deadLetter)) return;
+          queue.hide(id, "delayed", change.delayMs, queue.deliveriesOf(id));
+        });
+    }
+  }
+
+  #add({ value, delayMs }: Change<"add">): OperationResult {
+    const queue = this.#queue;
+    const id = this.#append(queue, value);
+    queue.group.orderByTime(JOBS_PER_COMMAND);
+    queue.hide(id, "delayed", delayMs, 0);
+    // Otherwise a claim skips the job, when it has taken those before it.
+    if (queue.view().unread().next().value?.id === id) queue.group.advance([id]);
+    this.#isChanged = true;
+    return elementsOf(queue.stream.length, 1, [{ name: id, value: "", score: 0 }]);
+  }
+
+  #append({ stream }: OpenQueue, value: ByteRange): EntryId {
+    const id = stream.addEntry({ kind: "now" }, value, this.#execution.moment.wallMs);
+    assert(id !== undefined, "a queue without enough ids is refused");
+    return id;
+  }
+
+  #claim(change: Change<"claim">): OperationResult {
+    const { limit, visibilityMs, hasReceipts, deadLetter } = change;
+    const [queue, { budget, revision }] = [this.#queue, this.#execution];
+    const items: Element[] = [];
+    let roomBytes = change.bytesMax;
+    const isMore = this.#take(this.#candidates(change, items), ({ id, kind }, value) => {
+      if (kind === "due" && this.#setAside(id, deadLetter)) return "next";
+      roomBytes -= lengthOf(value);
+      if (roomBytes < 0) return "left";
+      const deliveries = kind === "new" ? 1 : queue.deliveriesOf(id) + 1;
+      items.push({ name: id, value: textOf(value), score: deliveries });
+      budget.answerBytes -= ELEMENT_ANSWER_BYTES + lengthOf(value);
+      if (hasReceipts) queue.hide(id, "claimed", visibilityMs, deliveries, revision);
+      else queue.hide(id, "delivered", 0, deliveries);
+      return items.length < limit ? "next" : "enough";
+    });
+    return { ...elementsOf(queue.stream.length, items.length > 0 ? revision : 0, items), isMore };
+  }
+
+  /** With receipts, a job that failed waits behind the jobs that were added meanwhile. */
+  *#candidates(
+    { visibilityMs, hasReceipts, onlyPending }: Change<"claim">,
+    taken: readonly Element[],
+  ): Iterable<Candidate> {
+    const view = this.#queue.view();
+    if (onlyPending) yield* view.due(visibilityMs);
+    else if (hasReceipts) yield* oldestFirst([view.unread(), view.due(visibilityMs)]);
+    else {
+      yield* view.due(visibilityMs, ["delivered", "claimed"]);
+      for (const job of oldestFirst([view.unread(), view.due(visibilityMs, ["delayed"])])) {
+        // XGROUP SETID makes pending jobs without a deadline new again, as for XREADGROUP.
+        const isReplayed =
+          job.kind === "skipped" &&
+          !this.#queue.group.isAhead(job.id) &&
+          taken.every(({ name }) => name !== job.id);
+        yield isReplayed ? { ...job, kind: "new" } : job;
+      }
+    }
+  }
+
+  #moveWaiting({ to, limit }: Change<"move">): OperationResult {
+    const view = this.#queue.view();
+    let [count, isFull] = [0, false];
+    const isMore = this.#take(oldestFirst([view.unread(), view.due()]), ({ id }) => {
+      isFull = !this.#move(id, to);
+      if (isFull) return "left";
+      count += 1;
+      return count < limit ? "next" : "enough";
+    });
+    if (isFull && !this.#isChanged) return { kind: "refused", reason: "over-quota", at: 0 };
+    return { ...elementsOf(this.#queue.stream.length, count), isMore };
+  }
+
+  /** Offers jobs to `take`. Returns whether a limit ended that early. */
+  #take(
+    candidates: Iterable<Candidate>,
+    take: (job: Candidate, value: ByteRange) => "next" | "enough" | "left",
+  ): boolean {
+    const queue = this.#queue;
+    this.#isChanged = queue.group.orderByTime(JOBS_PER_COMMAND) > 0;
+    if (!queue.view().isOrdered) return true;
+    const read: EntryId[] = [];
+    let [jobs, omitted, isMore] = [0, 0, false];
+    for (const job of candidates) {
+      const { id, kind } = job;
+      isMore =
+        jobs === JOBS_PER_COMMAND ||
+        read.length === SKIPPED_MAX ||
+        this.#execution.budget.isExhausted;
+      if (isMore) break;
+      const value = kind === "skipped" ? undefined : queue.find(id);
+      const outcome = value && take(job, value);
+      isMore = outcome === "left";
+      if (isMore) break;
+      omitted += job.omitted ?? 0;
+      this.#isChanged = true;
+      if (kind !== "skipped") jobs += 1;
+      if (kind !== "due") read.push(id);
+      // XDEL and XTRIM leave entries without a deadline pending, as in Redis.
+      else if (value === undefined) queue.group.release(id);
+      if (outcome === "enough") break;
+    }
+    queue.group.advance(read, omitted);
+    return isMore;
+  }
+
+  #withReceipts(receipts: readonly Receipt[], change: (held: Receipt) => void): OperationResult {
+    const queue = this.#queue;
+    const items = receipts.map((receipt): Element => {
+      const { id, revision } = receipt;
+      const isHeld = queue.group.receiptOf(id) === revision && queue.find(id) !== undefined;
+      if (isHeld) change(receipt);
+      return used(receipt, isHeld);
+    });
+    const count = items.filter(({ value }) => value === "held").length;
+    this.#isChanged = count > 0;
+    return elementsOf(queue.stream.length, count, items);
+  }
+
+  /** Returns false if the job may be delivered again. */
+  #setAside(id: EntryId, deadLetter: DeadLetter<ByteRange> | undefined): boolean {
+    if (deadLetter === undefined) return false;
+    const queue = this.#queue;
+    const deliveries = queue.deliveriesOf(id);
+    if (deliveries < deadLetter.maxDeliveries) return false;
+    // A claim moves what is too much for this command.
+    if (this.#execution.budget.isExhausted) queue.hide(id, "delayed", 0, deliveries);
+    else if (!this.#move(id, deadLetter.to))
+      queue.hide(id, "delayed", FULL_TARGET_DELAY_MS, deliveries);
+    return true;
+  }
+
+  /** Returns false if a quota has no room. Quotas count the moved jobs only at the end. */
+  #move(id: EntryId, to: ByteRange): boolean {
+    const [queue, { keys, budget }] = [this.#queue, this.#execution];
+    const found = queue.find(id);
+    assert(found !== undefined, "a job that moves exists");
+    const value = copyOf(found);
+    budget.writtenBytes -= lengthOf(value);
+    const bytes = this.#movedBytes + entryBytes(value);
+    const pendingBytes = queue.group.deliveryOf(id) === undefined ? 0 : PENDING_JOB_BYTES;
+    const freedBytes = this.#freedBytes + entryBytes(value) + pendingBytes;
+    const freed = { key: queue.key, bytes: -freedBytes, keys: 0 };
+    if (keys.usage.refusesGrowth([freed, grownByJobs(keys, to, bytes)])) return false;
+    this.#movedBytes = bytes;
+    this.#freedBytes = freedBytes;
+    this.#target ??= this.#open(to);
+    this.#append(this.#target, value);
+    queue.delete(id);
+    return true;
+  }
+}

@@ -1,0 +1,210 @@
+/** Finds and counts the jobs of a queue, without reading those whose time has not come. */
+
+import { type ByteRange, lengthOf, pooledCopyOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
+import type { KeyRange, RecordStore } from "../../1-store/records/record-store.ts";
+import type { EntryId, StreamTime } from "../../2-commands/command/stream-operation.ts";
+import { type CollectionId, keyBehind, rangeOfCollection } from "../collections/element-key.ts";
+import { millisecondsOf, ZERO_ID } from "../streams/stream-id.ts";
+import {
+  consumerKey,
+  deliveriesFrom,
+  deliveryKey,
+  entryInKey,
+  entryKey,
+  groupKey,
+  ownedBehind,
+  ownedKey,
+  timedUntil,
+  timeInKey,
+} from "../streams/stream-key.ts";
+import {
+  type ConsumerState,
+  consumerIn,
+  type GroupState,
+  groupIn,
+  NEW_GROUP,
+} from "../streams/stream-records.ts";
+import { SKIPPED_MAX } from "../streams/stream-sizes.ts";
+import { JOB_STATES, type JobState, QUEUE_CONSUMERS, QUEUE_GROUP } from "./job-state.ts";
+
+type Elements = Pick<RecordStore, "count" | "find" | "nth" | "scan">;
+
+export interface Candidate {
+  readonly id: EntryId;
+  /** Since when the job has been waiting, in cluster time. */
+  readonly since: number;
+  /** `skipped`: the group has not read the entry, but it is pending, as a delayed job is. */
+  readonly kind: "new" | "due" | "skipped";
+  /** How many delayed jobs directly before this one were left out. */
+  readonly omitted?: number;
+}
+
+export interface JobCounts {
+  readonly waiting: number;
+  readonly delayed: number;
+  readonly claimed: number;
+  readonly oldestMs: number;
+}
+
+const PAGE_KEYS_MAX = 256;
+
+export function queueGroupOf(elements: Elements, id: CollectionId): GroupState | undefined {
+  const record = elements.find(groupKey(id, rangeOf(QUEUE_GROUP)));
+  return record && groupIn(record.valueBytes);
+}
+
+export class QueueView {
+  readonly #elements: Elements;
+  readonly #id: CollectionId;
+  readonly #group: GroupState;
+  readonly #now: StreamTime;
+
+  constructor(
+    elements: Elements,
+    id: CollectionId,
+    now: StreamTime,
+    group = queueGroupOf(elements, id),
+  ) {
+    this.#elements = elements;
+    this.#id = id;
+    this.#group = group ?? NEW_GROUP;
+    this.#now = now;
+  }
+
+  /** Whether `due` knows all pending entries. */
+  get isOrdered(): boolean {
+    return this.#group.pending === (this.#group.order?.records ?? 0);
+  }
+
+  /** The entries that the group has not read, by id. Of a series of delayed jobs, only the ends. */
+  *unread(): Generator<Candidate, undefined> {
+    const { time, wallMs } = this.#now;
+    let keys = this.#keysIn(this.#entriesBehind(this.#group.last));
+    for (let key = keys.next().value; key !== undefined; key = keys.next().value) {
+      const id = entryInKey(key);
+      const isNew =
+        this.#elements.find(deliveryKey(this.#id, this.#group.number, id)) === undefined;
+      const since = time - Math.max(0, wallMs - millisecondsOf(id));
+      yield { id, since, kind: isNew ? "new" : "skipped" };
+      const end = isNew ? undefined : this.#endOfSeries(id);
+      if (end === undefined) continue;
+      yield { ...end, since, kind: "skipped" };
+      keys = this.#keysIn(this.#entriesBehind(end.id));
+    }
+  }
+
+  /**
+   * Finds the last of the delayed jobs that directly follow a delayed job, by exponential search.
+   * Each delayed job has an entry, so the nth of both are equal only if no other job is between.
+   */
+  #endOfSeries(first: EntryId): Pick<Candidate, "id" | "omitted"> | undefined {
+    const [elements, group, consumer] = [this.#elements, this.#group.number, this.#delayed?.number];
+    if (consumer === undefined || !elements.find(ownedKey(this.#id, group, consumer, first)))
+      return undefined;
+    const ranges = [this.#entriesBehind(first), ownedBehind(this.#id, group, consumer, first)];
+    let [last, low, high] = [first, 0, Infinity];
+    while (low < high) {
+      const place = Math.min(2 * low, Math.floor((low + high) / 2));
+      const [entry, delayed] = ranges.map((range) => {
+        const record = elements.nth(range, place);
+        return record && entryInKey(record.key);
+      });
+      if (entry === undefined || entry !== delayed) high = place;
+      else [last, low] = [entry, place + 1];
+    }
+    return low === 0 ? undefined : { id: last, omitted: low - 1 };
+  }
+
+  get #delayed(): ConsumerState | undefined {
+    const name = rangeOf(QUEUE_CONSUMERS.delayed);
+    const record = this.#elements.find(consumerKey(this.#id, this.#group.number, name));
+    return record && consumerIn(record.valueBytes);
+  }
+
+  /** The pending jobs whose time has come. Without a deadline, that is after `idleMs`. */
+  due(
+    idleMs = Number.POSITIVE_INFINITY,
+    states: readonly JobState[] = JOB_STATES,
+  ): Generator<Candidate, undefined> {
+    return oldestFirst(states.map((state) => this.#due(state, state === "delivered" ? idleMs : 0)));
+  }
+
+  /** Estimates the size of the next jobs. The last job may exceed `bytesMax`. */
+  bytesOfNext(limit: number, idleMs: number, bytesMax: number): number {
+    let [jobs, skipped, bytes] = [0, 0, 0];
+    for (const { id, kind } of oldestFirst([this.unread(), this.due(idleMs)])) {
+      const entry = this.#elements.find(entryKey(this.#id, id));
+      bytes += entry === undefined ? 0 : lengthOf(entry.valueBytes);
+      if (kind === "skipped") skipped += 1;
+      else jobs += 1;
+      if (jobs === limit || skipped === SKIPPED_MAX || bytes >= bytesMax) break;
+    }
+    return bytes;
+  }
+
+  counts(): JobCounts {
+    const [elements, id, { number, last, pending }] = [this.#elements, this.#id, this.#group];
+    const dueOf = (state: JobState) =>
+      elements.count(timedUntil(id, number, state, this.#now.time));
+    const [overdue, ready] = [dueOf("claimed"), dueOf("delayed")];
+    const delayed = this.#delayed?.pending ?? 0;
+    const start = keyBehind(deliveryKey(id, number, last));
+    const skipped = elements.count({ ...deliveriesFrom(id, number, ZERO_ID), start });
+    const waiting =
+      Math.max(0, elements.count(this.#entriesBehind(last)) - skipped) + overdue + ready;
+    const oldestMs = waiting === 0 ? 0 : this.#oldestMs();
+    return { waiting, delayed: delayed - ready, claimed: pending - delayed - overdue, oldestMs };
+  }
+
+  /** After XGROUP SETID, behind very many claimed jobs, the result is an upper bound. */
+  #oldestMs(): number {
+    let left = SKIPPED_MAX;
+    for (const { kind, since } of oldestFirst([this.unread(), this.due()])) {
+      left -= 1;
+      if (kind !== "skipped" || left === 0) return this.#now.time - since;
+    }
+    return 0;
+  }
+
+  #entriesBehind(id: EntryId): KeyRange {
+    const start = keyBehind(entryKey(this.#id, id));
+    return { ...rangeOfCollection(this.#id, "name"), start };
+  }
+
+  *#due(state: JobState, idleMs: number): Generator<Candidate, undefined> {
+    const until = this.#now.time - idleMs;
+    if (until < 0) return;
+    for (const key of this.#keysIn(timedUntil(this.#id, this.#group.number, state, until))) {
+      yield { id: entryInKey(key), since: timeInKey(key) + idleMs, kind: "due" };
+    }
+  }
+
+  /** Reads pages, because the caller changes the store, which it may not do during a scan. */
+  *#keysIn({ start: first, end }: KeyRange): Generator<ByteRange, undefined> {
+    for (let [start, size] = [first, 1]; ; size = Math.min(4 * size, PAGE_KEYS_MAX)) {
+      const keys: ByteRange[] = [];
+      this.#elements.scan({ start, end }, ({ key }) => keys.push(pooledCopyOf(key)) < size);
+      yield* keys;
+      const last = keys[size - 1];
+      if (last === undefined) return;
+      start = keyBehind(last);
+    }
+  }
+}
+
+/** Merges ordered sources. Among jobs of the same time, the earlier source comes first. */
+export function* oldestFirst(
+  sources: readonly Iterator<Candidate, undefined>[],
+): Generator<Candidate, undefined> {
+  const heads = sources.map((source) => source.next().value);
+  for (;;) {
+    let at = 0;
+    for (let other = 1; other < heads.length; other += 1) {
+      if ((heads[other]?.since ?? Infinity) < (heads[at]?.since ?? Infinity)) at = other;
+    }
+    const oldest = heads[at];
+    if (oldest === undefined) return;
+    yield oldest;
+    heads[at] = sources[at]?.next().value;
+  }
+}

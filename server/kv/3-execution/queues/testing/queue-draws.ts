@@ -1,0 +1,89 @@
+/** Random operations on two queues, mixed with what Redis clients do to their streams. */
+import type { SeededRandom } from "../../../../../raft/index.ts";
+import { pick } from "../../../../../raft/testing/dice.ts";
+import type { Operation } from "../../../2-commands/command/operation.ts";
+import type { QueueChange, Receipt } from "../../../2-commands/command/queue-operation.ts";
+import type { StreamChange } from "../../../2-commands/command/stream-operation.ts";
+import type { KvResult } from "../../../2-commands/results/result.ts";
+import { LAST_ID, ZERO_ID } from "../../streams/stream-id.ts";
+import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../job-state.ts";
+
+const KEYS = ["some queue", "some queue:dead"] as const;
+const TIMES_MS = [1, 50, 400, 3_000];
+const RECEIPTS_KEPT = 5;
+
+export class QueueDraws {
+  readonly #random: SeededRandom;
+  #receipts: readonly Receipt[] = [{ id: ZERO_ID, revision: 1 }];
+
+  constructor(random: SeededRandom) {
+    this.#random = random;
+  }
+
+  draw(): Operation<string> {
+    const random = this.#random;
+    const [key, to] = random.below(5) > 0 ? KEYS : [KEYS[1], KEYS[0]];
+    const dice = random.below(100);
+    if (dice < 60) return { kind: "change-queue", key, change: this.#ofWorker(to) };
+    if (dice < 90) return { kind: "change-stream", key, change: this.#ofRedis() };
+    if (dice < 91) return { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false };
+    const all = { first: ZERO_ID, last: LAST_ID, reverse: false, limit: 20, until: 2 ** 50 };
+    return {
+      kind: "read-stream",
+      key,
+      part: { part: "pending", group: QUEUE_GROUP, consumer: undefined, ...all },
+    };
+  }
+
+  /** Keeps the receipts of a claim for later operations. */
+  learn(operation: Operation<string>, result: KvResult | undefined): void {
+    if (operation.kind !== "change-queue" || result?.kind !== "elements") return;
+    if (operation.change.does !== "claim") return;
+    const got = result.items.flatMap((job) =>
+      job ? { id: job.name, revision: result.count } : [],
+    );
+    this.#receipts = [...this.#receipts, ...got].slice(-RECEIPTS_KEPT);
+  }
+
+  #ofWorker(to: string): QueueChange<string> {
+    const random = this.#random;
+    const [ms, limit] = [pick(random, TIMES_MS), 1 + random.below(3)];
+    const receipts = Array.from({ length: limit }, () => pick(random, this.#receipts));
+    const deadLetter = pick(random, [undefined, { to, maxDeliveries: 1 + random.below(3) }]);
+    const how = { hasReceipts: random.below(4) > 0, onlyPending: random.below(9) === 0 };
+    const bytesMax = 2 ** 30;
+    const claim = { does: "claim", limit, bytesMax, visibilityMs: ms, deadLetter, ...how } as const;
+    const add = { does: "add", value: `${random.below(1_000)}`, delayMs: ms } as const;
+    return pick<QueueChange<string>>(random, [
+      ...[claim, claim, claim, add, add],
+      { does: "acknowledge", receipts },
+      { does: "renew", receipts, visibilityMs: ms },
+      { does: "release", receipts, delayMs: ms - 1, deadLetter },
+      { does: "move", to, limit },
+    ]);
+  }
+
+  #ofRedis(): StreamChange<string> {
+    const random = this.#random;
+    const plain = { id: { kind: "now" }, onlyExisting: false, trim: undefined } as const;
+    if (random.below(2) === 0) return { does: "add", value: `${random.below(1_000)}`, ...plain };
+    const [group, ids] = [QUEUE_GROUP, [pick(random, this.#receipts).id]];
+    const consumer = pick(random, ["x", "y", ...Object.values(QUEUE_CONSUMERS)]);
+    const claiming = { group, consumer, minIdleMs: 0, onlyIds: false };
+    const forced = { idleMs: 10, deliveries: undefined, isForced: true, last: undefined };
+    const start = { group, after: ZERO_ID, read: undefined };
+    const deliver = { does: "deliver", group, consumer, limit: 2, isForgotten: false } as const;
+    return pick<StreamChange<string>>(random, [
+      ...[deliver, deliver, deliver],
+      { does: "acknowledge", group, ids },
+      { does: "delete", ids },
+      { does: "trim", trim: { by: "length", length: 3, limit: 0xffff_ffff } },
+      { does: "claim", ids, ...claiming, ...forced },
+      { does: "claim-idle", first: ZERO_ID, limit: 2, ...claiming },
+      { does: "delete-consumer", group, consumer },
+      { does: "delete-group", group },
+      { does: "create-group", ...start, makesStream: true },
+      { does: "set-group", ...start },
+    ]);
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * Executes commands exactly once, for any state machine: a command with a session and a sequence
+ * number is executed when it first arrives, and answered from memory when it is repeated (thesis
+ * 6.3).
+ *
+ * - A sequence number is executed at most once: its answer is remembered until the client has it,
+ *   and lower numbers are refused.
+ * - Every answer is remembered, including failed conditions, because a repetition must not find
+ *   them fulfilled. The only exception is a write for which there was no room; its repetition may
+ *   be executed.
+ */
+import type { ClusterTime } from "../../../../raft/index.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { SessionStamp } from "../../2-commands/command/command.ts";
+import type { Unexecuted } from "../../2-commands/results/result.ts";
+import type { Remembered } from "./session.ts";
+import type { Sessions } from "./sessions.ts";
+
+export interface Repeatable {
+  readonly principal: ByteString;
+  /** Distinguishes different commands with the same sequence number. */
+  readonly fingerprint: number;
+}
+
+export interface Executor<Command, Result> {
+  execute(command: Command): Result;
+  remembered(result: Result): Remembered;
+  /** Returns the answer to a repetition of `command`. */
+  recall(remembered: Remembered, command: Command): Result;
+}
+
+const EXPIRED: Unexecuted = { kind: "session-expired" };
+const CONFLICT: Unexecuted = { kind: "session-conflict" };
+const FULL: Unexecuted = { kind: "sessions-full" };
+
+export function executeOnce<Command extends Repeatable, Result>(
+  sessions: Sessions,
+  executor: Executor<Command, Result>,
+  command: Command,
+  stamp: SessionStamp,
+  now: ClusterTime,
+): Result | Unexecuted {
+  const { sequence } = stamp;
+  const { fingerprint } = command;
+  const session = sessions.find(stamp.id, command.principal, now);
+  if (session === undefined) return EXPIRED;
+  const lowest = Math.max(session.lowestUnanswered, stamp.lowestUnanswered);
+  if (sequence < lowest || sequence - lowest >= sessions.limits.windowMax) return CONFLICT;
+  const known = session.answerTo(sequence);
+  if (known !== undefined) {
+    if (known.fingerprint !== fingerprint) return CONFLICT;
+    sessions.use(session, now, lowest, undefined);
+    return executor.recall(known, command);
+  }
+  if (!sessions.canRemember(session, sequence, lowest)) return FULL;
+  const result = executor.execute(command);
+  const answer = { sequence, fingerprint, ...executor.remembered(result) };
+  sessions.use(session, now, lowest, answer);
+  return result;
+}

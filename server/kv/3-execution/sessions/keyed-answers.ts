@@ -1,0 +1,198 @@
+/**
+ * Answers to writes with an Idempotency-Key: a repeated request gets the first answer, and nothing
+ * is executed twice. Sessions do the same for clients that number their writes.
+ *
+ * - An answer is remembered for as long as the command said, in cluster time; other writes never
+ *   displace it. If a source has no room for another one, its write is not executed.
+ * - A key that was settled (`settle`) is never executed while it is remembered: "not applied" is
+ *   final.
+ * - Everything here depends only on the log. Answers are records of a separate store, so they take
+ *   no room on the heap, and a snapshot contains them like other records.
+ */
+import { assert } from "../../../../raft/index.ts";
+import { type ByteRange, rangeOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import { ByteReader, ByteWriter, readUint64 } from "../../1-store/bytes/bytes.ts";
+import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
+import { MemoryStore } from "../../1-store/memory/memory-store.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { HeldView, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { RequestKey, WideCommand } from "../../2-commands/command/wide-command.ts";
+import type { KeyedAnswer, KvResult, RequestFate } from "../../2-commands/results/result.ts";
+import { isFate, isWriteResult } from "../../2-commands/results/result-codec.ts";
+import { shownKeysOf } from "../../2-commands/results/shown-keys.ts";
+import { KeyedIndex } from "./keyed-index.ts";
+import { withoutRecords } from "./remembered-result.ts";
+import { ANSWER_BYTES_MAX, decodeAnswer, encodeAnswer } from "./whole-answer.ts";
+
+/** The same on all members. */
+const KEYED_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Deadlines are whole seconds, so that an idle cluster removes expired answers once per second. */
+const DEADLINE_STEP_MS = 1_000;
+/**
+ * Each new answer removes two expired ones, so their number never grows; a time entry removes many.
+ */
+const REMOVED_PER_ANSWER = 2;
+const REMOVED_PER_TIME_ENTRY = 500;
+const TRIMMED_PER_WRITE = 4;
+
+const FINGERPRINT_BYTES = 8;
+const reader = new ByteReader();
+const writer = new ByteWriter(4_096);
+
+const CONFLICT: KvResult = { kind: "request-conflict" };
+const FULL: KvResult = { kind: "requests-full" };
+
+/** The position of a command in the log. */
+interface Place {
+  readonly index: number;
+  readonly time: number;
+}
+
+/** The answers and the data derived from them. */
+export interface KeyedState {
+  readonly store: MemoryStore;
+  readonly index: KeyedIndex;
+}
+
+/** Returns a state without answers. `sum` covers them together with other items. */
+export function noKeyedAnswers(sum: HashSum): KeyedState {
+  const index = new KeyedIndex();
+  return { store: new MemoryStore(sum, { ends: index }), index };
+}
+
+export class KeyedAnswers {
+  readonly #store: MemoryStore;
+  readonly #index: KeyedIndex;
+  readonly #bytesMax: number;
+
+  constructor({ store, index }: KeyedState, bytesMax = KEYED_BYTES_MAX) {
+    this.#store = store;
+    this.#index = index;
+    this.#bytesMax = bytesMax;
+  }
+
+  get size(): number {
+    return this.#store.size;
+  }
+
+  get nextDeadline(): number | undefined {
+    return this.#index.deadlines.next;
+  }
+
+  hold(): HeldView {
+    return this.#store.hold(this.#store.revision);
+  }
+
+  /** Handles a time entry. The leader proposes another one if more answers have expired. */
+  removeDue({ index, time }: Place): void {
+    this.#removeDue(index, time, REMOVED_PER_TIME_ENTRY);
+  }
+
+  /** Executes a command unless its key is remembered. */
+  once(command: WideCommand, key: RequestKey, place: Place, execute: () => KvResult): KvResult {
+    const { fingerprint } = command;
+    const known = this.#find(key.name, place.time);
+    if (known !== undefined) {
+      const isSame = isSettled(known) || fingerprintOf(known) === fingerprint;
+      return isSame ? fate(known, place.time) : CONFLICT;
+    }
+    if (!this.#hasRoomFor(key.source)) return FULL;
+    const answer = execute();
+    assert(!isFate(answer), "a command is executed under one key");
+    const keys = shownKeysOf(command, answer);
+    const value = encodeValue(fingerprint, answer, keys);
+    const { expiresAt } = this.#keep(key, place, value);
+    return { kind: "keyed", answer, keys, leftMs: expiresAt - place.time };
+  }
+
+  /** Settles the outcome of a write with this key: it was applied, or never will be. */
+  settle(key: RequestKey, place: Place): KvResult {
+    const known = this.#find(key.name, place.time);
+    if (known !== undefined) return fate(known, place.time);
+    if (!this.#hasRoomFor(key.source)) return FULL;
+    return fate(this.#keep(key, place, NOTHING), place.time);
+  }
+
+  /** Returns the outcome without settling it; undefined if the key is unknown. */
+  fateOf(name: ByteString, now: number): RequestFate | undefined {
+    const known = this.#find(name, now);
+    return known === undefined ? undefined : fate(known, now);
+  }
+
+  /** An expired answer counts as removed. */
+  #find(name: ByteString, now: number): StoredRecord | undefined {
+    const known = this.#store.find(storeKey(name));
+    return known !== undefined && known.expiresAt > now ? known : undefined;
+  }
+
+  /**
+   * Each source may use half of what the others leave, so that none can fill the table. An answer
+   * may exceed this by its own length, which is unknown before the write is executed.
+   */
+  #hasRoomFor(source: number): boolean {
+    const held = this.#index.heldBy(source);
+    return 2 * held < this.#bytesMax - (this.#store.recordBytes - held);
+  }
+
+  #keep({ name, source, keepMs }: RequestKey, { index, time }: Place, value: Buffer): StoredRecord {
+    this.#removeDue(index, time, REMOVED_PER_ANSWER);
+    const expiresAt = Math.ceil((time + keepMs) / DEADLINE_STEP_MS) * DEADLINE_STEP_MS;
+    const numbers = { revision: index, expiresAt, lease: 0, time: 0, principal: source } as const;
+    return this.#store.put(storeKey(name), wholeOf(value), { type: "binary", ...numbers });
+  }
+
+  #removeDue(index: number, now: number, countMax: number): void {
+    for (let left = countMax; left > 0; left -= 1) {
+      const key = this.#index.deadlines.firstDue(now);
+      if (key === undefined) break;
+      this.#store.remove(key, index);
+    }
+    this.#store.forgetPast(countMax + TRIMMED_PER_WRITE);
+  }
+}
+
+const NOTHING = Buffer.alloc(0);
+
+/**
+ * Encodes the fingerprint, the answer with its length, then each key with its length. If the keys
+ * alone are too long, the results are omitted, too.
+ */
+function encodeValue(
+  fingerprint: number,
+  answer: KeyedAnswer,
+  keys: readonly ByteString[],
+): Buffer {
+  const isShort = keys.reduce((bytes, key) => bytes + key.length, 0) <= ANSWER_BYTES_MAX;
+  const encoded = encodeAnswer(isShort || !isWriteResult(answer) ? answer : withoutRecords(answer));
+  writer.uint(fingerprint);
+  writer.u32(encoded.length);
+  writer.range(wholeOf(encoded));
+  for (const key of isShort ? keys : []) writer.latin1(key);
+  return writer.take(writer.length);
+}
+
+/** A settled key has no answer. */
+function isSettled({ valueBytes }: StoredRecord): boolean {
+  return valueBytes.from === valueBytes.to;
+}
+
+function fingerprintOf({ valueBytes }: StoredRecord): number {
+  return readUint64(valueBytes.bytes, valueBytes.from);
+}
+
+function fate(known: StoredRecord, now: number): RequestFate {
+  const leftMs = known.expiresAt - now;
+  if (isSettled(known)) return { kind: "request-settled", leftMs };
+  const { bytes, from, to } = known.valueBytes;
+  reader.reset(bytes, from + FINGERPRINT_BYTES, to);
+  const answer = decodeAnswer(reader.range(reader.u32()));
+  const keys: ByteString[] = [];
+  while (reader.remaining > 0) keys.push(reader.latin1());
+  return { kind: "keyed", answer, keys, leftMs };
+}
+
+/** Keeps a place for the numbers of principals, so that their keys never collide. */
+function storeKey(name: ByteString): ByteRange {
+  return rangeOf(`\0\0\0\0${name}`);
+}

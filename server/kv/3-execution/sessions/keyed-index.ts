@@ -1,0 +1,34 @@
+/**
+ * Data derived from the keyed answers, which is not in snapshots: which one expires next, and how
+ * much each source uses.
+ */
+import { Deadlines } from "../../1-store/records/deadlines.ts";
+import type { EndingRecords, StoredRecord } from "../../1-store/records/record-store.ts";
+import { recordBytes } from "../../1-store/records/version.ts";
+
+export class KeyedIndex implements EndingRecords {
+  readonly deadlines = new Deadlines();
+  readonly #heldBySource = new Map<number, number>();
+
+  heldBy(source: number): number {
+    return this.#heldBySource.get(source) ?? 0;
+  }
+
+  add(answer: StoredRecord): void {
+    this.deadlines.add(answer);
+    this.#hold(answer, 1);
+  }
+
+  remove(answer: StoredRecord): void {
+    this.deadlines.remove(answer);
+    this.#hold(answer, -1);
+  }
+
+  /** These records have the source in the field of the author. */
+  #hold({ principal: source, key, valueBytes }: StoredRecord, sign: 1 | -1): void {
+    const bytes = recordBytes(key.to - key.from, valueBytes.to - valueBytes.from);
+    const held = this.heldBy(source) + sign * bytes;
+    if (held === 0) this.#heldBySource.delete(source);
+    else this.#heldBySource.set(source, held);
+  }
+}

@@ -1,0 +1,20 @@
+/** What one operation on a stream did, and whether the stream is different now. */
+import type { ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
+import type { Element } from "../collections/element.ts";
+
+export interface Executed {
+  readonly isChanged: boolean;
+  readonly result: OperationResult;
+}
+
+export function done(isChanged: boolean, result: OperationResult): Executed {
+  return { isChanged, result };
+}
+
+export function elementsOf(
+  length: number,
+  count: number,
+  items: readonly Element[] = [],
+): ElementsResult {
+  return { kind: "elements", length, count, items, isMore: false };
+}

@@ -1,0 +1,298 @@
+/**
+ * A group of a stream while one operation changes it: its consumers, and the entries that they got
+ * and have not acknowledged. `save` must be called at the end.
+ */
+import { assert } from "../../../../raft/index.ts";
+import { type ByteRange, copyOf, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import { recordBytes } from "../../1-store/records/version.ts";
+import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import { keyBehind, rangeOfCollection } from "../collections/element-key.ts";
+import { type JobState, jobStateOf } from "../queues/job-state.ts";
+import type { OpenStream } from "./open-stream.ts";
+import { LAST_ID, ZERO_ID } from "./stream-id.ts";
+import {
+  consumerKey,
+  consumerNameKey,
+  deliveriesFrom,
+  deliveryKey,
+  entryInKey,
+  entryKey,
+  groupKey,
+  ownedKey,
+  timedKey,
+  workOf,
+} from "./stream-key.ts";
+import { readWith } from "./stream-progress.ts";
+import {
+  type ConsumerState,
+  consumerIn,
+  consumerToBytes,
+  DELIVERY_BYTES,
+  type Delivery,
+  deliveryIn,
+  deliveryToBytes,
+  type GroupState,
+  groupToBytes,
+  numberIn,
+  numberToBytes,
+} from "./stream-records.ts";
+
+const NOTHING = wholeOf(Buffer.alloc(0));
+
+type Changing<State> = { -readonly [Field in keyof State]: Changing<State[Field]> };
+
+/** A consumer that may change. */
+export interface Member {
+  readonly name: ByteRange;
+  readonly jobState: JobState;
+  readonly state: Changing<ConsumerState>;
+}
+
+export class OpenGroup {
+  state: Changing<GroupState>;
+  readonly #stream: OpenStream;
+  readonly #name: ByteRange;
+  readonly #members = new Map<number, Member>();
+
+  /** `state` is changed in place. */
+  constructor(stream: OpenStream, name: ByteRange, state: GroupState) {
+    this.#stream = stream;
+    this.#name = name;
+    this.state = state;
+  }
+
+  findMember(name: ByteRange): Member | undefined {
+    const record = this.#stream.find(consumerKey(this.#stream.id, this.state.number, name));
+    if (record === undefined) return undefined;
+    const state = consumerIn(record.valueBytes);
+    return this.#kept(name, state);
+  }
+
+  /** Creates the consumer if there is none with this name. To be called once for a name. */
+  member(name: ByteRange, now: number): Member {
+    const found = this.findMember(name);
+    if (found !== undefined) {
+      found.state.seen = now;
+      return found;
+    }
+    const { id } = this.#stream;
+    const { consumersMade, consumers, nameBytes, number: group } = this.state;
+    const number = consumersMade + 1;
+    const length = name.to - name.from;
+    this.state = {
+      ...this.state,
+      ...{ consumersMade: number, consumers: consumers + 1, nameBytes: nameBytes + length },
+    };
+    this.#stream.put(consumerNameKey(id, group, number), name);
+    return this.#kept(name, { number, seen: now, pending: 0 });
+  }
+
+  /** Its entries must be released already. */
+  removeMember({ name, state: { number } }: Member): void {
+    const { id } = this.#stream;
+    const { number: group, consumers, nameBytes } = this.state;
+    this.#stream.remove(consumerKey(id, group, name));
+    this.#stream.remove(consumerNameKey(id, group, number));
+    this.#members.delete(number);
+    const rest = nameBytes - (name.to - name.from);
+    this.state = { ...this.state, consumers: consumers - 1, nameBytes: rest };
+  }
+
+  deliveryOf(entry: EntryId): Delivery | undefined {
+    const record = this.#stream.find(deliveryKey(this.#stream.id, this.state.number, entry));
+    return record === undefined ? undefined : deliveryIn(record.valueBytes);
+  }
+
+  /** The group has read these entries, and `skipped` others between them. */
+  advance(entries: readonly EntryId[], skipped = 0): void {
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    const { elements, id, length, state } = this.#stream;
+    const oldest = length === 0 ? undefined : elements.nth(rangeOfCollection(id, "name"), 0);
+    const stream = { ...state, length, first: oldest ? entryInKey(oldest.key) : ZERO_ID };
+    const read = entries.reduce((sum, entry) => readWith(stream, sum, entry), this.state.read);
+    this.state.read =
+      read === undefined || skipped === 0 ? read : Math.min(read + skipped, state.added);
+    this.state.last = last;
+  }
+
+  /** Gives an entry to a consumer, whoever had it before. `receipt` is 0 for none. */
+  give(entry: EntryId, member: Member, time: number, count: number, receipt = 0): void {
+    const { id } = this.#stream;
+    const { number: group } = this.state;
+    const before = this.deliveryOf(entry);
+    if (before !== undefined) this.#removeTimed(entry, before);
+    const owner = before?.consumer;
+    const consumer = member.state.number;
+    if (owner !== consumer) {
+      if (owner !== undefined) this.#disown(entry, owner);
+      else this.state.pending += 1;
+      member.state.pending += 1;
+      this.#stream.put(ownedKey(id, group, consumer, entry), NOTHING);
+    }
+    const delivery = { consumer, time: Math.max(0, time), count };
+    this.#stream.put(deliveryKey(id, group, entry), wholeOf(deliveryToBytes(delivery)));
+    this.#putTimed(entry, delivery, receipt);
+  }
+
+  /** Returns false if nobody has the entry. */
+  release(entry: EntryId): boolean {
+    const delivery = this.deliveryOf(entry);
+    if (delivery === undefined) return false;
+    this.#removeTimed(entry, delivery);
+    this.#disown(entry, delivery.consumer);
+    this.#stream.remove(deliveryKey(this.#stream.id, this.state.number, entry), true);
+    this.state.pending -= 1;
+    return true;
+  }
+
+  save(): void {
+    const { id } = this.#stream;
+    for (const { name, state } of this.#members.values()) {
+      const key = consumerKey(id, this.state.number, name);
+      this.#stream.put(key, wholeOf(consumerToBytes(state)));
+    }
+    this.#stream.put(groupKey(id, this.#name), wholeOf(groupToBytes(this.state)));
+  }
+
+  /** Removes the group. What belongs to it remains for later entries. */
+  drop(): void {
+    const { id, state } = this.#stream;
+    const { number, pending, consumers, nameBytes } = this.state;
+    this.#stream.remove(groupKey(id, this.#name));
+    this.#stream.state = { ...state, groups: state.groups - 1 };
+    const count = 2 * (pending + consumers);
+    if (count === 0) return;
+    const bytes = pending * DELIVERED_BYTES + consumers * MEMBER_BYTES + 2 * nameBytes;
+    const timed = this.state.order?.records ?? 0;
+    this.#stream.leave(workOf(id, number), count + timed, bytes + timed * TIMED_BYTES);
+  }
+
+  /** Begins or continues the order by time. Returns how many pending entries were added to it. */
+  orderByTime(limit: number): number {
+    const { order, number } = this.state;
+    if (order?.upTo === LAST_ID) return 0;
+    const range = deliveriesFrom(this.#stream.id, number, order?.upTo ?? ZERO_ID);
+    const start = order === undefined ? range.start : keyBehind(range.start);
+    const found: (readonly [EntryId, Delivery])[] = [];
+    this.#stream.elements.scan({ ...range, start }, ({ key, valueBytes }) => {
+      return found.push([entryInKey(key), deliveryIn(valueBytes)]) < limit;
+    });
+    const records = order?.records ?? 0;
+    const last = records + found.length < this.state.pending ? found.at(-1) : undefined;
+    this.state = { ...this.state, order: { upTo: last?.[0] ?? LAST_ID, records } };
+    this.#stream.state = { ...this.#stream.state, isQueue: true };
+    for (const [entry, delivery] of found) {
+      this.#putTimed(entry, delivery, 0);
+      this.releaseIfDeleted(entry);
+    }
+    return found.length;
+  }
+
+  /** Whether a job with a deadline is pending before the group has read it, as delayed ones are. */
+  isAhead(entry: EntryId): boolean {
+    return entry > this.state.last && this.#hasDeadline(entry);
+  }
+
+  /**
+   * A job with a deadline is pending only while its entry exists, on which QueueView relies. Other
+   * deleted entries stay pending, as in Redis.
+   */
+  releaseIfDeleted(entry: EntryId): boolean {
+    if (!this.#hasDeadline(entry)) return false;
+    return this.#stream.find(entryKey(this.#stream.id, entry)) === undefined && this.release(entry);
+  }
+
+  #hasDeadline(entry: EntryId): boolean {
+    if (this.state.order === undefined) return false;
+    const delivery = this.deliveryOf(entry);
+    return delivery !== undefined && this.#jobStateOf(delivery) !== "delivered";
+  }
+
+  /** Returns the revision of the claim that holds a job, if that claim got a receipt. */
+  receiptOf(entry: EntryId): number | undefined {
+    const delivery = this.deliveryOf(entry);
+    const record = delivery && this.#stream.find(this.#timedKey(entry, delivery));
+    return (record && numberIn(record.valueBytes)) || undefined;
+  }
+
+  #putTimed(entry: EntryId, delivery: Delivery, receipt: number): void {
+    if (!this.#countTimed(entry, 1)) return;
+    this.#stream.put(this.#timedKey(entry, delivery), wholeOf(numberToBytes(receipt)));
+  }
+
+  #removeTimed(entry: EntryId, delivery: Delivery): void {
+    if (this.#countTimed(entry, -1)) this.#stream.remove(this.#timedKey(entry, delivery), true);
+  }
+
+  /** Returns false if the order by time does not cover the entry. */
+  #countTimed(entry: EntryId, by: 1 | -1): boolean {
+    const { order } = this.state;
+    if (order === undefined || entry > order.upTo) return false;
+    order.records += by;
+    return true;
+  }
+
+  #jobStateOf({ consumer }: Delivery): JobState {
+    return this.#memberOf(consumer).jobState;
+  }
+
+  #timedKey(entry: EntryId, delivery: Delivery): ByteRange {
+    const state = this.#jobStateOf(delivery);
+    return timedKey(this.#stream.id, this.state.number, state, delivery.time, entry);
+  }
+
+  #disown(entry: EntryId, owner: number): void {
+    const member = this.#memberOf(owner);
+    this.#stream.remove(ownedKey(this.#stream.id, this.state.number, owner, entry), true);
+    member.state.pending -= 1;
+  }
+
+  #memberOf(number: number): Member {
+    const known = this.#members.get(number);
+    if (known !== undefined) return known;
+    const record = this.#stream.find(consumerNameKey(this.#stream.id, this.state.number, number));
+    const name = record === undefined ? undefined : copyOf(record.valueBytes);
+    const member = name === undefined ? undefined : this.findMember(name);
+    assert(member !== undefined, "a pending entry has a consumer");
+    return member;
+  }
+
+  #kept(name: ByteRange, state: ConsumerState): Member {
+    const member = this.#members.get(state.number) ?? {
+      name,
+      jobState: jobStateOf(textOf(name)),
+      state,
+    };
+    this.#members.set(state.number, member);
+    return member;
+  }
+}
+
+const NO_ID = { revision: 0, ordinal: 0 };
+const ANY_ENTRY: ByteString = "\0".repeat(16);
+
+function sizeOf(key: ByteRange, valueBytes: number): number {
+  return recordBytes(key.to - key.from, valueBytes);
+}
+
+/** The size of the two records of a pending entry, and of a consumer without its name. */
+const DELIVERED_BYTES =
+  sizeOf(deliveryKey(NO_ID, 0, ANY_ENTRY), DELIVERY_BYTES) +
+  sizeOf(ownedKey(NO_ID, 0, 0, ANY_ENTRY), 0);
+const MEMBER_BYTES =
+  sizeOf(consumerKey(NO_ID, 0, NOTHING), DELIVERY_BYTES) + sizeOf(consumerNameKey(NO_ID, 0, 0), 0);
+const TIMED_BYTES = sizeOf(timedKey(NO_ID, 0, "claimed", 0, ANY_ENTRY), numberToBytes(0).length);
+export const PENDING_JOB_BYTES = DELIVERED_BYTES + TIMED_BYTES;
+
+/** The name of a consumer, for answers. */
+export function nameOfConsumer(
+  elements: Pick<OpenStream, "find">,
+  id: OpenStream["id"],
+  group: number,
+  consumer: number,
+): ByteString {
+  const record = elements.find(consumerNameKey(id, group, consumer));
+  return record === undefined ? "" : textOf(record.valueBytes);
+}

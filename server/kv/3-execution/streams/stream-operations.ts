@@ -1,0 +1,185 @@
+/**
+ * Executes the operations on streams (command/stream-operation.ts): here those on entries, and in
+ * group-operations.ts those on groups. Each costs what it touches, whatever the stream has.
+ */
+
+import { type ByteRange, pooledCopyOf } from "../../1-store/bytes/byte-range.ts";
+import type {
+  ChangeStreamOperation,
+  ReadStreamOperation,
+  StreamChange,
+  Trim,
+} from "../../2-commands/command/stream-operation.ts";
+import type { OperationResult } from "../../2-commands/results/result.ts";
+import type { KeyStores } from "../collections/collections.ts";
+import { rangeOfCollection } from "../collections/element-key.ts";
+import type { Head } from "../collections/head.ts";
+import { releaseDeleted } from "../queues/open-queue.ts";
+import { Budget } from "../transaction/budget.ts";
+import type { Moment } from "../transaction/moment.ts";
+import { done, type Executed, elementsOf } from "./executed.ts";
+import { GroupOperations } from "./group-operations.ts";
+import { OpenStream } from "./open-stream.ts";
+import { ZERO_ID } from "./stream-id.ts";
+import { entryInKey, entryKey } from "./stream-key.ts";
+import { readStream } from "./stream-reads.ts";
+import { examinedInStream, isExact } from "./stream-sizes.ts";
+
+type Adding = Extract<StreamChange<ByteRange>, { readonly does: "add" }>;
+type SettingLast = Extract<StreamChange<ByteRange>, { readonly does: "set-last" }>;
+
+/** How many entries go at most when a script adds one, unless all have to. */
+const REMOVED_IN_SCRIPT = 10;
+
+export class StreamOperations {
+  readonly #keys: KeyStores;
+  readonly #shared: Budget;
+  /** Of the current operation. */
+  #budget: Budget;
+
+  constructor(keys: KeyStores, budget: Budget) {
+    this.#keys = keys;
+    this.#shared = budget;
+    this.#budget = budget;
+  }
+
+  read(operation: ReadStreamOperation<ByteRange>): OperationResult {
+    this.#shared.compared -= examinedInStream(
+      this.#keys.collections,
+      operation,
+      this.#shared.limits,
+    );
+    return readStream(this.#keys, this.#shared, operation);
+  }
+
+  /**
+   * What a script was told must be what the log does, whatever comes before it there. So each
+   * operation of a script has the limits of a whole command, when it is tried and in the log.
+   */
+  change(
+    operation: ChangeStreamOperation<ByteRange>,
+    head: Head | undefined,
+    revision: number,
+    moment: Moment,
+  ): OperationResult {
+    this.#shared.compared -= examinedInStream(
+      this.#keys.collections,
+      operation,
+      this.#shared.limits,
+    );
+    this.#budget = this.#shared;
+    if (operation.at === undefined) return this.#change(operation, head, revision, moment);
+    const budget = new Budget();
+    budget.begin(this.#shared.limits);
+    // With the last entry, this is less than all operations of a script may answer together, beyond
+    // which the script ends (draft/draft.ts).
+    budget.answerBytes = budget.limits.answerBytesMax / 2;
+    const { elements, answerBytes } = budget;
+    this.#budget = budget;
+    const result = this.#change(operation, head, revision, moment);
+    this.#shared.elements -= elements - budget.elements;
+    this.#shared.answerBytes -= answerBytes - budget.answerBytes;
+    return result;
+  }
+
+  #change(
+    { key, at, change }: ChangeStreamOperation<ByteRange>,
+    head: Head | undefined,
+    revision: number,
+    moment: Moment,
+  ): OperationResult {
+    this.#keys.collections.chargeFind();
+    const isMade =
+      (change.does === "add" && !change.onlyExisting) ||
+      (change.does === "create-group" && change.makesStream);
+    if (head === undefined && !isMade) return elementsOf(0, 0);
+    const stream = new OpenStream(this.#keys, head, revision);
+    const now = at ?? moment;
+    const { isChanged, result } = this.#execute(stream, change, now);
+    if (isChanged || head === undefined) stream.save(key, revision, moment);
+    return result;
+  }
+
+  #execute(
+    stream: OpenStream,
+    change: StreamChange<ByteRange>,
+    now: Pick<Moment, "time" | "wallMs">,
+  ): Executed {
+    switch (change.does) {
+      case "add":
+        return this.#add(stream, change, now.wallMs);
+      case "trim": {
+        const { count, isMore } = this.#trim(stream, change.trim, this.#budget.removable);
+        return done(count > 0, { ...elementsOf(stream.length, count), isMore });
+      }
+      case "delete": {
+        const count = change.ids.filter((id) => stream.deleteEntry(id)).length;
+        if (stream.state.isQueue) releaseDeleted(stream, change.ids);
+        this.#budget.elements -= count;
+        return done(count > 0, elementsOf(stream.length, count));
+      }
+      case "set-last":
+        return setLast(stream, change);
+      default:
+        return new GroupOperations(stream, this.#budget, now.time).do(change);
+    }
+  }
+
+  #add(stream: OpenStream, { id: wanted, value, trim }: Adding, wallMs: number): Executed {
+    const id = stream.addEntry(wanted, value, wallMs);
+    if (id === undefined) return done(false, { kind: "refused", reason: "out-of-range", at: 0 });
+    this.#budget.elements -= 1;
+    const isMore = trim !== undefined && this.#trimByAdding(stream, trim);
+    const items = [{ name: id, value: "", score: 0 }];
+    return done(true, { kind: "elements", length: stream.length, count: 1, items, isMore });
+  }
+
+  /**
+   * Returns whether entries remain that have to go, for which the client asks again. If only about
+   * so many may remain, the next ones that are added remove the rest.
+   */
+  #trimByAdding(stream: OpenStream, trim: Trim): boolean {
+    if (isExact(trim)) return this.#trim(stream, trim, this.#budget.removable).isMore;
+    // A script may add many entries, and has no effect at all if it takes too long.
+    const isOfScript = this.#budget !== this.#shared;
+    const most = isOfScript ? REMOVED_IN_SCRIPT : Math.max(1, this.#budget.elements);
+    this.#trim(stream, trim, most);
+    return false;
+  }
+
+  #trim(
+    stream: OpenStream,
+    trim: Trim,
+    removable: number,
+  ): { readonly count: number; readonly isMore: boolean } {
+    const most = Math.min(trim.limit, removable);
+    const surplus = trim.by === "length" ? Math.max(0, stream.length - trim.length) : stream.length;
+    if (surplus === 0) return { count: 0, isMore: false };
+    const { start, end: last } = rangeOfCollection(stream.id, "name");
+    const end = trim.by === "id" ? entryKey(stream.id, trim.id) : last;
+    const keys: ByteRange[] = [];
+    let isMore = false;
+    stream.elements.scan({ start, end }, ({ key }) => {
+      isMore = keys.length === most;
+      if (!isMore) keys.push(pooledCopyOf(key));
+      return !isMore && keys.length < surplus;
+    });
+    for (const key of keys) stream.remove(key, true);
+    if (stream.state.isQueue) releaseDeleted(stream, keys.map(entryInKey));
+    stream.length -= keys.length;
+    this.#budget.elements -= keys.length;
+    return { count: keys.length, isMore: isMore && keys.length < trim.limit };
+  }
+}
+
+function setLast(stream: OpenStream, { id, added, deleted }: SettingLast): Executed {
+  const { state } = stream;
+  const isDeleted = deleted !== undefined && deleted !== ZERO_ID;
+  stream.state = {
+    ...state,
+    last: id,
+    added: added ?? state.added,
+    deleted: isDeleted ? deleted : state.deleted,
+  };
+  return done(true, elementsOf(stream.length, 0));
+}

@@ -1,0 +1,51 @@
+/**
+ * How many entries a group has read of all that its stream ever had, from which follows how many it
+ * has before it. As in Redis, this is unknown after entries were deleted ahead of the group.
+ */
+import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import { ZERO_ID } from "./stream-id.ts";
+import type { GroupState, StreamState } from "./stream-records.ts";
+
+export interface Progressing extends Pick<StreamState, "added" | "deleted" | "last"> {
+  /** The number of entries. */
+  readonly length: number;
+  /** The id of the oldest entry. */
+  readonly first: EntryId;
+}
+
+/** Whether an entry at this id or behind it was deleted. */
+function hasGaps({ length, deleted }: Progressing, id: EntryId): boolean {
+  return length > 0 && deleted !== ZERO_ID && id <= deleted;
+}
+
+/** Returns how many entries there ever were up to this id. */
+function readUpTo(stream: Progressing, id: EntryId): number | undefined {
+  const { added, length, last, first, deleted } = stream;
+  if (added === 0) return 0;
+  if (length === 0 && id <= last) return added;
+  if (id === last) return added;
+  if (id > last) return undefined;
+  if (deleted !== ZERO_ID && deleted >= first) return undefined;
+  if (id < first) return added - length;
+  return id === first ? added - length + 1 : undefined;
+}
+
+/** Returns how many entries a group has read when it gets this one. */
+export function readWith(
+  stream: Progressing,
+  read: number | undefined,
+  id: EntryId,
+): number | undefined {
+  if (read !== undefined && !hasGaps(stream, id)) return read + 1;
+  return stream.added === 0 ? read : readUpTo(stream, id);
+}
+
+/** Returns how many entries a group has not read. */
+export function lagOf(
+  stream: Progressing,
+  { read, last }: Pick<GroupState, "last" | "read">,
+): number | undefined {
+  if (stream.added === 0) return 0;
+  const known = read !== undefined && !hasGaps(stream, last) ? read : readUpTo(stream, last);
+  return known === undefined ? undefined : stream.added - known;
+}

@@ -1,0 +1,166 @@
+/** Reads what a stream has besides its entries. Answers have the records as they are. */
+
+import { type ByteRange, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import type { KeyRange, RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { ReadStreamOperation, StreamPart } from "../../2-commands/command/stream-operation.ts";
+import type { ElementsResult } from "../../2-commands/results/result.ts";
+import type { KeyStores } from "../collections/collections.ts";
+import type { Element } from "../collections/element.ts";
+import {
+  type CollectionId,
+  keyBehind,
+  nameInKey,
+  rangeOfCollection,
+} from "../collections/element-key.ts";
+import type { Head } from "../collections/head.ts";
+import type { Budget } from "../transaction/budget.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
+import { keptElement } from "../transaction/result-room.ts";
+import { elementsOf } from "./executed.ts";
+import { nameOfConsumer } from "./open-group.ts";
+import {
+  consumerInKey,
+  consumerKey,
+  consumersOf,
+  deliveryKey,
+  entryInKey,
+  groupKey,
+  ownedKey,
+} from "./stream-key.ts";
+import {
+  consumerIn,
+  deliveryIn,
+  groupIn,
+  STREAM_STATE_BYTES,
+  writeStreamState,
+} from "./stream-records.ts";
+import { examinedMax } from "./stream-sizes.ts";
+
+type PartOf<Part> = Extract<StreamPart<ByteRange>, { readonly part: Part }>;
+type Found = Pick<RecordStore, "find">;
+type Elements = Pick<RecordStore, "find" | "scan">;
+
+const ITEM_ANSWER_BYTES = 64;
+
+export function readStream(
+  { collections }: KeyStores,
+  budget: Budget,
+  { key, part }: ReadStreamOperation<ByteRange>,
+): ElementsResult {
+  const head = collections.headOf(key);
+  if (head === undefined) return elementsOf(0, 0);
+  const items: Element[] = [];
+  let isMore = false;
+  const isCut = visitPart(collections.elements, head, part, budget.limits, (item) => {
+    isMore = budget.answerBytes <= 0;
+    if (isMore) return false;
+    budget.answerBytes -= ITEM_ANSWER_BYTES + item.name.length + item.value.length;
+    return items.push(keptElement(item)) > 0;
+  });
+  return { ...elementsOf(head.length, items.length, items), isMore: isMore || isCut };
+}
+
+/** Returns false to end. */
+type Visit = (item: Element) => boolean;
+
+/** Returns whether it ended before it had examined all that was asked for. */
+function visitPart(
+  elements: Elements,
+  head: Head,
+  part: StreamPart<ByteRange>,
+  limits: CommandLimits,
+  visit: Visit,
+): boolean {
+  if (part.part === "state" || part.part === "group") {
+    for (const item of singleOfPart(elements, head, part)) visit(item);
+    return false;
+  }
+  const scan = scanOfPart(elements, head.id, part);
+  if (scan === undefined) return false;
+  let [left, examined] = [scan.limit, 0];
+  const most = part.part === "pending" ? examinedMax(part, limits) : Number.POSITIVE_INFINITY;
+  elements.scan(scan.range, (record) => {
+    examined += 1;
+    const item = scan.itemOf(record);
+    if (item === undefined) return examined < most;
+    left -= 1;
+    return visit(item) && left > 0 && examined < most;
+  });
+  return left > 0 && examined === most;
+}
+
+export function singleOfPart(
+  elements: Found,
+  { id, stream }: Head,
+  part: PartOf<"group" | "state">,
+): readonly Element[] {
+  if (part.part === "group") {
+    const record = elements.find(groupKey(id, part.group));
+    return record === undefined ? [] : [itemOf(textOf(part.group), record.valueBytes)];
+  }
+  const value = Buffer.alloc(STREAM_STATE_BYTES);
+  if (stream !== undefined) writeStreamState(value, 0, stream);
+  return [itemOf("", wholeOf(value))];
+}
+
+interface PartScan {
+  readonly range: KeyRange;
+  readonly limit: number;
+  /** Returns undefined for a record that is not wanted. */
+  readonly itemOf: (record: StoredRecord) => Element | undefined;
+}
+
+/** Returns undefined if there is nothing to scan. */
+export function scanOfPart(
+  elements: Found,
+  id: CollectionId,
+  part: PartOf<"consumers" | "groups" | "pending">,
+): PartScan | undefined {
+  if (part.part === "pending") return scanOfPending(elements, id, part);
+  const isOfGroups = part.part === "groups";
+  const nameIn = isOfGroups ? nameInKey : consumerInKey;
+  return {
+    range: isOfGroups
+      ? rangeOfCollection(id, "group")
+      : consumersOf(id, groupOf(elements, id, part.group)),
+    limit: Number.POSITIVE_INFINITY,
+    itemOf: ({ key, valueBytes }) => itemOf(textOf(nameIn(key)), valueBytes),
+  };
+}
+
+/** Finds deliveries. The name of the consumer follows the record. */
+function scanOfPending(
+  elements: Found,
+  id: CollectionId,
+  part: PartOf<"pending">,
+): PartScan | undefined {
+  const { first, last, reverse, until, limit } = part;
+  const group = groupOf(elements, id, part.group);
+  const owner = part.consumer && elements.find(consumerKey(id, group, part.consumer));
+  if (part.consumer !== undefined && owner === undefined) return undefined;
+  const number = owner && consumerIn(owner.valueBytes).number;
+  const keyOf = (entry: string): ByteRange =>
+    number === undefined ? deliveryKey(id, group, entry) : ownedKey(id, group, number, entry);
+  if (limit === 0 || first > last) return undefined;
+  const range = { start: keyOf(first), end: keyBehind(keyOf(last)), reverse };
+  const deliveryOf = ({ key, valueBytes }: StoredRecord): Element | undefined => {
+    const entry = entryInKey(key);
+    const value =
+      number === undefined ? valueBytes : elements.find(deliveryKey(id, group, entry))?.valueBytes;
+    if (value === undefined) return undefined;
+    const { consumer, time } = deliveryIn(value);
+    if (time > until) return undefined;
+    const text = textOf(value);
+    return { name: entry, value: text + nameOfConsumer(elements, id, group, consumer), score: 0 };
+  };
+  return { range, limit, itemOf: deliveryOf };
+}
+
+function groupOf(elements: Found, id: CollectionId, name: ByteRange): number {
+  const record = elements.find(groupKey(id, name));
+  return record === undefined ? 0 : groupIn(record.valueBytes).number;
+}
+
+function itemOf(name: string, value: ByteRange): Element {
+  return { name, value: textOf(value), score: 0 };
+}

@@ -1,0 +1,210 @@
+/**
+ * The system space: tokens, settings and quotas as records beside those of the users. Their names
+ * and values are not interpreted here. They expire by cluster time, are in snapshots and are part
+ * of the state's hash like all records.
+ *
+ *     token/NUMBER/HASH   rights (api/access/tokens.ts); the hash is that of the token
+ *     setting/NAME        a setting of the whole cluster
+ *     backup/PLACE        results of the backups there (server/api/access/backup-notes.ts)
+ *
+ * Only three of these affect `apply`: which numbers have a token, whether one is required, and how
+ * many sessions there may be. The other settings are for the leader and for the code that serves
+ * clients.
+ */
+
+import { type ByteRange, passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import { HashSum } from "../../1-store/hashes/hash-sum.ts";
+import { MemoryStore } from "../../1-store/memory/memory-store.ts";
+import { Deadlines } from "../../1-store/records/deadlines.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { HeldView, RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { SystemWrite } from "../../2-commands/command/system-write.ts";
+import type { Refused } from "../../2-commands/results/result.ts";
+import type { Moment } from "../transaction/moment.ts";
+
+export interface SystemRecord {
+  readonly name: ByteString;
+  readonly value: ByteString;
+  readonly revision: number;
+  /** In cluster time; 0 for never. */
+  readonly expiresAt: number;
+}
+
+/** Read access for protocols. */
+export interface SystemReader {
+  /** Changes whenever a record does, and at no other time. */
+  readonly version: number;
+  /** Whether requests without a token are refused. */
+  readonly needsTokens: boolean;
+  /** Returns a numeric setting of the cluster; undefined if it is not set. */
+  setting(name: ByteString): number | undefined;
+  find(name: ByteString): SystemRecord | undefined;
+  /** Returns the records whose names have this prefix, sorted. */
+  list(prefix: ByteString): readonly SystemRecord[];
+  /** Returns the record of the token with this SHA-256 in hexadecimal digits. */
+  tokenOf(hash: ByteString): SystemRecord | undefined;
+  hasToken(number: number): boolean;
+}
+
+/** These limits affect the meaning of the log, so no setting changes them. */
+const SYSTEM_LIMITS = { recordsMax: 50_000, valueBytesMax: 64 * 1024 } as const;
+
+/** The author of a node's own writes. No client can use it. */
+export const NODE_AUTHOR = 0xffff_ffff;
+/** If this record exists, each call needs a token. */
+export const TOKENS_NEEDED = "setting/tokens";
+const SETTINGS = "setting/";
+/** How long history is kept, in milliseconds. */
+export const HISTORY_MS = "setting/history-ms";
+/** The maximum number of sessions. */
+export const SESSIONS_MAX = "setting/sessions-max";
+const TOKEN = /^token\/(\d+)\/([0-9a-f]+)$/;
+const NONE: readonly ByteString[] = [];
+const FULL: Refused = { kind: "refused", reason: "no-room", at: 0 };
+
+export class SystemSpace implements SystemReader {
+  readonly #deadlines = new Deadlines();
+  readonly #store: MemoryStore;
+  /** The names of the records of tokens, by their hashes. */
+  readonly #tokens = new Map<ByteString, ByteString>();
+  readonly #numbers = new Set<number>();
+  #needsTokens = false;
+  readonly #settings = new Map<ByteString, number>();
+
+  constructor(sum = new HashSum()) {
+    this.#store = new MemoryStore(sum, { ends: this.#deadlines });
+  }
+
+  get size(): number {
+    return this.#store.size;
+  }
+
+  get version(): number {
+    return this.#store.revision;
+  }
+
+  get needsTokens(): boolean {
+    return this.#needsTokens;
+  }
+
+  setting(name: ByteString): number | undefined {
+    return this.#settings.get(name);
+  }
+
+  get nextDeadline(): number | undefined {
+    return this.#deadlines.next;
+  }
+
+  hasToken(number: number): boolean {
+    return this.#numbers.has(number) || number === NODE_AUTHOR;
+  }
+
+  find(name: ByteString): SystemRecord | undefined {
+    const record = this.#store.find(passingRangeOf(name));
+    return record === undefined ? undefined : shown(record);
+  }
+
+  tokenOf(hash: ByteString): SystemRecord | undefined {
+    const name = this.#tokens.get(hash);
+    return name === undefined ? undefined : this.find(name);
+  }
+
+  list(prefix: ByteString): readonly SystemRecord[] {
+    const found: SystemRecord[] = [];
+    this.#store.scan({ start: rangeOf(prefix), end: undefined }, (record) => {
+      const one = shown(record);
+      const isWanted = one.name.startsWith(prefix);
+      if (isWanted) found.push(one);
+      return isWanted;
+    });
+    return found;
+  }
+
+  /** Removes at most `atMost` expired records in one revision, and returns their names. */
+  expire(time: number, revision: number, atMost: number): readonly ByteString[] {
+    // Each entry calls this, and there is seldom anything to do.
+    if ((this.nextDeadline ?? Number.POSITIVE_INFINITY) > time) return NONE;
+    const ended: ByteString[] = [];
+    while (ended.length < atMost) {
+      const key = this.#deadlines.firstDue(time);
+      if (key === undefined) break;
+      ended.push(textOf(key));
+      this.#remove(key, revision);
+    }
+    return ended;
+  }
+
+  /** Returns whether the expected records were unchanged, so that the write was applied. */
+  write({ compares, changes }: SystemWrite, revision: number, moment: Moment): boolean | Refused {
+    const isSame = compares.every(
+      (each) => (this.find(each.name)?.revision ?? 0) === each.revision,
+    );
+    if (!isSame) return false;
+    const { recordsMax, valueBytesMax } = SYSTEM_LIMITS;
+    const isLong = changes.some(({ value = "" }) => value.length > valueBytesMax);
+    // Deletions are always allowed.
+    const isGrowing = changes.some(({ value }) => value !== undefined);
+    if (isLong || (isGrowing && this.size + changes.length > recordsMax)) return FULL;
+    for (const { name, value, ttlMs } of changes) {
+      const key = rangeOf(name);
+      if (value !== undefined) {
+        const expiresAt = ttlMs === 0 ? 0 : moment.time + ttlMs;
+        const { wallMs: time, author: principal } = moment;
+        const times = { revision, lease: 0, expiresAt, time, principal };
+        this.#store.put(key, rangeOf(value), { type: "text", ...times });
+        this.#know(name, value);
+      } else if (this.#store.find(key) !== undefined) this.#remove(key, revision);
+    }
+    this.#store.forgetPast();
+    return true;
+  }
+
+  #remove(key: ByteRange, revision: number): void {
+    const name = textOf(key);
+    this.#store.remove(key, revision);
+    this.#know(name, undefined);
+    this.#store.forgetPast();
+  }
+
+  /** `value` is undefined if the record was deleted. */
+  #know(name: ByteString, value: ByteString | undefined): void {
+    const isThere = value !== undefined;
+    if (name === TOKENS_NEEDED) this.#needsTokens = isThere;
+    else if (name.startsWith(SETTINGS)) {
+      if (isThere) this.#settings.set(name, Number(value));
+      else this.#settings.delete(name);
+      return;
+    }
+    const [, number, hash = ""] = TOKEN.exec(name) ?? [];
+    if (number === undefined) return;
+    if (isThere) {
+      this.#numbers.add(Number(number));
+      this.#tokens.set(hash, name);
+    } else {
+      this.#numbers.delete(Number(number));
+      this.#tokens.delete(hash);
+    }
+  }
+
+  // ---- Snapshots -------------------------------------------------------------------------------
+
+  hold(): HeldView {
+    return this.#store.hold(this.#store.revision);
+  }
+
+  /** Adds an item of a snapshot. They come in the order of their keys. */
+  load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
+    const record = this.#store.load(key, value, numbers);
+    this.#know(textOf(record.key), record.value);
+    return record;
+  }
+
+  /** All items of the snapshot were added. */
+  begin(revision: number): void {
+    this.#store.begin(revision);
+  }
+}
+
+function shown({ key, value, revision, expiresAt }: StoredRecord): SystemRecord {
+  return { name: textOf(key), value, revision, expiresAt };
+}

@@ -1,0 +1,103 @@
+/** Checks the conditions of commands. */
+import { unreachable } from "../../../../raft/index.ts";
+import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
+import type { KeysLeft, StoredRecord } from "../../1-store/records/record-store.ts";
+import type {
+  Compare,
+  CompareOperator,
+  Condition,
+  Range,
+} from "../../2-commands/command/operation.ts";
+import type { Refused } from "../../2-commands/results/result.ts";
+import type { KeyStores } from "../collections/collections.ts";
+
+/** Checks the condition of a single write. `head` is the record if the key has a collection. */
+export function isMet(
+  condition: Condition,
+  current: StoredRecord | undefined,
+  head?: StoredRecord | undefined,
+): boolean {
+  if (head !== undefined) return condition.kind !== "value" && isMet(condition, head);
+  switch (condition.kind) {
+    case "none":
+      return true;
+    case "exists":
+      return current !== undefined;
+    case "absent":
+      return current === undefined;
+    case "revision":
+      return current !== undefined && current.revision === condition.revision;
+    case "value":
+      return current !== undefined && current.value === condition.value;
+    default:
+      return unreachable(condition);
+  }
+}
+
+/**
+ * Returns whether the condition holds, or why that is unknown. A collection has the numbers of a
+ * record, but no value.
+ */
+export function holds(
+  keys: KeyStores,
+  compare: Compare,
+  left: KeysLeft,
+): boolean | Refused["reason"] {
+  const { records, collections } = keys;
+  const numbersOf = (key: ByteRange): StoredRecord | undefined =>
+    records.find(key) ?? collections.find(key);
+  switch (compare.kind) {
+    case "revision":
+      return isOrdered((numbersOf(compare.key)?.revision ?? 0) - compare.operand, compare);
+    case "create-revision":
+      return isOrdered((numbersOf(compare.key)?.createRevision ?? 0) - compare.operand, compare);
+    case "version":
+      return isOrdered((numbersOf(compare.key)?.version ?? 0) - compare.operand, compare);
+    case "value": {
+      const current = records.find(compare.key);
+      if (current === undefined) return compare.operator === "!=";
+      return isOrdered(compareRanges(current.valueBytes, compare.operand), compare);
+    }
+    case "exists":
+      return (numbersOf(compare.key) !== undefined) === compare.operand;
+    case "unchanged-since":
+      return isUnchanged(keys, compare, compare.revision, left);
+    default:
+      return unreachable(compare);
+  }
+}
+
+export function isOrdered(
+  order: number,
+  { operator }: { readonly operator: CompareOperator },
+): boolean {
+  switch (operator) {
+    case "=":
+      return order === 0;
+    case "!=":
+      return order !== 0;
+    case "<":
+      return order < 0;
+    case ">":
+      return order > 0;
+    case "<=":
+      return order <= 0;
+    case ">=":
+      return order >= 0;
+    default:
+      return unreachable(operator);
+  }
+}
+
+function isUnchanged(
+  { records, collections }: KeyStores,
+  range: Range<ByteRange>,
+  revision: number,
+  left: KeysLeft,
+): boolean | Refused["reason"] {
+  if (revision < records.compactedRevision) return "compacted";
+  const ofValues = records.isUnchanged(range, revision, left);
+  const answer =
+    ofValues === true ? collections.heads.isUnchanged(range, revision, left) : ofValues;
+  return answer === "unknown" ? "too-many-keys" : answer;
+}

@@ -1,0 +1,491 @@
+/**
+ * Executes commands on the records, and manages the store's revision, which increases by one with
+ * every command that changes something, and with no other.
+ */
+import { assert, unreachable } from "../../../../raft/index.ts";
+import type { Int64 } from "../../../../storage/index.ts";
+import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
+import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
+import type { Deadlines, Expiring } from "../../1-store/records/deadlines.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
+import { keptFrom } from "../../1-store/records/version.ts";
+import { COLLECTIONS_LEVEL } from "../../2-commands/command/collection-operation.ts";
+import type { DeleteCommand, PutCommand } from "../../2-commands/command/command-decoder.ts";
+import type { Coordination } from "../../2-commands/command/coordination.ts";
+import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../../2-commands/command/lease-request.ts";
+import { type NestedTransaction, readsOnly } from "../../2-commands/command/nested-transaction.ts";
+import type { Block, Operation, Step, Transaction } from "../../2-commands/command/operation.ts";
+import type { SystemWrite } from "../../2-commands/command/system-write.ts";
+import type { WideCommand } from "../../2-commands/command/wide-command.ts";
+import type { NestedDone } from "../../2-commands/results/nested-result.ts";
+import type {
+  BlockDone,
+  KvResult,
+  OperationResult,
+  Refused,
+  StepResult,
+  TransactionDone,
+} from "../../2-commands/results/result.ts";
+import { compactAll } from "../collections/all-stores.ts";
+import { type Collections, type KeyStores, openKeys } from "../collections/collections.ts";
+import { Book } from "../coordination/book.ts";
+import { Coordinator, type HandOver } from "../coordination/coordinator.ts";
+import { LeaseTable } from "../coordination/lease-table.ts";
+import { Lessor } from "../coordination/lessor.ts";
+import type { Executor } from "../sessions/exactly-once.ts";
+import { fromNumbers, toNumbers, type WriteResult } from "../sessions/remembered-result.ts";
+import type { Remembered } from "../sessions/session.ts";
+import { decodeWhole, encodeWhole } from "../sessions/whole-answer.ts";
+import { SystemSpace } from "../system/system-space.ts";
+import { ALL_QUOTAS, type Usage } from "../system/usage.ts";
+import type { Budget } from "./budget.ts";
+import { holds } from "./compare.ts";
+import { allLeft, refusalOf } from "./feasible.ts";
+import { type CommandLimits, LEVEL_5_LIMITS, PAGED_LIMITS } from "./limits.ts";
+import type { Moment } from "./moment.ts";
+import { NestedTransactions } from "./nested-transactions.ts";
+import { Operations } from "./operations.ts";
+import { versionsIn, versionsInNested } from "./written-versions.ts";
+
+export type ExecutableCommand =
+  | PutCommand
+  | DeleteCommand
+  | Exclude<
+      WideCommand,
+      {
+        readonly kind:
+          | "compact"
+          | "compact-before"
+          | "coordination"
+          | "lease"
+          | "nested"
+          | "part"
+          | "run"
+          | "settle"
+          | "system";
+      }
+    >;
+
+/** The records and the data derived from them. */
+export interface RecordState {
+  readonly records: LoadedStore;
+  readonly collections: Collections;
+  readonly deadlines: Deadlines;
+  readonly leases: LeaseTable;
+  readonly book: Book;
+  readonly system: SystemSpace;
+}
+
+/**
+ * A write leaves one unneeded version, but removes several, so that those held by a snapshot are
+ * removed soon after it.
+ */
+const TRIMMED_PER_WRITE = 4;
+/** Or half as many again as it wrote, since old versions would otherwise pile up without end. */
+const TRIMMED_PER_COMMAND = 1_000;
+/**
+ * The number of expired records that one entry removes. If there are more, the leader proposes
+ * another entry.
+ */
+const EXPIRED_PER_ENTRY = 500;
+/** From this feature level on, overwritten data can be read. */
+export const HISTORY_LEVEL = 3;
+
+/** Results that numbers do not describe completely. */
+const HAVE_RECORDS: ReadonlySet<WriteResult["kind"]> = new Set([
+  "transaction",
+  "record",
+  "range",
+  "elements",
+  "described",
+]);
+const OVER_QUOTA: Refused = { kind: "refused", reason: "over-quota", at: 0 };
+
+export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> {
+  readonly records: LoadedStore;
+  readonly collections: Collections;
+  readonly system: SystemSpace;
+  readonly usage: Usage;
+  readonly #deadlines: Deadlines;
+  readonly #operations: Operations;
+  readonly #nested: NestedTransactions;
+  readonly #lessor: Lessor;
+  readonly #coordinator: Coordinator;
+  #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
+  readonly #isDraft: boolean;
+  #canRebuild = false;
+  #keepsHistory = false;
+  #hasCollections = false;
+  #hasLargeValues = false;
+
+  /** With `draftUsage`, the records are those of another executor, and changes are only tried. */
+  constructor(state: RecordState, onHandOver: (told: HandOver) => void, draftUsage?: Usage) {
+    const { records, collections, deadlines, leases, book, system } = state;
+    this.records = records;
+    this.collections = collections;
+    this.system = system;
+    this.#deadlines = deadlines;
+    this.#isDraft = draftUsage !== undefined;
+    this.usage = draftUsage ?? deadlines.usage;
+    if (system.size > 0 && draftUsage === undefined) this.usage.restart(system, this);
+    this.#lessor = new Lessor(leases, records, deadlines, system);
+    this.#coordinator = new Coordinator(book, this.#lessor, records, onHandOver);
+    this.#operations = new Operations(this, this.#lessor);
+    this.#nested = new NestedTransactions(this, this.#lessor, () => this.usage);
+  }
+
+  get revision(): number {
+    return this.records.revision;
+  }
+
+  get leases(): LeaseTable {
+    return this.#lessor.table;
+  }
+
+  get lessor(): Pick<Lessor, "isLarge" | "isLargeDue"> {
+    return this.#lessor;
+  }
+
+  /** Locks. */
+  get book(): Book {
+    return this.#coordinator.book;
+  }
+
+  leasedKeys(lease: Int64): readonly ByteString[] {
+    return this.#deadlines.keysOf(lease).map(textOf);
+  }
+
+  get expiring(): Expiring {
+    return this.#deadlines;
+  }
+
+  /** When the next record, lease or lock expires. It is in the past while expired ones remain. */
+  get nextDeadline(): number | undefined {
+    // The next entry removes more of them.
+    if (this.collections.hasLeftovers) return 0;
+    const records = this.#deadlines.next ?? Number.POSITIVE_INFINITY;
+    const collections = this.collections.deadlines.next ?? Number.POSITIVE_INFINITY;
+    const system = this.system.nextDeadline ?? Number.POSITIVE_INFINITY;
+    const locks = this.book.next ?? Number.POSITIVE_INFINITY;
+    const leases = this.leases.nextDeadline ?? Number.POSITIVE_INFINITY;
+    const next = Math.min(records, collections, system, locks, leases);
+    return Number.isFinite(next) ? next : undefined;
+  }
+
+  /** The state has this feature level. */
+  atLevel(level: number): void {
+    this.#canRebuild = level >= LEVEL_6;
+    this.#keepsHistory = level >= HISTORY_LEVEL;
+    this.#hasCollections = level >= COLLECTIONS_LEVEL;
+    this.#hasLargeValues = level >= LEVEL_6;
+    this.#lessor.atLevel(level);
+  }
+
+  /** The log raises the feature level with the entry at this index. */
+  raiseLevel(from: number, to: number, index: number): void {
+    if (from < QUIET_LEASES_LEVEL && to >= QUIET_LEASES_LEVEL) this.leases.renumber(index);
+  }
+
+  /** Begins an entry. Expired records are removed before anything else happens. */
+  begin(moment: Moment, leasesEndBy = moment.time): void {
+    this.#moment = moment;
+    const revision = this.revision + 1;
+    const { wallMs: time, author: principal } = moment;
+    const due = this.#deadlines.due(moment.time, EXPIRED_PER_ENTRY);
+    for (const key of due) {
+      this.records.remove(key, revision, { cause: "expired", time, principal });
+      this.#forgetHistory();
+    }
+    const ending = this.#beginCollections(revision, EXPIRED_PER_ENTRY - due.length);
+    const left = this.#coordinator.expire(
+      moment,
+      leasesEndBy,
+      revision,
+      EXPIRED_PER_ENTRY - due.length - ending,
+    );
+    const ended = this.system.expire(moment.time, revision, left);
+    if (ended.length > 0) this.#changedSystem(ended, revision);
+  }
+
+  /** Ends an entry. */
+  end(isLong = false): void {
+    if (this.#hasCollections) this.collections.end(isLong);
+  }
+
+  /** Returns an executor for `stores` and `usage`, which begin as these do. Only they change. */
+  draft({ records, collections }: KeyStores, usage: Usage, moment: Moment): RecordExecutor {
+    const { system, leases, book } = this;
+    const state = { records, collections, deadlines: this.#deadlines, leases, book, system };
+    const draft = new RecordExecutor(state, () => {}, usage);
+    draft.#moment = moment;
+    draft.#canRebuild = this.#canRebuild;
+    draft.#keepsHistory = true;
+    return draft;
+  }
+
+  /** Returns how many collections expired. */
+  #beginCollections(revision: number, expiredMax: number): number {
+    if (!this.#hasCollections) return 0;
+    const { collections } = this;
+    const { time: now, index, wallMs: time, author: principal } = this.#moment;
+    collections.begin(index);
+    const due = expiredMax > 0 ? collections.deadlines.due(now, expiredMax) : [];
+    for (const key of due) collections.drop(key, revision, { cause: "expired", time, principal });
+    if (due.length > 0) this.records.advance(revision);
+    return due.length;
+  }
+
+  coordinate(request: Coordination, author: number): KvResult {
+    const result = this.#coordinator.execute(request, this.#momentOf(author));
+    this.#forgetHistory();
+    return result;
+  }
+
+  requestLease(request: LeaseRequest, author: number): KvResult {
+    const result = this.#lessor.execute(request, this.#momentOf(author));
+    this.#forgetHistory(result.kind === "deleted" ? result.deleted : 0);
+    return result;
+  }
+
+  /** Changes the system space. */
+  writeSystem(write: SystemWrite, author: number): TransactionDone | Refused {
+    const revision = this.revision + 1;
+    const done = this.system.write(write, revision, this.#momentOf(author));
+    if (typeof done !== "boolean") return done;
+    if (done) {
+      const names = write.changes.map(({ name }) => name);
+      this.#changedSystem(names, revision);
+    }
+    this.#forgetHistory();
+    return { kind: "transaction", succeeded: done, revision: this.revision, results: [] };
+  }
+
+  /** A changed quota applies at once, as it does after a start. */
+  #changedSystem(names: readonly ByteString[], revision: number): void {
+    this.records.advance(revision);
+    if (names.some((name) => name.startsWith(ALL_QUOTAS))) {
+      this.usage.restart(this.system, this);
+    }
+  }
+
+  execute(command: ExecutableCommand): WriteResult {
+    const isPaged = this.#hasLargeValues && command.kind !== "put";
+    this.beginCommand(command.author, isPaged ? PAGED_LIMITS : LEVEL_5_LIMITS);
+    if (
+      "lock" in command &&
+      command.lock !== undefined &&
+      !this.#coordinator.isHeld(command.lock)
+    ) {
+      return { kind: "refused", reason: "lock-lost", at: 0 };
+    }
+    switch (command.kind) {
+      case "put":
+      case "delete":
+        return this.#single(command);
+      case "operation":
+        return this.#single(command.operation);
+      case "transaction": {
+        const result = this.#transaction(command.transaction);
+        this.#forgetHistory(versionsIn(result));
+        return result;
+      }
+      default:
+        return unreachable(command);
+    }
+  }
+
+  /** Executes a transaction that only reads. */
+  evaluate(transaction: Transaction): TransactionDone | Refused {
+    this.#operations.begin(this.#moment, LEVEL_5_LIMITS);
+    return this.#transaction(transaction);
+  }
+
+  /** Begins a command of steps and blocks. Returns what it may still do, which changes. */
+  beginCommand(author: number, limits: CommandLimits): Budget {
+    this.#operations.begin(this.#momentOf(author), limits);
+    return this.#operations.left;
+  }
+
+  /** Executes one step or block of that command, without asking whether it fits the limits. */
+  executePart(part: Step | Block): StepResult | BlockDone {
+    const result = part.kind === "block" ? this.#block(part) : this.#step(part, this.revision + 1);
+    if (!this.#isDraft) this.#forgetHistory(versionsIn(result));
+    return result;
+  }
+
+  /** The same as a command of its own. */
+  executeAlone(part: Step | Block, author: number, limits: CommandLimits): StepResult | BlockDone {
+    this.beginCommand(author, limits);
+    return this.executePart(part);
+  }
+
+  get moment(): Moment {
+    return this.#moment;
+  }
+
+  /** What the last command has left of its limits. */
+  get left(): Budget {
+    return this.#operations.left;
+  }
+
+  /** What nested transactions need. */
+  get nesting(): Pick<NestedTransactions, "resultBytesOf" | "spent"> {
+    return this.#nested;
+  }
+
+  nested(
+    transaction: NestedTransaction,
+    author: number,
+    limits: CommandLimits,
+  ): NestedDone | Refused {
+    const result = this.#nested.execute(transaction, this.#momentOf(author), limits);
+    this.#forgetHistory(result.kind === "nested" ? versionsInNested(result) : 1);
+    return result;
+  }
+
+  /** Executes a nested transaction that only reads. A write would be done on this node alone. */
+  evaluateNested(transaction: NestedTransaction, limits: CommandLimits): NestedDone | Refused {
+    assert(readsOnly(transaction), "what changes the state comes from the log");
+    return this.#nested.execute(transaction, this.#moment, limits);
+  }
+
+  /** Numbers describe a plain write completely: the records are in the store, or deleted. */
+  remembered(result: WriteResult): Remembered {
+    const isPlain = !HAVE_RECORDS.has(result.kind);
+    const whole = isPlain ? undefined : encodeWhole(result)?.toString("latin1");
+    return { result: toNumbers(result), whole };
+  }
+
+  /** Adds the records if they are still the ones of that answer. */
+  recall(remembered: Remembered, command: ExecutableCommand): WriteResult {
+    if (remembered.whole !== undefined) return decodeWhole(remembered.whole);
+    const result = fromNumbers(remembered.result);
+    const operation = command.kind === "operation" ? command.operation : command;
+    switch (result.kind) {
+      case "condition-failed": {
+        const key = refusingKey(operation);
+        const current = key === undefined ? undefined : this.records.find(key);
+        const isSame = current !== undefined && current.revision === result.currentRevision;
+        return isSame ? { ...result, current: current.copy() } : result;
+      }
+      case "put":
+        if (!wantsPrevious(operation)) return result;
+        return { ...result, previous: result.version === 1 ? undefined : "omitted" };
+      case "deleted":
+        if (!wantsPrevious(operation) || result.deleted === 0) return result;
+        return { ...result, previous: "omitted" };
+      case "record":
+      case "range":
+      case "number":
+      case "elements":
+      case "changed":
+      case "described":
+      case "refused":
+      case "transaction":
+        return result;
+      default:
+        return unreachable(result);
+    }
+  }
+
+  #momentOf(author: number): Moment {
+    return author === 0 ? this.#moment : { ...this.#moment, author };
+  }
+
+  #single(operation: Operation): OperationResult {
+    const result = this.#do(operation, this.revision + 1);
+    this.#forgetHistory(versionsIn(result));
+    return result;
+  }
+
+  #do(operation: Operation, revision: number): OperationResult {
+    return this.usage.isLimited && this.usage.refuses([operation], this)
+      ? OVER_QUOTA
+      : this.#operations.do(operation, revision);
+  }
+
+  #step(step: Step, revision: number): StepResult {
+    return step.kind === "operation"
+      ? this.#do(step.operation, revision)
+      : this.#transaction(step.transaction, revision);
+  }
+
+  #block({ compares, steps }: Block): BlockDone {
+    const succeeded = compares.length === 0 || this.#holdAll(compares);
+    const revision = this.revision + 1;
+    const results: StepResult[] = [];
+    this.#operations.asWhole(() => {
+      if (succeeded) for (const step of steps) results.push(this.#step(step, revision));
+    });
+    return { kind: "block", succeeded, results };
+  }
+
+  /** If the history is no longer kept, there may have been changes. */
+  #holdAll(compares: Block["compares"]): boolean {
+    const left = allLeft(this.left.limits);
+    return compares.every((compare) => holds(this, compare, left) === true);
+  }
+
+  #transaction(
+    { compares, whenMet, otherwise }: Transaction,
+    revision = this.revision + 1,
+  ): TransactionDone | Refused {
+    const left = allLeft(this.left.limits);
+    let succeeded = true;
+    for (const [at, compare] of compares.entries()) {
+      const answer = holds(this, compare, left);
+      if (typeof answer === "string") return { kind: "refused", reason: answer, at };
+      succeeded &&= answer;
+    }
+    const operations = succeeded ? whenMet : otherwise;
+    const refusal = refusalOf(this, this.#lessor, operations, left, this.#canRebuild);
+    if (refusal !== undefined) return refusal;
+    if (this.usage.refuses(operations, this, this.#canRebuild)) return OVER_QUOTA;
+    const results = this.#operations.asWhole(() =>
+      operations.map((operation) => this.#operations.do(operation, revision)),
+    );
+    return { kind: "transaction", succeeded, revision: this.revision, results };
+  }
+
+  /** Makes older revisions unreadable on all replicas. */
+  compact(revision: number): TransactionDone {
+    compactAll(this, Math.min(revision, this.revision));
+    return { kind: "transaction", succeeded: true, revision: this.revision, results: [] };
+  }
+
+  /** The same for a client, which keeps what was changed at this revision. */
+  compactBefore(revision: number): TransactionDone | Refused {
+    if (revision > this.revision) return { kind: "refused", reason: "future-revision", at: 0 };
+    const isGone = this.records.compactedRevision > 0 && revision <= keptFrom(this.records);
+    if (isGone) return { kind: "refused", reason: "compacted", at: 0 };
+    return this.compact(revision - 1);
+  }
+
+  /** Removes old versions after this many were written. */
+  #forgetHistory(written = 1): void {
+    if (!this.#keepsHistory) this.records.compact(this.revision);
+    const most = Math.max(TRIMMED_PER_COMMAND, Math.ceil(1.5 * written));
+    const versions = Math.min(written * TRIMMED_PER_WRITE, most);
+    this.records.trim(versions);
+    if (this.#hasCollections) this.collections.heads.trim(versions);
+  }
+}
+
+/** Returns a state without records. `sum` covers them together with other items. */
+export function emptyRecords(sum: HashSum, open: OpenStore): RecordState {
+  const system = new SystemSpace(sum);
+  const [leases, book] = [new LeaseTable(sum), new Book(sum)];
+  return { ...openKeys(open, sum), leases, book, system };
+}
+
+/** Returns the key whose record is shown if a condition does not hold. */
+function refusingKey(operation: Operation | ExecutableCommand): ByteRange | undefined {
+  if ("to" in operation) return operation.to;
+  return "key" in operation ? operation.key : undefined;
+}
+
+function wantsPrevious(operation: object): boolean {
+  return "wantPrevious" in operation && operation.wantPrevious === true;
+}

@@ -1,0 +1,90 @@
+/**
+ * Checks whether a transaction can be executed before its first change, so that nothing must be
+ * undone.
+ *
+ * Each operation is checked against the records before all of them. That is sufficient, since such
+ * a transaction writes no key twice. There is one exception from feature level 6 on: a transaction
+ * that begins by deleting a key may build a list or a stream there. Its author must know that these
+ * operations are possible, as RESTORE does.
+ */
+import type { Int64 } from "../../../../storage/index.ts";
+import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
+import type { KeysLeft } from "../../1-store/records/record-store.ts";
+import type { Operation } from "../../2-commands/command/operation.ts";
+import type { Refused } from "../../2-commands/results/result.ts";
+import type { KeyStores } from "../collections/collections.ts";
+import { type Reason, wouldWrite } from "../operations/row.ts";
+import { rowOf } from "../operations/table.ts";
+import type { CommandLimits } from "./limits.ts";
+import type { Leases } from "./operations.ts";
+
+/** The remaining limits of a transaction. */
+export interface Left extends KeysLeft {
+  readonly limits: CommandLimits;
+  writtenBytes: number;
+  /** How many elements of collections can still be written or removed. */
+  elements: number;
+  /** How many items of lists can still be compared with a value. */
+  compared: number;
+  /** The remaining size of the elements that it removes and shows. */
+  takenBytes: number;
+  /** The number of keys that it attaches to each lease. */
+  readonly attached: Map<Int64, number>;
+}
+
+export function allLeft(limits: CommandLimits): Left {
+  return {
+    limits,
+    keys: limits.keysMax,
+    writtenBytes: limits.writtenBytesMax,
+    elements: limits.elementsMax,
+    compared: limits.comparedMax,
+    takenBytes: limits.takenBytesMax,
+    attached: new Map(),
+  };
+}
+
+/** Returns undefined if it can be executed. */
+export function refusalOf(
+  keys: KeyStores,
+  leases: Leases,
+  operations: readonly Operation[],
+  left: Left,
+  canRebuild = false,
+): Refused | undefined {
+  const [first] = operations;
+  const deleted = canRebuild && first?.kind === "delete" ? first.key : undefined;
+  const check = { records: keys.records, leases, left };
+  for (const [at, operation] of operations.entries()) {
+    const row = rowOf(operation);
+    const head = "key" in operation ? keys.collections.headOf(operation.key) : undefined;
+    const reason =
+      (builds(operation, deleted) ? undefined : row.refusal(keys, operation, head, left.limits)) ??
+      wouldChange(keys, operation, left) ??
+      row.valueCost.inTransaction(check, operation);
+    if (reason !== undefined) return { kind: "refused", reason, at };
+  }
+  return undefined;
+}
+
+function builds(operation: Operation, key: ByteRange | undefined): boolean {
+  if (key === undefined || (operation.kind !== "push" && operation.kind !== "change-stream"))
+    return false;
+  return compareRanges(operation.key, key) === 0;
+}
+
+/** All replicas are busy with a transaction until its end, so it is limited as a whole. */
+function wouldChange(
+  { collections }: KeyStores,
+  operation: Operation,
+  left: Left,
+): Reason | undefined {
+  const cost = rowOf(operation).elementCost;
+  left.compared -= cost.compared(collections, operation, left.limits);
+  if (left.compared < 0) return "too-many-keys";
+  left.elements -= cost.changed(collections, operation, left.limits);
+  if (left.elements < 0) return "too-many-keys";
+  left.takenBytes -= cost.takenBytes(collections, operation, left.limits);
+  if (left.takenBytes < 0) return "too-large";
+  return wouldWrite(cost.copiedBytes(collections, operation, left.limits), left);
+}

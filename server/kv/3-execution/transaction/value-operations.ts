@@ -1,0 +1,371 @@
+/**
+ * Executes the operations on values at a given revision.
+ *
+ * - An operation that cannot be executed changes nothing and returns the reason.
+ * - A record that is written without an expiry has none from then on.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { unreachable } from "../../../../raft/index.ts";
+import type { Int64 } from "../../../../storage/index.ts";
+import {
+  type ByteRange,
+  copyRange,
+  rangeOf,
+  textOf,
+  wholeOf,
+} from "../../1-store/bytes/byte-range.ts";
+import { nameOf } from "../../1-store/records/database.ts";
+import { keysToRemove } from "../../1-store/records/keys-to-remove.ts";
+import type { ValueType } from "../../1-store/records/record.ts";
+import type {
+  KeyedRecord,
+  RecordStore,
+  Removal,
+  StoredRecord,
+} from "../../1-store/records/record-store.ts";
+import type {
+  AddDecimalOperation,
+  AddOperation,
+  AppendOperation,
+  CopyOperation,
+  DeleteOperation,
+  DeleteRangeOperation,
+  Expiry,
+  PutOperation,
+  RangeOperation,
+  SetBitOperation,
+  SetExpiryOperation,
+  SetRangeOperation,
+} from "../../2-commands/command/operation.ts";
+import type { AnsweredRecord, OperationResult, Refused } from "../../2-commands/results/result.ts";
+import type { Collections, KeyStores } from "../collections/collections.ts";
+import { WholeKeys } from "../collections/whole-keys.ts";
+import { rowOf } from "../operations/table.ts";
+import type { Budget } from "./budget.ts";
+import { isMet } from "./compare.ts";
+import { addDecimals } from "./decimal.ts";
+import { deadlineOf, isChanging } from "./expiry-change.ts";
+import type { Moment } from "./moment.ts";
+import type { Leases } from "./operations.ts";
+import { keptItem, keptRecord } from "./result-room.ts";
+import { appendRefusal, bytesUpTo, setBitRefusal, setRangeRefusal, sumOf } from "./value-sizes.ts";
+
+/** A key has a value, a collection or nothing. */
+interface Found {
+  readonly current: StoredRecord | undefined;
+  readonly head: StoredRecord | undefined;
+}
+
+export class ValueOperations {
+  readonly #records: RecordStore;
+  readonly #collections: Collections;
+  readonly #leases: Leases;
+  readonly #left: Budget;
+  readonly #whole: WholeKeys;
+  #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
+
+  constructor(keys: KeyStores, leases: Leases, budget: Budget) {
+    this.#records = keys.records;
+    this.#collections = keys.collections;
+    this.#leases = leases;
+    this.#left = budget;
+    this.#whole = new WholeKeys(keys);
+  }
+
+  /** Begins a command. */
+  begin(moment: Moment): void {
+    this.#moment = moment;
+  }
+
+  get(key: ByteRange): OperationResult {
+    return { kind: "record", record: this.#shown(this.#records.find(key)) };
+  }
+
+  put(operation: PutOperation<ByteRange>, revision: number): OperationResult {
+    const { key, condition, wantPrevious } = operation;
+    // Most writes overwrite unconditionally, and then the store searches for the key only once.
+    if (condition.kind === "none" && !wantPrevious) return this.#write(operation, revision);
+    const { current, head } = this.#at(key);
+    if (!isMet(condition, current, head)) return this.#conditionFailed({ current, head });
+    if (wantPrevious && !this.#canShow(current)) return TOO_LARGE;
+    const previous = wantPrevious ? this.#shown(current) : undefined;
+    const result = this.#write(operation, revision);
+    return wantPrevious && result.kind === "put" ? { ...result, previous } : result;
+  }
+
+  #write(
+    {
+      key,
+      value,
+      type,
+      expiry,
+    }: Pick<PutOperation<ByteRange>, "key" | "value" | "type" | "expiry">,
+    revision: number,
+  ): OperationResult {
+    const ending = expiry.kind === "none" ? ENDLESS : this.#endingOf(key, expiry);
+    if (typeof ending === "string") return { kind: "refused", reason: ending, at: 0 };
+    const { wallMs: time, author: principal } = this.#moment;
+    const { lease, expiresAt } = ending;
+    const written = { type, revision, time, principal, lease, expiresAt };
+    this.#whole.remove(key, revision, { cause: "write", time, principal });
+    const record = this.#records.put(key, value, written);
+    const { createRevision, version } = record;
+    return { kind: "put", revision, createRevision, version };
+  }
+
+  #endingOf(key: ByteRange, expiry: Expiry): Ending | Refused["reason"] {
+    switch (expiry.kind) {
+      case "none":
+        return ENDLESS;
+      case "keep": {
+        const current = this.#records.find(key) ?? this.#collections.find(key);
+        return current === undefined
+          ? ENDLESS
+          : { lease: current.lease, expiresAt: current.expiresAt };
+      }
+      case "ttl":
+        return { lease: 0, expiresAt: deadlineOf(expiry, this.#moment.time) };
+      case "lease": {
+        const { lease } = expiry;
+        const isNew = this.#records.find(key)?.lease !== lease;
+        return this.#leases.refusalOf(lease, isNew ? 1 : 0) ?? { lease, expiresAt: 0 };
+      }
+      default:
+        return unreachable(expiry);
+    }
+  }
+
+  delete(operation: DeleteOperation<ByteRange>, revision: number): OperationResult {
+    const { key, condition, wantPrevious } = operation;
+    const records = this.#records;
+    const { current, head } = this.#at(key);
+    if (!isMet(condition, current, head)) return this.#conditionFailed({ current, head });
+    if (head !== undefined) {
+      this.#whole.remove(key, revision, this.#removal());
+      return { kind: "deleted", deleted: 1, revision };
+    }
+    if (current === undefined) return { kind: "deleted", deleted: 0, revision: records.revision };
+    if (wantPrevious && !this.#canShow(current)) return TOO_LARGE;
+    const previous = wantPrevious ? this.#shown(current) : undefined;
+    this.#remove(key, revision);
+    return wantPrevious
+      ? { kind: "deleted", deleted: 1, revision, previous }
+      : { kind: "deleted", deleted: 1, revision };
+  }
+
+  deleteRange(operation: DeleteRangeOperation<ByteRange>, revision: number): OperationResult {
+    const limit = Math.min(operation.limit, this.#left.limits.keysMax);
+    let { keys, isMore } = keysToRemove(this.#records, operation, limit);
+    for (const key of keys) this.#remove(key, revision);
+    let deleted = keys.length;
+    if (operation.withCollections === true && !isMore) {
+      const more = this.#whole.removeRange(operation, limit - deleted, revision, this.#removal());
+      deleted += more.deleted;
+      isMore = more.isMore;
+    }
+    return { kind: "deleted", deleted, revision: this.#records.revision, isMore };
+  }
+
+  #remove(key: ByteRange, revision: number): void {
+    this.#records.remove(key, revision, this.#removal());
+  }
+
+  #removal(): Removal {
+    const { wallMs: time, author: principal } = this.#moment;
+    return { cause: "write", time, principal };
+  }
+
+  range(operation: RangeOperation<ByteRange>): OperationResult {
+    const limit = Math.min(operation.limit, this.#left.limits.keysMax);
+    const items: KeyedRecord[] = [];
+    let isMore = false;
+    this.#records.scan(operation, (record) => {
+      const hasRoom = items.length < limit && this.#takeAnswerBytes(record);
+      isMore = !hasRoom;
+      if (hasRoom) items.push(withName(keptItem(record)));
+      return hasRoom;
+    });
+    return { kind: "range", items, isMore };
+  }
+
+  add(operation: AddOperation<ByteRange>, revision: number): OperationResult {
+    const { key } = operation;
+    const sum = sumOf(this.#records, operation);
+    if (typeof sum === "string") return { kind: "refused", reason: sum, at: 0 };
+    const type = this.#records.find(key)?.type ?? "text";
+    return this.#grow(key, rangeOf(String(sum)), type, revision);
+  }
+
+  append(operation: AppendOperation<ByteRange>, revision: number): OperationResult {
+    const reason = appendRefusal(this.#records, operation, this.#left.limits);
+    if (reason !== undefined) return { kind: "refused", reason, at: 0 };
+    if (this.#isFull()) return TOO_LARGE;
+    const { key, value } = operation;
+    const before = this.#records.find(key)?.value ?? "";
+    const whole = Buffer.from(before + textOf(value), "latin1");
+    return this.#grow(key, wholeOf(whole), isUtf8(whole) ? "text" : "binary", revision);
+  }
+
+  addDecimal(operation: AddDecimalOperation<ByteRange>, revision: number): OperationResult {
+    const { key, by } = operation;
+    const current = this.#records.find(key);
+    const sum = addDecimals(current?.value ?? "0", textOf(by));
+    if (sum === undefined) return { kind: "refused", reason: "not-a-number", at: 0 };
+    return this.#grow(key, rangeOf(sum), current?.type ?? "text", revision);
+  }
+
+  setRange(operation: SetRangeOperation<ByteRange>, revision: number): OperationResult {
+    const { key, offset, value } = operation;
+    const reason = setRangeRefusal(operation, this.#left.limits);
+    if (reason !== undefined) return { kind: "refused", reason, at: 0 };
+    if (this.#isFull()) return TOO_LARGE;
+    const before = this.#records.find(key)?.value ?? "";
+    const length = value.to - value.from;
+    const whole = Buffer.alloc(Math.max(before.length, offset + length));
+    whole.write(before, "latin1");
+    copyRange(value, whole, offset);
+    return this.#grow(key, wholeOf(whole), isUtf8(whole) ? "text" : "binary", revision);
+  }
+
+  /** A bit that has the right value already changes nothing. */
+  setBit(operation: SetBitOperation<ByteRange>, revision: number): OperationResult {
+    const { key, offset, bit } = operation;
+    const reason = setBitRefusal(operation, this.#left.limits);
+    if (reason !== undefined) return { kind: "refused", reason, at: 0 };
+    if (this.#isFull()) return TOO_LARGE;
+    const before = this.#records.find(key)?.value ?? "";
+    const length = bytesUpTo(offset);
+    const mask = 0x80 >> (offset % 8);
+    const byte = length > before.length ? 0 : before.charCodeAt(length - 1);
+    const value = (byte & mask) === 0 ? 0 : 1;
+    if (value !== bit || length > before.length) {
+      const whole = Buffer.alloc(Math.max(before.length, length));
+      whole.write(before, "latin1");
+      whole[length - 1] = bit === 1 ? byte | mask : byte & ~mask;
+      this.#replaceValue(key, wholeOf(whole), isUtf8(whole) ? "text" : "binary", revision);
+    }
+    return { kind: "number", value };
+  }
+
+  setExpiry(operation: SetExpiryOperation<ByteRange>, revision: number): OperationResult {
+    const { key, expiry, when } = operation;
+    const found = this.#at(key);
+    const { head } = found;
+    const current = found.current ?? head;
+    const ending = this.#endingOf(key, expiry);
+    if (typeof ending === "string") return { kind: "refused", reason: ending, at: 0 };
+    if (current === undefined || !isChanging(when, current.expiresAt, ending.expiresAt)) {
+      return this.#conditionFailed(found);
+    }
+    const { createRevision, version, type } = current;
+    const isOver = expiry.kind === "ttl" && expiry.ttlMs === 0;
+    if (head !== undefined) {
+      const { wallMs: time, author: principal } = this.#moment;
+      if (isOver) this.#whole.remove(key, revision, this.#removal());
+      else this.#whole.touch(head, ending.expiresAt, { revision, time, principal });
+    } else if (isOver) {
+      this.#remove(key, revision);
+    } else if (this.#isFull()) {
+      return TOO_LARGE;
+    } else {
+      const { wallMs: time, author: principal } = this.#moment;
+      const value = rangeOf(current.value);
+      this.#left.writtenBytes -= value.to;
+      this.#records.put(key, value, { type, revision, time, principal, isTouch: true, ...ending });
+    }
+    return { kind: "put", revision, createRevision, version };
+  }
+
+  copy(operation: CopyOperation<ByteRange>, revision: number): OperationResult {
+    const { kind, key, to, isReplacing } = operation;
+    if (this.#isFull()) return TOO_LARGE;
+    const { current, head } = this.#at(key);
+    const source = current?.copy();
+    if (source === undefined && head === undefined) return NO_SUCH_KEY;
+    const target = this.#at(to);
+    const isTaken = target.current !== undefined || target.head !== undefined;
+    if (isTaken && !isReplacing) return this.#conditionFailed(target);
+    const { wallMs: time, author: principal } = this.#moment;
+    if (head !== undefined) {
+      const cost = rowOf(operation).elementCost;
+      this.#left.elements -= cost.changed(this.#collections, operation, this.#left.limits);
+      this.#left.writtenBytes -= cost.copiedBytes(this.#collections, operation, this.#left.limits);
+      return this.#whole.copy(operation, head, { revision, time, principal });
+    }
+    if (source === undefined) return NO_SUCH_KEY;
+    this.#whole.remove(to, revision, this.#removal());
+    if (kind === "rename") this.#remove(key, revision);
+    const { value, type, expiresAt } = source;
+    // A lease has a limited number of keys. A renamed key keeps its place, and a copy gets none.
+    const lease = kind === "rename" ? source.lease : 0;
+    const written = { type, revision, time, principal, lease, expiresAt };
+    this.#left.writtenBytes -= value.length;
+    const { createRevision, version } = this.#records.put(to, rangeOf(value), written);
+    return { kind: "put", revision, createRevision, version };
+  }
+
+  /** Changes a value and keeps its expiry. */
+  #grow(key: ByteRange, value: ByteRange, type: ValueType, revision: number): OperationResult {
+    if (this.#isFull()) return TOO_LARGE;
+    this.#replaceValue(key, value, type, revision);
+    return { kind: "record", record: this.#shown(this.#records.find(key)) };
+  }
+
+  #replaceValue(key: ByteRange, value: ByteRange, type: ValueType, revision: number): void {
+    this.#left.writtenBytes -= value.to - value.from;
+    this.#write({ key, value, type, expiry: { kind: "keep" } }, revision);
+  }
+
+  /**
+   * Asked before a value is built. A transaction never meets this: its check counts at least as
+   * much, and refuses it as a whole.
+   */
+  #isFull(): boolean {
+    return this.#left.writtenBytes < 0;
+  }
+
+  /** What is asked for and cannot be told is not replaced: it would be lost. */
+  #canShow(record: StoredRecord | undefined): boolean {
+    return record === undefined || this.#left.answerBytes > 0;
+  }
+
+  #shown(record: StoredRecord | undefined): AnsweredRecord {
+    if (record === undefined) return undefined;
+    return this.#takeAnswerBytes(record) ? keptRecord(record) : "omitted";
+  }
+
+  /** The last one may be too much: what a command asks for first is always answered. */
+  #takeAnswerBytes({ valueBytes }: StoredRecord): boolean {
+    if (this.#left.answerBytes <= 0) return false;
+    this.#left.answerBytes -= valueBytes.to - valueBytes.from;
+    return true;
+  }
+
+  /** Most callers know no collections, so they are told that there is something, but not what. */
+  #conditionFailed({ current, head }: Found): OperationResult {
+    const currentRevision = (current ?? head)?.revision ?? 0;
+    const { revision } = this.#records;
+    const shown = head === undefined ? this.#shown(current) : "omitted";
+    return { kind: "condition-failed", revision, currentRevision, current: shown };
+  }
+
+  #at(key: ByteRange): Found {
+    const current = this.#records.find(key);
+    return { current, head: current === undefined ? this.#collections.find(key) : undefined };
+  }
+}
+
+/** Results have no database, because the command says which it is. */
+function withName({ key, record }: KeyedRecord): KeyedRecord {
+  return { key: nameOf(key), record };
+}
+
+interface Ending {
+  readonly lease: Int64;
+  readonly expiresAt: number;
+}
+
+const ENDLESS: Ending = { lease: 0, expiresAt: 0 };
+const NO_SUCH_KEY: Refused = { kind: "refused", reason: "no-such-key", at: 0 };
+const TOO_LARGE: Refused = { kind: "refused", reason: "too-large", at: 0 };

@@ -1,0 +1,78 @@
+/**
+ * The steps of a draft as the log will have them. Each is encoded once, and the draft executes what
+ * it reads back from these bytes, so that it cannot do anything else than the replicas.
+ */
+
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import type { Bytes, Step } from "../../2-commands/command/operation.ts";
+import { LEVEL_FLAGS } from "../../2-commands/command/operation-codec.ts";
+import { type EncodedSteps, STEP } from "../../2-commands/command/transaction-codec.ts";
+import { levelFlagsOf } from "../../2-commands/command/wide-command.ts";
+
+const [CAPACITY_MIN, CAPACITY_MAX] = [1_024, 64 * 1_024];
+
+/** Drafts in a row have similar sizes, and each growth of the buffer costs an allocation. */
+let lastLength = 0;
+
+export class DraftSteps implements EncodedSteps {
+  count = 0;
+  levelFlags = 0;
+  readonly #writer = new ByteWriter(Math.min(CAPACITY_MIN + 2 * lastLength, CAPACITY_MAX));
+  readonly #reader = new ByteReader();
+  /** The size of the steps. The one that was written last may follow them. */
+  #length = 0;
+  #kept = { count: 0, levelFlags: 0, length: 0 };
+
+  constructor() {
+    this.#reader.isOfLevel6 = true;
+  }
+
+  get bytes(): ByteRange {
+    lastLength = this.#length;
+    this.#writer.cut(this.#length);
+    return this.#writer.since(0);
+  }
+
+  /** The position of the next step. */
+  get offset(): number {
+    return this.#length;
+  }
+
+  /** Encodes the next step, and returns its size. */
+  write(step: Step<Bytes>): number {
+    const writer = this.#writer;
+    writer.cut(this.#length);
+    writer.isOfLevel6 = false;
+    STEP.write(writer, step);
+    return writer.length - this.#length;
+  }
+
+  /** Returns a step as replicas would read it. Its bytes are valid until the next `write`. */
+  read(offset: number): Step {
+    const { bytes, from, to } = this.#writer.since(offset);
+    this.#reader.reset(bytes, from, to);
+    return STEP.read(this.#reader);
+  }
+
+  /** Adds the step that was written last. Returns its size. */
+  add(step: Step<Bytes>): number {
+    const { length, isOfLevel6 } = this.#writer;
+    const size = length - this.#length;
+    this.#length = length;
+    this.count += 1;
+    this.levelFlags |= levelFlagsOf(step) | (isOfLevel6 ? LEVEL_FLAGS[LEVEL_6] : 0);
+    return size;
+  }
+
+  keep(): void {
+    this.#kept = { count: this.count, levelFlags: this.levelFlags, length: this.#length };
+  }
+
+  undo(): void {
+    this.count = this.#kept.count;
+    this.levelFlags = this.#kept.levelFlags;
+    this.#length = this.#kept.length;
+  }
+}

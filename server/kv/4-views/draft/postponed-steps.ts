@@ -1,0 +1,83 @@
+/**
+ * Scripts ignore the replies to most writes, and often never read those keys again. So a draft
+ * postpones a write that nothing can refuse until its key is used. If that never happens, only the
+ * log executes it.
+ */
+
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { Bytes, Step } from "../../2-commands/command/operation.ts";
+import type { Contents } from "./unrefusable.ts";
+
+export interface Postponed {
+  readonly key: ByteString;
+  /** The position among the encoded steps. */
+  readonly offset: number;
+  /** Undefined if the step replaces or deletes whatever the key has. */
+  readonly contents: Contents | undefined;
+}
+
+export class PostponedSteps {
+  readonly #byKey = new Map<ByteString, Postponed[]>();
+  /** The steps that were executed since `keep`. */
+  #executed: Postponed[] = [];
+  readonly #execute: (step: Postponed) => void;
+
+  constructor(execute: (step: Postponed) => void) {
+    this.#execute = execute;
+  }
+
+  lastOf(key: ByteString): Postponed | undefined {
+    return this.#byKey.get(key)?.at(-1);
+  }
+
+  add(step: Postponed): void {
+    const steps = this.#byKey.get(step.key);
+    if (steps === undefined) this.#byKey.set(step.key, [step]);
+    else steps.push(step);
+  }
+
+  /** Must precede every other use of the key. */
+  execute(key: ByteString): void {
+    const steps = this.#byKey.get(key);
+    if (steps === undefined) return;
+    this.#byKey.delete(key);
+    for (const step of steps) {
+      this.#executed.push(step);
+      this.#execute(step);
+    }
+  }
+
+  /** Executes the steps on which another one depends. Returns the key of that one. */
+  executeBefore(step: Step<Bytes>): ByteString | undefined {
+    const key = keyOf(step);
+    const to = step.kind === "operation" && "to" in step.operation ? step.operation.to : key;
+    if (key === undefined || typeof to !== "string") this.executeAll();
+    else {
+      this.execute(key);
+      if (to !== key) this.execute(to);
+    }
+    return key;
+  }
+
+  executeAll(): void {
+    for (const key of this.#byKey.keys()) this.execute(key);
+  }
+
+  keep(): void {
+    this.#executed = [];
+  }
+
+  /** Drops the steps from `offset` on. Earlier ones whose execution is undone wait again. */
+  undo(offset: number): void {
+    const steps = [this.#executed, ...this.#byKey.values()].flat();
+    this.#byKey.clear();
+    this.keep();
+    for (const step of steps) if (step.offset < offset) this.add(step);
+  }
+}
+
+/** Undefined for a transaction, a range, and a key that is given as bytes. */
+export function keyOf(step: Step<Bytes>): ByteString | undefined {
+  const key = step.kind === "operation" && "key" in step.operation ? step.operation.key : undefined;
+  return typeof key === "string" ? key : undefined;
+}

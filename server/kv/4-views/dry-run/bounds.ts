@@ -1,0 +1,65 @@
+/**
+ * Recognizes steps that are small whatever the store has, such as `INCR` or `LPOP`. They need no
+ * overlay.
+ */
+import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
+import type { Bound } from "../../3-execution/operations/row.ts";
+import { rowOf } from "../../3-execution/operations/table.ts";
+import { WORK } from "./meter.ts";
+
+/** A stored value may have 4 MiB, so a small step shows or copies only a few. */
+const VALUES_MAX = 8;
+
+type Sum = { -readonly [Field in keyof Bound]: Bound[Field] };
+
+/** Returns the most work that a step or block can be; Infinity if it has to be tried. */
+export function boundOf(part: Step | Block): number {
+  const bound: Sum = { work: 0, values: 0, mayMeetLimit: false };
+  if (part.kind !== "block") addStep(bound, part);
+  else {
+    bound.work += part.compares.length * WORK.watched;
+    for (const step of part.steps) addStep(bound, step);
+    // The other steps would be executed all the same.
+    if (bound.mayMeetLimit && part.steps.length > 1) return Infinity;
+  }
+  return bound.values > VALUES_MAX ? Infinity : bound.work;
+}
+
+/** Returns how many keys and elements a step or block names, whatever the store has. */
+export function namedIn<Text>(part: Step<Text> | Block<Text>): number {
+  if (part.kind === "block") return part.steps.reduce((sum, step) => sum + namedIn(step), 0);
+  if (part.kind === "operation") return namedBy(part.operation);
+  return part.transaction.whenMet.reduce((sum, operation) => sum + namedBy(operation), 0);
+}
+
+function namedBy<Text>(operation: Operation<Text>): number {
+  switch (operation.kind) {
+    case "set-elements":
+      return operation.elements.length;
+    case "push":
+      return operation.values.length;
+    case "take":
+      return operation.pick.by === "name" ? operation.pick.names.length : 1;
+    case "change-stream":
+      return "ids" in operation.change ? operation.change.ids.length : 1;
+    default:
+      return 1;
+  }
+}
+
+function addStep(bound: Sum, step: Step): void {
+  if (step.kind === "operation") add(bound, step.operation);
+  else {
+    const { compares, whenMet, otherwise } = step.transaction;
+    bound.work += compares.length * WORK.find;
+    for (const operation of whenMet) add(bound, operation);
+    for (const operation of otherwise) add(bound, operation);
+  }
+}
+
+function add(bound: Sum, operation: Operation): void {
+  const { work, values, mayMeetLimit } = rowOf(operation).bound(operation);
+  bound.work += work;
+  bound.values += values;
+  bound.mayMeetLimit ||= mayMeetLimit;
+}

@@ -1,0 +1,47 @@
+/**
+ * The budget allows commands for which a node with less than 2 GiB has no room. Every replica has
+ * to apply what the log has, so the leader tries a long command first, and keeps it out of the log.
+ */
+import { commandRoomOf } from "../../../platform/memory.ts";
+import { LEVEL_7 } from "../../1-store/feature-level.ts";
+import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
+import type { Excess, Refused, RunDone } from "../../2-commands/results/result.ts";
+import { budgetIn, overBudget } from "../../3-execution/system/budget.ts";
+import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
+import { nestedBytes, tried } from "../../5-machine/budgeted-commands.ts";
+import { Meter } from "./meter.ts";
+
+interface State {
+  readonly executor: RecordExecutor;
+  readonly featureLevel: number;
+}
+
+/** `roomBytes` is the limit on a result of the member with the least memory. */
+export function refusalByMemory(
+  { executor, featureLevel }: State,
+  encoded: Uint8Array,
+  roomBytes: number,
+): RunDone | Refused | undefined {
+  const most = commandRoomOf(roomBytes).encodedBytes;
+  const command = encoded.length > most ? undefined : decodeCommand(encoded);
+  const excess: Excess | undefined =
+    command === undefined ? { limit: "memory", most } : excessOf(executor, command, roomBytes);
+  if (excess === undefined) return undefined;
+  // A follower of release 0.3.0 could not read the newer limit.
+  const isUnknown = excess.limit === "memory" && featureLevel < LEVEL_7;
+  const refusal = overBudget(isUnknown ? { ...excess, limit: "bytes" } : excess);
+  return command?.kind === "run" ? { kind: "run", results: [refusal] } : refusal;
+}
+
+function excessOf(executor: RecordExecutor, command: Command, most: number): Excess | undefined {
+  const ofReply = (bytes: number): Excess | undefined =>
+    bytes > most ? { limit: "reply", most } : undefined;
+  if (command.kind === "nested") return ofReply(nestedBytes(executor, command.transaction));
+  // The first step has made the command a long one, and fills its entry.
+  if (command.kind !== "run" || command.run[0] === undefined) return undefined;
+  const meter = new Meter(budgetIn(executor.system), "long");
+  meter.heldBytesMax = commandRoomOf(most).changeBytes;
+  const { bytes } = tried(executor, command.run[0], command.author, meter);
+  const { stop } = meter;
+  return typeof stop === "object" && stop.limit === "memory" ? stop : ofReply(bytes);
+}

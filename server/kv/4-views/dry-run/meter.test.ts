@@ -1,0 +1,154 @@
+/**
+ * What the meter counts decides whether a command in a log of feature level 6 was done, deferred or
+ * refused. So no digest here may ever change, not even because an operation has become cheaper.
+ */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
+import { SkipListEngine } from "../../1-store/engines/index.ts";
+import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { HashSum } from "../../1-store/hashes/hash-sum.ts";
+import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
+import type { OpenStore } from "../../1-store/records/record-store.ts";
+import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
+import type { Operation } from "../../2-commands/command/operation.ts";
+import { SAMPLE_COMMANDS, sampleWith } from "../../2-commands/command/testing/sample-commands.ts";
+import { sampleOperation } from "../../2-commands/command/testing/sample-operations.ts";
+import { encodeRun } from "../../2-commands/command/wide-command.ts";
+import { drawOnList } from "../../3-execution/collections/testing/list-draws.ts";
+import { ModelledCollections } from "../../3-execution/collections/testing/model.ts";
+import { drawOnStream } from "../../3-execution/collections/testing/stream-draws.ts";
+import { ROWS } from "../../3-execution/operations/table.ts";
+import { DEFAULT_BUDGET } from "../../3-execution/system/budget.ts";
+import { emptyRecords, RecordExecutor } from "../../3-execution/transaction/executor.ts";
+import { BudgetedCommands } from "../../5-machine/budgeted-commands.ts";
+import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
+import { boundOf, namedIn } from "./bounds.ts";
+import { Meter, shortWorkOf } from "./meter.ts";
+
+const STORES: Readonly<Record<string, OpenStore>> = {
+  memory: openMemoryStore,
+  engine: (...parts) => new EngineStore(new SkipListEngine(), ...parts),
+};
+
+/** Executes commands, and keeps their metered calls, work and results under the given name. */
+class Recorder {
+  readonly #texts = new Map<string, string[]>();
+  readonly #executor: RecordExecutor;
+  readonly #calls: unknown[] = [];
+  #index = 0;
+
+  constructor(t: TestContext, open: OpenStore) {
+    this.#executor = new RecordExecutor(emptyRecords(new HashSum(), open), () => {});
+    this.#executor.atLevel(LEVEL_6);
+    const calls = this.#calls;
+    for (const name of ["spend", "expect", "keyChanged"] as const) {
+      const original = Meter.prototype[name];
+      Meter.prototype[name] = function (amount) {
+        calls.push(name, amount);
+        original.call(this, amount);
+      };
+      t.after(() => Object.assign(Meter.prototype, { [name]: original }));
+    }
+  }
+
+  /** In a long entry, even the smallest step is metered. */
+  execute(name: string, bytes: Buffer, isLong: boolean): void {
+    const command = decodeCommand(bytes);
+    if (command.kind !== "run" && command.kind !== "nested") return;
+    const executor = this.#executor;
+    const index = ++this.#index;
+    const commands = Object.assign(new BudgetedCommands({ executor }), { isLong });
+    executor.begin({ time: index, wallMs: index, index, author: 0 });
+    const result =
+      command.kind === "run" ? commands.run(command) : commands.nested(command.transaction, 0);
+    executor.end(isLong);
+    const bounds = command.kind === "run" && [command.run.map(boundOf), command.run.map(namedIn)];
+    const texts = this.#texts.get(name) ?? [];
+    texts.push(outcomeOf(() => [this.#calls.splice(0), commands.work, bounds, result]));
+    this.#texts.set(name, texts);
+  }
+
+  digests(): Readonly<Record<string, string>> {
+    return Object.fromEntries([...this.#texts].map(([name, texts]) => [name, digestOf(texts)]));
+  }
+}
+
+function digestsOf(recorder: Recorder, seed: number): Readonly<Record<string, string>> {
+  const samples = new Samples(seed);
+  const model = new ModelledCollections(samples);
+  const draw = (): Operation<string> =>
+    samples.either<Operation<string>>(
+      () => sampleOperation(samples),
+      () => sampleOperation(samples),
+      () => drawOnList(samples),
+      () => drawOnStream(samples),
+      () => model.draw(),
+    );
+  for (let step = 0; step < 6_000; step += 1) {
+    const operation = draw();
+    const alone = encodeRun([{ kind: "operation", operation }], {});
+    recorder.execute(operation.kind, alone, samples.below(4) > 0);
+    if (step % 4 > 0) continue;
+    recorder.execute("runs", sampleWith(samples, draw, {}), samples.flag());
+    recorder.execute("nested", SAMPLE_COMMANDS[4](samples), samples.flag());
+  }
+  return recorder.digests();
+}
+
+const DIGESTS = {
+  add: "ed5374f721257fb8",
+  "add-decimal": "5bf57151f872c239",
+  "add-to-element": "09ae65ed1b102c08",
+  append: "b574ef31163efecb",
+  "change-stream": "ab37d0a134d232b8",
+  copy: "741ca046988e6118",
+  delete: "0099285367654f0e",
+  "delete-range": "3c0f16a5d94def8d",
+  describe: "a88c0bf8018a2196",
+  elements: "6063f77ce5a01d84",
+  get: "8999beff3918bfe3",
+  "insert-item": "55762ec1f37511f9",
+  "move-item": "37cdf2b294cfe388",
+  nested: "c0dd05c0fc92d412",
+  push: "20448706618e2464",
+  put: "dd862690414926ce",
+  range: "5067271d29b25543",
+  rank: "c0a0f1006aa478d8",
+  "read-stream": "0f0b0460f847ae41",
+  "remove-items": "26d2954f44dd6dc3",
+  rename: "1c327d70644b456c",
+  runs: "16e0dfcf07a6efbe",
+  "set-bit": "4b51e6301fc5f07f",
+  "set-elements": "53014443fa4c3db8",
+  "set-expiry": "4bfb1b8d824236f8",
+  "set-item": "231105579e71dce0",
+  "set-range": "3fb9d2fa9a84e76c",
+  take: "7c0adccd43ef8bc2",
+  trim: "286b0ed2c1359764",
+};
+
+for (const [store, open] of Object.entries(STORES)) {
+  test(`every operation keeps its metered calls, its work and its result (${store}, seed 1)`, (t) => {
+    const digests = digestsOf(new Recorder(t, open), 1);
+    assert.deepEqual(digests, DIGESTS);
+    const released = Object.entries(ROWS).filter(([, { level }]) => level <= LEVEL_6);
+    for (const [kind] of released) assert.ok(kind in digests, kind);
+  });
+}
+
+test("the meter keeps the amounts of work at which it defers and refuses", () => {
+  assert.deepEqual(DEFAULT_BUDGET, { elementsMax: 200_000, bytesMax: 33_554_432 });
+  assert.equal(shortWorkOf(DEFAULT_BUDGET), 24_000);
+  const examined = { limit: "examined", most: 40_000_000 };
+  for (const [extent, most, stop] of [
+    ["short", 24_000, "long"],
+    ["long", 44_718_592, examined],
+  ] as const) {
+    const meter = new Meter(DEFAULT_BUDGET, extent);
+    meter.spend(most);
+    assert.equal(meter.stop, undefined);
+    meter.spend(1);
+    assert.deepEqual(meter.stop, stop);
+  }
+});

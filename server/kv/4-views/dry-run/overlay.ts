@@ -1,0 +1,72 @@
+/** An executor whose changes are only tried: its stores lie over those of the state. */
+
+import type { StoredRecord } from "../../1-store/records/record-store.ts";
+import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
+import type { Block, Step } from "../../2-commands/command/operation.ts";
+import type { BlockDone, StepResult } from "../../2-commands/results/result.ts";
+import { bytesOfCollection } from "../../3-execution/collections/head.ts";
+import { REPLY_EXCESS } from "../../3-execution/system/budget.ts";
+import { Usage } from "../../3-execution/system/usage.ts";
+import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
+import { limitMetBy, limitMetInBlock } from "../../3-execution/transaction/limit-met.ts";
+import { limitsOf } from "../../3-execution/transaction/limits.ts";
+import type { Moment } from "../../3-execution/transaction/moment.ts";
+import { DraftElements } from "../draft/draft-elements.ts";
+import { DraftCollections, DraftHeads } from "../draft/draft-heads.ts";
+import { DraftStore } from "../draft/draft-store.ts";
+import { LastKey } from "../draft/last-key.ts";
+import type { Meter } from "./meter.ts";
+
+export class Overlay {
+  readonly lastKey = new LastKey();
+  readonly values: DraftStore;
+  readonly heads: DraftHeads;
+  readonly elements: DraftElements;
+  /** The use of quotas with all changes. */
+  readonly usage: Usage;
+  readonly executor: RecordExecutor;
+
+  /** Records that expire by `dueBy` count as deleted. */
+  constructor(base: RecordExecutor, moment: Moment, dueBy: number, meter: Meter | undefined) {
+    const { heads, elements, deadlines } = base.collections;
+    const usage = new Usage().copyFrom(base.usage);
+    const counting = (bytesOf: BytesOf) =>
+      usage.isLimited
+        ? (record: StoredRecord, sign: 1 | -1) => usage.count(record.key, bytesOf(record), sign)
+        : undefined;
+    this.usage = usage;
+    this.values = new DraftStore(base.records, dueBy, counting(bytesOfRecord), meter, this.lastKey);
+    this.heads = new DraftHeads(heads, dueBy, counting(bytesOfCollection), meter, this.lastKey);
+    this.elements = new DraftElements(elements, meter, base.revision);
+    const collections = new DraftCollections(this.heads, this.elements, deadlines);
+    this.executor = base.draft({ records: this.values, collections }, usage, moment);
+  }
+
+  /** Executes a step as feature level 6 does. Returns undefined if the meter has stopped it. */
+  try(part: Step | Block, author: number, meter: Meter): StepResult | BlockDone | undefined {
+    const { executor } = this;
+    const limits = limitsOf(meter.budget, meter.extent !== "short");
+    const done = meter.guard(() => executor.executeAlone(part, author, limits));
+    if (done === undefined) return undefined;
+    meter.spendBytes(executor.left.spentBytes);
+    // A delivery ends with the entry that fills the reply, and lacks nothing.
+    const beyond = -executor.left.answerBytes;
+    const met = limitMet(part, done);
+    if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || met !== undefined)) {
+      meter.stop ??= REPLY_EXCESS;
+    }
+    // SPOP and LMPOP compare with a limit before they do anything that the meter counts.
+    if (meter.extent === "short" && (met === "too-many-keys" || met === "too-large")) {
+      meter.stop ??= "long";
+    } else if (met === "too-many-keys") {
+      meter.stop ??= { limit: "elements", most: meter.budget.elementsMax };
+    }
+    return meter.stop === undefined ? done : undefined;
+  }
+}
+
+function limitMet(part: Step | Block, done: StepResult | BlockDone): ReturnType<typeof limitMetBy> {
+  const step = part.kind === "block" ? part.steps[0] : part;
+  const result = done.kind === "block" ? done.results[0] : done;
+  return limitMetInBlock(part, done) ?? (step && result && limitMetBy(step, result));
+}

@@ -1,0 +1,98 @@
+/** Shows protocols that know collections all keys. */
+
+import { keyRangeOf, passingRangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import type { Expiring } from "../../1-store/records/deadlines.ts";
+import { isKnownUnchanged } from "../../1-store/records/unchanged.ts";
+import { viewsOf } from "../../3-execution/collections/all-stores.ts";
+import type { KeyStores } from "../../3-execution/collections/collections.ts";
+import { MergedKeys, visitAllChanges } from "../../3-execution/collections/merged-keys.ts";
+import { QueueView } from "../../3-execution/queues/queue-view.ts";
+import { KeyView } from "./key-view.ts";
+import { PausableReader } from "./pausable-reader.ts";
+import type { KeyReader, PinnedReader } from "./reader.ts";
+import { readerOf } from "./revision-reader.ts";
+
+interface Present extends KeyStores {
+  readonly expiring: Expiring;
+}
+
+/** `present` returns the stores of today: a snapshot replaces them. */
+export function keyReader(present: () => Present): KeyReader {
+  const merged = (): MergedKeys => {
+    const { records, collections } = present();
+    return new MergedKeys(records, collections.heads);
+  };
+  return {
+    get keyCount() {
+      const { records, collections } = present();
+      return records.size + collections.size;
+    },
+    get expiring() {
+      const { expiring, collections } = present();
+      return bothOf(expiring, collections.deadlines);
+    },
+    ...readerOf(merged),
+    get: (key) => merged().get(passingRangeOf(key)),
+    countCollections: ({ start, end, revision, limit }) => {
+      let count = 0;
+      const { heads } = present().collections;
+      const then = revision >= heads.revision ? heads : heads.at(revision);
+      then.scan(keyRangeOf(start, end), () => {
+        count += 1;
+        return count < limit;
+      });
+      return count;
+    },
+    countChangedCollections: ({ start, end, revision, limit }) => {
+      const { heads } = present().collections;
+      let count = 0;
+      heads.changesAfter(Math.max(revision - 1, heads.compactedRevision), (change) => {
+        if (change.revision !== revision) return false;
+        const key = textOf(change.key);
+        if (key >= start && (end === undefined || key < end)) count += 1;
+        return count < limit;
+      });
+      return count;
+    },
+    pin: () => pinned(present()),
+    changesAfter: (revision, visit, { database = 0 } = {}) =>
+      visitAllChanges(present(), revision, visit, database),
+    pausable: (limits) => new PausableReader(present, limits),
+    view: () => new KeyView(viewsOf(present())),
+    queue: (key, now) => {
+      const { collections } = present();
+      const head = collections.headOf(passingRangeOf(key));
+      return head?.stream && new QueueView(collections.elements, head.id, now);
+    },
+    isUnchanged: (start, end, revision) => {
+      const { records, collections } = present();
+      if (revision < records.compactedRevision) return false;
+      const range = keyRangeOf(start, end);
+      return [records, collections.heads].every((store) =>
+        isKnownUnchanged(store, range, revision),
+      );
+    },
+  };
+}
+
+function pinned({ records, collections }: KeyStores): PinnedReader {
+  const { revision } = records;
+  const [values, heads] = [records.hold(revision), collections.heads.hold(revision)];
+  const merged = new MergedKeys(values, heads);
+  const release = (): void => {
+    values.release();
+    heads.release();
+  };
+  return { revision, ...readerOf(() => merged), release };
+}
+
+function bothOf(one: Expiring, other: Expiring): Expiring {
+  const next = Math.min(one.next ?? Infinity, other.next ?? Infinity);
+  return {
+    next: Number.isFinite(next) ? next : undefined,
+    countIn: (database) => {
+      const [first, second] = [one.countIn(database), other.countIn(database)];
+      return first === undefined || second === undefined ? undefined : first + second;
+    },
+  };
+}

@@ -1,0 +1,85 @@
+/** Work that can pause, and the pages in which it reads the elements of a collection. */
+
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { KeyRange, RecordView, StoredRecord } from "../../1-store/records/record-store.ts";
+import type { ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
+import type { Element } from "../../3-execution/collections/element.ts";
+import { rangeFrom } from "../../3-execution/collections/element-key.ts";
+
+/** Each step takes a fraction of a millisecond, and yields how many more bytes the work keeps. */
+export type Steps<Result = void> = Generator<number, Result, undefined>;
+
+/** Undefined stands for a name without an element. */
+export type Item = Element | undefined;
+
+export interface PagedElements extends ElementsResult {
+  /** What follows `items`, which then are not empty. A page is read when it is asked for. */
+  readonly rest?:
+    | {
+        /** Of pending entries with an idle time, there may be fewer. */
+        readonly count: number;
+        readonly pages: Iterable<readonly Item[]>;
+      }
+    | undefined;
+}
+
+export type ReadResult = Exclude<OperationResult, ElementsResult> | PagedElements;
+
+/** What remains of a page. */
+export interface Room {
+  bytes: number;
+}
+
+/** What an item costs besides its texts, in memory and in time. */
+export const ITEM_BYTES = 128;
+
+/** Appends the next items, at least while there is room. Returns whether more may follow. */
+export type Source = (items: Item[], room: Room) => boolean;
+
+export function* pagesOf(source: Source, pageBytes: number): Iterable<readonly Item[]> {
+  for (let isMore = true; isMore; ) {
+    const items: Item[] = [];
+    isMore = source(items, { bytes: pageBytes });
+    yield items;
+  }
+}
+
+export function spend(room: Room, item: Item): void {
+  room.bytes -= ITEM_BYTES + (item === undefined ? 0 : item.name.length + item.value.length);
+}
+
+/** Reads up to `count` items of a range. Records for which `itemOf` returns none do not count. */
+export function scanOf(
+  view: () => Pick<RecordView, "scan">,
+  range: KeyRange,
+  count: number,
+  itemOf: (record: StoredRecord) => Item,
+): Source {
+  let [rest, left] = [range, count];
+  return (items, room) => {
+    let [isFirst, isMore] = [true, false];
+    // A store assembles a key only when it is read.
+    const hasRoom = (next: Pick<StoredRecord, "key">): boolean => {
+      isMore = room.bytes <= 0 && !isFirst;
+      if (isMore) rest = rangeFrom(rest, next.key);
+      isFirst = false;
+      return !isMore;
+    };
+    const visit = (record: StoredRecord): boolean => {
+      if (!hasRoom(record)) return false;
+      const item = itemOf(record);
+      spend(room, item);
+      if (item === undefined) return true;
+      items.push(item);
+      left -= 1;
+      return left > 0;
+    };
+    // A held state passes over the elements that were added later, which takes time, too.
+    const passOver = (key: ByteRange): boolean => {
+      spend(room, undefined);
+      return hasRoom({ key });
+    };
+    if (left > 0) view().scan(rest, visit, passOver);
+    return isMore;
+  };
+}

@@ -1,0 +1,224 @@
+/** Read access to the state of this node for protocols. Synchronous, without changes. */
+
+import type { StateCapture } from "../../../../raft/index.ts";
+import type { Int64 } from "../../../../storage/index.ts";
+import type { Expiring } from "../../1-store/records/deadlines.ts";
+import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
+import type { ChangeScope, VisitChange } from "../../1-store/records/record-store.ts";
+import type { NestedTransaction } from "../../2-commands/command/nested-transaction.ts";
+import type { Transaction } from "../../2-commands/command/operation.ts";
+import type { StreamTime } from "../../2-commands/command/stream-operation.ts";
+import type { NestedDone } from "../../2-commands/results/nested-result.ts";
+import type {
+  KvResult,
+  Refused,
+  RequestFate,
+  TransactionDone,
+} from "../../2-commands/results/result.ts";
+import type { QueueView } from "../../3-execution/queues/queue-view.ts";
+import type { CommandBudget } from "../../3-execution/system/budget.ts";
+import type { SystemReader } from "../../3-execution/system/system-space.ts";
+import type { Used } from "../../3-execution/system/usage.ts";
+import type { Draft } from "../draft/draft.ts";
+import type { HeldKeys, KeyView } from "./key-view.ts";
+import type { PausableLimits, PausableReader } from "./pausable-reader.ts";
+
+/** The keys to read, and their order. */
+export interface WalkQuery {
+  /** First key, inclusive. */
+  readonly start: ByteString;
+  /** Exclusive; undefined for "up to the last key" of the database of `start`. */
+  readonly end: ByteString | undefined;
+  /** From the last key to the first. */
+  readonly reverse?: boolean | undefined;
+  readonly grouping?: Grouping | undefined;
+  /** The maximum number of records and groups. */
+  readonly limit: number;
+}
+
+/** Keys with the same bytes up to a delimiter are one group, like files in a folder. */
+export interface Grouping {
+  readonly delimiter: ByteString;
+  /**
+   * The length of the common beginning of all keys in the range. Delimiters count only after it.
+   */
+  readonly sharedLength: number;
+  /** Each byte of `delimiter` is a delimiter. */
+  readonly isAnyByte?: boolean | undefined;
+}
+
+export interface ListQuery extends WalkQuery {
+  /** The page ends before its keys and values exceed this size, but has at least one item. */
+  readonly bytesMax: number;
+  /** Omits the values, which do not count for the size. */
+  readonly keysOnly?: boolean | undefined;
+}
+
+export interface ListPage {
+  readonly items: readonly { readonly key: ByteString; readonly record: KvRecord }[];
+  /** The common beginning of each group's keys, including the delimiter. */
+  readonly groups: readonly ByteString[];
+  /** The key to continue from (inclusive), or undefined at the end of the range. */
+  readonly next: ByteString | undefined;
+}
+
+export interface Counted {
+  readonly count: number;
+  readonly next: ByteString | undefined;
+}
+
+/** The records as they were at one revision. */
+export interface RevisionReader {
+  readonly revision: number;
+  get(key: ByteString): KvRecord | undefined;
+  list(query: ListQuery): ListPage;
+  /** Returns how many items and groups a list would have. */
+  count(query: WalkQuery): Counted;
+  /**
+   * Returns the number of all keys in [start, end). For records in memory, this costs little,
+   * however many there are.
+   */
+  countKeys(start: ByteString, end: ByteString | undefined): number;
+  /** Pins the revision, to read it over several turns. */
+  pin(): PinnedReader;
+}
+
+/** Each pin costs memory and slows down later writes, so it must be released soon. */
+export interface PinnedReader extends Omit<RevisionReader, "pin"> {
+  release(): void;
+}
+
+/** Changes that stay readable although they are compacted. */
+export interface HeldChanges {
+  /** False once a snapshot has replaced the state, or if there was too much history to hold. */
+  readonly isReadable: boolean;
+  /** See `KvReader`; `revision` must not be below the one at which the changes were held. */
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
+  release(): void;
+}
+
+/** A current lease; deadlines are in cluster time. */
+export interface LeaseView {
+  readonly ttlMs: number;
+  readonly expiresAt: number;
+  /** The keys of the lease, sorted. */
+  readonly keys: readonly ByteString[];
+}
+
+/** The holder of a lock. */
+export interface LockView {
+  readonly owner: ByteString;
+  readonly token: number;
+  readonly expiresAt: number;
+  /** The number of waiting clients. */
+  readonly waiting: number;
+}
+
+/** The whole state, pinned. It is abandoned if it exceeds the limit of history. */
+export interface HeldState extends StateCapture {
+  /** Releases the state. Further requests for chunks fail with this reason. */
+  giveUp(reason: string): void;
+}
+
+export interface ListedLease extends Pick<LeaseView, "ttlMs" | "expiresAt"> {
+  readonly id: Int64;
+}
+
+export interface ListedLock extends LockView {
+  readonly name: ByteString;
+}
+
+export interface CollectionRange {
+  readonly start: ByteString;
+  readonly end: ByteString | undefined;
+  readonly revision: number;
+  readonly limit: number;
+}
+
+/** The same for keys with values and keys with collections, which have the value "" here. */
+export interface KeyReader
+  extends Pick<RevisionReader, "count" | "countKeys" | "get" | "list" | "pin">,
+    Pick<KvReader, "changesAfter" | "expiring" | "isUnchanged" | "keyCount"> {
+  /**
+   * Returns how many keys of a range had a collection at a revision that is kept, and at most
+   * `limit`. Lists of values lack them.
+   */
+  countCollections(range: CollectionRange): number;
+  /** The same for the collections that the revision has created, changed or removed. */
+  countChangedCollections(range: CollectionRange): number;
+  /** For reads of keys and their elements that may take several turns. */
+  pausable(limits: PausableLimits): PausableReader;
+  /** Returns all keys with their elements. Only valid during this turn. */
+  view(): KeyView;
+  /** Returns undefined unless the key is a stream. Only valid during this turn. */
+  queue(key: ByteString, now: StreamTime): QueueView | undefined;
+}
+
+/**
+ * Reads the newest revision, which each change increases by one. Except for `withCollections` and
+ * what `evaluate` is asked for, it shows no collections.
+ */
+export interface KvReader extends RevisionReader {
+  readonly withCollections: KeyReader;
+  /** Pins the state for a backup. It must be released. */
+  capture(): HeldState;
+  /** Pins all keys with their elements for an export. They must be released. */
+  holdKeys(): HeldKeys;
+  /** In all databases. */
+  readonly keyCount: number;
+  /** The tokens and settings of the cluster. */
+  readonly system: SystemReader;
+  readonly quotas: readonly Used[];
+  /** Up to 1 if there may soon be no room for a client's session. */
+  readonly sessionCrowdedness: number;
+  readonly expiring: Expiring;
+  /** Executes a transaction that only reads. */
+  evaluate(transaction: Transaction): TransactionDone | Refused;
+  /** With room for its result, it is long work (`Gateway.doLongWork`) and has the whole budget. */
+  evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused;
+  /** Tries a long command, as long work. Returns its refusal if a small member lacks the memory. */
+  refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined;
+  /** How much one command may do; undefined below feature level 6. */
+  readonly budget: CommandBudget | undefined;
+  /** The feature level of the log. Newer features are refused until it has risen. */
+  readonly featureLevel: number;
+  /** The time of the newest log entry that was applied. Leases and locks expire by it. */
+  readonly clusterTime: number;
+  /** The latest time on the wall clocks of the leaders that this node has seen in the log. */
+  readonly wallTimeMs: number;
+  /** Tries commands on the newest state without changing it. Only valid during this turn. */
+  draft(
+    clusterTime: number,
+    author: number,
+    wallMs: number,
+    isLong?: boolean,
+    roomBytes?: number,
+  ): Draft;
+  lease(id: Int64): LeaseView | undefined;
+  lock(name: ByteString): LockView | undefined;
+  /** Returns leases after this id, sorted; all of them after 0. */
+  leasesAfter(id: Int64, limit: number): readonly ListedLease[];
+  /** Returns locks after this name, short ones first; all of them after the empty name. */
+  locksAfter(name: ByteString, limit: number): readonly ListedLock[];
+  /** Returns the outcome of a write with this idempotency key; undefined if it is unknown. */
+  fateOf(requestKey: ByteString): RequestFate | undefined;
+  /** The oldest revision that can be read. Changes after it can be watched. */
+  readonly compactedRevision: number;
+  /** The oldest revision for clients of etcd, which watch from a revision on, not after it. */
+  readonly keptFrom: number;
+  /** Up to 1 if the oldest history is soon removed although no client has compacted it. */
+  readonly historyFullness: number;
+  /** `compacted`: no longer kept; `ahead`: not applied on this node yet. */
+  at(revision: number): RevisionReader | "compacted" | "ahead";
+  /**
+   * Visits the changes after `revision`, which must not be below the compacted one, in order. All
+   * changes of one revision follow each other. They are those of one database, by default 0.
+   */
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
+  /** Holds the changes after a revision that is not compacted, for somebody who reads them soon. */
+  holdChanges(after: number): HeldChanges;
+  /** Visits the kept versions of a key up to `revision`, newest first. */
+  versionsOf(key: ByteString, revision: number, visit: VisitChange): void;
+  /** Whether this node knows that nothing in [start, end) changed after `revision`. */
+  isUnchanged(start: ByteString, end: ByteString | undefined, revision: number): boolean;
+}

@@ -1,0 +1,175 @@
+/**
+ * Executes the commands of Redis and etcd clients from feature level 6 on: each step, block and
+ * nested transaction is done whole, or refused whole.
+ *
+ * A step is first executed on an overlay, whose meter stops it at the budget. If it gets through,
+ * it is executed again on the stores, where no limit can stop it half-way. Small steps skip the
+ * overlay (bounds.ts).
+ *
+ * An ordinary entry only does a few milliseconds of work. A command that needs more is deferred: it
+ * does nothing, and the leader proposes it again (server/replica/requests/long-commands.ts).
+ */
+
+import { type Command, leaseEndedBy } from "../2-commands/command/command-decoder.ts";
+import type { NestedTransaction } from "../2-commands/command/nested-transaction.ts";
+import type { Block, Run, Step } from "../2-commands/command/operation.ts";
+import type { NestedDone } from "../2-commands/results/nested-result.ts";
+import type {
+  BlockDone,
+  Deferred,
+  Refused,
+  RunDone,
+  StepResult,
+} from "../2-commands/results/result.ts";
+import { plannedWritesOf } from "../3-execution/collections/head-cache.ts";
+import {
+  budgetIn,
+  type CommandBudget,
+  overBudget,
+  REPLY_EXCESS,
+} from "../3-execution/system/budget.ts";
+import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
+import { limitMetInBlock } from "../3-execution/transaction/limit-met.ts";
+import { type CommandLimits, limitsOf } from "../3-execution/transaction/limits.ts";
+import { type Measured, withRoom } from "../3-execution/transaction/result-room.ts";
+import { boundOf, namedIn } from "../4-views/dry-run/bounds.ts";
+import { BYTES_PER_WORK, Meter, shortWorkOf, WORK } from "../4-views/dry-run/meter.ts";
+import { Overlay } from "../4-views/dry-run/overlay.ts";
+
+export const NEEDS_LONG_ENTRY: Deferred = { kind: "deferred", isLong: true };
+const NEEDS_NEXT_ENTRY: Deferred = { kind: "deferred", isLong: false };
+
+export class BudgetedCommands {
+  /** The work of the current entry so far. */
+  work = 0;
+  /** Whether the current entry is a long one, for which peers wait. */
+  isLong = false;
+  readonly #state: { readonly executor: RecordExecutor };
+
+  constructor(state: { readonly executor: RecordExecutor }) {
+    this.#state = state;
+  }
+
+  /** Whether the command ends a lease with many keys, and is not in a long entry. */
+  mustDefer(command: Command): boolean {
+    const lease = leaseEndedBy(command);
+    return lease !== undefined && !this.isLong && this.#state.executor.lessor.isLarge(lease);
+  }
+
+  /** Executes the steps while the entry has room. The connection sends the others again. */
+  run({ run, author, isTried }: Extract<Command, { readonly kind: "run" }>): RunDone | Deferred {
+    const budget = budgetIn(this.#state.executor.system);
+    if (isTried === true) return this.#tried(run, author, budget);
+    if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
+    const results: (StepResult | BlockDone)[] = [];
+    for (const part of run) {
+      if (this.#isFull(budget)) break;
+      const refusal = this.#try(part, author, budget);
+      if (refusal === "long") {
+        if (results.length === 0) return NEEDS_LONG_ENTRY;
+        break;
+      }
+      results.push(refusal ?? this.#execute(part, author, budget));
+      // The connection may repeat the step in parts, before those behind it.
+      if (refusal?.reason === "over-budget") break;
+    }
+    return { kind: "run", results };
+  }
+
+  /** Executes the effects of scripts, which the leader has tried. */
+  #tried(run: Run, author: number, budget: CommandBudget): RunDone {
+    const results = run.map((part) => {
+      if (part.kind === "block") this.work += part.steps.length * 2 * WORK.change;
+      const execute = (): StepResult | BlockDone => this.#execute(part, author, budget);
+      const { collections, usage } = this.#state.executor;
+      const planned = part.kind === "block" && !usage.isLimited ? plannedWritesOf(part) : undefined;
+      return planned === undefined ? execute() : collections.withCachedHeads(planned, execute);
+    });
+    return { kind: "run", results };
+  }
+
+  /** A nested transaction counts before its first change, so it needs no overlay. */
+  nested(transaction: NestedTransaction, author: number): NestedDone | Refused | Deferred {
+    const { executor } = this.#state;
+    const budget = budgetIn(executor.system);
+    if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
+    const execute = (limits: CommandLimits): NestedDone | Refused =>
+      executor.nested(transaction, author, limits);
+    if (this.isLong) return longNested(executor, execute);
+    const result = execute(limitsOf(budget, false));
+    const { keys, answerBytes, writtenBytes } = executor.nesting.spent;
+    const copiedBytes = result.kind === "refused" ? 0 : answerBytes + writtenBytes;
+    this.work += keys * WORK.change + Math.floor(copiedBytes / BYTES_PER_WORK);
+    return isBeyondLimits(result) ? NEEDS_LONG_ENTRY : result;
+  }
+
+  #isFull(budget: CommandBudget): boolean {
+    return this.work >= 2 * shortWorkOf(budget);
+  }
+
+  #execute(part: Step | Block, author: number, budget: CommandBudget): StepResult | BlockDone {
+    const { executor } = this.#state;
+    const result = executor.executeAlone(part, author, limitsOf(budget, true));
+    this.work += Math.floor(executor.left.spentBytes / BYTES_PER_WORK);
+    return result;
+  }
+
+  /** Returns why the step or block cannot be executed in this entry. */
+  #try(part: Step | Block, author: number, budget: CommandBudget): Refused | "long" | undefined {
+    const { executor } = this.#state;
+    // A quota could refuse one step of a block. The values in a long entry could be too large.
+    const mayBeSmall = !this.isLong && !(part.kind === "block" && executor.usage.isLimited);
+    const bound = mayBeSmall ? boundOf(part) : Infinity;
+    if (bound <= shortWorkOf(budget)) {
+      this.work += bound;
+      return undefined;
+    }
+    if (!this.isLong && namedIn(part) * WORK.change > shortWorkOf(budget)) return "long";
+    const isOneStep = part.kind !== "block" || part.steps.length === 1;
+    const meter = new Meter(budget, this.isLong ? "long" : "short", isOneStep);
+    const { result } = tried(executor, part, author, meter);
+    this.work += meter.work;
+    if (result === undefined)
+      return typeof meter.stop === "object" ? overBudget(meter.stop) : "long";
+    if (result.kind === "refused") return result;
+    const reason = limitMetInBlock(part, result);
+    return reason && { kind: "refused", reason, at: 0 };
+  }
+}
+
+/** Executes a step on an overlay of its own, for its outcome and the size of its result. */
+export function tried(
+  executor: RecordExecutor,
+  part: Step | Block,
+  author: number,
+  meter: Meter,
+): Measured<StepResult | BlockDone | undefined> {
+  return withRoom(0, () =>
+    new Overlay(executor, executor.moment, 0, meter).try(part, author, meter),
+  );
+}
+
+export function nestedBytes(executor: RecordExecutor, transaction: NestedTransaction): number {
+  const limits = limitsOf(budgetIn(executor.system), true);
+  return executor.nesting.resultBytesOf(transaction, limits);
+}
+
+/** Executes a nested transaction as long work, with the whole budget. */
+export function longNested(
+  executor: RecordExecutor,
+  execute: (limits: CommandLimits) => NestedDone | Refused,
+): NestedDone | Refused {
+  const budget = budgetIn(executor.system);
+  const result = execute(limitsOf(budget, true));
+  if (!isBeyondLimits(result)) return result;
+  const { elementsMax, bytesMax } = budget;
+  if (result.reason === "too-many-keys")
+    return overBudget({ limit: "elements", most: elementsMax });
+  const isWritten = executor.nesting.spent.writtenBytes > bytesMax;
+  return overBudget(isWritten ? { limit: "bytes", most: bytesMax } : REPLY_EXCESS);
+}
+
+export function isBeyondLimits(result: NestedDone | Refused): result is Refused {
+  if (result.kind !== "refused") return false;
+  return result.reason === "too-many-keys" || result.reason === "too-large";
+}

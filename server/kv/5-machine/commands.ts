@@ -1,0 +1,139 @@
+/** Decodes one command, checks its author, and hands it to the part that executes it. */
+
+import { type CommandEntry, unreachable } from "../../../raft/index.ts";
+import { type Command, decodeCommand } from "../2-commands/command/command-decoder.ts";
+import type { Part } from "../2-commands/command/wide-command.ts";
+import type { KvResult } from "../2-commands/results/result.ts";
+import { runAtLevel5 } from "../3-execution/level-5/runs.ts";
+import { executeOnce } from "../3-execution/sessions/exactly-once.ts";
+import { SESSIONS_MAX } from "../3-execution/system/system-space.ts";
+import { LEVEL_5_LIMITS } from "../3-execution/transaction/limits.ts";
+import { withBlanks, withRoom } from "../3-execution/transaction/result-room.ts";
+import { BudgetedCommands, NEEDS_LONG_ENTRY } from "./budgeted-commands.ts";
+import { hasBudget, type KvState } from "./present-state.ts";
+import { isLastPart, stage } from "./staging.ts";
+
+const MALFORMED: KvResult = { kind: "malformed" };
+const NO_TOKEN: KvResult = { kind: "refused", reason: "no-token", at: 0 };
+const SESSION_EXPIRED: KvResult = { kind: "session-expired" };
+const SESSIONS_FULL: KvResult = { kind: "sessions-full" };
+const STAGED: KvResult = { kind: "run", results: [] };
+const SESSION_CLOSED: KvResult = { kind: "session-closed" };
+
+export class Commands {
+  readonly #state: Readonly<KvState>;
+  readonly #budgeted: BudgetedCommands;
+  /** How much of the result of a long command is kept (answers/result-room.ts). */
+  roomBytes = Number.POSITIVE_INFINITY;
+
+  constructor(state: Readonly<KvState>) {
+    this.#state = state;
+    this.#budgeted = new BudgetedCommands(state);
+  }
+
+  /** Ends an entry. Returns its work, as far as the budget counts it (budget/meter.ts). */
+  endEntry(): number {
+    const { work } = this.#budgeted;
+    this.#budgeted.work = 0;
+    return work;
+  }
+
+  apply(data: Uint8Array, entry: CommandEntry): KvResult {
+    const command = decodeCommand(data);
+    if ("level" in command && command.level > this.#state.featureLevel) return MALFORMED;
+    if (command.kind === "part") return this.#applyPart(command, entry);
+    if (this.#budgeted.mustDefer(command)) return NEEDS_LONG_ENTRY;
+    if (this.#state.executor.system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
+    if (!("requestKey" in command) || command.requestKey === undefined) {
+      // The results of other commands may be remembered, which makes them a part of the state.
+      const isOptional = command.kind === "run" || command.kind === "nested";
+      if (!this.#budgeted.isLong || !isOptional) return this.#execute(command, entry);
+      const { result, bytes } = withRoom(this.roomBytes, () => this.#execute(command, entry));
+      return bytes > this.roomBytes ? withBlanks(result) : result;
+    }
+    return command.kind === "settle"
+      ? this.#state.keyedAnswers.settle(command.requestKey, entry)
+      : this.#state.keyedAnswers.once(command, command.requestKey, entry, () =>
+          this.#execute(command, entry),
+        );
+  }
+
+  #applyPart(part: Part, entry: CommandEntry): KvResult {
+    if (!hasBudget(this.#state) || this.#budgeted.isLong) return MALFORMED;
+    const command = stage(this.#state.executor.collections, part);
+    if (command === undefined) return isLastPart(part) ? MALFORMED : STAGED;
+    this.#budgeted.isLong = true;
+    const result = this.apply(command, entry);
+    this.#budgeted.isLong = false;
+    return result;
+  }
+
+  /**
+   * Whether the author still has a token. The node that accepted the command may not have known yet
+   * that the token was revoked, or that tokens are required now. Here the order of the log decides.
+   */
+  #isAuthorized(command: Command): boolean {
+    if (command.kind === "compact" || command.kind === "malformed") return true;
+    return this.#state.executor.system.hasToken(command.author);
+  }
+
+  #execute(command: Command, entry: CommandEntry): KvResult {
+    switch (command.kind) {
+      case "put":
+      case "delete":
+      case "operation":
+      case "transaction":
+        return command.session === undefined
+          ? this.#state.executor.execute(command)
+          : executeOnce(
+              this.#state.sessions,
+              this.#state.executor,
+              command,
+              command.session,
+              entry.time,
+            );
+      case "run":
+        // Redis connections have no sessions and hold no locks.
+        if (command.session !== undefined || command.lock !== undefined) return MALFORMED;
+        return hasBudget(this.#state)
+          ? this.#budgeted.run(command)
+          : runAtLevel5(this.#state.executor, command.run, command.author);
+      case "lease":
+        return this.#state.executor.requestLease(command.request, command.author);
+      case "nested":
+        return hasBudget(this.#state)
+          ? this.#budgeted.nested(command.transaction, command.author)
+          : this.#state.executor.nested(command.transaction, command.author, LEVEL_5_LIMITS);
+      case "open-session":
+        return this.#openSession(command, entry);
+      case "compact":
+        return this.#state.executor.compact(command.revision);
+      case "compact-before":
+        return this.#state.executor.compactBefore(command.revision);
+      case "coordination":
+        return this.#state.executor.coordinate(command.request, command.author);
+      case "system":
+        return this.#state.executor.writeSystem(command.write, command.author);
+      case "close-session": {
+        const session = this.#state.sessions.find(command.id, command.principal, entry.time);
+        if (session === undefined) return SESSION_EXPIRED;
+        this.#state.sessions.remove(session);
+        return SESSION_CLOSED;
+      }
+      case "part":
+      case "settle":
+      case "malformed":
+        return MALFORMED;
+      default:
+        return unreachable(command);
+    }
+  }
+
+  #openSession(command: Extract<Command, { kind: "open-session" }>, entry: CommandEntry): KvResult {
+    const { random, principal, source } = command;
+    const sessionsMax = this.#state.executor.system.setting(SESSIONS_MAX);
+    if (!this.#state.sessions.makeRoomFor(source, entry.time, sessionsMax)) return SESSIONS_FULL;
+    const id = this.#state.sessions.open(entry.time, entry.index, random, principal, source);
+    return { kind: "session-opened", id, ttlMs: this.#state.sessions.limits.ttlMs };
+  }
+}

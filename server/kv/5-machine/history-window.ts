@@ -1,0 +1,116 @@
+/**
+ * Limits how much history is kept. A leader proposes what to remove according to its own settings;
+ * the log decides, so that every replica refuses the same revisions.
+ *
+ * - The maximum age can be set for the cluster; the maximum size depends on the memory.
+ * - The age is in cluster time, which does not advance while there is no leader.
+ * - An infinite age keeps history until a client compacts it. Then the limits on the size are
+ *   higher, and only protect the nodes from clients that never do.
+ */
+import type { ClusterTime } from "../../../raft/index.ts";
+import { scaled } from "../../platform/memory.ts";
+import type { History } from "../3-execution/collections/all-stores.ts";
+
+const MIB = 1024 * 1024;
+
+export interface HistoryLimits {
+  readonly ageMsMax: number;
+  /** The size in memory, including the overhead of versions. */
+  readonly bytesMax: number;
+  /** A limit because a start applies these changes again, whatever their length. */
+  readonly revisionsMax: number;
+  /** The limits on the size while there is no maximum age. */
+  readonly endless: Pick<HistoryLimits, "bytesMax" | "revisionsMax">;
+}
+
+/** With the smallest values, they take 32 MiB. */
+const REVISIONS_MAX = 420_000;
+
+/** A start with so much history takes about four seconds longer. */
+const ENDLESS_TIMES = 4;
+
+/**
+ * A tenth of the limit on the state, within bounds, because a start has to load it (64 MiB per
+ * second).
+ */
+export function historyLimits(stateBytesMax: number): HistoryLimits {
+  const bytesMax = Math.min(Math.max(stateBytesMax / 10, 32 * MIB), 64 * MIB);
+  const endless = {
+    bytesMax: Math.min(Math.max(stateBytesMax / 4, bytesMax), ENDLESS_TIMES * 64 * MIB),
+    revisionsMax: ENDLESS_TIMES * REVISIONS_MAX,
+  };
+  return { ageMsMax: 5 * 60 * 1000, bytesMax, revisionsMax: REVISIONS_MAX, endless };
+}
+
+/** How many moments are remembered within the kept time. */
+const MOMENTS = 30;
+/**
+ * When the limit is exceeded, this additional part is removed, so that a busy leader seldom
+ * proposes it.
+ */
+const STEP_PART = 1 / 8;
+/** As a multiple of the limit. Beyond it, memory is more important than readers of the past. */
+const HELD_PART_MAX = 4;
+
+interface Seen {
+  readonly time: ClusterTime;
+  /** The newest revision at that time. */
+  readonly revision: number;
+}
+
+export class HistoryWindow {
+  readonly #limits: HistoryLimits;
+  /** Sorted from the oldest. */
+  readonly #seen: Seen[] = [];
+
+  constructor(limits: HistoryLimits) {
+    this.#limits = limits;
+  }
+
+  /** Whether so much history is kept that readers of compacted revisions must give up. */
+  isOverrun(records: History, ageMsMax = this.#limits.ageMsMax): boolean {
+    return records.historyBytes > HELD_PART_MAX * this.#sizesFor(ageMsMax).bytesMax;
+  }
+
+  /** Returns by how much old versions may grow during a snapshot. A large state takes longer. */
+  roomOfSnapshot(stateBytes: number): number {
+    return Math.max(scaled(HELD_PART_MAX * this.#limits.bytesMax), stateBytes / 4);
+  }
+
+  /**
+   * Returns the used part of the limits on the size, up to 1, if history should be kept until a
+   * client compacts it; 0 otherwise.
+   */
+  fullness(records: History, ageMsMax = this.#limits.ageMsMax): number {
+    if (Number.isFinite(ageMsMax)) return 0;
+    const { bytesMax, revisionsMax } = this.#limits.endless;
+    const revisions = records.revision - records.compactedRevision;
+    return Math.min(1, Math.max(records.historyBytes / bytesMax, revisions / revisionsMax));
+  }
+
+  /** Must be called regularly. Without it, history is kept for longer. */
+  see(time: ClusterTime, revision: number, ageMsMax = this.#limits.ageMsMax): void {
+    const last = this.#seen.at(-1);
+    const isDue = last === undefined || time >= last.time + ageMsMax / MOMENTS;
+    if (isDue && revision !== last?.revision) this.#seen.push({ time, revision });
+  }
+
+  /** Returns the revision up to which history should be removed now; undefined for none. */
+  due(now: ClusterTime, records: History, ageMsMax = this.#limits.ageMsMax): number | undefined {
+    const { bytesMax, revisionsMax } = this.#sizesFor(ageMsMax);
+    this.see(now, records.revision, ageMsMax);
+    const old = this.#seen.findLastIndex(({ time }) => time + ageMsMax <= now);
+    const tooOld = this.#seen[old]?.revision ?? 0;
+    if (old > 0) this.#seen.splice(0, old);
+    const isTooMuch = records.historyBytes > bytesMax;
+    const tooMuch = isTooMuch ? records.revisionBefore(bytesMax * (1 - STEP_PART)) : 0;
+    const isTooLong = records.revision - records.compactedRevision > revisionsMax;
+    const tooLong = isTooLong ? records.revision - Math.floor(revisionsMax * (1 - STEP_PART)) : 0;
+    const revision = Math.max(tooOld, tooMuch, tooLong);
+    return revision > records.compactedRevision ? revision : undefined;
+  }
+
+  #sizesFor(ageMsMax: number): HistoryLimits["endless"] {
+    return Number.isFinite(ageMsMax) ? this.#limits : this.#limits.endless;
+  }
+}

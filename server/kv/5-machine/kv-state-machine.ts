@@ -1,0 +1,488 @@
+/**
+ * The key-value state machine, which gives the log its meaning. It has the records, the store's
+ * revision and the sessions, and knows nothing of replication, disks or protocols.
+ *
+ * - Its state depends on the log alone: two replicas that applied the same entries are equal, down
+ *   to the bytes of their snapshots. The only clock are the stamps of entries, and the only random
+ *   numbers are those in commands.
+ * - The revision increases by one with every command that changes something, and with no other.
+ * - Returned data never changes: it is a copy, or is copied before a change.
+ * - An invalid command gets an answer. If only a newer build knows a command, the process ends with
+ *   an error, because replicas must stop rather than diverge.
+ */
+
+import {
+  type ClusterTime,
+  type Entry,
+  forEachCommand,
+  type OnResult,
+  type StateMachine,
+  type StateRestore,
+  unreachable,
+  wallClockOf,
+} from "../../../raft/index.ts";
+import { checkFeatureLevel, LEVEL_7 } from "../1-store/feature-level.ts";
+import { HashSum } from "../1-store/hashes/hash-sum.ts";
+import { type StateHash, stateHash } from "../1-store/hashes/state-hash.ts";
+import { openMemoryStore } from "../1-store/memory/memory-store.ts";
+import { ChangeHolder } from "../1-store/records/held-changes.ts";
+import type { OpenStore } from "../1-store/records/record-store.ts";
+import { COLLECTIONS_LEVEL } from "../2-commands/command/collection-operation.ts";
+import { decodeCommand } from "../2-commands/command/command-decoder.ts";
+import { encodeCompaction } from "../2-commands/command/wide-command.ts";
+import type { KvResult } from "../2-commands/results/result.ts";
+import {
+  closeAll,
+  compactAll,
+  type History,
+  historyOf,
+  holdAll,
+  keepAll,
+  oldBytesOf,
+} from "../3-execution/collections/all-stores.ts";
+import type { HandOver } from "../3-execution/coordination/coordinator.ts";
+import { KeyedAnswers, noKeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
+import { SESSION_LIMITS, type SessionLimits, Sessions } from "../3-execution/sessions/sessions.ts";
+import { HISTORY_MS, SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
+import {
+  emptyRecords,
+  HISTORY_LEVEL,
+  RecordExecutor,
+} from "../3-execution/transaction/executor.ts";
+import { growthOfCommand, notesWork } from "../3-execution/transaction/growth.ts";
+import { HeldKeys, type Hold } from "../4-views/reader/key-view.ts";
+import type { HeldChanges, HeldState, KvReader } from "../4-views/reader/reader.ts";
+import { Commands } from "./commands.ts";
+import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
+import { hasBudget, type KvState, PresentState } from "./present-state.ts";
+import { captureState, type HeldRecords } from "./snapshot/capture-state.ts";
+import { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
+import type { StateNumbers } from "./snapshot/snapshot-format.ts";
+import type { KvStateCapture } from "./snapshot/state-capture.ts";
+import { type RestoredKvState, StateReader } from "./snapshot/state-reader.ts";
+import { dropStaged, lastPartIn } from "./staging.ts";
+import { bringsTimeAlone, leasesEndBy } from "./time-entry.ts";
+
+/** The newest feature level that this build supports (docs/design/kv.md). */
+export const FEATURE_LEVEL_MAX = 7;
+
+/** Half a millisecond if all of them are deletions. */
+const TRIMMED_PER_TICK = 200;
+/** After so much work (budget/meter.ts), the replica serves its peers before it applies more. */
+const SLICE_WORK = 24_000;
+
+export class KvStateMachine implements StateMachine<KvResult> {
+  /** How protocols look at the state. */
+  readonly reader: KvReader;
+  /** Only affects `stateBytes`. */
+  peers: { readonly hasUnpackedPeer: boolean } = { hasUnpackedPeer: false };
+  readonly #sessionLimits: SessionLimits;
+  readonly #featureLevelMax: number;
+  readonly #window: HistoryWindow;
+  readonly #openStore: OpenStore;
+  /** Backups, exports and large reads that are being written. */
+  readonly #captures = new Set<Hold>();
+  readonly #snapshots = new Set<SnapshotCapture>();
+  /** Changes that are about to be read. */
+  readonly #heldChanges = new Set<ChangeHolder>();
+  #sum = new HashSum();
+  readonly #state: KvState;
+  readonly #commands: Commands;
+  /** The most history that one long entry has added, as far as it may still be kept. */
+  #longBytes = 0;
+  /** Commands beyond this revision are not executed. */
+  #revisionMax = Number.POSITIVE_INFINITY;
+  #onHandOver: (told: HandOver | undefined) => void = () => {};
+
+  /** All members of a cluster need the same limits, since they affect the meaning of the log. */
+  constructor(
+    sessionLimits: SessionLimits = SESSION_LIMITS,
+    featureLevelMax: number = FEATURE_LEVEL_MAX,
+    history: HistoryLimits = historyLimits(0),
+    /** The store for the records. Replicas with different stores have the same state. */
+    openStore: OpenStore = openMemoryStore,
+  ) {
+    this.#openStore = openStore;
+    this.#window = new HistoryWindow(history);
+    this.#sessionLimits = sessionLimits;
+    this.#featureLevelMax = featureLevelMax;
+    this.#state = {
+      executor: new RecordExecutor(emptyRecords(this.#sum, openStore), this.#handOver),
+      sessions: new Sessions(sessionLimits, this.#sum),
+      keyedAnswers: new KeyedAnswers(noKeyedAnswers(this.#sum)),
+      featureLevel: 0,
+      clusterTime: 0,
+      wallTimeMs: 0,
+    };
+    this.#commands = new Commands(this.#state);
+    this.reader = new PresentState(this.#state, {
+      capture: () => this.#captureForReader(),
+      holdKeys: () => new HeldKeys(this.#executor, this.#captures),
+      holdChanges: (after) => this.#holdChanges(after),
+      fullness: () =>
+        this.#window.fullness(historyOf(this.#executor), this.#system.setting(HISTORY_MS)),
+    });
+  }
+
+  get revision(): number {
+    return this.#state.executor.revision;
+  }
+
+  /** The size of the records, as counted for quotas. */
+  get recordBytes(): number {
+    const { records, collections } = this.#executor;
+    return records.recordBytes + collections.recordBytes;
+  }
+
+  /** The size of the records, as counted against `--state-bytes-max`. No entry depends on it. */
+  get stateBytes(): number {
+    return this.recordBytes - this.#executor.collections.elements.size * this.#savedBytes();
+  }
+
+  get isUnpacked(): boolean {
+    return this.#executor.collections.elements.savedBytes === undefined;
+  }
+
+  /** Every member must hold the state. Below level 7, one may run a release that does not pack. */
+  #savedBytes(): number {
+    if (this.featureLevel < LEVEL_7 || this.peers.hasUnpackedPeer) return 0;
+    return this.#executor.collections.elements.savedBytes ?? 0;
+  }
+
+  /** The memory used by the records, including their history. */
+  get memoryBytes(): number {
+    const { records, collections } = this.#executor;
+    return records.memoryBytes + collections.memoryBytes;
+  }
+
+  /** Returns by how much a command would increase `stateBytes` if it were applied now. */
+  growthOf(command: Uint8Array): number {
+    const { records, collections } = this.#executor;
+    const keys = { records, collections, savedBytes: this.#savedBytes() };
+    return growthOfCommand(keys, decodeCommand(command));
+  }
+
+  /** Whether a command notes who works on the entries of a stream. */
+  notesWork(command: Uint8Array): boolean {
+    return notesWork(this.#executor, decodeCommand(command));
+  }
+
+  get sessionCount(): number {
+    return this.#sessions.size;
+  }
+
+  get leaseCount(): number {
+    return this.#executor.leases.size;
+  }
+
+  get lockCount(): number {
+    return this.#executor.book.lockCount;
+  }
+
+  get featureLevel(): number {
+    return this.#state.featureLevel;
+  }
+
+  /** The hash of the whole state, equal on all replicas that have applied the same entries. */
+  get hash(): StateHash {
+    return stateHash(this.#sum, this.#numbers);
+  }
+
+  /** See `Gateway`. */
+  onHandOver(listener: (told: HandOver | undefined) => void): void {
+    this.#onHandOver = listener;
+  }
+
+  /** See `ReplicatedMachine`. */
+  apply(entries: readonly Entry[], answer: OnResult<KvResult>, roomBytes = Infinity): void {
+    this.#commands.roomBytes = roomBytes;
+    const { records } = this.#executor;
+    const [before, isLong] = [records.historyBytes, entries.some((entry) => this.isLong(entry))];
+    records.batch(() => {
+      for (const entry of entries) this.#applyEntry(entry, answer, isLong);
+    });
+    if (isLong) this.#longBytes = Math.max(this.#longBytes, records.historyBytes - before);
+    this.#seeHistory();
+  }
+
+  /** See `ReplicatedMachine`. */
+  applyShort(entries: readonly Entry[], answer: OnResult<KvResult>): number {
+    let [count, work] = [0, 0];
+    this.#executor.records.batch(() => {
+      for (const entry of entries) {
+        if (work >= SLICE_WORK || this.isLong(entry)) return;
+        work += this.#applyEntry(entry, answer, false);
+        count += 1;
+      }
+    });
+    this.#seeHistory();
+    return count;
+  }
+
+  /** Whether applying this entry next is long work. */
+  isLong(entry: Entry): boolean {
+    if (!hasBudget(this.#state)) return false;
+    return (
+      this.#executor.lessor.isLargeDue(leasesEndBy(entry, this.featureLevel)) ||
+      lastPartIn(entry) !== undefined
+    );
+  }
+
+  /** Applies one entry, without the commands after the one that creates this revision. */
+  applyUpTo(entry: Entry, revision: number, answer: OnResult<KvResult>): void {
+    this.#revisionMax = revision;
+    this.apply([entry], answer);
+    this.#revisionMax = Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns its work. */
+  #applyEntry(entry: Entry, answer: OnResult<KvResult>, isLong: boolean): number {
+    this.#state.clusterTime = entry.time;
+    this.#state.wallTimeMs = Math.max(this.#state.wallTimeMs, wallClockOf(entry));
+    const isTimeAlone = bringsTimeAlone(entry);
+    this.#sessions.removeExpired(entry.time, isTimeAlone);
+    if (isTimeAlone) this.#keyedAnswers.removeDue(entry);
+    const { time, index } = entry;
+    const moment = { time, wallMs: wallClockOf(entry), index, author: 0 };
+    this.#executor.begin(moment, leasesEndBy(entry, this.featureLevel));
+    switch (entry.type) {
+      case "command":
+        forEachCommand(entry.data, (command, ordinal) => {
+          if (this.revision >= this.#revisionMax) return;
+          answer(entry, ordinal, this.#commands.apply(command, entry));
+        });
+        break;
+      case "feature-level":
+        this.#raiseFeatureLevel(entry.level, entry.index);
+        break;
+      case "noop":
+        if (hasBudget(this.#state)) dropStaged(this.#executor.collections);
+        break;
+      // Only the stamp of these entries matters here. The rest concerns raft/.
+      case "conf-change":
+      case "time":
+        break;
+      default:
+        unreachable(entry);
+    }
+    this.#executor.end(isLong);
+    return this.#commands.endEntry();
+  }
+
+  #seeHistory(): void {
+    this.#window.see(this.#state.clusterTime, this.revision, this.#system.setting(HISTORY_MS));
+  }
+
+  /** Returns what a leader should propose to limit the history and make room for sessions. */
+  wanted(now: ClusterTime): readonly Uint8Array[] {
+    if (!this.#keepsHistory) return [];
+    const historyMs = this.#system.setting(HISTORY_MS);
+    const revision = this.#window.due(now, historyOf(this.#executor), historyMs);
+    if (revision !== undefined) return [encodeCompaction(revision)];
+    return this.#sessions.surplus(now, this.#system.setting(SESSIONS_MAX));
+  }
+
+  /** See `ReplicatedMachine`. */
+  get isSnapshotBehind(): boolean {
+    for (const snapshot of this.#snapshots) if (snapshot.isBehind) return true;
+    return false;
+  }
+
+  /** Releases compacted data, even if nobody writes. */
+  tidy(): void {
+    const { records, collections } = this.#executor;
+    records.batch(() => {
+      records.trim(TRIMMED_PER_TICK);
+      collections.tidy(TRIMMED_PER_TICK);
+    });
+    records.tick?.();
+    for (const snapshot of this.#snapshots) snapshot.tick();
+    // While a snapshot keeps the old versions, giving up other readers would free nothing.
+    if (this.#snapshots.size > 0 || this.#captures.size + this.#heldChanges.size === 0) return;
+    // One revision may be larger than all the history, and its readers still get it.
+    const history = historyOf(this.#executor);
+    this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
+    const historyBytes = history.historyBytes - this.#longBytes;
+    const isOverrun = this.#isOverrun({ ...history, historyBytes });
+    for (const held of this.#heldChanges) {
+      if (isOverrun && held.heldRevision < this.#compactedRevision) held.release();
+    }
+    const isCrowded = this.#isOverrun(collections.elements);
+    for (const capture of this.#captures) {
+      const isOld = isOverrun && capture.heldRevision < this.#compactedRevision;
+      if (isOld || isCrowded) capture.giveUp();
+    }
+  }
+
+  /** See `ReplicatedMachine`. */
+  get nextLeaseDeadline(): ClusterTime {
+    const { leases, book } = this.#executor;
+    return Math.min(leases.nextDeadline ?? Infinity, book.next ?? Infinity);
+  }
+
+  nextDeadline(): number | undefined {
+    const next = Math.min(
+      this.#sessions.nextDeadline() ?? Number.POSITIVE_INFINITY,
+      this.#executor.nextDeadline ?? Number.POSITIVE_INFINITY,
+      this.#keyedAnswers.nextDeadline ?? Number.POSITIVE_INFINITY,
+    );
+    return Number.isFinite(next) ? next : undefined;
+  }
+
+  /**
+   * Continues after every revision that the cluster may have reached since this state was saved,
+   * and removes the history, so that no new revision equals one that a client already knows.
+   */
+  leap(revision: number): void {
+    const { records } = this.#executor;
+    records.batch(() => {
+      records.advance(revision);
+      compactAll(this.#executor, revision);
+    });
+  }
+
+  capture(): HeldState {
+    const stores = this.#executor;
+    const held = this.#captureAll(() => this.#snapshots.delete(snapshot));
+    const snapshot: SnapshotCapture = new SnapshotCapture(held, {
+      stateBytes: this.recordBytes + historyOf(stores).historyBytes,
+      roomBytes: this.#window.roomOfSnapshot(this.stateBytes),
+      oldBytes: () => oldBytesOf(stores),
+    });
+    this.#snapshots.add(snapshot);
+    return snapshot;
+  }
+
+  #captureForReader(): HeldState {
+    const capture: KvStateCapture = this.#captureAll(() => this.#captures.delete(capture));
+    this.#captures.add(capture);
+    return capture;
+  }
+
+  #captureAll(onRelease: () => void): KvStateCapture {
+    const revision = this.#keepsHistory ? this.#compactedRevision : this.revision;
+    const recordCount = this.#keepsHistory ? "not counted" : this.reader.keyCount;
+    return this.#capture({ ...holdAll(this.#executor, revision), recordCount }, onRelease);
+  }
+
+  /**
+   * Captures everything but the records, for a store whose engine keeps them. Data that the engine
+   * has only in memory is written to it before this returns. Returns undefined for a store without
+   * an engine.
+   */
+  captureBesideRecords(): HeldState | undefined {
+    const kept = keepAll(this.#executor, this.#state.featureLevel >= COLLECTIONS_LEVEL);
+    if (kept === undefined) return undefined;
+    return this.#capture(
+      { ...kept, recordCount: this.#keepsHistory ? "not counted" : 0 },
+      () => {},
+    );
+  }
+
+  #capture(held: HeldRecords, onRelease: () => void): KvStateCapture {
+    const parts = {
+      summary: { ...this.#numbers, hash: this.hash },
+      sessions: this.#sessions,
+      keyedAnswers: this.#keyedAnswers,
+      leases: this.#executor.leases,
+      book: this.#executor.book,
+      system: this.#executor.system,
+    };
+    return captureState(parts, held, onRelease);
+  }
+
+  #holdChanges(after: number): HeldChanges {
+    const { records } = this.#executor;
+    const held: ChangeHolder = new ChangeHolder(records, after, () =>
+      this.#heldChanges.delete(held),
+    );
+    this.#heldChanges.add(held);
+    return held;
+  }
+
+  /** Closes the store. This machine must not be used afterwards. */
+  close(): void {
+    this.#closeStores();
+  }
+
+  #closeStores(): void {
+    for (const held of this.#heldChanges) held.release();
+    closeAll(this.#executor);
+  }
+
+  /** `openStore` opens a store that has the records already: see `captureBesideRecords`. */
+  beginRestore(openStore = this.#openStore): StateRestore {
+    const reader = new StateReader(openStore, ({ featureLevel }) => {
+      checkFeatureLevel(featureLevel, this.#featureLevelMax);
+    });
+    return {
+      chunk: (bytes) => reader.push(bytes),
+      end: () => this.#replace(reader.finish()),
+    };
+  }
+
+  readonly #handOver = (told: HandOver): void => this.#onHandOver(told);
+
+  get #executor(): RecordExecutor {
+    return this.#state.executor;
+  }
+
+  get #system(): SystemReader {
+    return this.#executor.system;
+  }
+
+  get #sessions(): Sessions {
+    return this.#state.sessions;
+  }
+
+  get #keyedAnswers(): KeyedAnswers {
+    return this.#state.keyedAnswers;
+  }
+
+  get #compactedRevision(): number {
+    return this.#executor.records.compactedRevision;
+  }
+
+  get #keepsHistory(): boolean {
+    return this.#state.featureLevel >= HISTORY_LEVEL;
+  }
+
+  #isOverrun(history: History): boolean {
+    return this.#window.isOverrun(history, this.#system.setting(HISTORY_MS));
+  }
+
+  get #numbers(): StateNumbers {
+    return {
+      revision: this.revision,
+      compactedRevision: this.#keepsHistory ? this.#compactedRevision : 0,
+      featureLevel: this.#state.featureLevel,
+      clusterTime: this.#state.clusterTime,
+    };
+  }
+
+  #replace(restored: RestoredKvState): void {
+    const { summary, sessions, sessionIndex, keyedAnswers, sum } = restored;
+    this.#state.clusterTime = summary.clusterTime;
+    this.#sum = sum;
+    this.#closeStores();
+    this.#state.executor = new RecordExecutor(restored, this.#handOver);
+    this.#state.sessions = new Sessions(this.#sessionLimits, sum, sessions, sessionIndex);
+    this.#state.keyedAnswers = new KeyedAnswers(keyedAnswers);
+    this.#setFeatureLevel(summary.featureLevel);
+    this.#onHandOver(undefined);
+  }
+
+  #raiseFeatureLevel(level: number, index: number): void {
+    checkFeatureLevel(level, this.#featureLevelMax);
+    const before = this.#state.featureLevel;
+    if (level <= before) return;
+    this.#setFeatureLevel(level);
+    this.#executor.raiseLevel(before, level, index);
+  }
+
+  #setFeatureLevel(level: number): void {
+    this.#state.featureLevel = level;
+    this.#sessions.atLevel(level);
+    this.#executor.atLevel(level);
+  }
+}

@@ -1,0 +1,65 @@
+/** What a leader has to know about long commands (server/replica/requests/long-commands.ts). */
+
+import type { Entry } from "../../../raft/index.ts";
+import { isCall } from "../2-commands/command/call.ts";
+import { isBudgeted } from "../2-commands/command/wide-command.ts";
+import type { KvResult } from "../2-commands/results/result.ts";
+import { DEFAULT_BUDGET } from "../3-execution/system/budget.ts";
+import { hasBlanks } from "../3-execution/transaction/result-room.ts";
+import type { KvReader } from "../4-views/reader/reader.ts";
+import { lastPartIn, partsOf } from "./staging.ts";
+
+/** Merely decoding more than this could take too long for an ordinary entry. */
+const SHORT_BYTES_MAX = 2 * 1024 * 1024;
+const SHORT_CALL_BYTES_MAX = 512 * 1024;
+/**
+ * The longest work at the default budget, on a busy machine. A script takes 5 s of CPU time, and a
+ * command about 2 s in memory.
+ */
+const BUSY_MS = 15_000;
+const SLOWER_ON_DISK = 4;
+
+type Reader = Pick<KvReader, "budget" | "refusalByMemory">;
+
+export class LongRules {
+  readonly #reader: Reader;
+  readonly #isOnDisk: boolean;
+
+  constructor(reader: Reader, isOnDisk = false) {
+    this.#reader = reader;
+    this.#isOnDisk = isOnDisk;
+  }
+
+  get busyMs(): number {
+    const { budget } = this.#reader;
+    if (budget === undefined) return 0;
+    const times = Math.ceil(budget.elementsMax / DEFAULT_BUDGET.elementsMax);
+    return BUSY_MS * times * (this.#isOnDisk ? SLOWER_ON_DISK : 1);
+  }
+
+  isLarge(command: Uint8Array): boolean {
+    if (command.length <= SHORT_CALL_BYTES_MAX || this.#reader.budget === undefined) return false;
+    return isCall(command) || (command.length > SHORT_BYTES_MAX && isBudgeted(command));
+  }
+
+  deferralOf(result: KvResult): "long" | "next" | undefined {
+    if (result.kind !== "deferred") return undefined;
+    return result.isLong ? "long" : "next";
+  }
+
+  refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined {
+    return this.#reader.refusalByMemory(command, roomBytes);
+  }
+
+  hasBlanks(result: KvResult): boolean {
+    return hasBlanks(result);
+  }
+
+  partsOf(command: Uint8Array): readonly Uint8Array[] {
+    return partsOf(command);
+  }
+
+  endedBy(entry: Entry): { readonly length: number; readonly checksum: number } | undefined {
+    return lastPartIn(entry);
+  }
+}

@@ -1,0 +1,244 @@
+/**
+ * The newest state as protocols read it: copies that can be kept. It is the same object for as long
+ * as its machine lives, whatever snapshots are installed.
+ */
+
+import type { Int64 } from "../../../storage/index.ts";
+import { keyRangeOf, passingRangeOf } from "../1-store/bytes/byte-range.ts";
+import { LEVEL_6 } from "../1-store/feature-level.ts";
+import type { Expiring } from "../1-store/records/deadlines.ts";
+import type { ByteString, KvRecord } from "../1-store/records/record.ts";
+import type { ChangeScope, VisitChange } from "../1-store/records/record-store.ts";
+import { isKnownUnchanged } from "../1-store/records/unchanged.ts";
+import { keptFrom } from "../1-store/records/version.ts";
+import type { NestedTransaction } from "../2-commands/command/nested-transaction.ts";
+import type { Transaction } from "../2-commands/command/operation.ts";
+import type { NestedDone } from "../2-commands/results/nested-result.ts";
+import type {
+  KvResult,
+  Refused,
+  RequestFate,
+  TransactionDone,
+} from "../2-commands/results/result.ts";
+import { locksAfter, lockView } from "../3-execution/coordination/views.ts";
+import type { KeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
+import type { Sessions } from "../3-execution/sessions/sessions.ts";
+import {
+  budgetIn,
+  type CommandBudget,
+  overBudget,
+  REPLY_EXCESS,
+} from "../3-execution/system/budget.ts";
+import { SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
+import type { Used } from "../3-execution/system/usage.ts";
+import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
+import { type CommandLimits, LEVEL_5_LIMITS } from "../3-execution/transaction/limits.ts";
+import { Draft } from "../4-views/draft/draft.ts";
+import { refusalByMemory } from "../4-views/dry-run/memory-trial.ts";
+import { Meter } from "../4-views/dry-run/meter.ts";
+import { keyReader } from "../4-views/reader/key-reader.ts";
+import type { HeldKeys } from "../4-views/reader/key-view.ts";
+import { countPage, listPage } from "../4-views/reader/list-page.ts";
+import type {
+  Counted,
+  HeldChanges,
+  HeldState,
+  KvReader,
+  LeaseView,
+  ListedLease,
+  ListedLock,
+  ListPage,
+  ListQuery,
+  LockView,
+  PinnedReader,
+  RevisionReader,
+  WalkQuery,
+} from "../4-views/reader/reader.ts";
+import { pinnedReader, revisionReader } from "../4-views/reader/revision-reader.ts";
+import { longNested, nestedBytes } from "./budgeted-commands.ts";
+
+/** What the log has led to; its parts change, and a snapshot replaces them. */
+export interface KvState {
+  executor: RecordExecutor;
+  sessions: Sessions;
+  keyedAnswers: KeyedAnswers;
+  featureLevel: number;
+  clusterTime: number;
+  /** The latest wall-clock time of a leader among the applied entries. */
+  wallTimeMs: number;
+}
+
+export function hasBudget({ featureLevel }: Readonly<KvState>): boolean {
+  return featureLevel >= LEVEL_6;
+}
+
+/** What the machine does itself, because it limits the history. */
+interface Holding {
+  readonly capture: () => HeldState;
+  readonly holdKeys: () => HeldKeys;
+  readonly holdChanges: (after: number) => HeldChanges;
+  readonly fullness: () => number;
+}
+
+export class PresentState implements KvReader {
+  readonly capture: () => HeldState;
+  readonly holdKeys: () => HeldKeys;
+  readonly holdChanges: (after: number) => HeldChanges;
+  readonly withCollections = keyReader(() => this.#state.executor);
+  readonly #state: Readonly<KvState>;
+  readonly #fullness: () => number;
+
+  constructor(state: Readonly<KvState>, { capture, holdKeys, holdChanges, fullness }: Holding) {
+    this.#state = state;
+    this.capture = capture;
+    this.holdKeys = holdKeys;
+    this.holdChanges = holdChanges;
+    this.#fullness = fullness;
+  }
+
+  get revision(): number {
+    return this.#state.executor.revision;
+  }
+
+  get compactedRevision(): number {
+    return this.#state.executor.records.compactedRevision;
+  }
+
+  get keptFrom(): number {
+    return keptFrom(this.#state.executor.records);
+  }
+
+  get historyFullness(): number {
+    return this.#fullness();
+  }
+
+  get featureLevel(): number {
+    return this.#state.featureLevel;
+  }
+
+  get clusterTime(): number {
+    return this.#state.clusterTime;
+  }
+
+  draft(
+    clusterTime: number,
+    author: number,
+    wallMs: number,
+    isLong = false,
+    roomBytes?: number,
+  ): Draft {
+    const { budget } = this;
+    const meter = budget && new Meter(budget, isLong ? "script" : "short");
+    return new Draft(this.#state.executor, clusterTime, author, wallMs, meter, roomBytes);
+  }
+
+  get budget(): CommandBudget | undefined {
+    return hasBudget(this.#state) ? budgetIn(this.system) : undefined;
+  }
+
+  get wallTimeMs(): number {
+    return this.#state.wallTimeMs;
+  }
+
+  get expiring(): Expiring {
+    return this.#state.executor.expiring;
+  }
+
+  get keyCount(): number {
+    return this.#state.executor.records.size;
+  }
+
+  get sessionCrowdedness(): number {
+    return this.#state.sessions.crowdedness(this.system.setting(SESSIONS_MAX));
+  }
+
+  /** The use of each quota, in the order of their prefixes. */
+  get quotas(): readonly Used[] {
+    return this.#state.executor.usage.used;
+  }
+
+  get system(): SystemReader {
+    return this.#state.executor.system;
+  }
+
+  get(key: ByteString): KvRecord | undefined {
+    return this.#state.executor.records.find(passingRangeOf(key))?.copy();
+  }
+
+  list(query: ListQuery): ListPage {
+    return listPage(this.#state.executor.records, query);
+  }
+
+  count(query: WalkQuery): Counted {
+    return countPage(this.#state.executor.records, query);
+  }
+
+  countKeys(start: ByteString, end: ByteString | undefined): number {
+    return this.#state.executor.records.count(keyRangeOf(start, end));
+  }
+
+  evaluate(transaction: Transaction): TransactionDone | Refused {
+    return this.#state.executor.evaluate(transaction);
+  }
+
+  refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined {
+    return refusalByMemory(this.#state, command, roomBytes);
+  }
+
+  evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused {
+    const { executor } = this.#state;
+    const evaluate = (limits: CommandLimits): NestedDone | Refused =>
+      executor.evaluateNested(transaction, limits);
+    if (roomBytes === undefined || !hasBudget(this.#state)) return evaluate(LEVEL_5_LIMITS);
+    return roomBytes < REPLY_EXCESS.most && nestedBytes(executor, transaction) > roomBytes
+      ? overBudget({ limit: "reply", most: roomBytes })
+      : longNested(executor, evaluate);
+  }
+
+  pin(): PinnedReader {
+    return pinnedReader(this.#state.executor.records, this.revision);
+  }
+
+  at(revision: number): RevisionReader | "compacted" | "ahead" {
+    if (revision > this.revision) return "ahead";
+    if (revision < this.compactedRevision) return "compacted";
+    return revisionReader(this.#state.executor.records, revision);
+  }
+
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void {
+    this.#state.executor.records.changesAfter(revision, visit, scope);
+  }
+
+  versionsOf(key: ByteString, revision: number, visit: VisitChange): void {
+    this.#state.executor.records.versionsOf(passingRangeOf(key), revision, visit);
+  }
+
+  isUnchanged(start: ByteString, end: ByteString | undefined, revision: number): boolean {
+    if (this.at(revision) === "compacted") return false;
+    return isKnownUnchanged(this.#state.executor.records, keyRangeOf(start, end), revision);
+  }
+
+  lease(id: Int64): LeaseView | undefined {
+    const { executor } = this.#state;
+    const lease = executor.leases.find(id);
+    if (lease === undefined) return undefined;
+    const { ttlMs, expiresAt } = lease;
+    return { ttlMs, expiresAt, keys: executor.leasedKeys(id) };
+  }
+
+  lock(name: ByteString): LockView | undefined {
+    return lockView(this.#state.executor.book, name);
+  }
+
+  leasesAfter(id: Int64, limit: number): readonly ListedLease[] {
+    return this.#state.executor.leases.after(id, limit);
+  }
+
+  locksAfter(name: ByteString, limit: number): readonly ListedLock[] {
+    return locksAfter(this.#state.executor.book, name, limit);
+  }
+
+  fateOf(requestKey: ByteString): RequestFate | undefined {
+    return this.#state.keyedAnswers.fateOf(requestKey, this.#state.clusterTime);
+  }
+}

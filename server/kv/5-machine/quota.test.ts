@@ -1,0 +1,162 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { CommandEntry } from "../../../raft/index.ts";
+import { EngineStore } from "../1-store/engine-store/engine-store.ts";
+import { SkipListEngine } from "../1-store/engines/skip-list.ts";
+import { LEVEL_6, LEVEL_7 } from "../1-store/feature-level.ts";
+import type { OpenStore } from "../1-store/records/record-store.ts";
+import { encodeDelete, encodePut } from "../2-commands/command/command.ts";
+import type { Bytes, Operation } from "../2-commands/command/operation.ts";
+import { encodeOperation, encodeTransaction } from "../2-commands/command/wide-command.ts";
+import { LogWriter } from "../testing/entries.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
+import { StateQuota } from "./quota.ts";
+
+const LIMIT = 10_000;
+
+function setUp() {
+  const machine = new KvStateMachine();
+  const quota = new StateQuota(machine, LIMIT);
+  let index = 0;
+  const apply = (data: Uint8Array): void => {
+    index += 1;
+    const entry: CommandEntry = { type: "command", data, group: 0, term: 1, index, time: index };
+    machine.apply([entry], () => {});
+  };
+  const put = (key: string, bytes: number) =>
+    encodePut({ key, value: Buffer.alloc(bytes, "v"), type: "text" });
+  return { machine, quota, apply, put };
+}
+
+test("what would exceed the limit is not admitted, and deletes make room again", () => {
+  const { quota, apply, put } = setUp();
+  assert.equal(quota.admits(put("a", LIMIT), 0), false);
+  assert.equal(quota.admits(put("a", 6_000), 0), true);
+  apply(put("a", 6_000));
+  assert.equal(quota.admits(put("b", 6_000), 0), false);
+  const remove = encodeDelete({ key: "a" });
+  assert.equal(quota.admits(remove, LIMIT), true, "deletes are always admitted");
+  apply(remove);
+  assert.equal(quota.admits(put("b", 6_000), 0), true);
+  assert.equal(quota.admits(put("b", 6_000), 5_000), false, "what is under way counts");
+});
+
+test("a full store takes an overwrite that does not grow", () => {
+  const { machine, quota, apply, put } = setUp();
+  apply(put("a", LIMIT));
+  assert.ok(machine.recordBytes > LIMIT);
+  assert.equal(quota.admits(put("a", LIMIT), 0), true);
+  assert.equal(quota.admits(put("a", 10), 0), true);
+  assert.equal(quota.admits(put("a", LIMIT + 1), 0), false);
+  assert.equal(quota.admits(put("b", 0), 0), false);
+});
+
+test("the count is the sum over all records, also after a restore", () => {
+  const { machine, apply, put } = setUp();
+  for (const [key, bytes] of [
+    ["a", 10],
+    ["b", 20],
+    ["a", 30],
+    ["c", 5],
+  ] as const) {
+    apply(put(key, bytes));
+  }
+  apply(encodeDelete({ key: "c" }));
+  assert.equal(machine.recordBytes, 2 * 256 + 2 + 50);
+  const capture = machine.capture();
+  const restored = new KvStateMachine();
+  const restore = restored.beginRestore();
+  for (const chunk of capture.chunks()) restore.chunk(chunk);
+  restore.end();
+  capture.release();
+  assert.equal(restored.recordBytes, machine.recordBytes);
+});
+
+const PLAIN = { condition: { kind: "none" }, wantPrevious: false } as const;
+
+function putting(key: string, bytes: number): Operation<Bytes> {
+  const value = Buffer.alloc(bytes, "v");
+  return { kind: "put", key, value, type: "text", expiry: { kind: "none" }, ...PLAIN };
+}
+
+test("a transaction is admitted by what it would leave, in whichever branch leaves more", () => {
+  const { quota, apply, put } = setUp();
+  apply(put("a", LIMIT));
+  apply(put("n", 1));
+  const removing: Operation<Bytes> = { kind: "delete", key: "a", ...PLAIN };
+  const admits = (
+    whenMet: readonly Operation<Bytes>[],
+    otherwise: readonly Operation<Bytes>[] = [],
+  ) => quota.admits(encodeTransaction({ compares: [], whenMet, otherwise }, {}), 0);
+  assert.equal(admits([removing]), true);
+  assert.equal(admits([removing, putting("b", 9_000)]), true, "it makes more room than it takes");
+  assert.equal(admits([removing], [putting("b", 1)]), false);
+  assert.equal(admits([putting("a", LIMIT), { kind: "get", key: "b" }]), true);
+  assert.equal(admits([{ kind: "append", key: "a", value: "v" }]), false);
+  assert.equal(admits([{ kind: "add", key: "new", by: 1n }]), false);
+  const range = { kind: "delete-range", start: "", end: undefined, limit: 10 } as const;
+  assert.equal(quota.admits(encodeOperation(range, {}), 0), true);
+});
+
+test("the state is full from a refusal until there is room for that command", () => {
+  const machine = { stateBytes: 9_500, growthOf: () => 600, notesWork: () => false };
+  const quota = new StateQuota(machine, 10_000);
+  assert.equal(quota.isFull, false);
+  assert.equal(quota.admits(new Uint8Array(600), 0), false);
+  assert.equal(quota.isFull, true);
+  machine.stateBytes = 9_400;
+  assert.equal(quota.isFull, false);
+  machine.stateBytes = 9_500;
+  assert.equal(quota.isFull, false, "nothing was refused since");
+  const empty = new StateQuota({ ...machine, stateBytes: 0, growthOf: () => 20_000 }, 10_000);
+  assert.equal(empty.admits(new Uint8Array(20_000), 0), false);
+  assert.equal(empty.isFull, false, "the command was too large for any state");
+});
+
+const NAMES = Array.from({ length: 100 }, (_, n) => `name ${100 + n}`);
+
+function fill(key: string, of: "hash" | "sorted-set", replaces = false): Operation<string> {
+  const elements = NAMES.map((name) => ({ name, value: of === "hash" ? "value" : "", score: 0 }));
+  return { kind: "set-elements", key, of, when: "always", than: "any", elements, replaces };
+}
+
+test("elements count as packed from level 7 on, unless an engine stores them", () => {
+  const inEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
+  const sizes = [undefined, inEngine].map((open) => {
+    const log = new LogWriter(new KvStateMachine(undefined, undefined, undefined, open));
+    log.raiseLevel(LEVEL_6);
+    log.apply(encodeOperation(fill("h", "hash"), {}));
+    const before = log.machine.stateBytes;
+    log.raiseLevel(LEVEL_7);
+    return [before, log.machine.stateBytes, log.machine.recordBytes];
+  });
+  const [plain, packed] = [268, 24].map((overhead) => 280 + NAMES.length * (13 + overhead));
+  assert.deepEqual(sizes, [
+    [plain, packed, plain],
+    [plain, plain, plain],
+  ]);
+});
+
+test("the growth of a command is what the packed state gains or loses by it", () => {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(LEVEL_7);
+  const operations: readonly Operation<string>[] = [
+    ...[fill("h", "hash"), fill("h", "hash"), fill("z", "sorted-set"), fill("z", "hash", true)],
+    { kind: "push", key: "l", end: "last", values: NAMES, onlyExisting: false },
+    { kind: "move-item", key: "l", from: "first", to: "m", end: "last" },
+    { kind: "copy", key: "h", to: "m", isReplacing: true },
+    { kind: "rename", key: "m", to: "l", isReplacing: true },
+  ];
+  const commands = [
+    ...operations.map((operation) => encodeOperation(operation, {})),
+    encodePut({ key: "h", value: Buffer.alloc(10_000), type: "binary" }),
+    encodeDelete({ key: "z" }),
+  ];
+  for (const [at, command] of commands.entries()) {
+    const expected = log.machine.stateBytes + log.machine.growthOf(command);
+    log.apply(command);
+    // The next entry removes the elements that have lost their head.
+    log.apply(encodeDelete({ key: "absent" }));
+    assert.equal(log.machine.stateBytes, expected, `command ${at}`);
+  }
+});

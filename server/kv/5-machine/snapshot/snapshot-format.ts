@@ -1,0 +1,184 @@
+/**
+ * The state machine's part of a snapshot, as one stream of bytes:
+ *
+ *     magic 4   format version 1   summary 41   number of sections 1
+ *     then each section, in ascending type:
+ *         type 1   version 1   number of items 8
+ *         then each item, sorted by key: length 4, bytes
+ *
+ * The storage handles checksums and files. A build that does not know a type or version stops,
+ * because it would otherwise lose a part of the state.
+ *
+ * - The same state gives the same bytes on every replica, cut at the same positions.
+ */
+
+import { swapProvisional } from "../../../../storage/index.ts";
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import { asBuffer, ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { SnapshotFormatError } from "../../1-store/errors.ts";
+import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { hexadecimal } from "../../1-store/hashes/hash-sum.ts";
+import type { StateHash } from "../../1-store/hashes/state-hash.ts";
+import { DATABASE_COUNT } from "../../1-store/records/database.ts";
+import { readNumbers, writeNumbers } from "../../1-store/records/record-codec.ts";
+import type { RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
+import { COLLECTIONS_LEVEL } from "../../2-commands/command/collection-operation.ts";
+
+/** "RKVS" in file order. */
+export const STATE_MAGIC = 0x53564b52;
+export const STATE_FORMAT_VERSION = 1;
+/** Version 1, revision 8, compacted revision 8, feature level 4, time 8, hash version 4, hash 8. */
+const SUMMARY_BYTES = 41;
+export const STATE_HEADER_BYTES = 5 + SUMMARY_BYTES + 1;
+export const SECTION_HEADER_BYTES = 10;
+
+/** The size of the pieces for the storage: about six hundred small records. */
+export const CHUNK_BYTES = 64 * 1024;
+
+export const SECTION_KEYS = 1;
+export const SECTION_HISTORY = 2;
+export const SECTION_SESSIONS = 3;
+export const SECTION_LEASES = 4;
+export const SECTION_LOCKS = 5;
+/** Keyed answers. Only snapshots of feature level 3 have this section. */
+export const SECTION_KEYED_ANSWERS = 6;
+/** The system space. It exists from the same level on. */
+export const SECTION_SYSTEM = 7;
+/** Collections: their heads with the history of those, and their elements. From level 5 on. */
+export const SECTION_HEADS = 8;
+export const SECTION_HEAD_HISTORY = 9;
+export const SECTION_ELEMENTS = 10;
+
+/**
+ * From level 6 on, each database from 1 to the last one in use has four sections. They are like
+ * those of database 0: keys, their history, heads, and their history.
+ */
+const SECTION_DATABASES = 11;
+const OF_A_DATABASE = [SECTION_KEYS, SECTION_HISTORY, SECTION_HEADS, SECTION_HEAD_HISTORY];
+
+/** Returns the section of a database that is `like` one of database 0. */
+export function sectionIn(database: number, like: number): number {
+  if (database === 0) return like;
+  return SECTION_DATABASES + (database - 1) * OF_A_DATABASE.length + OF_A_DATABASE.indexOf(like);
+}
+
+/** The reverse of `sectionIn`. */
+export function partsOfSection(section: number): {
+  readonly database: number;
+  readonly like: number;
+} {
+  const place = section - SECTION_DATABASES;
+  const like = OF_A_DATABASE[place % OF_A_DATABASE.length];
+  if (place < 0 || like === undefined) return { database: 0, like: section };
+  return { database: 1 + Math.floor(place / OF_A_DATABASE.length), like };
+}
+
+export function sectionCountAt(featureLevel: number, lastDatabase = DATABASE_COUNT - 1): number {
+  if (featureLevel >= LEVEL_6) return SECTION_ELEMENTS + lastDatabase * OF_A_DATABASE.length;
+  if (featureLevel < 3) return SECTION_LOCKS;
+  return featureLevel < COLLECTIONS_LEVEL ? SECTION_SYSTEM : SECTION_ELEMENTS;
+}
+
+/** Whether a section has records of some revision, or the changes since. */
+export function isOfRevisions(section: number): boolean {
+  return OF_A_DATABASE.includes(partsOfSection(section).like);
+}
+
+export const SECTION_VERSION = 1;
+/**
+ * From feature level 3 on, the section has the keys of the compacted revision, and the history has
+ * the changes since, in order. Their number is not known in advance, so it is 0, and an empty item
+ * ends the section.
+ */
+export const HISTORY_VERSION = 2;
+/**
+ * Version 1 is that of 0.1.0. Version 3 has complete answers, which exist from feature level 3 on.
+ * Below it, older builds must be able to read the section.
+ */
+export const SESSIONS_VERSION = 3;
+
+export function sessionsVersionAt(featureLevel: number): number {
+  return featureLevel < 3 ? 2 : SESSIONS_VERSION;
+}
+
+/** Numbers about the whole state. */
+export interface StateNumbers {
+  readonly revision: number;
+  /** Older revisions cannot be read any more; 0 while no history is kept. */
+  readonly compactedRevision: number;
+  readonly featureLevel: number;
+  /** The stamp of the last applied entry. */
+  readonly clusterTime: number;
+}
+
+export interface StateSummary extends StateNumbers {
+  readonly hash: StateHash;
+}
+
+const SUMMARY_VERSION = 1;
+
+/** Small enough for a snapshot's header, where it can be read without the state. */
+export function encodeSummary(summary: StateSummary): Uint8Array {
+  const writer = new ByteWriter(SUMMARY_BYTES);
+  writeSummary(writer, summary);
+  return writer.take(writer.length);
+}
+
+export function writeSummary(writer: ByteWriter, summary: StateSummary): void {
+  writer.u8(SUMMARY_VERSION);
+  writer.uint(summary.revision);
+  writer.uint(summary.compactedRevision);
+  writer.u32(swapProvisional(summary.featureLevel));
+  writer.uint(summary.clusterTime);
+  writer.u32(summary.hash.version);
+  writer.u32(Number.parseInt(summary.hash.value.slice(0, 8), 16));
+  writer.u32(Number.parseInt(summary.hash.value.slice(8), 16));
+}
+
+export function decodeSummary(bytes: Uint8Array): StateSummary {
+  const reader = new ByteReader();
+  reader.reset(asBuffer(bytes), 0, bytes.length);
+  const summary = readSummary(reader);
+  reader.finish();
+  return summary;
+}
+
+export function readSummary(reader: ByteReader): StateSummary {
+  const version = reader.u8();
+  if (version !== SUMMARY_VERSION) {
+    throw new SnapshotFormatError(`unknown summary version ${version}`);
+  }
+  return {
+    revision: reader.uint(),
+    compactedRevision: reader.uint(),
+    featureLevel: swapProvisional(reader.u32()),
+    clusterTime: reader.uint(),
+    hash: {
+      version: reader.u32(),
+      value: hexadecimal(reader.u32()) + hexadecimal(reader.u32()),
+    },
+  };
+}
+
+/** An item of the keys section: key length 2, key, record. */
+export function writeKeyItem(writer: ByteWriter, record: StoredRecord): void {
+  const { key, valueBytes } = record;
+  writer.u16(key.to - key.from);
+  writer.range(key);
+  writeNumbers(writer, record);
+  writer.u32(valueBytes.to - valueBytes.from);
+  writer.range(valueBytes);
+}
+
+interface KeyItem {
+  readonly key: ByteRange;
+  readonly numbers: RecordNumbers;
+  readonly value: ByteRange;
+}
+
+/** Its bytes belong to the reader. */
+export function readKeyItem(reader: ByteReader): KeyItem {
+  const key = reader.range(reader.u16());
+  const numbers = readNumbers(reader);
+  return { key, numbers, value: reader.range(reader.u32()) };
+}

@@ -1,0 +1,77 @@
+/**
+ * A long command reaches the log in parts of at most a megabyte, one entry each, and takes effect
+ * with the last one. Until then, the parts are records beside the elements of collections. So they
+ * are hashed and in snapshots, on either engine, and use no revision.
+ *
+ * A leader stages one command at a time. The first part of the next one drops what is left of an
+ * incomplete command, and so does the first entry of the next leader.
+ */
+
+import { commandCount, type Entry, forEachCommand } from "../../../raft/index.ts";
+import { checksum } from "../../../storage/index.ts";
+import { LONG_COMMAND_BYTES_MAX } from "../../platform/limits.ts";
+import { type ByteRange, copyOf, copyRange, lengthOf } from "../1-store/bytes/byte-range.ts";
+import { decodePart, encodePart, type Part } from "../2-commands/command/wide-command.ts";
+import type { Collections } from "../3-execution/collections/collections.ts";
+import { STAGED, stagedKey } from "../3-execution/collections/element-key.ts";
+
+const PART_BYTES = 1024 * 1024;
+
+/** Returns the commands to propose, in this order. */
+export function partsOf(command: Uint8Array, partBytes = PART_BYTES): readonly Uint8Array[] {
+  const whole = { length: command.length, checksum: checksum(command) };
+  const parts: Uint8Array[] = [];
+  for (let offset = 0; offset === 0 || offset < command.length; offset += partBytes) {
+    parts.push(
+      encodePart({ ...whole, offset, bytes: command.subarray(offset, offset + partBytes) }),
+    );
+  }
+  return parts;
+}
+
+/** For a store without a log, whose entries may have any size. */
+export function inOnePart(command: Uint8Array): Uint8Array {
+  return partsOf(command, command.length + 1)[0] ?? command;
+}
+
+export function isLastPart({ offset, bytes, length }: Part): boolean {
+  return offset + lengthOf(bytes) >= length;
+}
+
+/** Returns the part with which an entry executes a long command. The leader proposes it alone. */
+export function lastPartIn(entry: Entry): Part | undefined {
+  if (entry.type !== "command" || commandCount(entry.data) !== 1) return undefined;
+  let part: Part | undefined;
+  forEachCommand(entry.data, (command) => {
+    part = decodePart(command);
+  });
+  return part !== undefined && isLastPart(part) ? part : undefined;
+}
+
+/** Keeps a part. For the last one, returns the whole command unless parts of it are missing. */
+export function stage(collections: Collections, part: Part): Uint8Array | undefined {
+  if (part.offset === 0) dropStaged(collections);
+  if (!isLastPart(part)) {
+    collections.putElement(stagedKey(part.offset), part.bytes, false);
+    return undefined;
+  }
+  // No leader stages a longer command, and a damaged length must not exhaust the memory.
+  const command = Buffer.allocUnsafe(Math.min(part.length, LONG_COMMAND_BYTES_MAX));
+  let length = 0;
+  const add = (bytes: ByteRange): boolean => {
+    if (length + lengthOf(bytes) <= command.length) copyRange(bytes, command, length);
+    length += lengthOf(bytes);
+    return true;
+  };
+  collections.elements.scan(STAGED, ({ valueBytes }) => add(valueBytes));
+  add(part.bytes);
+  dropStaged(collections);
+  const isWhole = length === part.length && length === command.length;
+  return isWhole && checksum(command) === part.checksum ? command : undefined;
+}
+
+export function dropStaged(collections: Collections): void {
+  const keys: ByteRange[] = [];
+  collections.elements.scan(STAGED, ({ key }) => keys.push(copyOf(key)) > 0);
+  for (const key of keys) collections.removeElement(key);
+}

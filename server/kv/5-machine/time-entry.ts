@@ -1,0 +1,17 @@
+/** How entries advance the time. */
+import { type ClusterTime, commandCount, type Entry, leasesEndByOf } from "../../../raft/index.ts";
+import { LEVEL_7 } from "../1-store/feature-level.ts";
+
+/** A leader proposes such an entry because something must expire. */
+export function bringsTimeAlone(entry: Entry): boolean {
+  return entry.type === "command" ? commandCount(entry.data) === 0 : entry.type === "time";
+}
+
+/**
+ * Returns the time up to which an entry ends leases and locks. From level 7 on, the leader decides
+ * that, since renewals may be waiting. The entries in which it cannot say so end none.
+ */
+export function leasesEndBy(entry: Entry, featureLevel: number): ClusterTime {
+  if (featureLevel < LEVEL_7 || entry.type === "time") return entry.time;
+  return entry.type === "command" ? leasesEndByOf(entry) : 0;
+}
