@@ -31,7 +31,6 @@ EXPOSE 8001 9001 6379 2379
 ENV RAFT_KV_ID=1 RAFT_KV_DATA=/data RAFT_KV_LISTEN=0.0.0.0:8001
 # Without fixed thresholds, glibc keeps the memory of large requests, and the heap cannot use it.
 ENV MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=8388608
-# Node.js 24 chooses the size of its young generation by the memory of the container.
 ENTRYPOINT ["node", "/raft-kv/dist/bin/raft-kv.cjs"]
 CMD ["server"]
 # With TLS or without: the certificate names the node as others call it, which is not asked here.

@@ -7,7 +7,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
 
-/** The flags that `npm start` and the Procfile give to a node. The yardstick gets the same ones. */
+/**
+ * A fixed young generation, since its default depends on the version of Node.js and on the machine.
+ * The yardstick gets the same one.
+ */
 export const NODE_FLAGS: readonly string[] = ["--max-semi-space-size=64"];
 
 export interface ServiceCommand {

@@ -122,7 +122,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
-          command: [node, --max-semi-space-size=64, /raft-kv/dist/bin/raft-kv.cjs, server]
+          command: [node, /raft-kv/dist/bin/raft-kv.cjs, server]
           env:
             # The pods are numbered from 0, the nodes from 1.
             - name: RAFT_KV_ID

@@ -22,9 +22,6 @@ export interface NodeEvents {
   ended(name: string, how: string, wasAsked: boolean): void;
 }
 
-/** A larger young generation, so that fewer short-lived objects of a busy node are copied. */
-const NODE_FLAGS = ["--max-semi-space-size=64"];
-
 /** How long a node may take to stop, even during long work, before it is killed. */
 const STOP_PATIENCE_MS = 30_000;
 
@@ -53,7 +50,7 @@ export class NodeProcess {
   start(): void {
     if (this.#child !== undefined) return;
     const { script, args, environment } = this.#command;
-    const child = spawn(process.execPath, [...NODE_FLAGS, script, ...args], {
+    const child = spawn(process.execPath, [script, ...args], {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       detached: true,
       env: environment,

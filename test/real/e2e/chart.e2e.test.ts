@@ -67,8 +67,9 @@ test("with ipv6, every port listens on both families", { skip }, () => {
   assert.deepEqual(listening(OWN_SECRETS), new Array(4).fill("0.0.0.0"));
 });
 
-test("Only a pod with 1 GiB or more gets a large young generation", { skip }, () => {
-  const isLarge = (memory: string): boolean =>
-    render(`${OWN_SECRETS},resources.limits.memory=${memory}`).stdout.includes("semi-space");
-  assert.deepEqual(["512Mi", "0.5Gi", "1024Mi", "2Gi"].map(isLarge), [false, false, true, true]);
+test("A node's command does not depend on the pod's memory limit", { skip }, () => {
+  for (const memory of ["512Mi", "1G", "536870912", "2Gi"]) {
+    const { stdout } = render(`${OWN_SECRETS},resources.limits.memory=${memory}`);
+    assert.ok(stdout.includes("command: [node, /raft-kv/dist/bin/raft-kv.cjs, server]"), memory);
+  }
 });

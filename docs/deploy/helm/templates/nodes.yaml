@@ -78,9 +78,7 @@ spec:
       containers:
         - name: raft-kv
           {{- include "raft-kv.container" . | nindent 10 }}
-          {{- /* A large young generation takes 100 MiB, which a pod below 1 GiB cannot spare. */}}
-          {{- $isSmall := regexMatch "^([0-9]{1,3}M|0?[.][0-9]+G)i?$" (toString ((.Values.resources).limits).memory) }}
-          command: [node, {{ if not $isSmall }}--max-semi-space-size=64, {{ end }}/raft-kv/dist/bin/raft-kv.cjs, server]
+          command: [node, /raft-kv/dist/bin/raft-kv.cjs, server]
           env:
             # The pods are numbered from 0, the nodes from 1.
             - name: RAFT_KV_ID
