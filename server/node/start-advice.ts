@@ -8,6 +8,7 @@ import {
   ForeignDirectoryError,
   isOutOfSpace,
 } from "../../storage/index.ts";
+import { OverriddenDataError } from "./data-directory.ts";
 
 export function adviceFor(error: Error): string | undefined {
   if (error instanceof ForeignDirectoryError) {
@@ -24,6 +25,12 @@ export function adviceFor(error: Error): string | undefined {
   }
   if (error instanceof DirectoryLockedError) {
     return "Stop that process first, or choose another --data: two nodes cannot share a directory.";
+  }
+  if (error instanceof OverriddenDataError) {
+    return (
+      "To keep the data, name its directory in the setting that counts, or move the data there. " +
+      "To start with an empty directory, remove the overridden setting."
+    );
   }
   if (isOutOfSpace(error)) return "Free some space on the disk that holds --data.";
   return "code" in error && error.code === "EADDRINUSE"

@@ -2,9 +2,8 @@
  * Starts a node from its settings, and takes it apart again: its directory, what it does with it
  * (modes.ts), and the ports at which others ask it.
  */
-import { hostname } from "node:os";
 import { resolve } from "node:path";
-import { type DirectoryLock, lockDirectory } from "../../storage/index.ts";
+import type { DirectoryLock } from "../../storage/index.ts";
 import { AdminToken, markOf, readAdminToken } from "../api/access/admin-token.ts";
 import { Keyring } from "../api/access/keyring.ts";
 import type { NodeGateway } from "../api/gateway.ts";
@@ -18,6 +17,7 @@ import { restoreBackup } from "./backup/restore.ts";
 import { calledBack } from "./called-back.ts";
 import { ClientPorts } from "./client-ports.ts";
 import { completion } from "./completion.ts";
+import { takeDataDirectory } from "./data-directory.ts";
 import { Discovering } from "./discovering.ts";
 import { chooseStore } from "./kept-state.ts";
 import { GRACE_MS } from "./member-mode.ts";
@@ -52,8 +52,8 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const admin = config.adminTokenFile && readAdminToken(config.adminTokenFile);
   const clock = new SystemClock();
   const insight = insightOf(config, directory, given);
-  const lock = await lockDirectory({ directory, host: hostname(), clock, onCompromised: fail });
   const { log } = insight;
+  const lock = await takeDataDirectory(config, { log, clock, fail });
   for (const problem of config.warnings) {
     log.warn({ problem }, "a setting has another effect than given");
   }
@@ -82,7 +82,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
     admitsAdminsByName: () => clients.admitsAdminsByName,
     etcdUrl: () => clients.etcdUrl,
   });
-  logStart(config, directory, { log, hasClientPort, gateway });
+  logStart(config, { log, hasClientPort, gateway });
   const adminToken = admin ? new AdminToken(admin, gateway, clock, log) : undefined;
   const stopClock = pausingClock(clock, () => modes.stopPausedMs);
   const running = { clients, modes, lock, adminToken, insight, discovering, stopClock };
@@ -111,7 +111,6 @@ async function restoreIfAsked(context: NodeContext, isKeyValueStore: boolean): P
 
 function logStart(
   config: ServerConfig,
-  data: string,
   {
     log,
     hasClientPort,
@@ -128,7 +127,6 @@ function logStart(
       peer: formatHostPort(peerListen),
       redis: redisListen === undefined ? undefined : formatHostPort(redisListen),
       etcd: etcdListen === undefined ? undefined : formatHostPort(etcdListen),
-      data,
       members: members.length,
     },
     gateway.status().state !== "repairing"

@@ -41,7 +41,9 @@ function options(directory: string, move: (clock: ManualClock) => void = () => {
   };
   const lost: Error[] = [];
   const onCompromised = (error: Error): void => void lost.push(error);
-  return { directory, host: HOST, clock: steps, onCompromised, manual: clock, lost };
+  const waits: object[] = [];
+  const onWait = (wait: object): void => void waits.push({ ...wait, atMs: clock.now() });
+  return { directory, host: HOST, clock: steps, onCompromised, onWait, manual: clock, lost, waits };
 }
 
 /** Starts a process that takes the lock, reports it, and keeps it until it is killed. */
@@ -91,6 +93,7 @@ test("another living process keeps the lock; killed, it gives it up at once", as
     const lock = await lockDirectory(given);
     await lock.release();
     assert.equal(given.manual.now(), 0, "nothing was waited for");
+    assert.deepEqual(given.waits, []);
   } finally {
     owner.child.kill("SIGKILL");
   }
@@ -119,6 +122,7 @@ for (const [when, changedAt] of [
     const given = options(directory);
     const lock = await lockDirectory(given);
     assert.equal(given.manual.now(), STALE_MS);
+    assert.deepEqual(given.waits, [{ owner: "process 1 on elsewhere", waitMs: STALE_MS, atMs: 0 }]);
     await lock.release();
   });
 }

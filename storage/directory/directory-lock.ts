@@ -43,6 +43,10 @@ export interface DirectoryLockOptions {
   readonly clock: Clock;
   /** The lock was lost, so the process must exit at once. */
   readonly onCompromised: (error: Error) => void;
+  /** Called before each wait for a lock whose owner cannot be checked from here. */
+  readonly onWait?:
+    | ((wait: { readonly owner: string; readonly waitMs: number }) => void)
+    | undefined;
 }
 
 export interface DirectoryLock {
@@ -126,7 +130,10 @@ async function takeLock(
     const owner = readOwner(ownerPath);
     const state = judge(owner, self);
     if (state === "alive") throw lockedBy(directory, owner);
-    if (state === "unknown" && (await moves(path, options.clock))) throw lockedBy(directory, owner);
+    if (state === "unknown") {
+      options.onWait?.({ owner: describe(owner), waitMs: STALE_MS });
+      if (await moves(path, options.clock)) throw lockedBy(directory, owner);
+    }
     // Another process may take the lock next, and must not be judged by this owner.
     forgetOwner(ownerPath);
     removeLock(path);
@@ -137,8 +144,11 @@ async function takeLock(
 }
 
 function lockedBy(directory: string, owner: Owner | undefined): DirectoryLockedError {
-  const who = owner === undefined ? "an unknown owner" : `process ${owner.pid} on ${owner.host}`;
-  return new DirectoryLockedError(`${directory} is in use by ${who}`);
+  return new DirectoryLockedError(`${directory} is in use by ${describe(owner)}`);
+}
+
+function describe(owner: Owner | undefined): string {
+  return owner === undefined ? "an unknown owner" : `process ${owner.pid} on ${owner.host}`;
 }
 
 /** Returns undefined if there is a lock, whoever left it. */

@@ -48,6 +48,9 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["accepting fewer client connections", "few-open-files"],
   ["limits on the connections", "connection-limits"],
   ["a setting has another effect", "setting"],
+  ["opening the data directory", "data-directory"],
+  ["the setting of the data directory is overridden", "data-overridden"],
+  ["waiting for the lock of the data directory", "lock-awaited"],
   ["the settings name another cluster", "cluster-renamed"],
   // Disk, log and snapshots.
   ["the disk was slow", "slow-disk"],

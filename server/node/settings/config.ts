@@ -33,7 +33,12 @@ import { devSchema } from "../dev/dev-options.ts";
 import { ENGINE_BYTES_MAX, STATE_BYTES_MAX } from "../memory-share.ts";
 import { exposureProblems } from "./exposure.ts";
 import { membershipProblems, ownAddressesOf } from "./membership.ts";
-import { ConfigError, type OptionSources, parseOptions } from "./options.ts";
+import {
+  ConfigError,
+  type OptionSources,
+  type OverriddenSetting,
+  parseOptions,
+} from "./options.ts";
 import {
   SECRET_MISSING,
   SECRET_NOT_COPIED,
@@ -149,7 +154,7 @@ export const serverSchema = z.strictObject({
   httpFastPath: choice(["on", "off"]).default("on").meta({
     title: "MODE",
     description:
-      "Whether frequent HTTP calls (keys, new jobs, transactions, sessions, leases) bypass node:http and Hono, which saves CPU time: on or off. The answers are the same.",
+      "Whether frequent HTTP calls (keys, transactions, sessions, leases) bypass node:http and Hono, which saves CPU time: on or off. The answers are the same.",
   }),
   peerEncryption: choice(["on", "accepted", "off"]).optional().meta({
     title: "MODE",
@@ -336,11 +341,13 @@ export interface ServerConfig extends ServerOptions, SecretPlace {
   readonly certificate: CertificateFiles | undefined;
   /** Settings that have no effect, or not the one that was asked for. */
   readonly warnings: readonly string[];
+  /** Settings of `data` that a flag or a variable took precedence over. */
+  readonly overriddenData: readonly OverriddenSetting[];
 }
 
 /** Throws a `ConfigError` that names everything wrong at once. */
 export function loadServerConfig(sources: OptionSources): ServerConfig {
-  const { options, warnings } = parseOptions(serverSchema, sources, {
+  const { options, warnings, overridden } = parseOptions(serverSchema, sources, {
     command: "server",
     fileAliases: new Map([["members", "cluster"]]),
     foreign: devSchema,
@@ -389,7 +396,11 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
   };
   const founders = isFounder ? (options.cluster ?? [alone]) : [];
   const settled = settle(options, { listen, peerListen, founders, own: own ?? alone, secret });
-  return { ...settled, warnings: [...warnings, ...reducedValues(options)] };
+  return {
+    ...settled,
+    warnings: [...warnings, ...reducedValues(options)],
+    overriddenData: overridden.filter(({ key }) => key === "data"),
+  };
 }
 
 /** Larger ones could be written to the log, and then not be sent to a follower. */
@@ -413,7 +424,7 @@ interface Places {
 function settle(
   options: ServerOptions,
   { listen, peerListen, founders, own, secret }: Places,
-): Omit<ServerConfig, "warnings"> {
+): Omit<ServerConfig, "warnings" | "overriddenData"> {
   const members = founders.map(toMember).toSorted((a, b) => a.id - b.id);
   return {
     ...options,

@@ -127,6 +127,8 @@ export interface Parsed<Options> {
   readonly options: Options;
   /** What was given and has no effect. */
   readonly warnings: readonly string[];
+  /** The settings that a flag or a variable took precedence over. Their values are unchecked. */
+  readonly overridden: readonly OverriddenSetting[];
 }
 
 /** Gathers, merges and checks; throws a `ConfigError` with everything that is wrong. */
@@ -148,7 +150,7 @@ export function parseOptions<Schema extends OptionSchema>(
     if (problem !== undefined) problems.add(problem);
   }
   if (!parsed.success || problems.size > 0) throw new ConfigError(rules.command, [...problems]);
-  return { options: parsed.data, warnings: gathering.warnings };
+  return { options: parsed.data, warnings: gathering.warnings, overridden: gathering.overridden };
 }
 
 interface Setting {
@@ -157,7 +159,14 @@ interface Setting {
   readonly origin: string;
 }
 
+export interface OverriddenSetting extends Setting {
+  readonly key: string;
+  /** The origin of the setting that counts instead. */
+  readonly overriddenBy: string;
+}
+
 class Gathering {
+  readonly overridden: OverriddenSetting[] = [];
   readonly problems: string[] = [];
   readonly warnings: string[] = [];
   readonly #options: readonly Option[];
@@ -282,7 +291,9 @@ class Gathering {
   }
 
   #setUnlessSet(key: string, setting: Setting): void {
-    if (!this.#settings.has(key)) this.#settings.set(key, setting);
+    const earlier = this.#settings.get(key);
+    if (earlier === undefined) this.#settings.set(key, setting);
+    else this.overridden.push({ ...setting, key, overriddenBy: earlier.origin });
   }
 
   #readObject(path: string, readFile: OptionSources["readFile"]): readonly [string, unknown][] {

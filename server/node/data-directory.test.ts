@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { writeIdentity } from "../../storage/directory/identity-file.ts";
+import { NodeFileSystem } from "../../storage/index.ts";
+import { SystemClock } from "../platform/clock.ts";
+import { createLoggerOn } from "../platform/logger.ts";
+import { takeDataDirectory } from "./data-directory.ts";
+import { loadServerConfig } from "./settings/config.ts";
+
+/** The data directory that each source of settings names. */
+interface Named {
+  readonly flag?: string;
+  readonly variable?: string;
+  readonly file?: string;
+}
+
+/** Returns the log of a start as the real logger writes it, which removes some fields. */
+async function start({ flag, variable, file }: Named): Promise<readonly Record<string, string>[]> {
+  const config = loadServerConfig({
+    args: ["--config", "node.json", ...(flag === undefined ? [] : ["--data", flag])],
+    environment: { RAFT_KV_DATA: variable },
+    readFile: () => JSON.stringify({ id: 1, data: file }),
+  });
+  const lines: Record<string, string>[] = [];
+  const log = createLoggerOn(
+    { write: (line) => void lines.push(JSON.parse(line)) },
+    { level: "info", format: "json", nodeId: 1 },
+    { isTerminal: false, hasColour: false },
+  );
+  const lock = await takeDataDirectory(config, {
+    log,
+    clock: new SystemClock(),
+    fail: assert.fail,
+  });
+  await lock.release();
+  return lines;
+}
+
+async function warningsOf(named: Named): Promise<readonly (string | undefined)[]> {
+  const lines = await start(named);
+  return lines.filter(({ level }) => level === "warn").map(({ problem }) => problem);
+}
+
+function directories(context: TestContext) {
+  const home = mkdtempSync(join(tmpdir(), "raft-kv-data-"));
+  context.after(() => rmSync(home, { recursive: true, force: true }));
+  const ofNode = (name: string, nodeId: number): string => {
+    const directory = join(home, name);
+    mkdirSync(directory);
+    writeIdentity(new NodeFileSystem(), directory, { clusterId: "c", nodeId, incarnation: 1 });
+    return directory;
+  };
+  return { home, ofNode, used: ofNode("used", 1), missing: join(home, "missing") };
+}
+
+test("A start logs its data directory", async (context) => {
+  const { used } = directories(context);
+  const lines = await start({ file: used });
+  assert.deepEqual(
+    lines.map(({ directory }) => directory),
+    [used],
+  );
+});
+
+test("An empty directory is refused if any overridden setting names the node's data", async (context) => {
+  const { home, used, missing } = directories(context);
+  const mounted = join(home, "mounted");
+  mkdirSync(join(mounted, "lost+found"), { recursive: true });
+  for (const named of [
+    { variable: missing, file: used },
+    { variable: mounted, file: used },
+    { flag: missing, file: used },
+    { flag: missing, variable: used },
+    { flag: missing, variable: mounted, file: used },
+  ]) {
+    const message = new RegExp(`${used} has this node's data`, "u");
+    await assert.rejects(start(named), { code: "overridden-data", message });
+  }
+  assert.equal(existsSync(missing), false);
+});
+
+test("An empty directory is refused if the overridden directory cannot be checked", async (context) => {
+  const { home, used, missing } = directories(context);
+  writeFileSync(join(used, "identity"), "damaged");
+  const unreadable = join(home, "loop");
+  symlinkSync(unreadable, unreadable);
+  for (const file of [used, unreadable]) {
+    await assert.rejects(start({ variable: missing, file }), /cannot be checked/u);
+  }
+});
+
+test("An override that leaves the node with its data is only a warning", async (context) => {
+  const { home, ofNode, used, missing } = directories(context);
+  for (const [variable, file] of [
+    [ofNode("moved", 1), used],
+    [join(home, "first"), missing],
+    [join(home, "second"), ofNode("neighbour", 2)],
+  ] as const) {
+    assert.deepEqual(await warningsOf({ variable, file }), [
+      `RAFT_KV_DATA (${variable}) overrides "data" in node.json (${file})`,
+    ]);
+  }
+});
+
+test("The same directory, or a node's folder under `dev`, causes no warning", async (context) => {
+  const { home, used, missing } = directories(context);
+  assert.deepEqual(await warningsOf({ variable: used, file: `${used}/` }), []);
+  assert.deepEqual(await warningsOf({ flag: missing, variable: home }), []);
+});
