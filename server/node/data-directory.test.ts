@@ -3,8 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { writeIdentity } from "../../storage/directory/identity-file.ts";
-import { NodeFileSystem } from "../../storage/index.ts";
+import { NodeFileSystem, openStorage } from "../../storage/index.ts";
 import { SystemClock } from "../platform/clock.ts";
 import { createLoggerOn } from "../platform/logger.ts";
 import { takeDataDirectory } from "./data-directory.ts";
@@ -44,20 +43,29 @@ async function warningsOf(named: Named): Promise<readonly (string | undefined)[]
   return lines.filter(({ level }) => level === "warn").map(({ problem }) => problem);
 }
 
-function directories(context: TestContext) {
+async function directories(context: TestContext) {
   const home = mkdtempSync(join(tmpdir(), "raft-kv-data-"));
   context.after(() => rmSync(home, { recursive: true, force: true }));
-  const ofNode = (name: string, nodeId: number): string => {
+  const ofNode = async (name: string, nodeId: number): Promise<string> => {
     const directory = join(home, name);
-    mkdirSync(directory);
-    writeIdentity(new NodeFileSystem(), directory, { clusterId: "c", nodeId, incarnation: 1 });
+    const storage = openStorage({
+      directory,
+      fileSystem: new NodeFileSystem(),
+      clock: new SystemClock(),
+      clusterId: "cluster",
+      nodeId,
+      mintIncarnation: () => 1,
+      segmentBytes: [64 * 1024],
+      onFailure: assert.fail,
+    });
+    await new Promise((closed) => storage.close(() => closed(undefined)));
     return directory;
   };
-  return { home, ofNode, used: ofNode("used", 1), missing: join(home, "missing") };
+  return { home, ofNode, used: await ofNode("used", 1), missing: join(home, "missing") };
 }
 
 test("A start logs its data directory", async (context) => {
-  const { used } = directories(context);
+  const { used } = await directories(context);
   const lines = await start({ file: used });
   assert.deepEqual(
     lines.map(({ directory }) => directory),
@@ -66,7 +74,7 @@ test("A start logs its data directory", async (context) => {
 });
 
 test("An empty directory is refused if any overridden setting names the node's data", async (context) => {
-  const { home, used, missing } = directories(context);
+  const { home, used, missing } = await directories(context);
   const mounted = join(home, "mounted");
   mkdirSync(join(mounted, "lost+found"), { recursive: true });
   for (const named of [
@@ -83,7 +91,7 @@ test("An empty directory is refused if any overridden setting names the node's d
 });
 
 test("An empty directory is refused if the overridden directory cannot be checked", async (context) => {
-  const { home, used, missing } = directories(context);
+  const { home, used, missing } = await directories(context);
   writeFileSync(join(used, "identity"), "damaged");
   const unreadable = join(home, "loop");
   symlinkSync(unreadable, unreadable);
@@ -93,11 +101,11 @@ test("An empty directory is refused if the overridden directory cannot be checke
 });
 
 test("An override that leaves the node with its data is only a warning", async (context) => {
-  const { home, ofNode, used, missing } = directories(context);
+  const { home, ofNode, used, missing } = await directories(context);
   for (const [variable, file] of [
-    [ofNode("moved", 1), used],
+    [await ofNode("moved", 1), used],
     [join(home, "first"), missing],
-    [join(home, "second"), ofNode("neighbour", 2)],
+    [join(home, "second"), await ofNode("neighbour", 2)],
   ] as const) {
     assert.deepEqual(await warningsOf({ variable, file }), [
       `RAFT_KV_DATA (${variable}) overrides "data" in node.json (${file})`,
@@ -106,7 +114,7 @@ test("An override that leaves the node with its data is only a warning", async (
 });
 
 test("The same directory, or a node's folder under `dev`, causes no warning", async (context) => {
-  const { home, used, missing } = directories(context);
+  const { home, used, missing } = await directories(context);
   assert.deepEqual(await warningsOf({ variable: used, file: `${used}/` }), []);
   assert.deepEqual(await warningsOf({ flag: missing, variable: home }), []);
 });

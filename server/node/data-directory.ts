@@ -12,6 +12,7 @@ import {
   type DirectoryLock,
   errnoOf,
   findIdentity,
+  isUnassigned,
   lockDirectory,
   NodeFileSystem,
 } from "../../storage/index.ts";
@@ -82,7 +83,8 @@ function riskOfIgnoring(directory: string, nodeId: number): string | undefined {
 /** Returns the id of the node whose data a directory has. */
 function ownerOf(directory: string): number | undefined {
   try {
-    return findIdentity(new NodeFileSystem(), directory)?.nodeId;
+    const identity = findIdentity(new NodeFileSystem(), directory);
+    return identity === undefined || isUnassigned(identity) ? undefined : identity.nodeId;
   } catch (error) {
     const errno = errnoOf(error);
     if (errno === "ENOENT" || errno === "ENOTDIR") return undefined;
