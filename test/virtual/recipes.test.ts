@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type LeaseOptions, TimeoutError, type WatchEvent } from "../../clients/index.ts";
 import { openKv } from "../../server/node/embed/memory/memory.ts";
-import { snippetsOf } from "../real/support/snippets.ts";
+import { snippetsOf, withoutTypes } from "../real/support/snippets.ts";
 
 const PROGRAMS = snippetsOf("docs/recipes.md").filter(({ language }) => language === "ts");
 
@@ -12,7 +12,9 @@ async function run(part: string, given: Readonly<Record<string, unknown>>): Prom
   const found = PROGRAMS.filter(({ text }) => text.includes(part));
   assert.equal(found.length, 1, part);
   const { constructor: AsyncFunction } = Object.getPrototypeOf(async () => {});
-  await new AsyncFunction(...Object.keys(given), found[0]?.text)(...Object.values(given));
+  await new AsyncFunction(...Object.keys(given), withoutTypes(found[0]?.text ?? ""))(
+    ...Object.values(given),
+  );
 }
 
 test("each program in docs/recipes.md is run below", () => {

@@ -12,7 +12,7 @@ import { formatMessage } from "publint/utils";
 import { freePorts } from "../../../loadtest/free-ports.ts";
 import { PATIENCE_MS, ROOT, until, withCluster } from "../support/cluster-process.ts";
 import { projectWithPackage } from "../support/installed-package.ts";
-import { snippetsOf } from "../support/snippets.ts";
+import { snippetsOf, withoutTypes } from "../support/snippets.ts";
 
 /**
  * A tenth of this keeps programs working that were written for earlier releases (test/releases).
@@ -122,7 +122,7 @@ describe("the package", () => {
     };
     const snippets = snippetsOf("docs/embedding.md").filter(({ language }) => language === "ts");
     assert(snippets.length > 0);
-    for (const { text, answer } of snippets) assert.equal(run(text), answer, text);
+    for (const { text, answer } of snippets) assert.equal(run(withoutTypes(text)), answer, text);
     const examples = readdirSync(join(ROOT, "examples"));
     assert(examples.length > 0);
     for (const name of examples) {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { transformSync } from "esbuild";
 import { ROOT } from "./cluster-process.ts";
 
 interface Snippet {
@@ -30,4 +31,9 @@ export function pageOf(document: string) {
     return found;
   };
   return { block, untyped: (): readonly string[] => [...left] };
+}
+
+/** Removes the types from a TypeScript example, so that Node.js 20 can run it. */
+export function withoutTypes(example: string): string {
+  return transformSync(example, { loader: "ts" }).code;
 }

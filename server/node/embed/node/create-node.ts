@@ -10,6 +10,8 @@
  * - The peers' port is its own, and so is its data directory.
  * - It shares the thread with the program: see block-watch.ts.
  */
+// biome-ignore lint/suspicious/noTsIgnore: the error occurs only in programs without Hono.
+/** @ts-ignore Hono is optional. This form of comment stays in the published types. */
 import type { Hono } from "hono";
 import { KvClient, type KvClientOptions } from "../../../../clients/index.ts";
 import {
