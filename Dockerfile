@@ -1,16 +1,19 @@
 # One node, as any user but root, with its data in /data:
 #
 #   docker build -t raft-kv .
-#   docker run --rm -p 8001:8001 -v raft-kv:/data -e RAFT_KV_INSECURE=true raft-kv
+#   docker run --rm -p 8001:8001 -v raft-kv:/data -e RAFT_KV_INSECURE=true --name kv raft-kv
+#   docker exec kv raft-kv status
 #
 # RAFT_KV_INSECURE lets everybody in who reaches the port. docs/deploy/kubernetes.yaml does without.
 
 # What is built runs on any machine, so that an image for another kind needs no emulation.
 # Docker without buildx sets neither BUILDPLATFORM nor TARGETARCH, and builds for its own machine.
-FROM --platform=${BUILDPLATFORM:-linux} node:24-slim AS build
+# The default needs a line of its own: buildah refuses it inside FROM.
+ARG BUILDPLATFORM=linux
+FROM --platform=$BUILDPLATFORM node:24-slim AS build
 WORKDIR /build
 COPY . .
-RUN npm ci && mkdir /data
+RUN npm ci && mkdir /data /commands && ln -s /raft-kv/dist/bin/raft-kv.cjs /commands/raft-kv
 
 # For --engine disk: lmdb alone, in the versions of the lock file, prebuilt for the image's machine.
 ARG TARGETARCH
@@ -24,6 +27,7 @@ FROM node:24-slim
 COPY --from=build /build/package.json /raft-kv/
 COPY --from=build /build/dist/bin /raft-kv/dist/bin
 COPY --from=build /disk/node_modules /raft-kv/node_modules
+COPY --from=build /commands/ /usr/local/bin/
 COPY --from=build --chown=node:node /data /data
 USER node
 VOLUME /data

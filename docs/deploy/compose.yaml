@@ -15,6 +15,9 @@
 #   export NODE_EXTRA_CA_CERTS=secrets/node.pem RAFT_KV_TOKEN=$(cat secrets/admin-token)
 #   raft-kv status
 #
+# Sentinel and etcd's member list name the ports of the host. If your clients run in this Compose
+# network instead, remove the lines with REDIS_ADVERTISE and ETCD_ADVERTISE.
+#
 # A node that has lost its volume replaces itself, and a further service like node3 joins by itself.
 name: raft-kv
 
@@ -45,6 +48,8 @@ services:
       RAFT_KV_ID: "1"
       RAFT_KV_ADVERTISE: node1:9001/node1:8001
       RAFT_KV_LISTEN: 0.0.0.0:8001
+      RAFT_KV_REDIS_ADVERTISE: 127.0.0.1:6379
+      RAFT_KV_ETCD_ADVERTISE: 127.0.0.1:2379
     ports: ["127.0.0.1:8001:8001", "127.0.0.1:6379:6379", "127.0.0.1:2379:2379"]
     volumes: ["node1:/data"]
   node2:
@@ -54,6 +59,8 @@ services:
       RAFT_KV_ID: "2"
       RAFT_KV_ADVERTISE: node2:9001/node2:8002
       RAFT_KV_LISTEN: 0.0.0.0:8002
+      RAFT_KV_REDIS_ADVERTISE: 127.0.0.1:6380
+      RAFT_KV_ETCD_ADVERTISE: 127.0.0.1:2380
     ports: ["127.0.0.1:8002:8002", "127.0.0.1:6380:6379", "127.0.0.1:2380:2379"]
     volumes: ["node2:/data"]
   node3:
@@ -63,6 +70,8 @@ services:
       RAFT_KV_ID: "3"
       RAFT_KV_ADVERTISE: node3:9001/node3:8003
       RAFT_KV_LISTEN: 0.0.0.0:8003
+      RAFT_KV_REDIS_ADVERTISE: 127.0.0.1:6381
+      RAFT_KV_ETCD_ADVERTISE: 127.0.0.1:2381
     ports: ["127.0.0.1:8003:8003", "127.0.0.1:6381:6379", "127.0.0.1:2381:2379"]
     volumes: ["node3:/data"]
 

@@ -39,11 +39,19 @@ test("each node takes its settings of the Compose file", () => {
   );
   const ids = services.map((service) => {
     const settings = `${shared}${service}`.matchAll(/^ +(RAFT_KV_\w+): "?([^"\s]+)/gmu);
-    const { id, discover, own, listen } = loadServerConfig({
+    const config = loadServerConfig({
       args: [],
       environment: Object.fromEntries(Array.from(settings, ([, name, value]) => [name, value])),
       readFile: () => assert.fail("no file of options"),
     });
+    const { id, discover, own, listen } = config;
+    for (const [advertised, inside] of [
+      [config.redisAdvertise, config.redisListen],
+      [config.etcdAdvertise, config.etcdListen],
+    ]) {
+      const published = `"${advertised?.host}:${advertised?.port}:${inside?.port}"`;
+      assert.ok(service.includes(published), `node ${id} advertises a port of the host`);
+    }
     assert.deepEqual(own, { id, peer: `node${id}:9001`, client: `node${id}:${listen.port}` });
     assert.deepEqual(discover?.[id - 1], { host: `node${id}`, port: 9001 });
     assert.ok(service.includes(`:${listen.port}:${listen.port}"`));
@@ -91,17 +99,14 @@ function awaitReady(env: NodeJS.ProcessEnv): number | null {
 }
 
 test("the image is built for this machine without the variables of buildx", () => {
-  const [, platform] = /^FROM --platform=(\S+)/mu.exec(dockerfile) ?? [];
+  assert.match(dockerfile, /^ARG BUILDPLATFORM=linux\nFROM --platform=\$BUILDPLATFORM /mu);
   const [, cpu] = /--cpu=("\$\(.*?x64\/\)")/u.exec(dockerfile) ?? [];
   const expanded = (variables: NodeJS.ProcessEnv): string => {
     const env = { PATH: process.env["PATH"], ...variables };
-    return spawnSync("sh", ["-c", `echo ${platform} ${cpu}`], { env, encoding: "utf8" }).stdout;
+    return spawnSync("sh", ["-c", `echo ${cpu}`], { env, encoding: "utf8" }).stdout;
   };
-  assert.equal(expanded({}), `linux ${process.arch}\n`);
-  assert.equal(
-    expanded({ BUILDPLATFORM: "linux/arm64", TARGETARCH: "amd64" }),
-    "linux/arm64 x64\n",
-  );
+  assert.equal(expanded({}), `${process.arch}\n`);
+  assert.equal(expanded({ TARGETARCH: "amd64" }), "x64\n");
 });
 
 /** Runs the health check of the image as Docker does. */
