@@ -5,7 +5,8 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { userInfo } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { ROOT, until } from "../support/cluster-process.ts";
@@ -135,5 +136,32 @@ test("a backup restores keys and tokens after all disks are lost", OPTIONS, asyn
   }
   await typeUntil("raft-kv get greeting", /^hello\n$/u);
   await assertServes(2);
+});
+
+/** Stands in for systemd: runs the unit's command with the unit's environment. */
+function systemctl(): string {
+  const unit = readFileSync(join(ROOT, "docs/deploy/raft-kv.service"), "utf8");
+  const variables = unit.match(/(?<=^Environment=).*$/gmu) ?? [];
+  const [, file] = /^EnvironmentFile=-(.*)$/mu.exec(unit) ?? [];
+  const [, command] = /^ExecStart=(.*)$/mu.exec(unit) ?? [];
+  return `systemctl() { cd /; exec env ${variables.join(" ")} $(cat ${file}) ${command}; }\n`;
+}
+
+test("nodes that move to the systemd unit keep their data, and need no home", OPTIONS, async () => {
+  const { username } = userInfo();
+  const typed = block("useradd")
+    .replace(/^useradd .*$/mu, "mkdir -p /var/lib/ /etc/systemd/system")
+    .replaceAll(/(?<=-[oR] )raft-kv/gu, username)
+    .replace("$(npm root --global)/raft-kv", ROOT)
+    .replace("systemctl", "rm -r secrets node.json; systemctl");
+  for (const id of [2, 3]) {
+    const node = nodes.get(id) ?? assert.fail(`node ${id} was never started`);
+    assert.ok(node.kill("SIGTERM"), `node ${id} runs`);
+    await once(node, "exit");
+    const script = `ID=${id}\n${systemctl()}${typed}`;
+    machines.start(id, script.replaceAll(/\/(?:etc|var)\//gu, `${machines.folder(id)}$&`));
+    await typeUntil(`raft-kv get greeting --endpoint https://10.0.0.${id}:8001`, /^hello\n$/u);
+  }
+  await typeUntil(block("member list"), /3 voters, all up/u);
   assert.deepEqual(untyped(), [], "every block of the page was typed");
 });
