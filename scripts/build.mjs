@@ -4,9 +4,8 @@
  * programs. The parts bring the packages that they use, so whoever installs this installs nothing
  * else.
  *
- * A killed node has to serve again within a second. Loading two hundred modules one by one was a
- * third of its start, and even bundled they take longer in the newer module format than in the
- * older one.
+ * A killed node has to serve again within a second. Loading the modules one by one would slow its
+ * start, and even bundled they take longer as ES modules than as CommonJS.
  */
 import { spawnSync } from "node:child_process";
 import {

@@ -35,7 +35,7 @@ import { memoryRedis } from "./memory-redis.ts";
 import { MovedClock } from "./moved-clock.ts";
 
 export interface MemoryOptions {
-  /** The maximum size of a value in bytes. Default: 1 MiB. */
+  /** The maximum size of a value in bytes. Default: 4 MiB. */
   readonly valueBytesMax?: number | undefined;
   /**
    * The maximum size of all records in bytes, above which writes are refused (507). Default: no
