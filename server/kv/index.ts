@@ -27,6 +27,7 @@ export {
   keyIn,
   nameOf,
 } from "./1-store/records/database.ts";
+export type { HeldChanges } from "./1-store/records/held-changes.ts";
 export type {
   ByteString,
   CollectionKind,
@@ -128,6 +129,7 @@ export { writesTwice } from "./2-commands/command/written-twice.ts";
 export type { NestedDone, NestedResult } from "./2-commands/results/nested-result.ts";
 export type {
   AnsweredRecord,
+  Element,
   Excess,
   KvResult,
   LockResult,
@@ -139,8 +141,8 @@ export type {
   TransactionDone,
 } from "./2-commands/results/result.ts";
 export { shownKey } from "./2-commands/results/shown-keys.ts";
-export type { Element } from "./3-execution/collections/element.ts";
 export type { HandOver } from "./3-execution/coordination/coordinator.ts";
+export type { ListedLock, LockView } from "./3-execution/coordination/views.ts";
 export { rightsOf } from "./3-execution/operations/table.ts";
 export { jobStateOf, QUEUE_CONSUMERS, QUEUE_GROUP } from "./3-execution/queues/job-state.ts";
 export type { QueueView } from "./3-execution/queues/queue-view.ts";
@@ -215,15 +217,12 @@ export type { PausableReader } from "./4-views/reader/pausable-reader.ts";
 export type {
   Counted,
   Grouping,
-  HeldChanges,
   HeldState,
   KvReader,
   LeaseView,
   ListedLease,
-  ListedLock,
   ListPage,
   ListQuery,
-  LockView,
   PinnedReader,
   RevisionReader,
   WalkQuery,

@@ -6,7 +6,7 @@ import {
   NO_PREVIOUS_ENTRY,
   swapProvisional,
 } from "../../../storage/index.ts";
-import { LEVEL_FLAGS } from "../2-commands/command/operation-codec.ts";
+import { LEVEL_FLAGS } from "../2-commands/command/operation-encodings.ts";
 import { isKnownWide } from "../2-commands/command/wide-command.ts";
 import {
   checkFeatureLevel,

@@ -22,6 +22,7 @@ import type {
   StepResult,
 } from "../2-commands/results/result.ts";
 import { plannedWritesOf } from "../3-execution/collections/head-cache.ts";
+import { BYTES_PER_WORK, WORK } from "../3-execution/operations/work.ts";
 import {
   budgetIn,
   type CommandBudget,
@@ -31,10 +32,9 @@ import {
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
 import { limitMetInBlock } from "../3-execution/transaction/limit-met.ts";
 import { type CommandLimits, limitsOf } from "../3-execution/transaction/limits.ts";
-import { type Measured, withRoom } from "../3-execution/transaction/result-room.ts";
 import { boundOf, namedIn } from "../4-views/dry-run/bounds.ts";
-import { BYTES_PER_WORK, Meter, shortWorkOf, WORK } from "../4-views/dry-run/meter.ts";
-import { Overlay } from "../4-views/dry-run/overlay.ts";
+import { Meter, shortWorkOf } from "../4-views/dry-run/meter.ts";
+import { tried } from "../4-views/dry-run/overlay.ts";
 
 export const NEEDS_LONG_ENTRY: Deferred = { kind: "deferred", isLong: true };
 const NEEDS_NEXT_ENTRY: Deferred = { kind: "deferred", isLong: false };
@@ -135,23 +135,6 @@ export class BudgetedCommands {
     const reason = limitMetInBlock(part, result);
     return reason && { kind: "refused", reason, at: 0 };
   }
-}
-
-/** Executes a step on an overlay of its own, for its outcome and the size of its result. */
-export function tried(
-  executor: RecordExecutor,
-  part: Step | Block,
-  author: number,
-  meter: Meter,
-): Measured<StepResult | BlockDone | undefined> {
-  return withRoom(0, () =>
-    new Overlay(executor, executor.moment, 0, meter).try(part, author, meter),
-  );
-}
-
-export function nestedBytes(executor: RecordExecutor, transaction: NestedTransaction): number {
-  const limits = limitsOf(budgetIn(executor.system), true);
-  return executor.nesting.resultBytesOf(transaction, limits);
 }
 
 /** Executes a nested transaction as long work, with the whole budget. */

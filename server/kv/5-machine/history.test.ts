@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../raft/index.ts";
-import type { Bytes, Operation } from "../2-commands/command/operation.ts";
+import type { Bytes } from "../1-store/bytes/byte-range.ts";
+import type { Operation } from "../2-commands/command/operation.ts";
 import { encodeSystemWrite, encodeTransaction } from "../2-commands/command/wide-command.ts";
 import { HISTORY_MS } from "../3-execution/system/system-space.ts";
 import type { KvReader, RevisionReader } from "../4-views/reader/reader.ts";

@@ -23,9 +23,9 @@ import {
 } from "../../../raft/index.ts";
 import { checkFeatureLevel, LEVEL_7 } from "../1-store/feature-level.ts";
 import { HashSum } from "../1-store/hashes/hash-sum.ts";
-import { type StateHash, stateHash } from "../1-store/hashes/state-hash.ts";
+import { type StateHash, type StateNumbers, stateHash } from "../1-store/hashes/state-hash.ts";
 import { openMemoryStore } from "../1-store/memory/memory-store.ts";
-import { ChangeHolder } from "../1-store/records/held-changes.ts";
+import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
 import { COLLECTIONS_LEVEL } from "../2-commands/command/collection-operation.ts";
 import { decodeCommand } from "../2-commands/command/command-decoder.ts";
@@ -51,14 +51,13 @@ import {
 } from "../3-execution/transaction/executor.ts";
 import { growthOfCommand, notesWork } from "../3-execution/transaction/growth.ts";
 import { HeldKeys, type Hold } from "../4-views/reader/key-view.ts";
-import type { HeldChanges, HeldState, KvReader } from "../4-views/reader/reader.ts";
+import type { HeldState, KvReader } from "../4-views/reader/reader.ts";
 import { Commands } from "./commands.ts";
 import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
 import { hasBudget, type KvState, PresentState } from "./present-state.ts";
-import { captureState, type HeldRecords } from "./snapshot/capture-state.ts";
+import { captureState } from "./snapshot/capture-state.ts";
 import { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
-import type { StateNumbers } from "./snapshot/snapshot-format.ts";
-import type { KvStateCapture } from "./snapshot/state-capture.ts";
+import type { CapturedRecords, KvStateCapture } from "./snapshot/state-capture.ts";
 import { type RestoredKvState, StateReader } from "./snapshot/state-reader.ts";
 import { dropStaged, lastPartIn } from "./staging.ts";
 import { bringsTimeAlone, leasesEndBy } from "./time-entry.ts";
@@ -379,7 +378,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     );
   }
 
-  #capture(held: HeldRecords, onRelease: () => void): KvStateCapture {
+  #capture(held: CapturedRecords, onRelease: () => void): KvStateCapture {
     const parts = {
       summary: { ...this.#numbers, hash: this.hash },
       sessions: this.#sessions,

@@ -6,7 +6,7 @@
 import type { Int64 } from "../../../storage/index.ts";
 import { keyRangeOf, passingRangeOf } from "../1-store/bytes/byte-range.ts";
 import { LEVEL_6 } from "../1-store/feature-level.ts";
-import type { Expiring } from "../1-store/records/deadlines.ts";
+import type { HeldChanges } from "../1-store/records/held-changes.ts";
 import type { ByteString, KvRecord } from "../1-store/records/record.ts";
 import type { ChangeScope, VisitChange } from "../1-store/records/record-store.ts";
 import { isKnownUnchanged } from "../1-store/records/unchanged.ts";
@@ -20,7 +20,13 @@ import type {
   RequestFate,
   TransactionDone,
 } from "../2-commands/results/result.ts";
-import { locksAfter, lockView } from "../3-execution/coordination/views.ts";
+import {
+  type ListedLock,
+  type LockView,
+  locksAfter,
+  lockView,
+} from "../3-execution/coordination/views.ts";
+import type { Expiring } from "../3-execution/expiry/deadlines.ts";
 import type { KeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
 import type { Sessions } from "../3-execution/sessions/sessions.ts";
 import {
@@ -34,28 +40,25 @@ import type { Used } from "../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
 import { type CommandLimits, LEVEL_5_LIMITS } from "../3-execution/transaction/limits.ts";
 import { Draft } from "../4-views/draft/draft.ts";
-import { refusalByMemory } from "../4-views/dry-run/memory-trial.ts";
+import { nestedBytes, refusalByMemory } from "../4-views/dry-run/memory-trial.ts";
 import { Meter } from "../4-views/dry-run/meter.ts";
 import { keyReader } from "../4-views/reader/key-reader.ts";
 import type { HeldKeys } from "../4-views/reader/key-view.ts";
 import { countPage, listPage } from "../4-views/reader/list-page.ts";
 import type {
   Counted,
-  HeldChanges,
   HeldState,
   KvReader,
   LeaseView,
   ListedLease,
-  ListedLock,
   ListPage,
   ListQuery,
-  LockView,
   PinnedReader,
   RevisionReader,
   WalkQuery,
 } from "../4-views/reader/reader.ts";
 import { pinnedReader, revisionReader } from "../4-views/reader/revision-reader.ts";
-import { longNested, nestedBytes } from "./budgeted-commands.ts";
+import { longNested } from "./budgeted-commands.ts";
 
 /** What the log has led to; its parts change, and a snapshot replaces them. */
 export interface KvState {

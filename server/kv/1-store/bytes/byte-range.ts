@@ -26,6 +26,9 @@ const SHORT_COPY_BYTES = 512;
 /** Up to this length, a loop turns a string into bytes faster. */
 const SHORT_TEXT_BYTES = 48;
 
+/** Bytes as a protocol has them. */
+export type Bytes = ByteString | Uint8Array | ByteRange;
+
 /** Returns the bytes of a string in a new buffer. */
 export function rangeOf(text: ByteString): ByteRange {
   const bytes = text.length > SHORT_TEXT_BYTES ? Buffer.from(text, "latin1") : shortBytesOf(text);

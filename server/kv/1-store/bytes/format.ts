@@ -13,9 +13,8 @@
 import { assert } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { progressed } from "../../../platform/progress.ts";
-import type { Bytes } from "../../2-commands/command/operation.ts";
 import type { ByteString } from "../records/record.ts";
-import type { ByteRange } from "./byte-range.ts";
+import type { ByteRange, Bytes } from "./byte-range.ts";
 import type { ByteReader, ByteWriter } from "./bytes.ts";
 
 /** What all targets can write: log entries, messages between nodes, and the numbers of sessions. */

@@ -5,13 +5,12 @@ import { InvariantError, SeededRandom } from "../../../../raft/index.ts";
 import { encodeCloseSession, encodeDelete, encodePut } from "../../2-commands/command/command.ts";
 import { Session, type SessionState } from "../../3-execution/sessions/session.ts";
 import { FEATURE_LEVEL_MAX, KvStateMachine } from "../../5-machine/kv-state-machine.ts";
-import type { StateNumbers } from "../../5-machine/snapshot/snapshot-format.ts";
 import { bytes, captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
 import { rangeOf } from "../bytes/byte-range.ts";
 import { SnapshotFormatError } from "../errors.ts";
 import type { ByteString, KvRecord } from "../records/record.ts";
 import { HashSum } from "./hash-sum.ts";
-import { HASH_VERSION, hashRecord, stateHash } from "./state-hash.ts";
+import { HASH_VERSION, hashRecord, type StateNumbers, stateHash } from "./state-hash.ts";
 
 const NUMBERS: StateNumbers = {
   revision: 7,

@@ -8,7 +8,6 @@
  *   hashes sessions without the records that 0.1.0 kept in their answers.
  */
 
-import type { StateNumbers } from "../../5-machine/snapshot/snapshot-format.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
 import { checksumOf, valueTypeCode } from "../records/record-codec.ts";
 import type { RecordNumbers } from "../records/record-store.ts";
@@ -20,6 +19,16 @@ export const HASH_VERSION = 2;
 export interface StateHash {
   readonly version: number;
   readonly value: string;
+}
+
+/** Numbers about the whole state. */
+export interface StateNumbers {
+  readonly revision: number;
+  /** Older revisions cannot be read any more; 0 while no history is kept. */
+  readonly compactedRevision: number;
+  readonly featureLevel: number;
+  /** The stamp of the last applied entry. */
+  readonly clusterTime: number;
 }
 
 export interface HashedRecord extends RecordNumbers {

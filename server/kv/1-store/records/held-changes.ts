@@ -2,8 +2,16 @@
  * The changes after a revision, for a reader that is about to read them. They stay readable when
  * they are compacted, until there is too much history.
  */
-import type { HeldChanges } from "../../4-views/reader/reader.ts";
 import type { ChangeScope, HeldView, RecordStore, VisitChange } from "./record-store.ts";
+
+/** Changes that stay readable although they are compacted. */
+export interface HeldChanges {
+  /** False once a snapshot has replaced the state, or if there was too much history to hold. */
+  readonly isReadable: boolean;
+  /** See `KvReader`; `revision` must not be below the one at which the changes were held. */
+  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
+  release(): void;
+}
 
 /** Above all revisions. Engines cannot encode infinity. */
 const LAST_REVISION = Number.MAX_SAFE_INTEGER;

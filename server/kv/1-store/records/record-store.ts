@@ -8,7 +8,7 @@
  *   twice in it gets one version.
  */
 
-import type { ByteRange } from "../bytes/byte-range.ts";
+import { type ByteRange, textOf } from "../bytes/byte-range.ts";
 import type { Lanes, Summing } from "../hashes/hash-sum.ts";
 import type { NumberedKeys } from "./numbered-keys.ts";
 import type { ByteString, DeletionCause, KvRecord } from "./record.ts";
@@ -246,3 +246,12 @@ export interface LoadedStore extends RecordStore {
 
 /** Makes an empty store. */
 export type OpenStore = (sum: Summing, ends: EndingRecords) => LoadedStore;
+
+/** Returns a copy of the record with an empty value. */
+export function withoutValue(record: StoredRecord): KeyedRecord {
+  const { type, revision, createRevision, version, lease, expiresAt, time, principal } = record;
+  const numbers = { type, revision, createRevision, version, lease, expiresAt, time, principal };
+  const { collection } = record;
+  const shown = collection === undefined ? numbers : { ...numbers, collection };
+  return { key: textOf(record.key), record: { value: "", ...shown } };
+}

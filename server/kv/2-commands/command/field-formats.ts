@@ -1,14 +1,20 @@
 /** The formats of the numbers, keys and values in commands. Numbers are little-endian. */
 
 import { LIMITS } from "../../../../clients/contract.ts";
-import { type ByteRange, rangeIn, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  type Bytes,
+  rangeIn,
+  textOf,
+  wholeOf,
+} from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, type ByteWriter } from "../../1-store/bytes/bytes.ts";
 import { FLAG, type Format } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
 import { DATABASE_COUNT, databaseOf, nameOf } from "../../1-store/records/database.ts";
 import type { ByteString, ValueType } from "../../1-store/records/record.ts";
 import { valueTypeCode, valueTypeOf } from "../../1-store/records/record-codec.ts";
-import type { Bytes, Range } from "./operation.ts";
+import type { Range } from "./operation.ts";
 
 export const U16: Format<number> = {
   write: (writer, number) => writer.u16(number),

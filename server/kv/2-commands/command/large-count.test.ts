@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import { decodeCommand } from "./command-decoder.ts";
-import { LEVEL_FLAGS } from "./operation-codec.ts";
+import { LEVEL_FLAGS } from "./operation-encodings.ts";
 import { encodeRun } from "./wide-command.ts";
 
 const STEP = { kind: "operation", operation: { kind: "get", key: "k" } } as const;

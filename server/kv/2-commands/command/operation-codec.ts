@@ -1,31 +1,25 @@
 /**
  * The format of operations:
  *
- *     code 1 | flags 1 | the fields that its row describes (operations/row.ts)
+ *     code 1 | flags 1 | the fields of its kind (operation-encodings.ts)
  */
 import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import { CaseTable, type Format, formatOfCase } from "../../1-store/bytes/format.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
-import { ROWS } from "../../3-execution/operations/table.ts";
 import { COLLECTIONS_LEVEL } from "./collection-operation.ts";
-import type { Bytes, Operation } from "./operation.ts";
-import type { FlaggedFormat } from "./value-codec.ts";
+import type { Operation } from "./operation.ts";
+import { type FlaggedFormat, hasDeadline } from "./value-codec.ts";
 
 const KINDS = new CaseTable(
-  Object.entries(ROWS).map(([name, { code, level, format }]) => {
+  Object.entries(ENCODINGS).map(([name, { code, level, format }]) => {
     const own = formatOfCase<Operation, ByteReader, ByteWriter>("kind", name, format);
     const { flagsOf, write, read }: FlaggedFormat<Operation> = { flagsOf: () => 0, ...own };
     return { name, code, level, flagsOf, write, read };
   }),
 );
 
-import { hasDeadline } from "./value-codec.ts";
-
-/**
- * The flag that a command has in its header if it contains an operation of this feature level. So a
- * leader sees without decoding it whether all members can read it.
- */
-export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000 } as const;
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
+import { ENCODINGS, LEVEL_FLAGS } from "./operation-encodings.ts";
 
 export function levelFlagOf(operation: Operation<Bytes>): number {
   if ("expiry" in operation && hasDeadline(operation.expiry)) return LEVEL_FLAGS[6];
@@ -35,7 +29,7 @@ export function levelFlagOf(operation: Operation<Bytes>): number {
   }
   // A release without collections would ignore this field.
   const isWider = operation.kind === "delete-range" && operation.withCollections === true;
-  return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ROWS[operation.kind].level];
+  return LEVEL_FLAGS[isWider ? COLLECTIONS_LEVEL : ENCODINGS[operation.kind].level];
 }
 
 export const OPERATION: Format<Operation> = {

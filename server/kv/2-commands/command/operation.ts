@@ -6,14 +6,12 @@
  * when executing.
  */
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { CaseOf } from "../../1-store/bytes/format.ts";
 import type { ByteString, ValueType } from "../../1-store/records/record.ts";
 import type { CollectionOperation } from "./collection-operation.ts";
 import type { ListOperation } from "./list-operation.ts";
 import type { QueueOperation } from "./queue-operation.ts";
 import type { StreamOperation } from "./stream-operation.ts";
-
-/** Bytes as a protocol has them. */
-export type Bytes = ByteString | Uint8Array | ByteRange;
 
 /** A condition on the current record; if it does not hold, nothing changes. */
 export type Condition =
@@ -215,3 +213,5 @@ export interface LockGuard<Text = ByteRange> {
   readonly name: Text;
   readonly token: number;
 }
+
+export type OperationOf<Kind, Text = ByteRange> = CaseOf<Operation<Text>, "kind", Kind>;

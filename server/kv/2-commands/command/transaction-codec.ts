@@ -1,6 +1,6 @@
 /** The formats of conditions, transactions and runs. */
 
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { ByteWriter } from "../../1-store/bytes/bytes.ts";
 import {
   type CaseOf,
@@ -13,7 +13,7 @@ import {
 } from "../../1-store/bytes/format.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
 import { COUNT, KEY, LENIENT_FLAG, RANGE, VALUE } from "./field-formats.ts";
-import type { Block, Bytes, Compare, Run, Step, Transaction } from "./operation.ts";
+import type { Block, Compare, Run, Step, Transaction } from "./operation.ts";
 import { OPERATION } from "./operation-codec.ts";
 
 const OPERATOR = choice("=", "!=", "<", ">", "<=", ">=");

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
-import { textOf } from "../../1-store/bytes/byte-range.ts";
+import { type Bytes, textOf } from "../../1-store/bytes/byte-range.ts";
 import { UnsupportedCommandError } from "../../1-store/errors.ts";
 import type { ElementPick } from "./collection-operation.ts";
-import type { Bytes, Compare, Operation, Transaction } from "./operation.ts";
+import type { Compare, Operation, Transaction } from "./operation.ts";
 import {
   decodeWideCommand,
   encodeOperation,

@@ -21,7 +21,7 @@
  */
 
 import { assert } from "../../../../raft/index.ts";
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import {
   type CaseOf,
@@ -43,8 +43,9 @@ import { COORDINATION, type Coordination } from "./coordination.ts";
 import { KEY, VALUE } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
 import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
-import type { Bytes, Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";
-import { LEVEL_FLAGS, levelFlagOf, OPERATION } from "./operation-codec.ts";
+import type { Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";
+import { levelFlagOf, OPERATION } from "./operation-codec.ts";
+import { LEVEL_FLAGS } from "./operation-encodings.ts";
 import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
 import {
   BLOCK_CODE,

@@ -2,8 +2,7 @@
 
 import { choice, FLAG, type PortableFormat, type Reader } from "../../1-store/bytes/format.ts";
 import type { KvRecord } from "../../1-store/records/record.ts";
-import type { Element } from "../../3-execution/collections/element.ts";
-import type { ElementsResult } from "./result.ts";
+import type { Element, ElementsResult } from "./result.ts";
 import { RECORD } from "./result-items.ts";
 
 const [HAS_NAMES, HAS_VALUES, HAS_SCORES] = [1, 2, 4];

@@ -2,7 +2,7 @@
 import type { Int64 } from "../../../../storage/index.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type { KeyedRecord } from "../../1-store/records/record-store.ts";
-import type { Element } from "../../3-execution/collections/element.ts";
+import type { ElementOf } from "../command/collection-operation.ts";
 import type { NestedDone } from "./nested-result.ts";
 
 /**
@@ -118,6 +118,8 @@ export interface RunDone {
    */
   readonly results: readonly (StepResult | BlockDone)[];
 }
+
+export type Element = ElementOf<ByteString>;
 
 /**
  * An operation that cannot be executed. Nothing changed, and a transaction is refused as a whole.

@@ -1,9 +1,7 @@
 /** What the stores for values and for collections do together. */
 
-import { addLanes } from "../../1-store/hashes/hash-sum.ts";
+import { addLanes, type Lanes } from "../../1-store/hashes/hash-sum.ts";
 import type { HeldView, RecordStore, RecordView } from "../../1-store/records/record-store.ts";
-import type { HeldRecords } from "../../5-machine/snapshot/capture-state.ts";
-import { NO_RECORDS } from "../../5-machine/snapshot/state-capture.ts";
 import type { KeyStores } from "./collections.ts";
 
 /** The history that all of them keep. */
@@ -52,11 +50,18 @@ export function viewsOf({ records, collections: { heads, elements } }: KeyStores
   return { records, heads, elements };
 }
 
+/** The records of a snapshot. With history: those of the compacted revision, and later changes. */
+export interface HeldRecords extends Views<HeldView> {
+  readonly elementCount: number;
+  /** The hash of records that stay in an engine's file, but are part of the state. */
+  readonly elsewhere?: Lanes | undefined;
+}
+
 /** Holds the records at `revision`, with the changes since then, and the present elements. */
 export function holdAll(
   { records, collections }: KeyStores,
   revision = records.revision,
-): Omit<HeldRecords, "recordCount"> {
+): HeldRecords {
   const { heads, elements } = collections;
   return {
     records: records.hold(revision),
@@ -70,6 +75,16 @@ export function releaseAll({ records, heads, elements }: Views<HeldView>): void 
   for (const view of [records, heads, elements]) view.release();
 }
 
+/** For a state whose records are stored elsewhere. */
+const NO_RECORDS: HeldView = {
+  revision: Number.POSITIVE_INFINITY,
+  find: () => undefined,
+  scan: () => {},
+  count: () => 0,
+  changesBetween: () => {},
+  release: () => {},
+};
+
 /**
  * Writes data that is only in memory to the engine. Returns what a capture has of records that stay
  * there, or undefined without an engine.
@@ -77,7 +92,7 @@ export function releaseAll({ records, heads, elements }: Views<HeldView>): void 
 export function keepAll(
   { records, collections }: KeyStores,
   hasCollections: boolean,
-): Omit<HeldRecords, "recordCount"> | undefined {
+): HeldRecords | undefined {
   const lanes = records.noteNumbers?.();
   if (lanes === undefined) return undefined;
   const { heads, elements } = collections;

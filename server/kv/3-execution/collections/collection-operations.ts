@@ -17,13 +17,13 @@ import type {
   SetElementsOperation,
   TakeOperation,
 } from "../../2-commands/command/collection-operation.ts";
-import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
+import type { Element, OperationResult, Refused } from "../../2-commands/results/result.ts";
 import { type Budget, ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { keptElement, keptValue } from "../transaction/result-room.ts";
 import type { Collections, KeyStores } from "./collections.ts";
 import { describe } from "./described.ts";
-import { type Element, keysOfElement, scoreOf, valueOfElement } from "./element.ts";
+import { keysOfElement, scoreOf, valueOfElement } from "./element.ts";
 import { isLongName, keyByName, keyByScore } from "./element-key.ts";
 import { type ChangingHead, type Head, newHead } from "./head.ts";
 import {

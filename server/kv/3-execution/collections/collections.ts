@@ -14,7 +14,6 @@
 import { type ByteRange, pooledCopyOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import { type HashSum, sumOfDatabase } from "../../1-store/hashes/hash-sum.ts";
 import { DatabaseStore, type OtherStores } from "../../1-store/records/database-store.ts";
-import { Deadlines } from "../../1-store/records/deadlines.ts";
 import type {
   EndingRecords,
   KeyRange,
@@ -24,6 +23,7 @@ import type {
   StoredRecord,
   Written,
 } from "../../1-store/records/record-store.ts";
+import { Deadlines } from "../expiry/deadlines.ts";
 import {
   type CollectionId,
   LEFTOVERS,

@@ -12,9 +12,9 @@ import {
   textOf,
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
-import type { ByteString } from "../../1-store/records/record.ts";
 import type { RecordView, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { ElementOf } from "../../2-commands/command/collection-operation.ts";
+import type { Element } from "../../2-commands/results/result.ts";
 import {
   type CollectionId,
   isLongName,
@@ -27,8 +27,6 @@ import {
   writeScore,
 } from "./element-key.ts";
 import type { Head } from "./head.ts";
-
-export type Element = ElementOf<ByteString>;
 
 const LENGTH_BYTES = 4;
 const SCORE_BYTES = 8;

@@ -10,10 +10,11 @@ import type {
   ElementsOperation,
   RankOperation,
 } from "../../2-commands/command/collection-operation.ts";
+import type { Element } from "../../2-commands/results/result.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import { BLANK_ELEMENT } from "../transaction/result-room.ts";
 import { drawRanks } from "./draw.ts";
-import { type Element, elementByScore, elementOf } from "./element.ts";
+import { elementByScore, elementOf } from "./element.ts";
 import {
   boundOfScore,
   keyBehind,

@@ -11,9 +11,9 @@ import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
-import { Deadlines } from "../../1-store/records/deadlines.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { HeldView, RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
+import { Deadlines } from "../expiry/deadlines.ts";
 import type { Moment } from "../transaction/moment.ts";
 
 const HOLDER = "\x02";

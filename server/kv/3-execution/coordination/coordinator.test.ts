@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
 import type { LeaseRequest } from "../../2-commands/command/lease-request.ts";
-import type { Bytes, Operation } from "../../2-commands/command/operation.ts";
+import type { Operation } from "../../2-commands/command/operation.ts";
 import {
   encodeCoordination,
   encodeLease,

@@ -12,8 +12,8 @@ import { type Int64, sortedAt, writeSorted } from "../../../../storage/index.ts"
 import { type ByteRange, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
-import { Deadlines } from "../../1-store/records/deadlines.ts";
 import type { HeldView, RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
+import { Deadlines } from "../expiry/deadlines.ts";
 import type { Moment } from "../transaction/moment.ts";
 
 const LEASE = 1;

@@ -2,11 +2,11 @@
 import { unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
-import type { Deadlines } from "../../1-store/records/deadlines.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
 import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../../2-commands/command/lease-request.ts";
 import type { KvResult, Refused } from "../../2-commands/results/result.ts";
+import type { Deadlines } from "../expiry/deadlines.ts";
 import { budgetIn } from "../system/budget.ts";
 import type { SystemReader } from "../system/system-space.ts";
 import { LEVEL_5_LIMITS } from "../transaction/limits.ts";

@@ -1,4 +1,7 @@
 /** These limits affect the meaning of the log, so no setting changes them. */
+
+import type { Int64 } from "../../../../storage/index.ts";
+import type { Refused } from "../../2-commands/results/result.ts";
 export const COORDINATION_LIMITS = {
   leasesMax: 100_000,
   /** All of them are deleted in one revision. From feature level 4 on, there may be more. */
@@ -9,3 +12,9 @@ export const COORDINATION_LIMITS = {
   /** How long a client has to claim a lock. */
   claimMs: 5_000,
 } as const;
+
+/** The leases that keys can be attached to. */
+export interface Leases {
+  /** Returns why this many more keys cannot be attached. */
+  refusalOf(lease: Int64, more: number): Refused["reason"] | undefined;
+}

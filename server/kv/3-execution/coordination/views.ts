@@ -1,8 +1,20 @@
 /** The public view of locks. */
 
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { ListedLock, LockView } from "../../4-views/reader/reader.ts";
 import type { Book } from "./book.ts";
+
+/** The holder of a lock. */
+export interface LockView {
+  readonly owner: ByteString;
+  readonly token: number;
+  readonly expiresAt: number;
+  /** The number of waiting clients. */
+  readonly waiting: number;
+}
+
+export interface ListedLock extends LockView {
+  readonly name: ByteString;
+}
 
 export function lockView(book: Book, name: ByteString): LockView | undefined {
   const holder = book.find({ kind: "holder", name });

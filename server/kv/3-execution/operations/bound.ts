@@ -5,8 +5,9 @@
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { ElementPick } from "../../2-commands/command/collection-operation.ts";
-import { WORK } from "../../4-views/dry-run/meter.ts";
-import type { Bound, OperationOf } from "./row.ts";
+import type { OperationOf } from "../../2-commands/command/operation.ts";
+import type { Bound } from "./row.ts";
+import { WORK } from "./work.ts";
 
 const RECORD_WORK = WORK.find + WORK.change;
 

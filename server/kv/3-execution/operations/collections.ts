@@ -1,18 +1,7 @@
 /** The rows of the operations that several kinds of collections have. */
 
 import { type ByteRange, lengthOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
-import { FLAG } from "../../1-store/bytes/format.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
-import {
-  AMOUNT,
-  KIND,
-  PICK,
-  READ_KIND,
-  SET_ELEMENTS,
-  SHOWN,
-  THAN,
-  WHEN,
-} from "../../2-commands/command/collection-codec.ts";
 import type {
   CollectionOperation,
   ElementOf,
@@ -20,7 +9,7 @@ import type {
   OnCollection,
   Permission,
 } from "../../2-commands/command/collection-operation.ts";
-import { KEY, VALUE } from "../../2-commands/command/field-formats.ts";
+import type { OperationOf } from "../../2-commands/command/operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
@@ -36,28 +25,17 @@ import {
   weightOf,
 } from "../collections/picked.ts";
 import { sumOf } from "../collections/sum.ts";
+import type { Grown } from "../system/usage.ts";
 import { ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { boundOfElements, boundOfPick, oneRank, oneRecord } from "./bound.ts";
-import { type Grown, grownByRemoval } from "./grown.ts";
+import { grownByRemoval } from "./grown.ts";
 import { readsKey, writesAndReadsKey } from "./rights.ts";
-import {
-  type Execution,
-  NO_ELEMENTS,
-  NO_VALUES,
-  noGrowth,
-  none,
-  type OperationOf,
-  type Rows,
-  zero,
-} from "./row.ts";
+import { type Execution, NO_ELEMENTS, NO_VALUES, noGrowth, none, type Rows, zero } from "./row.ts";
 
 export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   elements: {
-    code: 14,
-    level: 5,
-    format: { key: KEY, of: READ_KIND, shows: SHOWN, pick: PICK },
     rights: readsKey,
     refusal(keys, { key, of, pick }, head, limits) {
       if (isOtherThan(of, keys, key, head)) return "wrong-type";
@@ -70,9 +48,6 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     execute: ({ elements, head }, operation) => elements.read(operation, head),
   },
   rank: {
-    code: 15,
-    level: 5,
-    format: { key: KEY, of: KIND, name: VALUE, reverse: FLAG },
     rights: readsKey,
     refusal: (keys, { key, of }, head) =>
       isOtherThan(of, keys, key, head) ? "wrong-type" : undefined,
@@ -83,9 +58,6 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     execute: ({ elements, head }, operation) => elements.rank(operation, head),
   },
   describe: {
-    code: 16,
-    level: 5,
-    format: { key: KEY },
     rights: readsKey,
     refusal: none,
     bound: oneRecord,
@@ -95,9 +67,6 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     execute: ({ elements }, { key }) => elements.describe(key),
   },
   "set-elements": {
-    code: 17,
-    level: 5,
-    format: SET_ELEMENTS,
     rights: writesAndReadsKey,
     refusal(keys, operation, head, limits) {
       const { key, of, replaces, elements } = operation;
@@ -123,9 +92,6 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     execute: changing((elements, ...args) => elements.set(...args)),
   },
   "add-to-element": {
-    code: 18,
-    level: 5,
-    format: { key: KEY, of: KIND, when: WHEN, than: THAN, name: VALUE, by: AMOUNT },
     rights: writesAndReadsKey,
     refusal(keys, operation, head, limits) {
       const { key, of, name } = operation;
@@ -149,9 +115,6 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     execute: changing((elements, ...args) => elements.add(...args)),
   },
   take: {
-    code: 19,
-    level: 5,
-    format: { key: KEY, of: KIND, isWhole: FLAG, shows: SHOWN, pick: PICK },
     rights: writesAndReadsKey,
     refusal(keys, { key, of, pick }, head, limits) {
       // Streams are only changed by operations of their own.

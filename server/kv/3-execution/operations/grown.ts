@@ -5,18 +5,7 @@ import { recordBytes } from "../../1-store/records/version.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection, type Head, headIn } from "../collections/head.ts";
 import { recordsPerElement } from "../collections/picked.ts";
-
-/** The effect of an operation on the size of a key. */
-export interface Grown {
-  readonly key: ByteRange;
-  readonly bytes: number;
-  /** 1 if the key is created, -1 if it is deleted. */
-  readonly keys: number;
-  /** The change in the number of records for elements. */
-  readonly elements?: number | undefined;
-  /** The bytes are for consumers and pending entries of a stream, which have a higher limit. */
-  readonly isWork?: boolean;
-}
+import type { Grown } from "../system/usage.ts";
 
 export function grownByPut(space: KeyStores, key: ByteRange, valueLength: number): Grown {
   const { bytes, keys, elements } = grownByRemoval(space, key);

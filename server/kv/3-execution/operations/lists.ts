@@ -1,9 +1,7 @@
 /** The rows of the operations that only lists have. */
 
 import { type ByteRange, isSameKey, lengthOf } from "../../1-store/bytes/byte-range.ts";
-import { choice, FLAG, list, U32 } from "../../1-store/bytes/format.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
-import { KEY, VALUE, WHOLE } from "../../2-commands/command/field-formats.ts";
 import type { ListOperation, MoveItemOperation } from "../../2-commands/command/list-operation.ts";
 import type { OperationResult } from "../../2-commands/results/result.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
@@ -13,20 +11,16 @@ import type { ListOperations } from "../collections/list-operations.ts";
 import { itemAt } from "../collections/picked.ts";
 import { countEqual } from "../collections/searching.ts";
 import { measuredBy, trimmingOf } from "../collections/trimming.ts";
+import type { Grown } from "../system/usage.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { boundOfElements, oneRank, oneValue, unbounded } from "./bound.ts";
-import { type Grown, grownByRemoval } from "./grown.ts";
+import { grownByRemoval } from "./grown.ts";
 import { movesKey, writesAndReadsKey } from "./rights.ts";
 import { type Execution, NO_VALUES, noGrowth, type Rows, zero } from "./row.ts";
 
-const END = choice("first", "last");
-
 export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   push: {
-    code: 20,
-    level: 5,
-    format: { key: KEY, end: END, onlyExisting: FLAG, values: list(U32, VALUE) },
     rights: writesAndReadsKey,
     refusal(keys, { key, values }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
@@ -48,9 +42,6 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.push(...args)),
   },
   "move-item": {
-    code: 21,
-    level: 5,
-    format: { key: KEY, from: END, to: KEY, end: END },
     rights: movesKey,
     refusal(keys, { key, to }, head) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
@@ -70,9 +61,6 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.move(...args)),
   },
   "set-item": {
-    code: 22,
-    level: 5,
-    format: { key: KEY, rank: WHOLE, value: VALUE },
     rights: writesAndReadsKey,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";
@@ -90,9 +78,6 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.set(...args)),
   },
   "insert-item": {
-    code: 23,
-    level: 5,
-    format: { key: KEY, isBefore: FLAG, pivot: VALUE, value: VALUE },
     rights: writesAndReadsKey,
     refusal(keys, { key, value }, head, limits) {
       if (isOtherThan("list", keys, key, head)) return "wrong-type";
@@ -108,9 +93,6 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.insert(...args)),
   },
   "remove-items": {
-    code: 24,
-    level: 5,
-    format: { key: KEY, count: WHOLE, value: VALUE },
     rights: writesAndReadsKey,
     refusal: (keys, { key }, head) =>
       isOtherThan("list", keys, key, head) ? "wrong-type" : undefined,
@@ -129,9 +111,6 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
     execute: changing((lists, ...args) => lists.removeEqual(...args)),
   },
   trim: {
-    code: 25,
-    level: 5,
-    format: { key: KEY, first: WHOLE, last: WHOLE },
     rights: writesAndReadsKey,
     refusal(keys, operation, head, limits) {
       if (isOtherThan("list", keys, operation.key, head)) return "wrong-type";

@@ -15,9 +15,10 @@ import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { BlockSize } from "../level-5/block-size.ts";
 import { runAtLevel5 } from "../level-5/runs.ts";
 import { emptyRecords, RecordExecutor } from "../transaction/executor.ts";
-import { allLeft, refusalOf } from "../transaction/feasible.ts";
+import { refusalOf } from "../transaction/feasible.ts";
 import { grownBy } from "../transaction/growth.ts";
 import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
+import { allLeft } from "../transaction/transaction-allowance.ts";
 
 const TINY_LIMITS = {
   keysMax: 2,

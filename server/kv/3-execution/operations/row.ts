@@ -1,42 +1,31 @@
 /**
- * A row has everything that is particular to one kind of operation. All parts are required, so
+ * A row says how one kind of operation is checked, counted and executed. All parts are required, so
  * nothing is free or allowed because somebody forgot it.
  *
  * Except for the rights, a row is the meaning of the log. No part of it changes after a release.
  */
 
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
-import type { CaseOf, Fields, Format } from "../../1-store/bytes/format.ts";
-import type { Operation } from "../../2-commands/command/operation.ts";
-import type { LEVEL_FLAGS } from "../../2-commands/command/operation-codec.ts";
-import type { FlaggedFormat } from "../../2-commands/command/value-codec.ts";
+import type { Operation, OperationOf } from "../../2-commands/command/operation.ts";
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { CollectionOperations } from "../collections/collection-operations.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import type { ChangingHead, Head } from "../collections/head.ts";
 import type { ListOperations } from "../collections/list-operations.ts";
+import type { Leases } from "../coordination/limits.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
 import type { StreamOperations } from "../streams/stream-operations.ts";
-import type { Usage } from "../system/usage.ts";
+import type { Grown, Usage } from "../system/usage.ts";
 import type { Budget } from "../transaction/budget.ts";
-import type { Left } from "../transaction/feasible.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
-import type { Leases } from "../transaction/operations.ts";
+import type { Left } from "../transaction/transaction-allowance.ts";
 import type { ValueOperations } from "../transaction/value-operations.ts";
-import type { Grown } from "./grown.ts";
 import type { Access } from "./rights.ts";
 
 type AnyKind = Operation["kind"];
-export type OperationOf<Kind, Text = ByteRange> = CaseOf<Operation<Text>, "kind", Kind>;
 export type Reason = Refused["reason"];
 
 export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
-  /** Its first byte in the log. */
-  readonly code: number;
-  /** The feature level from which on the log may contain it. */
-  readonly level: keyof typeof LEVEL_FLAGS;
-  readonly format: Fields<Omit<One, "kind">> | Format<One> | FlaggedFormat<One>;
   readonly rights: <Text>(operation: OperationOf<Kind, Text>) => readonly Access<Text>[];
   /** Why it cannot be executed. Asked before anything changes; `head` is what its key has. */
   readonly refusal: (

@@ -1,8 +1,5 @@
 /** The rows of the operations on streams. */
 
-import { optional } from "../../1-store/bytes/format.ts";
-import { KEY } from "../../2-commands/command/field-formats.ts";
-import { STREAM_CHANGE, STREAM_PART, STREAM_TIME } from "../../2-commands/command/stream-codec.ts";
 import type { StreamOperation } from "../../2-commands/command/stream-operation.ts";
 import { refusalOfRead, refusalOfWrite } from "../streams/stream-refusals.ts";
 import { changedInStream, examinedInStream, grownByStream } from "../streams/stream-sizes.ts";
@@ -12,9 +9,6 @@ import { NO_VALUES, noGrowth, type Rows, zero } from "./row.ts";
 
 export const STREAM_ROWS: Rows<StreamOperation<unknown>["kind"]> = {
   "change-stream": {
-    code: 26,
-    level: 5,
-    format: { key: KEY, at: optional(STREAM_TIME), change: STREAM_CHANGE },
     rights: writesAndReadsKey,
     refusal: refusalOfWrite,
     bound: boundInStream,
@@ -30,9 +24,6 @@ export const STREAM_ROWS: Rows<StreamOperation<unknown>["kind"]> = {
       streams.change(operation, head, revision, moment),
   },
   "read-stream": {
-    code: 27,
-    level: 5,
-    format: { key: KEY, part: STREAM_PART },
     rights: readsKey,
     refusal: refusalOfRead,
     bound: unbounded,

@@ -10,7 +10,7 @@ import { VALUE_ROWS } from "./values.ts";
 
 type Kind = Operation["kind"];
 
-export const ROWS: Rows<Kind> = {
+const ROWS: Rows<Kind> = {
   ...VALUE_ROWS,
   ...COLLECTION_ROWS,
   ...LIST_ROWS,

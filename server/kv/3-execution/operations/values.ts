@@ -4,19 +4,15 @@
  */
 
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
-import { choice, U32 } from "../../1-store/bytes/format.ts";
-import { BIGINT, KEY, LENIENT_FLAG, VALUE } from "../../2-commands/command/field-formats.ts";
-import type { CopyOperation, ValueOperation } from "../../2-commands/command/operation.ts";
-import {
-  DELETE,
-  DELETE_RANGE,
-  PUT,
-  READ_RANGE,
-  SET_EXPIRY,
-} from "../../2-commands/command/value-codec.ts";
+import type {
+  CopyOperation,
+  OperationOf,
+  ValueOperation,
+} from "../../2-commands/command/operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection, type Head, headIn } from "../collections/head.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
+import type { Grown } from "../system/usage.ts";
 import { addDecimals } from "../transaction/decimal.ts";
 import {
   appendRefusal,
@@ -30,7 +26,7 @@ import {
   sumOf,
 } from "../transaction/value-sizes.ts";
 import { boundOfWrite, growingValue, oneRecord, oneValue, unbounded } from "./bound.ts";
-import { type Grown, grownByPut, grownByRemoval, recordsOf } from "./grown.ts";
+import { grownByPut, grownByRemoval, recordsOf } from "./grown.ts";
 import {
   type Access,
   copiesKey,
@@ -43,7 +39,6 @@ import {
   NO_ELEMENTS,
   noGrowth,
   none,
-  type OperationOf,
   type Reason,
   type Rows,
   type TransactionCheck,
@@ -71,8 +66,6 @@ const RANGE_COST: ValueCost<OperationOf<"delete-range" | "range">> = {
   inBlock: none,
 };
 
-const COPY_FORMAT = { isReplacing: LENIENT_FLAG, key: KEY, to: KEY };
-
 const COPY_COST: ValueCost<CopyOperation<ByteRange>> = {
   inTransaction: rewritesValue,
   inBlock(size, { kind, key, to, isReplacing }) {
@@ -86,9 +79,6 @@ const COPY_COST: ValueCost<CopyOperation<ByteRange>> = {
 
 export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
   put: {
-    code: 1,
-    level: 3,
-    format: PUT,
     rights: overwritesKey,
     refusal: previousNeedsValue,
     bound: boundOfWrite,
@@ -102,9 +92,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.put(operation, revision),
   },
   delete: {
-    code: 2,
-    level: 3,
-    format: DELETE,
     rights: overwritesKey,
     refusal: previousNeedsValue,
     bound: boundOfWrite,
@@ -114,9 +101,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.delete(operation, revision),
   },
   "delete-range": {
-    code: 3,
-    level: 3,
-    format: DELETE_RANGE,
     rights: ({ start, end }) => [{ right: "write", keys: { start, end } }],
     refusal: none,
     bound: unbounded,
@@ -127,9 +111,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.deleteRange(operation, revision),
   },
   get: {
-    code: 4,
-    level: 3,
-    format: { key: KEY },
     rights: readsKey,
     refusal: needsValue,
     bound: oneValue,
@@ -144,9 +125,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values }, { key }) => values.get(key),
   },
   range: {
-    code: 5,
-    level: 3,
-    format: READ_RANGE,
     rights: ({ start, end }) => [{ right: "read", keys: { start, end } }],
     refusal: none,
     bound: unbounded,
@@ -156,9 +134,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values }, operation) => values.range(operation),
   },
   add: {
-    code: 6,
-    level: 3,
-    format: { key: KEY, by: BIGINT },
     rights: writesAndReadsKey,
     refusal: needsValue,
     bound: oneRecord,
@@ -177,9 +152,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.add(operation, revision),
   },
   append: {
-    code: 7,
-    level: 3,
-    format: { key: KEY, value: VALUE },
     rights: writesAndReadsKey,
     refusal: needsValue,
     bound: growingValue,
@@ -194,9 +166,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.append(operation, revision),
   },
   "add-decimal": {
-    code: 8,
-    level: 3,
-    format: { key: KEY, by: VALUE },
     rights: writesAndReadsKey,
     refusal: needsValue,
     bound: oneValue,
@@ -213,9 +182,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.addDecimal(operation, revision),
   },
   "set-range": {
-    code: 9,
-    level: 3,
-    format: { key: KEY, offset: U32, value: VALUE },
     rights: writesAndReadsKey,
     refusal: needsValue,
     bound: growingValue,
@@ -230,9 +196,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.setRange(operation, revision),
   },
   "set-expiry": {
-    code: 10,
-    level: 3,
-    format: SET_EXPIRY,
     rights: writesKey,
     refusal: (_, { expiry }, head) =>
       head !== undefined && expiry.kind === "lease" ? "wrong-type" : undefined,
@@ -249,9 +212,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.setExpiry(operation, revision),
   },
   copy: {
-    code: 11,
-    level: 3,
-    format: COPY_FORMAT,
     rights: copiesKey,
     refusal(_keys, _operation, head, limits) {
       if (head === undefined) return undefined;
@@ -271,9 +231,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.copy(operation, revision),
   },
   rename: {
-    code: 12,
-    level: 3,
-    format: COPY_FORMAT,
     rights: movesKey,
     refusal: none,
     bound: oneValue,
@@ -284,9 +241,6 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     execute: ({ values, revision }, operation) => values.copy(operation, revision),
   },
   "set-bit": {
-    code: 13,
-    level: 3,
-    format: { key: KEY, offset: U32, bit: choice(0, 1) },
     rights: writesAndReadsKey,
     refusal: needsValue,
     bound: growingValue,

@@ -11,8 +11,7 @@ import type {
   Receipt,
 } from "../../2-commands/command/queue-operation.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
-import type { OperationResult } from "../../2-commands/results/result.ts";
-import type { Element } from "../collections/element.ts";
+import type { Element, OperationResult } from "../../2-commands/results/result.ts";
 import type { Execution } from "../operations/row.ts";
 import { elementsOf } from "../streams/executed.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";

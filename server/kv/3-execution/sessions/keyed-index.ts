@@ -2,9 +2,10 @@
  * Data derived from the keyed answers, which is not in snapshots: which one expires next, and how
  * much each source uses.
  */
-import { Deadlines } from "../../1-store/records/deadlines.ts";
+
 import type { EndingRecords, StoredRecord } from "../../1-store/records/record-store.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
+import { Deadlines } from "../expiry/deadlines.ts";
 
 export class KeyedIndex implements EndingRecords {
   readonly deadlines = new Deadlines();

@@ -1,6 +1,5 @@
 /** What one operation on a stream did, and whether the stream is different now. */
-import type { ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
-import type { Element } from "../collections/element.ts";
+import type { Element, ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
 
 export interface Executed {
   readonly isChanged: boolean;

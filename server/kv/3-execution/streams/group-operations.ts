@@ -7,7 +7,7 @@ import { type ClusterTime, unreachable } from "../../../../raft/index.ts";
 import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { EntryId, StreamChange } from "../../2-commands/command/stream-operation.ts";
-import type { Element } from "../collections/element.ts";
+import type { Element } from "../../2-commands/results/result.ts";
 import { keyBehind, rangeOfCollection } from "../collections/element-key.ts";
 import type { Budget } from "../transaction/budget.ts";
 import { keptValue } from "../transaction/result-room.ts";

@@ -3,9 +3,8 @@
 import { type ByteRange, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { ReadStreamOperation, StreamPart } from "../../2-commands/command/stream-operation.ts";
-import type { ElementsResult } from "../../2-commands/results/result.ts";
+import type { Element, ElementsResult } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import type { Element } from "../collections/element.ts";
 import {
   type CollectionId,
   keyBehind,

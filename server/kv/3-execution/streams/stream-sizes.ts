@@ -12,7 +12,7 @@ import type {
 import type { Collections } from "../collections/collections.ts";
 import { keyBehind, rangeOfCollection } from "../collections/element-key.ts";
 import { HEAD_BYTES } from "../collections/head.ts";
-import type { Grown } from "../operations/grown.ts";
+import type { Grown } from "../system/usage.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import { ZERO_ID } from "./stream-id.ts";
 import { consumerKey, entryKey, groupKey } from "./stream-key.ts";

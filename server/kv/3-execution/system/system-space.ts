@@ -15,11 +15,11 @@
 import { type ByteRange, passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
-import { Deadlines } from "../../1-store/records/deadlines.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { HeldView, RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { SystemWrite } from "../../2-commands/command/system-write.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
+import { Deadlines } from "../expiry/deadlines.ts";
 import type { Moment } from "../transaction/moment.ts";
 
 export interface SystemRecord {

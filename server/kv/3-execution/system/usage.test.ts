@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/skip-list.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
-import type { Bytes, Operation } from "../../2-commands/command/operation.ts";
+import type { Operation } from "../../2-commands/command/operation.ts";
 import {
   encodeOperation,
   encodeRun,

@@ -14,11 +14,7 @@ import type { ByteString } from "../../1-store/records/record.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
 import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
 import { prefixEnd } from "../../1-store/text/key.ts";
-import type { Operation } from "../../2-commands/command/operation.ts";
-import type { KeyStores } from "../collections/collections.ts";
 import { bytesOfCollection } from "../collections/head.ts";
-import type { Grown } from "../operations/grown.ts";
-import { grownBy, grownTogether } from "../transaction/growth.ts";
 import type { SystemReader } from "./system-space.ts";
 
 /** The records of quotas are `quota/PREFIX`, and `quota3/PREFIX` for database 3. */
@@ -36,9 +32,21 @@ export interface Quota {
 }
 
 export interface Used extends Quota {
-  /** KeyStores, values, and 256 bytes for each of them. */
+  /** Keys, values, and 256 bytes for each of them. */
   readonly bytes: number;
   readonly keys: number;
+}
+
+/** The effect of an operation on the size of a key. */
+export interface Grown {
+  readonly key: ByteRange;
+  readonly bytes: number;
+  /** 1 if the key is created, -1 if it is deleted. */
+  readonly keys: number;
+  /** The change in the number of records for elements. */
+  readonly elements?: number | undefined;
+  /** The bytes are for consumers and pending entries of a stream, which have a higher limit. */
+  readonly isWork?: boolean;
 }
 
 interface Counted extends Quota {
@@ -63,10 +71,10 @@ export class Usage {
   }
 
   /** The quotas or the records were replaced. */
-  restart(system: SystemReader, { records, collections }: KeyStores): void {
+  restart(system: SystemReader, records: Records, heads: Records): void {
     this.#counted = quotasIn(system).map((quota) => {
       const counted = countedIn(quota, records);
-      addScanned(counted, collections.heads, bytesOfCollection);
+      addScanned(counted, heads, bytesOfCollection);
       return counted;
     });
   }
@@ -84,14 +92,6 @@ export class Usage {
       quota.bytes += sign * bytes;
       quota.keys += sign;
     }
-  }
-
-  /** Whether all operations together would exceed a quota. */
-  /** Before level 6, a new stream counts once for each operation that adds to it. */
-  refuses(operations: readonly Operation[], keys: KeyStores, isLevel6 = false): boolean {
-    if (this.#counted.length === 0) return false;
-    if (isLevel6) return this.refusesGrowth(grownTogether(keys, operations));
-    return this.refusesGrowth(operations.flatMap((operation) => grownBy(keys, operation)));
   }
 
   refusesGrowth(grown: readonly Grown[]): boolean {

@@ -7,7 +7,6 @@ import type { Int64 } from "../../../../storage/index.ts";
 import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
-import type { Deadlines, Expiring } from "../../1-store/records/deadlines.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
 import { keptFrom } from "../../1-store/records/version.ts";
@@ -34,19 +33,22 @@ import { Book } from "../coordination/book.ts";
 import { Coordinator, type HandOver } from "../coordination/coordinator.ts";
 import { LeaseTable } from "../coordination/lease-table.ts";
 import { Lessor } from "../coordination/lessor.ts";
+import type { Deadlines, Expiring } from "../expiry/deadlines.ts";
 import type { Executor } from "../sessions/exactly-once.ts";
 import { fromNumbers, toNumbers, type WriteResult } from "../sessions/remembered-result.ts";
 import type { Remembered } from "../sessions/session.ts";
 import { decodeWhole, encodeWhole } from "../sessions/whole-answer.ts";
 import { SystemSpace } from "../system/system-space.ts";
-import { ALL_QUOTAS, type Usage } from "../system/usage.ts";
+import { ALL_QUOTAS, type Grown, type Usage } from "../system/usage.ts";
 import type { Budget } from "./budget.ts";
 import { holds } from "./compare.ts";
-import { allLeft, refusalOf } from "./feasible.ts";
+import { refusalOf } from "./feasible.ts";
+import { grownBy, grownTogether } from "./growth.ts";
 import { type CommandLimits, LEVEL_5_LIMITS, PAGED_LIMITS } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
+import { allLeft } from "./transaction-allowance.ts";
 import { versionsIn, versionsInNested } from "./written-versions.ts";
 
 export type ExecutableCommand =
@@ -129,7 +131,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#deadlines = deadlines;
     this.#isDraft = draftUsage !== undefined;
     this.usage = draftUsage ?? deadlines.usage;
-    if (system.size > 0 && draftUsage === undefined) this.usage.restart(system, this);
+    if (system.size > 0 && draftUsage === undefined) this.#countUsage();
     this.#lessor = new Lessor(leases, records, deadlines, system);
     this.#coordinator = new Coordinator(book, this.#lessor, records, onHandOver);
     this.#operations = new Operations(this, this.#lessor);
@@ -265,9 +267,11 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** A changed quota applies at once, as it does after a start. */
   #changedSystem(names: readonly ByteString[], revision: number): void {
     this.records.advance(revision);
-    if (names.some((name) => name.startsWith(ALL_QUOTAS))) {
-      this.usage.restart(this.system, this);
-    }
+    if (names.some((name) => name.startsWith(ALL_QUOTAS))) this.#countUsage();
+  }
+
+  #countUsage(): void {
+    this.usage.restart(this.system, this.records, this.collections.heads);
   }
 
   execute(command: ExecutableCommand): WriteResult {
@@ -401,7 +405,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   #do(operation: Operation, revision: number): OperationResult {
-    return this.usage.isLimited && this.usage.refuses([operation], this)
+    return this.usage.isLimited && this.usage.refusesGrowth(grownBy(this, operation))
       ? OVER_QUOTA
       : this.#operations.do(operation, revision);
   }
@@ -442,11 +446,18 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const operations = succeeded ? whenMet : otherwise;
     const refusal = refusalOf(this, this.#lessor, operations, left, this.#canRebuild);
     if (refusal !== undefined) return refusal;
-    if (this.usage.refuses(operations, this, this.#canRebuild)) return OVER_QUOTA;
+    if (this.usage.isLimited && this.usage.refusesGrowth(this.#growthOf(operations)))
+      return OVER_QUOTA;
     const results = this.#operations.asWhole(() =>
       operations.map((operation) => this.#operations.do(operation, revision)),
     );
     return { kind: "transaction", succeeded, revision: this.revision, results };
+  }
+
+  /** Below level 6, a new stream counts once for each operation that adds to it. */
+  #growthOf(operations: readonly Operation[]): readonly Grown[] {
+    if (this.#canRebuild) return grownTogether(this, operations);
+    return operations.flatMap((operation) => grownBy(this, operation));
   }
 
   /** Makes older revisions unreadable on all replicas. */

@@ -7,42 +7,14 @@
  * that begins by deleting a key may build a list or a stream there. Its author must know that these
  * operations are possible, as RESTORE does.
  */
-import type { Int64 } from "../../../../storage/index.ts";
 import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
-import type { KeysLeft } from "../../1-store/records/record-store.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
+import type { Leases } from "../coordination/limits.ts";
 import { type Reason, wouldWrite } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
-import type { CommandLimits } from "./limits.ts";
-import type { Leases } from "./operations.ts";
-
-/** The remaining limits of a transaction. */
-export interface Left extends KeysLeft {
-  readonly limits: CommandLimits;
-  writtenBytes: number;
-  /** How many elements of collections can still be written or removed. */
-  elements: number;
-  /** How many items of lists can still be compared with a value. */
-  compared: number;
-  /** The remaining size of the elements that it removes and shows. */
-  takenBytes: number;
-  /** The number of keys that it attaches to each lease. */
-  readonly attached: Map<Int64, number>;
-}
-
-export function allLeft(limits: CommandLimits): Left {
-  return {
-    limits,
-    keys: limits.keysMax,
-    writtenBytes: limits.writtenBytesMax,
-    elements: limits.elementsMax,
-    compared: limits.comparedMax,
-    takenBytes: limits.takenBytesMax,
-    attached: new Map(),
-  };
-}
+import type { Left } from "./transaction-allowance.ts";
 
 /** Returns undefined if it can be executed. */
 export function refusalOf(

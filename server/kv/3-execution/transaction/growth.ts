@@ -12,9 +12,10 @@ import type {
 } from "../../2-commands/command/nested-transaction.ts";
 import type { Operation, Run, Transaction } from "../../2-commands/command/operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
-import { type Grown, grownByPut, grownByRemoval } from "../operations/grown.ts";
+import { grownByPut, grownByRemoval } from "../operations/grown.ts";
 import { rowOf } from "../operations/table.ts";
 import { emptyStreamBytes } from "../streams/stream-sizes.ts";
+import type { Grown } from "../system/usage.ts";
 
 interface CountedKeys extends KeyStores {
   /** How much less the record of an element counts against the limit than against quotas. */

@@ -1,6 +1,7 @@
 /** Tells a step that a limit or a quota has stopped from one that fails in Redis, too. */
 
-import type { Block, Bytes, Operation, Step } from "../../2-commands/command/operation.ts";
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
+import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
 import type {
   BlockDone,
   OperationResult,

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/skip-list.ts";
@@ -9,7 +10,6 @@ import type {
   NestedOperation,
   NestedTransaction,
 } from "../../2-commands/command/nested-transaction.ts";
-import type { Bytes } from "../../2-commands/command/operation.ts";
 import { encodeCoordination, encodeNested } from "../../2-commands/command/wide-command.ts";
 import type { NestedDone, NestedResult } from "../../2-commands/results/nested-result.ts";
 import type { KvResult, Refused } from "../../2-commands/results/result.ts";

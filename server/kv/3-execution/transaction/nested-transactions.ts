@@ -16,12 +16,13 @@ import {
   lengthOf,
   rangeOf,
 } from "../../1-store/bytes/byte-range.ts";
-import type {
-  KeyedRecord,
-  KeysLeft,
-  RecordStore,
-  RecordView,
-  StoredRecord,
+import {
+  type KeyedRecord,
+  type KeysLeft,
+  type RecordStore,
+  type RecordView,
+  type StoredRecord,
+  withoutValue,
 } from "../../1-store/records/record-store.ts";
 import { keptFrom } from "../../1-store/records/version.ts";
 import type {
@@ -36,15 +37,14 @@ import type {
 import { SortedPuts } from "../../2-commands/command/sorted-puts.ts";
 import type { NestedDone, NestedResult } from "../../2-commands/results/nested-result.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
-import { withoutValue } from "../../4-views/reader/list-page.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { WholeKeys } from "../collections/whole-keys.ts";
+import type { Leases } from "../coordination/limits.ts";
 import { grownByPut, grownByRemoval } from "../operations/grown.ts";
 import type { Usage } from "../system/usage.ts";
 import { isOrdered } from "./compare.ts";
 import type { CommandLimits } from "./limits.ts";
 import type { Moment } from "./moment.ts";
-import type { Leases } from "./operations.ts";
 import { BLANK_ITEM, BLANK_RECORD, keeps, keptItem, withRoom } from "./result-room.ts";
 
 type Plain = Exclude<NestedOperation, { readonly kind: "transaction" }>;

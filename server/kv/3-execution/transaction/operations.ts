@@ -3,12 +3,12 @@
  * All protocols and transactions use them. An operation that cannot be executed changes nothing and
  * returns the reason.
  */
-import type { Int64 } from "../../../../storage/index.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
-import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
+import type { OperationResult } from "../../2-commands/results/result.ts";
 import { CollectionOperations } from "../collections/collection-operations.ts";
 import { ListOperations } from "../collections/list-operations.ts";
 import { measuredBy } from "../collections/trimming.ts";
+import type { Leases } from "../coordination/limits.ts";
 import type { Execution } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
 import { StreamOperations } from "../streams/stream-operations.ts";
@@ -16,12 +16,6 @@ import { Budget } from "./budget.ts";
 import type { CommandLimits } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { ValueOperations } from "./value-operations.ts";
-
-/** The leases that keys can be attached to. */
-export interface Leases {
-  /** Returns why this many more keys cannot be attached. */
-  refusalOf(lease: Int64, more: number): Refused["reason"] | undefined;
-}
 
 export class Operations {
   readonly #keys: Execution["keys"];

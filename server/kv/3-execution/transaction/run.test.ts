@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FRAME_BYTES_MAX } from "../../../platform/limits.ts";
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
-import type { Bytes, Operation, Run, Step } from "../../2-commands/command/operation.ts";
+import type { Operation, Run, Step } from "../../2-commands/command/operation.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import type { KvResult, RunDone } from "../../2-commands/results/result.ts";
 import { readResult, writeResult } from "../../2-commands/results/result-codec.ts";

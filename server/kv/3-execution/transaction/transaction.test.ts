@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Bytes, Compare, Operation, Transaction } from "../../2-commands/command/operation.ts";
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
+import type { Compare, Operation, Transaction } from "../../2-commands/command/operation.ts";
 import { encodeOperation, encodeTransaction } from "../../2-commands/command/wide-command.ts";
 import type { KvResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";

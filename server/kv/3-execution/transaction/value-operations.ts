@@ -41,13 +41,13 @@ import type {
 import type { AnsweredRecord, OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
 import { WholeKeys } from "../collections/whole-keys.ts";
+import type { Leases } from "../coordination/limits.ts";
+import { deadlineOf, isChanging } from "../expiry/expiry-change.ts";
 import { rowOf } from "../operations/table.ts";
 import type { Budget } from "./budget.ts";
 import { isMet } from "./compare.ts";
 import { addDecimals } from "./decimal.ts";
-import { deadlineOf, isChanging } from "./expiry-change.ts";
 import type { Moment } from "./moment.ts";
-import type { Leases } from "./operations.ts";
 import { keptItem, keptRecord } from "./result-room.ts";
 import { appendRefusal, bytesUpTo, setBitRefusal, setRangeRefusal, sumOf } from "./value-sizes.ts";
 

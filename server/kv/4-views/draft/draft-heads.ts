@@ -4,7 +4,6 @@
  */
 
 import { type ByteRange, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
-import type { Deadlines } from "../../1-store/records/deadlines.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type {
   LoadedStore,
@@ -14,6 +13,7 @@ import type {
 } from "../../1-store/records/record-store.ts";
 import { Collections } from "../../3-execution/collections/collections.ts";
 import { type Head, headBytes, writeHead } from "../../3-execution/collections/head.ts";
+import type { Deadlines } from "../../3-execution/expiry/deadlines.ts";
 import { DraftRecord } from "./draft-record.ts";
 import { DraftStore } from "./draft-store.ts";
 

@@ -3,11 +3,11 @@
  * it reads back from these bytes, so that it cannot do anything else than the replicas.
  */
 
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
 import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
-import type { Bytes, Step } from "../../2-commands/command/operation.ts";
-import { LEVEL_FLAGS } from "../../2-commands/command/operation-codec.ts";
+import type { Step } from "../../2-commands/command/operation.ts";
+import { LEVEL_FLAGS } from "../../2-commands/command/operation-encodings.ts";
 import { type EncodedSteps, STEP } from "../../2-commands/command/transaction-codec.ts";
 import { levelFlagsOf } from "../../2-commands/command/wide-command.ts";
 

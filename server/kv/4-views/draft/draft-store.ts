@@ -27,7 +27,8 @@ import {
   type Written,
 } from "../../1-store/records/record-store.ts";
 import { numbersOfWrite, recordBytes } from "../../1-store/records/version.ts";
-import { type Meter, WORK } from "../dry-run/meter.ts";
+import { WORK } from "../../3-execution/operations/work.ts";
+import type { Meter } from "../dry-run/meter.ts";
 import { type ChangeNode, growthOf, type Sums, sumsIn, type TextRange } from "./change-tree.ts";
 import { type DraftChange, DraftChanges } from "./draft-changes.ts";
 import { CopiedRecord, DraftRecord } from "./draft-record.ts";

@@ -7,16 +7,9 @@
 
 import type { ClusterTime } from "../../../../raft/index.ts";
 import { commandRoomOf } from "../../../platform/memory.ts";
-import { type ByteRange, passingRangeOf } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, type Bytes, passingRangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
-import type {
-  Block,
-  Bytes,
-  Compare,
-  Operation,
-  Run,
-  Step,
-} from "../../2-commands/command/operation.ts";
+import type { Block, Compare, Operation, Run, Step } from "../../2-commands/command/operation.ts";
 import type { StreamTime } from "../../2-commands/command/stream-operation.ts";
 import { encodeEffects } from "../../2-commands/command/wide-command.ts";
 import type { OperationResult, RunDone, StepResult } from "../../2-commands/results/result.ts";
@@ -24,6 +17,7 @@ import { describe } from "../../3-execution/collections/described.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
 import { BlockSize } from "../../3-execution/level-5/block-size.ts";
 import { runAtLevel5 } from "../../3-execution/level-5/runs.ts";
+import { WORK } from "../../3-execution/operations/work.ts";
 import { namedMaxOf, REPLY_EXCESS } from "../../3-execution/system/budget.ts";
 import { Usage } from "../../3-execution/system/usage.ts";
 import type { Spent } from "../../3-execution/transaction/budget.ts";
@@ -35,7 +29,7 @@ import {
 } from "../../3-execution/transaction/limits.ts";
 import { withRoom } from "../../3-execution/transaction/result-room.ts";
 import { namedIn } from "../dry-run/bounds.ts";
-import { type Meter, WORK } from "../dry-run/meter.ts";
+import type { Meter } from "../dry-run/meter.ts";
 import { Overlay } from "../dry-run/overlay.ts";
 import { keyReader } from "../reader/key-reader.ts";
 import type { KeyReader } from "../reader/reader.ts";

@@ -4,8 +4,9 @@
  * log executes it.
  */
 
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { Bytes, Step } from "../../2-commands/command/operation.ts";
+import type { Step } from "../../2-commands/command/operation.ts";
 import type { Contents } from "./unrefusable.ts";
 
 export interface Postponed {

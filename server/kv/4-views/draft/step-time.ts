@@ -2,7 +2,9 @@
  * Streams depend on the time: ids come from it, and claims compare it. So the log gets the time
  * that a draft used, and does the same.
  */
-import type { Bytes, Operation, Step } from "../../2-commands/command/operation.ts";
+
+import type { Bytes } from "../../1-store/bytes/byte-range.ts";
+import type { Operation, Step } from "../../2-commands/command/operation.ts";
 import type { StreamTime } from "../../2-commands/command/stream-operation.ts";
 
 export function atTime(step: Step<Bytes>, at: StreamTime): Step<Bytes> {

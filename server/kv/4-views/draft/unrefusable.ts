@@ -3,9 +3,9 @@
  * a look at their key shows that their rows will not refuse them, and their work is known.
  */
 
-import { pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
+import { type Bytes, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { RecordView } from "../../1-store/records/record-store.ts";
-import type { Bytes, Operation } from "../../2-commands/command/operation.ts";
+import type { Operation } from "../../2-commands/command/operation.ts";
 import { keyByName } from "../../3-execution/collections/element-key.ts";
 import type { Head } from "../../3-execution/collections/head.ts";
 import { sumOf } from "../../3-execution/collections/sum.ts";

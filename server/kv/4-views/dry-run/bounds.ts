@@ -5,7 +5,7 @@
 import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
 import type { Bound } from "../../3-execution/operations/row.ts";
 import { rowOf } from "../../3-execution/operations/table.ts";
-import { WORK } from "./meter.ts";
+import { WORK } from "../../3-execution/operations/work.ts";
 
 /** A stored value may have 4 MiB, so a small step shows or copies only a few. */
 const VALUES_MAX = 8;

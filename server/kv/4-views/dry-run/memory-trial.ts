@@ -5,11 +5,13 @@
 import { commandRoomOf } from "../../../platform/memory.ts";
 import { LEVEL_7 } from "../../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
+import type { NestedTransaction } from "../../2-commands/command/nested-transaction.ts";
 import type { Excess, Refused, RunDone } from "../../2-commands/results/result.ts";
 import { budgetIn, overBudget } from "../../3-execution/system/budget.ts";
 import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
-import { nestedBytes, tried } from "../../5-machine/budgeted-commands.ts";
+import { limitsOf } from "../../3-execution/transaction/limits.ts";
 import { Meter } from "./meter.ts";
+import { tried } from "./overlay.ts";
 
 interface State {
   readonly executor: RecordExecutor;
@@ -44,4 +46,9 @@ function excessOf(executor: RecordExecutor, command: Command, most: number): Exc
   const { bytes } = tried(executor, command.run[0], command.author, meter);
   const { stop } = meter;
   return typeof stop === "object" && stop.limit === "memory" ? stop : ofReply(bytes);
+}
+
+export function nestedBytes(executor: RecordExecutor, transaction: NestedTransaction): number {
+  const limits = limitsOf(budgetIn(executor.system), true);
+  return executor.nesting.resultBytesOf(transaction, limits);
 }

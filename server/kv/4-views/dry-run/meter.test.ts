@@ -12,13 +12,13 @@ import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../../1-store/records/record-store.ts";
 import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
+import { ENCODINGS } from "../../2-commands/command/operation-encodings.ts";
 import { SAMPLE_COMMANDS, sampleWith } from "../../2-commands/command/testing/sample-commands.ts";
 import { sampleOperation } from "../../2-commands/command/testing/sample-operations.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import { drawOnList } from "../../3-execution/collections/testing/list-draws.ts";
 import { ModelledCollections } from "../../3-execution/collections/testing/model.ts";
 import { drawOnStream } from "../../3-execution/collections/testing/stream-draws.ts";
-import { ROWS } from "../../3-execution/operations/table.ts";
 import { DEFAULT_BUDGET } from "../../3-execution/system/budget.ts";
 import { emptyRecords, RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { BudgetedCommands } from "../../5-machine/budgeted-commands.ts";
@@ -132,7 +132,7 @@ for (const [store, open] of Object.entries(STORES)) {
   test(`every operation keeps its metered calls, its work and its result (${store}, seed 1)`, (t) => {
     const digests = digestsOf(new Recorder(t, open), 1);
     assert.deepEqual(digests, DIGESTS);
-    const released = Object.entries(ROWS).filter(([, { level }]) => level <= LEVEL_6);
+    const released = Object.entries(ENCODINGS).filter(([, { level }]) => level <= LEVEL_6);
     for (const [kind] of released) assert.ok(kind in digests, kind);
   });
 }

@@ -9,11 +9,9 @@ import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { Visit } from "../../1-store/records/record-store.ts";
 import type { Excess } from "../../2-commands/results/result.ts";
 import { isKeyByScore, nameInKey } from "../../3-execution/collections/element-key.ts";
+import { BYTES_PER_WORK, WORK } from "../../3-execution/operations/work.ts";
 import type { CommandBudget } from "../../3-execution/system/budget.ts";
 
-/** The unit of work is the visit of one record by a scan. An engine finds ranks slowly. */
-export const WORK = { find: 4, change: 8, watched: 16, rank: 128 } as const;
-export const BYTES_PER_WORK = 64;
 /** A step beyond this needs a long entry: 3,000 changes, or 10 ms in memory and 100 on disk. */
 const SHORT_WORK_MAX = 24_000;
 /** Tests with a tiny budget have long entries, too. */

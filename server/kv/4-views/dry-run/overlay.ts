@@ -11,6 +11,7 @@ import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { limitMetBy, limitMetInBlock } from "../../3-execution/transaction/limit-met.ts";
 import { limitsOf } from "../../3-execution/transaction/limits.ts";
 import type { Moment } from "../../3-execution/transaction/moment.ts";
+import { type Measured, withRoom } from "../../3-execution/transaction/result-room.ts";
 import { DraftElements } from "../draft/draft-elements.ts";
 import { DraftCollections, DraftHeads } from "../draft/draft-heads.ts";
 import { DraftStore } from "../draft/draft-store.ts";
@@ -63,6 +64,18 @@ export class Overlay {
     }
     return meter.stop === undefined ? done : undefined;
   }
+}
+
+/** Executes a step on an overlay of its own, for its outcome and the size of its result. */
+export function tried(
+  executor: RecordExecutor,
+  part: Step | Block,
+  author: number,
+  meter: Meter,
+): Measured<StepResult | BlockDone | undefined> {
+  return withRoom(0, () =>
+    new Overlay(executor, executor.moment, 0, meter).try(part, author, meter),
+  );
 }
 
 function limitMet(part: Step | Block, done: StepResult | BlockDone): ReturnType<typeof limitMetBy> {

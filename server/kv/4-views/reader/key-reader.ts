@@ -1,11 +1,11 @@
 /** Shows protocols that know collections all keys. */
 
 import { keyRangeOf, passingRangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
-import type { Expiring } from "../../1-store/records/deadlines.ts";
 import { isKnownUnchanged } from "../../1-store/records/unchanged.ts";
 import { viewsOf } from "../../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import { MergedKeys, visitAllChanges } from "../../3-execution/collections/merged-keys.ts";
+import type { Expiring } from "../../3-execution/expiry/deadlines.ts";
 import { QueueView } from "../../3-execution/queues/queue-view.ts";
 import { KeyView } from "./key-view.ts";
 import { PausableReader } from "./pausable-reader.ts";

@@ -12,9 +12,10 @@ import type {
   StoredRecord,
 } from "../../1-store/records/record-store.ts";
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
+import type { Element } from "../../2-commands/results/result.ts";
 import { holdAll, releaseAll, type Views } from "../../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../../3-execution/collections/collections.ts";
-import { type Element, elementByScore, elementOf } from "../../3-execution/collections/element.ts";
+import { elementByScore, elementOf } from "../../3-execution/collections/element.ts";
 import {
   keyBehind,
   nameInKey,

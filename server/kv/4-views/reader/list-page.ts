@@ -12,11 +12,12 @@ import {
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type {
-  KeyedRecord,
-  KeyRange,
-  RecordView,
-  StoredRecord,
+import {
+  type KeyedRecord,
+  type KeyRange,
+  type RecordView,
+  type StoredRecord,
+  withoutValue,
 } from "../../1-store/records/record-store.ts";
 import { prefixEnd } from "../../1-store/text/key.ts";
 import type { Counted, Grouping, ListPage, ListQuery, WalkQuery } from "./reader.ts";
@@ -105,13 +106,4 @@ function rangeBehind(group: ByteString, { start, end, reverse }: KeyRange): KeyR
   if (reverse === true) return { start, end: rangeOf(group), reverse };
   const next = prefixEnd(group);
   return next === undefined ? undefined : { start: rangeOf(next), end };
-}
-
-/** Returns a copy of the record with an empty value. */
-export function withoutValue(record: StoredRecord): KeyedRecord {
-  const { type, revision, createRevision, version, lease, expiresAt, time, principal } = record;
-  const numbers = { type, revision, createRevision, version, lease, expiresAt, time, principal };
-  const { collection } = record;
-  const shown = collection === undefined ? numbers : { ...numbers, collection };
-  return { key: textOf(record.key), record: { value: "", ...shown } };
 }

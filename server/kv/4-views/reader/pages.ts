@@ -2,8 +2,7 @@
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { KeyRange, RecordView, StoredRecord } from "../../1-store/records/record-store.ts";
-import type { ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
-import type { Element } from "../../3-execution/collections/element.ts";
+import type { Element, ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
 import { rangeFrom } from "../../3-execution/collections/element-key.ts";
 
 /** Each step takes a fraction of a millisecond, and yields how many more bytes the work keeps. */

@@ -2,7 +2,7 @@
 
 import type { StateCapture } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
-import type { Expiring } from "../../1-store/records/deadlines.ts";
+import type { HeldChanges } from "../../1-store/records/held-changes.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type { ChangeScope, VisitChange } from "../../1-store/records/record-store.ts";
 import type { NestedTransaction } from "../../2-commands/command/nested-transaction.ts";
@@ -15,6 +15,8 @@ import type {
   RequestFate,
   TransactionDone,
 } from "../../2-commands/results/result.ts";
+import type { ListedLock, LockView } from "../../3-execution/coordination/views.ts";
+import type { Expiring } from "../../3-execution/expiry/deadlines.ts";
 import type { QueueView } from "../../3-execution/queues/queue-view.ts";
 import type { CommandBudget } from "../../3-execution/system/budget.ts";
 import type { SystemReader } from "../../3-execution/system/system-space.ts";
@@ -88,30 +90,12 @@ export interface PinnedReader extends Omit<RevisionReader, "pin"> {
   release(): void;
 }
 
-/** Changes that stay readable although they are compacted. */
-export interface HeldChanges {
-  /** False once a snapshot has replaced the state, or if there was too much history to hold. */
-  readonly isReadable: boolean;
-  /** See `KvReader`; `revision` must not be below the one at which the changes were held. */
-  changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
-  release(): void;
-}
-
 /** A current lease; deadlines are in cluster time. */
 export interface LeaseView {
   readonly ttlMs: number;
   readonly expiresAt: number;
   /** The keys of the lease, sorted. */
   readonly keys: readonly ByteString[];
-}
-
-/** The holder of a lock. */
-export interface LockView {
-  readonly owner: ByteString;
-  readonly token: number;
-  readonly expiresAt: number;
-  /** The number of waiting clients. */
-  readonly waiting: number;
 }
 
 /** The whole state, pinned. It is abandoned if it exceeds the limit of history. */
@@ -122,10 +106,6 @@ export interface HeldState extends StateCapture {
 
 export interface ListedLease extends Pick<LeaseView, "ttlMs" | "expiresAt"> {
   readonly id: Int64;
-}
-
-export interface ListedLock extends LockView {
-  readonly name: ByteString;
 }
 
 export interface CollectionRange {

@@ -6,13 +6,7 @@ import type { KeyedAnswers } from "../../3-execution/sessions/keyed-answers.ts";
 import type { Sessions } from "../../3-execution/sessions/sessions.ts";
 import type { SystemSpace } from "../../3-execution/system/system-space.ts";
 import type { StateSummary } from "./snapshot-format.ts";
-import { type KvState, KvStateCapture } from "./state-capture.ts";
-
-/** The part that the caller chooses. */
-export type HeldRecords = Pick<
-  KvState,
-  "records" | "recordCount" | "heads" | "elements" | "elementCount" | "elsewhere"
->;
+import { type CapturedRecords, KvStateCapture } from "./state-capture.ts";
 
 interface Parts {
   readonly summary: StateSummary;
@@ -26,7 +20,7 @@ interface Parts {
 /** `onRelease` is called once, when nothing is pinned any more. */
 export function captureState(
   { summary, sessions, keyedAnswers, leases, book, system }: Parts,
-  held: HeldRecords,
+  held: CapturedRecords,
   onRelease: () => void,
 ): KvStateCapture {
   const pinned = {

@@ -18,7 +18,7 @@ import { asBuffer, ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import { hexadecimal } from "../../1-store/hashes/hash-sum.ts";
-import type { StateHash } from "../../1-store/hashes/state-hash.ts";
+import type { StateHash, StateNumbers } from "../../1-store/hashes/state-hash.ts";
 import { DATABASE_COUNT } from "../../1-store/records/database.ts";
 import { readNumbers, writeNumbers } from "../../1-store/records/record-codec.ts";
 import type { RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
@@ -99,16 +99,6 @@ export const SESSIONS_VERSION = 3;
 
 export function sessionsVersionAt(featureLevel: number): number {
   return featureLevel < 3 ? 2 : SESSIONS_VERSION;
-}
-
-/** Numbers about the whole state. */
-export interface StateNumbers {
-  readonly revision: number;
-  /** Older revisions cannot be read any more; 0 while no history is kept. */
-  readonly compactedRevision: number;
-  readonly featureLevel: number;
-  /** The stamp of the last applied entry. */
-  readonly clusterTime: number;
 }
 
 export interface StateSummary extends StateNumbers {

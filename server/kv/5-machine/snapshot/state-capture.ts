@@ -15,7 +15,7 @@ import {
 } from "../../1-store/bytes/byte-range.ts";
 import { ByteWriter } from "../../1-store/bytes/bytes.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
-import { HashSum, type Lanes } from "../../1-store/hashes/hash-sum.ts";
+import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { addRecord, stateHash } from "../../1-store/hashes/state-hash.ts";
 import { DATABASES } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -24,6 +24,7 @@ import type {
   StoredRecord,
   VisitHeldChange,
 } from "../../1-store/records/record-store.ts";
+import type { HeldRecords } from "../../3-execution/collections/all-stores.ts";
 import { Session, type SessionState } from "../../3-execution/sessions/session.ts";
 import { writeSessionItem } from "../../3-execution/sessions/session-item.ts";
 import type { PinnedSessions } from "../../3-execution/sessions/sessions.ts";
@@ -55,18 +56,13 @@ import {
   writeSummary,
 } from "./snapshot-format.ts";
 
-/** Everything in a snapshot. */
-export interface KvState {
-  readonly summary: StateSummary;
-  /** With history, the records of the compacted revision, and the later changes. */
-  readonly records: HeldView;
+export interface CapturedRecords extends HeldRecords {
   readonly recordCount: number | "not counted";
-  /** Collections, whose heads are held like the records. */
-  readonly heads: HeldView;
-  readonly elements: HeldView;
-  readonly elementCount: number;
-  /** The hash of records that are elsewhere, but part of the state. */
-  readonly elsewhere?: Lanes | undefined;
+}
+
+/** Everything in a snapshot. */
+export interface CapturedState extends CapturedRecords {
+  readonly summary: StateSummary;
   readonly sessions: PinnedSessions;
   readonly leases: HeldView;
   readonly leaseCount: number;
@@ -77,16 +73,6 @@ export interface KvState {
   readonly system: HeldView;
   readonly systemCount: number;
 }
-
-/** For a state whose records are stored elsewhere. */
-export const NO_RECORDS: HeldView = {
-  revision: Number.POSITIVE_INFINITY,
-  find: () => undefined,
-  scan: () => {},
-  count: () => 0,
-  changesBetween: () => {},
-  release: () => {},
-};
 
 interface Section<Item> {
   readonly type: number;
@@ -107,11 +93,11 @@ interface Section<Item> {
 export class KvStateCapture implements HeldState {
   readonly summary: Uint8Array;
   readonly #unpin: () => void;
-  #pinned: KvState | undefined;
+  #pinned: CapturedState | undefined;
   #givenUpFor: string | undefined;
 
   /** `unpin` is called once, when `pinned` is not needed any more. */
-  constructor(pinned: KvState, unpin: () => void) {
+  constructor(pinned: CapturedState, unpin: () => void) {
     this.#pinned = pinned;
     this.#unpin = unpin;
     this.summary = encodeSummary(pinned.summary);
@@ -244,7 +230,7 @@ export class KvStateCapture implements HeldState {
     return sum;
   }
 
-  #state(): KvState {
+  #state(): CapturedState {
     assert(this.#pinned !== undefined, "a released capture is not read");
     return this.#pinned;
   }

@@ -12,7 +12,6 @@ import { SnapshotFormatError } from "../../1-store/errors.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { HASH_VERSION, stateHash } from "../../1-store/hashes/state-hash.ts";
 import type { DatabaseStore } from "../../1-store/records/database-store.ts";
-import type { Deadlines } from "../../1-store/records/deadlines.ts";
 import { OrderedMap } from "../../1-store/records/ordered-map.ts";
 import { PinnableMap } from "../../1-store/records/pinnable-map.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -20,6 +19,7 @@ import type { LoadedStore, OpenStore, StoredRecord } from "../../1-store/records
 import { type Collections, openKeys } from "../../3-execution/collections/collections.ts";
 import { Book } from "../../3-execution/coordination/book.ts";
 import { LeaseTable } from "../../3-execution/coordination/lease-table.ts";
+import type { Deadlines } from "../../3-execution/expiry/deadlines.ts";
 import { type KeyedState, noKeyedAnswers } from "../../3-execution/sessions/keyed-answers.ts";
 import { Session } from "../../3-execution/sessions/session.ts";
 import { SessionIndex } from "../../3-execution/sessions/session-index.ts";

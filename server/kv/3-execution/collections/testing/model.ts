@@ -6,8 +6,7 @@ import type { SeededRandom } from "../../../../../raft/index.ts";
 import type { CollectionKind } from "../../../1-store/records/record.ts";
 import type { ElementPick } from "../../../2-commands/command/collection-operation.ts";
 import type { Operation } from "../../../2-commands/command/operation.ts";
-import type { OperationResult } from "../../../2-commands/results/result.ts";
-import type { Element } from "../element.ts";
+import type { Element, OperationResult } from "../../../2-commands/results/result.ts";
 
 export type Drawn = Operation<string>;
 

@@ -4,11 +4,11 @@
  * for all of them.
  */
 import { type Int64, nextInt64 } from "../../../../storage/index.ts";
-import { Usage } from "../../3-execution/system/usage.ts";
-import { type ByteRange, rangeIn } from "../bytes/byte-range.ts";
-import { type NumberedKeys, NumberedKeysInMemory } from "./numbered-keys.ts";
-import type { EndingRecords, StoredRecord } from "./record-store.ts";
-import { type BytesOf, bytesOfRecord } from "./version.ts";
+import { type ByteRange, rangeIn } from "../../1-store/bytes/byte-range.ts";
+import { type NumberedKeys, NumberedKeysInMemory } from "../../1-store/records/numbered-keys.ts";
+import type { EndingRecords, StoredRecord } from "../../1-store/records/record-store.ts";
+import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
+import { Usage } from "../system/usage.ts";
 
 /** The records that expire. */
 export interface Expiring {

@@ -1,9 +1,9 @@
 /** Tests the cost of keys that expire together, because other requests wait in the meantime. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { BtreeEngine } from "../../1-store/engines/testing/btree.ts";
 import { EngineStore, encodeOperation, FEATURE_LEVEL_MAX, KvStateMachine } from "../../index.ts";
 import { byteString, bytes, LogWriter } from "../../testing/entries.ts";
-import { BtreeEngine } from "../engines/testing/btree.ts";
 
 class CountingEngine extends BtreeEngine {
   scans = 0;

@@ -1,0 +1,101 @@
+/** How each operation stands in the log. No entry of this table changes after a release. */
+
+import {
+  choice,
+  type Fields,
+  FLAG,
+  type Format,
+  list,
+  optional,
+  U32,
+} from "../../1-store/bytes/format.ts";
+import {
+  AMOUNT,
+  KIND,
+  PICK,
+  READ_KIND,
+  SET_ELEMENTS,
+  SHOWN,
+  THAN,
+  WHEN,
+} from "./collection-codec.ts";
+import { BIGINT, KEY, LENIENT_FLAG, VALUE, WHOLE } from "./field-formats.ts";
+import type { Operation, OperationOf } from "./operation.ts";
+import { QUEUE_CHANGE } from "./queue-codec.ts";
+import { STREAM_CHANGE, STREAM_PART, STREAM_TIME } from "./stream-codec.ts";
+import {
+  DELETE,
+  DELETE_RANGE,
+  type FlaggedFormat,
+  PUT,
+  READ_RANGE,
+  SET_EXPIRY,
+} from "./value-codec.ts";
+
+/**
+ * The flag that a command has in its header if it contains an operation of this feature level. So a
+ * leader sees without decoding it whether all members can read it.
+ */
+export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000 } as const;
+
+interface Encoding<One> {
+  /** The first byte of the operation. */
+  readonly code: number;
+  /** The feature level from which on the log may contain the operation. */
+  readonly level: keyof typeof LEVEL_FLAGS;
+  readonly format: Fields<Omit<One, "kind">> | Format<One> | FlaggedFormat<One>;
+}
+
+const COPY_FORMAT = { isReplacing: LENIENT_FLAG, key: KEY, to: KEY };
+const END = choice("first", "last");
+
+export const ENCODINGS: { readonly [Kind in Operation["kind"]]: Encoding<OperationOf<Kind>> } = {
+  put: { code: 1, level: 3, format: PUT },
+  delete: { code: 2, level: 3, format: DELETE },
+  "delete-range": { code: 3, level: 3, format: DELETE_RANGE },
+  get: { code: 4, level: 3, format: { key: KEY } },
+  range: { code: 5, level: 3, format: READ_RANGE },
+  add: { code: 6, level: 3, format: { key: KEY, by: BIGINT } },
+  append: { code: 7, level: 3, format: { key: KEY, value: VALUE } },
+  "add-decimal": { code: 8, level: 3, format: { key: KEY, by: VALUE } },
+  "set-range": { code: 9, level: 3, format: { key: KEY, offset: U32, value: VALUE } },
+  "set-expiry": { code: 10, level: 3, format: SET_EXPIRY },
+  copy: { code: 11, level: 3, format: COPY_FORMAT },
+  rename: { code: 12, level: 3, format: COPY_FORMAT },
+  "set-bit": { code: 13, level: 3, format: { key: KEY, offset: U32, bit: choice(0, 1) } },
+  elements: { code: 14, level: 5, format: { key: KEY, of: READ_KIND, shows: SHOWN, pick: PICK } },
+  rank: { code: 15, level: 5, format: { key: KEY, of: KIND, name: VALUE, reverse: FLAG } },
+  describe: { code: 16, level: 5, format: { key: KEY } },
+  "set-elements": { code: 17, level: 5, format: SET_ELEMENTS },
+  "add-to-element": {
+    code: 18,
+    level: 5,
+    format: { key: KEY, of: KIND, when: WHEN, than: THAN, name: VALUE, by: AMOUNT },
+  },
+  take: {
+    code: 19,
+    level: 5,
+    format: { key: KEY, of: KIND, isWhole: FLAG, shows: SHOWN, pick: PICK },
+  },
+  push: {
+    code: 20,
+    level: 5,
+    format: { key: KEY, end: END, onlyExisting: FLAG, values: list(U32, VALUE) },
+  },
+  "move-item": { code: 21, level: 5, format: { key: KEY, from: END, to: KEY, end: END } },
+  "set-item": { code: 22, level: 5, format: { key: KEY, rank: WHOLE, value: VALUE } },
+  "insert-item": {
+    code: 23,
+    level: 5,
+    format: { key: KEY, isBefore: FLAG, pivot: VALUE, value: VALUE },
+  },
+  "remove-items": { code: 24, level: 5, format: { key: KEY, count: WHOLE, value: VALUE } },
+  trim: { code: 25, level: 5, format: { key: KEY, first: WHOLE, last: WHOLE } },
+  "change-stream": {
+    code: 26,
+    level: 5,
+    format: { key: KEY, at: optional(STREAM_TIME), change: STREAM_CHANGE },
+  },
+  "read-stream": { code: 27, level: 5, format: { key: KEY, part: STREAM_PART } },
+  "change-queue": { code: 28, level: 7, format: { key: KEY, change: QUEUE_CHANGE } },
+};

@@ -1,0 +1,40 @@
+/** The formats of the parts that the operation on queues has. */
+
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import {
+  FLAG,
+  type Format,
+  list,
+  optional,
+  struct,
+  U32,
+  UINT,
+  union,
+} from "../../1-store/bytes/format.ts";
+import { KEY, VALUE } from "./field-formats.ts";
+import type { DeadLetter, QueueChange, Receipt } from "./queue-operation.ts";
+import { ID } from "./stream-codec.ts";
+
+const RECEIPT: Format<Receipt> = struct({ id: ID, revision: UINT });
+const DEAD_LETTER: Format<DeadLetter<ByteRange>> = struct({ to: KEY, maxDeliveries: U32 });
+const receipts = list(U32, RECEIPT);
+const deadLetter = optional(DEAD_LETTER);
+
+export const QUEUE_CHANGE: Format<QueueChange<ByteRange>> = union("does", {
+  add: [0, { value: VALUE, delayMs: UINT }],
+  claim: [
+    1,
+    {
+      limit: U32,
+      bytesMax: U32,
+      visibilityMs: UINT,
+      hasReceipts: FLAG,
+      onlyPending: FLAG,
+      deadLetter,
+    },
+  ],
+  acknowledge: [2, { receipts }],
+  renew: [3, { receipts, visibilityMs: UINT }],
+  release: [4, { receipts, delayMs: UINT, deadLetter }],
+  move: [5, { to: KEY, limit: U32 }],
+});
