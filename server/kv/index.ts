@@ -196,10 +196,11 @@ export {
 export { HISTORY_LEVEL } from "./3-execution/transaction/executor.ts";
 export { parseInteger } from "./3-execution/transaction/integer.ts";
 export { limitMetBy } from "./3-execution/transaction/limit-met.ts";
-export { LEVEL_5_LIMITS } from "./3-execution/transaction/limits.ts";
+export { type CommandLimits, FIXED_LIMITS } from "./3-execution/transaction/limits.ts";
 export { Draft } from "./4-views/draft/draft.ts";
 export { namedIn } from "./4-views/dry-run/bounds.ts";
-export { BlockTrials } from "./4-views/dry-run/trial.ts";
+export { TrialRules } from "./4-views/dry-run/trial.ts";
+export { Level5Draft } from "./4-views/level-5/draft.ts";
 export type {
   HeldKeys,
   KeyView,

@@ -5,7 +5,6 @@ import { randomBytes } from "node:crypto";
 import type { DurableStorage } from "../../storage/index.ts";
 import { ScriptHost } from "../api/resp/scripts/script-host.ts";
 import {
-  BlockTrials,
   type Clocks,
   FEATURE_LEVEL_MAX,
   historyLimits,
@@ -14,6 +13,7 @@ import {
   KvStateMachine,
   LongRules,
   StateQuota,
+  TrialRules,
 } from "../kv/index.ts";
 import { formatCluster } from "../platform/address.ts";
 import { wallTimeMs } from "../platform/clock.ts";
@@ -57,7 +57,7 @@ export const serve: Serve = (context, storage, { openStore, engines }, ends) => 
   const { config, log } = context;
   const stateBytesMax = stateLimit(config);
   const history = historyLimits(stateBytesMax);
-  const machine = new KvStateMachine(undefined, undefined, history, openStore);
+  const machine = new KvStateMachine({ history, openStore });
   log.info({ bytes: stateBytesMax }, "limit on the state (--state-bytes-max)");
   return serveMachine(context, storage, ends, {
     machine,
@@ -107,7 +107,7 @@ export function serveMachine(
     featureLevelMax: FEATURE_LEVEL_MAX,
     levelRisesAlone: config.autoUpgrade,
     quota,
-    trials: machine === store ? new BlockTrials(store.reader, clocks) : undefined,
+    trials: machine === store ? new TrialRules(store.reader, clocks) : undefined,
     longRules: machine === store ? new LongRules(store.reader, keeper !== undefined) : undefined,
     calls: new ScriptHost({
       channels,

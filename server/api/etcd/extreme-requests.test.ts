@@ -84,7 +84,7 @@ function messageOf(type: MessageType<unknown>, random: SeededRandom, depth = 0):
 
 function machineWithEngine(): KvStateMachine {
   const open: OpenStore = (sum, ends) => new EngineStore(new SkipListEngine(), sum, ends);
-  return new KvStateMachine(undefined, undefined, undefined, open);
+  return new KvStateMachine({ openStore: open });
 }
 
 /** Applies and answers everything a second time, with another store that began in the middle. */

@@ -65,7 +65,7 @@ const SHORT_READS = [
 ];
 
 async function filled(open: OpenStore = openMemoryStore): Promise<readonly [Talker, Talker]> {
-  const gateway = new FakeGateway(new KvStateMachine(undefined, undefined, undefined, open));
+  const gateway = new FakeGateway(new KvStateMachine({ openStore: open }));
   gateway.raiseLevel(COLLECTIONS_LEVEL);
   const talker = new Talker(gateway);
   assert.doesNotMatch(await talker.say(lines(FILL)), /^-/mu);

@@ -1,6 +1,6 @@
 /** The limits of one connection, and of all together. Some depend on the memory of the node. */
 
-import { LEVEL_5_LIMITS } from "../../kv/index.ts";
+import { FIXED_LIMITS } from "../../kv/index.ts";
 import { FRAME_BYTES_MAX, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
 import { commandRoomOf, pooled, RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
 
@@ -10,7 +10,7 @@ const MIB = 1024 * KIB;
 /** Below feature level 6, these hold for a command that writes, and for a transaction with one. */
 export const LEVEL_5_REQUESTS = {
   argumentsMax: 64 * KIB,
-  keysMax: LEVEL_5_LIMITS.keysMax,
+  keysMax: FIXED_LIMITS.keysMax,
   bytesMax: VALUE_BYTES_CEILING,
 } as const;
 

@@ -107,6 +107,7 @@ export class RespService {
       get featureLevel() {
         return gateway.reader.featureLevel;
       },
+      commandLimits: gateway.reader.limits,
       get budget() {
         return gateway.reader.budget;
       },

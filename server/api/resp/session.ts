@@ -1,5 +1,5 @@
 /** The state of a connection, apart from its commands. */
-import type { Clocks, CommandBudget } from "../../kv/index.ts";
+import type { Clocks, CommandBudget, CommandLimits } from "../../kv/index.ts";
 import type { HostPort } from "../../platform/address.ts";
 import type { Principal } from "../access/principal.ts";
 import type { Activity } from "../insight/index.ts";
@@ -44,6 +44,8 @@ export interface NodeView {
   readonly version: string;
   /** The feature level of the log. */
   readonly featureLevel: number;
+  /** The limits of commands that have no budget, such as the parts of a large removal. */
+  readonly commandLimits: CommandLimits;
   /** Undefined below feature level 6. */
   readonly budget?: CommandBudget | undefined;
   /** The limit for a value that a client sends. */

@@ -26,7 +26,7 @@ const STORES: readonly (readonly [string, OpenStore])[] = [
 
 function open(store: OpenStore): LogWriter {
   const history = { ...historyLimits(0), bytesMax: 10_000 };
-  const log = new LogWriter(new KvStateMachine(undefined, undefined, history, store));
+  const log = new LogWriter(new KvStateMachine({ history, openStore: store }));
   log.raiseLevel(LEVEL_6);
   return log;
 }
@@ -63,7 +63,7 @@ for (const [where, store] of STORES) {
   test(`a snapshot writes a large revision in chunks, ${where}`, () => {
     const log = open(store);
     for (const _ of [1, 2, 3, 4]) writeAll(log);
-    const restored = new KvStateMachine(undefined, undefined, undefined, store);
+    const restored = new KvStateMachine({ openStore: store });
     restoreFrom(restored, captureChunks(log.machine));
     assert.equal(restored.hash.value, log.machine.hash.value);
     const keys: string[] = [];

@@ -55,7 +55,7 @@ test("level 7 is refused with any other meaning than its final one", () => {
 
 test("a snapshot, a backup or an engine's state with another meaning of level 6 is refused", () => {
   const open: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
-  const machine = new KvStateMachine(undefined, undefined, undefined, open);
+  const machine = new KvStateMachine({ openStore: open });
   new LogWriter(machine).raiseLevel(LEVEL_6);
   // Behind a magic number, two versions and two revisions.
   const levelAt = 22;

@@ -7,7 +7,6 @@ import type { KvResult } from "../2-commands/results/result.ts";
 import { runAtLevel5 } from "../3-execution/level-5/runs.ts";
 import { executeOnce } from "../3-execution/sessions/exactly-once.ts";
 import { SESSIONS_MAX } from "../3-execution/system/system-space.ts";
-import { LEVEL_5_LIMITS } from "../3-execution/transaction/limits.ts";
 import { withBlanks, withRoom } from "../3-execution/transaction/result-room.ts";
 import { BudgetedCommands, NEEDS_LONG_ENTRY } from "./budgeted-commands.ts";
 import { hasBudget, type KvState } from "./present-state.ts";
@@ -103,7 +102,11 @@ export class Commands {
       case "nested":
         return hasBudget(this.#state)
           ? this.#budgeted.nested(command.transaction, command.author)
-          : this.#state.executor.nested(command.transaction, command.author, LEVEL_5_LIMITS);
+          : this.#state.executor.nested(
+              command.transaction,
+              command.author,
+              this.#state.executor.limits,
+            );
       case "open-session":
         return this.#openSession(command, entry);
       case "compact":

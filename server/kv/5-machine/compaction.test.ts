@@ -24,7 +24,7 @@ const EVERYTHING = { start: "", end: undefined, limit: 1_000, bytesMax: MIB } as
 function start(limits: Partial<HistoryLimits>) {
   const endless = { bytesMax: MIB, revisionsMax: 1e9 };
   const history = { ageMsMax: 60_000, ...endless, endless, ...limits };
-  const machine = new KvStateMachine(undefined, undefined, history);
+  const machine = new KvStateMachine({ history });
   const log = new LogWriter(machine);
   log.raiseLevel(3);
   /** Does the work of a leader's tick. Returns whether there was any. */

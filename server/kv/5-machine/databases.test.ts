@@ -33,7 +33,7 @@ const NAMES = ["a", "\x01a", "\0", "\xdc\x01a", "\xff", "\xff".repeat(1_024)];
 const USED = [0, 1, 2, 15];
 
 function opened(open: OpenStore = openMemoryStore, level = LEVEL_6): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, undefined, undefined, open));
+  const log = new LogWriter(new KvStateMachine({ openStore: open }));
   log.raiseLevel(level);
   return log;
 }

@@ -25,7 +25,6 @@ import { checkFeatureLevel, LEVEL_7 } from "../1-store/feature-level.ts";
 import { HashSum } from "../1-store/hashes/hash-sum.ts";
 import { type StateHash, type StateNumbers, stateHash } from "../1-store/hashes/state-hash.ts";
 import { openMemoryStore } from "../1-store/memory/memory-store.ts";
-import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
 import { COLLECTIONS_LEVEL } from "../2-commands/command/collection-operation.ts";
 import { decodeCommand } from "../2-commands/command/command-decoder.ts";
@@ -50,10 +49,12 @@ import {
   RecordExecutor,
 } from "../3-execution/transaction/executor.ts";
 import { growthOfCommand, notesWork } from "../3-execution/transaction/growth.ts";
-import { HeldKeys, type Hold } from "../4-views/reader/key-view.ts";
+import { type CommandLimits, FIXED_LIMITS } from "../3-execution/transaction/limits.ts";
+import { HeldKeys } from "../4-views/reader/key-view.ts";
 import type { HeldState, KvReader } from "../4-views/reader/reader.ts";
 import { Commands } from "./commands.ts";
 import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
+import { Holders } from "./holders.ts";
 import { hasBudget, type KvState, PresentState } from "./present-state.ts";
 import { captureState } from "./snapshot/capture-state.ts";
 import { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
@@ -67,8 +68,23 @@ export const FEATURE_LEVEL_MAX = 7;
 
 /** Half a millisecond if all of them are deletions. */
 const TRIMMED_PER_TICK = 200;
-/** After so much work (budget/meter.ts), the replica serves its peers before it applies more. */
+/**
+ * After so much work (3-execution/operations/work.ts), the replica serves its peers before it
+ * applies more.
+ */
 const SLICE_WORK = 24_000;
+
+/**
+ * All members need the same limits of sessions and commands, which affect the meaning of the log.
+ */
+export interface MachineOptions {
+  readonly sessionLimits?: SessionLimits | undefined;
+  readonly commandLimits?: CommandLimits | undefined;
+  readonly featureLevelMax?: number | undefined;
+  readonly history?: HistoryLimits | undefined;
+  /** The store for the records. Replicas with different stores have the same state. */
+  readonly openStore?: OpenStore | undefined;
+}
 
 export class KvStateMachine implements StateMachine<KvResult> {
   /** How protocols look at the state. */
@@ -79,34 +95,31 @@ export class KvStateMachine implements StateMachine<KvResult> {
   readonly #featureLevelMax: number;
   readonly #window: HistoryWindow;
   readonly #openStore: OpenStore;
-  /** Backups, exports and large reads that are being written. */
-  readonly #captures = new Set<Hold>();
-  readonly #snapshots = new Set<SnapshotCapture>();
-  /** Changes that are about to be read. */
-  readonly #heldChanges = new Set<ChangeHolder>();
+  readonly #holders = new Holders();
   #sum = new HashSum();
   readonly #state: KvState;
   readonly #commands: Commands;
-  /** The most history that one long entry has added, as far as it may still be kept. */
-  #longBytes = 0;
   /** Commands beyond this revision are not executed. */
   #revisionMax = Number.POSITIVE_INFINITY;
   #onHandOver: (told: HandOver | undefined) => void = () => {};
 
-  /** All members of a cluster need the same limits, since they affect the meaning of the log. */
-  constructor(
-    sessionLimits: SessionLimits = SESSION_LIMITS,
-    featureLevelMax: number = FEATURE_LEVEL_MAX,
-    history: HistoryLimits = historyLimits(0),
-    /** The store for the records. Replicas with different stores have the same state. */
-    openStore: OpenStore = openMemoryStore,
-  ) {
+  constructor({
+    sessionLimits = SESSION_LIMITS,
+    commandLimits = FIXED_LIMITS,
+    featureLevelMax = FEATURE_LEVEL_MAX,
+    history = historyLimits(0),
+    openStore = openMemoryStore,
+  }: MachineOptions = {}) {
     this.#openStore = openStore;
     this.#window = new HistoryWindow(history);
     this.#sessionLimits = sessionLimits;
     this.#featureLevelMax = featureLevelMax;
     this.#state = {
-      executor: new RecordExecutor(emptyRecords(this.#sum, openStore), this.#handOver),
+      executor: new RecordExecutor(
+        emptyRecords(this.#sum, openStore),
+        this.#handOver,
+        commandLimits,
+      ),
       sessions: new Sessions(sessionLimits, this.#sum),
       keyedAnswers: new KeyedAnswers(noKeyedAnswers(this.#sum)),
       featureLevel: 0,
@@ -116,8 +129,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#commands = new Commands(this.#state);
     this.reader = new PresentState(this.#state, {
       capture: () => this.#captureForReader(),
-      holdKeys: () => new HeldKeys(this.#executor, this.#captures),
-      holdChanges: (after) => this.#holdChanges(after),
+      holdKeys: () => new HeldKeys(this.#executor, this.#holders.captures),
+      holdChanges: (after) => this.#holders.holdChanges(this.#executor.records, after),
       fullness: () =>
         this.#window.fullness(historyOf(this.#executor), this.#system.setting(HISTORY_MS)),
     });
@@ -200,7 +213,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     records.batch(() => {
       for (const entry of entries) this.#applyEntry(entry, answer, isLong);
     });
-    if (isLong) this.#longBytes = Math.max(this.#longBytes, records.historyBytes - before);
+    if (isLong) this.#holders.longEntryAdded(records.historyBytes - before);
     this.#seeHistory();
   }
 
@@ -283,8 +296,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** See `ReplicatedMachine`. */
   get isSnapshotBehind(): boolean {
-    for (const snapshot of this.#snapshots) if (snapshot.isBehind) return true;
-    return false;
+    return this.#holders.isSnapshotBehind;
   }
 
   /** Releases compacted data, even if nobody writes. */
@@ -295,22 +307,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       collections.tidy(TRIMMED_PER_TICK);
     });
     records.tick?.();
-    for (const snapshot of this.#snapshots) snapshot.tick();
-    // While a snapshot keeps the old versions, giving up other readers would free nothing.
-    if (this.#snapshots.size > 0 || this.#captures.size + this.#heldChanges.size === 0) return;
-    // One revision may be larger than all the history, and its readers still get it.
-    const history = historyOf(this.#executor);
-    this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
-    const historyBytes = history.historyBytes - this.#longBytes;
-    const isOverrun = this.#isOverrun({ ...history, historyBytes });
-    for (const held of this.#heldChanges) {
-      if (isOverrun && held.heldRevision < this.#compactedRevision) held.release();
-    }
-    const isCrowded = this.#isOverrun(collections.elements);
-    for (const capture of this.#captures) {
-      const isOld = isOverrun && capture.heldRevision < this.#compactedRevision;
-      if (isOld || isCrowded) capture.giveUp();
-    }
+    this.#holders.tick(this.#executor, this.#isOverrun);
   }
 
   /** See `ReplicatedMachine`. */
@@ -342,19 +339,19 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   capture(): HeldState {
     const stores = this.#executor;
-    const held = this.#captureAll(() => this.#snapshots.delete(snapshot));
+    const held = this.#captureAll(() => this.#holders.snapshots.delete(snapshot));
     const snapshot: SnapshotCapture = new SnapshotCapture(held, {
       stateBytes: this.recordBytes + historyOf(stores).historyBytes,
       roomBytes: this.#window.roomOfSnapshot(this.stateBytes),
       oldBytes: () => oldBytesOf(stores),
     });
-    this.#snapshots.add(snapshot);
+    this.#holders.snapshots.add(snapshot);
     return snapshot;
   }
 
   #captureForReader(): HeldState {
-    const capture: KvStateCapture = this.#captureAll(() => this.#captures.delete(capture));
-    this.#captures.add(capture);
+    const capture: KvStateCapture = this.#captureAll(() => this.#holders.captures.delete(capture));
+    this.#holders.captures.add(capture);
     return capture;
   }
 
@@ -390,22 +387,13 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return captureState(parts, held, onRelease);
   }
 
-  #holdChanges(after: number): HeldChanges {
-    const { records } = this.#executor;
-    const held: ChangeHolder = new ChangeHolder(records, after, () =>
-      this.#heldChanges.delete(held),
-    );
-    this.#heldChanges.add(held);
-    return held;
-  }
-
   /** Closes the store. This machine must not be used afterwards. */
   close(): void {
     this.#closeStores();
   }
 
   #closeStores(): void {
-    for (const held of this.#heldChanges) held.release();
+    this.#holders.releaseChanges();
     closeAll(this.#executor);
   }
 
@@ -446,9 +434,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#state.featureLevel >= HISTORY_LEVEL;
   }
 
-  #isOverrun(history: History): boolean {
-    return this.#window.isOverrun(history, this.#system.setting(HISTORY_MS));
-  }
+  readonly #isOverrun = (history: History): boolean =>
+    this.#window.isOverrun(history, this.#system.setting(HISTORY_MS));
 
   get #numbers(): StateNumbers {
     return {
@@ -464,7 +451,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#state.clusterTime = summary.clusterTime;
     this.#sum = sum;
     this.#closeStores();
-    this.#state.executor = new RecordExecutor(restored, this.#handOver);
+    this.#state.executor = new RecordExecutor(restored, this.#handOver, this.#executor.limits);
     this.#state.sessions = new Sessions(this.#sessionLimits, sum, sessions, sessionIndex);
     this.#state.keyedAnswers = new KeyedAnswers(keyedAnswers);
     this.#setFeatureLevel(summary.featureLevel);

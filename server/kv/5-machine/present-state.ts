@@ -38,10 +38,11 @@ import {
 import { SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
 import type { Used } from "../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
-import { type CommandLimits, LEVEL_5_LIMITS } from "../3-execution/transaction/limits.ts";
+import type { CommandLimits } from "../3-execution/transaction/limits.ts";
 import { Draft } from "../4-views/draft/draft.ts";
 import { nestedBytes, refusalByMemory } from "../4-views/dry-run/memory-trial.ts";
 import { Meter } from "../4-views/dry-run/meter.ts";
+import { Level5Draft } from "../4-views/level-5/draft.ts";
 import { keyReader } from "../4-views/reader/key-reader.ts";
 import type { HeldKeys } from "../4-views/reader/key-view.ts";
 import { countPage, listPage } from "../4-views/reader/list-page.ts";
@@ -131,8 +132,14 @@ export class PresentState implements KvReader {
     roomBytes?: number,
   ): Draft {
     const { budget } = this;
-    const meter = budget && new Meter(budget, isLong ? "script" : "short");
-    return new Draft(this.#state.executor, clusterTime, author, wallMs, meter, roomBytes);
+    const { executor } = this.#state;
+    const moment = { time: clusterTime, wallMs, index: 0, author };
+    if (budget === undefined) return new Level5Draft(executor, moment, roomBytes);
+    return new Draft(executor, moment, new Meter(budget, isLong ? "script" : "short"), roomBytes);
+  }
+
+  get limits(): CommandLimits {
+    return this.#state.executor.limits;
   }
 
   get budget(): CommandBudget | undefined {
@@ -192,7 +199,7 @@ export class PresentState implements KvReader {
     const { executor } = this.#state;
     const evaluate = (limits: CommandLimits): NestedDone | Refused =>
       executor.evaluateNested(transaction, limits);
-    if (roomBytes === undefined || !hasBudget(this.#state)) return evaluate(LEVEL_5_LIMITS);
+    if (roomBytes === undefined || !hasBudget(this.#state)) return evaluate(executor.limits);
     return roomBytes < REPLY_EXCESS.most && nestedBytes(executor, transaction) > roomBytes
       ? overBudget({ limit: "reply", most: roomBytes })
       : longNested(executor, evaluate);

@@ -124,7 +124,7 @@ function fill(key: string, of: "hash" | "sorted-set", replaces = false): Operati
 test("elements count as packed from level 7 on, unless an engine stores them", () => {
   const inEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
   const sizes = [undefined, inEngine].map((open) => {
-    const log = new LogWriter(new KvStateMachine(undefined, undefined, undefined, open));
+    const log = new LogWriter(new KvStateMachine({ openStore: open }));
     log.raiseLevel(LEVEL_6);
     log.apply(encodeOperation(fill("h", "hash"), {}));
     const before = log.machine.stateBytes;

@@ -1,22 +1,8 @@
-/** Makes the limits of one command a parameter of tests, so that a few elements exceed them. */
-import {
-  type CommandLimits,
-  LEVEL_5_LIMITS,
-  PAGED_LIMITS,
-} from "../3-execution/transaction/limits.ts";
+/** Limits of one command for tests, so that a few elements exceed them. */
+import { type CommandLimits, FIXED_LIMITS } from "../3-execution/transaction/limits.ts";
 
-export type { CommandLimits };
-
-const PRODUCTION_LIMITS: CommandLimits = { ...LEVEL_5_LIMITS };
-
-/**
- * The limits hold for every state machine of this process until the next call. Without an argument,
- * the limits of production return.
- */
-export function setCommandLimits(limits: Partial<CommandLimits> = {}): void {
-  Object.assign(LEVEL_5_LIMITS, PRODUCTION_LIMITS, limits);
-  const { keysMax, elementsMax, comparedMax, answerBytesMax } = LEVEL_5_LIMITS;
-  const taken = { takenBytesMax: answerBytesMax };
-  Object.assign(LEVEL_5_LIMITS, taken);
-  Object.assign(PAGED_LIMITS, { keysMax, elementsMax, comparedMax, answerBytesMax }, taken);
+/** Removed elements may take as much as the answer, as they do in production. */
+export function commandLimitsWith(changes: Partial<CommandLimits>): CommandLimits {
+  const limits = { ...FIXED_LIMITS, ...changes };
+  return { ...limits, takenBytesMax: limits.answerBytesMax };
 }

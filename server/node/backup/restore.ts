@@ -112,9 +112,11 @@ interface Loaded {
 /** Checks a whole backup or snapshot of etcd by loading it into a new machine. */
 export async function loadState(file: string, open: OpenStore = openMemoryStore): Promise<Loaded> {
   let records: LoadedStore | undefined;
-  const machine = new KvStateMachine(undefined, undefined, undefined, (sum, ends) => {
-    records = open(sum, ends);
-    return records;
+  const machine = new KvStateMachine({
+    openStore: (sum, ends) => {
+      records = open(sum, ends);
+      return records;
+    },
   });
   assert(records !== undefined, "a new machine has opened its store");
   try {

@@ -107,8 +107,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/resp/parts/remove-equal.ts",
-        find: 'LEVEL_5_LIMITS.comparedMax) return "refused";',
-        replace: 'LEVEL_5_LIMITS.comparedMax) return "removing";',
+        find: 'limits.comparedMax) return "refused";',
+        replace: 'limits.comparedMax) return "removing";',
       },
     ],
     finders: [EXAMPLES],
@@ -155,8 +155,8 @@ export const LIMIT_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/4-views/draft/draft.ts",
-        find: "const hasRead = values.seen.size + heads.seen.size > 0 || this.hasReadRanges;",
-        replace: "const hasRead = values.seen.size + heads.seen.size > 0;",
+        find: "const hasRead = this.seenCount > 0 || this.hasReadRanges;",
+        replace: "const hasRead = this.seenCount > 0;",
       },
     ],
     finders: [EXAMPLES],

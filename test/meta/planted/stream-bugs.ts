@@ -56,8 +56,8 @@ export const STREAM_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/streams/stream-operations.ts",
-        find: "new GroupOperations(stream, this.#budget, now.time)",
-        replace: "new GroupOperations(stream, this.#budget, now.wallMs)",
+        find: "new GroupOperations(stream, this.#allowance, now.time)",
+        replace: "new GroupOperations(stream, this.#allowance, now.wallMs)",
       },
     ],
     finders: [simulation()],

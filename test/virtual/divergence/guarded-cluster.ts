@@ -5,9 +5,8 @@
 import { type Entry, type Member, type OnResult, SeededRandom } from "../../../raft/index.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
-import type { HistoryLimits } from "../../../server/kv/5-machine/history-window.ts";
+import type { MachineOptions } from "../../../server/kv/5-machine/kv-state-machine.ts";
 import {
-  BlockTrials,
   type Clocks,
   encodePut,
   FEATURE_LEVEL_MAX,
@@ -15,6 +14,7 @@ import {
   type KvResult,
   KvStateMachine,
   LongRules,
+  TrialRules,
 } from "../../../server/kv/index.ts";
 import type { Divergence } from "../../../server/replica/health/state-guard.ts";
 import type { CallRunner, StateKeeper } from "../../../server/replica/index.ts";
@@ -173,7 +173,7 @@ export class GuardedNode {
     };
     const storage = openStorage(options);
     this.#storage = storage;
-    this.machine = new FallibleMachine(undefined, undefined, this.#cluster.history);
+    this.machine = new FallibleMachine(this.#cluster.machineOptions);
     this.machine.onLongWork = () => clock.workLong(this.#cluster.longWorkMs);
     const ports: Port[] = [];
     const replica = new Replica<KvResult>({
@@ -203,7 +203,7 @@ export class GuardedNode {
       machine: this.machine,
       acceptsCommand: isSupportedCommand,
       calls: this.#scriptHost(clock),
-      trials: new BlockTrials(this.machine.reader, this.clocks),
+      trials: new TrialRules(this.machine.reader, this.clocks),
       longRules: new LongRules(this.machine.reader),
       keeper: this.#cluster.keeperFor(this),
       onProgress: clock.onProgress,
@@ -300,7 +300,7 @@ export class GuardedCluster {
   readonly featureLevel: number;
   /** The level that the nodes name in their handshakes, which is higher during an upgrade. */
   readonly buildLevel: number;
-  readonly history: HistoryLimits | undefined;
+  readonly machineOptions: MachineOptions;
   readonly members: readonly Member[];
   readonly nodes: readonly GuardedNode[];
   readonly #random: SeededRandom;
@@ -313,9 +313,9 @@ export class GuardedCluster {
     size = 3,
     featureLevel = FEATURE_LEVEL_MAX,
     buildLevel = featureLevel,
-    history?: HistoryLimits,
+    machineOptions: MachineOptions = {},
   ) {
-    this.history = history;
+    this.machineOptions = machineOptions;
     this.featureLevel = featureLevel;
     this.buildLevel = buildLevel;
     const random = new SeededRandom(seed);

@@ -1,19 +1,16 @@
 /** Commands beyond a tiny budget at feature level 6, sent through a follower. */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { LEVEL_6 } from "../../../server/kv/index.ts";
-import { setCommandLimits } from "../../../server/kv/testing/limits.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
 const BUDGET = 20;
 
 /** Parts, and pops with a name, have four elements. */
-function open(context: TestContext): RedisCluster {
-  const cluster = new RedisCluster(1, LEVEL_6);
+function open(): RedisCluster {
+  const cluster = new RedisCluster(1, LEVEL_6, LEVEL_6, { elementsMax: 4, keysMax: 4 });
   cluster.setBudget({ elementsMax: BUDGET, bytesMax: 10_000 });
-  setCommandLimits({ elementsMax: 4, keysMax: 4 });
-  context.after(() => setCommandLimits());
   return cluster;
 }
 
@@ -30,8 +27,8 @@ const CAN_BE_CUT = [
   [() => "XADD k * f v", "XADD k MAXLEN 0 99999999999999-0 f v", "XLEN k"],
 ] as const;
 
-test("a removal is one revision within the budget, and is done in parts beyond it", (context) => {
-  const cluster = open(context);
+test("a removal is one revision within the budget, and is done in parts beyond it", () => {
+  const cluster = open();
   const { follower, leader } = cluster;
   for (const [fill, line, counting] of CAN_BE_CUT) {
     const [command = [], count = []] = [line, counting].map((one) => one.split(" "));
@@ -52,7 +49,7 @@ test("a removal is one revision within the budget, and is done in parts beyond i
 });
 
 test("a write that names too many elements is refused with their number", (context) => {
-  const cluster = open(context);
+  const cluster = open();
   const { follower } = cluster;
   const names = Array.from({ length: 30 }, (_, at) => `m${at}`);
   cluster.askAll(follower, [
@@ -73,8 +70,8 @@ test("a write that names too many elements is refused with their number", (conte
   assert.equal(cluster.ask(follower, ["MGET", ...names]).length, 1 + 30);
 });
 
-test("a pop from several keys takes as much as the budget allows", (context) => {
-  const cluster = open(context);
+test("a pop from several keys takes as much as the budget allows", () => {
+  const cluster = open();
   const { follower } = cluster;
   cluster.askAll(
     follower,
@@ -88,7 +85,7 @@ test("a pop from several keys takes as much as the budget allows", (context) => 
 });
 
 test("a stored union is done although its source changes during each attempt", (context) => {
-  const cluster = open(context);
+  const cluster = open();
   const { follower, leader } = cluster;
   const { replica } = follower;
   const submit = replica.submit.bind(replica);

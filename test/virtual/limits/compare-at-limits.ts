@@ -16,8 +16,13 @@ import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { UNKNOWN } from "../../../server/api/resp/refusals.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
 import { type RespLimits, setRespLimits } from "../../../server/api/resp/testing/limits.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../server/kv/index.ts";
-import { setCommandLimits } from "../../../server/kv/testing/limits.ts";
+import {
+  COLLECTIONS_LEVEL,
+  type CommandLimits,
+  KvStateMachine,
+  LEVEL_6,
+} from "../../../server/kv/index.ts";
+import { captureChunks, restoreFrom } from "../../../server/kv/testing/entries.ts";
 import { type Difference, isSameReply } from "../../real/support/redis/compare.ts";
 import { FAMILIES } from "../../real/support/redis/random-collections.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
@@ -44,7 +49,7 @@ const REFUSAL =
   /-(?:OOM |EXECABORT .* more than|ERR [^,]*(?:too (?:much|many|large|long)|exceeds max)|ERR .*raise the limit)/u;
 
 interface Limits {
-  readonly command: Parameters<typeof setCommandLimits>[0];
+  readonly command: Partial<CommandLimits>;
   readonly resp: RespLimits;
 }
 
@@ -67,11 +72,6 @@ function drawLimits(random: SeededRandom): Limits {
   };
 }
 
-function setLimits(limits?: Limits): void {
-  setCommandLimits(limits?.command);
-  setRespLimits(limits?.resp);
-}
-
 export async function compareAtLimits(
   reference: Reference,
   seed: number,
@@ -81,7 +81,7 @@ export async function compareAtLimits(
   const random = new SeededRandom(seed);
   const family = [...FAMILIES, undefined][seed % (FAMILIES.length + 1)];
   const limits = drawLimits(random);
-  const cluster = new RedisCluster(seed, level);
+  const cluster = new RedisCluster(seed, level, level, limits.command);
   if (level >= LEVEL_6) {
     cluster.setBudget({
       elementsMax: pick(random, [3, 6, 15]),
@@ -141,7 +141,7 @@ function play(
   pipelines: readonly (readonly Unit[])[],
   losesLeader: boolean,
 ): readonly Answered[] {
-  setLimits(limits);
+  setRespLimits(limits.resp);
   try {
     if (random.below(15) === 0) {
       const quotas = [{ keysMax: 1 }, { keysMax: 4 }, { bytesMax: 2_500 }, { bytesMax: 12_000 }];
@@ -163,7 +163,7 @@ function play(
     const replies = sent.flatMap((one) => one.replies);
     return withReplies(pipelines.flat(), replies);
   } finally {
-    setLimits();
+    setRespLimits();
   }
 }
 
@@ -250,7 +250,10 @@ async function differenceInData(
   reference: Reference,
   { machine, clocks, clock }: GuardedNode,
 ): Promise<Difference | undefined> {
-  const draft = machine.reader.draft(clocks.clusterTime, 0, clocks.wallTimeMs, true);
+  // The copy has the limits of production.
+  const copy = new KvStateMachine();
+  restoreFrom(copy, captureChunks(machine));
+  const draft = copy.reader.draft(clocks.clusterTime, 0, clocks.wallTimeMs, true);
   const outbox = new Outbox(new Channels(clock));
   const dispatcher = new Dispatcher({ table: TABLE, draft, caller: EVERYBODY, clocks, outbox });
   const read = (words: Words): Parsed => {

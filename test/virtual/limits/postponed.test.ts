@@ -49,7 +49,7 @@ function drawScript(random: SeededRandom, rarity: number): string {
 }
 
 function talkerWith(open?: OpenStore): Talker {
-  const machine = new KvStateMachine(undefined, undefined, undefined, open);
+  const machine = new KvStateMachine({ openStore: open });
   const talker = new Talker(new FakeGateway(machine));
   talker.gateway.raiseLevel(LEVEL_6);
   return talker;

@@ -9,7 +9,7 @@ import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { ChosenDatabase } from "../../../server/api/resp/chosen-database.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { scriptSession } from "../../../server/api/resp/scripts/script-session.ts";
-import { COLLECTIONS_LEVEL } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, FIXED_LIMITS } from "../../../server/kv/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { CollectionFamily } from "../../real/support/redis/random-collections.ts";
 import {
@@ -52,6 +52,7 @@ const SESSION = scriptSession(
   COLLECTIONS_LEVEL,
   new Outbox(new Channels(new ManualClock())),
   new ChosenDatabase({}, () => true),
+  { limits: FIXED_LIMITS, budget: undefined },
 );
 
 /** The commands that a client sends for a unit. The last reply is that of the unit. */

@@ -5,10 +5,12 @@ import {
   BUDGET_RECORDS,
   COLLECTIONS_LEVEL,
   type CommandBudget,
+  type CommandLimits,
   encodeSystemWrite,
   QUOTAS,
   quotaToValue,
 } from "../../../server/kv/index.ts";
+import { commandLimitsWith } from "../../../server/kv/testing/limits.ts";
 import { memberStatus } from "../../../server/node/member-status.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { firstReply, type Parsed } from "../../real/support/redis/reply.ts";
@@ -28,8 +30,13 @@ export class RedisCluster extends GuardedCluster {
     this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock)] as const),
   );
 
-  constructor(seed: number, featureLevel = COLLECTIONS_LEVEL, buildLevel = featureLevel) {
-    super(seed, 3, featureLevel, buildLevel);
+  constructor(
+    seed: number,
+    featureLevel = COLLECTIONS_LEVEL,
+    buildLevel = featureLevel,
+    limits: Partial<CommandLimits> = {},
+  ) {
+    super(seed, 3, featureLevel, buildLevel, { commandLimits: commandLimitsWith(limits) });
     this.until("all nodes have the feature level", () =>
       this.nodes.every(({ machine }) => machine.featureLevel === featureLevel),
     );

@@ -40,7 +40,7 @@ function load(
 
 function filled(): GuardedCluster {
   const history = { ageMsMax: 60_000, ...SIZES, endless: SIZES };
-  const cluster = new GuardedCluster(1, 3, LEVEL_6, LEVEL_6, history);
+  const cluster = new GuardedCluster(1, 3, LEVEL_6, LEVEL_6, { history });
   cluster.until("the level has risen", () => cluster.leader.machine.featureLevel === LEVEL_6);
   const next = (count: number) => hashOf(`base ${count}`, 10, "b".repeat(10_000));
   load(cluster, 1, next, (count) => count === 120);

@@ -1,16 +1,17 @@
 /** A command does all that it says, or nothing: one example for each way in which that can fail. */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
-import { COLLECTIONS_LEVEL, encodeTransaction, LEVEL_6 } from "../../../server/kv/index.ts";
-import { type CommandLimits, setCommandLimits } from "../../../server/kv/testing/limits.ts";
+import { test } from "node:test";
+import {
+  COLLECTIONS_LEVEL,
+  type CommandLimits,
+  encodeTransaction,
+  LEVEL_6,
+} from "../../../server/kv/index.ts";
 import type { Words } from "../../real/support/redis/random-commands.ts";
 import { RedisCluster } from "./redis-cluster.ts";
 
-function clusterWith(context: TestContext, limits: Partial<CommandLimits> = {}): RedisCluster {
-  const cluster = new RedisCluster(1);
-  setCommandLimits(limits);
-  context.after(() => setCommandLimits());
-  return cluster;
+function clusterWith(limits: Partial<CommandLimits>): RedisCluster {
+  return new RedisCluster(1, COLLECTIONS_LEVEL, COLLECTIONS_LEVEL, limits);
 }
 
 function times(count: number, wordsOf: (at: number) => Words): readonly Words[] {
@@ -32,8 +33,8 @@ const MOVE_BOTH: Readonly<Record<string, readonly Words[]>> = {
 };
 
 for (const [kind, commands] of Object.entries(MOVE_BOTH)) {
-  test(`a ${kind} that meets a quota does nothing, even if the quota is only proposed`, (context) => {
-    const cluster = clusterWith(context);
+  test(`a ${kind} that meets a quota does nothing, even if the quota is only proposed`, () => {
+    const cluster = new RedisCluster(1);
     const { leader } = cluster;
     cluster.ask(leader, ...commands, ["FLUSHALL"], ["MSET", "in/a", "a", "in/b", "b"]);
     cluster.setQuota("out/", { keysMax: 1 });
@@ -41,8 +42,8 @@ for (const [kind, commands] of Object.entries(MOVE_BOTH)) {
     assert.deepEqual(cluster.ask(leader, ["KEYS", "*"]), ["*", "$in/a", "$in/b"]);
   });
 
-  test(`a ${kind} does nothing if a write before it takes its room in a quota`, (context) => {
-    const cluster = clusterWith(context);
+  test(`a ${kind} does nothing if a write before it takes its room in a quota`, () => {
+    const cluster = new RedisCluster(1);
     const { leader } = cluster;
     cluster.setQuota("out/", { keysMax: 2 });
     cluster.ask(leader, ...commands, ["FLUSHALL"], ["MSET", "in/a", "a", "in/b", "b"]);
@@ -52,8 +53,8 @@ for (const [kind, commands] of Object.entries(MOVE_BOTH)) {
   });
 }
 
-test("a script that catches the refusal of a quota goes on", (context) => {
-  const cluster = clusterWith(context);
+test("a script that catches the refusal of a quota goes on", () => {
+  const cluster = new RedisCluster(1);
   cluster.setQuota("out/", { keysMax: 1 });
   const script =
     "redis.call('set', 'out/a', 1) local r = redis.pcall('set', 'out/b', 1) return r.err";
@@ -61,8 +62,8 @@ test("a script that catches the refusal of a quota goes on", (context) => {
   assert.deepEqual(cluster.ask(cluster.follower, ["KEYS", "*"]), ["*", "$out/a"]);
 });
 
-test("a refused transaction does not affect the other commands of its pipeline", (context) => {
-  const cluster = clusterWith(context, { answerBytesMax: 200 });
+test("a refused transaction does not affect the other commands of its pipeline", () => {
+  const cluster = clusterWith({ answerBytesMax: 200 });
   const drain = (key: string) => [["MULTI"], ["LRANGE", key, "0", "-1"], ["DEL", key], ["EXEC"]];
   const replies = cluster.askAll(cluster.follower, [
     ["RPUSH", "long", ..."abcdefgh"],
@@ -75,7 +76,7 @@ test("a refused transaction does not affect the other commands of its pipeline",
 });
 
 test("a pipeline of refused transactions is tried twice, and not once for each", (context) => {
-  const cluster = clusterWith(context);
+  const cluster = new RedisCluster(1);
   const { leader } = cluster;
   cluster.setQuota("out/", { keysMax: 1 });
   const submit = context.mock.method(leader.replica, "submit");
@@ -93,8 +94,8 @@ const BEYOND_A_LIMIT: readonly Words[] = [
   ["PUBLISH", "c".repeat(1_025), "v"],
 ];
 
-test("a command that only Redis would execute ends its transaction or script", (context) => {
-  const cluster = clusterWith(context, { answerBytesMax: 300 });
+test("a command that only Redis would execute ends its transaction or script", () => {
+  const cluster = clusterWith({ answerBytesMax: 300 });
   const { follower } = cluster;
   cluster.askAll(follower, [
     ["SET", "source", "v"],
@@ -114,15 +115,15 @@ test("a command that only Redis would execute ends its transaction or script", (
   }
 });
 
-test("a transaction with writes can read all keys between them", (context) => {
-  const cluster = clusterWith(context);
+test("a transaction with writes can read all keys between them", () => {
+  const cluster = new RedisCluster(1);
   const commands = [["SET", "k", "v"], ["DBSIZE"], ["RANDOMKEY"], ["SCAN", "0"], ["DEL", "k"]];
   const reply = cluster.ask(cluster.follower, ["MULTI"], ...commands, ["EXEC"]);
   assert.deepEqual(reply, ["*", "+OK", ":1", "$k", ["*", "$0", ["*", "$k"]], ":1"]);
 });
 
-test("ZREMRANGEBYRANK in parts removes the ranks that it names", (context) => {
-  const cluster = clusterWith(context, { elementsMax: 4 });
+test("ZREMRANGEBYRANK in parts removes the ranks that it names", () => {
+  const cluster = clusterWith({ elementsMax: 4 });
   const { follower } = cluster;
   const names = [..."abcdefghij"];
   for (const [first, last] of [
@@ -141,8 +142,8 @@ test("ZREMRANGEBYRANK in parts removes the ranks that it names", (context) => {
   }
 });
 
-test("LREM on a list that is too long to compare removes all equal items, or none", (context) => {
-  const cluster = clusterWith(context, { elementsMax: 2, comparedMax: 12, answerBytesMax: 300 });
+test("LREM on a list that is too long to compare removes all equal items, or none", () => {
+  const cluster = clusterWith({ elementsMax: 2, comparedMax: 12, answerBytesMax: 300 });
   const { follower } = cluster;
   for (const [key, others] of [
     ["mostly equal", 8],
@@ -174,7 +175,7 @@ const IN_PARTS: readonly (readonly [fill: (at: number) => Words, command: Words]
 
 for (const [fill, command] of IN_PARTS) {
   test(`${command[0]} that is interrupted between its parts says so`, (context) => {
-    const cluster = clusterWith(context, { elementsMax: 4, keysMax: 4 });
+    const cluster = clusterWith({ elementsMax: 4, keysMax: 4 });
     const { leader } = cluster;
     cluster.askAll(leader, times(20, fill));
     const { revision } = leader.machine;
@@ -192,8 +193,8 @@ for (const [fill, command] of IN_PARTS) {
 }
 
 for (const read of ["'keys', '*'", "'scan', 0", "'dbsize'", "'randomkey'", "'get', 'k'"]) {
-  test(`a leader that is cut off does not answer a script with ${read}`, (context) => {
-    const cluster = clusterWith(context);
+  test(`a leader that is cut off does not answer a script with ${read}`, () => {
+    const cluster = new RedisCluster(1);
     const { leader } = cluster;
     const script = ["EVAL", `return redis.call(${read})`, "0"];
     assert.doesNotMatch(String(cluster.ask(leader, script)), /^-/u);

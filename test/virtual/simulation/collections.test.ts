@@ -44,7 +44,7 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
   const clients = CLIENTS.map(
     (id) => new CollectionWishes(id, fork(seed, `client ${id}`), histories),
   );
-  const machine = new KvStateMachine(SESSION_LIMITS);
+  const machine = new KvStateMachine({ sessionLimits: SESSION_LIMITS });
   const specification = new Specification(SESSION_LIMITS);
   let [time, wallMs] = [1_000, 1_700_000_000_000];
   const place = { group: 0, term: 1 };

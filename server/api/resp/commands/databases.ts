@@ -7,7 +7,6 @@ import {
   DATABASES,
   databaseOf,
   keyIn,
-  LEVEL_5_LIMITS,
   LEVEL_6,
   nameOf,
 } from "../../../kv/index.ts";
@@ -48,7 +47,7 @@ function flush(
   const part = {
     kind: "delete-range",
     ...keys,
-    limit: LEVEL_5_LIMITS.keysMax,
+    limit: node.commandLimits.keysMax,
     ...withCollections,
   } as const;
   // With a budget, the log deletes all keys or refuses.

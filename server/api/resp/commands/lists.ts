@@ -5,6 +5,7 @@ import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "
 import { placeIn } from "../numbers.ts";
 import { removeAllEqual } from "../parts/remove-equal.ts";
 import type { Reply } from "../reply.ts";
+import type { Session } from "../session.ts";
 import { eachElement, type Rest, sizeOf } from "../steps.ts";
 import type { Commands } from "./command.ts";
 import { ALL, answerCount, answerLength, ask, change, outermost, takeOrAdd } from "./elements.ts";
@@ -108,10 +109,13 @@ function insert([key = "", where, pivot = "", value = ""]: readonly ByteString[]
   );
 }
 
-function removeItems([key = "", amount, value = ""]: readonly ByteString[]): Action {
+function removeItems(
+  [key = "", amount, value = ""]: readonly ByteString[],
+  { node }: Session,
+): Action {
   const count = placeIn(amount);
   if (count === undefined) return NOT_AN_INTEGER;
-  if (count === 0) return removeAllEqual(key, value);
+  if (count === 0) return removeAllEqual(key, value, node.commandLimits);
   return takeOrAdd({ kind: "remove-items", key, value, count }, answerCount);
 }
 

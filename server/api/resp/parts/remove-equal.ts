@@ -3,12 +3,7 @@
  * beginning again, so on a very long list a late part would be refused. Such a list is read first,
  * and the command is refused before it has removed anything.
  */
-import {
-  type ByteString,
-  LEVEL_5_LIMITS,
-  type Refused,
-  type StepResult,
-} from "../../../kv/index.ts";
+import type { ByteString, CommandLimits, Refused, StepResult } from "../../../kv/index.ts";
 import type { Write } from "../action.ts";
 import { answerCount, presentIn, takeOrAdd } from "../commands/elements.ts";
 import { failureText } from "../refusals.ts";
@@ -16,7 +11,7 @@ import { inParts, type Parts } from "./in-parts.ts";
 
 const TOO_LONG: Refused = { kind: "refused", reason: "too-many-keys", at: 0 };
 
-export function removeAllEqual(key: ByteString, value: ByteString): Write {
+export function removeAllEqual(key: ByteString, value: ByteString, limits: CommandLimits): Write {
   const removal = inParts(takeOrAdd({ kind: "remove-items", key, value, count: 0 }, answerCount));
   let overBudget: Refused | undefined;
   let phase: "untried" | "reading" | "removing" | "refused" = "untried";
@@ -32,11 +27,11 @@ export function removeAllEqual(key: ByteString, value: ByteString): Write {
     for (const item of presentIn(page)) {
       read += 1;
       compared += 1;
-      if (compared > LEVEL_5_LIMITS.comparedMax) return "refused";
+      if (compared > limits.comparedMax) return "refused";
       if (item.value !== value) continue;
       equal += 1;
-      if (equal <= LEVEL_5_LIMITS.elementsMax) continue;
-      compared -= LEVEL_5_LIMITS.elementsMax;
+      if (equal <= limits.elementsMax) continue;
+      compared -= limits.elementsMax;
       equal = 1;
     }
     return page.isMore ? "reading" : "removing";

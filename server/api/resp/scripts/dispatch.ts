@@ -116,13 +116,7 @@ export class Dispatcher {
     this.#caller = caller;
     this.#clocks = clocks;
     const database = new ChosenDatabase({}, (number) => sees(caller, number));
-    this.#session = scriptSession(
-      clocks,
-      table.featureLevel,
-      outbox,
-      database,
-      draft.meter?.budget,
-    );
+    this.#session = scriptSession(clocks, table.featureLevel, outbox, database, draft);
   }
 
   /** A SELECT within `work` has no effect afterwards. */
@@ -255,11 +249,11 @@ export class Dispatcher {
   /** A script would take a part of the results for all of them. */
   #ask(operations: Ask["operations"]): TransactionDone | Refused {
     const { limitsMet } = this;
-    const { meter, revision } = this.#draft;
+    const { revision } = this.#draft;
     const operation = operations[0];
     const isOne = operations.length === 1 && operation?.kind === "elements";
-    if (meter !== undefined && isOne && typeof operation.key === "string") {
-      const read = this.#draft.read(operation.key, inRanges(operation), meter);
+    if (this.#draft.canRead && isOne && typeof operation.key === "string") {
+      const read = this.#draft.read(operation.key, inRanges(operation));
       const isCut = limitMetBy({ kind: "operation", operation }, read) !== undefined;
       if (isCut) this.limitsMet += 1;
       if (read.kind === "refused" || read.kind === "transaction") return read;

@@ -6,7 +6,6 @@
 import {
   answerToCall,
   type ByteString,
-  budgetText,
   type Clocks,
   type Draft,
   decodeCall,
@@ -14,6 +13,7 @@ import {
   type Keys,
   type KvReader,
   type KvResult,
+  Level5Draft,
   type StepResult,
 } from "../../../kv/index.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
@@ -22,6 +22,7 @@ import { type Caller, Keyring } from "../../access/keyring.ts";
 import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
+import { LEVEL_5_RULES } from "../level-5/script-rules.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { memoryOf } from "../parser.ts";
 import { TOO_LARGE_FOR_NODE } from "../request-size.ts";
@@ -34,18 +35,11 @@ import {
   wordCountOf,
 } from "./call-text.ts";
 import { Interpreter } from "./interpreter.ts";
-import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
 import { ReplyCache } from "./reply-cache.ts";
+import { LONG_RULES, type ScriptRules, SHORT_RULES } from "./script-rules.ts";
 import { ScriptTexts } from "./script-texts.ts";
-import { TOO_MUCH, UnitRun } from "./unit-run.ts";
-import {
-  LEVEL_5_TIME,
-  LONG_TIME,
-  SHORT_TIME,
-  TOGETHER_TIME,
-  type WorkClock,
-  WorkLimit,
-} from "./work-limit.ts";
+import { UnitRun } from "./unit-run.ts";
+import { TOGETHER_TIME, type WorkClock, WorkLimit } from "./work-limit.ts";
 
 export interface ScriptHostParts {
   readonly reader: KvReader;
@@ -59,8 +53,6 @@ export interface ScriptHostParts {
 
 const STEPS_TOGETHER_MAX = 2_000_000;
 const BROKEN = "-ERR the script failed because of an error in this node; nothing was done\r\n";
-const TOO_LONG_REPLY =
-  "-ERR the reply is too large to be passed on: read less, or ask the leader; nothing was done\r\n";
 const HALF_DONE =
   "-ERR outcome unknown: a command of the script was refused, and its others were applied\r\n";
 /** More than a reply needs besides its text in a message between nodes. */
@@ -68,8 +60,6 @@ const REPLY_HEAD_BYTES = 80;
 const UNAUTHORIZED = { text: "-NOAUTH Authentication required.\r\n", isUndone: false, keys: "" };
 /** The effects of the scripts that came together are no long work. */
 const WORK_TOGETHER_MAX = 24_000;
-/** Sending a longer reply to another node is long work. */
-const SHORT_REPLY_BYTES_MAX = 4 * 1024 * 1024;
 
 /** What one unit of a call did. */
 interface Answered {
@@ -82,6 +72,7 @@ interface Answered {
 /** What the calls of one author share when they run together. */
 interface Batch {
   readonly draft: Draft;
+  readonly rules: ScriptRules;
   readonly replies: ReplyCache;
 }
 
@@ -138,7 +129,8 @@ export class ScriptHost implements CallRunner<KvResult> {
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
     const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong, roomBytes);
-    const batch: Batch = { draft, replies: new ReplyCache(draft) };
+    const rules = draft instanceof Level5Draft ? LEVEL_5_RULES : isLong ? LONG_RULES : SHORT_RULES;
+    const batch: Batch = { draft, rules, replies: new ReplyCache(draft) };
     const [ran, answers]: [number[], (readonly Answered[])[]] = [[], []];
     this.#steps = 0;
     this.#work = 0;
@@ -148,7 +140,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       if (call !== undefined && call.author !== author) continue;
       if (ran.length > 0 && (this.#isMuch() || draft.isFull)) break;
       const payload = call?.payload ?? "";
-      const room = roomFor(draft, calls[at]?.isForwarded === true, roomBytes);
+      const room = rules.replyBytesMax(roomBytes, calls[at]?.isForwarded === true);
       // A node with more memory may have accepted the call.
       const answered =
         memoryOf(wordCountOf(payload), payload.length) > RESP_LIMITS.requestBytesMax
@@ -178,7 +170,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     isFirst: boolean,
     room: number,
   ): readonly Answered[] | undefined {
-    const { draft, replies } = batch;
+    const { draft, rules, replies } = batch;
     for (const text of call.scripts) this.#scripts.add(text);
     if (!call.isLastTry && !call.units.every((unit) => this.#knowsScripts(unit))) {
       return [{ text: NEEDS_SCRIPTS, end: draft.stepCount, outbox: undefined }];
@@ -193,8 +185,8 @@ export class ScriptHost implements CallRunner<KvResult> {
           ? UNAUTHORIZED
           : this.#runUnit(unit, call, batch, caller, outbox, room);
       replyBytes += keys.length + text.length + REPLY_HEAD_BYTES;
-      this.#work += draft.meter?.work ?? 0;
-      const problem = problemOf(draft, text, replyBytes > room ? room : undefined);
+      this.#work += draft.meter.work;
+      const problem = rules.problemOf(draft, text, replyBytes > room ? room : undefined);
       if (problem !== undefined || isUndone) {
         draft.undo();
         replies.clear();
@@ -227,7 +219,7 @@ export class ScriptHost implements CallRunner<KvResult> {
   #runUnit(
     unit: Unit,
     { protocol, wantsKeys }: CallText,
-    { draft, replies }: Batch,
+    { draft, rules, replies }: Batch,
     caller: Caller,
     outbox: Outbox,
     replyBytesMax: number,
@@ -236,14 +228,13 @@ export class ScriptHost implements CallRunner<KvResult> {
     const wallUs = Math.max(clocks.wallTimeMs, reader.wallTimeMs) * 1_000;
     this.#lastTimeUs = Math.max(this.#lastTimeUs + 1, wallUs);
     const limit = this.#limit;
-    const isLong = draft.meter?.extent === "script";
     const written: Keys<ByteString>[] | undefined = wantsKeys ? [] : undefined;
     const run = new UnitRun({
       written,
       // The audit log also names the writes that change nothing.
       replies: wantsKeys ? undefined : replies,
       replyBytesMax,
-      stepsMax: isLong ? Number.MAX_SAFE_INTEGER : STEPS_MAX,
+      stepsMax: rules.stepsMax,
       draft,
       caller,
       protocol,
@@ -262,7 +253,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     try {
       // An earlier script may have discarded Lua. The time of this one begins afterwards.
       if (hasScripts(unit)) this.#interpreter.load();
-      limit.begin(draft.meter === undefined ? LEVEL_5_TIME : isLong ? LONG_TIME : SHORT_TIME);
+      limit.begin(rules.time);
       text = run.execute(unit);
     } catch (error) {
       // Only the draft is affected, so the node need not end.
@@ -277,32 +268,6 @@ export class ScriptHost implements CallRunner<KvResult> {
       keys: written === undefined ? "" : keysLine(written),
     };
   }
-}
-
-/** Returns the size that the replies to one call may have. */
-function roomFor({ meter }: Draft, isForwarded: boolean, roomBytes: number): number {
-  if (meter === undefined) return isForwarded ? RESP_LIMITS.forwardedReplyBytesMax : roomBytes;
-  return meter.extent === "short" ? SHORT_REPLY_BYTES_MAX : roomBytes;
-}
-
-/** Returns the error of a unit that did too much, or "long" if it may do that as long work. */
-function problemOf(
-  draft: Draft,
-  reply: ByteString,
-  passedRoom: number | undefined,
-): ByteString | undefined {
-  const isTooLong = passedRoom !== undefined;
-  const { meter } = draft;
-  if (meter === undefined) {
-    return draft.isFull ? `-${TOO_MUCH}\r\n` : isTooLong ? TOO_LONG_REPLY : undefined;
-  }
-  const stop =
-    meter.stop ?? (isTooLong ? ({ limit: "reply", most: passedRoom } as const) : undefined);
-  if (meter.extent === "short") {
-    const isLate = reply.startsWith("-") && reply.includes(TOO_LONG);
-    return stop !== undefined || isLate ? "long" : undefined;
-  }
-  return typeof stop === "object" ? `-ERR ${budgetText(stop)}\r\n` : undefined;
 }
 
 function hasScripts({ commands }: Unit): boolean {

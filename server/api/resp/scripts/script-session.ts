@@ -1,6 +1,6 @@
 /** What commands find instead of a connection when a script calls them. */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type { Clocks, CommandBudget } from "../../../kv/index.ts";
+import type { Clocks, Draft } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { ChosenDatabase } from "../chosen-database.ts";
 import { ClockOffset } from "../expiry.ts";
@@ -27,7 +27,7 @@ export function scriptSession(
   featureLevel: number,
   channels: PublishChannels,
   database: ChosenDatabase,
-  budget?: CommandBudget,
+  { limits, budget }: Pick<Draft, "budget" | "limits">,
 ): Session {
   return {
     reply: new Reply(),
@@ -38,6 +38,7 @@ export function scriptSession(
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
       featureLevel,
+      commandLimits: limits,
       budget,
       valueBytesMax: LIMITS.valueBytesMax,
       clients: [],

@@ -122,7 +122,7 @@ export class UnitRun {
     const before = outbox.bytes;
     const reply = this.#dispatcher.carryOut(words, options);
     // The messages of all scripts that run together wait for one entry.
-    if (outbox.bytes > before) draft.meter?.spendBytes(outbox.bytes - before);
+    if (outbox.bytes > before) draft.meter.spendBytes(outbox.bytes - before);
     const isMuch = draft.isFull || this.#dispatcher.isHalfDone;
     const isLarge =
       draft.hasSeenTooMuch ||

@@ -16,8 +16,6 @@ export interface TimeLimit {
   readonly farMs: number;
 }
 
-/** Below feature level 6, followers wait for 250 ms. BullMQ needs that long on a slow machine. */
-export const LEVEL_5_TIME: TimeLimit = { mostMs: 200, farMs: 300 };
 /** A script that needs more than this runs again as long work. */
 export const SHORT_TIME: TimeLimit = { mostMs: 50, farMs: 50 };
 export const LONG_TIME: TimeLimit = { mostMs: 5_000, farMs: 5_000 };

@@ -106,6 +106,7 @@ export class Talker {
         get featureLevel() {
           return gateway.reader.featureLevel;
         },
+        commandLimits: gateway.reader.limits,
         get budget() {
           return gateway.reader.budget;
         },

@@ -95,6 +95,25 @@ const NO_CONDITION: PlainCondition = { kind: "none" };
 const CONDITION_EXISTS: PlainCondition = { kind: "exists" };
 const CONDITION_ABSENT: PlainCondition = { kind: "absent" };
 
+export type ExecutableCommand =
+  | PutCommand
+  | DeleteCommand
+  | Exclude<
+      WideCommand,
+      {
+        readonly kind:
+          | "compact"
+          | "compact-before"
+          | "coordination"
+          | "lease"
+          | "nested"
+          | "part"
+          | "run"
+          | "settle"
+          | "system";
+      }
+    >;
+
 export function decodeCommand(data: Uint8Array): Command {
   const version = data[0];
   const kind = data[1];

@@ -8,7 +8,7 @@ import { LogWriter } from "../../testing/entries.ts";
 const LEVEL = 5;
 
 test("a read of more names than a call has arguments is refused, and one of fewer answered", () => {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const read = (count: number) => {
     const pick = { by: "name", names: Array<string>(count).fill("") } as const;

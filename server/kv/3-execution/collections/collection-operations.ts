@@ -18,7 +18,7 @@ import type {
   TakeOperation,
 } from "../../2-commands/command/collection-operation.ts";
 import type { Element, OperationResult, Refused } from "../../2-commands/results/result.ts";
-import { type Budget, ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
+import { type Allowance, ELEMENT_ANSWER_BYTES } from "../transaction/allowance.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { keptElement, keptValue } from "../transaction/result-room.ts";
 import type { Collections, KeyStores } from "./collections.ts";
@@ -46,12 +46,12 @@ const TOO_MANY: Refused = { kind: "refused", reason: "too-many-keys", at: 0 };
 export class CollectionOperations {
   readonly #keys: KeyStores;
   readonly #collections: Collections;
-  readonly #budget: Budget;
+  readonly #allowance: Allowance;
 
-  constructor(keys: KeyStores, budget: Budget) {
+  constructor(keys: KeyStores, allowance: Allowance) {
     this.#keys = keys;
     this.#collections = keys.collections;
-    this.#budget = budget;
+    this.#allowance = allowance;
   }
 
   // ---- Reads -----------------------------------------------------------------------------------
@@ -65,7 +65,7 @@ export class CollectionOperations {
 
   read(operation: ElementsOperation<ByteRange>, head: Head | undefined): OperationResult {
     const { pick, shows } = operation;
-    this.#budget.compared -= effortOf(operation, head, this.#budget.limits);
+    this.#allowance.compared -= effortOf(operation, head, this.#allowance.limits);
     const length = head?.length ?? 0;
     const { elements } = this.#collections;
     const items: (Element | undefined)[] = [];
@@ -81,8 +81,8 @@ export class CollectionOperations {
     }
     let isMore = false;
     // The meter does not count the element at which a full answer ends, so it must cost nothing.
-    const copied = this.#budget.answerBytes > 0 ? shows : "nothing";
-    visitPicked(elements, head, pick, this.#budget.limits, copied, (element) => {
+    const copied = this.#allowance.answerBytes > 0 ? shows : "nothing";
+    visitPicked(elements, head, pick, this.#allowance.limits, copied, (element) => {
       isMore = !this.#takeAnswerBytes(element);
       if (!isMore) items.push(element && keptElement(shownOf(head, element)));
       return !isMore;
@@ -93,7 +93,7 @@ export class CollectionOperations {
 
   rank(operation: RankOperation<ByteRange>, head: Head | undefined): OperationResult {
     const { name, reverse } = operation;
-    this.#budget.compared -= effortOf(operation, head, this.#budget.limits);
+    this.#allowance.compared -= effortOf(operation, head, this.#allowance.limits);
     const { elements } = this.#collections;
     const record = head === undefined ? undefined : elements.find(keyByName(head.id, name));
     const length = head?.length ?? 0;
@@ -125,7 +125,7 @@ export class CollectionOperations {
       const length = head.length;
       if (this.#put(head, element, operation) && head.length === length) changed += 1;
     }
-    this.#budget.elements -= operation.elements.length * recordsPerElement(head.kind);
+    this.#allowance.elements -= operation.elements.length * recordsPerElement(head.kind);
     const created = head.length - before;
     if (created + changed > 0) this.#save(key, head, revision, moment);
     return { kind: "changed", length: head.length, created, changed };
@@ -143,7 +143,7 @@ export class CollectionOperations {
     if (typeof sum === "string") return { kind: "refused", reason: sum, at: 0 };
     const element = { name, value: pooledRangeOf(sum.value), score: sum.score };
     const isAllowed = isPermitted(operation, sum.score, current);
-    this.#budget.elements -= 1;
+    this.#allowance.elements -= 1;
     if (isAllowed && this.#put(head, element, ALWAYS)) this.#save(key, head, revision, moment);
     const { value, score } = sum;
     const items = [isAllowed ? { name: textOf(name), value, score } : undefined];
@@ -166,7 +166,7 @@ export class CollectionOperations {
       return { kind: "elements", length: 0, count: 0, items, isMore: false };
     }
     const wanted = isByName ? pick.names.length : countPicked(elements, head, pick);
-    const isEmptied = isDropped(head, pick, wanted, this.#budget.limits);
+    const isEmptied = isDropped(head, pick, wanted, this.#allowance.limits);
     if (isEmptied && !isAnswered) {
       this.#drop(key, revision, moment);
       return { kind: "elements", length: 0, count: wanted, items: [], isMore: false };
@@ -174,29 +174,29 @@ export class CollectionOperations {
     const isOnce = isOnceEach(pick);
     if (isOnce && !isEmptied) elements.expect?.(wanted);
     const found: (Element | undefined)[] = [];
-    const budget = this.#budget;
-    const isAll = isWhole === true || budget.isWhole;
-    const each = weightOf(pick, head, this.#budget.limits);
-    const drawable = pick.by === "random" ? budget.limits.drawnMax : Number.POSITIVE_INFINITY;
-    const removable = Math.min(drawable, Math.max(1, Math.floor(budget.removable / each)));
+    const allowance = this.#allowance;
+    const isAll = isWhole === true || allowance.isWhole;
+    const each = weightOf(pick, head, this.#allowance.limits);
+    const drawable = pick.by === "random" ? allowance.limits.drawnMax : Number.POSITIVE_INFINITY;
+    const removable = Math.min(drawable, Math.max(1, Math.floor(allowance.removable / each)));
     const most = isEmptied ? wanted : removable;
     if (isAll && wanted > most) return TOO_MANY;
-    if (isAnswered && wanted > 0 && !budget.canTell) return TOO_LARGE;
+    if (isAnswered && wanted > 0 && !allowance.canTell) return TOO_LARGE;
     let isCut = false;
     let nameBytes = 0;
     visitPicked(
       elements,
       head,
       pick,
-      this.#budget.limits,
+      this.#allowance.limits,
       isAnswered ? shows : "names",
       (element) => {
         if (!isAnswered && !isByName) {
           nameBytes += element?.name.length ?? 0;
           elements.expectRemoved?.(nameBytes);
         }
-        const isLast = found.length === most && !budget.isWhole;
-        isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, budget.canTell));
+        const isLast = found.length === most && !allowance.isWhole;
+        isCut = isLast || (isAnswered && !this.#takeAnswerBytes(element, allowance.canTell));
         return !isCut && found.push(isAnswered ? element && keptValue(element) : element) > 0;
       },
     );
@@ -212,11 +212,11 @@ export class CollectionOperations {
     );
     const count = countOf(items);
     // As operations/collections.ts counts them.
-    budget.elements -= (isByName ? found.length : count) * each;
+    allowance.elements -= (isByName ? found.length : count) * each;
     if (count > 0) this.#save(key, head, revision, moment);
     const isMore = isByName ? found.length < pick.names.length : count < wanted;
     // Whoever asks again also sends again what follows, so nothing of that may happen now.
-    if (isMore) budget.elements = Math.min(budget.elements, 0);
+    if (isMore) allowance.elements = Math.min(allowance.elements, 0);
     const answered = isAnswered ? items.map((one) => one && shownOf(head, one)) : [];
     return { kind: "elements", length: head.length, count, items: answered, isMore };
   }
@@ -303,12 +303,12 @@ export class CollectionOperations {
   /** The last one may be too much: what a command asks for first is always answered. */
   #takeAnswerBytes(
     element: Element | undefined,
-    hasRoom: boolean = this.#budget.answerBytes > 0,
+    hasRoom: boolean = this.#allowance.answerBytes > 0,
   ): boolean {
-    const budget = this.#budget;
+    const allowance = this.#allowance;
     if (!hasRoom) return false;
     const bytes = element === undefined ? 0 : element.name.length + element.value.length;
-    budget.answerBytes -= ELEMENT_ANSWER_BYTES + bytes;
+    allowance.answerBytes -= ELEMENT_ANSWER_BYTES + bytes;
     return true;
   }
 }

@@ -20,7 +20,7 @@ import { ModelledCollections } from "./testing/model.ts";
 const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 
 function open(store: OpenStore): KvStateMachine {
-  return new KvStateMachine(undefined, 5, undefined, store);
+  return new KvStateMachine({ featureLevelMax: 5, openStore: store });
 }
 
 function resultOf(result: KvResult): unknown {

@@ -37,7 +37,7 @@ function newMachine() {
         return store;
       },
     });
-  const machine = new KvStateMachine(undefined, 7, undefined, open);
+  const machine = new KvStateMachine({ featureLevelMax: 7, openStore: open });
   const [heads, elements] = opened;
   assert(heads !== undefined && elements !== undefined);
   return { machine, heads, elements };

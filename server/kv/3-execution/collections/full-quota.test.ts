@@ -18,7 +18,7 @@ function add(name: string, by: Amount<string>): AddToElementOperation<string> {
 }
 
 test("a number in a full hash can change, but not become longer", () => {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const write = (operation: Operation<string>) => log.apply(encodeOperation(operation, {}));
   write(add("n", { kind: "integer", amount: 5n }));

@@ -16,7 +16,7 @@ const FIRST = { by: "rank", first: 0, last: 0, reverse: false } as const;
 const POP = { kind: "take", key: "l", of: "list", pick: FIRST, shows: "all" } as const;
 
 function newLog(): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   return log;
 }

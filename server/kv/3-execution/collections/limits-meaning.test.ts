@@ -75,7 +75,7 @@ function* onStreams(): Generator<StreamChange<string>> {
 }
 
 function digestsOf(steps: Iterable<Operation<string>>) {
-  const log = new LogWriter(new KvStateMachine(undefined, 5));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: 5 }));
   log.raiseLevel(5);
   const [states, answers] = [createHash("sha256"), createHash("sha256")];
   for (const operation of steps) {

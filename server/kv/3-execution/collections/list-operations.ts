@@ -23,7 +23,7 @@ import type {
   TrimOperation,
 } from "../../2-commands/command/list-operation.ts";
 import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
-import type { Budget } from "../transaction/budget.ts";
+import type { Allowance } from "../transaction/allowance.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { keptElement } from "../transaction/result-room.ts";
 import type { Collections, KeyStores } from "./collections.ts";
@@ -41,14 +41,14 @@ function refused(reason: Refused["reason"]): Refused {
 export class ListOperations {
   readonly #keys: KeyStores;
   readonly #collections: Collections;
-  readonly #budget: Budget;
+  readonly #allowance: Allowance;
   /** The revision of the current operation. */
   #revision = 0;
 
-  constructor(keys: KeyStores, budget: Budget) {
+  constructor(keys: KeyStores, allowance: Allowance) {
     this.#keys = keys;
     this.#collections = keys.collections;
-    this.#budget = budget;
+    this.#allowance = allowance;
   }
 
   /** Begins an operation on the list that was found, or on a new one. */
@@ -81,11 +81,11 @@ export class ListOperations {
     if (outermost === undefined) {
       return { kind: "elements", length: 0, count: 0, items: [], isMore: false };
     }
-    const budget = this.#budget;
-    if (!budget.canTell) return refused("too-large");
+    const allowance = this.#allowance;
+    if (!allowance.canTell) return refused("too-large");
     const value = pooledCopyOf(outermost.valueBytes);
-    budget.answerBytes -= lengthOf(value);
-    budget.writtenBytes -= lengthOf(value);
+    allowance.answerBytes -= lengthOf(value);
+    allowance.writtenBytes -= lengthOf(value);
     this.#remove(source, pooledCopyOf(nameInKey(outermost.key)));
     if (isSameKey(key, to)) {
       this.#append(source, end, [value]);
@@ -111,7 +111,7 @@ export class ListOperations {
     const itemKey = pooledCopyOf(record.key);
     head.bytes += value.to - value.from - (record.valueBytes.to - record.valueBytes.from);
     this.#collections.putElement(itemKey, value, false);
-    this.#budget.elements -= 1;
+    this.#allowance.elements -= 1;
     this.#save(key, head, revision, moment);
     return { kind: "changed", length: head.length, created: 0, changed: 1 };
   }
@@ -158,7 +158,7 @@ export class ListOperations {
     moment: Moment,
   ): OperationResult {
     const wanted = count === 0 ? Number.POSITIVE_INFINITY : Math.abs(count);
-    const most = Math.min(wanted, this.#budget.removable);
+    const most = Math.min(wanted, this.#allowance.removable);
     const places: ByteRange[] = [];
     let isMore = false;
     const isCompared = this.#visitEqual(head, value, count < 0, (place) => {
@@ -168,7 +168,7 @@ export class ListOperations {
     });
     // Whoever asks again for the same number would remove too many.
     const isOver = isCompared || places.length === wanted;
-    const isPart = count === 0 && !this.#budget.isWhole;
+    const isPart = count === 0 && !this.#allowance.isWhole;
     if (isMore ? !isPart : !isOver) return refused("too-many-keys");
     for (const place of places) this.#remove(head, place);
     if (places.length > 0) this.#save(key, head, revision, moment);
@@ -182,7 +182,7 @@ export class ListOperations {
     moment: Moment,
   ): OperationResult {
     const { key } = operation;
-    const trimming = trimmingOf(this.#collections, head, operation, this.#budget.limits);
+    const trimming = trimmingOf(this.#collections, head, operation, this.#allowance.limits);
     if (trimming === undefined) return refused("too-many-keys");
     const { from, to, removed, isMoving } = trimming;
     this.#collections.elements.expect?.(isMoving ? to - from : removed);
@@ -203,7 +203,7 @@ export class ListOperations {
     const values = this.#keysAt(head, from, to).map((key) => {
       const value = this.#collections.elements.find(key)?.valueBytes;
       assert(value !== undefined, "an item that remains exists");
-      this.#budget.writtenBytes -= value.to - value.from;
+      this.#allowance.writtenBytes -= value.to - value.from;
       return pooledCopyOf(value);
     });
     this.#collections.leave(head);
@@ -237,11 +237,11 @@ export class ListOperations {
     reverse: boolean,
     visit: (place: ByteRange, rank: number) => boolean,
   ): boolean {
-    const budget = this.#budget;
-    const most = budget.comparable;
+    const allowance = this.#allowance;
+    const most = allowance.comparable;
     const { elements } = this.#collections;
     const compared = visitEqual(elements, head, { value, reverse, most }, visit);
-    budget.compared -= compared;
+    allowance.compared -= compared;
     return compared === head.length;
   }
 
@@ -270,7 +270,7 @@ export class ListOperations {
     this.#collections.putElement(key, value, false, true);
     head.length += 1;
     head.bytes += recordBytes(key.to - key.from, value.to - value.from);
-    this.#budget.elements -= 1;
+    this.#allowance.elements -= 1;
   }
 
   /** The item must exist. */
@@ -279,7 +279,7 @@ export class ListOperations {
     this.#collections.elements.chargeFind?.();
     head.length -= 1;
     head.bytes -= this.#collections.removeElement(key);
-    this.#budget.elements -= 1;
+    this.#allowance.elements -= 1;
   }
 
   // ---- Heads -----------------------------------------------------------------------------------

@@ -25,7 +25,7 @@ const RANKS = [0, 1, 2, 5, -1, -2, -5];
 const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 
 function newLog(store: OpenStore): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL, undefined, store));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL, openStore: store }));
   log.raiseLevel(LEVEL);
   return log;
 }
@@ -183,7 +183,7 @@ test("a list that is filled anew has an id that no replica used before", () => {
   push("one", 1);
   for (const part of [4_000, 4_000, 4_000]) push("many", part);
   push("other", 1);
-  const restarted = new KvStateMachine(undefined, LEVEL);
+  const restarted = new KvStateMachine({ featureLevelMax: LEVEL });
   restoreFrom(restarted, captureChunks(log.machine));
   const again = new LogWriter(restarted, log.time, log.index);
   const first: Operation<string> = { kind: "trim", key: "many", first: 1, last: 3 };

@@ -50,8 +50,11 @@ function parts(group: string, consumer: string): readonly StreamPart<string>[] {
 }
 
 test("groups and consumers with long names are refused, or not found", () => {
-  const machine = new KvStateMachine(undefined, 5, undefined, (...given) => {
-    return new EngineStore(new StrictEngine(), ...given);
+  const machine = new KvStateMachine({
+    featureLevelMax: 5,
+    openStore: (...given) => {
+      return new EngineStore(new StrictEngine(), ...given);
+    },
   });
   const log = new LogWriter(machine);
   log.raiseLevel(5);

@@ -10,7 +10,7 @@ const LEVEL = 5;
 const TOO_MANY = { kind: "refused", reason: "too-many-keys", at: 0 };
 
 test("names that do not exist count, too", () => {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const elements = [{ name: "a", value: "", score: 0 }];
   const always = { when: "always", than: "any" } as const;

@@ -88,7 +88,7 @@ function* operations(): Generator<Operation<string>> {
 }
 
 function digestsOf(operations: Iterable<Operation<string>>) {
-  const log = new LogWriter(new KvStateMachine(undefined, 5));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: 5 }));
   log.raiseLevel(5);
   const commands = [...operations].map((operation) =>
     encodeRun([{ kind: "operation", operation }], {}),

@@ -9,7 +9,7 @@ import { LogWriter } from "../../testing/entries.ts";
 const LEVEL = 5;
 
 test("a busy queue does not keep what it has passed on", () => {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const first = { by: "rank", first: 0, last: 0, reverse: false } as const;
   const operations: readonly Operation<string>[] = [

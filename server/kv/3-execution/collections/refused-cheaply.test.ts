@@ -12,7 +12,7 @@ const LEVEL = 5;
 const TOO_LARGE = { kind: "refused", reason: "too-large", at: 0 };
 
 function newLog(open?: OpenStore): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL, undefined, open));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL, openStore: open }));
   log.raiseLevel(LEVEL);
   return log;
 }

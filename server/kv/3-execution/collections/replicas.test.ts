@@ -23,7 +23,7 @@ const LEVEL = 5;
 const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 
 function newMachine(open: OpenStore): KvStateMachine {
-  return new KvStateMachine(undefined, LEVEL, undefined, open);
+  return new KvStateMachine({ featureLevelMax: LEVEL, openStore: open });
 }
 
 function drawCommand(random: SeededRandom, model: ModelledCollections): Buffer {

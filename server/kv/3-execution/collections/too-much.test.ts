@@ -35,7 +35,7 @@ function block(log: LogWriter, ...operations: readonly Operation<string>[]) {
 
 /** Returns a log with a list that has each value so many times, 1,000 after each other. */
 function listOf(count: number, ...values: readonly string[]): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   for (let left = count; left > 0; left -= 1_000) {
     for (const value of values) run(log, push(Array<string>(Math.min(left, 1_000)).fill(value)));

@@ -56,7 +56,7 @@ export function trimmingOf(
   return { from, to, removed, isMoving: false, writtenBytes: 0 };
 }
 
-/** Items beyond this stay in their place, so that moving them does not exceed the budget. */
+/** Items beyond this stay in their place, so that moving them does not exceed the allowance. */
 function movedBytesMax(limits: CommandLimits): number {
   return Math.min(limits.writtenBytesMax, 16 * 1024 * 1024);
 }

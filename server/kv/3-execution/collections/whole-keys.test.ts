@@ -30,7 +30,7 @@ const EVERYTHING = { start: "", end: undefined, limit: 1_000, bytesMax: 1e6 };
 const ALL = { by: "rank", first: 0, last: -1, reverse: false } as const;
 
 function opened(open: OpenStore = openMemoryStore, level = 5): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, 5, undefined, open));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: 5, openStore: open }));
   log.raiseLevel(level);
   return log;
 }
@@ -266,7 +266,7 @@ test("a snapshot has the elements of its moment, while they change", () => {
     found.push(...chunks);
     held.release();
     assert.deepEqual(Buffer.concat(found), Buffer.concat(expected));
-    const restored = new KvStateMachine(undefined, 5, undefined, open);
+    const restored = new KvStateMachine({ featureLevelMax: 5, openStore: open });
     restoreFrom(restored, found);
     assert.deepEqual(restored.reader.withCollections.get("b")?.collection?.length, 1_000);
   }
@@ -280,7 +280,7 @@ test("a process goes on with the collections that an engine kept", () => {
   log.tick();
   const kept = log.machine.captureBesideRecords();
   assert(kept !== undefined);
-  const restored = new KvStateMachine(undefined, 5, undefined, openMemoryStore);
+  const restored = new KvStateMachine({ featureLevelMax: 5, openStore: openMemoryStore });
   const restore = restored.beginRestore(store);
   for (const chunk of kept.chunks()) restore.chunk(chunk);
   restore.end();
@@ -298,7 +298,7 @@ test("a process goes on with the collections that an engine kept", () => {
       ["c", 2],
     ],
   );
-  const copy = new KvStateMachine(undefined, 5);
+  const copy = new KvStateMachine({ featureLevelMax: 5 });
   restoreFrom(copy, captureChunks(restored));
   assert.deepEqual(copy.hash, restored.hash);
 });

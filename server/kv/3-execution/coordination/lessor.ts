@@ -9,7 +9,6 @@ import type { KvResult, Refused } from "../../2-commands/results/result.ts";
 import type { Deadlines } from "../expiry/deadlines.ts";
 import { budgetIn } from "../system/budget.ts";
 import type { SystemReader } from "../system/system-space.ts";
-import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { isLeaseId, type LeaseTable } from "./lease-table.ts";
 import { COORDINATION_LIMITS } from "./limits.ts";
@@ -68,7 +67,7 @@ export class Lessor {
 
   get #keysMax(): number {
     if (this.#hasBudget) return budgetIn(this.#system).elementsMax;
-    return this.#isQuiet ? LEVEL_5_LIMITS.nestedKeysMax : COORDINATION_LIMITS.keysPerLeaseMax;
+    return this.#isQuiet ? LARGE_LEASE_KEYS : COORDINATION_LIMITS.keysPerLeaseMax;
   }
 
   /** Ends the first lease that is due. Returns how many keys were deleted with it. */

@@ -16,8 +16,10 @@ class CountingEngine extends BtreeEngine {
 
 test("keys that expire with one entry are looked for once", () => {
   const engine = new CountingEngine();
-  const machine = new KvStateMachine(undefined, undefined, undefined, (sum, ends) => {
-    return new EngineStore(engine, sum, ends);
+  const machine = new KvStateMachine({
+    openStore: (sum, ends) => {
+      return new EngineStore(engine, sum, ends);
+    },
   });
   const log = new LogWriter(machine);
   log.raiseLevel(FEATURE_LEVEL_MAX);

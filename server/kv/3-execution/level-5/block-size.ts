@@ -11,7 +11,7 @@ import type { ByteString } from "../../1-store/records/record.ts";
 import type { Operation, Step } from "../../2-commands/command/operation.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { rowOf } from "../operations/table.ts";
-import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 
 export class BlockSize {
   /** The size of the values that it may return. */
@@ -23,10 +23,12 @@ export class BlockSize {
   /** How many items of lists it may compare with a value. */
   compared = 0;
   readonly #keys: KeyStores;
+  readonly #limits: CommandLimits;
   /** The lengths of keys that its steps may have changed. */
   readonly #lengths = new Map<ByteString, number>();
 
-  constructor(keys: KeyStores, steps: readonly Step[]) {
+  constructor(keys: KeyStores & { readonly limits: CommandLimits }, steps: readonly Step[]) {
+    this.#limits = keys.limits;
     this.#keys = keys;
     for (const step of steps) this.add(step);
   }
@@ -42,25 +44,25 @@ export class BlockSize {
   #add(operation: Operation): void {
     const { elementCost, valueCost } = rowOf(operation);
     const { collections } = this.#keys;
-    this.compared += elementCost.compared(collections, operation, LEVEL_5_LIMITS);
+    this.compared += elementCost.compared(collections, operation, this.#limits);
     // Counting elements takes time, too.
     if (!this.#isTooLarge) {
-      this.elements += elementCost.changed(collections, operation, LEVEL_5_LIMITS);
-      this.writtenBytes += elementCost.copiedBytes(collections, operation, LEVEL_5_LIMITS);
-      this.answeredBytes += elementCost.takenBytes(collections, operation, LEVEL_5_LIMITS);
+      this.elements += elementCost.changed(collections, operation, this.#limits);
+      this.writtenBytes += elementCost.copiedBytes(collections, operation, this.#limits);
+      this.answeredBytes += elementCost.takenBytes(collections, operation, this.#limits);
     }
     valueCost.inBlock(this, operation);
   }
 
   get #isTooLarge(): boolean {
-    const { answerBytesMax, comparedMax, elementsMax, writtenBytesMax } = LEVEL_5_LIMITS;
+    const { answerBytesMax, comparedMax, elementsMax, writtenBytesMax } = this.#limits;
     const isLong = this.answeredBytes > answerBytesMax || this.writtenBytes > writtenBytesMax;
     return isLong || this.compared > comparedMax || this.elements > elementsMax;
   }
 
   /** The answer contains the new value. A value that would be too long does not change. */
   grows(key: ByteRange, length: number): void {
-    const most = Math.max(this.lengthOf(key), Math.min(length, LEVEL_5_LIMITS.valueBytesMax));
+    const most = Math.max(this.lengthOf(key), Math.min(length, this.#limits.valueBytesMax));
     this.writtenBytes += most;
     this.answeredBytes += most;
     this.becomes(key, most, true);

@@ -8,18 +8,12 @@ import type { Operation, Run } from "../../2-commands/command/operation.ts";
 import type { BlockDone, RunDone, StepResult } from "../../2-commands/results/result.ts";
 import type { Collections } from "../collections/collections.ts";
 import { rowOf } from "../operations/table.ts";
-import type { Budget } from "../transaction/budget.ts";
+import type { Allowance } from "../transaction/allowance.ts";
 import type { RecordExecutor } from "../transaction/executor.ts";
-import { type CommandLimits, LEVEL_5_LIMITS } from "../transaction/limits.ts";
 import { BlockSize } from "./block-size.ts";
 
-export function runAtLevel5(
-  executor: RecordExecutor,
-  run: Run,
-  author: number,
-  limits: CommandLimits = LEVEL_5_LIMITS,
-): RunDone {
-  const left = executor.beginCommand(author, limits);
+export function runAtLevel5(executor: RecordExecutor, run: Run, author: number): RunDone {
+  const left = executor.beginCommand(author, executor.limits);
   const results: (StepResult | BlockDone)[] = [];
   for (const step of run) {
     if (results.length > 0 && left.isExhausted) break;
@@ -35,7 +29,7 @@ export function runAtLevel5(
 }
 
 /** A step that does everything or nothing is sent again if the steps before it did too much. */
-function hasElementsFor(collections: Collections, left: Budget, step: Run[number]): boolean {
+function hasElementsFor(collections: Collections, left: Allowance, step: Run[number]): boolean {
   if (step.kind === "operation") return !mustWait(collections, left, step.operation);
   if (step.kind === "block") return true;
   const { whenMet, otherwise } = step.transaction;
@@ -49,12 +43,12 @@ function hasElementsFor(collections: Collections, left: Budget, step: Run[number
 }
 
 /** Whether so many elements can still be written or removed. */
-function canChange(left: Budget, elements: number): boolean {
+function canChange(left: Allowance, elements: number): boolean {
   return elements === 0 || elements <= left.elements;
 }
 
 /** Whether an operation that does everything or nothing would be refused only here. */
-function mustWait(collections: Collections, left: Budget, operation: Operation): boolean {
+function mustWait(collections: Collections, left: Allowance, operation: Operation): boolean {
   const cost = rowOf(operation).elementCost;
   if (cost.compared(collections, operation, left.limits) > left.compared) return true;
   const isPart = operation.kind === "take" && operation.isWhole !== true;
@@ -64,7 +58,7 @@ function mustWait(collections: Collections, left: Budget, operation: Operation):
 
 /** Whether a whole block can still be executed and answered. */
 function hasRoomFor(
-  left: Budget,
+  left: Allowance,
   { answeredBytes, writtenBytes, elements, compared }: BlockSize,
 ): boolean {
   const hasBytes = answeredBytes <= left.answerBytes && writtenBytes <= left.writtenBytes;

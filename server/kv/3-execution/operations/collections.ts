@@ -26,7 +26,7 @@ import {
 } from "../collections/picked.ts";
 import { sumOf } from "../collections/sum.ts";
 import type { Grown } from "../system/usage.ts";
-import { ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
+import { ELEMENT_ANSWER_BYTES } from "../transaction/allowance.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { boundOfElements, boundOfPick, oneRank, oneRecord } from "./bound.ts";
@@ -140,8 +140,8 @@ function changing<One extends OnCollection<ByteRange>>(
     moment: Moment,
   ) => OperationResult,
 ): (execution: Execution, operation: One) => OperationResult {
-  return ({ elements, budget, head, revision, moment }, operation) =>
-    budget.isOverdrawn
+  return ({ elements, allowance, head, revision, moment }, operation) =>
+    allowance.isOverdrawn
       ? { kind: "refused", reason: "too-many-keys", at: 0 }
       : change(elements, operation, head ?? newHead(operation.of, revision), revision, moment);
 }

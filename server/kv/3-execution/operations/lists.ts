@@ -154,8 +154,8 @@ function changing<One>(
     moment: Moment,
   ) => OperationResult,
 ): (execution: Execution, operation: One) => OperationResult {
-  return ({ lists, budget, head, revision, moment }, operation) =>
-    budget.isOverdrawn
+  return ({ lists, allowance, head, revision, moment }, operation) =>
+    allowance.isOverdrawn
       ? { kind: "refused", reason: "too-many-keys", at: 0 }
       : change(lists, operation, lists.begin(head, revision), revision, moment);
 }

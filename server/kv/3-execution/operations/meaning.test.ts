@@ -10,14 +10,14 @@ import type { Operation, Step } from "../../2-commands/command/operation.ts";
 import { sampleWith } from "../../2-commands/command/testing/sample-commands.ts";
 import { sampleOperation } from "../../2-commands/command/testing/sample-operations.ts";
 import { decodeWideCommand, encodeOperation } from "../../2-commands/command/wide-command.ts";
-import { setCommandLimits } from "../../testing/limits.ts";
+import { commandLimitsWith } from "../../testing/limits.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { BlockSize } from "../level-5/block-size.ts";
 import { runAtLevel5 } from "../level-5/runs.ts";
 import { emptyRecords, RecordExecutor } from "../transaction/executor.ts";
 import { refusalOf } from "../transaction/feasible.ts";
 import { grownBy } from "../transaction/growth.ts";
-import { LEVEL_5_LIMITS } from "../transaction/limits.ts";
+import type { CommandLimits } from "../transaction/limits.ts";
 import { allLeft } from "../transaction/transaction-allowance.ts";
 
 const TINY_LIMITS = {
@@ -40,7 +40,7 @@ function drawOperation(samples: Samples): Operation {
 }
 
 function predictionOf(executor: RecordExecutor, operations: readonly Operation[]): unknown {
-  const left = allLeft(LEVEL_5_LIMITS);
+  const left = allLeft(executor.limits);
   const refusal = refusalOf(executor, ONE_KEY_PER_LEASE, operations, left);
   const steps = operations.map((operation): Step => ({ kind: "operation", operation }));
   // Only the limit on the state reads `elements`, and no log entry depends on that limit.
@@ -58,9 +58,13 @@ function resultOf(executor: RecordExecutor, bytes: Buffer): unknown {
   return executor.execute(command);
 }
 
-function digestsOf(seed: number) {
+function digestsOf(seed: number, limits?: CommandLimits) {
   const samples = new Samples(seed);
-  const executor = new RecordExecutor(emptyRecords(new HashSum(), openMemoryStore), () => {});
+  const executor = new RecordExecutor(
+    emptyRecords(new HashSum(), openMemoryStore),
+    () => {},
+    limits,
+  );
   executor.atLevel(5);
   const [predictions, results]: [string[], string[]] = [[], []];
   for (let index = 1; index <= 3_000; index += 1) {
@@ -79,8 +83,9 @@ test("operations keep their refusals, costs, growth and results (seed 1)", () =>
   assert.deepEqual(digestsOf(1), { predictions: "cc7a728677935f17", results: "e884682ce3ec9c52" });
 });
 
-test("operations keep their meaning at the limits of one command (seed 2)", (t) => {
-  t.after(() => setCommandLimits());
-  setCommandLimits(TINY_LIMITS);
-  assert.deepEqual(digestsOf(2), { predictions: "c64dfa5bac386877", results: "a1b4932eed7a9e08" });
+test("operations keep their meaning at the limits of one command (seed 2)", () => {
+  assert.deepEqual(digestsOf(2, commandLimitsWith(TINY_LIMITS)), {
+    predictions: "c64dfa5bac386877",
+    results: "a1b4932eed7a9e08",
+  });
 });

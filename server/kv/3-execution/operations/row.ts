@@ -15,7 +15,7 @@ import type { Leases } from "../coordination/limits.ts";
 import type { BlockSize } from "../level-5/block-size.ts";
 import type { StreamOperations } from "../streams/stream-operations.ts";
 import type { Grown, Usage } from "../system/usage.ts";
-import type { Budget } from "../transaction/budget.ts";
+import type { Allowance } from "../transaction/allowance.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import type { Moment } from "../transaction/moment.ts";
 import type { Left } from "../transaction/transaction-allowance.ts";
@@ -91,7 +91,7 @@ export interface Execution {
   readonly elements: CollectionOperations;
   readonly lists: ListOperations;
   readonly streams: StreamOperations;
-  readonly budget: Budget;
+  readonly allowance: Allowance;
   readonly revision: number;
   readonly moment: Moment;
   /** The collection that the key of the operation has. */

@@ -16,7 +16,7 @@ import type { Execution } from "../operations/row.ts";
 import { elementsOf } from "../streams/executed.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
 import { entryBytes, SKIPPED_MAX } from "../streams/stream-sizes.ts";
-import { ELEMENT_ANSWER_BYTES } from "../transaction/budget.ts";
+import { ELEMENT_ANSWER_BYTES } from "../transaction/allowance.ts";
 import { OpenQueue } from "./open-queue.ts";
 import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
 import { type Candidate, oldestFirst } from "./queue-view.ts";
@@ -111,7 +111,7 @@ class QueueExecution {
 
   #claim(change: Change<"claim">): OperationResult {
     const { limit, visibilityMs, hasReceipts, deadLetter } = change;
-    const [queue, { budget, revision }] = [this.#queue, this.#execution];
+    const [queue, { allowance, revision }] = [this.#queue, this.#execution];
     const items: Element[] = [];
     let roomBytes = change.bytesMax;
     const isMore = this.#take(this.#candidates(change, items), ({ id, kind }, value) => {
@@ -120,7 +120,7 @@ class QueueExecution {
       if (roomBytes < 0) return "left";
       const deliveries = kind === "new" ? 1 : queue.deliveriesOf(id) + 1;
       items.push({ name: id, value: textOf(value), score: deliveries });
-      budget.answerBytes -= ELEMENT_ANSWER_BYTES + lengthOf(value);
+      allowance.answerBytes -= ELEMENT_ANSWER_BYTES + lengthOf(value);
       if (hasReceipts) queue.hide(id, "claimed", visibilityMs, deliveries, revision);
       else queue.hide(id, "delivered", 0, deliveries);
       return items.length < limit ? "next" : "enough";
@@ -177,7 +177,7 @@ class QueueExecution {
       isMore =
         jobs === JOBS_PER_COMMAND ||
         read.length === SKIPPED_MAX ||
-        this.#execution.budget.isExhausted;
+        this.#execution.allowance.isExhausted;
       if (isMore) break;
       const value = kind === "skipped" ? undefined : queue.find(id);
       const outcome = value && take(job, value);
@@ -215,7 +215,7 @@ class QueueExecution {
     const deliveries = queue.deliveriesOf(id);
     if (deliveries < deadLetter.maxDeliveries) return false;
     // A claim moves what is too much for this command.
-    if (this.#execution.budget.isExhausted) queue.hide(id, "delayed", 0, deliveries);
+    if (this.#execution.allowance.isExhausted) queue.hide(id, "delayed", 0, deliveries);
     else if (!this.#move(id, deadLetter.to))
       queue.hide(id, "delayed", FULL_TARGET_DELAY_MS, deliveries);
     return true;
@@ -223,11 +223,11 @@ class QueueExecution {
 
   /** Returns false if a quota has no room. Quotas count the moved jobs only at the end. */
   #move(id: EntryId, to: ByteRange): boolean {
-    const [queue, { keys, budget }] = [this.#queue, this.#execution];
+    const [queue, { keys, allowance }] = [this.#queue, this.#execution];
     const found = queue.find(id);
     assert(found !== undefined, "a job that moves exists");
     const value = copyOf(found);
-    budget.writtenBytes -= lengthOf(value);
+    allowance.writtenBytes -= lengthOf(value);
     const bytes = this.#movedBytes + entryBytes(value);
     const pendingBytes = queue.group.deliveryOf(id) === undefined ? 0 : PENDING_JOB_BYTES;
     const freedBytes = this.#freedBytes + entryBytes(value) + pendingBytes;

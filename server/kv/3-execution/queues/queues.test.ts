@@ -35,7 +35,7 @@ const LATER = { does: "add", value: "later", delayMs: 5_000 } as const;
 const onEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 
 function opened(open: OpenStore = openMemoryStore, level = LEVEL_7) {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL_7, undefined, open));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL_7, openStore: open }));
   log.raiseLevel(level);
   const stream = (change: StreamChange<string>) =>
     log.apply(encodeOperation({ kind: "change-stream", key: "q", change }, {}));

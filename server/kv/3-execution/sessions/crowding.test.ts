@@ -10,7 +10,9 @@ const SESSIONS_MAX = 64;
 const IDLE_MS = 30_000;
 
 class Leader {
-  readonly machine = new KvStateMachine({ ...SESSION_LIMITS, sessionsMax: SESSIONS_MAX });
+  readonly machine = new KvStateMachine({
+    sessionLimits: { ...SESSION_LIMITS, sessionsMax: SESSIONS_MAX },
+  });
   readonly log = new LogWriter(this.machine);
 
   constructor() {

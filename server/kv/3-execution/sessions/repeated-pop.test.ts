@@ -11,7 +11,7 @@ const FIRST = { by: "rank", first: 0, last: 0, reverse: false } as const;
 const POP = { kind: "take", key: "q", of: "list", pick: FIRST, shows: "all" } as const;
 
 test("a repeated pop returns the same item, also after a restart", () => {
-  const log = new LogWriter(new KvStateMachine(undefined, LEVEL));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const id = log.openSession();
   const write = (to: LogWriter, sequence: number, operation: Operation<string>) =>
@@ -24,7 +24,7 @@ test("a repeated pop returns the same item, also after a restart", () => {
     popped.map((one) => one.kind === "elements" && one.items[0]?.value),
     ["a", "b", long],
   );
-  const restored = new KvStateMachine(undefined, LEVEL);
+  const restored = new KvStateMachine({ featureLevelMax: LEVEL });
   restoreFrom(restored, captureChunks(log.machine));
   for (const again of [log, new LogWriter(restored, log.time, log.index)]) {
     assert.deepEqual(write(again, 2, POP), popped[0]);

@@ -22,7 +22,7 @@ function start(limits: SessionLimits = SESSION_LIMITS): {
   log: LogWriter;
   id: string;
 } {
-  const machine = new KvStateMachine(limits);
+  const machine = new KvStateMachine({ sessionLimits: limits });
   const log = new LogWriter(machine);
   return { machine, log, id: log.openSession() };
 }
@@ -244,7 +244,7 @@ test("sessions survive a snapshot with their answers and deadlines", () => {
 // ---- From feature level 2 on -------------------------------------------------------------------
 
 function startLevel2(limits: Partial<SessionLimits> = {}) {
-  const machine = new KvStateMachine({ ...SESSION_LIMITS, ...limits });
+  const machine = new KvStateMachine({ sessionLimits: { ...SESSION_LIMITS, ...limits } });
   const log = new LogWriter(machine);
   log.raiseLevel(2);
   return { machine, log };
@@ -299,7 +299,7 @@ test("a source that closes a session may open another one, also after a restart"
   assert(id !== undefined);
   assert.notEqual(openFrom(log, 7), undefined);
   assert.equal(openFrom(log, 7), undefined);
-  const restored = new KvStateMachine({ ...SESSION_LIMITS, sessionsMax: 4 });
+  const restored = new KvStateMachine({ sessionLimits: { ...SESSION_LIMITS, sessionsMax: 4 } });
   restoreFrom(restored, captureChunks(machine));
   const restoredLog = new LogWriter(restored, log.time, log.index);
   assert.equal(openFrom(restoredLog, 7), undefined);

@@ -10,7 +10,7 @@ import { SESSION_LIMITS, type SessionLimits } from "./sessions.ts";
 import { ANSWER_BYTES_MAX } from "./whole-answer.ts";
 
 function start(limits: Partial<SessionLimits> = {}) {
-  const machine = new KvStateMachine({ ...SESSION_LIMITS, ...limits });
+  const machine = new KvStateMachine({ sessionLimits: { ...SESSION_LIMITS, ...limits } });
   const log = new LogWriter(machine);
   log.raiseLevel(3);
   return { machine, log };

@@ -9,7 +9,7 @@ import type { ByteString } from "../../1-store/records/record.ts";
 import type { EntryId, StreamChange } from "../../2-commands/command/stream-operation.ts";
 import type { Element } from "../../2-commands/results/result.ts";
 import { keyBehind, rangeOfCollection } from "../collections/element-key.ts";
-import type { Budget } from "../transaction/budget.ts";
+import type { Allowance } from "../transaction/allowance.ts";
 import { keptValue } from "../transaction/result-room.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { type Member, OpenGroup } from "./open-group.ts";
@@ -27,13 +27,13 @@ const ENTRY_ANSWER_BYTES = 64;
 
 export class GroupOperations {
   readonly #stream: OpenStream;
-  readonly #budget: Budget;
+  readonly #allowance: Allowance;
   /** In cluster time. */
   readonly #now: ClusterTime;
 
-  constructor(stream: OpenStream, budget: Budget, now: ClusterTime) {
+  constructor(stream: OpenStream, allowance: Allowance, now: ClusterTime) {
     this.#stream = stream;
-    this.#budget = budget;
+    this.#allowance = allowance;
     this.#now = now;
   }
 
@@ -73,7 +73,7 @@ export class GroupOperations {
         return this.#deliverAgain(group, change);
       case "acknowledge": {
         const count = change.ids.filter((id) => group.release(id)).length;
-        this.#budget.elements -= count;
+        this.#allowance.elements -= count;
         return this.#changed(count);
       }
       case "claim":
@@ -87,7 +87,7 @@ export class GroupOperations {
         const member = group.member(change.consumer, this.#now);
         group.give(change.id, member, this.#now + aheadMs, change.deliveries);
         group.releaseIfDeleted(change.id);
-        this.#budget.elements -= ELEMENTS_PER_DELIVERY;
+        this.#allowance.elements -= ELEMENTS_PER_DELIVERY;
         return this.#changed(1);
       }
       default:
@@ -113,9 +113,9 @@ export class GroupOperations {
     const stream = this.#stream;
     const member = group.findMember(name);
     if (member === undefined) return this.#changed(0);
-    const ids = this.#ownedBy(group, member, ZERO_ID, this.#budget.removable);
+    const ids = this.#ownedBy(group, member, ZERO_ID, this.#allowance.removable);
     for (const id of ids) group.release(id);
-    this.#budget.elements -= ids.length;
+    this.#allowance.elements -= ids.length;
     const isMore = member.state.pending > 0;
     if (!isMore) group.removeMember(member);
     return done(true, { ...elementsOf(stream.length, ids.length), isMore });
@@ -125,8 +125,8 @@ export class GroupOperations {
 
   /** How many entries consumers may still get. */
   get #deliverable(): number {
-    const left = Math.floor(this.#budget.elements / ELEMENTS_PER_DELIVERY);
-    return Math.max(1, Math.min(left, this.#budget.limits.deliveredMax));
+    const left = Math.floor(this.#allowance.elements / ELEMENTS_PER_DELIVERY);
+    return Math.max(1, Math.min(left, this.#allowance.limits.deliveredMax));
   }
 
   #deliver(group: OpenGroup, { consumer, limit, isForgotten }: Change<"deliver">): Executed {
@@ -149,7 +149,7 @@ export class GroupOperations {
     }
     group.advance(read);
     if (!isForgotten) for (const { name } of items) group.give(name, member, this.#now, 1);
-    this.#budget.elements -= items.length * ELEMENTS_PER_DELIVERY;
+    this.#allowance.elements -= items.length * ELEMENTS_PER_DELIVERY;
     return done(true, elementsOf(stream.length, items.length, items));
   }
 
@@ -165,7 +165,7 @@ export class GroupOperations {
       const count = group.deliveryOf(id)?.count ?? 0;
       if (entry !== undefined) group.give(id, member, this.#now, count + 1);
     }
-    this.#budget.elements -= items.length * ELEMENTS_PER_DELIVERY;
+    this.#allowance.elements -= items.length * ELEMENTS_PER_DELIVERY;
     return done(true, elementsOf(this.#stream.length, items.length, items));
   }
 
@@ -197,7 +197,7 @@ export class GroupOperations {
       member ??= group.member(change.consumer, this.#now);
       group.give(id, member, this.#now - idleMs, count);
     }
-    this.#budget.elements -= ids.length * ELEMENTS_PER_DELIVERY;
+    this.#allowance.elements -= ids.length * ELEMENTS_PER_DELIVERY;
     return done(true, elementsOf(stream.length, items.length, items));
   }
 
@@ -213,7 +213,7 @@ export class GroupOperations {
         group.give(id, member, this.#now, onlyIds ? count : count + 1);
       }
     }
-    this.#budget.elements -= found.length * ELEMENTS_PER_DELIVERY;
+    this.#allowance.elements -= found.length * ELEMENTS_PER_DELIVERY;
     const items = [...found, { name: cursor, value: "", score: CURSOR }];
     return done(true, elementsOf(this.#stream.length, found.length, items));
   }
@@ -224,7 +224,7 @@ export class GroupOperations {
   ): { readonly found: readonly Element[]; readonly cursor: EntryId } {
     const stream = this.#stream;
     const most = Math.min(limit, this.#deliverable);
-    let left = examinedForClaims(most, this.#budget.limits);
+    let left = examinedForClaims(most, this.#allowance.limits);
     const found: Element[] = [];
     let cursor: EntryId = ZERO_ID;
     stream.elements.scan(deliveriesFrom(stream.id, group.state.number, first), (record) => {
@@ -258,10 +258,10 @@ export class GroupOperations {
 
   /** Undefined if the answer is full. What cannot be told is not delivered. */
   #answer(id: EntryId, value: ByteRange | undefined): Element | undefined {
-    const budget = this.#budget;
-    if (budget.answerBytes <= 0) return undefined;
+    const allowance = this.#allowance;
+    if (allowance.answerBytes <= 0) return undefined;
     const text: ByteString = value === undefined ? "" : textOf(value);
-    budget.answerBytes -= ENTRY_ANSWER_BYTES + text.length;
+    allowance.answerBytes -= ENTRY_ANSWER_BYTES + text.length;
     return keptValue({ name: id, value: text, score: value === undefined ? GONE : 0 });
   }
 }

@@ -15,7 +15,7 @@ import type { KeyStores } from "../collections/collections.ts";
 import { rangeOfCollection } from "../collections/element-key.ts";
 import type { Head } from "../collections/head.ts";
 import { releaseDeleted } from "../queues/open-queue.ts";
-import { Budget } from "../transaction/budget.ts";
+import { Allowance } from "../transaction/allowance.ts";
 import type { Moment } from "../transaction/moment.ts";
 import { done, type Executed, elementsOf } from "./executed.ts";
 import { GroupOperations } from "./group-operations.ts";
@@ -33,14 +33,14 @@ const REMOVED_IN_SCRIPT = 10;
 
 export class StreamOperations {
   readonly #keys: KeyStores;
-  readonly #shared: Budget;
+  readonly #shared: Allowance;
   /** Of the current operation. */
-  #budget: Budget;
+  #allowance: Allowance;
 
-  constructor(keys: KeyStores, budget: Budget) {
+  constructor(keys: KeyStores, allowance: Allowance) {
     this.#keys = keys;
-    this.#shared = budget;
-    this.#budget = budget;
+    this.#shared = allowance;
+    this.#allowance = allowance;
   }
 
   read(operation: ReadStreamOperation<ByteRange>): OperationResult {
@@ -67,18 +67,18 @@ export class StreamOperations {
       operation,
       this.#shared.limits,
     );
-    this.#budget = this.#shared;
+    this.#allowance = this.#shared;
     if (operation.at === undefined) return this.#change(operation, head, revision, moment);
-    const budget = new Budget();
-    budget.begin(this.#shared.limits);
+    const allowance = new Allowance();
+    allowance.begin(this.#shared.limits);
     // With the last entry, this is less than all operations of a script may answer together, beyond
     // which the script ends (draft/draft.ts).
-    budget.answerBytes = budget.limits.answerBytesMax / 2;
-    const { elements, answerBytes } = budget;
-    this.#budget = budget;
+    allowance.answerBytes = allowance.limits.answerBytesMax / 2;
+    const { elements, answerBytes } = allowance;
+    this.#allowance = allowance;
     const result = this.#change(operation, head, revision, moment);
-    this.#shared.elements -= elements - budget.elements;
-    this.#shared.answerBytes -= answerBytes - budget.answerBytes;
+    this.#shared.elements -= elements - allowance.elements;
+    this.#shared.answerBytes -= answerBytes - allowance.answerBytes;
     return result;
   }
 
@@ -109,26 +109,26 @@ export class StreamOperations {
       case "add":
         return this.#add(stream, change, now.wallMs);
       case "trim": {
-        const { count, isMore } = this.#trim(stream, change.trim, this.#budget.removable);
+        const { count, isMore } = this.#trim(stream, change.trim, this.#allowance.removable);
         return done(count > 0, { ...elementsOf(stream.length, count), isMore });
       }
       case "delete": {
         const count = change.ids.filter((id) => stream.deleteEntry(id)).length;
         if (stream.state.isQueue) releaseDeleted(stream, change.ids);
-        this.#budget.elements -= count;
+        this.#allowance.elements -= count;
         return done(count > 0, elementsOf(stream.length, count));
       }
       case "set-last":
         return setLast(stream, change);
       default:
-        return new GroupOperations(stream, this.#budget, now.time).do(change);
+        return new GroupOperations(stream, this.#allowance, now.time).do(change);
     }
   }
 
   #add(stream: OpenStream, { id: wanted, value, trim }: Adding, wallMs: number): Executed {
     const id = stream.addEntry(wanted, value, wallMs);
     if (id === undefined) return done(false, { kind: "refused", reason: "out-of-range", at: 0 });
-    this.#budget.elements -= 1;
+    this.#allowance.elements -= 1;
     const isMore = trim !== undefined && this.#trimByAdding(stream, trim);
     const items = [{ name: id, value: "", score: 0 }];
     return done(true, { kind: "elements", length: stream.length, count: 1, items, isMore });
@@ -139,10 +139,10 @@ export class StreamOperations {
    * so many may remain, the next ones that are added remove the rest.
    */
   #trimByAdding(stream: OpenStream, trim: Trim): boolean {
-    if (isExact(trim)) return this.#trim(stream, trim, this.#budget.removable).isMore;
+    if (isExact(trim)) return this.#trim(stream, trim, this.#allowance.removable).isMore;
     // A script may add many entries, and has no effect at all if it takes too long.
-    const isOfScript = this.#budget !== this.#shared;
-    const most = isOfScript ? REMOVED_IN_SCRIPT : Math.max(1, this.#budget.elements);
+    const isOfScript = this.#allowance !== this.#shared;
+    const most = isOfScript ? REMOVED_IN_SCRIPT : Math.max(1, this.#allowance.elements);
     this.#trim(stream, trim, most);
     return false;
   }
@@ -167,7 +167,7 @@ export class StreamOperations {
     for (const key of keys) stream.remove(key, true);
     if (stream.state.isQueue) releaseDeleted(stream, keys.map(entryInKey));
     stream.length -= keys.length;
-    this.#budget.elements -= keys.length;
+    this.#allowance.elements -= keys.length;
     return { count: keys.length, isMore: isMore && keys.length < trim.limit };
   }
 }

@@ -21,7 +21,7 @@ const START = { after: ZERO_ID, read: undefined, makesStream: true } as const;
 const ENTRY = { value: packFields(["f", "v"]), onlyExisting: false, trim: undefined } as const;
 
 function opened() {
-  const log = new LogWriter(new KvStateMachine(undefined, 5));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: 5 }));
   log.raiseLevel(5);
   const changes = [{ name: `${QUOTAS}s`, value: quotaToValue({ bytesMax: QUOTA }), ttlMs: 0 }];
   log.apply(encodeSystemWrite({ compares: [], changes }));
@@ -94,7 +94,7 @@ test("what groups note of a full store does not outgrow its memory", () => {
 
 test("a transaction that creates a stream counts one key, since feature level 6", () => {
   const outcomes = [5, 6].map((level) => {
-    const log = new LogWriter(new KvStateMachine(undefined, 6));
+    const log = new LogWriter(new KvStateMachine({ featureLevelMax: 6 }));
     log.raiseLevel(level);
     const changes = [{ name: `${QUOTAS}s`, value: quotaToValue({ keysMax: 1 }), ttlMs: 0 }];
     log.apply(encodeSystemWrite({ compares: [], changes }));

@@ -12,7 +12,7 @@ import {
   rangeOfCollection,
 } from "../collections/element-key.ts";
 import type { Head } from "../collections/head.ts";
-import type { Budget } from "../transaction/budget.ts";
+import type { Allowance } from "../transaction/allowance.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import { keptElement } from "../transaction/result-room.ts";
 import { elementsOf } from "./executed.ts";
@@ -43,17 +43,17 @@ const ITEM_ANSWER_BYTES = 64;
 
 export function readStream(
   { collections }: KeyStores,
-  budget: Budget,
+  allowance: Allowance,
   { key, part }: ReadStreamOperation<ByteRange>,
 ): ElementsResult {
   const head = collections.headOf(key);
   if (head === undefined) return elementsOf(0, 0);
   const items: Element[] = [];
   let isMore = false;
-  const isCut = visitPart(collections.elements, head, part, budget.limits, (item) => {
-    isMore = budget.answerBytes <= 0;
+  const isCut = visitPart(collections.elements, head, part, allowance.limits, (item) => {
+    isMore = allowance.answerBytes <= 0;
     if (isMore) return false;
-    budget.answerBytes -= ITEM_ANSWER_BYTES + item.name.length + item.value.length;
+    allowance.answerBytes -= ITEM_ANSWER_BYTES + item.name.length + item.value.length;
     return items.push(keptElement(item)) > 0;
   });
   return { ...elementsOf(head.length, items.length, items), isMore: isMore || isCut };

@@ -29,7 +29,7 @@ import { BUDGET_RECORDS } from "./budget.ts";
 const openEngineStore: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 
 function open(elementsMax = 200_000, store: OpenStore = openMemoryStore): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, undefined, undefined, store));
+  const log = new LogWriter(new KvStateMachine({ openStore: store }));
   log.raiseLevel(LEVEL_6);
   const changes = [{ name: BUDGET_RECORDS.elementsMax, value: `${elementsMax}`, ttlMs: 0 }];
   log.apply(encodeSystemWrite({ compares: [], changes }));
@@ -255,7 +255,7 @@ for (const [name, store] of [
     assert(last !== undefined && parts.length > 3);
     for (const part of parts) log.apply(part);
     assert.equal(log.machine.revision, revision);
-    const restored = new KvStateMachine(undefined, undefined, undefined, store);
+    const restored = new KvStateMachine({ openStore: store });
     restoreFrom(restored, captureChunks(log.machine));
     const again = new LogWriter(restored, log.time, log.index);
     assert.deepEqual(again.apply(last), log.apply(last));

@@ -144,7 +144,7 @@ test("what is counted is what is there, on every store and after a restore", () 
   ];
   for (const store of stores) {
     const random = new SeededRandom(7);
-    const { machine, log, run } = start(new KvStateMachine(undefined, undefined, undefined, store));
+    const { machine, log, run } = start(new KvStateMachine({ openStore: store }));
     for (let n = 0; n < 300; n += 1) {
       if (n === 50) for (const prefix of ["", "k1", "k"]) log.apply(quota(prefix, 9_000, 40));
       const key = `k${random.below(60)}`;

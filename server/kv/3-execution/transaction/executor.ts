@@ -4,20 +4,19 @@
  */
 import { assert, unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
-import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
+import { textOf } from "../../1-store/bytes/byte-range.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
 import { keptFrom } from "../../1-store/records/version.ts";
 import { COLLECTIONS_LEVEL } from "../../2-commands/command/collection-operation.ts";
-import type { DeleteCommand, PutCommand } from "../../2-commands/command/command-decoder.ts";
+import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
 import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../../2-commands/command/lease-request.ts";
 import { type NestedTransaction, readsOnly } from "../../2-commands/command/nested-transaction.ts";
 import type { Block, Operation, Step, Transaction } from "../../2-commands/command/operation.ts";
 import type { SystemWrite } from "../../2-commands/command/system-write.ts";
-import type { WideCommand } from "../../2-commands/command/wide-command.ts";
 import type { NestedDone } from "../../2-commands/results/nested-result.ts";
 import type {
   BlockDone,
@@ -35,40 +34,21 @@ import { LeaseTable } from "../coordination/lease-table.ts";
 import { Lessor } from "../coordination/lessor.ts";
 import type { Deadlines, Expiring } from "../expiry/deadlines.ts";
 import type { Executor } from "../sessions/exactly-once.ts";
-import { fromNumbers, toNumbers, type WriteResult } from "../sessions/remembered-result.ts";
+import { recall, remember } from "../sessions/recall.ts";
+import type { WriteResult } from "../sessions/remembered-result.ts";
 import type { Remembered } from "../sessions/session.ts";
-import { decodeWhole, encodeWhole } from "../sessions/whole-answer.ts";
 import { SystemSpace } from "../system/system-space.ts";
 import { ALL_QUOTAS, type Grown, type Usage } from "../system/usage.ts";
-import type { Budget } from "./budget.ts";
+import type { Allowance } from "./allowance.ts";
 import { holds } from "./compare.ts";
 import { refusalOf } from "./feasible.ts";
 import { grownBy, grownTogether } from "./growth.ts";
-import { type CommandLimits, LEVEL_5_LIMITS, PAGED_LIMITS } from "./limits.ts";
+import { type CommandLimits, FIXED_LIMITS, withLargeValues } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
 import { allLeft } from "./transaction-allowance.ts";
 import { versionsIn, versionsInNested } from "./written-versions.ts";
-
-export type ExecutableCommand =
-  | PutCommand
-  | DeleteCommand
-  | Exclude<
-      WideCommand,
-      {
-        readonly kind:
-          | "compact"
-          | "compact-before"
-          | "coordination"
-          | "lease"
-          | "nested"
-          | "part"
-          | "run"
-          | "settle"
-          | "system";
-      }
-    >;
 
 /** The records and the data derived from them. */
 export interface RecordState {
@@ -95,14 +75,6 @@ const EXPIRED_PER_ENTRY = 500;
 /** From this feature level on, overwritten data can be read. */
 export const HISTORY_LEVEL = 3;
 
-/** Results that numbers do not describe completely. */
-const HAVE_RECORDS: ReadonlySet<WriteResult["kind"]> = new Set([
-  "transaction",
-  "record",
-  "range",
-  "elements",
-  "described",
-]);
 const OVER_QUOTA: Refused = { kind: "refused", reason: "over-quota", at: 0 };
 
 export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> {
@@ -110,6 +82,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   readonly collections: Collections;
   readonly system: SystemSpace;
   readonly usage: Usage;
+  /** The limits of commands that have no budget. */
+  readonly limits: CommandLimits;
   readonly #deadlines: Deadlines;
   readonly #operations: Operations;
   readonly #nested: NestedTransactions;
@@ -120,10 +94,18 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #canRebuild = false;
   #keepsHistory = false;
   #hasCollections = false;
-  #hasLargeValues = false;
+  /** The limits of all such commands but a plain put, whose value the port has checked. */
+  #editLimits: CommandLimits;
 
   /** With `draftUsage`, the records are those of another executor, and changes are only tried. */
-  constructor(state: RecordState, onHandOver: (told: HandOver) => void, draftUsage?: Usage) {
+  constructor(
+    state: RecordState,
+    onHandOver: (told: HandOver) => void,
+    limits: CommandLimits = FIXED_LIMITS,
+    draftUsage?: Usage,
+  ) {
+    this.limits = limits;
+    this.#editLimits = limits;
     const { records, collections, deadlines, leases, book, system } = state;
     this.records = records;
     this.collections = collections;
@@ -181,7 +163,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#canRebuild = level >= LEVEL_6;
     this.#keepsHistory = level >= HISTORY_LEVEL;
     this.#hasCollections = level >= COLLECTIONS_LEVEL;
-    this.#hasLargeValues = level >= LEVEL_6;
+    this.#editLimits = level >= LEVEL_6 ? withLargeValues(this.limits) : this.limits;
     this.#lessor.atLevel(level);
   }
 
@@ -220,7 +202,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   draft({ records, collections }: KeyStores, usage: Usage, moment: Moment): RecordExecutor {
     const { system, leases, book } = this;
     const state = { records, collections, deadlines: this.#deadlines, leases, book, system };
-    const draft = new RecordExecutor(state, () => {}, usage);
+    const draft = new RecordExecutor(state, () => {}, this.limits, usage);
     draft.#moment = moment;
     draft.#canRebuild = this.#canRebuild;
     draft.#keepsHistory = true;
@@ -275,8 +257,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   execute(command: ExecutableCommand): WriteResult {
-    const isPaged = this.#hasLargeValues && command.kind !== "put";
-    this.beginCommand(command.author, isPaged ? PAGED_LIMITS : LEVEL_5_LIMITS);
+    this.beginCommand(command.author, command.kind === "put" ? this.limits : this.#editLimits);
     if (
       "lock" in command &&
       command.lock !== undefined &&
@@ -302,12 +283,12 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** Executes a transaction that only reads. */
   evaluate(transaction: Transaction): TransactionDone | Refused {
-    this.#operations.begin(this.#moment, LEVEL_5_LIMITS);
+    this.#operations.begin(this.#moment, this.limits);
     return this.#transaction(transaction);
   }
 
   /** Begins a command of steps and blocks. Returns what it may still do, which changes. */
-  beginCommand(author: number, limits: CommandLimits): Budget {
+  beginCommand(author: number, limits: CommandLimits): Allowance {
     this.#operations.begin(this.#momentOf(author), limits);
     return this.#operations.left;
   }
@@ -330,7 +311,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   /** What the last command has left of its limits. */
-  get left(): Budget {
+  get left(): Allowance {
     return this.#operations.left;
   }
 
@@ -355,43 +336,12 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#nested.execute(transaction, this.#moment, limits);
   }
 
-  /** Numbers describe a plain write completely: the records are in the store, or deleted. */
   remembered(result: WriteResult): Remembered {
-    const isPlain = !HAVE_RECORDS.has(result.kind);
-    const whole = isPlain ? undefined : encodeWhole(result)?.toString("latin1");
-    return { result: toNumbers(result), whole };
+    return remember(result);
   }
 
-  /** Adds the records if they are still the ones of that answer. */
   recall(remembered: Remembered, command: ExecutableCommand): WriteResult {
-    if (remembered.whole !== undefined) return decodeWhole(remembered.whole);
-    const result = fromNumbers(remembered.result);
-    const operation = command.kind === "operation" ? command.operation : command;
-    switch (result.kind) {
-      case "condition-failed": {
-        const key = refusingKey(operation);
-        const current = key === undefined ? undefined : this.records.find(key);
-        const isSame = current !== undefined && current.revision === result.currentRevision;
-        return isSame ? { ...result, current: current.copy() } : result;
-      }
-      case "put":
-        if (!wantsPrevious(operation)) return result;
-        return { ...result, previous: result.version === 1 ? undefined : "omitted" };
-      case "deleted":
-        if (!wantsPrevious(operation) || result.deleted === 0) return result;
-        return { ...result, previous: "omitted" };
-      case "record":
-      case "range":
-      case "number":
-      case "elements":
-      case "changed":
-      case "described":
-      case "refused":
-      case "transaction":
-        return result;
-      default:
-        return unreachable(result);
-    }
+    return recall(remembered, command, this.records);
   }
 
   #momentOf(author: number): Moment {
@@ -489,14 +439,4 @@ export function emptyRecords(sum: HashSum, open: OpenStore): RecordState {
   const system = new SystemSpace(sum);
   const [leases, book] = [new LeaseTable(sum), new Book(sum)];
   return { ...openKeys(open, sum), leases, book, system };
-}
-
-/** Returns the key whose record is shown if a condition does not hold. */
-function refusingKey(operation: Operation | ExecutableCommand): ByteRange | undefined {
-  if ("to" in operation) return operation.to;
-  return "key" in operation ? operation.key : undefined;
-}
-
-function wantsPrevious(operation: object): boolean {
-  return "wantPrevious" in operation && operation.wantPrevious === true;
 }

@@ -1,9 +1,9 @@
 /**
  * The limits within which operations are executed. They affect the meaning of the log.
  *
- * Up to feature level 5 they are low, since no replica answers a heartbeat while it applies an
- * entry. They still hold for the calls of HTTP, which answer in pages. From level 6 on, the other
- * commands have the budget instead (../budget/), and are executed with these limits lifted.
+ * The fixed limits are low, so that a command fits into an ordinary entry without a meter. They
+ * hold for the calls of HTTP, which answer in pages, and for the parts of a large removal. The
+ * commands of Redis and etcd have the budget instead (../system/budget.ts), which lifts them.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
 import { REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
@@ -11,7 +11,7 @@ import type { CommandBudget } from "../system/budget.ts";
 
 const MIB = 1024 * 1024;
 
-export const LEVEL_5_LIMITS = {
+export const FIXED_LIMITS = {
   /** The number of keys that its ranges may read or delete together. */
   keysMax: LIMITS.rangeKeysMax,
   /**
@@ -42,29 +42,29 @@ export const LEVEL_5_LIMITS = {
   takenBytesMax: 4 * MIB,
   /** The size of a value after it grew. */
   valueBytesMax: LIMITS.valueBytesMax,
-};
+} as const;
 
-export type CommandLimits = Readonly<Record<keyof typeof LEVEL_5_LIMITS, number>>;
+export type CommandLimits = Readonly<Record<keyof typeof FIXED_LIMITS, number>>;
 
-/** Level 6 has larger values at every port. */
-export const PAGED_LIMITS: CommandLimits = {
-  ...LEVEL_5_LIMITS,
-  valueBytesMax: VALUE_BYTES_CEILING,
-};
+/** From feature level 6 on, values are larger at every port. */
+export function withLargeValues(limits: CommandLimits): CommandLimits {
+  return { ...limits, valueBytesMax: VALUE_BYTES_CEILING };
+}
 
 /** Finite, so that what was spent can be computed from what is left. */
 const LIFTED = 2 ** 50;
 let known: readonly [CommandBudget, CommandLimits, CommandLimits] | undefined;
 
 /**
- * Returns the limits of level 6. Those that remain bound what an operation collects before it
- * writes, which no meter sees. A command that meets one in an ordinary entry is deferred.
+ * Returns the limits of a command that has the budget. Those that remain bound what an operation
+ * collects before it writes, which no meter sees. A command that meets one in an ordinary entry is
+ * deferred.
  */
 export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits {
   const { elementsMax, bytesMax } = budget;
   if (known?.[0].elementsMax !== elementsMax || known[0].bytesMax !== bytesMax) {
     const long: CommandLimits = {
-      ...PAGED_LIMITS,
+      ...withLargeValues(FIXED_LIMITS),
       keysMax: LIFTED,
       elementsMax: LIFTED,
       comparedMax: LIFTED,

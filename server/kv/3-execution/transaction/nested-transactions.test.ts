@@ -16,7 +16,7 @@ import type { KvResult, Refused } from "../../2-commands/results/result.ts";
 import { readResult, writeResult } from "../../2-commands/results/result-codec.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { LEVEL_5_LIMITS } from "./limits.ts";
+import { FIXED_LIMITS } from "./limits.ts";
 
 type Operations = readonly NestedOperation<Bytes>[];
 
@@ -165,7 +165,7 @@ test("a range is read whole or refused, and only at revisions that are kept", ()
   done(put("a", "3"));
   machine.leap(5);
   assert.deepEqual(ask({ whenMet: [put("c", "1"), read(ALL, 2)] }), refused("compacted"));
-  const { nestedKeysMax } = LEVEL_5_LIMITS;
+  const { nestedKeysMax } = FIXED_LIMITS;
   for (let from = 0; from < nestedKeysMax; from += 1_000) {
     done(...Array.from({ length: 1_000 }, (_, at) => put(`many ${from + at}`, "v")));
   }
@@ -194,12 +194,9 @@ test("a range is read whole or refused, and only at revisions that are kept", ()
 test("an engine answers like the store in memory", () => {
   const inMemory = start();
   const inEngine = start(
-    new KvStateMachine(
-      undefined,
-      undefined,
-      undefined,
-      (sum, ends) => new EngineStore(new SkipListEngine(), sum, ends),
-    ),
+    new KvStateMachine({
+      openStore: (sum, ends) => new EngineStore(new SkipListEngine(), sum, ends),
+    }),
   );
   const steps: Operations[] = [
     [put("a", "1"), put("b", "2")],

@@ -12,7 +12,7 @@ import type { Leases } from "../coordination/limits.ts";
 import type { Execution } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
 import { StreamOperations } from "../streams/stream-operations.ts";
-import { Budget } from "./budget.ts";
+import { Allowance } from "./allowance.ts";
 import type { CommandLimits } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { ValueOperations } from "./value-operations.ts";
@@ -20,7 +20,7 @@ import { ValueOperations } from "./value-operations.ts";
 export class Operations {
   readonly #keys: Execution["keys"];
   /** What the current command may still do. */
-  readonly left = new Budget();
+  readonly left = new Allowance();
   readonly #values: ValueOperations;
   readonly #elements: CollectionOperations;
   readonly #lists: ListOperations;
@@ -69,7 +69,7 @@ export class Operations {
       elements: this.#elements,
       lists: this.#lists,
       streams: this.#streams,
-      budget: this.left,
+      allowance: this.left,
       revision,
       moment: this.#moment,
       head,

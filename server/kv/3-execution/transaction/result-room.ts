@@ -10,7 +10,7 @@ import { lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { KvRecord } from "../../1-store/records/record.ts";
 import type { KeyedRecord, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { Element, KvResult } from "../../2-commands/results/result.ts";
-import { ELEMENT_ANSWER_BYTES } from "./budget.ts";
+import { ELEMENT_ANSWER_BYTES } from "./allowance.ts";
 
 const NUMBERS = { revision: 0, createRevision: 0, version: 0, lease: 0, expiresAt: 0 } as const;
 export const BLANK_RECORD: KvRecord = {

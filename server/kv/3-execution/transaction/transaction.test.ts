@@ -6,7 +6,7 @@ import { encodeOperation, encodeTransaction } from "../../2-commands/command/wid
 import type { KvResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { LEVEL_5_LIMITS } from "./limits.ts";
+import { FIXED_LIMITS } from "./limits.ts";
 
 function start() {
   const machine = new KvStateMachine();
@@ -70,10 +70,7 @@ test("what cannot be done is refused before anything changes", () => {
   const refused = [
     [add("text", 1n), "not-a-number"],
     [add("most", 1n), "overflow"],
-    [
-      { kind: "append", key: "text", value: Buffer.alloc(LEVEL_5_LIMITS.valueBytesMax) },
-      "too-large",
-    ],
+    [{ kind: "append", key: "text", value: Buffer.alloc(FIXED_LIMITS.valueBytesMax) }, "too-large"],
   ] as const;
   for (const [operation, reason] of refused) {
     const result = run({ whenMet: [put("a", "1"), operation] });
@@ -87,7 +84,7 @@ test("what cannot be done is refused before anything changes", () => {
 test("ranges of a transaction look at a bounded number of keys", () => {
   const { machine, log, run } = start();
   const range = { start: "", end: undefined, limit: 10_000 } as const;
-  for (let from = 0; from <= LEVEL_5_LIMITS.keysMax; from += 500) {
+  for (let from = 0; from <= FIXED_LIMITS.keysMax; from += 500) {
     const whenMet = Array.from({ length: 500 }, (_, at) => put(`key ${from + at}`, "x"));
     run({ whenMet });
   }
@@ -95,7 +92,7 @@ test("ranges of a transaction look at a bounded number of keys", () => {
   assert.deepEqual(run({ whenMet: [all] }), { kind: "refused", reason: "too-many-keys", at: 0 });
   const some = log.apply(encodeOperation(all, {}));
   assert.ok(some.kind === "deleted" && some.isMore === true);
-  assert.equal(some.deleted, LEVEL_5_LIMITS.keysMax);
+  assert.equal(some.deleted, FIXED_LIMITS.keysMax);
   const rest = log.apply(encodeOperation(all, {}));
   assert.ok(rest.kind === "deleted" && rest.isMore === false);
   assert.equal(machine.reader.keyCount, 0);
@@ -116,7 +113,7 @@ test("a range is compared with what it was, and all that is looked at is bounded
   run({ whenMet: [{ kind: "delete-range", start: "a/", end: undefined, limit: 9 }] });
   assert.deepEqual([succeeded(since("a/", 2)), succeeded(since("a/", 3))], [false, true]);
 
-  for (let from = 0; from < LEVEL_5_LIMITS.keysMax; from += 500) {
+  for (let from = 0; from < FIXED_LIMITS.keysMax; from += 500) {
     run({ whenMet: Array.from({ length: 500 }, (_, at) => put(`k/${from + at}`, "x")) });
   }
   const all = since("k/", 1_000);
@@ -144,7 +141,7 @@ test("a record expires by the time of the log, and with it only what was written
 
 test("a transaction that fills all of its room is done as a whole, or refused as a whole", () => {
   const { machine, run } = start();
-  const { writtenBytesMax, valueBytesMax } = LEVEL_5_LIMITS;
+  const { writtenBytesMax, valueBytesMax } = FIXED_LIMITS;
   const value = "v".repeat(valueBytesMax);
   const keys = Array.from({ length: writtenBytesMax / valueBytesMax }, (_, n) => `key ${n}`);
   const appends = keys.map((key) => ({ kind: "append", key, value }) as const);

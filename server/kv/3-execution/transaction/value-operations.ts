@@ -44,7 +44,7 @@ import { WholeKeys } from "../collections/whole-keys.ts";
 import type { Leases } from "../coordination/limits.ts";
 import { deadlineOf, isChanging } from "../expiry/expiry-change.ts";
 import { rowOf } from "../operations/table.ts";
-import type { Budget } from "./budget.ts";
+import type { Allowance } from "./allowance.ts";
 import { isMet } from "./compare.ts";
 import { addDecimals } from "./decimal.ts";
 import type { Moment } from "./moment.ts";
@@ -61,15 +61,15 @@ export class ValueOperations {
   readonly #records: RecordStore;
   readonly #collections: Collections;
   readonly #leases: Leases;
-  readonly #left: Budget;
+  readonly #left: Allowance;
   readonly #whole: WholeKeys;
   #moment: Moment = { time: 0, wallMs: 0, index: 0, author: 0 };
 
-  constructor(keys: KeyStores, leases: Leases, budget: Budget) {
+  constructor(keys: KeyStores, leases: Leases, allowance: Allowance) {
     this.#records = keys.records;
     this.#collections = keys.collections;
     this.#leases = leases;
-    this.#left = budget;
+    this.#left = allowance;
     this.#whole = new WholeKeys(keys);
   }
 

@@ -23,7 +23,7 @@ function step(operation: Operation<string>): Step<string> {
 }
 
 function opened(): LogWriter {
-  const log = new LogWriter(new KvStateMachine(undefined, 5));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: 5 }));
   log.raiseLevel(5);
   for (const [name, score] of [
     ["a", 3],

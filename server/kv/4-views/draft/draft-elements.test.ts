@@ -13,6 +13,7 @@ import type {
   Visit,
 } from "../../1-store/records/record-store.ts";
 import { COLLECTION_PREFIX_BYTES } from "../../3-execution/collections/element-key.ts";
+import { IdleMeter } from "../level-5/idle-meter.ts";
 import { DraftChanges } from "./draft-changes.ts";
 import { DraftElements } from "./draft-elements.ts";
 
@@ -82,7 +83,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
       for (const store of [base, model]) write(store, key, "old");
     }
     for (let drafts = 0; drafts < 20; drafts += 1) {
-      const draft = new DraftElements(base);
+      const draft = new DraftElements(base, new IdleMeter());
       const kept: (readonly [string, string | undefined])[] = [];
       let undone: typeof kept = [];
       for (let step = 0; step < 60; step += 1) {
@@ -127,7 +128,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
 test("pops from either end do not pass the elements that earlier pops removed", () => {
   const base = new CountingStore();
   for (let number = 0; number < 5_000; number += 1) write(base, keyOf(number), "old");
-  const draft = new DraftElements(base);
+  const draft = new DraftElements(base, new IdleMeter());
   for (let popped = 0; popped < 1_000; popped += 1) {
     for (const reverse of [false, true]) {
       const key = keyOf(reverse ? 4_999 - popped : popped);
@@ -141,7 +142,7 @@ test("pops from either end do not pass the elements that earlier pops removed", 
 test("scans from changing bounds do not pass the elements that were removed", () => {
   const base = new CountingStore();
   for (let number = 0; number < 5_000; number += 1) write(base, keyOf(number), "old");
-  const draft = new DraftElements(base);
+  const draft = new DraftElements(base, new IdleMeter());
   for (let number = 1_000; number < 4_000; number += 1) write(draft, keyOf(number), undefined);
   for (let number = 3_999; number >= 1_000; number -= 1) {
     const bound = rangeOf(keyOf(number));
@@ -175,7 +176,7 @@ test("the changes stay balanced in any order of their keys, seed 1", () => {
 test("a rank in a changed collection costs its changes, and not its size", () => {
   const base = new CountingStore();
   for (let number = 0; number < 20_000; number += 2) write(base, keyOf(number), "old");
-  const draft = new DraftElements(base);
+  const draft = new DraftElements(base, new IdleMeter());
   write(draft, keyOf(0), undefined);
   write(draft, keyOf(7), "new");
   write(draft, keyOf(19_999), "new");
@@ -190,7 +191,7 @@ test("a rank in a changed collection costs its changes, and not its size", () =>
 test("random pops ask the store for few ranks each, seed 1", () => {
   const [base, random] = [new CountingStore(), new SeededRandom(1)];
   for (let number = 0; number < 20_000; number += 1) write(base, keyOf(number), "old");
-  const draft = new DraftElements(base);
+  const draft = new DraftElements(base, new IdleMeter());
   for (let popped = 0; popped < 1_000; popped += 1) {
     const found = draft.nth(EVERYTHING, random.below(draft.size));
     assert.ok(found !== undefined);
@@ -200,7 +201,7 @@ test("random pops ask the store for few ranks each, seed 1", () => {
 });
 
 test("the records of a draft do not keep the keys of its reads in memory", () => {
-  const draft = new DraftElements(new CountingStore());
+  const draft = new DraftElements(new CountingStore(), new IdleMeter());
   const buffers = new Set<Buffer>();
   for (let number = 0; number < 200; number += 1) {
     draft.find(pooledRangeOf("n".repeat(900)));
@@ -210,7 +211,7 @@ test("the records of a draft do not keep the keys of its reads in memory", () =>
 });
 
 test("a scan misses nothing if its visits read other collections", () => {
-  const draft = new DraftElements(new CountingStore());
+  const draft = new DraftElements(new CountingStore(), new IdleMeter());
   for (let number = 0; number < 200; number += 1) write(draft, keyOf(number), "new");
   let visits = 0;
   draft.scan({ start: rangeOf(keyOf(100)), end: rangeOf(keyOf(109)) }, () => {

@@ -31,28 +31,28 @@ export class DraftElements extends DraftStore {
   readonly #stateRevision: number;
 
   /** The store has no collection that was created after `stateRevision`. */
-  constructor(base: RecordStore, meter?: Meter, stateRevision = Number.POSITIVE_INFINITY) {
+  constructor(base: RecordStore, meter: Meter, stateRevision = Number.POSITIVE_INFINITY) {
     super(base, 0, undefined, meter);
     this.#base = base;
     this.#stateRevision = stateRevision;
   }
 
   expect(count: number): void {
-    this.meter?.expect(count);
+    this.meter.expect(count);
   }
 
   chargeFind(): void {
-    this.meter?.spend(WORK.find);
+    this.meter.spend(WORK.find);
   }
 
   override count(range: KeyRange): number {
-    this.meter?.spend(WORK.rank);
+    this.meter.spend(WORK.rank);
     return this.#base.count(range) + growthOf(this.sumsIn(textRangeOf(range)));
   }
 
   override nth(range: KeyRange, place: number): StoredRecord | undefined {
     if (place <= SCANNED_MAX) return super.nth(range, place);
-    this.meter?.spend(WORK.rank);
+    this.meter.spend(WORK.rank);
     const texts = textRangeOf(range);
     const { added, hidden } = this.sumsIn(texts);
     if (added + hidden === 0) return this.#base.nth(range, place);
@@ -82,7 +82,7 @@ export class DraftElements extends DraftStore {
   }
 
   protected override meterChange(key: ByteRange, value: ByteRange | undefined): void {
-    this.meter?.elementChanged(key, value);
+    this.meter.elementChanged(key, value);
   }
 
   /** What changes an element also changes the head, so the log checks only that. */

@@ -48,7 +48,7 @@ export class DraftHeads extends DraftStore {
 
   /** A head is written with each change of its elements, so its size does not count. */
   protected override meterChange(): void {
-    this.meter?.keyChanged(0);
+    this.meter.keyChanged(0);
   }
 }
 

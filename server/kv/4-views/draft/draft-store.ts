@@ -61,7 +61,7 @@ export class DraftStore implements LoadedStore {
   /** About how much memory `seen` uses, with the conditions that it becomes. */
   seenBytes = 0;
   #keptSeen = { count: 0, bytes: 0 };
-  protected readonly meter: Meter | undefined;
+  protected readonly meter: Meter;
   readonly #base: RecordStore;
   readonly #now: ClusterTime;
   readonly #count: Count | undefined;
@@ -79,8 +79,8 @@ export class DraftStore implements LoadedStore {
   constructor(
     base: RecordStore,
     now: ClusterTime,
-    count?: Count,
-    meter?: Meter,
+    count: Count | undefined,
+    meter: Meter,
     lastKey = new LastKey(),
   ) {
     this.#lastKey = lastKey;
@@ -125,7 +125,7 @@ export class DraftStore implements LoadedStore {
   }
 
   find(key: ByteRange): StoredRecord | undefined {
-    this.meter?.spend(WORK.find);
+    this.meter.spend(WORK.find);
     this.#select(key);
     if (this.#lastChange?.isUndone === false) return this.#lastChange.record;
     if (!this.#isLastSeen) {
@@ -180,12 +180,11 @@ export class DraftStore implements LoadedStore {
   }
 
   protected meterChange(key: ByteRange, value: ByteRange | undefined): void {
-    this.meter?.keyChanged(value === undefined ? 0 : lengthOf(key) + lengthOf(value));
+    this.meter.keyChanged(value === undefined ? 0 : lengthOf(key) + lengthOf(value));
   }
 
   scan(range: KeyRange, visit: Visit): void {
-    if (this.meter === undefined) this.#scan(range, visit);
-    else this.meter.scan((counting) => this.#scan(range, counting), visit);
+    this.meter.scan((counting) => this.#scan(range, counting), visit);
   }
 
   get unmetered(): Pick<RecordView, "scan"> {
@@ -236,7 +235,7 @@ export class DraftStore implements LoadedStore {
   }
 
   isUnchanged(range: KeyRange, revision: number, left: { keys: number }): boolean | "unknown" {
-    this.meter?.spend(WORK.watched);
+    this.meter.spend(WORK.watched);
     const { added, hidden } = this.sumsIn(textRangeOf(range));
     return added + hidden === 0 && this.#base.isUnchanged(range, revision, left);
   }
@@ -293,7 +292,7 @@ export class DraftStore implements LoadedStore {
   }
 
   expectRemoved(nameBytes: number): void {
-    this.meter?.expectHeld(2 * nameBytes);
+    this.meter.expectHeld(2 * nameBytes);
   }
 
   #change(
@@ -308,7 +307,7 @@ export class DraftStore implements LoadedStore {
     const length = record === undefined ? 0 : lengthOf(key) + record.valueLength;
     const lengthBefore = before === undefined ? 0 : lengthOf(key) + valueLengthOf(before);
     const freedBytes = memoryOf(change.record, lengthBefore);
-    this.meter?.hold(keyBytes + removedBytes + memoryOf(record, length) - freedBytes);
+    this.meter.hold(keyBytes + removedBytes + memoryOf(record, length) - freedBytes);
     const added = (record === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
     this.size += added;
     this.recordBytes += added * recordBytes(0, 0) + length - lengthBefore;

@@ -5,28 +5,31 @@
  * It is only valid until the next entry is applied.
  */
 
-import type { ClusterTime } from "../../../../raft/index.ts";
 import { commandRoomOf } from "../../../platform/memory.ts";
 import { type ByteRange, type Bytes, passingRangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
-import type { Block, Compare, Operation, Run, Step } from "../../2-commands/command/operation.ts";
+import type {
+  Block,
+  Compare,
+  Operation,
+  Step,
+  Transaction,
+} from "../../2-commands/command/operation.ts";
 import type { StreamTime } from "../../2-commands/command/stream-operation.ts";
 import { encodeEffects } from "../../2-commands/command/wide-command.ts";
-import type { OperationResult, RunDone, StepResult } from "../../2-commands/results/result.ts";
+import type { BlockDone, OperationResult, StepResult } from "../../2-commands/results/result.ts";
 import { describe } from "../../3-execution/collections/described.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
-import { BlockSize } from "../../3-execution/level-5/block-size.ts";
-import { runAtLevel5 } from "../../3-execution/level-5/runs.ts";
 import { WORK } from "../../3-execution/operations/work.ts";
-import { namedMaxOf, REPLY_EXCESS } from "../../3-execution/system/budget.ts";
+import { type CommandBudget, namedMaxOf, REPLY_EXCESS } from "../../3-execution/system/budget.ts";
 import { Usage } from "../../3-execution/system/usage.ts";
-import type { Spent } from "../../3-execution/transaction/budget.ts";
 import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import {
   type CommandLimits,
-  LEVEL_5_LIMITS,
   limitsOf,
+  withLargeValues,
 } from "../../3-execution/transaction/limits.ts";
+import type { Moment } from "../../3-execution/transaction/moment.ts";
 import { withRoom } from "../../3-execution/transaction/result-room.ts";
 import { namedIn } from "../dry-run/bounds.ts";
 import type { Meter } from "../dry-run/meter.ts";
@@ -47,8 +50,6 @@ import {
   UNREFUSABLE_BYTES_MAX,
 } from "./unrefusable.ts";
 
-/** The number of steps, and of conditions, is stored in two bytes. */
-const COUNT_MAX = 60_000;
 /** With their conditions, these fit into one entry, and into what a leader leaves uncommitted. */
 const SHORT_EFFECTS_BYTES_MAX = 3 * 1024 * 1024;
 export const EFFECTS_BYTES_MAX = 56 * 1024 * 1024;
@@ -64,14 +65,20 @@ export interface Effects {
 
 export class Draft {
   /** Counts the steps since `keep` or `undo`. */
-  readonly meter: Meter | undefined;
+  readonly meter: Meter;
+  /** Whether `read` may be used. */
+  readonly canRead: boolean = true;
+  protected readonly executor: RecordExecutor;
+  protected readonly author: number;
+  /** The length of the encoded steps. */
+  protected bytes = 0;
+  /** Whether the effects tell the log that it need not try them again. */
+  protected readonly isTried: boolean = true;
   readonly #overlay: Overlay;
   readonly #store: DraftStore;
   readonly #heads: DraftStore;
-  readonly #executor: RecordExecutor;
   /** The use of quotas with the steps that are kept. */
   readonly #keptUsage = new Usage();
-  readonly #author: number;
   /** What the memory of the members allows for the result of a step, and for the conditions. */
   readonly #roomBytes: number;
   /** The same for the encoded steps. */
@@ -81,38 +88,41 @@ export class Draft {
   readonly #steps = new DraftSteps();
   readonly #kinds: Effects["kinds"][number][] = [];
   readonly #postponed = new PostponedSteps((step) => this.#catchUp(step));
-  /** The most that the log may have to answer and to write for all steps. */
-  readonly #size: BlockSize;
-  /** The length of the encoded steps. */
-  #bytes = 0;
-  /** The number of keys and elements that they name. */
+  /** The number of keys and elements that the steps name. */
   #named = 0;
-  /** What they really used, which is more if they change what others of them added or moved. */
-  #spent: Spent = { answerBytes: 0, writtenBytes: 0, elements: 0, compared: 0 };
+  /** The size of their results. */
+  #answerBytes = 0;
 
-  /** With a meter, steps are executed as from feature level 6 on. */
   constructor(
     executor: RecordExecutor,
-    time: ClusterTime,
-    author = 0,
-    wallMs = 0,
-    meter?: Meter,
+    moment: Moment,
+    meter: Meter,
     roomBytes = Number.POSITIVE_INFINITY,
   ) {
+    const { time, wallMs, author } = moment;
     this.#roomBytes = roomBytes < REPLY_EXCESS.most ? roomBytes : Number.POSITIVE_INFINITY;
     const { changeBytes, encodedBytes } = commandRoomOf(roomBytes);
-    if (meter !== undefined) meter.heldBytesMax = changeBytes;
+    meter.heldBytesMax = changeBytes;
     this.#effectsBytesMax = encodedBytes;
     this.#now = { time, wallMs };
-    const overlay = new Overlay(executor, { time, wallMs, index: 0, author }, time, meter);
+    const overlay = new Overlay(executor, moment, time, meter);
     this.#overlay = overlay;
     this.meter = meter;
     this.#store = overlay.values;
     this.#heads = overlay.heads;
-    this.#executor = overlay.executor;
+    this.executor = overlay.executor;
     this.#keptUsage.copyFrom(overlay.usage);
-    this.#author = author;
-    this.#size = new BlockSize(executor, []);
+    this.author = author;
+  }
+
+  /** See `KvReader`. */
+  get budget(): CommandBudget | undefined {
+    return this.meter.budget;
+  }
+
+  /** See `KvReader`. */
+  get limits(): CommandLimits {
+    return this.executor.limits;
   }
 
   get revision(): number {
@@ -124,24 +134,14 @@ export class Draft {
     return Math.max(this.#store.seenBytes, this.#heads.seenBytes) > 2 * this.#roomBytes;
   }
 
-  /** Whether it is more than one command of the log can do. */
+  /** Whether the steps do more than one command of the log may. */
   get isFull(): boolean {
-    if (this.meter !== undefined) return this.meter.stop !== undefined;
-    const { answeredBytes, writtenBytes, elements, compared } = this.#size;
-    const spent = this.#spent;
-    return (
-      spent.answerBytes >= LEVEL_5_LIMITS.answerBytesMax ||
-      spent.writtenBytes > LEVEL_5_LIMITS.writtenBytesMax ||
-      // As far as a block may go (transaction/budget.ts).
-      spent.elements >= 2 * LEVEL_5_LIMITS.elementsMax ||
-      spent.compared >= 2 * LEVEL_5_LIMITS.comparedMax ||
-      compared > LEVEL_5_LIMITS.comparedMax ||
-      elements > LEVEL_5_LIMITS.elementsMax ||
-      answeredBytes > LEVEL_5_LIMITS.answerBytesMax ||
-      writtenBytes > LEVEL_5_LIMITS.writtenBytesMax ||
-      this.#bytes > LEVEL_5_LIMITS.writtenBytesMax ||
-      Math.max(this.#steps.count, this.#store.seen.size + this.#heads.seen.size) > COUNT_MAX
-    );
+    return this.meter.stop !== undefined;
+  }
+
+  /** The number of keys that were looked at, each of which becomes a condition of the effects. */
+  protected get seenCount(): number {
+    return this.#store.seen.size + this.#heads.seen.size;
   }
 
   hasChanged(key: ByteString): boolean {
@@ -169,7 +169,7 @@ export class Draft {
    */
   get withCollections(): Omit<KeyReader, "changesAfter"> {
     this.#postponed.executeAll();
-    const { records, collections, expiring, revision } = this.#executor;
+    const { records, collections, expiring, revision } = this.executor;
     const reader = keyReader(() => ({ records, collections, expiring }));
     const store = this.#store;
     return {
@@ -218,32 +218,40 @@ export class Draft {
   }
 
   do(wanted: Step<Bytes>): StepResult {
-    const { meter } = this;
-    if (meter !== undefined && wanted.kind === "transaction") {
+    if (wanted.kind === "transaction") {
       const { compares, whenMet } = wanted.transaction;
       if (compares.length === 0 && whenMet.every(isPlainDelete)) return this.#deleteEach(whenMet);
     }
+    return this.doStep(wanted);
+  }
+
+  /** Executes a step, and adds it to the effects if it has changed something. */
+  protected doStep(wanted: Step<Bytes>): StepResult {
     const key = this.#postponed.executeBefore(wanted);
     this.#steps.write(atTime(wanted, this.#now));
     const step = this.#withKey(this.#steps.read(this.#steps.offset), key);
     const changes = this.#changes();
-    // As the log does it: everything, or nothing.
-    const block: Block = { kind: "block", compares: [], steps: [step] };
-    const result = meter === undefined ? this.#doAtLevel5(block) : this.#try(block, meter);
+    // The log executes the step in a block, too: completely, or not at all.
+    const result = this.execute({ kind: "block", compares: [], steps: [step] });
     if (result === STOPPED || this.#changes() === changes) return result;
-    this.#bytes += this.#steps.add(wanted);
+    this.bytes += this.#steps.add(wanted);
     this.#kinds.push(result.kind);
-    this.#countSpent();
-    if (meter === undefined) this.#size.add(step);
-    else this.#limitEffects(meter, namedIn(step));
+    this.count(step);
     return result;
+  }
+
+  /** Counts a step that was just executed against the limits of the effects. */
+  protected count(step: Step): void {
+    const { left } = this.executor;
+    this.#answerBytes += left.limits.answerBytesMax - left.answerBytes;
+    this.#limitEffects(namedIn(step));
   }
 
   /** For a step whose result is not needed. Returns false if it must be executed with `do`. */
   postpone(step: Step<Bytes>): boolean {
     const { meter } = this;
     const key = keyOf(step);
-    if (meter === undefined || step.kind !== "operation" || key === undefined) return false;
+    if (step.kind !== "operation" || key === undefined) return false;
     const { operation } = step;
     if ((operation.kind === "take" || isPlainDelete(operation)) && this.#isAbsent(key)) return true;
     // A long script may come near the budget, so its steps must be counted exactly.
@@ -253,12 +261,12 @@ export class Draft {
     const size = this.#steps.write(atTime(step, this.#now));
     if (size > UNREFUSABLE_BYTES_MAX) return false;
     this.#postponed.add({ key, offset: this.#steps.offset, contents });
-    this.#bytes += this.#steps.add(step);
+    this.bytes += this.#steps.add(step);
     this.#kinds.push(undefined);
     const named = namedIn(step);
     meter.keyChanged(size);
     if (contents !== undefined) meter.spend(elementsChangedBy(operation, named) * WORK.change);
-    this.#limitEffects(meter, named);
+    this.#limitEffects(named);
     return true;
   }
 
@@ -269,7 +277,7 @@ export class Draft {
     if (kind === undefined) return undefined;
     if (contents === undefined) {
       const range = this.#rangeOf(key);
-      const head = this.#executor.collections.headOf(range);
+      const head = this.executor.collections.headOf(range);
       if (head === undefined && this.#store.find(range) !== undefined) return undefined;
       if (!canAdd(operation, head, this.#overlay.elements)) return undefined;
       contents = head ?? { kind, length: 0 };
@@ -280,8 +288,8 @@ export class Draft {
   #catchUp({ offset, key }: Postponed): void {
     const { meter } = this;
     const step = this.#withKey(this.#steps.read(offset), key);
-    meter?.without(() =>
-      this.#executor.executeAlone(step, this.#author, limitsOf(meter.budget, false)),
+    meter.without(() =>
+      this.executor.executeAlone(step, this.author, limitsOf(meter.budget, false)),
     );
   }
 
@@ -303,76 +311,52 @@ export class Draft {
   #isAbsent(text: ByteString): boolean {
     if (this.#postponed.lastOf(text)?.contents !== undefined) return false;
     const key = this.#rangeOf(text);
-    return (this.#store.find(key) ?? this.#executor.collections.find(key)) === undefined;
+    return (this.#store.find(key) ?? this.executor.collections.find(key)) === undefined;
   }
 
   /** Executes a read of this key. The log never gets it, so it is not encoded. */
-  read(key: ByteString, operation: Operation, meter: Meter): StepResult {
+  read(key: ByteString, operation: Operation): StepResult {
     this.#postponed.execute(key);
-    return this.#try(this.#withKey({ kind: "operation", operation }, key), meter);
+    return this.execute(this.#withKey({ kind: "operation", operation }, key));
   }
 
-  #try(part: Step | Block, meter: Meter): StepResult {
+  /** Executes a transaction as the log does for HTTP. It does not become a part of `effects`. */
+  tryTransaction(transaction: Transaction): StepResult | BlockDone {
+    const limits = withLargeValues(this.limits);
+    return this.executor.executeAlone({ kind: "transaction", transaction }, 0, limits);
+  }
+
+  /** Executes one step, which may stand in a block. */
+  protected execute(part: Step | Block): StepResult {
     const done =
       this.#roomBytes === Number.POSITIVE_INFINITY
-        ? this.#overlay.try(part, this.#author, meter)
-        : this.#tryInRoom(part, meter);
+        ? this.#overlay.try(part, this.author)
+        : this.#tryInRoom(part);
     return (done?.kind === "block" ? done.results[0] : done) ?? STOPPED;
   }
 
-  #tryInRoom(part: Step | Block, meter: Meter): ReturnType<Overlay["try"]> {
+  #tryInRoom(part: Step | Block): ReturnType<Overlay["try"]> {
     const most = this.#roomBytes;
-    const { result, bytes } = withRoom(most, () => this.#overlay.try(part, this.#author, meter));
+    const { result, bytes } = withRoom(most, () => this.#overlay.try(part, this.author));
     if (bytes <= most) return result;
-    meter.stop ??= { limit: "reply", most };
+    this.meter.stop ??= { limit: "reply", most };
     return undefined;
   }
 
-  #doAtLevel5(block: Block): StepResult {
-    const [done] = runAtLevel5(this.#executor, [block], this.#author).results;
-    const result = done?.kind === "block" ? done.results[0] : this.#explained(done, block);
-    if (result === undefined) throw new Error("a step has one result");
-    return result;
-  }
-
   /** The log executes all steps as one block, which must fit into its entries and its result. */
-  #limitEffects(meter: Meter, named: number): void {
+  #limitEffects(named: number): void {
+    const { meter } = this;
     this.#named += named;
     const most = namedMaxOf(meter.budget);
     if (this.#named > most) meter.stop ??= { limit: "elements", most };
     const isShort = meter.extent === "short";
-    if (this.#bytes > (isShort ? SHORT_EFFECTS_BYTES_MAX : EFFECTS_BYTES_MAX)) {
+    if (this.bytes > (isShort ? SHORT_EFFECTS_BYTES_MAX : EFFECTS_BYTES_MAX)) {
       meter.stop ??= isShort ? "long" : { limit: "bytes", most: EFFECTS_BYTES_MAX };
     }
-    if (this.#bytes > this.#effectsBytesMax) {
+    if (this.bytes > this.#effectsBytesMax) {
       meter.stop ??= { limit: "memory", most: this.#effectsBytesMax };
     }
-    if (this.#spent.answerBytes >= REPLY_EXCESS.most) meter.stop ??= REPLY_EXCESS;
-  }
-
-  /** Executes a whole command as the log would. It does not become a part of `effects`. */
-  run(run: Run, author: number, limits?: CommandLimits): RunDone {
-    const done = runAtLevel5(this.#executor, run, author, limits);
-    this.#countSpent();
-    return done;
-  }
-
-  #countSpent(): void {
-    const { answerBytes, writtenBytes, elements, compared } = this.#executor.left.spent;
-    this.#spent = {
-      answerBytes: this.#spent.answerBytes + answerBytes,
-      writtenBytes: this.#spent.writtenBytes + writtenBytes,
-      elements: this.#spent.elements + elements,
-      compared: this.#spent.compared + compared,
-    };
-  }
-
-  /** The log gives one reason for all blocks that would do too much, but a step has its own. */
-  #explained(result: StepResult | undefined, { steps }: Block): StepResult | undefined {
-    if (result?.kind !== "refused" || result.reason !== "too-large") return result;
-    const { elements, compared } = new BlockSize(this.#executor, steps);
-    const isMany = elements > LEVEL_5_LIMITS.elementsMax || compared > LEVEL_5_LIMITS.comparedMax;
-    return isMany ? { ...result, reason: "too-many-keys" } : result;
+    if (this.#answerBytes >= REPLY_EXCESS.most) meter.stop ??= REPLY_EXCESS;
   }
 
   /** All steps until now belong together with the later ones. */
@@ -381,7 +365,7 @@ export class Draft {
     this.#keptUsage.copyFrom(this.#overlay.usage);
     this.#steps.keep();
     this.#postponed.keep();
-    this.meter?.restart();
+    this.meter.restart();
   }
 
   /** Undoes the steps since `keep`. */
@@ -392,7 +376,7 @@ export class Draft {
     this.#steps.undo();
     this.#postponed.undo(this.#steps.offset);
     this.#kinds.length = this.#steps.count;
-    this.meter?.restart();
+    this.meter.restart();
   }
 
   /**
@@ -403,7 +387,7 @@ export class Draft {
    */
   effects(isNeeded = false, isNext = false): Effects | undefined {
     const [values, heads] = [this.#store, this.#heads];
-    const hasRead = values.seen.size + heads.seen.size > 0 || this.hasReadRanges;
+    const hasRead = this.seenCount > 0 || this.hasReadRanges;
     if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
     const require = (key: ByteString, operand: number): void => {
@@ -416,8 +400,8 @@ export class Draft {
     for (const [key, revision] of heads.seen) {
       if (!values.seen.has(key)) require(key, revision || values.revisionOf(key));
     }
-    const context = this.#author === 0 ? {} : { principal: this.#author };
-    const command = encodeEffects(compares, this.#steps, context, this.meter !== undefined);
+    const context = this.author === 0 ? {} : { principal: this.author };
+    const command = encodeEffects(compares, this.#steps, context, this.isTried);
     return { command, kinds: this.#kinds };
   }
 }

@@ -26,9 +26,11 @@ export class Overlay {
   /** The use of quotas with all changes. */
   readonly usage: Usage;
   readonly executor: RecordExecutor;
+  readonly #meter: Meter;
 
   /** Records that expire by `dueBy` count as deleted. */
-  constructor(base: RecordExecutor, moment: Moment, dueBy: number, meter: Meter | undefined) {
+  constructor(base: RecordExecutor, moment: Moment, dueBy: number, meter: Meter) {
+    this.#meter = meter;
     const { heads, elements, deadlines } = base.collections;
     const usage = new Usage().copyFrom(base.usage);
     const counting = (bytesOf: BytesOf) =>
@@ -43,8 +45,9 @@ export class Overlay {
     this.executor = base.draft({ records: this.values, collections }, usage, moment);
   }
 
-  /** Executes a step as feature level 6 does. Returns undefined if the meter has stopped it. */
-  try(part: Step | Block, author: number, meter: Meter): StepResult | BlockDone | undefined {
+  /** Executes a step within the budget. Returns undefined if the meter has stopped it. */
+  try(part: Step | Block, author: number): StepResult | BlockDone | undefined {
+    const meter = this.#meter;
     const { executor } = this;
     const limits = limitsOf(meter.budget, meter.extent !== "short");
     const done = meter.guard(() => executor.executeAlone(part, author, limits));
@@ -73,9 +76,7 @@ export function tried(
   author: number,
   meter: Meter,
 ): Measured<StepResult | BlockDone | undefined> {
-  return withRoom(0, () =>
-    new Overlay(executor, executor.moment, 0, meter).try(part, author, meter),
-  );
+  return withRoom(0, () => new Overlay(executor, executor.moment, 0, meter).try(part, author));
 }
 
 function limitMet(part: Step | Block, done: StepResult | BlockDone): ReturnType<typeof limitMetBy> {

@@ -21,6 +21,7 @@ import type { QueueView } from "../../3-execution/queues/queue-view.ts";
 import type { CommandBudget } from "../../3-execution/system/budget.ts";
 import type { SystemReader } from "../../3-execution/system/system-space.ts";
 import type { Used } from "../../3-execution/system/usage.ts";
+import type { CommandLimits } from "../../3-execution/transaction/limits.ts";
 import type { Draft } from "../draft/draft.ts";
 import type { HeldKeys, KeyView } from "./key-view.ts";
 import type { PausableLimits, PausableReader } from "./pausable-reader.ts";
@@ -158,6 +159,8 @@ export interface KvReader extends RevisionReader {
   evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused;
   /** Tries a long command, as long work. Returns its refusal if a small member lacks the memory. */
   refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined;
+  /** The limits of commands that have no budget. */
+  readonly limits: CommandLimits;
   /** How much one command may do; undefined below feature level 6. */
   readonly budget: CommandBudget | undefined;
   /** The feature level of the log. Newer features are refused until it has risen. */

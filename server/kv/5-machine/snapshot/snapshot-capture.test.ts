@@ -32,7 +32,7 @@ function setField(key: string, n: number): Operation<string> {
 /** Returns a state of 3 MB, whose snapshot has room for 1 MiB of old versions. */
 function start(open: OpenStore, write: typeof setField) {
   const history = { ageMsMax: 60_000, ...SIZES, endless: SIZES };
-  const machine = new KvStateMachine(undefined, undefined, history, open);
+  const machine = new KvStateMachine({ history, openStore: open });
   const log = new LogWriter(machine);
   log.raiseLevel(LEVEL_6);
   const overwrite = (key = "hot"): void => {

@@ -67,7 +67,7 @@ test("a state is read from memory that is used again for each piece, whatever ho
   machine.leap(10_000);
   const state = Buffer.concat(captureChunks(machine));
   for (const open of [openMemoryStore, openEngineStore]) {
-    const restored = new KvStateMachine(undefined, undefined, undefined, open);
+    const restored = new KvStateMachine({ openStore: open });
     const piece = Buffer.alloc(4_096);
     const restore = restored.beginRestore();
     for (let at = 0; at < state.length; at += piece.length) {

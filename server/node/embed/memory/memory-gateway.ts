@@ -6,13 +6,13 @@
 import { type Entry, encodeCommands, type Member } from "../../../../raft/index.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../../api/gateway.ts";
 import {
-  BlockTrials,
   type Clocks,
   FEATURE_LEVEL_MAX,
   inOnePart,
   type KvReader,
   KvStateMachine,
   StateQuota,
+  TrialRules,
 } from "../../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type {
@@ -85,7 +85,7 @@ export class MemoryGateway implements NodeGateway {
       done({ kind: "not-applied", reason: "over-quota", leader: MEMBER });
       return;
     }
-    const trials = new BlockTrials(this.reader, this.clocks);
+    const trials = new TrialRules(this.reader, this.clocks);
     const reason = trials.isNeeded(command, true) ? trials.begin().refusalOf(command) : undefined;
     if (reason !== undefined) {
       done({ kind: "not-applied", reason, leader: MEMBER });

@@ -67,6 +67,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.draft(clusterTime, author, wallMs, isLong);
   }
 
+  get limits(): KvReader["limits"] {
+    return this.#reader.limits;
+  }
+
   get budget(): KvReader["budget"] {
     return this.#reader.budget;
   }

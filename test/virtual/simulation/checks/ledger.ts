@@ -474,7 +474,7 @@ export class Ledger {
    * state.
    */
   replay(): KvStateMachine {
-    const machine = new KvStateMachine(this.#limits);
+    const machine = new KvStateMachine({ sessionLimits: this.#limits });
     machine.apply(
       this.#lines.map(({ entry }) => entry),
       () => {},

@@ -9,12 +9,12 @@
  */
 import type { Configuration, Envelope, RaftStatus, SeededRandom } from "../../../../raft/index.ts";
 import {
-  BlockTrials,
   FEATURE_LEVEL_MAX,
   isSupportedCommand,
   type KvResult,
   KvStateMachine,
   openMemoryStore,
+  TrialRules,
 } from "../../../../server/kv/index.ts";
 import { openOrSurvey } from "../../../../server/node/repair/repair-mode.ts";
 import { rebuildOf } from "../../../../server/node/repair/repairing-replica.ts";
@@ -306,7 +306,12 @@ export class SimulatedNode {
     const openStore = lasting?.openStore ?? openMemoryStore;
     const machine = new WatchedMachine(
       this.id,
-      new KvStateMachine(sessionLimits, this.featureLevelMax, history, openStore),
+      new KvStateMachine({
+        sessionLimits,
+        featureLevelMax: this.featureLevelMax,
+        history,
+        openStore,
+      }),
       { ledger, longSteps },
       clock,
       (entries) => this.#watch.applied(entries),
@@ -330,7 +335,7 @@ export class SimulatedNode {
       machine,
       keeper: lasting?.keeperOf(machine),
       acceptsCommand: isSupportedCommand,
-      trials: new BlockTrials(machine.reader, {
+      trials: new TrialRules(machine.reader, {
         get clusterTime(): number {
           return replica.clusterTime;
         },

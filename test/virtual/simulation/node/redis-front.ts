@@ -75,6 +75,7 @@ export function partsOf(gateway: NodeGateway, clock: Clock, sinceMs = 0): Parts 
     node: {
       clocks: gateway.clocks,
       clockOffset: new ClockOffset(),
+      commandLimits: gateway.reader.limits,
       clients: [],
       kill: () => false,
       replicas: 0,

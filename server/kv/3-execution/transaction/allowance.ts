@@ -1,5 +1,5 @@
 /** What the operations of one command may still do together (limits.ts). */
-import { type CommandLimits, LEVEL_5_LIMITS } from "./limits.ts";
+import { type CommandLimits, FIXED_LIMITS } from "./limits.ts";
 
 /** A short element costs about as much in an answer as so many bytes. */
 export const ELEMENT_ANSWER_BYTES = 64;
@@ -8,7 +8,7 @@ export type Spent = Readonly<
   Record<"answerBytes" | "compared" | "elements" | "writtenBytes", number>
 >;
 
-export class Budget {
+export class Allowance {
   /** The remaining size of values in the answer. */
   answerBytes = 0;
   /**
@@ -28,7 +28,7 @@ export class Budget {
    */
   isWhole = false;
   /** Of the current command. */
-  limits: CommandLimits = LEVEL_5_LIMITS;
+  limits: CommandLimits = FIXED_LIMITS;
 
   /** Begins a command. */
   begin(limits: CommandLimits): void {

@@ -1,0 +1,72 @@
+/** Converts the result of a write into what its session remembers, and back for a retry. */
+
+import { unreachable } from "../../../../raft/index.ts";
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type { RecordView } from "../../1-store/records/record-store.ts";
+import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
+import type { Operation } from "../../2-commands/command/operation.ts";
+import { fromNumbers, toNumbers, type WriteResult } from "./remembered-result.ts";
+import type { Remembered } from "./session.ts";
+import { decodeWhole, encodeWhole } from "./whole-answer.ts";
+
+/** Results that numbers do not describe completely. */
+const HAVE_RECORDS: ReadonlySet<WriteResult["kind"]> = new Set([
+  "transaction",
+  "record",
+  "range",
+  "elements",
+  "described",
+]);
+
+/** Numbers describe a plain write completely: the records are in the store, or deleted. */
+export function remember(result: WriteResult): Remembered {
+  const isPlain = !HAVE_RECORDS.has(result.kind);
+  const whole = isPlain ? undefined : encodeWhole(result)?.toString("latin1");
+  return { result: toNumbers(result), whole };
+}
+
+/** Adds the records if they are still the ones of that answer. */
+export function recall(
+  remembered: Remembered,
+  command: ExecutableCommand,
+  records: RecordView,
+): WriteResult {
+  if (remembered.whole !== undefined) return decodeWhole(remembered.whole);
+  const result = fromNumbers(remembered.result);
+  const operation = command.kind === "operation" ? command.operation : command;
+  switch (result.kind) {
+    case "condition-failed": {
+      const key = refusingKey(operation);
+      const current = key === undefined ? undefined : records.find(key);
+      const isSame = current !== undefined && current.revision === result.currentRevision;
+      return isSame ? { ...result, current: current.copy() } : result;
+    }
+    case "put":
+      if (!wantsPrevious(operation)) return result;
+      return { ...result, previous: result.version === 1 ? undefined : "omitted" };
+    case "deleted":
+      if (!wantsPrevious(operation) || result.deleted === 0) return result;
+      return { ...result, previous: "omitted" };
+    case "record":
+    case "range":
+    case "number":
+    case "elements":
+    case "changed":
+    case "described":
+    case "refused":
+    case "transaction":
+      return result;
+    default:
+      return unreachable(result);
+  }
+}
+
+/** Returns the key whose record is shown if a condition does not hold. */
+function refusingKey(operation: Operation | ExecutableCommand): ByteRange | undefined {
+  if ("to" in operation) return operation.to;
+  return "key" in operation ? operation.key : undefined;
+}
+
+function wantsPrevious(operation: object): boolean {
+  return "wantPrevious" in operation && operation.wantPrevious === true;
+}

@@ -1,0 +1,60 @@
+/**
+ * Snapshots and readers that hold an old state, whose versions then cannot be removed. A reader is
+ * given up if that keeps too much history. A snapshot never is.
+ */
+import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.ts";
+import type { RecordStore } from "../1-store/records/record-store.ts";
+import { type History, historyOf } from "../3-execution/collections/all-stores.ts";
+import type { KeyStores } from "../3-execution/collections/collections.ts";
+import type { Hold } from "../4-views/reader/key-view.ts";
+import type { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
+
+export class Holders {
+  /** Backups, exports and large reads that are being written. */
+  readonly captures = new Set<Hold>();
+  readonly snapshots = new Set<SnapshotCapture>();
+  /** Changes that are about to be read. */
+  readonly #changes = new Set<ChangeHolder>();
+  /** The most history that one long entry has added, as far as it may still be kept. */
+  #longBytes = 0;
+
+  get isSnapshotBehind(): boolean {
+    for (const snapshot of this.snapshots) if (snapshot.isBehind) return true;
+    return false;
+  }
+
+  longEntryAdded(historyBytes: number): void {
+    this.#longBytes = Math.max(this.#longBytes, historyBytes);
+  }
+
+  holdChanges(records: RecordStore, after: number): HeldChanges {
+    const held: ChangeHolder = new ChangeHolder(records, after, () => this.#changes.delete(held));
+    this.#changes.add(held);
+    return held;
+  }
+
+  releaseChanges(): void {
+    for (const held of this.#changes) held.release();
+  }
+
+  /** Gives up the readers of compacted revisions if the history has overrun its limit. */
+  tick(stores: KeyStores, isOverrun: (history: History) => boolean): void {
+    for (const snapshot of this.snapshots) snapshot.tick();
+    // While a snapshot keeps the old versions, giving up other readers would free nothing.
+    if (this.snapshots.size > 0 || this.captures.size + this.#changes.size === 0) return;
+    // One revision may be larger than all the history, and its readers still get it.
+    const history = historyOf(stores);
+    this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
+    const historyBytes = history.historyBytes - this.#longBytes;
+    const isKeysOverrun = isOverrun({ ...history, historyBytes });
+    const { compactedRevision } = history;
+    for (const held of this.#changes) {
+      if (isKeysOverrun && held.heldRevision < compactedRevision) held.release();
+    }
+    const isElementsOverrun = isOverrun(stores.collections.elements);
+    for (const capture of this.captures) {
+      const isOld = isKeysOverrun && capture.heldRevision < compactedRevision;
+      if (isOld || isElementsOverrun) capture.giveUp();
+    }
+  }
+}
