@@ -171,6 +171,9 @@ export interface NodeGateway extends Gateway {
    */
   onHandOver(listener: HandOverListener): void;
 
+  /** How long this node's requests have waited for long work, its own or a peer's, in total. */
+  readonly longWorkMs?: number | undefined;
+
   /** True when a write sent now can be expected to commit. */
   isReady(): boolean;
 

@@ -52,6 +52,10 @@ export class ModeGateway implements NodeGateway {
     else replica.doLongWork(work);
   }
 
+  get longWorkMs(): number | undefined {
+    return this.#mode.replica.longWorkMs;
+  }
+
   get reader(): KvReader {
     return this.#mode.reader;
   }

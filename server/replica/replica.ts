@@ -76,6 +76,11 @@ export class Replica<Result> implements MembershipView {
     else this.#parts.longWork.queue(work);
   }
 
+  /** How long the timeouts of requests have paused for long work, in total. */
+  get longWorkMs(): number {
+    return this.#parts.longWork.skippedMs;
+  }
+
   /** Nothing is answered after the last turn, so requests that come later are refused at once. */
   get #endReason(): "fenced" | "stopping" | "starting" {
     if (this.trust === "fenced") return "fenced";

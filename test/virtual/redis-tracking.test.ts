@@ -13,7 +13,10 @@ const STEP_MS = 25;
 const STALE_MS_MAX = 2_000;
 const KEYS = [..."0123"].flatMap((digit) => [`text${digit}`, `list${digit}`]);
 
-/** Like rueidis, this client overlooks an invalidation that comes before the reply. */
+/**
+ * Like rueidis, this client overlooks an invalidation that comes before the reply. Like Lettuce, it
+ * ignores an invalidation that names no key.
+ */
 class CachingClient {
   readonly cache = new Map<string, { readonly reply: string; staleMs: number }>();
   readonly database: number;
@@ -40,8 +43,8 @@ class CachingClient {
 
   #hear(reply: Parsed): void {
     if (reply[0] === ">") {
-      if (reply[2] === "_") this.cache.clear();
-      else for (const key of reply[2]?.slice(1) ?? []) this.cache.delete(String(key).slice(1));
+      const keys = reply[2] === "_" ? [] : (reply[2]?.slice(1) ?? []);
+      for (const key of keys) this.cache.delete(String(key).slice(1));
       return;
     }
     const key = this.#awaited.shift();

@@ -49,7 +49,10 @@ export const RESP_LIMITS = {
   allToldBytesMax: scaled(128 * MIB),
   /** The memory for the keys that all clients have in their caches. */
   trackedBytesMax: scaled(64 * MIB),
-  /** With more keys in one read, or more changes in one turn, whole caches are invalidated. */
+  /**
+   * The keys of a larger read are invalidated at once. After more changes in one turn, each tracked
+   * key is checked instead of each change.
+   */
   trackedAtOnceMax: 20_000,
   /** The size of all subscriptions to channels. Each other node keeps a copy of their names. */
   channelBytesMax: 4 * MIB,

@@ -27,6 +27,24 @@ function connectTo(context: TestContext, cluster: Cluster, id: number): Redis.Re
   return redis;
 }
 
+/** Caches a key that nobody changes. The result returns all that the node has sent. */
+async function trackingClient(
+  context: TestContext,
+  cluster: Cluster,
+  id: number,
+): Promise<() => string> {
+  const { hostname, port } = new URL(`redis://${cluster.node(id).redis}`);
+  const socket = connect(Number(port), hostname).on("error", () => {});
+  context.after(() => socket.destroy());
+  let told = "";
+  socket.on("data", (bytes) => {
+    told += String(bytes);
+  });
+  socket.write("HELLO 3\r\nCLIENT TRACKING ON\r\nEXISTS cached\r\n");
+  while (!told.endsWith("+OK\r\n:0\r\n")) await once(socket, "data");
+  return () => told;
+}
+
 /** A proxy that refuses upgrades, so that peers send their messages in POSTs. */
 function refusingUpgrades(context: TestContext): Pick<TestClusterOptions, "standBefore"> {
   return {
@@ -58,7 +76,7 @@ function refusingUpgrades(context: TestContext): Pick<TestClusterOptions, "stand
 }
 
 for (const how of ["encrypted connections", "POSTs"]) {
-  test(`long work costs no election and delays no failover, over ${how}`, (context) => {
+  test(`long work costs no election or cached key, and delays no failover, over ${how}`, (context) => {
     const lost: string[] = [];
     const options =
       how === "POSTs"
@@ -76,6 +94,9 @@ for (const how of ["encrypted connections", "POSTs"]) {
         redis.select(1).catch(() => undefined),
       );
       lost.length = 0;
+      const caches = await Promise.all(
+        [leaderId, followerId].map((id) => trackingClient(context, cluster, id)),
+      );
       const endless = assert.rejects(redis.eval(ENDLESS, 0), /runs too long; nothing was done/u);
       for (let times = 0; times < 20; times += 1) assert.equal(await other.incr("n"), times + 1);
       await endless;
@@ -88,6 +109,7 @@ for (const how of ["encrypted connections", "POSTs"]) {
       for (const { id } of cluster.nodes)
         assert.equal((await cluster.status(id))?.term ?? term, term);
       assert.deepEqual(lost, []);
+      for (const told of caches) assert.doesNotMatch(told(), /invalidate/u);
 
       const last = connectTo(context, cluster, leaderId).eval(ENDLESS, 0);
       const broken = assert.rejects(last);

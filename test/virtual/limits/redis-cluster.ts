@@ -147,6 +147,9 @@ export function gatewayOf(node: GuardedNode): NodeGateway {
     submit: (command, forward, done) => replica.submit(command, forward, done),
     read: (request, done) => replica.read(request, done),
     doLongWork: (work) => replica.doLongWork(work),
+    get longWorkMs() {
+      return replica.longWorkMs;
+    },
     leader: () => replica.leader,
     isReady: () => replica.isReady,
     onAdvance: (listener) => replica.onAdvance(listener),

@@ -3,7 +3,8 @@
  * does not matter which node or protocol has made them, and an empty table costs nothing.
  *
  * Invariant: a key leaves the table of a tracking client only with an invalidation. An unnecessary
- * invalidation is harmless, so in any doubt all keys are invalidated.
+ * invalidation is harmless, so in any doubt a key is invalidated. Keys are always named, because
+ * some clients, such as Lettuce, ignore an invalidation of everything.
  */
 import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
 import {
@@ -12,14 +13,17 @@ import {
   type KvReader,
   keyIn,
   nameOf,
+  rangeOf,
   textOf,
   type VisitChange,
 } from "../../../kv/index.ts";
+import type { Step } from "../../../platform/sliced-work.ts";
 import type { NodeGateway } from "../../gateway.ts";
+import { rangeOfOne } from "../commands/derived.ts";
 import { RESP_LIMITS } from "../limits.ts";
 
 export interface ClientCache {
-  invalidate(keys: readonly ByteString[] | "all"): void;
+  invalidate(keys: readonly ByteString[]): void;
 }
 
 interface TrackedKey {
@@ -35,9 +39,13 @@ interface Position {
 }
 
 interface TableParts {
-  readonly gateway: Pick<NodeGateway, "onAdvance" | "read" | "reader">;
+  readonly gateway: Pick<NodeGateway, "longWorkMs" | "onAdvance" | "read" | "reader">;
   readonly clock: Pick<Clock, "after" | "now">;
+  readonly work: (step: Step) => void;
 }
+
+/** The revision after which a key may have changed, or `unknown` if history cannot tell. */
+type Since = number | "unknown";
 
 const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
@@ -49,6 +57,8 @@ const UNCONFIRMED_MS_MAX = 1_500;
 const ENTRY_BYTES = 320;
 /** A full table evicts many keys at once, so that clients get few messages. */
 const KEPT_SHARE = 0.99;
+/** The number of keys that are checked in one step. */
+const SLICE_KEYS = 500;
 
 export class TrackingTable {
   readonly #parts: TableParts;
@@ -57,6 +67,8 @@ export class TrackingTable {
   readonly #byCache = new Map<ClientCache, Set<TrackedKey>>();
   /** The databases in which a key was ever tracked. */
   readonly #databases = new Set<number>();
+  /** The keys that wait to be checked one by one. */
+  readonly #unchecked = new Map<TrackedKey, Since>();
   #bytes = 0;
   #position: Position | undefined;
   #confirmedMs: MonotonicMs = 0;
@@ -119,19 +131,22 @@ export class TrackingTable {
     const { gateway, clock } = this.#parts;
     if (this.#position === undefined) gateway.onAdvance(() => this.#catchUp());
     this.#position = positionOf(gateway.reader);
-    this.#confirmedMs = clock.now();
+    this.#confirmedMs = this.#nowMs();
     this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
+  }
+
+  /** Long work delays the confirmations of a healthy node, so its time does not count. */
+  #nowMs(): MonotonicMs {
+    const { gateway, clock } = this.#parts;
+    return clock.now() - (gateway.longWorkMs ?? 0);
   }
 
   /** A node that is cut off or lags sees no changes, although the other nodes make some. */
   #confirm(): void {
     const { gateway, clock } = this.#parts;
-    const askedMs = clock.now();
-    if (askedMs - this.#confirmedMs >= UNCONFIRMED_MS_MAX) {
-      this.#invalidateAll();
-      return;
-    }
+    const askedMs = this.#nowMs();
     this.#timer = clock.after(CONFIRM_MS, () => this.#confirm());
+    if (askedMs - this.#confirmedMs >= UNCONFIRMED_MS_MAX) this.#checkEachKey("unknown");
     gateway.read(READ, ({ kind }) => {
       if (kind !== "granted") return;
       this.#confirmedMs = Math.max(this.#confirmedMs, askedMs);
@@ -146,19 +161,19 @@ export class TrackingTable {
     if (gateway.reader === from.reader && gateway.reader.revision === from.revision) return;
     gateway.read(HERE, ({ kind }) => {
       this.#position = positionOf(gateway.reader);
-      const changed = kind === "granted" ? this.#changed(from, this.#position) : undefined;
-      if (changed === undefined) this.#invalidateAll();
+      const isKnown = kind === "granted" && hasHistory(from, this.#position);
+      const changed = isKnown ? this.#changed(from, this.#position) : undefined;
+      if (changed === undefined) this.#checkEachKey(isKnown ? from.revision : "unknown");
       else this.#invalidate(changed);
     });
   }
 
-  /** Undefined if history lacks some changes, or has too many for one turn. */
-  #changed(from: Position, { reader, revision, keyCount }: Position): TrackedKey[] | undefined {
-    const isKept = from.revision >= reader.compactedRevision && from.revision <= revision;
+  /** Returns undefined if there are too many changes for one turn. */
+  #changed(from: Position, { reader, keyCount }: Position): TrackedKey[] | undefined {
     let left: number = RESP_LIMITS.trackedAtOnceMax;
     // The changed collections of a revision are all copied before the first one is visited.
     const isLargeFlush = from.keyCount - keyCount > left;
-    if (reader !== from.reader || !isKept || isLargeFlush) return undefined;
+    if (isLargeFlush) return undefined;
     const changed: TrackedKey[] = [];
     const visit: VisitChange = ({ key }) => {
       const tracked = this.#keys.get(textOf(key));
@@ -185,14 +200,46 @@ export class TrackingTable {
     for (const [cache, message] of messages) cache.invalidate(message);
   }
 
-  #invalidateAll(): void {
-    const caches = [...this.#byCache.keys()];
-    this.#timer?.cancel();
-    this.#byCache.clear();
-    this.#keys.clear();
-    this.#bytes = 0;
-    for (const cache of caches) cache.invalidate("all");
+  /** The cost depends on the number of tracked keys, however many changes there were. */
+  #checkEachKey(since: Since): void {
+    const isWorking = this.#unchecked.size > 0;
+    for (const tracked of this.#keys.values()) {
+      if (since === "unknown" || !this.#unchecked.has(tracked)) this.#unchecked.set(tracked, since);
+    }
+    if (!isWorking && !this.#checkSome()) this.#parts.work(() => this.#checkSome());
   }
+
+  /** Returns true when no key is left to check. */
+  #checkSome(): boolean {
+    const { gateway } = this.#parts;
+    gateway.read(HERE, ({ kind }) => {
+      const changed: TrackedKey[] = [];
+      let left = SLICE_KEYS;
+      for (const [tracked, since] of this.#unchecked) {
+        this.#unchecked.delete(tracked);
+        const isKnown = kind === "granted" && since !== "unknown";
+        if (!isKnown || !isUnchanged(gateway.reader, tracked.key, since)) changed.push(tracked);
+        left -= 1;
+        if (left === 0) break;
+      }
+      this.#invalidate(changed);
+    });
+    return this.#unchecked.size === 0;
+  }
+}
+
+function hasHistory(from: Position, { reader, revision }: Position): boolean {
+  const isKept = from.revision >= reader.compactedRevision && from.revision <= revision;
+  return reader === from.reader && isKept;
+}
+
+/** A condition looks only at the key. `KvReader.isUnchanged` would first read many changes. */
+function isUnchanged(reader: KvReader, key: ByteString, revision: number): boolean {
+  const { start, end } = rangeOfOne(key);
+  const range = { start: rangeOf(start), end: end === undefined ? undefined : rangeOf(end) };
+  const compares = [{ kind: "unchanged-since", ...range, revision } as const];
+  const result = reader.evaluate({ compares, whenMet: [], otherwise: [] });
+  return result.kind === "transaction" && result.succeeded;
 }
 
 function positionOf(reader: KvReader): Position {

@@ -73,7 +73,7 @@ test("unsupported options are refused by name, and so is RESP2", async () => {
 
 test("a client's own write invalidates before its reply", async () => {
   assert.equal(await send("GET k;SET k 1"), `_\r\n${invalidation("k")}+OK\r\n`);
-  assert.equal(await send("EXISTS k;FLUSHDB"), `:1\r\n${ALL}+OK\r\n`);
+  assert.equal(await send("EXISTS k;FLUSHDB"), `:1\r\n${ALL}+OK\r\n${invalidation("k")}`);
 });
 
 test("a change during a large read is invalidated behind its reply", async (context) => {
@@ -95,19 +95,46 @@ test("a full table invalidates its oldest keys", async (context) => {
   assert.ok((await send("MGET e f g h")).endsWith(`_\r\n${invalidation("e")}`));
 });
 
-test("too many keys or changes at once invalidate everything", async (context) => {
+test("the keys of a read that is too large to track are invalidated by name", async (context) => {
   useRespLimits(context, { trackedAtOnceMax: 2 });
-  assert.equal(await send("EXISTS a b c"), `:0\r\n${ALL}`);
-  for (const change of ["MSET a 1 b 1 c 1", "FLUSHALL"]) {
-    await send("GET c");
-    assert.equal(await write(change), ALL);
-  }
+  assert.equal(await send("EXISTS a b c"), `:0\r\n${invalidation("a", "b", "c")}`);
 });
 
-test("a node that may not show its state invalidates everything", async () => {
-  await send("GET k");
+for (const [change, keys] of [
+  ["MSET x 1 y 1 z 1", []],
+  ["MSET x 1 y 1 text 2 absent 1", ["text", "absent"]],
+  ["MULTI;MSET x 1 y 1 z 1;HSET hash f 2;EXEC", ["hash"]],
+  ["DEL a b c hash", ["hash"]],
+  ["SELECT 3;MSET x 1 y 1 text 2 other 1", ["other"]],
+  ["FLUSHDB", ["text", "hash"]],
+] as const) {
+  test(`many changes by ${change} invalidate only the changed keys`, async (context) => {
+    useRespLimits(context, { trackedAtOnceMax: 2 });
+    await write("MSET a 1 b 1 c 1 text 1;HSET hash f 1");
+    for (const read of ["GET text", "HLEN hash", "GET absent", "SELECT 3;GET other"]) {
+      await send(read);
+    }
+    assert.equal(await write(change), keys.length === 0 ? "" : invalidation(...keys));
+  });
+}
+
+test("many changes are found among more tracked keys than one step checks", async (context) => {
+  const keys = Array.from({ length: 1_200 }, (_, at) => `k${at}`);
+  await client.command("EXISTS", ...keys);
+  useRespLimits(context, { trackedAtOnceMax: 2 });
+  assert.equal(await write("MSET k0 1 x 1 k1199 1"), invalidation("k0") + invalidation("k1199"));
+  assert.equal(await write("SET k700 1"), invalidation("k700"));
+});
+
+test("a node that may not show its state names every tracked key", async () => {
+  await send("MGET k l");
   client.gateway.readOutcome = { kind: "refused", reason: "fenced", leader: undefined };
-  assert.equal(await write("SET other 1"), ALL);
+  assert.equal(await write("SET other 1"), invalidation("k", "l"));
+});
+
+test("a key stays tracked after a flush that has not removed it", async () => {
+  assert.equal(await send("GET k;SELECT 1;FLUSHDB"), `_\r\n+OK\r\n${ALL}+OK\r\n`);
+  assert.equal(await write("SET k 1"), invalidation("k"));
 });
 
 for (const end of ["CLIENT TRACKING OFF", "RESET;HELLO 3", "QUIT"]) {

@@ -32,7 +32,7 @@ export class Tracking implements ClientCache {
   readonly #accesses = new WeakMap<Action, KeyAccess>();
   /** The keys that the run in progress reads, and those of them that were invalidated meanwhile. */
   #reading: ReadonlySet<ByteString> | undefined;
-  #outdated: readonly ByteString[] | "all" = [];
+  #outdated: ByteString[] = [];
 
   constructor(mode: TrackingMode, parts: TrackingParts) {
     this.mode = mode;
@@ -56,7 +56,7 @@ export class Tracking implements ClientCache {
     const accesses = run.flatMap((action) => this.#accesses.get(action) ?? []);
     for (const { writes } of accesses) this.#invalidateOwn(writes);
     const keys = accesses.flatMap(({ reads }) => reads);
-    if (keys.length > RESP_LIMITS.trackedAtOnceMax) this.#outdated = "all";
+    if (keys.length > RESP_LIMITS.trackedAtOnceMax) this.#outdated = keys;
     else if (keys.length > 0) {
       this.#reading = new Set(keys);
       this.#parts.table.add(this, keys);
@@ -71,13 +71,26 @@ export class Tracking implements ClientCache {
     this.invalidate(outdated);
   }
 
-  invalidate(keys: readonly ByteString[] | "all"): void {
-    if (keys !== "all" && keys.length === 0) return;
-    const reading = this.#reading;
-    if (reading !== undefined && this.#outdated !== "all") {
-      this.#outdated =
-        keys === "all" ? keys : [...this.#outdated, ...keys.filter((key) => reading.has(key))];
-    }
+  invalidate(keys: readonly ByteString[]): void {
+    if (keys.length === 0) return;
+    for (const key of keys) if (this.#reading?.has(key) === true) this.#outdated.push(key);
+    this.#send(keys);
+  }
+
+  close(): void {
+    this.#parts.table.removeAll(this);
+  }
+
+  /**
+   * A client must read its own writes, but a follower may answer a write before it applies it. The
+   * keys stay tracked after a flush, which may fail, and whose message some clients ignore.
+   */
+  #invalidateOwn(writes: KeyAccess["writes"]): void {
+    if (writes === "all") this.#send(writes);
+    else this.invalidate(writes.filter((key) => this.#parts.table.remove(this, key)));
+  }
+
+  #send(keys: readonly ByteString[] | "all"): void {
     const message = new Reply();
     message.protocol = 3;
     message.push(2);
@@ -85,16 +98,5 @@ export class Tracking implements ClientCache {
     if (keys === "all") message.none();
     else message.bulks(keys.map(nameOf));
     this.#parts.send(message.take());
-  }
-
-  close(): void {
-    this.#parts.table.removeAll(this);
-  }
-
-  /** A client must read its own writes, but a follower may answer a write before it applies it. */
-  #invalidateOwn(writes: KeyAccess["writes"]): void {
-    const { table } = this.#parts;
-    if (writes === "all") table.removeAll(this);
-    this.invalidate(writes === "all" ? writes : writes.filter((key) => table.remove(this, key)));
   }
 }
