@@ -32,8 +32,19 @@ const ALL_CLASSES = "g$lshzxetd";
 const LETTERS = [...`${ALL_CLASSES}nKEm`];
 /** The letter of each event, but for the generic ones. */
 const CLASSES: Readonly<Record<string, string>> = {
-  ...{ set: "$", expired: "x", hset: "h", hdel: "h", rpush: "l", lpop: "l", lset: "l" },
-  ...{ sadd: "s", srem: "s", zadd: "z", zrem: "z", xadd: "t", xdel: "t" },
+  set: "$",
+  expired: "x",
+  hset: "h",
+  hdel: "h",
+  rpush: "l",
+  lpop: "l",
+  lset: "l",
+  sadd: "s",
+  srem: "s",
+  zadd: "z",
+  zrem: "z",
+  xadd: "t",
+  xdel: "t",
 };
 /** The number of changes that are examined in one step. */
 const SLICE_CHANGES = 500;
@@ -48,6 +59,11 @@ interface Event {
   readonly key: ByteString;
   readonly name: string;
   readonly revision: number;
+}
+
+/** What one revision has done to one key. */
+interface KeyEvents extends Omit<Event, "name"> {
+  readonly names: string[];
 }
 
 /** Whether the channel, or one that matches the pattern, has keyspace events. */
@@ -151,7 +167,8 @@ export class Notifications {
     const { reader } = this.#gateway;
     if (reader.featureLevel < HISTORY_LEVEL) return false;
     const from = Math.max(this.#revision, reader.compactedRevision);
-    const events: Event[] = [];
+    const changes: KeyEvents[] = [];
+    const lastOfKey = new Map<ByteString, KeyEvents>();
     let last = reader.revision;
     for (const database of DATABASES) {
       let [left, revision] = [SLICE_CHANGES, from];
@@ -161,13 +178,21 @@ export class Notifications {
         left -= 1;
         revision = change.revision;
         const key = textOf(change.key);
-        for (const name of eventsOf(change)) events.push({ key, name, revision });
+        const events = { key, revision, names: eventsOf(change) };
+        const earlier = lastOfKey.get(key);
+        // A collection that replaces a value is visited before the deletion of that value.
+        if (earlier?.revision === revision && change.kind === "delete") {
+          earlier.names.unshift(...events.names);
+        } else changes.push(events);
+        lastOfKey.set(key, events);
         return true;
       };
       reader.withCollections.changesAfter(from, visit, { database });
     }
-    events.sort((a, b) => a.revision - b.revision);
-    for (const event of events) if (event.revision <= last) this.#tell(event);
+    changes.sort((a, b) => a.revision - b.revision);
+    for (const { key, revision, names } of changes) {
+      if (revision <= last) for (const name of names) this.#tell({ key, name, revision });
+    }
     this.#revision = last;
     return last < reader.revision;
   }
@@ -212,13 +237,27 @@ const OF_COLLECTIONS = {
 } as const;
 
 /** History has what became of a key, and not by which command. */
-function eventsOf(change: RecordChange): readonly string[] {
+function eventsOf(change: RecordChange): string[] {
   if (change.kind === "delete") return [change.cause === "write" ? "del" : "expired"];
-  const { record, previous } = change;
+  const { record } = change;
+  // A key that was deleted and created again in one revision has nothing to do with its past.
+  const previous = record.createRevision === record.revision ? undefined : change.previous;
   const isEnding = record.expiresAt !== 0;
-  if (record.version === previous?.version) return [isEnding ? "expire" : "persist"];
+  if (previous !== undefined && isOnlyExpiry(record, previous))
+    return [isEnding ? "expire" : "persist"];
   const written = writtenEvent(record, previous);
   return isEnding && record.expiresAt !== previous?.expiresAt ? [written, "expire"] : [written];
+}
+
+/** A write behind a change of the expiry, in the same revision, leaves the version as it is, too. */
+function isOnlyExpiry(record: KvRecord, previous: KvRecord): boolean {
+  return (
+    record.version === previous.version &&
+    (record.expiresAt !== 0 || previous.expiresAt !== 0 || record.lease !== previous.lease) &&
+    record.collection?.length === previous.collection?.length &&
+    record.collection?.bytes === previous.collection?.bytes &&
+    record.value === previous.value
+  );
 }
 
 function writtenEvent({ collection }: KvRecord, previous: KvRecord | undefined): string {
