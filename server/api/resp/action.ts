@@ -86,6 +86,8 @@ export type Action =
       readonly refusals?: Refusals;
       /** It may take several commands of the log. */
       readonly parts?: Parts;
+      /** The names of the keys that it writes with a time in the past. They live for 1 ms. */
+      readonly expiredNames?: readonly ByteString[];
       /** The size of the texts in `step`, if they were packed in the command. */
       readonly unpackedBytes?: number;
     }

@@ -10,16 +10,16 @@
 
 import type { ByteString } from "../../kv/index.ts";
 import { Account, type Accounts } from "./accounts.ts";
-import { type Action, fail, weightOf } from "./action.ts";
+import { type Action, fail } from "./action.ts";
 import { type AllUnread, Unread } from "./channels/unread.ts";
 import { compile } from "./compile.ts";
 import { connectionSession, type SessionParts } from "./connection-session.ts";
 import { RESP_LIMITS } from "./limits.ts";
+import { nextRun } from "./next-run.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { Opening } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
 import { CommandParser, memoryOf, type Parsed, type ParserLimits } from "./parser.ts";
-import { isRepeatedAlone } from "./parts/sending.ts";
 import { Reply } from "./reply.ts";
 import {
   type Budget,
@@ -30,7 +30,7 @@ import {
   refusalOfDropped,
   unpackedMemoryOf,
 } from "./request-size.ts";
-import { isShort, isSlow, type Short, type Slow, type Way, wayOf } from "./runs.ts";
+import { isBlocking, isShort, isSlow, type Short, type Slow } from "./runs.ts";
 import { databaseOfSession, type ReplyMode, type Session } from "./session.ts";
 
 interface Waiting extends Sent {
@@ -74,6 +74,8 @@ export class Connection {
   /** The messages of subscriptions. Those of one callback are written together. */
   readonly #unread: Unread;
   readonly #continue = (): void => this.#advance();
+  readonly #commandAt = (position: number): Waiting | undefined =>
+    this.#waiting[position] ?? this.#understandNext();
   readonly #budget = (): Budget => this.#gateway().reader.budget;
   #hasToldSome = false;
   /** The mode of CLIENT REPLY. Unwanted replies are created but not sent. */
@@ -86,6 +88,9 @@ export class Connection {
   #isOver = false;
   #isClosed = false;
   #isStopping = false;
+  /** The client has closed its sending side, so it may have gone. */
+  #isHalfClosed = false;
+  #isInputOver = false;
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
@@ -157,6 +162,21 @@ export class Connection {
     if (!this.#isBusy || this.#leaveQueue?.(true) === true) this.#end();
   }
 
+  /**
+   * A client that has closed its sending side gets its replies. But it may have gone, so a blocking
+   * command ends the connection, and does not take elements that would be lost.
+   */
+  halfClosed(): void {
+    this.#isHalfClosed = true;
+    if (this.#leaveQueue !== undefined && isBlocking(this.#waiting[0]?.action)) this.#end();
+  }
+
+  /** The connection ends once all received commands are answered. */
+  endInput(): void {
+    this.#isInputOver = true;
+    this.#advance();
+  }
+
   closed(): void {
     this.#leaveQueue?.(false);
     this.#account.close();
@@ -226,8 +246,10 @@ export class Connection {
 
   /** Returns false if there is no command to execute. */
   #startNext(): boolean {
-    const run = this.#nextRun();
+    const run = nextRun(this.#commandAt, this.#replies === "skip" ? 1 : RESP_LIMITS.runCommandsMax);
     const [first] = run;
+    const isFinished = this.#isInputOver && first === undefined && this.#early === undefined;
+    if (isFinished || (this.#isHalfClosed && isBlocking(first))) this.#end();
     if (first === undefined || this.#isOver) return false;
     this.#isBusy = true;
     this.#parts.observer?.begin(this.#waiting[0]);
@@ -322,31 +344,6 @@ export class Connection {
       this.#done(1);
       return true;
     });
-  }
-
-  /** Returns commands of the same kind that can be executed together, without removing them. */
-  #nextRun(): readonly Action[] {
-    const run: Action[] = [];
-    let way: Way | undefined;
-    let [bytes, keys] = [0, 0];
-    for (let at = 0; at < RESP_LIMITS.runCommandsMax; at += 1) {
-      const next = this.#waiting[at] ?? this.#understandNext();
-      if (next === undefined) return run;
-      const { action } = next;
-      bytes += next.bytes;
-      keys += weightOf(action);
-      const isMuch = bytes > RESP_LIMITS.runBytesMax || keys > RESP_LIMITS.runKeysMax;
-      const isAlone = !isShort(action) || isRepeatedAlone(action);
-      if (run.length > 0 && (isAlone || isMuch)) return run;
-      if (action.kind !== "now") {
-        if (way !== undefined && way !== wayOf(action)) return run;
-        way = wayOf(action);
-      }
-      run.push(action);
-      const isLast = "isLast" in action && action.isLast === true;
-      if (isAlone || isLast || this.#replies === "skip") return run;
-    }
-    return run;
   }
 
   #understandNext(): Waiting | undefined {

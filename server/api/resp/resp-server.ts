@@ -128,6 +128,11 @@ export class RespServer {
     });
     this.#connections.set(socket, connection);
     socket.on("data", (chunk) => service.receive(connection, chunk));
+    socket.allowHalfOpen = true;
+    socket.on("end", () => {
+      connection.halfClosed();
+      connection.endInput();
+    });
     socket.on("drain", () => connection.drained());
     socket.on("close", () => {
       this.#connections.delete(socket);

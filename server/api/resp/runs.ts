@@ -3,7 +3,7 @@
  * command of the log. Only one run of a connection is in progress at a time, so its replies are in
  * order, and a read sees all earlier writes.
  *
- * - A run ends where reads are followed by writes or the other way round.
+ * - A run ends where reads are followed by writes or the other way round (next-run.ts).
  * - Commands that would exceed the limits of a run are left for the next one. So are reads
  *   once the run has used its slice of time: the next run is confirmed in a later turn.
  * - A read that needs more than that slice is the last one of its run (large-reads.ts).
@@ -51,6 +51,10 @@ export function isSlow(action: Action): action is Slow {
   return action.kind === "take" || action.kind === "follow" || action.kind === "derived";
 }
 
+export function isBlocking(action: Action | undefined): boolean {
+  return (action?.kind === "take" || action?.kind === "follow") && action.waitMs !== undefined;
+}
+
 export function isShort(action: Action): action is Short {
   return action.kind !== "long" && !isSlow(action);
 }
@@ -66,6 +70,8 @@ const DUE_AGAIN_MS = 10;
 const DUE_TIMES_MAX = 10;
 /** A command with more keys is taken to read one that has expired, if there is any. */
 const DUE_KEYS_MAX = 2_000;
+/** After this time, the keys that were written with a time in the past are gone. */
+const EXPIRED_MS = 2;
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
 /** Which way an action goes. A run has only one. */
@@ -79,6 +85,10 @@ export function wayOf(action: Action): Way {
 function isWriting(action: Action): boolean {
   if (action.kind === "exec") return action.actions.some(({ kind }) => kind === "write");
   return action.kind === "write";
+}
+
+function writesExpired(action: Action): boolean {
+  return action.kind === "write" && action.expiredNames !== undefined;
 }
 
 /** Without a look at the records. */
@@ -110,7 +120,8 @@ export class Runs {
       callLeader(this.#parts, run, reply, done);
     } else if (run.some(isWriting)) {
       begin?.();
-      writeRun(this.#store, run, reply, done);
+      const doneLater: Done = (answered) => this.#clock.after(EXPIRED_MS, () => done(answered));
+      writeRun(this.#store, run, reply, run.some(writesExpired) ? doneLater : done);
     } else if (run.every(isKnown)) this.#answerAll(run, reply, done);
     else this.#read(run, reply, done, DUE_TIMES_MAX, begin);
   }

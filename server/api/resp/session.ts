@@ -68,6 +68,8 @@ export interface Session {
   readonly node: NodeView;
   readonly channels: PublishChannels;
   readonly transaction: TransactionState;
+  /** The leader executes the commands on a draft: those of a script, or of a transaction. */
+  readonly isOnDraft?: true;
   readonly subscriptions: Subscriptions;
   readonly database: ChosenDatabase;
   /** Undefined unless CLIENT TRACKING is on. */

@@ -7,6 +7,7 @@ import type { Call, Input } from "../routing/route.ts";
 import type { Commands } from "./commands.ts";
 import { type Encoding, JsonReplies } from "./json-replies.ts";
 import type { RequestConnection } from "./request-connection.ts";
+import { errorText } from "./text-errors.ts";
 
 export type RedisCall = Call<Input<unknown, unknown, Encoding, Commands>>;
 
@@ -26,8 +27,11 @@ export async function answerReplies(
   call: RedisCall,
   connection: RequestConnection,
 ): Promise<Answer> {
-  const { isList, lengths } = call.body;
-  const replies = new JsonReplies(call.header);
+  const { isList, lengths, errors } = call.body;
+  const replies = new JsonReplies(call.header, (position) => {
+    const refusal = errors.get(position);
+    return refusal && errorText(refusal);
+  });
   const nextPiece = async (beginning = ""): Promise<Piece | undefined> => {
     let json = beginning;
     while (replies.count < lengths.length) {
@@ -39,7 +43,8 @@ export async function answerReplies(
     connection.close();
     return { json: json + (isList ? "]\n" : "\n"), isLast: true };
   };
-  const first = await nextPiece(isList ? "[" : "");
+  // The first commands, or all, may have errors that need no reply.
+  const first = await nextPiece(isList ? `[${replies.convert("")}` : "");
   // To hang up instead would make the client repeat the commands.
   if (first === undefined) return errorAnswer(UNKNOWN);
   return {

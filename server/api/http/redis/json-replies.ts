@@ -8,6 +8,8 @@ import type { ByteString } from "../../../kv/index.ts";
 
 export type Encoding = "utf8" | "base64";
 
+type ErrorAt = (position: number) => string | undefined;
+
 /** A string whose end has not arrived. */
 interface OpenString {
   readonly decoder: StringDecoder;
@@ -22,14 +24,17 @@ export class JsonReplies {
   /** The number of complete replies. */
   count = 0;
   readonly #results: StringDecoder;
+  readonly #errorAt: ErrorAt;
   /** How many elements each open array lacks, the innermost last. */
   readonly #arrays: number[] = [];
   #string: OpenString | undefined;
   #input = "";
   #json = "";
 
-  constructor(encoding: Encoding) {
+  /** `errorAt` returns the error of a command that was not sent, and so has no reply. */
+  constructor(encoding: Encoding, errorAt: ErrorAt = () => undefined) {
     this.#results = new StringDecoder(encoding);
+    this.#errorAt = errorAt;
   }
 
   /** Returns the next part of the JSON. */
@@ -44,7 +49,9 @@ export class JsonReplies {
 
   /** Returns false if more input is needed. */
   #beginValue(): boolean {
-    const [input, isReply] = [this.#input, this.#arrays.length === 0];
+    const input = this.#input;
+    const isReply = this.#arrays.length === 0;
+    if (isReply && this.#addUnsent()) return true;
     const type = input.charAt(0);
     const end = input.indexOf("\r\n");
     // Clients do not decode a result that is "OK", but they decode such an element of an array.
@@ -58,6 +65,15 @@ export class JsonReplies {
     if (isLine) this.#beginString(type === "-", undefined);
     else if (isOk) this.#endValue('"OK"');
     else this.#readHeader(type, input.slice(1, end));
+    return true;
+  }
+
+  /** Returns false if the next command was sent. */
+  #addUnsent(): boolean {
+    const error = this.#errorAt(this.count);
+    if (error === undefined) return false;
+    this.#json += `${this.count > 0 ? "," : ""}${JSON.stringify({ error })}`;
+    this.count += 1;
     return true;
   }
 

@@ -15,6 +15,8 @@ import { LARGE_BYTES } from "../response/large-answers.ts";
 /** A connection ends between two commands, so those without a reply were not executed. */
 const NOT_EXECUTED =
   "-TRYAGAIN this node is stopping, or the token has changed; nothing was done\r\n";
+const NOT_EXECUTED_HALF_CLOSED =
+  "-ERR a blocking command needs a connection that is open in both directions; nothing was done\r\n";
 
 export class RequestConnection {
   readonly #service: RespService;
@@ -22,6 +24,7 @@ export class RequestConnection {
   readonly #connection: Connection;
   #state: "open" | "ended" | "closed" = "open";
   #unsent: Iterator<ByteString, ByteString> | undefined;
+  #notExecuted = NOT_EXECUTED;
   #isPaused = false;
   #unread = "";
   #isFull = false;
@@ -50,7 +53,10 @@ export class RequestConnection {
         resume: () => this.#setPaused(false),
       },
     });
-    request.whenGone?.((who) => (who === "client" ? close() : this.#connection.stop()));
+    request.whenGone?.(
+      (who) => (who === "client" ? close() : this.#stop()),
+      () => this.#halfClosed(),
+    );
   }
 
   send(text: ByteString): void {
@@ -77,7 +83,7 @@ export class RequestConnection {
       });
     }
     if (this.#state === "closed") return undefined;
-    if (this.#unread === "") return NOT_EXECUTED;
+    if (this.#unread === "") return this.#notExecuted;
     const at = delimiter === undefined ? -1 : this.#unread.indexOf(delimiter);
     const text = this.#unread.slice(0, at === -1 ? LARGE_BYTES : at + 1);
     this.#unread = this.#unread.slice(text.length);
@@ -99,6 +105,16 @@ export class RequestConnection {
     if (done === true) this.#unsent = undefined;
     this.send(value);
     return done === true;
+  }
+
+  #stop(): void {
+    this.#notExecuted = NOT_EXECUTED;
+    this.#connection.stop();
+  }
+
+  #halfClosed(): void {
+    if (this.#state === "open") this.#notExecuted = NOT_EXECUTED_HALF_CLOSED;
+    this.#connection.halfClosed();
   }
 
   #setPaused(isPaused: boolean): void {

@@ -1,9 +1,20 @@
 import assert from "node:assert/strict";
+import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { FEATURE_LEVEL_MAX } from "../../../kv/index.ts";
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { LATE_MS } from "../../access/allowances.ts";
 import { encode } from "../../resp/testing/talker.ts";
 import { httpRequest, openPorts, requireToken } from "../../testing/three-ports.ts";
+
+const INVALID_COMMANDS = [
+  "[]",
+  "[null]",
+  '["SET","a",null]',
+  '["SET",{"a":[1]},1]',
+  '["SET",[],1]',
+  '["SET","a","\\ud800"]',
+];
 
 async function start(context: TestContext) {
   const ports = await openPorts(context, { connectionsMax: 64 });
@@ -63,8 +74,14 @@ test("a transaction is one revision, or is refused with its first error", async 
 test("an invalid request executes nothing, and its error is a text", async (context) => {
   const { post, gateway, url, ask } = await start(context);
   const invalid = [
-    ...["[]", '"GET"', '["GET",null]', '["GET",{}]', '["GET",[]]', '["GET","\\ud800"]', "["],
-    ...['["subscribe","a"]', '["HELLO",3]', '["EXEC"]', '["Client","Reply","off"]', '["RESET"]'],
+    '"GET"',
+    "[",
+    '["subscribe","a"]',
+    '["HELLO",3]',
+    '["EXEC"]',
+    '["Client","Reply","off"]',
+    '["RESET"]',
+    '["WATCH",null]',
     new Array(100_000).fill("[1]").join(),
   ];
   const refused = /^400 \{"error":"BAD_/u;
@@ -72,6 +89,10 @@ test("an invalid request executes nothing, and its error is a text", async (cont
     for (const body of ["", "[]", "{}", ...invalid.map((last) => `[["INCR","n"],${last}]`)]) {
       assert.match(await post(path, body), refused, body.slice(0, 50));
     }
+  }
+  for (const command of INVALID_COMMANDS) {
+    assert.match(await post("", command), refused, command);
+    assert.match(await post("/multi-exec", `[["INCR","n"],${command}]`), refused, command);
   }
   const write = '["INCR","n"]';
   for (const name of ["idempotency-key", "if-lock", "session", "upstash-encoding"]) {
@@ -83,6 +104,58 @@ test("an invalid request executes nothing, and its error is a text", async (cont
   assert.equal((await fetch(`${url}/redis`)).status, 405);
   assert.equal((await fetch(`${url}/redis/incr/n`)).status, 404);
   assert.equal(gateway.submitted, 0);
+});
+
+test("in a pipeline, an invalid argument fails only its own command", async (context) => {
+  const { post } = await start(context);
+  const error = '\\{"error":"BAD_REQUEST .*?\\."\\}';
+  for (const bad of INVALID_COMMANDS) {
+    const body = `[${bad},["SET","n",1],${bad},${bad},["INCR","n"],["MGET","a"],${bad}]`;
+    const answer = (await post("/pipeline", body)).replace(new RegExp(error, "gu"), "E");
+    assert.equal(answer, '200 [E,{"result":"OK"},E,E,{"result":2},{"result":[null]},E]');
+    assert.match(await post("/pipeline", `[${bad}]`), new RegExp(`^200 \\[${error}\\]$`, "u"));
+  }
+  const tooLarge = JSON.stringify([["SET", "a", "x".repeat(VALUE_BYTES_CEILING + 1)], ["PING"]]);
+  assert.match(await post("/pipeline", tooLarge), /^200 .*"BODY_TOO_LARGE .*"PONG"\}\]$/u);
+});
+
+test("a request may have 10 MiB", async (context) => {
+  const { post, ask } = await start(context);
+  const bytesMax = 10 * 2 ** 20;
+  assert.equal(await post("/pipeline", '[["PING"]]'.padEnd(bytesMax)), '200 [{"result":"PONG"}]');
+  const head = `POST /v1/redis HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${bytesMax + 1}`;
+  assert.match(await ask("http", `${head}\r\n\r\n`), /^HTTP\/1\.1 413 /u);
+});
+
+test("a client that closes its sending side gets its replies, on both ports", async (context) => {
+  const { dial, post } = await start(context);
+  const halfClosed = async (protocol: "http" | "redis", request: string): Promise<string> => {
+    const socket = await dial(protocol);
+    return text(socket.end(request));
+  };
+  const overHttp = (path: string, commands: unknown): Promise<string> =>
+    halfClosed("http", httpRequest(`POST /v1/redis${path}`, JSON.stringify(commands)));
+  const commands = Array.from({ length: 3_000 }, (_, at) =>
+    at % 500 === 0 ? ["GET", "n"] : ["INCR", "n"],
+  );
+  assert.match(await overHttp("", ["INCR", "m"]), /\{"result":1\}/u);
+  assert.match(await overHttp("/pipeline", commands), /\{"result":2994\}\]/u);
+  assert.match(await overHttp("/multi-exec", commands), /\{"result":5988\}\]/u);
+  assert.match(await halfClosed("redis", commands.map(encode).join("")), /:8982\r\n$/u);
+
+  // The client may have gone, so nothing waits for it.
+  const blocking = [
+    ["INCR", "m"],
+    ["BLPOP", "l", "0"],
+    ["INCR", "m"],
+  ];
+  assert.match(
+    await overHttp("/pipeline", blocking),
+    /:2\}(?:,\{"error":"ERR a blocking [^"]+"\}){2}\]/u,
+  );
+  assert.equal(await halfClosed("redis", blocking.map(encode).join("")), ":3\r\n");
+  assert.match(await halfClosed("redis", encode(["SUBSCRIBE", "a"])), /subscribe/u);
+  assert.equal(await post("", '["GET","m"]'), '200 {"result":"3"}');
 });
 
 test("rights, metrics and the audit log apply to each command", async (context) => {

@@ -11,7 +11,7 @@ import { json } from "../openapi/call.ts";
 import { type Answer, respond } from "../response/answer.ts";
 import { Resource } from "../routing/resource.ts";
 import { answerReplies, errorAnswer, type RedisCall } from "./answer.ts";
-import { COMMAND_LIST, ONE_COMMAND, respOf } from "./commands.ts";
+import { ONE_COMMAND, PIPELINE, respOf, TRANSACTION } from "./commands.ts";
 import type { Encoding } from "./json-replies.ts";
 import { RequestConnection } from "./request-connection.ts";
 
@@ -30,7 +30,9 @@ const SHARED = {
         .literal("base64", "must be base64")
         .optional()
         .describe("Encodes the strings of results, except for the status OK."),
-      ...{ "Idempotency-Key": refused, "If-Lock": refused, [SESSION_HEADER]: refused },
+      "Idempotency-Key": refused,
+      "If-Lock": refused,
+      [SESSION_HEADER]: refused,
     })
     .transform((headers): Encoding => headers["Upstash-Encoding"] ?? "utf8"),
   errors: ["BAD_JSON", "FORBIDDEN", "STARTING"],
@@ -54,7 +56,7 @@ redisRoutes.add(
     path: "/v1/redis/pipeline",
     id: "redisPipeline",
     summary: "Execute Redis commands in order",
-    body: COMMAND_LIST,
+    body: PIPELINE,
     answers: [json(redisReplies, "The reply to each command.")],
   },
   (c) => respond(execute(c.var)),
@@ -66,7 +68,7 @@ redisRoutes.add(
     path: "/v1/redis/multi-exec",
     id: "redisTransaction",
     summary: "Execute Redis commands atomically",
-    body: COMMAND_LIST,
+    body: TRANSACTION,
     answers: [json(redisReplies, "The reply to each command. A refusal has the status 400.")],
   },
   (c) => respond(executeAtomically(c.var)),

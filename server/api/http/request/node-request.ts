@@ -60,7 +60,7 @@ export class NodeRequest implements RequestView {
     return typeof value === "object" ? value.join(", ") : value;
   }
 
-  whenGone(run: (who: "client" | "server") => void): void {
+  whenGone(run: (who: "client" | "server") => void, onHalfClosed?: () => void): void {
     const { socket } = this.#incoming;
     const { waiting } = this.#shared;
     const outgoing = this.#outgoing;
@@ -68,17 +68,19 @@ export class NodeRequest implements RequestView {
       if (waiting.delete(stop)) run("server");
     };
     const end = (): void => {
-      socket.off("end", end);
+      socket.off("end", halfClosed);
       if (waiting.delete(stop) && !outgoing.writableFinished) run("client");
     };
+    const halfClosed = onHalfClosed ?? end;
     waiting.add(stop);
     if (this.record !== undefined) this.record.startedMs = undefined;
     // No data is transferred while the client waits, so the timeout must not apply.
     socket.setTimeout(0);
     socket.setKeepAlive(true, ALIVE_MS);
-    socket.once("end", end);
+    socket.once("end", halfClosed);
     outgoing.once("close", end);
-    if (socket.readableEnded || socket.destroyed) end();
+    if (socket.destroyed) end();
+    else if (socket.readableEnded) halfClosed();
   }
 
   whenCounted(run: (bytes: number) => void): void {

@@ -24,9 +24,10 @@ export interface RequestView {
 
   /**
    * For an answer that may take long: calls `run` if the client has disconnected or may have, or if
-   * this server is about to stop. Undefined without a connection.
+   * this server is about to stop. Undefined without a connection. A client that has closed its
+   * sending side may have disconnected; `onHalfClosed` is called for that case, if it is given.
    */
-  whenGone?(run: (who: "client" | "server") => void): void;
+  whenGone?(run: (who: "client" | "server") => void, onHalfClosed?: () => void): void;
 
   /**
    * Calls `run` with the size of the request and its answer, once both are complete. Undefined

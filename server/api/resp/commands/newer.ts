@@ -3,12 +3,12 @@
  * without digests.
  */
 import type { ByteString } from "../../../kv/index.ts";
-import { type Action, type Bytes, fail } from "../action.ts";
+import { type Action, type Bytes, fail, type Write } from "../action.ts";
 import { safeInteger } from "../numbers.ts";
 import type { Session } from "../session.ts";
 import type { Commands } from "./command.ts";
 import { answerDeleted, remove } from "./keys.ts";
-import { pairsOf, put, writeOptionsOf } from "./strings.ts";
+import { overwrite, pairsOf, withExpiredNames, writeOptionsOf } from "./strings.ts";
 
 function deleteIf(words: readonly ByteString[]): Action {
   const [key = "", option, value = ""] = words;
@@ -43,14 +43,16 @@ function setManyIf([count, ...words]: readonly ByteString[], session: Session): 
     compares: isConditional
       ? pairs.map(({ key }) => ({ kind: "exists", key, operand }) as const)
       : [],
-    whenMet: pairs.map((pair) => put({ ...pair, expiry })),
+    whenMet: pairs.map((pair) => overwrite({ ...pair, expiry }, options)),
     otherwise: [],
   };
-  return {
+  const action: Write = {
     kind: "write",
     step: { kind: "transaction", transaction },
     answer: (result, reply) => reply.flag(result.kind === "transaction" && result.succeeded),
   };
+  const keys = pairs.map(({ key }) => key);
+  return withExpiredNames(action, keys, options);
 }
 
 export const NEWER_COMMANDS: Commands = {

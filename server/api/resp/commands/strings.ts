@@ -6,10 +6,20 @@ import {
   type Condition,
   type Expiry,
   type KvRecord,
+  nameOf,
+  type Operation,
   type StepResult,
   typeOfBytes,
 } from "../../../kv/index.ts";
-import { type Action, type Bytes, fail, now, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
+import {
+  type Action,
+  type Bytes,
+  fail,
+  now,
+  SYNTAX_ERROR,
+  TOO_MUCH_TO_READ,
+  type Write,
+} from "../action.ts";
 import {
   durationOf,
   EXPIRY_OPTIONS,
@@ -48,10 +58,25 @@ export function put({ key, value, condition, expiry, wantPrevious }: Put) {
   } as const;
 }
 
-function write(
-  operation: ReturnType<typeof put>,
-  answer: (result: StepResult, reply: Reply) => void,
-): Action {
+type Overwrite = Extract<Operation<Bytes>, { kind: "put" | "delete" }>;
+
+/** What SET and its relatives do to a key. */
+export function overwrite(written: Put, { past }: Pick<SetOptions, "past">): Overwrite {
+  const operation = put(written);
+  if (past !== "deletes") return operation;
+  const { key, condition, wantPrevious } = operation;
+  return { kind: "delete", key, condition, wantPrevious };
+}
+
+export function withExpiredNames(
+  action: Write,
+  keys: readonly ByteString[],
+  { past }: SetOptions,
+): Write {
+  return past === "expires" ? { ...action, expiredNames: keys.map(nameOf) } : action;
+}
+
+function write(operation: Overwrite, answer: (result: StepResult, reply: Reply) => void): Write {
   const action = { kind: "write", step: { kind: "operation", operation }, answer } as const;
   return operation.wantPrevious ? { ...action, refusals: UNTOLD } : action;
 }
@@ -88,6 +113,11 @@ interface SetOptions {
   condition: Condition | { readonly kind: "other-value"; readonly value: ByteString };
   expiry: Expiry;
   wantPrevious: boolean;
+  /**
+   * What a time in the past does. The key expires after a moment, with the event `expired`. But time
+   * stands still in a script or a transaction, so there the write is a deletion.
+   */
+  past?: "expires" | "deletes";
 }
 
 function setOptionsOf(
@@ -121,8 +151,9 @@ function setOptionsOf(
   if (deadline === undefined) return options;
   const expiry = expiryOfOption(deadline, command, session);
   if (expiry.kind !== "ttl") return expiry;
-  options.expiry = expiry.ttlMs > 0 ? expiry : expiryIn(0);
-  return options;
+  if (expiry.ttlMs > 0) return { ...options, expiry };
+  const isAtomic = session.isOnDraft === true || session.transaction.isOpen;
+  return { ...options, expiry: expiryIn(0), past: isAtomic ? "deletes" : "expires" };
 }
 
 /**
@@ -144,8 +175,20 @@ function set(words: readonly ByteString[], session: Session): Action {
   const options = setOptionsOf(words.slice(2), "set", session);
   if (!("wantPrevious" in options)) return options;
   const { condition } = options;
-  if (condition.kind === "other-value") return setUnless(key, value, condition.value, options);
-  return write(put({ key, value, ...options, condition }), (result, reply) => {
+  const action =
+    condition.kind === "other-value"
+      ? setUnless(key, value, condition.value, options)
+      : setIf(key, value, condition, options);
+  return withExpiredNames(action, [key], options);
+}
+
+function setIf(
+  key: ByteString,
+  value: ByteString,
+  condition: Condition,
+  options: SetOptions,
+): Write {
+  return write(overwrite({ key, value, ...options, condition }, options), (result, reply) => {
     if (options.wantPrevious) answerPrevious(result, reply);
     else if (result.kind === "condition-failed") reply.none();
     else reply.ok();
@@ -157,11 +200,12 @@ function setUnless(
   key: ByteString,
   value: ByteString,
   current: ByteString,
-  { expiry, wantPrevious }: SetOptions,
-): Action {
+  options: SetOptions,
+): Write {
+  const { expiry, wantPrevious } = options;
   const transaction = {
     compares: [{ kind: "value", key, operator: "!=", operand: current } as const],
-    whenMet: [put({ key, value, expiry, wantPrevious })],
+    whenMet: [overwrite({ key, value, expiry, wantPrevious }, options)],
     otherwise: wantPrevious ? [{ kind: "get", key } as const] : [],
   };
   return {
@@ -171,9 +215,9 @@ function setUnless(
       const [one] =
         result.kind === "transaction" && result.results !== "omitted" ? result.results : [];
       if (one?.kind === "record") answerShown(one.record, reply);
-      else if (wantPrevious && one?.kind === "put") answerShown(one.previous, reply);
-      else if (one?.kind === "put") reply.ok();
-      else reply.none();
+      else if (one?.kind !== "put" && one?.kind !== "deleted") reply.none();
+      else if (wantPrevious) answerShown(one.previous, reply);
+      else reply.ok();
     },
   };
 }

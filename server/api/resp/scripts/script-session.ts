@@ -32,6 +32,7 @@ export function scriptSession(
   return {
     reply: new Reply(),
     transaction: NO_TRANSACTION,
+    isOnDraft: true,
     database,
     node: {
       clocks,

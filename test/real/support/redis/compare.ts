@@ -97,11 +97,11 @@ export async function compareReplies(
   const draw = (now: number): readonly Words[] => {
     const drawing = new Drawing(random, Math.floor(now / 1_000));
     const drawn = drawCommand(drawing, family);
-    if (inScripts && (NOT_IN_SCRIPTS.has(drawn[0] ?? "") || isMoment(drawn))) return [];
+    if (inScripts && NOT_IN_SCRIPTS.has(drawn[0] ?? "")) return [];
     if (isOld ? inScripts && WAITING.test(drawn.join(" ")) : isLowestIndex(drawn)) return [];
     const words = inScripts ? drawScript(drawing, drawn) : drawn;
     const [name = ""] = words;
-    if (isOpen && (NOT_IN_MULTI.has(name) || isMoment(words))) return [];
+    if (isOpen && NOT_IN_MULTI.has(name)) return [];
     if (name === "MULTI") isOpen = true;
     else if (name === "EXEC" || name === "DISCARD") isOpen = false;
     return isOld && drawn[0] === "XREADGROUP" ? [consumerFor(drawn), words] : [words];
@@ -147,11 +147,6 @@ async function answersOf(talker: Talker, batch: readonly Words[]): Promise<reado
     }
   }
   return replies;
-}
-
-/** A key with a deadline in the past exists until the end of its transaction (docs/redis.md). */
-function isMoment([name, ...words]: Words): boolean {
-  return name === "SET" && words.some((word) => word === "EXAT" || word === "PXAT");
 }
 
 /** Redis 7.0 would create the consumer only with its first entry (docs/redis.md). */
