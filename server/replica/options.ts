@@ -35,6 +35,11 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
   apply(entries: readonly Entry[], answer: OnResult<Result>, roomBytes?: number): void;
   /** The first deadline of a lease or a lock; Infinity if there is none (long-work/). */
   readonly nextLeaseDeadline?: ClusterTime;
+  /**
+   * The first deadline after a time that needs no entry, such as the end of a job's delay; Infinity
+   * if there is none. The time is logged for it, too. The search may take a few milliseconds.
+   */
+  nextPassiveDeadline?(after: ClusterTime): ClusterTime;
   /** Whether applying this entry next is long work (long-work/). */
   isLong?(entry: Entry): boolean;
   /** Applies entries for a few milliseconds, and stops before a long one. Returns how many. */

@@ -50,6 +50,7 @@ import {
 } from "../3-execution/transaction/executor.ts";
 import { growthOfCommand, notesWork } from "../3-execution/transaction/growth.ts";
 import { type CommandLimits, FIXED_LIMITS } from "../3-execution/transaction/limits.ts";
+import { nextJobDeadline } from "../4-views/reader/job-deadlines.ts";
 import { HeldKeys } from "../4-views/reader/key-view.ts";
 import type { HeldState, KvReader } from "../4-views/reader/reader.ts";
 import { Commands } from "./commands.ts";
@@ -314,6 +315,11 @@ export class KvStateMachine implements StateMachine<KvResult> {
   get nextLeaseDeadline(): ClusterTime {
     const { leases, book } = this.#executor;
     return Math.min(leases.nextDeadline ?? Infinity, book.next ?? Infinity);
+  }
+
+  /** See `ReplicatedMachine`. */
+  nextPassiveDeadline(after: ClusterTime): ClusterTime {
+    return nextJobDeadline(this.#executor.collections, after);
   }
 
   nextDeadline(): number | undefined {

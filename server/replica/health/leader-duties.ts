@@ -4,6 +4,7 @@
  * and propose the commands that the state machine requests.
  */
 import {
+  type ClusterTime,
   encodeCommands,
   type LogIndex,
   type MonotonicMs,
@@ -32,7 +33,10 @@ type Leader = Pick<RaftNode, "role" | "term" | "lastIndex" | "propose" | "transf
 interface Deps<Result> {
   readonly node: Leader;
   readonly storage: Pick<Storage, "hasRoom">;
-  readonly machine: Pick<ReplicatedMachine<Result>, "nextDeadline" | "featureLevel" | "wanted">;
+  readonly machine: Pick<
+    ReplicatedMachine<Result>,
+    "nextDeadline" | "nextPassiveDeadline" | "featureLevel" | "wanted"
+  >;
   readonly wallClock: () => number;
   readonly grace: Pick<LeaseGrace, "leasesEndBy">;
   /** False while the node catches up after its start, or the states of the members differ. */
@@ -50,6 +54,7 @@ export class LeaderDuties<Result> {
   #gaveWayIn: Term = 0;
   /** The number of running commands that the state machine requested. */
   #submitting = 0;
+  #searched: { readonly index: LogIndex; readonly deadline: ClusterTime } | undefined;
 
   constructor(deps: Deps<Result>) {
     this.#deps = deps;
@@ -110,6 +115,17 @@ export class LeaderDuties<Result> {
     return best?.id;
   }
 
+  /** Searches only if the log is far behind the time, and once for each state. */
+  #passiveDeadline(time: ClusterTime, appliedIndex: LogIndex): ClusterTime {
+    const { node, machine } = this.#deps;
+    if (time - node.lastTime < UNLOGGED_MS) return Infinity;
+    if (this.#searched?.index !== appliedIndex) {
+      const deadline = machine.nextPassiveDeadline?.(node.lastTime) ?? Infinity;
+      this.#searched = { index: appliedIndex, deadline };
+    }
+    return this.#searched.deadline;
+  }
+
   /**
    * Proposes one entry at a time, if a deadline is due or the log is far behind the time. An empty
    * list of commands also contains the wall-clock time; a time entry, which older members support,
@@ -117,9 +133,9 @@ export class LeaderDuties<Result> {
    */
   #carryTime(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
     const { node, machine, wallClock, grace } = this.#deps;
-    const deadline = machine.nextDeadline();
-    if (deadline === undefined) return;
     const time = node.clusterTime(nowMs);
+    const passiveDeadline = this.#passiveDeadline(time, appliedIndex);
+    const deadline = Math.min(machine.nextDeadline() ?? Infinity, passiveDeadline);
     const unloggedMsMax = Math.max(UNLOGGED_MS, UNLOGGED_PART * (deadline - time));
     if (time < deadline && time - node.lastTime < unloggedMsMax) return;
     if (this.#timeIndex > appliedIndex && this.#timeIndex <= node.lastIndex) return;

@@ -1,7 +1,13 @@
 /** Tests that nothing expires while nobody can renew it, and that everything expires afterwards. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { KvReader, KvResult } from "../../../server/kv/index.ts";
+import {
+  type KvReader,
+  type KvResult,
+  LEVEL_7,
+  packFields,
+  type QueueChange,
+} from "../../../server/kv/index.ts";
 import { calmCluster, nextLeader, runUntil } from "../failover/calm-cluster.ts";
 import type { Cluster } from "../simulation/cluster.ts";
 import { fork } from "../simulation/environment/chance.ts";
@@ -206,3 +212,36 @@ test("an idle cluster logs the time rarely for a distant deadline, and never wit
   write(cluster, put("free 1", 3_600_000));
   assert.equal(entriesIn(80_000), 2);
 });
+
+for (const state of ["delayed", "claimed"] as const) {
+  test(`a restart of all nodes does not start the time of a ${state} job again`, () => {
+    const cluster = calmCluster(1, 3);
+    runUntil(cluster, () => (cluster.leader?.process?.machine.featureLevel ?? 0) >= LEVEL_7);
+    const change = (wanted: QueueChange<string>): KvResult =>
+      write(cluster, {
+        kind: "operation",
+        operation: { kind: "change-queue", key: "jobs", change: wanted },
+      });
+    const reader = (): KvReader => nextLeader(cluster).process?.machine.reader ?? assert.fail();
+    change({
+      does: "add",
+      value: packFields(["value", "job"]),
+      delayMs: state === "delayed" ? TTL_MS : 0,
+    });
+    if (state === "claimed") {
+      const one = { limit: 1, bytesMax: 1_000, onlyPending: false, deadLetter: undefined };
+      change({ does: "claim", visibilityMs: TTL_MS, hasReceipts: true, ...one });
+    }
+    const hiddenAt = reader().clusterTime;
+    cluster.scheduler.runFor(TTL_MS - 2_000);
+    for (const node of cluster.nodes) node.crash("everything");
+    for (const node of cluster.nodes) node.start();
+    cluster.scheduler.runFor(2_000 + UNLOGGED_MS + NOTICE_MS);
+    write(cluster, { kind: "operation", operation: { kind: "get", key: "free 1" } });
+    assert.ok(reader().clusterTime >= hiddenAt + TTL_MS, "the job is due");
+
+    const lastTime = reader().clusterTime;
+    cluster.scheduler.runFor(3 * UNLOGGED_MS);
+    assert.equal(reader().clusterTime, lastTime, "the log rests once no deadline is ahead");
+  });
+}

@@ -14,6 +14,7 @@ import {
   groupKey,
   ownedBehind,
   ownedKey,
+  timedAfter,
   timedUntil,
   timeInKey,
 } from "../streams/stream-key.ts";
@@ -127,6 +128,17 @@ export class QueueView {
     states: readonly JobState[] = JOB_STATES,
   ): Generator<Candidate, undefined> {
     return oldestFirst(states.map((state) => this.#due(state, state === "delivered" ? idleMs : 0)));
+  }
+
+  /** The first deadline of a claimed or delayed job that has not come yet; Infinity without one. */
+  get nextDeadline(): number {
+    const deadlineOf = (state: JobState): number => {
+      const key = this.#keysIn(
+        timedAfter(this.#id, this.#group.number, state, this.#now.time),
+      ).next().value;
+      return key === undefined ? Infinity : timeInKey(key);
+    };
+    return Math.min(deadlineOf("claimed"), deadlineOf("delayed"));
   }
 
   /** Estimates the size of the next jobs. The last job may exceed `bytesMax`. */

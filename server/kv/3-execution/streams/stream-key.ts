@@ -121,6 +121,17 @@ export function timedUntil(
   return { start: timedKey(id, group, state, 0, ZERO_ID), end };
 }
 
+/** The pending entries in one state whose time is later than this. */
+export function timedAfter(
+  id: CollectionId,
+  group: number,
+  state: JobState,
+  time: number,
+): KeyRange {
+  const { end } = timedUntil(id, group, state, Number.POSITIVE_INFINITY);
+  return { start: timedKey(id, group, state, time + 1, ZERO_ID), end };
+}
+
 export function timeInKey({ bytes, to }: ByteRange): number {
   return bytes.readUIntBE(to - ID_BYTES - TIME_BYTES, TIME_BYTES);
 }

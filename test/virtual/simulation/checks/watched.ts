@@ -159,6 +159,10 @@ export class WatchedMachine implements ReplicatedMachine<KvResult> {
     this.#appliedIndex = entry.index;
   }
 
+  nextPassiveDeadline(after: number): number {
+    return this.#machine.nextPassiveDeadline(after);
+  }
+
   get nextLeaseDeadline(): number {
     return this.#machine.nextLeaseDeadline;
   }
