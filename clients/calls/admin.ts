@@ -59,7 +59,8 @@ export class Admin {
   ): Promise<Listed<NewToken>> {
     CALL.check(options);
     const body = JSON.stringify({ ...grant, ttlMs: inMs(ttlMs, ttl) });
-    const answer = await this.#caller.call({ method: "POST", path: TOKENS, body }, options);
+    const call = { method: "POST", path: TOKENS, body, needsAnswer: true } as const;
+    const answer = await this.#caller.call(call, options);
     return decode(newTokenSchema, answer, "unknown") as Listed<NewToken>;
   }
 

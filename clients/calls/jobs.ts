@@ -1,16 +1,5 @@
-/** Jobs, and the claim that all ways to get them share. */
-import { jobsSchema } from "../contract.ts";
-import { decode } from "../encoding/decode.ts";
-import { type QueryParameters, withQuery } from "../encoding/key.ts";
-import { decimal, inMs } from "../encoding/request-options.ts";
-import { fromBase64 } from "../entry.ts";
-import type {
-  ClaimOptions,
-  DelayOptions,
-  GuardedOptions,
-  QueueOptions,
-  RenewOptions,
-} from "../options.ts";
+/** The types of jobs and queues. */
+import type { DelayOptions, GuardedOptions, QueueOptions, RenewOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
 
 export interface Job<Value> {
@@ -36,30 +25,4 @@ export interface QueueTarget extends Omit<QueueOptions, "visibility"> {
   readonly caller: ClusterCaller;
   readonly name: string;
   readonly path: string;
-}
-
-export function deadLetterParameters({ maxDeliveries, deadLetter }: QueueTarget): QueryParameters {
-  return [
-    ["maxDeliveries", decimal(maxDeliveries)],
-    ["deadLetter", deadLetter],
-  ];
-}
-
-export async function claimJobs<Value>(
-  queue: QueueTarget,
-  options: ClaimOptions,
-  more: QueryParameters,
-): Promise<readonly (Job<Value> & { readonly receipt?: string | undefined })[]> {
-  const waitMs = inMs(options.waitMs, options.wait) ?? 0;
-  const path = withQuery(`${queue.path}/claim`, [
-    ["waitMs", decimal(waitMs)],
-    ["visibilityMs", decimal(queue.visibilityMs)],
-    ...deadLetterParameters(queue),
-    ...more,
-  ]);
-  const body = await queue.caller.call({ method: "POST", path, waitMs }, options);
-  return decode(jobsSchema, body, "unknown").jobs.map(({ type, ...job }) => ({
-    ...job,
-    value: (type === "binary" ? fromBase64(String(job.value)) : job.value) as Value,
-  }));
 }

@@ -1,28 +1,30 @@
-/** The calls of a queue with receipts, its counts and its dead letters. Loaded on demand. */
+/** The calls of a queue for claims, receipts, counts and dead letters. Loaded on demand. */
 import {
   type QueueCounts,
   queueCountsSchema,
   receiptsUsedSchema,
 } from "../contract/queue-contract.ts";
-import { API_PREFIX, jobsCountedSchema, LIMITS } from "../contract.ts";
-import { ADD, CALL, RECEIVE, RENEW } from "../encoding/arguments.ts";
+import { jobsCountedSchema, LIMITS } from "../contract.ts";
+import { ADD, CALL, CLAIM, RECEIVE, RENEW } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
-import { type QueryParameters, withQuery } from "../encoding/key.ts";
+import { withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
 import { OutcomeUnknownError, RefusedError } from "../errors.ts";
-import type { CallOptions, ReceiveOptions } from "../options.ts";
-import { type ClaimedJob, claimJobs, deadLetterParameters, type QueueTarget } from "./jobs.ts";
+import type { CallOptions, ClaimOptions, ReceiveOptions } from "../options.ts";
+import { claimOrWait, deadLetterParameters, jobsPath } from "./claims.ts";
+import type { ClaimedJob, Job, QueueTarget } from "./jobs.ts";
 
 export type ReceiptUse =
   | { readonly action: "ack" }
   | { readonly action: "renew"; readonly visibilityMs: number | undefined }
   | { readonly action: "release"; readonly delayMs: number | undefined };
 
-export function claimWithReceipts<Value>(queue: QueueTarget, options: ReceiveOptions) {
-  return claimJobs<Value>(queue, options, [
-    ["receipts", "true"],
-    ["limit", decimal(options.limit)],
-  ]);
+export async function claim<Value>(
+  queue: QueueTarget,
+  options: ClaimOptions,
+): Promise<Job<Value> | undefined> {
+  CLAIM.check(options);
+  return (await claimOrWait<Value>(queue, { hasReceipts: false }, options))[0];
 }
 
 export async function receive<Value>(
@@ -30,7 +32,11 @@ export async function receive<Value>(
   options: ReceiveOptions,
 ): Promise<readonly ClaimedJob<Value>[]> {
   RECEIVE.check(options);
-  const jobs = await claimWithReceipts<Value>(queue, options);
+  const jobs = await claimOrWait<Value>(
+    queue,
+    { hasReceipts: true, limit: options.limit },
+    options,
+  );
   return jobs.map(({ receipt = "", ...job }) => {
     const use = async (how: ReceiptUse, given: CallOptions): Promise<void> => {
       if ((await useReceipts(queue, how, [receipt], given)).length > 0) throw claimLost(job.id);
@@ -97,10 +103,6 @@ function pathOf(queue: QueueTarget, use: ReceiptUse): string {
   }
 }
 
-function jobsPath({ name }: QueueTarget, action: string, parameters: QueryParameters): string {
-  return withQuery(`${API_PREFIX}/jobs/${encodeURIComponent(name)}/${action}`, parameters);
-}
-
 export async function counts(queue: QueueTarget, options: CallOptions): Promise<QueueCounts> {
   CALL.check(options);
   const path = withQuery(queue.path, [["deadLetter", queue.deadLetter]]);
@@ -117,7 +119,7 @@ export async function redrive(queue: QueueTarget, options: CallOptions): Promise
       ["deadLetter", queue.deadLetter],
       ["limit", limit],
     ]);
-    const body = await queue.caller.call({ method: "POST", path }, options);
+    const body = await queue.caller.call({ method: "POST", path, needsAnswer: true }, options);
     const { count } = decode(jobsCountedSchema, body, "unknown");
     if (count === 0) break;
     moved += count;

@@ -5,10 +5,11 @@
 import { VISIBILITY_MS_DEFAULT } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
 import { WORK } from "../encoding/arguments.ts";
-import { ClientClosedError, InvalidArgumentError } from "../errors.ts";
+import { AbortedError, ClientClosedError, InvalidArgumentError } from "../errors.ts";
 import { onAbort } from "../transport/aborts.ts";
+import { claimNow, waitForJob } from "./claims.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
-import { claimLost, claimWithReceipts, type ReceiptUse } from "./queue-calls.ts";
+import { claimLost, type ReceiptUse } from "./queue-calls.ts";
 import { ReceiptBatches } from "./receipt-batches.ts";
 
 /** `signal` fires when another worker may have the job. A handler that throws has failed. */
@@ -19,14 +20,18 @@ export interface WorkOptions<Value = unknown> {
   readonly concurrency?: number | undefined;
   /** The delay after a failure. By default a second, which doubles up to an hour. */
   readonly backoffMs?: ((deliveries: number) => number) | undefined;
-  /** Gets the errors of handlers and of calls. The worker goes on. */
+  /**
+   * Gets the errors of handlers and of calls. The worker goes on. An error with the outcome
+   * "unknown" and no job says that a claim may have hidden jobs, which come again after their
+   * visibility timeout.
+   */
   readonly onError?: ((error: unknown, job?: Job<Value>) => void) | undefined;
   /** Called at most once for a job, among all workers. */
   readonly onAcknowledged?: ((job: Job<Value>) => void) | undefined;
 }
 
 export interface QueueWorker {
-  /** Claims no more jobs, and resolves when the running ones are acknowledged or released. */
+  /** Claims no more jobs, and resolves when the claimed ones are acknowledged or released. */
   stop(): Promise<void>;
   /** Returns the latest error of a handler or a call, for a worker without `onError`. */
   lastError(): unknown;
@@ -79,7 +84,7 @@ class Worker<Value> {
       this.#stopping.abort();
       for (const lost of this.#running) lost.abort(new ClientClosedError());
     };
-    const ended = this.#loop(await this.#claim(false)).finally(onAbort(closing, abort));
+    const ended = this.#loop(await this.#claim()).finally(onAbort(closing, abort));
     return {
       lastError: () => this.#lastError,
       stop: () => {
@@ -89,15 +94,18 @@ class Worker<Value> {
     };
   }
 
-  async #loop(firstCount: number): Promise<void> {
+  async #loop(hadJobs: boolean): Promise<void> {
     const { signal } = this.#stopping;
-    for (let count = firstCount; !signal.aborted; ) {
+    for (let mayHaveJobs = hadJobs; !signal.aborted; ) {
       try {
         if (this.#room === 0) await this.#progress();
-        else count = await this.#claim(count === 0);
+        else if (mayHaveJobs) mayHaveJobs = await this.#claim();
+        else mayHaveJobs = await waitForJob(this.#queue, WAIT_MS, { signal });
       } catch (error) {
-        if (signal.aborted || error instanceof ClientClosedError) break;
+        const isStopped = signal.aborted && error instanceof AbortedError;
+        if (isStopped || error instanceof ClientClosedError) break;
         this.#report(error);
+        mayHaveJobs = true;
         // The pause rejects only when the worker stops.
         await this.#queue.caller.pause(PAUSE_MS, { signal }).catch(() => undefined);
       }
@@ -121,12 +129,13 @@ class Worker<Value> {
     });
   }
 
-  /** A stop aborts only a waiting claim, because a lost answer hides its jobs for a while. */
-  async #claim(isIdle: boolean): Promise<number> {
-    const waiting = isIdle ? { waitMs: WAIT_MS, signal: this.#stopping.signal } : {};
-    const jobs = await claimWithReceipts<Value>(this.#queue, { limit: this.#room, ...waiting });
+  /** Returns whether there were jobs. A stop does not abort a claim, whose jobs must still run. */
+  async #claim(): Promise<boolean> {
+    const onDoubt = (error: unknown): void => this.#report(error);
+    const claim = { hasReceipts: true, limit: this.#room, onDoubt };
+    const jobs = await claimNow<Value>(this.#queue, claim);
     for (const { receipt = "", ...job } of jobs) void this.#process(job, receipt);
-    return jobs.length;
+    return jobs.length > 0;
   }
 
   async #process(job: Job<Value>, receipt: string): Promise<void> {

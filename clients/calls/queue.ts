@@ -6,11 +6,11 @@
  *     const worker = await mails.work((job) => send(job.value), { concurrency: 10 });
  */
 import { API_PREFIX, jobAddedSchema, jobsCountedSchema, type QueueCounts } from "../contract.ts";
-import { ADD, CLAIM, QUEUE } from "../encoding/arguments.ts";
+import { ADD, QUEUE } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { wellFormed, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
-import { CONTENT_TYPES, isBuffer, toBody, toJson } from "../encoding/value-body.ts";
+import { bytesIn, CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
 import type {
   CallOptions,
   ClaimOptions,
@@ -19,7 +19,7 @@ import type {
   ReceiveOptions,
 } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
-import { type ClaimedJob, claimJobs, type Job, type QueueTarget } from "./jobs.ts";
+import type { ClaimedJob, Job, QueueTarget } from "./jobs.ts";
 import type { JobHandler, QueueWorker, WorkOptions } from "./queue-worker.ts";
 
 /** `Value` is the type of the jobs, which are stored as bytes or as JSON. It is not checked. */
@@ -36,9 +36,9 @@ export class Queue<Value = unknown> {
   /** Returns the id of the job; undefined if the call was repeated too late for its answer. */
   async add(value: Value, options: DelayOptions = {}): Promise<string | undefined> {
     ADD.check(options);
-    const isBinary = ArrayBuffer.isView(value) || isBuffer(value);
-    const headers = { "content-type": CONTENT_TYPES[isBinary ? "binary" : "json"] };
-    const body = isBinary ? toBody(value) : toJson(value);
+    const bytes = bytesIn(value);
+    const headers = { "content-type": CONTENT_TYPES[bytes === undefined ? "json" : "binary"] };
+    const body = bytes ?? toJson(value);
     const path = withQuery(this.#queue.path, [
       ["delayMs", decimal(inMs(options.delayMs, options.delay))],
     ]);
@@ -68,8 +68,7 @@ export class Queue<Value = unknown> {
 
   /** Returns the next job without a receipt, or undefined if none comes within the waiting time. */
   async claim(options: ClaimOptions = {}): Promise<Job<Value> | undefined> {
-    CLAIM.check(options);
-    return (await claimJobs<Value>(this.#queue, options, []))[0];
+    return (await import("./queue-calls.ts")).claim(this.#queue, options);
   }
 
   /** Deletes a job, whoever has it. It can be repeated. */

@@ -19,6 +19,14 @@ export function toBody(value: unknown): Body {
   return refuseValue(value);
 }
 
+/** Returns a copy of a value that is plain bytes. Other typed arrays are lists of numbers. */
+export function bytesIn(value: unknown): Body | undefined {
+  if (isBytes(value) || isBuffer(value)) return toBody(value);
+  if (!ArrayBuffer.isView(value) || "length" in value) return undefined;
+  // A DataView is the only view without a length.
+  return toBody(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
+}
+
 export function toJson(value: unknown): string {
   let json: string | undefined;
   try {
@@ -37,7 +45,7 @@ export function toJson(value: unknown): string {
 const HOLDS_MORE = / (Map|Set|Promise|ArrayBuffer|DataView)\]/u;
 
 /** Recognises buffers of any realm. */
-export function isBuffer(value: unknown): value is ArrayBuffer {
+function isBuffer(value: unknown): value is ArrayBuffer {
   return Object.prototype.toString.call(value) === "[object ArrayBuffer]";
 }
 

@@ -12,7 +12,12 @@ import { type ClientClock, systemClock } from "../clock.ts";
 import { API_PREFIX, SESSION_HEADER, sessionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
-import { ClientClosedError, InvalidArgumentError, TimeoutError } from "../errors.ts";
+import {
+  ClientClosedError,
+  InvalidArgumentError,
+  OutcomeUnknownError,
+  TimeoutError,
+} from "../errors.ts";
 import type { CallOptions, GuardedOptions, KvClientOptions, ReadOptions } from "../options.ts";
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
@@ -51,9 +56,11 @@ export interface Write {
   readonly expects?: "json" | "bytes";
 }
 
-export type Call = Pick<Request, "path" | "body" | "waitMs" | "patienceMs"> & {
-  readonly method: "PUT" | "POST" | "PATCH" | "DELETE";
-};
+export interface Call
+  extends Pick<Request, "method" | "path" | "body" | "waitMs" | "patienceMs" | "needsAnswer"> {
+  /** Called if the call succeeds, but an earlier attempt may have had an effect, too. */
+  readonly onDoubt?: ((error: OutcomeUnknownError) => void) | undefined;
+}
 
 function guard(write: Write, { lock }: GuardedOptions): Write {
   if (lock === undefined) return write;
@@ -217,21 +224,31 @@ export class ClusterCaller {
     }
   }
 
-  /** Calls for locks and leases, which can be repeated safely and need no session. */
+  /** Calls without a session, as for locks, leases and claims. They are repeated until answered. */
   async call(call: Call, options: CallOptions): Promise<unknown> {
     this.#checkOpen();
     const { waitMs = 0 } = call;
     const timeoutMs = this.#timeoutMs(options) + waitMs;
     const operation = this.#begin({ ...options, timeoutMs });
     const headers = () => ({ "content-type": "application/json" });
-    const request = { ...call, headers, isWrite: true, isRepeatable: true } as const;
+    const request = {
+      ...call,
+      headers,
+      isWrite: call.method !== "GET",
+      isRepeatable: true,
+    } as const;
     // Waiting calls must not block the calls of the client that they wait for.
     const slots = waitMs > 0 ? this.#waitingSlots : this.#slots;
     const result = await slots.run(operation, () =>
       this.#requester.send(request, this.#leader, operation),
     );
-    if (result.kind === "answer") return result.body;
-    throw refusalError(result, operation);
+    if (result.kind === "refusal") throw refusalError(result, operation);
+    const cause = operation.lastFailure;
+    if (operation.isInDoubt && cause !== undefined) {
+      const message = `an earlier try of ${call.path} may have been applied: ${cause.message}`;
+      call.onDoubt?.(new OutcomeUnknownError(message, { cause }));
+    }
+    return result.body;
   }
 
   /** Repeats the update of a key until it returns a result, within the time limit of one call. */

@@ -102,6 +102,8 @@ export interface TryLimits {
   readonly watch?: ((giveUp: () => void) => () => void) | undefined;
 }
 
+const SILENCE_STEPS = 8;
+
 export async function sendOnce(
   fetch: Fetch,
   clock: ClientClock,
@@ -117,7 +119,7 @@ export async function sendOnce(
   };
   const giveUp = () => end("timed-out");
   const startMs = clock.now();
-  let cancel = clock.after(Math.min(limits.timeoutMs, limits.answerMs), giveUp);
+  let cancel = limitSilence(clock, limits, giveUp);
   const unwatch = limits.watch?.(giveUp);
   // AbortSignal.any leaks on Node.js 20 if one signal serves many requests.
   const ignore = onAbort(limits.signal, () => end("aborted"));
@@ -142,6 +144,27 @@ export async function sendOnce(
     unwatch?.();
     ignore();
   }
+}
+
+/**
+ * A process that was busy runs its timers before it reads an answer that has arrived meanwhile. So
+ * `answerMs` is counted in steps, of which a busy time uses up only one. Returns a function that
+ * cancels the limit.
+ */
+function limitSilence(
+  clock: ClientClock,
+  { timeoutMs, answerMs }: TryLimits,
+  giveUp: () => void,
+): () => void {
+  if (answerMs >= timeoutMs) return clock.after(timeoutMs, giveUp);
+  const endMs = clock.now() + timeoutMs;
+  const step = (stepsLeft: number): (() => void) =>
+    clock.after(Math.min(answerMs / SILENCE_STEPS, endMs - clock.now()), () => {
+      if (stepsLeft === 1 || clock.now() >= endMs) giveUp();
+      else cancel = step(stepsLeft - 1);
+    });
+  let cancel = step(SILENCE_STEPS);
+  return () => cancel();
 }
 
 async function readResponse(response: FetchResponse, expects: Expected): Promise<TryResult> {

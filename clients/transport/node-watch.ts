@@ -6,8 +6,10 @@
 import type { ClientClock } from "../clock.ts";
 import { type Fetch, sendOnce, type TryResult } from "./http-try.ts";
 
-/** A node answers a health check without delay. */
-const LOOK_MS = 1_000;
+/** A node answers a health check without delay, but a distant one needs some round trips. */
+const LOOK_MS = 3_000;
+/** A check on a new connection, with TLS, takes this many times as long as one on an open one. */
+const SLOWDOWN_MAX = 3;
 
 export class NodeWatch {
   readonly #fetch: Fetch;
@@ -16,11 +18,20 @@ export class NodeWatch {
   /** Concurrent checks of the same node share one request. */
   readonly #looks = new Map<string, Promise<TryResult>>();
 
+  /** How long the last two successful checks took. */
+  #lastLookMs = 0;
+  #earlierLookMs = 0;
+
   /** `closing` cancels a check that no caller needs any more. */
   constructor(fetch: Fetch, clock: ClientClock, closing: AbortSignal) {
     this.#fetch = fetch;
     this.#clock = clock;
     this.#closing = closing;
+  }
+
+  /** A shorter silence means nothing at this distance. A single slow check does not count. */
+  get silenceMsMin(): number {
+    return 2 * Math.min(SLOWDOWN_MAX * Math.min(this.#lastLookMs, this.#earlierLookMs), LOOK_MS);
   }
 
   /** Succeeds if the node is healthy. `url` is the address of its health check. */
@@ -29,9 +40,15 @@ export class NodeWatch {
     if (underWay !== undefined) return underWay;
     const request = { url, method: "GET", headers: {}, body: null, expects: "json" } as const;
     const limits = { timeoutMs: LOOK_MS, answerMs: LOOK_MS, signal: this.#closing };
-    const look = sendOnce(this.#fetch, this.#clock, request, limits).finally(() =>
-      this.#looks.delete(url),
-    );
+    const startMs = this.#clock.now();
+    const look = sendOnce(this.#fetch, this.#clock, request, limits).then((result) => {
+      this.#looks.delete(url);
+      if (result.kind === "answer") {
+        this.#earlierLookMs = this.#lastLookMs;
+        this.#lastLookMs = this.#clock.now() - startMs;
+      }
+      return result;
+    });
     this.#looks.set(url, look);
     return look;
   }

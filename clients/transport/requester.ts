@@ -27,6 +27,11 @@ export interface Request extends Repeatability {
   readonly waitMs?: number;
   /** Replaces `tryTimeoutMs` of the policy if an answer is needed sooner. */
   readonly patienceMs?: number;
+  /**
+   * A second attempt would not get the answer of the first one, such as its jobs. So a slow health
+   * check does not end an attempt.
+   */
+  readonly needsAnswer?: boolean;
   readonly expects?: Expected;
   /** Called for each attempt, because the session header changes while a write is retried. */
   readonly headers?: () => Record<string, string>;
@@ -166,7 +171,7 @@ export class Requester {
 
   /** An attempt may use the remaining time of the call, unless another one should follow. */
   #limits(
-    { isRepeatable, body, waitMs = 0, patienceMs = Number.POSITIVE_INFINITY }: Request,
+    { isRepeatable, needsAnswer, body, waitMs = 0, patienceMs }: Request,
     endpoint: string,
     { hasOthers, healthPath }: EndpointChooser,
     operation: Operation,
@@ -177,9 +182,12 @@ export class Requester {
     // The connection may be dead although the node is healthy.
     const bodyMs = (body?.length ?? 0) / BODY_BYTES_PER_MS;
     const answerMs = Math.max(ANSWER_MS, tryTimeoutMs) + bodyMs + waitMs;
-    if (!hasOthers) return { ...common, answerMs };
+    if (!hasOthers || needsAnswer === true) return { ...common, answerMs };
     const health = `${endpoint}${healthPath}`;
-    const silenceMs = Math.min(tryTimeoutMs, patienceMs);
+    const silenceMs = Math.min(
+      Math.max(tryTimeoutMs, this.#nodes.silenceMsMin),
+      patienceMs ?? Infinity,
+    );
     const watch = (giveUp: () => void) => this.#nodes.watch(health, silenceMs, giveUp);
     return { ...common, answerMs, watch };
   }

@@ -122,7 +122,6 @@ describe("a queue", () => {
       await queue.add(job);
       assert.deepEqual((await queue.claim())?.value, bytes);
     }
-    await assert.rejects(queue.add(Float32Array.of(1)), /not Float32Array/u);
     await assert.rejects(store.kv.putJson("k", bytes.buffer), /JSON cannot hold/u);
     await queue.add([...bytes]);
     assert.deepEqual((await queue.claim())?.value, [...bytes]);

@@ -166,6 +166,7 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "POST /v1/queues/q/claim?receipts&maxDeliveries=3"],
   [412, "POST /v1/jobs/q/release?receipt=1-1.1"],
   [200, "POST /v1/jobs/q/redrive"],
+  [200, "GET /v1/jobs/q/ready"],
   [200, "GET /v1/queues/q"],
   [200, "GET /v1/keys?delimiter=/:"],
   [200, "POST /v1/redis", "Upstash-Encoding: base64", '["GET","n"]'],

@@ -78,8 +78,17 @@ async function lookAndClaim(call: Call, claim: Claim, isDue: boolean): Promise<A
   return queue === undefined || isAnswer(queue) ? queue : claimIn(queue, call, claim);
 }
 
+/** A claim may still find none, but then it changes the queue so that this returns false. */
+export function mayHaveJob(queue: QueueView, visibilityMs: number): boolean {
+  return mayHaveDueJob(queue, visibilityMs) || queue.unread().next().done !== true;
+}
+
+function mayHaveDueJob(queue: QueueView, visibilityMs: number): boolean {
+  return !queue.isOrdered || queue.due(visibilityMs).next().done !== true;
+}
+
 async function claimIn(queue: QueueView, call: Call, claim: Claim): Promise<Answer | undefined> {
-  const hasDue = !queue.isOrdered || queue.due(claim.visibilityMs).next().done !== true;
+  const hasDue = mayHaveDueJob(queue, claim.visibilityMs);
   if (!hasDue && queue.unread().next().done === true) return undefined;
   const bytes = queue.bytesOfNext(claim.limit, claim.visibilityMs, VALUE_BYTES_CEILING);
   const bytesMax = Math.max(bytes, LARGE_BYTES);

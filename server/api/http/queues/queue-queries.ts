@@ -69,21 +69,22 @@ const queueQuery = forwardQuery.extend({ db: QUERY.db });
 
 export const addQuery = queueQuery.extend(DELAY).check(atMostOne("delay", "delayMs"));
 
-export const claimQuery = queueQuery
+export const waitQuery = queueQuery
   .extend({
     wait: duration("wait", 0, LIMITS.claimWaitMsMax).describe("How long to wait for a job: `30s`."),
     waitMs: inMilliseconds(0, LIMITS.claimWaitMsMax),
     ...VISIBILITY,
+  })
+  .check(atMostOne("wait", "waitMs"), atMostOne("visibility", "visibilityMs"));
+
+export const claimQuery = waitQuery
+  .safeExtend({
     limit: limitOf("jobs", 1, LIMITS.jobsMax),
     receipts: flag.describe("Give each job a receipt, and a deadline that other claims respect."),
     maxDeliveries,
     deadLetter,
   })
-  .check(
-    atMostOne("wait", "waitMs"),
-    atMostOne("visibility", "visibilityMs"),
-    needs("deadLetter", "maxDeliveries"),
-  );
+  .check(needs("deadLetter", "maxDeliveries"));
 
 export const ackQuery = queueQuery
   .extend({

@@ -6,6 +6,7 @@
 import type * as z from "zod";
 import {
   jobAddedSchema,
+  jobReadySchema,
   jobsCountedSchema,
   jobsSchema,
   queueCountsSchema,
@@ -29,14 +30,14 @@ import { described } from "../openapi/described.ts";
 import { type BodyFormat, type SentValue, VALUE } from "../request/body.ts";
 import { NO_FIELDS_IN_WRITE, refuseHeaders } from "../request/json-fields.ts";
 import { keyInPath } from "../request/parameters.ts";
-import { type Answer, isAnswer, respond, respondJson, toResponse } from "../response/answer.ts";
-import { errorResponse, refuse, writeFailedResponse } from "../response/error-response.ts";
+import { isAnswer, respond, respondJson, toResponse } from "../response/answer.ts";
+import { refuse, writeFailedResponse } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Call, Input } from "../routing/route.ts";
-import { firstAttempt, takeJobs, tryClaim } from "./claim.ts";
+import { takeJobs } from "./claim.ts";
 import { countsAnswer } from "./counts.ts";
-import { type Claim, entryOf, jobsAnswer, WORKERS } from "./jobs.ts";
+import { entryOf, WORKERS } from "./jobs.ts";
 import {
   ackQuery,
   addQuery,
@@ -50,8 +51,10 @@ import {
   releaseQuery,
   renewQuery,
   visibilityOf,
+  waitQuery,
 } from "./queue-queries.ts";
 import { claimOf, ensureGroup, NO_QUEUE } from "./stream-claim.ts";
+import { claimOrWait, waitForJob } from "./waiting.ts";
 
 /** A misspelled /claim would otherwise add an empty job to a new queue. */
 const NO_JOB = badRequest(
@@ -132,6 +135,31 @@ queueRoutes.add(
     const [key, visibilityMs] = [keyIn(db, c.var.param), visibilityOf(c.var.query)];
     const claim = { key, limit, visibilityMs, hasReceipts: receipts, deadLetter, forward };
     return respond(claimOrWait(c.var, claim, waitMs));
+  },
+);
+
+queueRoutes.add(
+  {
+    method: "GET",
+    path: "/v1/jobs/:name/ready",
+    id: "waitForJob",
+    summary: "Wait for a job, without claiming it",
+    right: toReadKey,
+    param: queueName,
+    query: waitQuery,
+    answers: [
+      json(
+        described(jobReadySchema, "Whether a claim may get a job."),
+        "A job is there, or the time has ended.",
+      ),
+    ],
+    errors: ["BAD_KEY", "WRONG_TYPE", ...READING],
+  },
+  (c) => {
+    const { param, query } = c.var;
+    const { db, forward, wait, waitMs = wait ?? 0 } = query;
+    const wanted = { key: keyIn(db, param), visibilityMs: visibilityOf(query), forward };
+    return respond(waitForJob(c.var, wanted, waitMs));
   },
 );
 
@@ -250,32 +278,6 @@ function additionOf(key: ByteString, job: SentValue, delayMs: number): Operation
   const id = { kind: "now" } as const;
   const change = { does: "add", id, value, onlyExisting: false, trim: undefined } as const;
   return { kind: "change-stream", key, change };
-}
-
-async function claimOrWait(call: Call, claim: Claim, waitMs: number): Promise<Answer> {
-  const { deps, request } = call;
-  let gone: "client" | "server" | undefined;
-  let leave = (): void => {};
-  if (waitMs > 0) {
-    request.whenGone?.((who) => {
-      gone = who;
-      leave();
-    });
-  }
-  const none = (): Answer =>
-    gone === "server"
-      ? errorResponse("STOPPING", "This node is stopping. Wait at another node.")
-      : jobsAnswer([]);
-  const first = await firstAttempt(call, claim);
-  if (first !== undefined || waitMs === 0 || gone !== undefined) return first ?? none();
-  return new Promise((resolve) => {
-    const attempt = async (isDue: boolean): Promise<boolean> => {
-      const answer = await tryClaim(call, claim, "stale", isDue);
-      if (answer !== undefined) resolve(answer);
-      return answer !== undefined;
-    };
-    leave = deps.queueWaits.add(claim.key, waitMs, attempt, () => resolve(none()));
-  });
 }
 
 /** The answer has the count of the last change. */

@@ -11,11 +11,17 @@ import type { NodeGateway } from "../../gateway.ts";
  * Tries to get jobs, and resolves with whether the worker is answered. `isDue`: time has passed,
  * so jobs of other workers may be overdue.
  */
-export type Attempt = (isDue: boolean) => Promise<boolean>;
+type Attempt = (isDue: boolean) => Promise<boolean>;
 
-interface Worker {
+interface Waiter {
   readonly attempt: Attempt;
+  /** Called if the time has ended without a job. */
   readonly giveUp: () => void;
+  /** False if the worker is only told of a job, and claims it by another request. */
+  readonly takesJobs: boolean;
+}
+
+interface Worker extends Waiter {
   /** Its time ended while it tried. */
   isOver: boolean;
 }
@@ -50,8 +56,9 @@ export class QueueWaits {
     });
   }
 
-  /** Calls `giveUp` after `waitMs` without a job. Returns a function that ends the wait sooner. */
-  add(key: ByteString, waitMs: number, attempt: Attempt, giveUp: () => void): () => void {
+  /** Returns a function that ends the wait sooner. */
+  add(key: ByteString, waitMs: number, waiter: Waiter): () => void {
+    const { attempt, giveUp } = waiter;
     if (this.#lines.size === 0) this.#revision = this.#gateway.reader.revision;
     const line = this.#lines.get(key) ?? this.#open(key);
     const end = (): void => {
@@ -65,7 +72,7 @@ export class QueueWaits {
       if (isAnswered) timer.cancel();
       return isAnswered;
     };
-    const worker: Worker = { attempt: timed, giveUp, isOver: false };
+    const worker: Worker = { ...waiter, attempt: timed, isOver: false };
     line.workers.add(worker);
     // A job may have come since the worker looked.
     this.#wake(key, line, "changed");
@@ -129,8 +136,9 @@ export class QueueWaits {
       line.trying = worker;
       const isAnswered = await worker.attempt(reason === "due");
       line.trying = undefined;
-      // There may be jobs for the next worker, too.
-      if (isAnswered && line.reason !== "due") line.reason = reason;
+      // There may be jobs for the next worker, too. If this worker has yet to claim its job, that
+      // claim or the timer wakes the next one, so that one job does not wake all workers.
+      if (isAnswered && worker.takesJobs && line.reason !== "due") line.reason = reason;
       if (isAnswered || worker.isOver) this.#leave(key, line, worker);
       if (!isAnswered && worker.isOver) worker.giveUp();
     }

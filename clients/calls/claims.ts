@@ -1,0 +1,90 @@
+/**
+ * The claim that all ways to get jobs share. The jobs of a claim whose answer nobody reads stay
+ * hidden, and count a delivery. So a claim never waits, and is not given up lightly; the wait for a
+ * job is a request of its own, which changes nothing. Loaded on demand.
+ */
+import { jobReadySchema } from "../contract/queue-contract.ts";
+import { API_PREFIX, jobsSchema } from "../contract.ts";
+import { decode } from "../encoding/decode.ts";
+import { type QueryParameters, withQuery } from "../encoding/key.ts";
+import { decimal, inMs } from "../encoding/request-options.ts";
+import { fromBase64 } from "../entry.ts";
+import { RefusedError } from "../errors.ts";
+import type { CallOptions, ClaimOptions } from "../options.ts";
+import type { Call } from "../transport/caller.ts";
+import type { Job, QueueTarget } from "./jobs.ts";
+
+interface Claim extends Pick<Call, "onDoubt"> {
+  readonly hasReceipts: boolean;
+  readonly limit?: number | undefined;
+}
+
+type Claimed<Value> = readonly (Job<Value> & { readonly receipt?: string | undefined })[];
+
+/** Nodes up to release 0.4.0 have no wait without a claim, so the client claims this often. */
+const POLL_MS = 250;
+
+export function deadLetterParameters({ maxDeliveries, deadLetter }: QueueTarget): QueryParameters {
+  return [
+    ["maxDeliveries", decimal(maxDeliveries)],
+    ["deadLetter", deadLetter],
+  ];
+}
+
+export function jobsPath(queue: QueueTarget, action: string, parameters: QueryParameters): string {
+  return withQuery(`${API_PREFIX}/jobs/${encodeURIComponent(queue.name)}/${action}`, parameters);
+}
+
+export async function claimNow<Value>(
+  queue: QueueTarget,
+  { hasReceipts, limit, onDoubt }: Claim,
+  options: CallOptions = {},
+): Promise<Claimed<Value>> {
+  const path = withQuery(`${queue.path}/claim`, [
+    ["visibilityMs", decimal(queue.visibilityMs)],
+    ...deadLetterParameters(queue),
+    ["receipts", hasReceipts ? "true" : undefined],
+    ["limit", decimal(limit)],
+  ]);
+  const call = { method: "POST", path, needsAnswer: true, onDoubt } as const;
+  const body = await queue.caller.call(call, options);
+  return decode(jobsSchema, body, "unknown").jobs.map(({ type, ...job }) => ({
+    ...job,
+    value: (type === "binary" ? fromBase64(String(job.value)) : job.value) as Value,
+  }));
+}
+
+/** Resolves with true as soon as a claim may get a job, or with false after `waitMs`. */
+export async function waitForJob(
+  queue: QueueTarget,
+  waitMs: number,
+  options: CallOptions,
+): Promise<boolean> {
+  const path = jobsPath(queue, "ready", [
+    ["waitMs", decimal(waitMs)],
+    ["visibilityMs", decimal(queue.visibilityMs)],
+  ]);
+  try {
+    const body = await queue.caller.call({ method: "GET", path, waitMs }, options);
+    return decode(jobReadySchema, body).ready;
+  } catch (error) {
+    if (!(error instanceof RefusedError && error.code === "NO_SUCH_ROUTE")) throw error;
+    await queue.caller.pause(Math.min(waitMs, POLL_MS), options);
+    return true;
+  }
+}
+
+/** Returns no jobs if none comes within the waiting time. */
+export async function claimOrWait<Value>(
+  queue: QueueTarget,
+  claim: Claim,
+  options: ClaimOptions,
+): Promise<Claimed<Value>> {
+  const { clock } = queue.caller;
+  const untilMs = clock.now() + (inMs(options.waitMs, options.wait) ?? 0);
+  for (;;) {
+    const jobs = await claimNow<Value>(queue, claim, options);
+    const leftMs = Math.ceil(untilMs - clock.now());
+    if (jobs.length > 0 || leftMs <= 0 || !(await waitForJob(queue, leftMs, options))) return jobs;
+  }
+}

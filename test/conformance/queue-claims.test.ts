@@ -1,0 +1,163 @@
+/** A worker runs every job that a claim gave it, over a slow or faulty link to the store in memory. */
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { KvClient } from "../../clients/index.ts";
+import { FakeClock } from "../../clients/testing/fake-clock.ts";
+import type { Fetch } from "../../clients/transport/http-try.ts";
+import { openKv } from "../../server/node/embed/memory/memory.ts";
+
+function connect(context: TestContext) {
+  const kv = openKv(":memory:");
+  context.after(() => kv.close());
+  const clock = new FakeClock();
+  const link = {
+    /** The time that a request needs, and its answer. */
+    delayMs: (_path: string, _way: "request" | "answer"): number => 0,
+    /** Like nodes up to release 0.4.0. */
+    lacksWait: false,
+    paths: [] as string[],
+  };
+  let onRequest = (): void => {};
+  const fetch: Fetch = async (url, { method, headers, body, signal }) => {
+    const { pathname, search } = new URL(url);
+    const travel = (way: "request" | "answer"): Promise<void> =>
+      new Promise((resolve, reject) => {
+        signal.throwIfAborted();
+        signal.addEventListener("abort", () => reject(signal.reason));
+        clock.after(link.delayMs(pathname, way), resolve);
+      });
+    link.paths.push(pathname);
+    onRequest();
+    await travel("request");
+    const path = link.lacksWait ? pathname.replace(/\/ready$/u, "/unknown") : pathname;
+    const answer = await kv.fetch(`http://localhost${path}${search}`, {
+      method,
+      headers,
+      body,
+      signal,
+    });
+    await travel("answer");
+    return answer;
+  };
+  const client = new KvClient({ endpoints: ["n1:8001", "n2:8002"], clock, fetch, random: () => 0 });
+  const queue = client.queue("q", { maxDeliveries: 1 });
+  const ran: unknown[] = [];
+  const errors: unknown[] = [];
+  const pass = (durationMs: number): Promise<void> =>
+    clock.settle(new Promise((resolve) => clock.after(durationMs, resolve)));
+  /** The virtual time must stand still while the client loads the code of a call. */
+  const settle = async <Result>(call: Promise<Result>): Promise<Result> => {
+    await new Promise<void>((resolve) => {
+      onRequest = resolve;
+    });
+    return clock.settle(call);
+  };
+  const work = async () => {
+    const worker = await settle(
+      queue.work(({ value }) => ran.push(value), { onError: (error) => errors.push(error) }),
+    );
+    return { stop: () => clock.settle(worker.stop()) };
+  };
+  return { near: kv.queue("q"), queue, settle, link, ran, errors, pass, work };
+}
+
+for (const lacksWait of [false, true]) {
+  const nodes = lacksWait ? "nodes of release 0.4.0" : "current nodes";
+
+  test(`a distant worker runs each job at its first delivery, with ${nodes}`, async (context) => {
+    const { near, link, ran, errors, pass, work } = connect(context);
+    link.lacksWait = lacksWait;
+    const worker = await work();
+    link.delayMs = () => 600;
+    const jobs = [0, 1, 2, 3, 4, 5, 6, 7];
+    for (const job of jobs) {
+      await pass(5_000 + 170 * job);
+      await near.add(job);
+    }
+    await pass(10_000);
+    await worker.stop();
+    assert.deepEqual([ran, errors], [jobs, []]);
+    assert.equal((await near.counts()).claimed, 0);
+  });
+
+  test(`a stop at any moment leaves a job done or waiting, with ${nodes}`, async (context) => {
+    const outcomes = new Set<string>();
+    for (let stopMs = 0; stopMs <= 400; stopMs += 20) {
+      const { near, link, ran, errors, pass, work } = connect(context);
+      link.lacksWait = lacksWait;
+      link.delayMs = () => 25;
+      const worker = await work();
+      await pass(100);
+      await near.add("job");
+      await pass(stopMs);
+      await worker.stop();
+      const { waiting, claimed } = await near.counts();
+      outcomes.add(
+        `${ran.length} ran, ${waiting} waiting, ${claimed} claimed, ${errors.length} errors`,
+      );
+    }
+    assert.deepEqual(
+      [...outcomes],
+      ["0 ran, 1 waiting, 0 claimed, 0 errors", "1 ran, 0 waiting, 0 claimed, 0 errors"],
+    );
+  });
+}
+
+test("a slow health check ends no claim of receive", async (context) => {
+  const { near, queue, settle, link } = connect(context);
+  await near.add("job");
+  await settle(queue.counts());
+  link.delayMs = (_path, way) => (way === "answer" ? 4_000 : 0);
+  const [job] = await settle(queue.receive({ wait: "5s" }));
+  assert.deepEqual([job?.value, job?.deliveries], ["job", 1]);
+});
+
+test("a worker tells onError of a claim whose answer was lost", async (context) => {
+  const { near, link, errors, pass, work } = connect(context);
+  const worker = await work();
+  let lostAnswers = 1;
+  link.delayMs = (path, way) =>
+    path.endsWith("/claim") && way === "answer" && lostAnswers-- > 0 ? Infinity : 0;
+  await near.add("job");
+  await pass(8_000);
+  await worker.stop();
+  assert.deepEqual(
+    errors.map((error) => Object(error).code),
+    ["OUTCOME_UNKNOWN"],
+  );
+});
+
+test("one job wakes one of many idle workers", async (context) => {
+  const { near, link, ran, pass, work } = connect(context);
+  link.delayMs = () => 1;
+  for (let workers = 0; workers < 10; workers += 1) await work();
+  await pass(100);
+  link.paths.length = 0;
+  await near.add("job");
+  await pass(100);
+  assert.deepEqual(ran, ["job"]);
+  // The worker claims again after its job.
+  assert.equal(link.paths.filter((path) => path.endsWith("/claim")).length, 2);
+});
+
+test("a job is bytes if the value is, and other typed arrays are JSON", async (context) => {
+  const { near } = connect(context);
+  const bytes = Uint8Array.of(1, 2);
+  for (const [value, stored] of [
+    [bytes, bytes],
+    [Buffer.from(bytes), bytes],
+    [bytes.buffer, bytes],
+    [new DataView(Uint8Array.of(0, 1, 2, 3).buffer, 1, 2), bytes],
+    [Float32Array.of(1.5, 2), { 0: 1.5, 1: 2 }],
+    [Int8Array.of(-1), { 0: -1 }],
+    [Uint8ClampedArray.of(7), { 0: 7 }],
+    [new Float64Array(), {}],
+    [
+      [1, 2],
+      [1, 2],
+    ],
+  ]) {
+    await near.add(value);
+    assert.deepEqual((await near.claim())?.value, stored);
+  }
+});
