@@ -1,4 +1,4 @@
-/** A worker runs every job that a claim gave it, over a slow or faulty link to the store in memory. */
+/** A worker runs every job that a claim gave it, over a slow link to the store in memory. */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { KvClient } from "../../clients/index.ts";

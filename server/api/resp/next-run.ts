@@ -1,4 +1,4 @@
-/** Chooses the waiting commands of a connection that are executed together, as one run (runs.ts). */
+/** Chooses the waiting commands of a connection that are executed as one run (runs.ts). */
 import type { ByteString } from "../../kv/index.ts";
 import { type Action, weightOf } from "./action.ts";
 import { RESP_LIMITS } from "./limits.ts";

@@ -249,7 +249,7 @@ function eventsOf(change: RecordChange): string[] {
   return isEnding && record.expiresAt !== previous?.expiresAt ? [written, "expire"] : [written];
 }
 
-/** A write behind a change of the expiry, in the same revision, leaves the version as it is, too. */
+/** The version also stays if a write follows a change of the expiry in the same revision. */
 function isOnlyExpiry(record: KvRecord, previous: KvRecord): boolean {
   return (
     record.version === previous.version &&

@@ -114,8 +114,8 @@ interface SetOptions {
   expiry: Expiry;
   wantPrevious: boolean;
   /**
-   * What a time in the past does. The key expires after a moment, with the event `expired`. But time
-   * stands still in a script or a transaction, so there the write is a deletion.
+   * What a time in the past does. The key expires after a moment, with the event `expired`. But
+   * time stands still in a script or a transaction, so there the write is a deletion.
    */
   past?: "expires" | "deletes";
 }
