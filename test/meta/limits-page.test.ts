@@ -9,7 +9,7 @@ import { LIMITS } from "../../clients/contract.ts";
 import { HEADER_LIST_BYTES_MAX } from "../../server/api/etcd/http2/header-decoder.ts";
 import { ETCD_LIMITS } from "../../server/api/etcd/limits.ts";
 import { CONTENDERS_MAX } from "../../server/api/etcd/services/contenders.ts";
-import { COMMANDS_MAX } from "../../server/api/http/redis/commands.ts";
+import { BODY_BYTES_MAX, COMMANDS_MAX } from "../../server/api/http/redis/commands.ts";
 import { PAIRS_MAX } from "../../server/api/resp/commands/lcs.ts";
 import { RESP_LIMITS } from "../../server/api/resp/limits.ts";
 import { LONG_TIME, WALL_MS_MAX } from "../../server/api/resp/scripts/work-limit.ts";
@@ -76,7 +76,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   "watches, or subscribed Redis connections": [WATCHES_MAX],
   URL: [LIMITS.urlBytesMax],
   headers: [LIMITS.headerBytesMax, LIMITS.headersMax],
-  "/v1/redis": [COMMANDS_MAX, LIMITS.transactionBytesMax],
+  "/v1/redis": [COMMANDS_MAX, BODY_BYTES_MAX],
   "page of a list": [LIMITS.listItemsMax, LIMITS.listBytesMax],
   transaction: [LIMITS.transactionStepsMax, LIMITS.transactionBytesMax],
   "keys in a transaction's ranges, or a range delete": [LIMITS.rangeKeysMax],

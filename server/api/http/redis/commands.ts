@@ -33,7 +33,7 @@ interface CheckedCommand {
 
 export const COMMANDS_MAX = 100_000;
 /** As much as Upstash takes. */
-const BODY_BYTES_MAX = 10 * 1024 * 1024;
+export const BODY_BYTES_MAX = 10 * 1024 * 1024;
 const PORTION_BYTES = 32 * 1024;
 const PORTION_WORDS = 2_000;
 

@@ -19,10 +19,12 @@ test("Redis commands and scripts use the keys and the time of a store in memory"
   assert.deepEqual(await (await answer).json(), expected);
 });
 
-test("a pipeline with an argument beyond the limit of a value executes nothing", async () => {
+test("an argument beyond the limit of a value fails only its own command", async () => {
   const kv = openKv(":memory:", { valueBytesMax: 10 });
-  assert.equal((await pipeline(kv, ["INCR", "n"], ["SET", "a", "é".repeat(6)])).status, 413);
-  assert.equal(await kv.get("n"), undefined);
+  const answer = await pipeline(kv, ["INCR", "n"], ["SET", "a", "é".repeat(6)]);
+  const error = "BODY_TOO_LARGE An argument can have at most 10 bytes here.";
+  assert.deepEqual(await answer.json(), [{ result: 1 }, { error }]);
+  assert.equal(await kv.get("a"), undefined);
 });
 
 test("a pipeline waits while its replies are unread, and ends after a minute", async () => {
