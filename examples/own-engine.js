@@ -29,7 +29,8 @@ class SortedArray {
   }
 
   scan({ start, end, reverse }, visit) {
-    const [from, to] = [this.#placeOf(start), this.#placeOf(end)];
+    const from = this.#placeOf(start);
+    const to = this.#placeOf(end);
     for (let count = 0; count < to - from; count += 1) {
       const at = reverse ? to - 1 - count : from + count;
       if (!visit(Buffer.from(this.#keys[at], "latin1"), this.#values[at])) return;
@@ -41,7 +42,8 @@ class SortedArray {
   /** Where the key is, or would be. */
   #placeOf(key) {
     const wanted = text(key);
-    let [low, high] = [0, this.#keys.length];
+    let low = 0;
+    let high = this.#keys.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#keys[middle] < wanted) low = middle + 1;

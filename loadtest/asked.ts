@@ -77,8 +77,13 @@ function flat(name: "SET" | "GET", pipeline: number, wanted: number): Asked {
   const row = keysRow(name, pipeline, 1_000);
   return {
     what: `${row} against 1,000,000`,
-    ...{ table: "keys", row, beside: keysRow(name, pipeline, 1_000_000) },
-    ...{ measure: perSecond, bound: "most", wanted, stretch: 1 },
+    table: "keys",
+    row,
+    beside: keysRow(name, pipeline, 1_000_000),
+    measure: perSecond,
+    bound: "most",
+    wanted,
+    stretch: 1,
   };
 }
 
@@ -127,8 +132,13 @@ const ASKED: readonly Asked[] = [
   least(["overload", "HTTP PUT at five times the load", OURS, 0.8, 1], OVERLOADED),
   {
     what: "flushes for a write to one node",
-    ...{ table: "one-node", row: ONE_NODE, beside: undefined, measure: flushesEach },
-    ...{ bound: "most", wanted: 0.2, stretch: 0.1 },
+    table: "one-node",
+    row: ONE_NODE,
+    beside: undefined,
+    measure: flushesEach,
+    bound: "most",
+    wanted: 0.2,
+    stretch: 0.1,
   },
   most(["set", "p99 of SET against the other store", STORE, 1, 0.5], p99Ms),
   most(["set", "p99 of SET against the skeleton", SKELETON, 1, 0.5], p99Ms),

@@ -72,12 +72,22 @@ Error distribution:
 
 test("what the clients print is read, each in its own form", () => {
   assert.deepEqual(readOutcome(LOAD, REDIS_BENCHMARK), {
-    ...{ requests: 2_000, seconds: 0.1, failed: 0 },
-    ...{ p50Ms: 0.143, p99Ms: 0.303, p999Ms: 3.415, maxMs: 3.455 },
+    requests: 2_000,
+    seconds: 0.1,
+    failed: 0,
+    p50Ms: 0.143,
+    p99Ms: 0.303,
+    p999Ms: 3.415,
+    maxMs: 3.455,
   });
   assert.deepEqual(readOutcome({ ...LOAD, via: "grpc" }, ETCD_BENCHMARK), {
-    ...{ requests: 846, seconds: 0.5, failed: 3 },
-    ...{ p50Ms: 2.4, p99Ms: 16.2, p999Ms: 18.5, maxMs: 18.5 },
+    requests: 846,
+    seconds: 0.5,
+    failed: 3,
+    p50Ms: 2.4,
+    p99Ms: 16.2,
+    p999Ms: 18.5,
+    maxMs: 18.5,
   });
   const events = ETCD_BENCHMARK.replace(/50%.+/u, "").replace("0.0162", "9.5e-05");
   const watched = readOutcome({ ...LOAD, via: "grpc" }, `${ETCD_BENCHMARK}${events}`);
@@ -89,11 +99,14 @@ test("what the clients print is read, each in its own form", () => {
 test("a request over HTTP is one of this store, or one of etcd's gateway", () => {
   const write = { ...LOAD, via: "http" } as const;
   assert.deepEqual(httpRequest(write, 42), {
-    ...{ method: "PUT", path: "/v1/kv/key:000000000042", body: "xxx" },
+    method: "PUT",
+    path: "/v1/kv/key:000000000042",
+    body: "xxx",
     headers: { "content-type": "text/plain" },
   });
   assert.deepEqual(httpRequest({ ...write, operation: "read" }, 42), {
-    ...{ method: "GET", path: "/v1/kv/key:000000000042" },
+    method: "GET",
+    path: "/v1/kv/key:000000000042",
   });
   const { path, body } = httpRequest({ ...write, via: "gateway" }, 42);
   assert.equal(path, "/v3/kv/put");
@@ -111,7 +124,8 @@ function row(name: string, ...rates: readonly number[]): MeasuredRow {
 }
 
 test("a ratio is the median of the rounds' own, since a round hits both sides alike", () => {
-  const [busy, calm] = [row("a", 10, 100, 90), row("b", 20, 100, 300)];
+  const busy = row("a", 10, 100, 90);
+  const calm = row("b", 20, 100, 300);
   assert.deepEqual(ratio(busy, calm, perSecond), { median: 0.5, min: 0.3, max: 1 });
   assert.equal(ratio(busy, undefined, perSecond), undefined);
   assert.equal(ratio(busy, row("b", 20), perSecond), undefined, "a round without its other side");
@@ -126,8 +140,11 @@ test("what is asked is met, missed or not measured", () => {
   const verdicts = judge([set]);
   const about = (what: string) => verdicts.find((each) => each.what === what);
   assert.deepEqual(about("SET against the skeleton"), {
-    ...{ what: "SET against the skeleton", wanted: ">= 0.75", stretch: ">= 0.9" },
-    ...{ measured: { median: 0.8, min: 0.8, max: 0.9 }, isMet: true },
+    what: "SET against the skeleton",
+    wanted: ">= 0.75",
+    stretch: ">= 0.9",
+    measured: { median: 0.8, min: 0.8, max: 0.9 },
+    isMet: true,
   });
   assert.equal(about("SET against redis")?.isMet, false);
   assert.equal(about("GET against redis")?.measured, undefined);
@@ -171,10 +188,8 @@ test("a build has become slower only if it lost a quarter in every round", () =>
 });
 
 test("a table that is measured again takes the place of the one before", () => {
-  const [older, newer] = [
-    { id: "set", title: "older", rows: [] },
-    { id: "set", title: "newer", rows: [] },
-  ];
+  const older = { id: "set", title: "older", rows: [] };
+  const newer = { id: "set", title: "newer", rows: [] };
   const other = { id: "put", title: "other", rows: [] };
   const kept = merged(COMPARED, [older, other], [newer]);
   assert.deepEqual(kept, [newer, other]);

@@ -110,8 +110,20 @@ function forRedisBenchmark(shot: Shot): readonly string[] {
   const { operation, connections, pipeline, valueBytes, keys, command } = shot.load;
   const [host = "", port = ""] = shot.address.split(":");
   return [
-    ...["-h", host, "-p", port, "-n", String(requestsOf(shot)), "-c", String(connections)],
-    ...["-P", String(pipeline), "-r", String(keys), "-d", String(valueBytes)],
+    "-h",
+    host,
+    "-p",
+    port,
+    "-n",
+    String(requestsOf(shot)),
+    "-c",
+    String(connections),
+    "-P",
+    String(pipeline),
+    "-r",
+    String(keys),
+    "-d",
+    String(valueBytes),
     ...(command ?? ["-t", operation === "write" ? "set" : "get"]),
   ];
 }
@@ -123,8 +135,13 @@ function forEtcdBenchmark(shot: Shot): readonly string[] {
   const sizes = ["--key-size", String(ETCD_KEY_BYTES), "--val-size", String(valueBytes)];
   const total = ["--total", String(requestsOf(shot))];
   const common = [
-    ...["--endpoints", `http://${shot.address}`, "--conns", String(connections)],
-    ...["--clients", String(clients), "--precise"],
+    "--endpoints",
+    `http://${shot.address}`,
+    "--conns",
+    String(connections),
+    "--clients",
+    String(clients),
+    "--precise",
   ];
   switch (operation) {
     case "read":

@@ -70,7 +70,9 @@ function run(shot: Shot): Promise<Outcome> {
         resolve({
           requests,
           seconds: (lastAtMs - startedAtMs) / 1_000,
-          ...{ p50Ms: quantile(0.5), p99Ms: quantile(0.99), p999Ms: quantile(0.999) },
+          p50Ms: quantile(0.5),
+          p99Ms: quantile(0.99),
+          p999Ms: quantile(0.999),
           maxMs: quantile(1),
           failed: errors + non2xx,
         });

@@ -17,7 +17,8 @@ import { encoded, RedisLine } from "./redis-line.ts";
 import { type System, startSystem } from "./systems.ts";
 
 const PARTS = ["scripts", "growth", "bullmq", "work"];
-const [SMALL, LARGE] = [10_000, 100_000];
+const SMALL = 10_000;
+const LARGE = 100_000;
 /** CPU time is counted in hundredths of a second, so a sample has several small commands. */
 const SMALL_REPEATS = 4;
 const QUIET_MS = 40;
@@ -92,7 +93,8 @@ async function compareScripts(ours: System, cases: readonly LargeCase[], rounds:
   printHeading("10,000 calls; goal: 8 times", "raft-kv", "redis");
   await using(startRedis(), async (redis) => {
     for (const one of cases) {
-      const [own, other] = [measureOf(ours, one, SMALL), measureOf(redis, one, SMALL)];
+      const own = measureOf(ours, one, SMALL);
+      const other = measureOf(redis, one, SMALL);
       await compare(one.name, own, other, rounds);
     }
   });
@@ -164,7 +166,8 @@ function measureOf(system: System, { before, commands }: LargeCase, n: number): 
   const repeats = n === SMALL ? SMALL_REPEATS : 1;
   return async () => {
     const line = await RedisLine.open(await system.address("redis"));
-    let [ms, cpuMs] = [0, 0];
+    let ms = 0;
+    let cpuMs = 0;
     try {
       for (let left = repeats; left > 0; left -= 1) {
         await line.send(preparation);

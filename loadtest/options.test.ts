@@ -28,7 +28,9 @@ function read(...args: readonly string[]) {
 test("options have the values that were typed, or what holds without them", () => {
   const { seed: drawn, ...others } = read();
   assert.ok(Number.isInteger(drawn));
-  const [minutes, faults, out] = [undefined, undefined, undefined];
+  const minutes = undefined;
+  const faults = undefined;
+  const out = undefined;
   assert.deepEqual(others, { nodes: 3, minutes, faults, anySpeed: false, out });
   assert.deepEqual(
     read("--nodes=5", "--minutes", "0.5", "--faults", "kill,cut", "--faults", "kill", "--any-speed")
@@ -36,7 +38,12 @@ test("options have the values that were typed, or what holds without them", () =
     ["kill", "cut", "kill"],
   );
   assert.deepEqual(read("--seed", "7", "--nodes", "4", "--nodes", "5"), {
-    ...{ nodes: 5, minutes, faults, anySpeed: false, out, seed: 7 },
+    nodes: 5,
+    minutes,
+    faults,
+    anySpeed: false,
+    out,
+    seed: 7,
   });
 });
 

@@ -11,7 +11,8 @@ export async function timeWork(
 ): Promise<number> {
   const kv = new KvClient({ endpoints });
   const queue = kv.queue("jobs");
-  let [added, done] = [0, 0];
+  let added = 0;
+  let done = 0;
   const addAll = () =>
     Promise.all(
       Array.from({ length: CONCURRENCY }, async () => {

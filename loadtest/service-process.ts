@@ -48,7 +48,8 @@ export class ServiceProcess {
     const { name, enter = [], nodeFlags = NODE_FLAGS, script, args, onLine } = service;
     this.name = name;
     this.#onLine = onLine;
-    const [command = "", ...rest] = [...enter, process.execPath, ...nodeFlags, script, ...args];
+    const commandLine = [...enter, process.execPath, ...nodeFlags, script, ...args];
+    const [command = "", ...rest] = commandLine;
     const child = spawn(command, rest, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
     });

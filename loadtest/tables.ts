@@ -130,7 +130,8 @@ export const OVER_GRPC: readonly Table[] = OF_ETCD.flatMap(([name, operation]) =
     const shared = { pipeline, connections: clients / pipeline };
     const load: Load = { ...SMALL, ...shared, via: "grpc", operation, keys: 1_000 };
     return {
-      ...{ id: etcdTable(name, clients), group: "etcd" },
+      id: etcdTable(name, clients),
+      group: "etcd",
       title: `etcd's protocol: ${name}, ${clients.toLocaleString("en-US")} clients`,
       rows: [
         { name: OURS, system: ours, load },
@@ -197,18 +198,24 @@ const MOST_USED = [
 
 /** This build beside another one: `npm run bench -- builds --beside FILE`. */
 export const BUILDS: readonly Table[] = MOST_USED.map(([id, name, load]) => ({
-  ...{ id: `builds-${id}`, title: `${name}, 50 connections`, group: "builds" },
-  ...{ runsOtherCode: true, rows: beside([BUILD], load) },
+  id: `builds-${id}`,
+  title: `${name}, 50 connections`,
+  group: "builds",
+  runsOtherCode: true,
+  rows: beside([BUILD], load),
 }));
 
 /** The tables of `npm run bench -- goals` that share their systems. */
 export const GOAL_TABLES: readonly Table[] = [
   ...MOST_USED.map(([id, name, load, others]) => ({
-    ...{ id, title: `${name}, 50 connections`, runsOtherCode: true },
+    id,
+    title: `${name}, 50 connections`,
+    runsOtherCode: true,
     rows: beside([BUILD, ...others], load),
   })),
   ...MOST_USED.slice(0, 2).map(([id, name, load]) => ({
-    ...{ id: `${id}-alone`, title: `${name}, one connection` },
+    id: `${id}-alone`,
+    title: `${name}, one connection`,
     rows: beside([BUILD, SKELETON, ETCD], { ...load, connections: 1 }),
   })),
 ];
@@ -238,7 +245,9 @@ export const COMPARED: readonly Table[] = [
         name: ETCD_GRPC,
         system: etcd,
         load: {
-          ...{ ...crowd, via: "grpc", pipeline: CLIENTS_PER_CONNECTION },
+          ...crowd,
+          via: "grpc",
+          pipeline: CLIENTS_PER_CONNECTION,
           connections: CROWD / CLIENTS_PER_CONNECTION,
         },
       },

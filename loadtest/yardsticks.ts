@@ -40,7 +40,8 @@ export async function startSkeleton(): Promise<System> {
   const ports = [port, redisPort].map(String);
   const file = join(directory, "leader");
   const leader = startHelper("skeleton-leader", ...ports, file, ...followerPorts.map(String));
-  const [http, redis] = [`127.0.0.1:${port}`, `127.0.0.1:${redisPort}`];
+  const http = `127.0.0.1:${port}`;
+  const redis = `127.0.0.1:${redisPort}`;
   await answers(leader, http);
   const system = systemOf([leader, ...followers]);
   return {

@@ -12,7 +12,10 @@ const CHANGE = { index: 6, term: 2, voters: [1, 2, 3, 4] } as const;
 
 function forgetful(options: BenchOptions = {}): Bench {
   return new Bench({
-    ...{ terms: [1, 1, 1], hardState: { term: 3 }, lostVoters: CHANGE, isAged: true },
+    terms: [1, 1, 1],
+    hardState: { term: 3 },
+    lostVoters: CHANGE,
+    isAged: true,
     ...options,
     config: { isRecovering: true, ...options.config },
   });

@@ -225,7 +225,8 @@ describe("thesis 4.2.2, removing the leader", () => {
 });
 
 describe("a group of one waits for nobody after a restart", () => {
-  const [one, two] = [members([1]), members([1, 2])];
+  const one = members([1]);
+  const two = members([1, 2]);
   const isLeading = (...configurations: readonly Configuration[]): boolean => {
     const entries = configurations.map((each, at) => configurationEntry(at + 2, 1, each));
     const bench = new Bench({

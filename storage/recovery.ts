@@ -33,7 +33,7 @@ import { newerHardState } from "./log/log-replay.ts";
 import type { LogStart } from "./log/record-codec.ts";
 import { segmentName, segmentSequence } from "./log/segment-header.ts";
 import type { LiveSegment, WalPosition } from "./log/wal.ts";
-import { beginWal } from "./log/wal-begin.ts";
+import { type BegunWal, beginWal } from "./log/wal-begin.ts";
 import type { StorageReport } from "./report.ts";
 import { parseSnapshotName, type SnapshotFile } from "./snapshots/snapshot-codec.ts";
 import {
@@ -113,28 +113,45 @@ export function recoverStorage(
   const slot = { hardState, newestSegment: wal.sequence, newestBatch: wal.nextBatch - 1 };
   hardStateFile.repairSync(slot, { oldestSegment: oldest, voters: voters.newest });
   removeLeftovers(fileSystem, directory, log);
-  const dropped = restart !== undefined;
-  const older = log.segments.map((segment) => ({
-    ...segment,
-    lastIndex: dropped ? 0 : segment.lastIndex,
-  }));
-  const current = { sequence: wal.sequence, segmentBytes: wal.segmentBytes };
-  const { places } = log;
-  if (dropped) places.clear();
-  places.keepSegments(0, older.at(-1)?.sequence ?? 0);
-  if (wal.place !== undefined) places.add(wal.place);
-  const segments = [...older, { ...current, lastIndex: wal.lastIndex }];
+  const segments = segmentsAfterStart(log, wal, restart !== undefined);
   const lostVoters = voters.lost;
   const saved = { hardState, snapshot: snapshot?.description.metadata, entries, lostVoters };
   const restored = kept === undefined ? saved : goOnWith(kept, saved, fitted);
   const usable = snapshotFiles.filter((file) => file.index <= indexOf(snapshot));
-  const { chain } = fitted;
-  const written = { wal, places, segments };
   return {
-    ...{ identity, restored, chain, hardStateFile, voters, ...written, snapshot },
+    identity,
+    restored,
+    chain: fitted.chain,
+    hardStateFile,
+    voters,
+    wal,
+    places: log.places,
+    segments,
+    snapshot,
     snapshotFiles: usable,
     aheadOfSnapshot: kept && log.applied,
   };
+}
+
+/**
+ * Lists the segments up to the one that `wal` writes, and brings `log.places` up to date with them.
+ * `isDropped`: the entries of the older segments are no longer a part of the log.
+ */
+function segmentsAfterStart(
+  log: RecoveredLog,
+  wal: BegunWal,
+  isDropped: boolean,
+): readonly LiveSegment[] {
+  const older = log.segments.map((segment) => ({
+    ...segment,
+    lastIndex: isDropped ? 0 : segment.lastIndex,
+  }));
+  const { places } = log;
+  if (isDropped) places.clear();
+  places.keepSegments(0, older.at(-1)?.sequence ?? 0);
+  if (wal.place !== undefined) places.add(wal.place);
+  const { sequence, segmentBytes, lastIndex } = wal;
+  return [...older, { sequence, segmentBytes, lastIndex }];
 }
 
 interface ReadLog {

@@ -25,7 +25,9 @@ function saved(name: string): Buffer {
 function decode(file: Uint8Array, database: number, chunkBytes = file.length) {
   const source = new Source(1_000_000);
   const keys: Record<string, string[]> = {};
-  let [lines, at, isSorted]: [string[], number, boolean] = [[], 0, false];
+  let lines: string[] = [];
+  let at: number = 0;
+  let isSorted: boolean = false;
   for (const part of fileParts(source)) {
     if (part === MORE) {
       if (at >= file.length) throw new RdbError("incomplete");
@@ -51,7 +53,9 @@ function expectedOf(server: string): Record<string, readonly string[]> {
   const sizes = [63, 64, 125, 126, 254, 4095, 4096, 16377, 16378, 16379, 20000];
   return {
     "string text": ["until 4102444800000", "\xff\x00a"],
-    ...{ "string int8": ["-5"], "string int16": ["300"], "string int32": ["-70000"] },
+    "string int8": ["-5"],
+    "string int16": ["300"],
+    "string int32": ["-70000"],
     "string packed": ["abc".repeat(100)],
     "list numbers": `${numbers} -9223372036854775808 007 `.split(" ").map((item) => `|${item}|0`),
     "list sizes": sizes.map((size) => `|${"x".repeat(size)}|0`),
@@ -60,16 +64,16 @@ function expectedOf(server: string): Record<string, readonly string[]> {
     "hash hash": ["a|1|0", "\xfe||0"],
     "sorted-set scores": ["a||0.1", "b||3", "c||1e+300", "high||Infinity", "low||-Infinity"],
     "stream stream": [
-      ...[
-        "entry 1-1 a,1,b,2",
-        "entry 1-2 a,3,b,4",
-        "entry 2-0 other,\xfe",
-        `entry ${LAST} a,5,b,6`,
-      ],
+      "entry 1-1 a,1,b,2",
+      "entry 1-2 a,3,b,4",
+      "entry 2-0 other,\xfe",
+      `entry ${LAST} a,5,b,6`,
       `state ${LAST} ${isOld ? "0-0 4" : "3-0 5"}`,
       "group workers 1-2 ",
-      ...["consumer workers ann", "pending workers ann 1-1 1700000000001 1"],
-      ...["consumer workers bob", "pending workers bob 1-2 1700000000000 7"],
+      "consumer workers ann",
+      "pending workers ann 1-1 1700000000001 1",
+      "consumer workers bob",
+      "pending workers bob 1-2 1700000000000 7",
     ],
     "stream empty": ["state 0-0 0-0 0", `group waiting 0-0 ${isOld ? 0 : ""}`],
   };

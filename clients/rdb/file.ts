@@ -66,7 +66,8 @@ export function* fileParts(source: Source): Decoding<KeyPart | Part | "end"> {
   let database = 0;
   let endsAtMs: number | undefined;
   const templates = new Map<number, readonly ByteString[]>();
-  const [byte, string] = [() => source.byte(), () => source.string()];
+  const byte = () => source.byte();
+  const string = () => source.string();
   for (let code = yield* source.whole(byte); code !== END; code = yield* source.whole(byte)) {
     if (code === DATABASE) database = yield* source.whole(() => source.length());
     else if (code === ENDS_AT_MS) endsAtMs = Number(yield* source.whole(() => source.integer(8)));
@@ -103,7 +104,8 @@ function* passOverKeyNotes(source: Source): Decoding<never> {
 /** Passes over a part of the file that is neither a key nor its expiry. */
 function passOverNote(code: number, source: Source): void {
   if (code === AUX) {
-    const [name, value] = [source.text(), source.text()];
+    const name = source.text();
+    const value = source.text();
     // Since Redis 7, the later writes are in other files, so this one looks complete.
     if (name === "aof-base" && value === "1") {
       throw new AppendOnlyError("this is the base of an append-only log of Redis");

@@ -32,7 +32,8 @@ export class ValueCheck {
           part.fields.reduce((sum, { length }) => sum + lengthBytes(length) + length, 0),
         );
       case "group":
-        [this.#groups, this.#consumers] = [this.#groups + 1, 0];
+        this.#groups = this.#groups + 1;
+        this.#consumers = 0;
         return (
           beyond(this.#groups, groupsMax, "a stream with", "groups") ??
           beyond(part.name.length, nameBytesMax, "a stream with a name of", "bytes")

@@ -52,7 +52,9 @@ export class Source {
     if (this.#missing > 0) return;
     this.#sumBefore = this.sum;
     this.#bytes = joined([this.unread, ...this.#waiting]);
-    [this.#at, this.#waiting, this.#missing] = [0, [], 0];
+    this.#at = 0;
+    this.#waiting = [];
+    this.#missing = 0;
   }
 
   /** The checksum of all bytes that were read. */
@@ -112,7 +114,8 @@ export class Source {
     }
     if (first <= 0xc2) return bytesOf(String(this.integer(2 ** (first - 0xc0))));
     if (first > 0xc3) damaged();
-    const [packedLength, length] = [this.length(), this.length()];
+    const packedLength = this.length();
+    const length = this.length();
     if (length > packedLength * PACKING_MAX) damaged();
     this.allowed(length);
     return unpacked(this.take(this.allowed(packedLength)), length);
@@ -176,7 +179,8 @@ export function bytesOf(text: ByteString): Uint8Array {
 /** Unpacks LZF: bytes that are copied unchanged, and references to earlier output. */
 function unpacked(packed: Uint8Array, length: number): Uint8Array {
   const full = new Uint8Array(length);
-  let [from, to] = [0, 0];
+  let from = 0;
+  let to = 0;
   const next = () => packed[from++] ?? damaged();
   while (from < packed.length) {
     const control = next();

@@ -16,21 +16,25 @@ const ID_BYTES = 16;
 const TIME_BYTES = 8;
 const ENTRY_FLAGS = { deleted: 1, sameFields: 2 } as const;
 /** These are held all at once, so together they have the limit of one string. */
-const [TEXT_BYTES, PENDING_BYTES] = [32, 64];
+const TEXT_BYTES = 32;
+const PENDING_BYTES = 64;
 const UNKNOWN = 2n ** 64n - 1n;
 
 /** Milliseconds in the upper 64 bits, and a number in the lower ones. */
 type Id = bigint;
 
 export function* streamParts(source: Source, version: number): Decoding<StreamPart> {
-  let [length, oldest, newest] = [0, 0n, 0n];
+  let length = 0;
+  let oldest = 0n;
+  let newest = 0n;
   for (let left = yield* source.whole(() => source.length()); left > 0; left -= 1) {
     const [base, packed] = yield* source.whole(() => [source.string(), source.string()] as const);
     if (base.length !== ID_BYTES) damaged();
     for (const [id, fields] of entriesIn(source, bigEndianIn(base), packed)) {
       if (id <= newest) damaged();
       if (length === 0) oldest = id;
-      [length, newest] = [length + 1, id];
+      length = length + 1;
+      newest = id;
       yield { part: "entry", id: idText(id), fields };
     }
   }
@@ -85,7 +89,8 @@ function* entriesIn(
 }
 
 function stateIn(source: Source, version: number) {
-  const [count, last] = [source.length(), idIn(source)];
+  const count = source.length();
+  const last = idIn(source);
   const [, deleted = 0n] = version >= 2 ? [idIn(source), idIn(source)] : [];
   const added = version >= 2 ? source.length() : count;
   return { count, last, deleted, added, groups: source.length() };
@@ -98,8 +103,10 @@ function* groupParts(
   readUpTo: (id: Id) => bigint,
 ): Decoding<StreamPart> {
   const { group, last, counted, count } = yield* source.whole(() => ({
-    ...{ group: source.text(), last: idIn(source) },
-    ...{ counted: version >= 2 ? source.bigLength() : undefined, count: source.length() },
+    group: source.text(),
+    last: idIn(source),
+    counted: version >= 2 ? source.bigLength() : undefined,
+    count: source.length(),
   }));
   const read = counted ?? readUpTo(last);
   yield {
@@ -116,7 +123,8 @@ function* groupParts(
   >();
   for (let left = count; left > 0; left -= 1) {
     const { id, ...delivery } = yield* source.whole(() => ({
-      ...{ id: rawId(), deliveredAtMs: Number(source.integer(TIME_BYTES)) },
+      id: rawId(),
+      deliveredAtMs: Number(source.integer(TIME_BYTES)),
       deliveries: countOf(source.length()),
     }));
     pending.set(id, delivery);

@@ -38,7 +38,8 @@ const VALKEY_VERSION = 80;
 const VALKEY_TYPES_FROM = 22;
 const TIME_BYTES = 8;
 /** An item that is too large for a listpack stands alone in a list. */
-const [ALONE, PACKED] = [1, 2];
+const ALONE = 1;
+const PACKED = 2;
 
 /** Returns undefined for a type that a later release has added. */
 export function encodingOf(type: number, version: number): Encoding | undefined {
@@ -97,14 +98,16 @@ const string: Decode = function* (source) {
 };
 
 const scoresAsText = counted((source) => {
-  const [name, length] = [source.text(), source.byte()];
+  const name = source.text();
+  const length = source.byte();
   // The three highest lengths stand for scores without digits.
   const special = [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY][length - 253];
   return [element(name, "", special ?? scoreOf(textOf(source.take(length))))];
 });
 
 const scores = counted((source) => {
-  const [name, { buffer, byteOffset }] = [source.text(), source.take(8)];
+  const name = source.text();
+  const { buffer, byteOffset } = source.take(8);
   return [element(name, "", new DataView(buffer, byteOffset).getFloat64(0, true))];
 });
 
@@ -185,7 +188,9 @@ function* passOverArray(source: Source): Decoding<never> {
     () => [source.length(), source.length() === 1 && source.length()] as const,
   );
   const passItem = (): unknown => {
-    const [, type] = [source.length(), source.length()];
+    // The index of the item.
+    source.length();
+    const type = source.length();
     return type === 1 || type === 2 ? source.take(8) : source.string();
   };
   for (let left = count; left > 0; left -= 1) yield* source.whole(passItem);

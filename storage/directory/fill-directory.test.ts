@@ -16,7 +16,12 @@ const KEEPS: readonly CrashKeeps[] = ["everything", "nothing", "prefix", "subset
 const MEMBER = { id: 1, incarnation: 0, role: "voter", peerAddress: "p:1", clientAddress: "c:1" };
 const DESCRIPTION: SnapshotDescription = {
   metadata: {
-    ...{ group: 0, term: 0, index: 7, time: 1_000, configurationIndex: 7, entryChecksum: 99 },
+    group: 0,
+    term: 0,
+    index: 7,
+    time: 1_000,
+    configurationIndex: 7,
+    entryChecksum: 99,
     configuration: { members: [{ ...MEMBER, role: "voter" }] },
   },
   summary: new TextEncoder().encode("summary"),

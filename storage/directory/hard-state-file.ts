@@ -73,7 +73,9 @@ export interface StoredSlot extends HardStateSlot {
 type Bearings = Omit<StoredSlot, keyof HardStateSlot | "sequence">;
 
 const NO_BEARINGS: Bearings = {
-  ...{ standing: "whole", oldestSegment: 0, mayVote: false },
+  standing: "whole",
+  oldestSegment: 0,
+  mayVote: false,
   voters: undefined,
 };
 

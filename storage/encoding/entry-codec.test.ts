@@ -53,7 +53,8 @@ test("an entry is encoded once and its bytes are shared", () => {
 });
 
 test("the checksum of an entry depends on all entries before it", () => {
-  const [a, b] = [examples()[0], examples()[0]];
+  const a = examples()[0];
+  const b = examples()[0];
   assert.ok(a !== undefined && b !== undefined);
   encodeEntry(a, { term: 7, checksum: 1 });
   encodeEntry(b, { term: 7, checksum: 2 });

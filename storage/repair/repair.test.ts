@@ -251,7 +251,8 @@ test("a log segment under another's name, or in another's place, is repaired fro
   for (const [i, path] of paths.entries()) {
     for (const other of paths.slice(i + 1)) {
       heal(original, donor, `${path} and ${other} swapped`, (disk) => {
-        const [first, second] = [disk.bytesOf(path), disk.bytesOf(other)];
+        const first = disk.bytesOf(path);
+        const second = disk.bytesOf(other);
         disk.unlinkSync(path);
         disk.unlinkSync(other);
         disk.plant(path, second);

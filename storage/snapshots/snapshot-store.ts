@@ -188,7 +188,8 @@ export class SnapshotStore {
       }
       this.publish({ description, path: temporary, byteLength }, () => done(undefined));
     };
-    const [fileSystem, clock] = [this.#fileSystem, this.#clock];
+    const fileSystem = this.#fileSystem;
+    const clock = this.#clock;
     const file = { fileSystem, path: temporary, writer: this.#identity, clock };
     writeSnapshot(file, description, chunks, this.#isCancelled, written);
   }

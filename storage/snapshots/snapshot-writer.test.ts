@@ -58,7 +58,8 @@ test("a chunk that takes long is the only one of its step", () => {
 });
 
 test("a step is longer if the event loop has few passes, but never longer than 20 ms", () => {
-  const [busy, blocked] = [passesFor(5, 60), passesFor(5, 5_000)];
+  const busy = passesFor(5, 60);
+  const blocked = passesFor(5, 5_000);
   assert.ok(busy < CHUNKS / 2, `${busy} passes for ${CHUNKS} chunks`);
   assert.equal(blocked, busy);
   for (const chunkMs of [1.6, 3]) {

@@ -181,7 +181,9 @@ class OpenFile implements File {
   }
 
   #write(bytes: Uint8Array, position: number): void {
-    const [path, file, isDurable] = [this.path, this.#file, this.#isDurable];
+    const path = this.path;
+    const file = this.#file;
+    const isDurable = this.#isDurable;
     this.#system.writeFile({ path, file, bytes, position, isDurable });
   }
 }

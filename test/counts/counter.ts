@@ -78,9 +78,17 @@ export async function countInstructions(
 ): Promise<number> {
   const countWith = async (counted: number): Promise<number> => {
     const { stderr } = await run("valgrind", [
-      ...["--tool=cachegrind", "--cache-sim=no", `--cachegrind-out-file=${worker}.%p`],
-      ...[process.execPath, "--predictable", "--single-threaded", "--max-semi-space-size=64"],
-      ...[worker, name, `${rounds}`, `${counted}`],
+      "--tool=cachegrind",
+      "--cache-sim=no",
+      `--cachegrind-out-file=${worker}.%p`,
+      process.execPath,
+      "--predictable",
+      "--single-threaded",
+      "--max-semi-space-size=64",
+      worker,
+      name,
+      `${rounds}`,
+      `${counted}`,
     ]);
     const count = /I\s+refs:\s+([\d,]+)/u.exec(stderr)?.[1];
     if (count === undefined) throw new Error(`valgrind has printed no count:\n${stderr}`);

@@ -46,7 +46,8 @@ function callOf(script: string): (word: string) => readonly string[] {
   return (word) => ["EVALSHA", sha, "1", "queue:mail:", word, JOB_OPTIONS];
 }
 
-const [addJob, nextJob] = [callOf(ADD_JOB), callOf(NEXT_JOB)];
+const addJob = callOf(ADD_JOB);
+const nextJob = callOf(NEXT_JOB);
 const PLAIN = { unit: "request", unitsPerRound: CLIENTS, nodes: 3, rounds: [20, 600] } as const;
 
 export const WORKLOADS: Readonly<Record<string, Workload>> = {

@@ -54,7 +54,8 @@ async function shortestOf(piece: Piece): Promise<number> {
 
 /** Returns the ratio between the shortest times of a part and of the reference. */
 async function ratioOf(piece: Piece, reference: Piece): Promise<number> {
-  let [shortest, referenceShortest] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+  let shortest = Number.POSITIVE_INFINITY;
+  let referenceShortest = Number.POSITIVE_INFINITY;
   for (let turn = 0; turn < TURNS; turn += 1) {
     referenceShortest = Math.min(referenceShortest, await timeOf(reference));
     shortest = Math.min(shortest, await timeOf(piece));

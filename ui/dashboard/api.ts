@@ -101,7 +101,10 @@ async function refusalOf(response: Response): Promise<Refused> {
   } = Object(error);
   const known = outcome === "unknown" || outcome === "applied" ? outcome : "not_applied";
   return {
-    ...{ kind: "refused", status, outcome: known, retryable: retryable === true },
+    kind: "refused",
+    status,
+    outcome: known,
+    retryable: retryable === true,
     code: String(code),
     message: String(message),
     currentRevision: typeof current?.revision === "number" ? current.revision : undefined,

@@ -8,7 +8,8 @@ import { GAP_MS, type Line } from "./trend-figures.ts";
 import { grouped } from "./words.ts";
 
 export const SPAN_MS = 300_000;
-const [WIDTH, HEIGHT] = [300, 100];
+const WIDTH = 300;
+const HEIGHT = 100;
 
 interface ChartProps {
   readonly title: string;

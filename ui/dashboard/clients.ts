@@ -54,20 +54,38 @@ function tables(nodes: readonly NodeClients[], filter: string): ComponentChild {
   const slow = all((activity) => activity.slow)
     .sort((one, other) => other.time - one.time)
     .map((each) => [
-      ...[clockTime(each.time), inMs(each.durationMs), each.command, each.keys.join(", ")],
-      ...[each.node, each.protocol, each.address, each.token ?? "", each.name],
+      clockTime(each.time),
+      inMs(each.durationMs),
+      each.command,
+      each.keys.join(", "),
+      each.node,
+      each.protocol,
+      each.address,
+      each.token ?? "",
+      each.name,
     ]);
   const clients = all((activity) => activity.clients)
     .sort((one, other) => one.idleMs - other.idleMs)
     .map((each) => [
-      ...[each.node, each.protocol, each.address, each.token ?? "", each.name],
-      ...[each.lastCommand ?? "", duration(each.idleMs), grouped(each.requests)],
+      each.node,
+      each.protocol,
+      each.address,
+      each.token ?? "",
+      each.name,
+      each.lastCommand ?? "",
+      duration(each.idleMs),
+      grouped(each.requests),
     ]);
   const commands = all((activity) => activity.commands)
     .sort((one, other) => other.errors - one.errors || other.count - one.count)
     .map((each) => [
-      ...[each.node, each.protocol, each.command, grouped(each.count), grouped(each.errors)],
-      ...[inMs(each.meanMs), inMs(each.p99Ms)],
+      each.node,
+      each.protocol,
+      each.command,
+      grouped(each.count),
+      grouped(each.errors),
+      inMs(each.meanMs),
+      inMs(each.p99Ms),
     ]);
   const matching = (rows: readonly Row[]): readonly Row[] =>
     rows.filter((row) => row.join(" ").toLowerCase().includes(filter.toLowerCase()));

@@ -32,7 +32,8 @@ export function messageOf(text: string): Message {
   const fields = { event: "message", id: "", data: "" };
   for (const line of text.split("\n")) {
     const colon = line.indexOf(":");
-    const [name, value] = [line.slice(0, colon), line.slice(colon + 1).replace(/^ /u, "")];
+    const name = line.slice(0, colon);
+    const value = line.slice(colon + 1).replace(/^ /u, "");
     if (name === "event" || name === "id" || name === "data") fields[name] = value;
   }
   return fields;

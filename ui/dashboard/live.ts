@@ -90,7 +90,11 @@ export class Live {
   #take(cluster: ClusterResponse, events: readonly NodeEvent[]): void {
     this.#failures = 0;
     this.#world = {
-      ...{ cluster, events, heardMs: nowMs(), isLost: false, refusal: undefined },
+      cluster,
+      events,
+      heardMs: nowMs(),
+      isLost: false,
+      refusal: undefined,
       trend: joined(this.#world.trend, cluster.trend ?? []),
     };
     this.#changed(this.#world);

@@ -28,7 +28,8 @@ async function read(): Promise<Held | Refused> {
   const [locks, leases] = answers;
   if (locks.kind === "refused") return locks;
   if (leases.kind === "refused") return leases;
-  const [held, alive] = [await locks.response.json(), await leases.response.json()];
+  const held = await locks.response.json();
+  const alive = await leases.response.json();
   return { locks: held.locks, leases: alive.leases, more: held.more || alive.more };
 }
 

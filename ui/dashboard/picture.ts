@@ -6,7 +6,8 @@ import { type ComponentChild, h } from "preact";
 import type { ClusterResponse, MemberView } from "../../clients/contract.ts";
 import { duration, grouped } from "./words.ts";
 
-const [WIDTH, HEIGHT] = [420, 330];
+const WIDTH = 420;
+const HEIGHT = 330;
 const CENTRE = { x: WIDTH / 2, y: HEIGHT / 2 + 6 };
 const NODE = 26;
 const DIAL = 34;
@@ -78,11 +79,14 @@ export function picture({ cluster }: { readonly cluster: ClusterResponse }): Com
 /** Draws a line from one circle's edge to the other's. */
 function link(from: Place, to: Place, looks: string): ComponentChild {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
-  const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
+  const dx = (to.x - from.x) / length;
+  const dy = (to.y - from.y) / length;
   const gap = NODE + 6;
   const ends = {
-    ...{ x1: from.x + gap * dx, y1: from.y + gap * dy },
-    ...{ x2: to.x - gap * dx, y2: to.y - gap * dy },
+    x1: from.x + gap * dx,
+    y1: from.y + gap * dy,
+    x2: to.x - gap * dx,
+    y2: to.y - gap * dy,
   };
   return h("line", { class: `link ${looks}`, ...ends });
 }
@@ -109,7 +113,8 @@ function dial({ voters, votersHeard, needed }: ClusterResponse): ComponentChild 
   const at = (angle: number, radius: number): string =>
     `${(radius * Math.sin(angle)).toFixed(1)} ${(-radius * Math.cos(angle)).toFixed(1)}`;
   const part = (index: number): ComponentChild => {
-    const [begin, end] = [index * share + 0.07, (index + 1) * share - 0.07];
+    const begin = index * share + 0.07;
+    const end = (index + 1) * share - 0.07;
     const isLong = end - begin > Math.PI ? 1 : 0;
     const d = `M${at(begin, DIAL)}A${DIAL} ${DIAL} 0 ${isLong} 1 ${at(end, DIAL)}`;
     return h("path", { class: index < votersHeard ? "part heard" : "part", d });

@@ -26,7 +26,8 @@ export function verdictOf({ cluster, isLost, heardMs, refusal }: World, nowMs: n
   }
   if (isLost) {
     return {
-      ...{ tone: "bad", word: "Not heard" },
+      tone: "bad",
+      word: "Not heard",
       headline: `This page has lost node ${cluster.nodeId}.`,
       detail: `What you see is ${duration(nowMs - heardMs)} old. The cluster may be healthy: open another node.`,
     };

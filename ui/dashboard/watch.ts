@@ -42,8 +42,14 @@ export function watchView({ prefix }: { readonly prefix: ByteString }): Componen
     location.hash = watchHash(typed(field.current?.value ?? ""));
   };
   const input = {
-    ...{ ref: field, id: "find", type: "search", autocomplete: "off", defaultValue: shown(prefix) },
-    ...{ key: prefix, placeholder: "All keys", "aria-label": "Watch keys that begin with" },
+    ref: field,
+    id: "find",
+    type: "search",
+    autocomplete: "off",
+    defaultValue: shown(prefix),
+    key: prefix,
+    placeholder: "All keys",
+    "aria-label": "Watch keys that begin with",
   };
   const pause = { type: "button", "aria-pressed": isPaused } as const;
   const items = changes.map(({ revision, time, key, what, value }, at) =>
@@ -143,7 +149,9 @@ async function follow(
 
 function changesOf({ revision, time, changes }: ChangeMessage): readonly Change[] {
   return changes.map((change) => ({
-    ...{ revision, time, key: keyOf(change) },
+    revision,
+    time,
+    key: keyOf(change),
     what: change.type === "delete" && change.cause !== "write" ? change.cause : change.type,
     value: change.type === "put" ? valueText(change.value) : "",
   }));

@@ -32,27 +32,41 @@ export const EPISODES: readonly Episode[] = [
     name: "An election",
     about:
       "A node that hears no leader for long enough asks for votes. Three of five elect a leader.",
-    ...{ seed: SEED, fromMs: 500, untilMs: 700, speed: "0.05", acts: [] },
+    seed: SEED,
+    fromMs: 500,
+    untilMs: 700,
+    speed: "0.05",
+    acts: [],
   },
   {
     name: "A split vote",
     about:
       "Four nodes are candidates in one term, and none gets three votes. The next candidate wins.",
-    ...{ seed: 275, fromMs: 360, untilMs: 960, speed: "0.05", acts: [] },
+    seed: 275,
+    fromMs: 360,
+    untilMs: 960,
+    speed: "0.05",
+    acts: [],
   },
   {
     name: "Slow links",
     about:
       "Votes take as long as the election timeout, so most elections fail. " +
       "After the second failure each election gets more time, until one succeeds.",
-    ...{ seed: 168, fromMs: 340, untilMs: 3_700, speed: "0.25" },
+    seed: 168,
+    fromMs: 340,
+    untilMs: 3_700,
+    speed: "0.25",
     acts: [at(0, { kind: "slow", links: LINKS })],
   },
   {
     name: "A leader cut off",
     about:
       "It still considers itself the leader, but its new entries are never committed, and are removed when it returns.",
-    ...{ seed: SEED, fromMs: 780, untilMs: 2_400, speed: "0.1" },
+    seed: SEED,
+    fromMs: 780,
+    untilMs: 2_400,
+    speed: "0.1",
     acts: [
       at(800, { kind: "write", node: LEADER, text: "x = 1" }),
       at(900, { kind: "cut", links: LINKS_OF_LEADER }),
@@ -64,7 +78,10 @@ export const EPISODES: readonly Episode[] = [
     name: "A slow follower",
     about:
       "Writes continue without it, because three others have them. Then it gets all missing entries.",
-    ...{ seed: SEED, fromMs: 780, untilMs: 1_300, speed: "0.05" },
+    seed: SEED,
+    fromMs: 780,
+    untilMs: 1_300,
+    speed: "0.05",
     acts: [
       at(800, { kind: "pause", node: 2 }),
       ...[820, 870, 920, 970].map((atMs, n) =>
@@ -76,7 +93,10 @@ export const EPISODES: readonly Episode[] = [
   {
     name: "A leader dies",
     about: "Entries on the disks of a majority are not lost. The old leader returns as a follower.",
-    ...{ seed: SEED, fromMs: 780, untilMs: 2_200, speed: "0.1" },
+    seed: SEED,
+    fromMs: 780,
+    untilMs: 2_200,
+    speed: "0.1",
     acts: [
       at(800, { kind: "write", node: LEADER, text: "x = 1" }),
       at(900, { kind: "kill", node: LEADER }),

@@ -124,8 +124,10 @@ export class Stage {
   }
 
   #link(one: NodeId, other: NodeId): SVGElement {
-    const [from, to] = [this.#place(one), this.#place(other)];
-    const [x, y] = [(from.x + to.x) / 2, (from.y + to.y) / 2];
+    const from = this.#place(one);
+    const to = this.#place(other);
+    const x = (from.x + to.x) / 2;
+    const y = (from.y + to.y) / 2;
     const link = svg(
       "g",
       { "data-link": `${one}-${other}` },
@@ -169,7 +171,8 @@ export class Stage {
   }
 
   #flight({ from, to, way, kind, isLost }: Flight): SVGElement {
-    const [start, end] = [this.#place(from), this.#place(to)];
+    const start = this.#place(from);
+    const end = this.#place(to);
     const x = start.x + (end.x - start.x) * way;
     const y = start.y + (end.y - start.y) * way;
     const place = { transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})` };
@@ -201,7 +204,8 @@ function ballots(votes: number, voters: number): readonly SVGElement[] {
   const point = (angle: number): string =>
     `${(radius * Math.sin(angle)).toFixed(1)} ${(-radius * Math.cos(angle)).toFixed(1)}`;
   return Array.from({ length: voters }, (_, at) => {
-    const [from, to] = [at * share + 0.08, (at + 1) * share - 0.08];
+    const from = at * share + 0.08;
+    const to = (at + 1) * share - 0.08;
     const d = `M${point(from)}A${radius} ${radius} 0 0 1 ${point(to)}`;
     return svg("path", { d, class: at < votes ? "ballot given" : "ballot" });
   });

@@ -265,7 +265,8 @@ export class Call implements Caller {
     this.#meter = undefined;
     const { activity, sender } = this.#parts;
     const keys = (): readonly Keys[] => {
-      const [method, [body]] = [this.#method, this.#waiting];
+      const method = this.#method;
+      const [body] = this.#waiting;
       if (refused !== undefined) return [refused];
       if (method?.kind !== "unary" || body === undefined) return [];
       return method.keysIn?.(this.#responder.form, body) ?? [];

@@ -104,7 +104,8 @@ test("over TLS, clients that offer both versions of HTTP get HTTP/2", async () =
 test("a client that does not take its answers is closed before they fill the memory", async () => {
   const gateway = new FakeGateway();
   const server = await startServer(gateway, { heldBytesMax: 8 * MIB });
-  const [careless, healthy] = [new GrpcClient(server.port), new GrpcClient(server.port)];
+  const careless = new GrpcClient(server.port);
+  const healthy = new GrpcClient(server.port);
   const put = [PUT_REQUEST, PUT_RESPONSE] as const;
   assert.ok("prev_kv" in (await healthy.call("KV/Put", put, { key: "a", value: "v".repeat(MIB) })));
   careless.session.on("error", () => undefined);

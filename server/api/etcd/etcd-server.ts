@@ -127,7 +127,11 @@ export class EtcdServer {
     const methods = new Methods({ ...parts, visitors: this.#visitors }, activity);
     const sites = new SiteCheck(options);
     this.#callParts = {
-      ...{ methods, visitors: this.#visitors, sites, clock, activity },
+      methods,
+      visitors: this.#visitors,
+      sites,
+      clock,
+      activity,
       leadership: new LeaderWatch(gateway, clock),
       pages: new Pages({ gateway, metrics, visitors: this.#visitors, sites }),
       released: () => {},

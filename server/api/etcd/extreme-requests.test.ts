@@ -41,8 +41,23 @@ const METHODS: readonly (readonly [string, MessageType<unknown>])[] = [
   ["Watch/Watch", WATCH_REQUEST],
 ];
 const INTEGERS = [
-  ...[0, 1, 2, 3, 7, -1, -5, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 32 + 1, 2 ** 53 - 1],
-  ...[2n ** 53n, 2n ** 62n + 1n, 2n ** 63n - 1n, -(2n ** 53n), 1n - 2n ** 63n],
+  0,
+  1,
+  2,
+  3,
+  7,
+  -1,
+  -5,
+  2 ** 31,
+  2 ** 32 - 1,
+  2 ** 32,
+  2 ** 32 + 1,
+  2 ** 53 - 1,
+  2n ** 53n,
+  2n ** 62n + 1n,
+  2n ** 63n - 1n,
+  -(2n ** 53n),
+  1n - 2n ** 63n,
 ];
 const TEXTS = ["\0", "a", "b", "b\0", "c", "\xff", "\xff\xff", "k".repeat(1_024)];
 const LONG = "k".repeat(1_025);

@@ -28,9 +28,13 @@ export class HeldMemory {
 
   /** Calls `start`, now or later, when clients have read enough to make room for a long answer. */
   whenRoom(clock: Pick<Clock, "after" | "now">, start: () => void): void {
-    let [leastBytes, sinceMs] = [this.#bytes, clock.now()];
+    let leastBytes = this.#bytes;
+    let sinceMs = clock.now();
     const look = (): void => {
-      if (this.#bytes < leastBytes) [leastBytes, sinceMs] = [this.#bytes, clock.now()];
+      if (this.#bytes < leastBytes) {
+        leastBytes = this.#bytes;
+        sinceMs = clock.now();
+      }
       const isStalled = clock.now() - sinceMs >= STALLED_MS;
       if (isStalled || this.#bytes < ROOM_PART * this.#bytesMax) start();
       else clock.after(LOOK_MS, look);

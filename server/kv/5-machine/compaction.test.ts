@@ -78,7 +78,8 @@ test("history takes no more memory than it may, with values of any length", () =
 test("what a transaction overwrote goes as fast as transactions come", () => {
   const { machine, log, lead } = start({ bytesMax: 2 * MIB });
   const whenMet: Operation[] = Array.from({ length: 500 }, (_, at) => {
-    const [key, value] = [rangeOf(`key ${at}`), rangeOf("v".repeat(100))];
+    const key = rangeOf(`key ${at}`);
+    const value = rangeOf("v".repeat(100));
     const plain = { condition: { kind: "none" }, expiry: { kind: "none" } } as const;
     return { kind: "put", key, value, type: "text", ...plain, wantPrevious: false };
   });
@@ -254,8 +255,13 @@ test("without a maximum age, history goes only at a higher limit on its size", (
 
 const LARGE_WRITES: Readonly<Record<string, (key: string) => Operation<string>>> = {
   values: (key) => ({
-    ...{ kind: "put", key, value: "v", type: "text", wantPrevious: false },
-    ...{ expiry: { kind: "none" }, condition: { kind: "none" } },
+    kind: "put",
+    key,
+    value: "v",
+    type: "text",
+    wantPrevious: false,
+    expiry: { kind: "none" },
+    condition: { kind: "none" },
   }),
   collections: (key) => ({ kind: "push", key, end: "last", values: [""], onlyExisting: false }),
 };

@@ -61,7 +61,9 @@ function keysIn({ reader }: KvStateMachine, database: number): readonly string[]
 /** Returns a random command, and does the same to the keys, which have their deadlines. */
 function drawn(s: Samples, keys: Map<string, number>, now: number): Buffer {
   const draw = (): string => keyIn(s.of(...USED), s.of(...NAMES));
-  const [key, to, choice] = [draw(), draw(), s.below(20)];
+  const key = draw();
+  const to = draw();
+  const choice = s.below(20);
   if (choice === 0) {
     const range = s.below(4) === 0 ? ALL_DATABASES : { start: key, end: undefined };
     for (const one of keys.keys()) {
@@ -95,8 +97,10 @@ function drawn(s: Samples, keys: Map<string, number>, now: number): Buffer {
 describe("databases", () => {
   for (const seed of [1, 2]) {
     test(`random commands keep their keys apart in both stores and in snapshots (seed ${seed})`, () => {
-      const [samples, keys] = [new Samples(seed), new Map<string, number>()];
-      const [memory, engine] = [opened(), opened(openEngine)];
+      const samples = new Samples(seed);
+      const keys = new Map<string, number>();
+      const memory = opened();
+      const engine = opened(openEngine);
       for (let round = 1; round <= 300; round += 1) {
         const now = memory.time + 1;
         for (const [key, deadline] of keys) if (deadline <= now) keys.delete(key);
@@ -193,7 +197,8 @@ describe("databases", () => {
     const log = opened();
     for (const database of USED) log.apply(put(keyIn(database, "a")));
     for (const database of [0, 1]) {
-      const [name, value] = [quotaToName(keyIn(database, "")), quotaToValue({ keysMax: 2 })];
+      const name = quotaToName(keyIn(database, ""));
+      const value = quotaToValue({ keysMax: 2 });
       log.apply(encodeSystemWrite({ compares: [], changes: [{ name, value, ttlMs: 0 }] }));
     }
     const kinds = ["b", "c"].map((name) =>

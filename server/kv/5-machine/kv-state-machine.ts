@@ -210,7 +210,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   apply(entries: readonly Entry[], answer: OnResult<KvResult>, roomBytes = Infinity): void {
     this.#commands.roomBytes = roomBytes;
     const { records } = this.#executor;
-    const [before, isLong] = [records.historyBytes, entries.some((entry) => this.isLong(entry))];
+    const before = records.historyBytes;
+    const isLong = entries.some((entry) => this.isLong(entry));
     records.batch(() => {
       for (const entry of entries) this.#applyEntry(entry, answer, isLong);
     });
@@ -220,7 +221,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
 
   /** See `ReplicatedMachine`. */
   applyShort(entries: readonly Entry[], answer: OnResult<KvResult>): number {
-    let [count, work] = [0, 0];
+    let count = 0;
+    let work = 0;
     this.#executor.records.batch(() => {
       for (const entry of entries) {
         if (work >= SLICE_WORK || this.isLong(entry)) return;

@@ -142,7 +142,10 @@ test("the growth of a command is what the packed state gains or loses by it", ()
   const log = new LogWriter(new KvStateMachine());
   log.raiseLevel(LEVEL_7);
   const operations: readonly Operation<string>[] = [
-    ...[fill("h", "hash"), fill("h", "hash"), fill("z", "sorted-set"), fill("z", "hash", true)],
+    fill("h", "hash"),
+    fill("h", "hash"),
+    fill("z", "sorted-set"),
+    fill("z", "hash", true),
     { kind: "push", key: "l", end: "last", values: NAMES, onlyExisting: false },
     { kind: "move-item", key: "l", from: "first", to: "m", end: "last" },
     { kind: "copy", key: "h", to: "m", isReplacing: true },

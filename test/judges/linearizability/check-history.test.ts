@@ -127,7 +127,8 @@ describe("versions and revisions", () => {
 
   test("leave a lost write no place between two answers that follow each other", () => {
     const lost = put("1", "a", "x");
-    const [first, second] = [put("2 3", "b", "u 1 1"), put("4 5", "b", "v 2 2")];
+    const first = put("2 3", "b", "u 1 1");
+    const second = put("4 5", "b", "v 2 2");
     assertGood(lost, first, second, put("6 7", "a", "y 2 4"));
     assertBad(lost, first, second, put("6 7", "a", "y 2 3"));
   });
@@ -225,7 +226,8 @@ describe("many keys at once", () => {
   });
 
   test("a list is one moment, with revisions and without", () => {
-    const [first, second] = [put("1 2", "a", "x 1 1"), put("3 4", "b", "y 1 2")];
+    const first = put("1 2", "a", "x 1 1");
+    const second = put("3 4", "b", "y 1 2");
     assertGood(first, second, list("5 6", { a: "x 1 1", b: "y 1 2" }, 2));
     assertGood(first, second, list("1 6", { a: "x 1 1" }, 1));
     assertBad(first, second, list("1 6", { b: "y 1 2" }, 2));

@@ -45,7 +45,10 @@ function fallenRevision(answered: readonly AnsweredOperation[]): RevisionViolati
     for (let next = byReturn[returned]; next !== undefined; next = byReturn[returned]) {
       if (next.returnOrder >= operation.callOrder) break;
       const proven = provenRevision(next);
-      if (proven > witnessRevision) [witness, witnessRevision] = [next, proven];
+      if (proven > witnessRevision) {
+        witness = next;
+        witnessRevision = proven;
+      }
       returned += 1;
     }
     const { revision } = operation.output;

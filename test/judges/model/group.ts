@@ -82,9 +82,16 @@ export interface Move {
 }
 
 const CHANCES = [
-  ...(["lapse", "beat", "propose", "restart", "read", "compact", "transfer"] as const),
-  ...(["repeat", "change"] as const),
-];
+  "lapse",
+  "beat",
+  "propose",
+  "restart",
+  "read",
+  "compact",
+  "transfer",
+  "repeat",
+  "change",
+] as const;
 type Chance = (typeof CHANCES)[number];
 const AT = Object.fromEntries(CHANCES.map((chance, at) => [chance, at])) as Record<Chance, number>;
 /** Inputs other than messages have negative keys, with a separate range for each kind. */
@@ -116,7 +123,9 @@ export class World {
         const disk = disks[at] ?? { term: 0, vote: 0, log: [] };
         return this.#members.start(at + 1, restored(disk, configurationOf(members)));
       }),
-      ...{ past: pastOf(disks), pastNumber: 0, underWay: [] },
+      past: pastOf(disks),
+      pastNumber: 0,
+      underWay: [],
       left: CHANCES.map((chance) =>
         chance === "change" ? changes.length : (allowed[chance] ?? 0),
       ),
@@ -312,7 +321,11 @@ function bagAfter(
 function configurationOf(roles: readonly MemberRole[]): Configuration {
   return {
     members: roles.map((role, at) => ({
-      ...{ id: at + 1, incarnation: at + 1, role, peerAddress: "", clientAddress: "" },
+      id: at + 1,
+      incarnation: at + 1,
+      role,
+      peerAddress: "",
+      clientAddress: "",
     })),
   };
 }

@@ -12,14 +12,37 @@
 /** These objects never change after their creation, so all copies share them. */
 const SHARED = new Set(["config", "random", "$limits", "$snapshot", "metadata", "configuration"]);
 const LEFT_OUT = new Set([
-  ...["config", "random", "$limits", "time", "encoded", "patience", "scratch", "timeReading"],
-  ...["$sent", "$leaseFromMs", "sequence", "entryChecksum", "emittedSoftState"],
-  ...["peerAddress", "clientAddress", "incarnation", "$bytes", "$initialTime", "$tailBytesMax"],
+  "config",
+  "random",
+  "$limits",
+  "time",
+  "encoded",
+  "patience",
+  "scratch",
+  "timeReading",
+  "$sent",
+  "$leaseFromMs",
+  "sequence",
+  "entryChecksum",
+  "emittedSoftState",
+  "peerAddress",
+  "clientAddress",
+  "incarnation",
+  "$bytes",
+  "$initialTime",
+  "$tailBytesMax",
 ]);
 /** Times on the node's own clock, which also measures how long the node has been awake. */
 const MOMENTS = new Set([
-  ...["askedMs", "heartbeatSentMs", "overdueSinceMs", "startedMs", "electionTimerMs"],
-  ...["leaderHeardMs", "flushSinceMs", "$heardMs", "$heardAwakeMs"],
+  "askedMs",
+  "heartbeatSentMs",
+  "overdueSinceMs",
+  "startedMs",
+  "electionTimerMs",
+  "leaderHeardMs",
+  "flushSinceMs",
+  "$heardMs",
+  "$heardAwakeMs",
 ]);
 
 export function copyOf<Value>(value: Value): Value {

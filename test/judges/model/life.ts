@@ -197,8 +197,12 @@ export class Life {
     const { core, configuration } = this.#options;
     const config = {
       ...core.DEFAULT_RAFT_CONFIG,
-      ...{ id: this.#id, initialConfiguration: configuration, initialTime: 0 },
-      ...{ tickMs: TICK_MS, heartbeatMs: TICK_MS, electionTimeoutMs: ELECTION_TIMEOUT_MS },
+      id: this.#id,
+      initialConfiguration: configuration,
+      initialTime: 0,
+      tickMs: TICK_MS,
+      heartbeatMs: TICK_MS,
+      electionTimeoutMs: ELECTION_TIMEOUT_MS,
       // Each message has one entry, so that logs can also differ in the middle of a batch.
       appendBytesMax: 1,
     };

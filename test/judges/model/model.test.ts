@@ -98,11 +98,17 @@ for (const model of MODELS) {
 
 test("between them, the models have every kind of message", () => {
   const kinds: Readonly<Record<Message["kind"], true>> = {
-    ...{ "request-vote": true, "request-vote-response": true, "timeout-now": true },
-    ...{ "append-entries": true, "append-entries-response": true },
-    ...{ heartbeat: true, "heartbeat-response": true },
-    ...{ "install-snapshot": true, "install-snapshot-response": true },
-    ...{ "read-index": true, "read-index-response": true },
+    "request-vote": true,
+    "request-vote-response": true,
+    "timeout-now": true,
+    "append-entries": true,
+    "append-entries-response": true,
+    heartbeat: true,
+    "heartbeat-response": true,
+    "install-snapshot": true,
+    "install-snapshot-response": true,
+    "read-index": true,
+    "read-index-response": true,
   };
   assert.deepEqual([...said].toSorted(inOrder), Object.keys(kinds).toSorted(inOrder));
 });

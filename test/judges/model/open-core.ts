@@ -19,7 +19,11 @@ export async function openCore(edits: readonly Edit[] = []): Promise<OpenCore> {
   const left = new Set(edits);
   const { outputFiles } = await build({
     entryPoints: [`${ROOT}/raft/index.ts`],
-    ...{ bundle: true, write: false, format: "esm", target: "node20", logLevel: "silent" },
+    bundle: true,
+    write: false,
+    format: "esm",
+    target: "node20",
+    logLevel: "silent",
     plugins: [
       {
         name: "open",

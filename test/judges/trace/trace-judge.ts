@@ -21,7 +21,9 @@ const ONE_VOTE = "a vote is given once in a term, over all restarts (5.2)";
 
 export const RULE_NAMES: readonly string[] = [
   ...[...LOG_RULES, ...STATE_RULES].map(({ name }) => name),
-  ...[FRESH_READS, KNOWN_LOSS, ONE_VOTE],
+  FRESH_READS,
+  KNOWN_LOSS,
+  ONE_VOTE,
 ];
 
 export class BrokenRule extends Error {

@@ -31,8 +31,11 @@ function says(from: NodeId, term: number, message: Message, to = 1): Input {
 
 const asks = (from: NodeId, term: number, lastLogIndex: number, lastLogTerm: number): Input =>
   says(from, term, {
-    ...{ kind: "request-vote", phase: "vote", transfer: false },
-    ...{ lastLogIndex, lastLogTerm },
+    kind: "request-vote",
+    phase: "vote",
+    transfer: false,
+    lastLogIndex,
+    lastLogTerm,
   });
 const grants = (from: NodeId, term: number): Input =>
   says(from, term, { kind: "request-vote-response", phase: "vote", granted: true });
@@ -111,8 +114,13 @@ const cut = (kept: number, entries: readonly Entry[] = []): LogChange => {
   return { kind: "entries", kept, entries };
 };
 const metadata = {
-  ...{ group: 0, time: 0, index: 9, term: 1, configuration: MEMBERS },
-  ...{ configurationIndex: 0, entryChecksum: 0 },
+  group: 0,
+  time: 0,
+  index: 9,
+  term: 1,
+  configuration: MEMBERS,
+  configurationIndex: 0,
+  entryChecksum: 0,
 };
 const appends = (commitIndex: number, ...entries: readonly Entry[]): Message => {
   return { kind: "append-entries", prevLogIndex: 1, prevLogTerm: 1, commitIndex, entries };

@@ -56,7 +56,7 @@ export const WATCH_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/5-machine/kv-state-machine.ts",
-        find: "for (const held of this.#heldChanges) held.release();",
+        find: "this.#holders.releaseChanges();",
         replace: "",
       },
     ],

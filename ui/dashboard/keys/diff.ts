@@ -11,7 +11,8 @@ const CONTEXT = 3;
 const COMPARED_MAX = 4_000_000;
 
 export function diffOf(before: string, after: string): readonly Line[] {
-  const [old, now] = [before.split("\n"), after.split("\n")];
+  const old = before.split("\n");
+  const now = after.split("\n");
   const shorter = Math.min(old.length, now.length);
   let head = 0;
   while (head < shorter && old[head] === now[head]) head++;
@@ -46,9 +47,11 @@ function changed(old: readonly string[], now: readonly string[]): readonly Line[
     }
   }
   const lines: Line[] = [];
-  let [from, to] = [0, 0];
+  let from = 0;
+  let to = 0;
   while (from < old.length || to < now.length) {
-    const [was, is] = [old[from], now[to]];
+    const was = old[from];
+    const is = now[to];
     if (was !== undefined && was === is) {
       lines.push({ kind: "same", text: was });
       from++;

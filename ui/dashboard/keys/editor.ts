@@ -61,8 +61,13 @@ export function editor({ target, value, done }: EditorProps): ComponentChild {
   };
   const isOfBytes = value !== undefined && value.text === undefined;
   const text = {
-    ...{ ref: field, defaultValue: laid.text, spellcheck: false, onKeyDown },
-    ...{ "aria-label": "Value", disabled: file !== undefined, rows: 14 },
+    ref: field,
+    defaultValue: laid.text,
+    spellcheck: false,
+    onKeyDown,
+    "aria-label": "Value",
+    disabled: file !== undefined,
+    rows: 14,
   };
   const label = value === undefined ? "Write the new key" : `Write if still at ${grouped(began)}`;
   return h(
@@ -73,7 +78,10 @@ export function editor({ target, value, done }: EditorProps): ComponentChild {
     h("textarea", text),
     refused &&
       conflict({
-        ...{ refused, theirs, write, done },
+        refused,
+        theirs,
+        write,
+        done,
         before: value && linesOf(value),
         mine: file === undefined ? linesOf({ text: own(), type }) : undefined,
       }),

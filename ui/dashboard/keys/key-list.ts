@@ -33,7 +33,10 @@ export function keyList({ prefix, selected, version }: ListProps): ComponentChil
     isLoaded && isEmpty && h("p", { class: "empty" }, "No keys here."),
     h(rows, { listed, prefix, selected, loadMore, key: `rows ${isReverse} ${prefix}` }),
     h(foot, {
-      ...{ prefix, listed, isReverse, key: `foot ${prefix}` },
+      prefix,
+      listed,
+      isReverse,
+      key: `foot ${prefix}`,
       turn: () => setReverse(!isReverse),
       changed: () => setDeletions(deletions + 1),
     }),
@@ -108,8 +111,13 @@ function jump({ prefix }: { readonly prefix: ByteString }): ComponentChild {
     location.hash = keysHash(typed(field.current?.value ?? ""));
   };
   const attributes = {
-    ...{ ref: field, id: "find", type: "search", autocomplete: "off", spellcheck: false },
-    ...{ defaultValue: shown(prefix), placeholder: "Keys that begin with… ( / )" },
+    ref: field,
+    id: "find",
+    type: "search",
+    autocomplete: "off",
+    spellcheck: false,
+    defaultValue: shown(prefix),
+    placeholder: "Keys that begin with… ( / )",
     "aria-label": "Keys that begin with",
   };
   return h("form", { class: "jump", onSubmit }, h("input", attributes), h("button", {}, "List"));

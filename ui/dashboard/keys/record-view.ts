@@ -176,7 +176,8 @@ function past({ target, value, old, again }: PastProps): ComponentChild {
     if (typeof outcome === "number") again();
     else setRefused(outcome);
   };
-  const [before, after] = [present && linesOf(present), linesOf(old)];
+  const before = present && linesOf(present);
+  const after = linesOf(old);
   return h(
     "div",
     { class: "past" },

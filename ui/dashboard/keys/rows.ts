@@ -50,17 +50,14 @@ export function rows({ listed, prefix, selected, loadMore }: RowsProps): Compone
       location.hash = keysHash(folderOf(prefix.slice(0, -1)));
     },
   };
-  const onKeyDown = (event: KeyboardEvent): void => {
-    const step = steps[event.key];
-    if (step === undefined) return;
-    event.preventDefault();
-    step();
-  };
   const option = (row: Row, at: number): ComponentChild => {
     const place = from + at;
     const attributes = {
-      ...{ id: `row-${place}`, role: "option", "aria-selected": row.key === selected },
-      ...{ "aria-posinset": place + 1, "aria-setsize": listed.cursor ? -1 : all.length },
+      id: `row-${place}`,
+      role: "option",
+      "aria-selected": row.key === selected,
+      "aria-posinset": place + 1,
+      "aria-setsize": listed.cursor ? -1 : all.length,
       class: `${row.about === undefined ? "folder" : "key"}${place === active ? " active" : ""}`,
       style: { top: `${place * ROW_PX}px` },
     } as const;
@@ -78,17 +75,34 @@ export function rows({ listed, prefix, selected, loadMore }: RowsProps): Compone
   return h(
     "div",
     {
-      ...{ ref: box, class: "rows", role: "listbox", tabIndex: 0, "aria-label": "Keys" },
+      ref: box,
+      class: "rows",
+      role: "listbox",
+      tabIndex: 0,
+      "aria-label": "Keys",
       ...(all.length > 0 ? { "aria-activedescendant": `row-${active}` } : {}),
       onScroll: () => setTop(box.current?.scrollTop ?? 0),
-      onKeyDown,
+      onKeyDown: byKey(steps),
     },
     h("div", height, all.slice(from, to).map(option)),
   );
 }
 
+/**
+ * Returns a handler that takes the step of the pressed key, and leaves other keys to the browser.
+ */
+function byKey(steps: Readonly<Record<string, () => void>>): (event: KeyboardEvent) => void {
+  return (event) => {
+    const step = steps[event.key];
+    if (step === undefined) return;
+    event.preventDefault();
+    step();
+  };
+}
+
 function scrollTo(box: HTMLElement, row: number): void {
-  const [first, last] = [row * ROW_PX, (row + 1) * ROW_PX - box.clientHeight];
+  const first = row * ROW_PX;
+  const last = (row + 1) * ROW_PX - box.clientHeight;
   if (box.scrollTop > first) box.scrollTop = first;
   else if (box.scrollTop < last) box.scrollTop = last;
 }

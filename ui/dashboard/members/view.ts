@@ -31,7 +31,9 @@ interface KnownProps {
 function known({ cluster, look }: KnownProps): ComponentChild {
   const members = cluster.members.toSorted((one, other) => one.id - other.id);
   const [chosen, setChosen] = useState<Change>(() => ({
-    ...{ kind: "add", id: nextId(members), isObserver: false },
+    kind: "add",
+    id: nextId(members),
+    isObserver: false,
     ...addressesOf(undefined),
   }));
   const choose = (kind: Change["kind"], member: MemberView): void => {

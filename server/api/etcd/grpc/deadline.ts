@@ -1,8 +1,12 @@
 /** How long a client waits for a call: up to eight digits and a unit. */
 
 const MS_PER_UNIT: Readonly<Record<string, number>> = {
-  ...{ H: 3_600_000, M: 60_000, S: 1_000 },
-  ...{ m: 1, u: 0.001, n: 0.000_001 },
+  H: 3_600_000,
+  M: 60_000,
+  S: 1_000,
+  m: 1,
+  u: 0.001,
+  n: 0.000_001,
 };
 const FORM = /^(\d{1,8})([HMSmun])$/u;
 /**

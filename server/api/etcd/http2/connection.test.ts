@@ -221,13 +221,16 @@ test("requests that are none are refused", async () => {
     Buffer.from(String.fromCharCode(text.length) + text).toString("hex");
   const field = (name: string, value: string): string => `00${textOf(name)}${textOf(value)}`;
   const wrong = [
-    ...["8386", "8384", "8684", "83838684", `838684${field(":status", "200")}`],
-    ...[`8386${field("a", "b")}84`, `8386${field(":path", "")}`],
-    ...[
-      `838684${field("connection", "close")}`,
-      `838684${field("te", "gzip")}`,
-      `838684${field("Token", "a")}`,
-    ],
+    "8386",
+    "8384",
+    "8684",
+    "83838684",
+    `838684${field(":status", "200")}`,
+    `8386${field("a", "b")}84`,
+    `8386${field(":path", "")}`,
+    `838684${field("connection", "close")}`,
+    `838684${field("te", "gzip")}`,
+    `838684${field("Token", "a")}`,
   ];
   for (const hex of wrong) {
     const peer = await connected();

@@ -60,7 +60,11 @@ const PAYLOAD_BYTES_CEILING = 2 ** 24 - 1;
 /** Frames that concern the whole connection, and those that concern one stream. */
 const FOR_ALL: ReadonlySet<number> = new Set([TYPES.settings, TYPES.ping, TYPES.goAway]);
 const FOR_ONE: ReadonlySet<number> = new Set([
-  ...[TYPES.data, TYPES.headers, TYPES.priority, TYPES.reset, TYPES.continuation],
+  TYPES.data,
+  TYPES.headers,
+  TYPES.priority,
+  TYPES.reset,
+  TYPES.continuation,
 ]);
 
 interface Headers {

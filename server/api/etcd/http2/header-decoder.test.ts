@@ -13,14 +13,23 @@ function decode(decoder: HeaderDecoder, hex: string): readonly string[] {
 test("the examples of RFC 7541 with compressed texts are read, one after the other", () => {
   const decoder = new HeaderDecoder();
   assert.deepEqual(decode(decoder, "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff"), [
-    ...[":method: GET", ":scheme: http", ":path: /", ":authority: www.example.com"],
+    ":method: GET",
+    ":scheme: http",
+    ":path: /",
+    ":authority: www.example.com",
   ]);
   assert.deepEqual(decode(decoder, "8286 84be 5886 a8eb 1064 9cbf"), [
-    ...[":method: GET", ":scheme: http", ":path: /", ":authority: www.example.com"],
+    ":method: GET",
+    ":scheme: http",
+    ":path: /",
+    ":authority: www.example.com",
     "cache-control: no-cache",
   ]);
   assert.deepEqual(decode(decoder, "8287 85bf 4088 25a8 49e9 5ba9 7d7f 8925 a849 e95b b8e8 b4bf"), [
-    ...[":method: GET", ":scheme: https", ":path: /index.html", ":authority: www.example.com"],
+    ":method: GET",
+    ":scheme: https",
+    ":path: /index.html",
+    ":authority: www.example.com",
     "custom-key: custom-value",
   ]);
 });

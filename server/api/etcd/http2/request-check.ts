@@ -5,7 +5,11 @@ const ALL_REQUIRED = 7;
 const AUTHORITY = 8;
 /** These belong to HTTP/1.1. */
 const FORBIDDEN: ReadonlySet<string> = new Set([
-  ...["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"],
+  "connection",
+  "keep-alive",
+  "proxy-connection",
+  "transfer-encoding",
+  "upgrade",
 ]);
 const COLON = 0x3a;
 const CAPITAL = /[A-Z]/u;

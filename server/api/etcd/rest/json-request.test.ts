@@ -108,7 +108,8 @@ test("pages, calls and streams work over HTTP/2, too", async () => {
 });
 
 test("a watch that asks for a leader ends without one, and no other begins", async (context) => {
-  const [gateway, clock] = [new FakeGateway(), new ManualClock()];
+  const gateway = new FakeGateway();
+  const clock = new ManualClock();
   const server = await startServer(gateway, { clock });
   context.after(() => closeServer(server));
   const watch = () =>

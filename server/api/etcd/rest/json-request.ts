@@ -122,7 +122,9 @@ export class JsonRequest implements Input, Responder {
 /** Divides a body behind each complete object. Whether each part is JSON is checked later. */
 function messagesIn(body: Buffer): Buffer[] {
   const messages: Buffer[] = [];
-  let [from, depth, isInText] = [0, 0, false];
+  let from = 0;
+  let depth = 0;
+  let isInText = false;
   for (let at = 0; at < body.length; at += 1) {
     const byte = body[at];
     if (byte === QUOTE) isInText = !isInText;

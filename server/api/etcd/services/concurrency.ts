@@ -161,7 +161,8 @@ function contend(
       findContenders(visitor, name, (found) => {
         if (found instanceof Status) return fail(found);
         const at = found.contenders.findIndex((contender) => contender.key === key);
-        const [own, before] = [found.contenders[at], found.contenders[at - 1]];
+        const own = found.contenders[at];
+        const before = found.contenders[at - 1];
         if (own === undefined) return done(EXPIRED);
         if (before === undefined) return caller.isWaiting ? done(own) : fail(GIVEN_UP);
         mayHold = false;
@@ -175,7 +176,8 @@ function contend(
 /** Sends the leader whenever it or its value has changed. A slow client gets the newest one. */
 function observe(parts: WatchParts, visitor: Visitor, form: Form, outlet: Outlet): Inlet {
   let toldRevision = 0;
-  let [hasBegun, isOver] = [false, false];
+  let hasBegun = false;
+  let isOver = false;
   let stop = (): void => {};
   let goOn: (() => void) | undefined;
   const whenGivenUp = (run: () => void): void => {

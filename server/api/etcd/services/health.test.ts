@@ -7,7 +7,8 @@ import { GrpcClient } from "../testing/grpc-client.ts";
 import { HEALTH_REQUEST, HEALTH_RESPONSE } from "./health.ts";
 
 test("the health service follows the readiness of the node, and changes nothing", async (context) => {
-  const [gateway, clock] = [new FakeGateway(), new ManualClock()];
+  const gateway = new FakeGateway();
+  const clock = new ManualClock();
   const server = await startServer(gateway, { clock });
   const client = new GrpcClient(server.port);
   context.after(() => {

@@ -16,7 +16,9 @@ export const HEALTH_RESPONSE = message({
   status: choice(1, ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"]),
 });
 
-const [SERVING, NOT_SERVING, SERVICE_UNKNOWN] = [1, 2, 3];
+const SERVING = 1;
+const NOT_SERVING = 2;
+const SERVICE_UNKNOWN = 3;
 const UNKNOWN_SERVICE = new Status(CODES.notFound, "unknown service");
 const LOOK_MS = 500;
 

@@ -114,7 +114,8 @@ function readLong(
     const { kvs, more, count } = reading.rest;
     let at = 0;
     work.add(() => {
-      const [from, end] = [at, Math.min(kvs.length, at + ENCODED_PER_STEP)];
+      const from = at;
+      const end = Math.min(kvs.length, at + ENCODED_PER_STEP);
       for (let bytes = 0; at < end && bytes < ENCODED_BYTES_PER_STEP; at += 1) {
         bytes += kvs[at]?.value?.length ?? 0;
       }

@@ -52,7 +52,8 @@ test("a snapshot is a backup that ends with the checksum that etcdctl demands", 
 test("a node sends two snapshots at once, and a client that leaves makes room", () =>
   withPort(async ({ client }) => {
     await fill(client, 3);
-    const [first, second] = [ask(client), ask(client)];
+    const first = ask(client);
+    const second = ask(client);
     for (const stream of [first, second]) stream.pause();
     assert.match((await ask(client).ended).text, /maximum number of backups/);
     first.cancel();

@@ -25,7 +25,8 @@ export function refusalOfCost(
     () => 1,
   );
   const isRepeated = reads.filter(({ revision }) => revision !== 0).length > 1;
-  let [own, passed] = [0, 0];
+  let own = 0;
+  let passed = 0;
   for (const { keys, revision } of reads) {
     own += puts.weightIn(keys);
     // A range of the past passes over all keys that were created since.

@@ -58,7 +58,7 @@ test("many watches share a stream, each with its own keys, filters and past", as
     const last = await eventsOf(stream, 3);
     assert.deepEqual(
       last.toSorted((a, b) => (a < b ? -1 : 1)),
-      [...["0 delete a@5 was 2", "7 delete a@5", "9 delete a@5"]],
+      ["0 delete a@5 was 2", "7 delete a@5", "9 delete a@5"],
     );
     stream.cancel();
   });
@@ -119,7 +119,9 @@ test("a compaction of the newest revisions cancels no watch that waits for them"
     await put(port, "a", "4");
     assert.deepEqual(await eventsOf(stream, 4), [
       "0 put a=1@2",
-      ...["0 put a=2@3 was 1", "0 put a=3@4 was 2", "0 put a=4@5 was 3"],
+      "0 put a=2@3 was 1",
+      "0 put a=3@4 was 2",
+      "0 put a=4@5 was 3",
     ]);
     stream.cancel();
   });
@@ -155,7 +157,8 @@ test("watches of one key in several streams each get the events that they asked 
     for (const stream of streams) await stream.take(WATCH_RESPONSE, 1);
     await put(port, "a", "2");
     await remove(port, "a");
-    const [plain, deletion] = ["0 put a=2@3", "0 delete a@4"];
+    const plain = "0 put a=2@3";
+    const deletion = "0 delete a@4";
     const wanted = [
       [plain, deletion],
       [`${plain} was 1`, `${deletion} was 2`],

@@ -75,8 +75,13 @@ test("a message with more parts than its bytes suggest is refused", () => {
 
 test("JSON that Node.js would read as something else is refused", () => {
   const wrong = [
-    ...['{"key":"YWJjZ"}', '{"key":"YQ="}', '{"key":"YQ===="}', '{"lease":1234567890123456789}'],
-    ...['{"lease":"18446744073709551617"}', '{"lease":1e300}', '{"lease":1.5}'],
+    '{"key":"YWJjZ"}',
+    '{"key":"YQ="}',
+    '{"key":"YQ===="}',
+    '{"lease":1234567890123456789}',
+    '{"lease":"18446744073709551617"}',
+    '{"lease":1e300}',
+    '{"lease":1.5}',
   ];
   for (const text of wrong) {
     assert.throws(() => JSON_FORM.decode(PUT_REQUEST, Buffer.from(text)), WireError, text);

@@ -29,7 +29,8 @@ test("keys are found that were deleted since a change, in order and once, in any
   }
   for (let run = 0; run < 60; run += 1) {
     const first = trimmed + random.below(CHANGES - trimmed);
-    const [start, end] = [`key ${random.below(10)}`, `key ${random.below(10)}`];
+    const start = `key ${random.below(10)}`;
+    const end = `key ${random.below(10)}`;
     const reverse = run % 2 === 0;
     const range = { start: rangeOf(start), end: rangeOf(end), reverse };
     const expected = [...places]

@@ -48,7 +48,8 @@ test("long values are entries of their own, which go with their versions", () =>
     return get(key);
   };
   const store = new EngineStore(engine, new HashSum(), NOBODY_TOLD, 10);
-  const [short, long] = [rangeOf("short"), rangeOf("longer than ten bytes")];
+  const short = rangeOf("short");
+  const long = rangeOf("longer than ten bytes");
   const write = (key: string, value: ByteRange, revision: number): void => {
     store.put(rangeOf(key), value, { ...PLAIN, revision });
   };

@@ -114,7 +114,8 @@ export class EngineStore implements LoadedStore {
     this.#trimmed = numbers.trimmed;
     this.#size = numbers.size;
     this.#recordBytes = numbers.recordBytes;
-    [this.#laneA, this.#laneB] = [numbers.lanes.a, numbers.lanes.b];
+    this.#laneA = numbers.lanes.a;
+    this.#laneB = numbers.lanes.b;
     this.#revision = numbers.revision;
     this.#compactedRevision = numbers.compactedRevision;
     sum.addHashed(this.#laneA, this.#laneB);
@@ -461,7 +462,8 @@ export class EngineStore implements LoadedStore {
     this.#size += sign;
     this.#ranks.note(key, sign);
     this.#recordBytes += sign * recordBytes(key.to - key.from, valueBytes.to - valueBytes.from);
-    const [laneA, laneB] = [sign * record.laneA, sign * record.laneB];
+    const laneA = sign * record.laneA;
+    const laneB = sign * record.laneB;
     this.#sum.addHashed(laneA, laneB);
     this.#laneA = (this.#laneA + laneA) | 0;
     this.#laneB = (this.#laneB + laneB) | 0;
@@ -483,13 +485,9 @@ export class EngineStore implements LoadedStore {
   }
 
   /** There is no earlier version that could be mistaken for the current one. */
-  #forgetDeletion({
-    key,
-    revision,
-    place,
-  }: Pick<StoredChange, "key" | "revision" | "place">): void {
-    this.#engine.delete(versionKey(key, revision));
-    this.#deleted.remove(key, place);
+  #forgetDeletion(deletion: StoredChange | StoredVersion): void {
+    this.#engine.delete(versionKey(deletion.key, deletion.revision));
+    this.#deleted.remove(deletion.key, deletion.place);
   }
 
   #closeWhenFree(): void {

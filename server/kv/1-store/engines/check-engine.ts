@@ -95,7 +95,8 @@ class Check {
   }
 
   #scan(): void {
-    const [start, end] = [this.#drawKey(), this.#drawKey()];
+    const start = this.#drawKey();
+    const end = this.#drawKey();
     const reverse = this.#below(2) === 0;
     const limit = 1 + this.#below(20);
     const range = { start: bytesOf(start), end: bytesOf(end), reverse };

@@ -77,10 +77,8 @@ for (const [family, keyNumber] of Object.entries(FAMILIES)) {
       const from = keyNumber(random.below(2_500));
       const range = { start: rangeOf(from), end: undefined };
       assert.equal(tree.count(range), sorted.filter((each) => each >= from).length);
-      const [start = "", end = ""] = [
-        keyNumber(random.below(2_500)),
-        keyNumber(random.below(2_500)),
-      ];
+      const start = keyNumber(random.below(2_500));
+      const end = keyNumber(random.below(2_500));
       const between = sorted.filter((each) => each >= start && each < end);
       assert.deepEqual(keysOf(tree, table, { start, end }), between);
       assert.deepEqual(keysOf(tree, table, { start, end, reverse: true }), between.toReversed());

@@ -88,7 +88,8 @@ export class Branch {
   }
 
   #slice(from: number, to: number): Branch {
-    const [children, counts] = [this.children.slice(from, to), this.counts.slice(from, to)];
+    const children = this.children.slice(from, to);
+    const counts = this.counts.slice(from, to);
     const separators = this.#separators.slice(from, to - 1);
     const abbreviated = this.#abbreviated.slice(WORDS * from, WORDS * (to - 1));
     return new Branch(this.#pages, children, separators, counts, abbreviated);
@@ -103,7 +104,8 @@ export class Branch {
   }
 
   #mergeChildren(index: number): void {
-    const [left, right] = [this.childAt(index), this.childAt(index + 1)];
+    const left = this.childAt(index);
+    const right = this.childAt(index + 1);
     const between = this.#separators.splice(index, 1);
     this.#abbreviated.splice(WORDS * index, WORDS);
     let merged: TreeNode;

@@ -305,7 +305,8 @@ export class Leaf {
   }
 
   #appendWithNewPrefix(source: Leaf, from: number, to: number): void {
-    const [page, target] = [source.#page, this.#page];
+    const page = source.#page;
+    const target = this.#page;
     const restored = Math.max(0, source.#prefixLength - this.#prefixLength);
     const dropped = Math.max(0, this.#prefixLength - source.#prefixLength);
     for (let index = from; index < to; index += 1) {

@@ -118,9 +118,14 @@ class TransitionTable {
   }
 
   #number(from: readonly number[]): void {
-    const [minus, zero, integer] = [this.#state(), this.#numberEnd(), this.#numberEnd()];
-    const [point, fraction] = [this.#state(), this.#numberEnd()];
-    const [exponent, sign, power] = [this.#state(), this.#state(), this.#numberEnd()];
+    const minus = this.#state();
+    const zero = this.#numberEnd();
+    const integer = this.#numberEnd();
+    const point = this.#state();
+    const fraction = this.#numberEnd();
+    const exponent = this.#state();
+    const sign = this.#state();
+    const power = this.#numberEnd();
     for (const state of [...from, minus]) {
       this.#on(state, DIGITS, integer);
       this.#on(state, "0", zero);

@@ -28,8 +28,21 @@ export function typeOfBytes(value: ByteString): "text" | "binary" {
 /** Text types besides `text/…`. `curl --data` always sends the form type. */
 const TEXT_TYPES: ReadonlySet<string> = new Set(
   [
-    ...["x-www-form-urlencoded", "xml", "yaml", "x-yaml", "toml", "sql", "graphql", "x-sh"],
-    ...["javascript", "x-javascript", "typescript", "x-ndjson", "jsonl", "json5", "x-pem-file"],
+    "x-www-form-urlencoded",
+    "xml",
+    "yaml",
+    "x-yaml",
+    "toml",
+    "sql",
+    "graphql",
+    "x-sh",
+    "javascript",
+    "x-javascript",
+    "typescript",
+    "x-ndjson",
+    "jsonl",
+    "json5",
+    "x-pem-file",
   ].map((name) => `application/${name}`),
 );
 

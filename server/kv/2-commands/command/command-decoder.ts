@@ -75,7 +75,8 @@ export type Command =
  * is appended: an unknown command in the log stops a member.
  */
 export function isSupportedCommand(command: Uint8Array, featureLevel: number): boolean {
-  const [kind, flags] = [command[1], command[2]];
+  const kind = command[1];
+  const flags = command[2];
   if (kind === undefined || flags === undefined) return false;
   if (command[0] === WIDE_VERSION) return isKnownWide(kind, flags, featureLevel);
   return command[0] === COMMAND_VERSION && isKnownKind(kind) && areKnownFlags(kind, flags);

@@ -90,7 +90,8 @@ export const BOUND: Format<ByteRange> = {
   read(reader) {
     const both = reader.u16();
     if (both <= LIMITS.keyBytesMax) return reader.range(both);
-    const [database, length] = [both >> DATABASE_SHIFT, both % 2 ** DATABASE_SHIFT];
+    const database = both >> DATABASE_SHIFT;
+    const length = both % 2 ** DATABASE_SHIFT;
     const isValid = reader.isOfLevel6 && database <= DATABASE_COUNT;
     if (isValid && length <= LIMITS.keyBytesMax) return rangeIn(database, reader.range(length));
     throw new SnapshotFormatError("a key is longer than any can be");

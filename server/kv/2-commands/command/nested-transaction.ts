@@ -95,7 +95,9 @@ export function readsOnly<Text>({ whenMet, otherwise }: NestedTransaction<Text>)
 
 // ---- Formats -----------------------------------------------------------------------------------
 
-const [SINGLE, OPEN_RANGE, RANGE] = [0, 1, 2];
+const SINGLE = 0;
+const OPEN_RANGE = 1;
+const RANGE = 2;
 
 /** Every other first byte means an open range, too. */
 const KEYS: Format<Keys> = {
@@ -126,7 +128,9 @@ const COMPARE: Format<NestedCompare> = union("target", {
   value: [4, { ...COMPARED, operand: VALUE }],
 });
 
-const [WANT_PREVIOUS, KEEP_VALUE, KEEP_LEASE] = [1, 2, 4];
+const WANT_PREVIOUS = 1;
+const KEEP_VALUE = 2;
+const KEEP_LEASE = 4;
 
 /** Flags say whether lease and value are kept, and then they are left out. */
 const PUT: Format<NestedPut> = {

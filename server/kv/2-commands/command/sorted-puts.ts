@@ -25,7 +25,8 @@ export class SortedPuts {
   }
 
   #before(key: ByteRange, isIncluded: boolean): number {
-    let [low, high] = [0, this.#keys.length];
+    let low = 0;
+    let high = this.#keys.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const order = compareRanges(this.#keys[middle] ?? key, key);

@@ -34,11 +34,19 @@ const ON_COLLECTIONS: readonly Operation<Bytes>[] = [
   { kind: "rank", key: "k", of: "sorted-set", name: "a", reverse: true },
   { kind: "describe", key: "k" },
   {
-    ...{ kind: "set-elements", key: "k", of: "hash", ...PERMISSION, replaces: false },
+    kind: "set-elements",
+    key: "k",
+    of: "hash",
+    ...PERMISSION,
+    replaces: false,
     elements: [{ name: "a", value: "b".repeat(70_000), score: 0 }],
   },
   {
-    ...{ kind: "set-elements", key: "k", of: "sorted-set", ...PERMISSION, replaces: true },
+    kind: "set-elements",
+    key: "k",
+    of: "sorted-set",
+    ...PERMISSION,
+    replaces: true,
     elements: [{ name: "a", value: "", score: 1e300 }],
   },
   ...(

@@ -85,7 +85,8 @@ class Spans {
 
   /** Returns how many ranges start at this key or before it. */
   #countUpTo(key: ByteString): number {
-    let [low, high] = [0, this.#spans.length];
+    let low = 0;
+    let high = this.#spans.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#spans[middle]?.start ?? "") <= key) low = middle + 1;

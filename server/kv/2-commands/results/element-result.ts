@@ -5,7 +5,9 @@ import type { KvRecord } from "../../1-store/records/record.ts";
 import type { Element, ElementsResult } from "./result.ts";
 import { RECORD } from "./result-items.ts";
 
-const [HAS_NAMES, HAS_VALUES, HAS_SCORES] = [1, 2, 4];
+const HAS_NAMES = 1;
+const HAS_VALUES = 2;
+const HAS_SCORES = 4;
 const SCORE_BYTES = 8;
 
 /** All items have the same fields, which a number before them names. */

@@ -35,7 +35,8 @@ import { bytesOfCollection, type ChangingHead, type Head, headIn, writeHead } fr
 
 import { HeadCache, type PlannedWrite } from "./head-cache.ts";
 
-const [HEADS, ELEMENTS] = [0, 1];
+const HEADS = 0;
+const ELEMENTS = 1;
 const NOBODY_TOLD: EndingRecords = { add: () => {}, remove: () => {} };
 const NOTHING = wholeOf(Buffer.alloc(0));
 /** About a millisecond in memory, and twenty with an engine on disk. */

@@ -46,7 +46,8 @@ function newMachine() {
 /** Returns the number of its records. */
 function check(elements: LoadedStore, head: Head): number {
   const { id, stream } = head;
-  let [records, bytes] = [0, 0];
+  let records = 0;
+  let bytes = 0;
   for (const range of stream ? rangesOfStream(elements, id) : [rangeOfCollection(id)]) {
     elements.scan(range, (record) => {
       records += 1;

@@ -77,7 +77,8 @@ function* onStreams(): Generator<StreamChange<string>> {
 function digestsOf(steps: Iterable<Operation<string>>) {
   const log = new LogWriter(new KvStateMachine({ featureLevelMax: 5 }));
   log.raiseLevel(5);
-  const [states, answers] = [createHash("sha256"), createHash("sha256")];
+  const states = createHash("sha256");
+  const answers = createHash("sha256");
   for (const operation of steps) {
     const step: Step<string> = { kind: "operation", operation };
     answers.update(JSON.stringify(log.apply(encodeRun([step], {}))));

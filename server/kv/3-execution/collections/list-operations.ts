@@ -207,7 +207,8 @@ export class ListOperations {
       return pooledCopyOf(value);
     });
     this.#collections.leave(head);
-    [head.length, head.bytes] = [0, 0];
+    head.length = 0;
+    head.bytes = 0;
     this.#append(head, "last", values);
   }
 

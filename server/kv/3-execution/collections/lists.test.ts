@@ -45,16 +45,25 @@ function draw(random: SeededRandom): ListOperation<string> {
     { kind: "push", key, end, values: [value, pick(random, VALUES), "last"], onlyExisting: false },
     { kind: "push", key, end, values: [value], onlyExisting: true },
     {
-      ...{ kind: "move-item", key, to: pick(random, KEYS), end },
+      kind: "move-item",
+      key,
+      to: pick(random, KEYS),
+      end,
       from: pick(random, ["first", "last"] as const),
     },
     { kind: "set-item", key, rank: pick(random, RANKS), value },
     {
-      ...{ kind: "insert-item", key, pivot: pick(random, VALUES), value },
+      kind: "insert-item",
+      key,
+      pivot: pick(random, VALUES),
+      value,
       isBefore: pick(random, [true, false]),
     },
     {
-      ...{ kind: "insert-item", key, pivot: pick(random, VALUES), value },
+      kind: "insert-item",
+      key,
+      pivot: pick(random, VALUES),
+      value,
       isBefore: pick(random, [true, false]),
     },
     { kind: "remove-items", key, value, count: pick(random, [0, 1, 2, -1, -2]) },
@@ -166,8 +175,11 @@ test("a long list is cut to its first items at once, and the rest goes later", (
   }
   const bytes = log.machine.recordBytes;
   assert.deepEqual(answerOf(log, { kind: "trim", key: "a", first: 1, last: 3 }), {
-    ...{ kind: "elements", length: 3, count: 11_997 },
-    ...{ items: [], isMore: false },
+    kind: "elements",
+    length: 3,
+    count: 11_997,
+    items: [],
+    isMore: false,
   });
   assert.deepEqual(readAll(log, "a"), ["1", "2", "3"]);
   for (let entries = 0; entries < 30; entries += 1) log.tick();

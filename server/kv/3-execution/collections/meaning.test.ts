@@ -108,7 +108,8 @@ function digestsOf(operations: Iterable<Operation<string>>) {
   };
 }
 
-const [AT, ANY_TIME] = [{ time: 1_500, wallMs: 99 }, Number.MAX_SAFE_INTEGER];
+const AT = { time: 1_500, wallMs: 99 };
+const ANY_TIME = Number.MAX_SAFE_INTEGER;
 const GROUP = { group: "g", after: ZERO_ID, read: 3 } as const;
 const TO_ONE = { group: "g", consumer: "one" } as const;
 const CLAIMING = { group: "g", consumer: "two", minIdleMs: 1, onlyIds: false } as const;

@@ -27,7 +27,8 @@ type Kept = Pick<TrimOperation<ByteRange>, "first" | "last">;
 function remainderOf({ length }: Head, { first, last }: Kept, limits: CommandLimits) {
   const from = Math.min(length, Math.max(0, first < 0 ? length + first : first));
   const to = Math.min(length, Math.max(from, (last < 0 ? length + last : last) + 1));
-  const [kept, removed] = [to - from, length - (to - from)];
+  const kept = to - from;
+  const removed = length - (to - from);
   const isFew = kept < removed && kept <= limits.elementsMax;
   return { from, to, kept, removed, isMovable: removed > limits.fewElements && isFew };
 }

@@ -44,7 +44,8 @@ function run(log: LogWriter, ...operations: readonly Operation<string>[]): reado
 
 function hash(key: string, count: number, from = 0): Operation<string> {
   const elements = Array.from({ length: count }, (_, n) => ({
-    ...{ name: `field-${from + n}`, value: `value-${from + n}` },
+    name: `field-${from + n}`,
+    value: `value-${from + n}`,
     score: 0,
   }));
   return { kind: "set-elements", key, of: "hash", elements, when: "always", than: "any" };
@@ -247,7 +248,9 @@ test("one entry writes a limited number of elements, whatever its commands are",
   const written = { kind: "set-elements", of: "hash", when: "always", than: "any" } as const;
   run(log, { ...written, key: "h", elements: [large], replaces: true });
   assert.deepEqual(log.apply(encodeTransaction(transaction, {})), {
-    ...{ kind: "refused", reason: "too-large", at: 4 },
+    kind: "refused",
+    reason: "too-large",
+    at: 4,
   });
   assert.equal(run(log, ...copies).length, 5);
 });

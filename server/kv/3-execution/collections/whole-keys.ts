@@ -62,7 +62,8 @@ export class WholeKeys {
   /** Changes when a collection expires. */
   touch(head: StoredRecord, expiresAt: number, stamp: Stamp): void {
     const { heads } = this.#collections;
-    const [key, value] = [copyOf(head.key), copyOf(head.valueBytes)];
+    const key = copyOf(head.key);
+    const value = copyOf(head.valueBytes);
     heads.put(key, value, { type: "binary", lease: 0, expiresAt, isTouch: true, ...stamp });
     this.#keys.records.advance(stamp.revision);
   }

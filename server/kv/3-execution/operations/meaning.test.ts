@@ -66,7 +66,8 @@ function digestsOf(seed: number, limits?: CommandLimits) {
     limits,
   );
   executor.atLevel(5);
-  const [predictions, results]: [string[], string[]] = [[], []];
+  const predictions: string[] = [];
+  const results: string[] = [];
   for (let index = 1; index <= 3_000; index += 1) {
     executor.begin({ time: index, wallMs: index, index, author: 0 });
     const prediction = predictionOf(executor, [drawOperation(samples), drawOperation(samples)]);

@@ -111,7 +111,8 @@ class QueueExecution {
 
   #claim(change: Change<"claim">): OperationResult {
     const { limit, visibilityMs, hasReceipts, deadLetter } = change;
-    const [queue, { allowance, revision }] = [this.#queue, this.#execution];
+    const queue = this.#queue;
+    const { allowance, revision } = this.#execution;
     const items: Element[] = [];
     let roomBytes = change.bytesMax;
     const isMore = this.#take(this.#candidates(change, items), ({ id, kind }, value) => {
@@ -151,7 +152,8 @@ class QueueExecution {
 
   #moveWaiting({ to, limit }: Change<"move">): OperationResult {
     const view = this.#queue.view();
-    let [count, isFull] = [0, false];
+    let count = 0;
+    let isFull = false;
     const isMore = this.#take(oldestFirst([view.unread(), view.due()]), ({ id }) => {
       isFull = !this.#move(id, to);
       if (isFull) return "left";
@@ -171,7 +173,9 @@ class QueueExecution {
     this.#isChanged = queue.group.orderByTime(JOBS_PER_COMMAND) > 0;
     if (!queue.view().isOrdered) return true;
     const read: EntryId[] = [];
-    let [jobs, omitted, isMore] = [0, 0, false];
+    let jobs = 0;
+    let omitted = 0;
+    let isMore = false;
     for (const job of candidates) {
       const { id, kind } = job;
       isMore =
@@ -223,7 +227,8 @@ class QueueExecution {
 
   /** Returns false if a quota has no room. Quotas count the moved jobs only at the end. */
   #move(id: EntryId, to: ByteRange): boolean {
-    const [queue, { keys, allowance }] = [this.#queue, this.#execution];
+    const queue = this.#queue;
+    const { keys, allowance } = this.#execution;
     const found = queue.find(id);
     assert(found !== undefined, "a job that moves exists");
     const value = copyOf(found);

@@ -99,11 +99,15 @@ export class QueueView {
    * Each delayed job has an entry, so the nth of both are equal only if no other job is between.
    */
   #endOfSeries(first: EntryId): Pick<Candidate, "id" | "omitted"> | undefined {
-    const [elements, group, consumer] = [this.#elements, this.#group.number, this.#delayed?.number];
+    const elements = this.#elements;
+    const group = this.#group.number;
+    const consumer = this.#delayed?.number;
     if (consumer === undefined || !elements.find(ownedKey(this.#id, group, consumer, first)))
       return undefined;
     const ranges = [this.#entriesBehind(first), ownedBehind(this.#id, group, consumer, first)];
-    let [last, low, high] = [first, 0, Infinity];
+    let last = first;
+    let low = 0;
+    let high = Infinity;
     while (low < high) {
       const place = Math.min(2 * low, Math.floor((low + high) / 2));
       const [entry, delayed] = ranges.map((range) => {
@@ -111,7 +115,10 @@ export class QueueView {
         return record && entryInKey(record.key);
       });
       if (entry === undefined || entry !== delayed) high = place;
-      else [last, low] = [entry, place + 1];
+      else {
+        last = entry;
+        low = place + 1;
+      }
     }
     return low === 0 ? undefined : { id: last, omitted: low - 1 };
   }
@@ -143,7 +150,9 @@ export class QueueView {
 
   /** Estimates the size of the next jobs. The last job may exceed `bytesMax`. */
   bytesOfNext(limit: number, idleMs: number, bytesMax: number): number {
-    let [jobs, skipped, bytes] = [0, 0, 0];
+    let jobs = 0;
+    let skipped = 0;
+    let bytes = 0;
     for (const { id, kind } of oldestFirst([this.unread(), this.due(idleMs)])) {
       const entry = this.#elements.find(entryKey(this.#id, id));
       bytes += entry === undefined ? 0 : lengthOf(entry.valueBytes);
@@ -155,10 +164,13 @@ export class QueueView {
   }
 
   counts(): JobCounts {
-    const [elements, id, { number, last, pending }] = [this.#elements, this.#id, this.#group];
+    const elements = this.#elements;
+    const id = this.#id;
+    const { number, last, pending } = this.#group;
     const dueOf = (state: JobState) =>
       elements.count(timedUntil(id, number, state, this.#now.time));
-    const [overdue, ready] = [dueOf("claimed"), dueOf("delayed")];
+    const overdue = dueOf("claimed");
+    const ready = dueOf("delayed");
     const delayed = this.#delayed?.pending ?? 0;
     const start = keyBehind(deliveryKey(id, number, last));
     const skipped = elements.count({ ...deliveriesFrom(id, number, ZERO_ID), start });
@@ -193,7 +205,7 @@ export class QueueView {
 
   /** Reads pages, because the caller changes the store, which it may not do during a scan. */
   *#keysIn({ start: first, end }: KeyRange): Generator<ByteRange, undefined> {
-    for (let [start, size] = [first, 1]; ; size = Math.min(4 * size, PAGE_KEYS_MAX)) {
+    for (let start = first, size = 1; ; size = Math.min(4 * size, PAGE_KEYS_MAX)) {
       const keys: ByteRange[] = [];
       this.#elements.scan({ start, end }, ({ key }) => keys.push(pooledCopyOf(key)) < size);
       yield* keys;

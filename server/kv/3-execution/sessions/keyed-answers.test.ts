@@ -138,7 +138,8 @@ test("a source that fills its share is refused before the write, and keeps nobod
       assert.equal(result.kind, "keyed");
     }
   };
-  const [first, second] = [fill(1), fill(2)];
+  const first = fill(1);
+  const second = fill(2);
   assert.ok(first * 15 > 31 * KIB && first * 15 < 33 * KIB, `${first} answers of 15 KiB`);
   assert.ok(second > first / 2 - 10 && second < first / 2 + 10, `${second} answers`);
   const { revision } = machine;

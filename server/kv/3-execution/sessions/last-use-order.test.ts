@@ -66,7 +66,8 @@ test("restored items come first, by the moment of their last use, whatever their
 
 test("time that runs back is a broken invariant", () => {
   const order = new LastUseOrder<Item>();
-  const [first, second] = [new Item(), new Item()];
+  const first = new Item();
+  const second = new Item();
   first.lastUse = 2;
   second.lastUse = 1;
   order.append(first);

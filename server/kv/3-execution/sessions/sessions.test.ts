@@ -313,7 +313,8 @@ test("a full table lets go of the sessions that never wrote, the oldest first", 
   log.wait(1);
   const idle = log.openSession();
   log.wait(1);
-  const [young, last] = [log.openSession(), log.openSession()];
+  const young = log.openSession();
+  const last = log.openSession();
   log.apply(put(writer, 1, 1));
   log.wait(9_000);
   const open = encodeOpenSession({ random: new Uint8Array(8) });
@@ -355,7 +356,8 @@ test("a source above its share takes no unused session of its neighbours", () =>
 
 test("answers that clients do not fetch are bounded in all, and stop nobody else", () => {
   const { machine, log } = startLevel2({ ownAnswersMax: 2, answersMax: 10 });
-  const [greedy, modest] = [log.openSession(), log.openSession()];
+  const greedy = log.openSession();
+  const modest = log.openSession();
   const full: KvResult = { kind: "sessions-full" };
   for (let sequence = 2; sequence <= 11; sequence += 1) {
     assert.equal(log.apply(put(greedy, sequence, 1)).kind, "put");

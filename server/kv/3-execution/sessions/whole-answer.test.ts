@@ -75,7 +75,8 @@ test("an answer that read too much is remembered without what it read", () => {
 
 test("whole answers are bounded in all, and each session has half of what the others leave", () => {
   const { machine, log } = start({ wholeBytesMax: 1_000 });
-  const [greedy, modest] = [log.openSession(), log.openSession()];
+  const greedy = log.openSession();
+  const modest = log.openSession();
   const isWhole = (id: string, sequence: number): boolean => {
     const command = batch(id, sequence, [add(1n)]);
     log.apply(command);

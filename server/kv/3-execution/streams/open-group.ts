@@ -82,7 +82,9 @@ export class OpenGroup {
     const length = name.to - name.from;
     this.state = {
       ...this.state,
-      ...{ consumersMade: number, consumers: consumers + 1, nameBytes: nameBytes + length },
+      consumersMade: number,
+      consumers: consumers + 1,
+      nameBytes: nameBytes + length,
     };
     this.#stream.put(consumerNameKey(id, group, number), name);
     return this.#kept(name, { number, seen: now, pending: 0 });

@@ -15,8 +15,13 @@ import { entryKey } from "./stream-key.ts";
 import { atMost, type GroupState, NEW_GROUP, type StreamState } from "./stream-records.ts";
 
 const NEW: StreamState = {
-  ...{ last: ZERO_ID, deleted: ZERO_ID },
-  ...{ added: 0, records: 0, groups: 0, groupsMade: 0, isQueue: false },
+  last: ZERO_ID,
+  deleted: ZERO_ID,
+  added: 0,
+  records: 0,
+  groups: 0,
+  groupsMade: 0,
+  isQueue: false,
 };
 
 export class OpenStream {

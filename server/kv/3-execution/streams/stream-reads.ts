@@ -76,7 +76,8 @@ function visitPart(
   }
   const scan = scanOfPart(elements, head.id, part);
   if (scan === undefined) return false;
-  let [left, examined] = [scan.limit, 0];
+  let left = scan.limit;
+  let examined = 0;
   const most = part.part === "pending" ? examinedMax(part, limits) : Number.POSITIVE_INFINITY;
   elements.scan(scan.range, (record) => {
     examined += 1;

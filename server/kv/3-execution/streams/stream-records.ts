@@ -50,8 +50,13 @@ interface TimeOrder {
 }
 
 export const NEW_GROUP: GroupState = {
-  ...{ number: 0, last: ZERO_ID, read: undefined },
-  ...{ pending: 0, consumers: 0, consumersMade: 0, nameBytes: 0 },
+  number: 0,
+  last: ZERO_ID,
+  read: undefined,
+  pending: 0,
+  consumers: 0,
+  consumersMade: 0,
+  nameBytes: 0,
 };
 
 export interface ConsumerState {

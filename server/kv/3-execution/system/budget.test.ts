@@ -68,7 +68,9 @@ test("a block is done as with any larger budget, or does nothing, on both engine
   for (let seed = 1; seed <= 4; seed += 1) {
     const random = new SeededRandom(seed);
     const model = new ModelledCollections(random);
-    const [memory, engine, roomy] = [open(4), open(4, openEngineStore), open()];
+    const memory = open(4);
+    const engine = open(4, openEngineStore);
+    const roomy = open();
     const draws = [() => drawOnList(random), () => drawOnStream(random), () => model.draw()];
     for (let step = 0; step < 150; step += 1) {
       const what = `seed ${seed}, step ${step}`;
@@ -138,7 +140,10 @@ test("a pop that is too large for a reply is refused for that reason, and takes 
 test("a command that writes more bytes than the budget is refused", () => {
   const log = open();
   const grow = (key: number): Operation<string> => ({
-    ...{ kind: "set-range", key: `${key}`, offset: 4_000_000, value: "x" },
+    kind: "set-range",
+    key: `${key}`,
+    offset: 4_000_000,
+    value: "x",
   });
   const result = settle(log, blockOf(...Array.from({ length: 9 }, (_, key) => grow(key))));
   assert.equal(excessOf(result), `bytes ${32 * 1024 * 1024}`);
@@ -251,7 +256,8 @@ for (const [name, store] of [
   test(`staged parts survive a snapshot and use no revision, in ${name}`, () => {
     const log = open(200_000, store);
     const parts = [...partsOf(blockOf(push("a", 100)), 100)];
-    const [last, { revision }] = [parts.pop(), log.machine];
+    const last = parts.pop();
+    const { revision } = log.machine;
     assert(last !== undefined && parts.length > 3);
     for (const part of parts) log.apply(part);
     assert.equal(log.machine.revision, revision);

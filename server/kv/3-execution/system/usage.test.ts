@@ -55,8 +55,13 @@ test("what grows beyond a quota is refused, and what makes room is not", () => {
   log.apply(quota("shop/", 1_000, 3));
   assert.deepEqual(machine.reader.quotas, [
     {
-      ...{ prefix: "shop/", bytesMax: 1_000, keysMax: 3, bytesWarn: 0, keysWarn: 0 },
-      ...{ bytes: 256 + 6 + 100, keys: 1 },
+      prefix: "shop/",
+      bytesMax: 1_000,
+      keysMax: 3,
+      bytesWarn: 0,
+      keysWarn: 0,
+      bytes: 256 + 6 + 100,
+      keys: 1,
     },
   ]);
   assert.deepEqual(run(put("shop/b", 700)), OVER);

@@ -108,7 +108,8 @@ const WORK_TIMES_MAX = 4;
 const USED_UP = { bytes: Number.POSITIVE_INFINITY, keys: Number.POSITIVE_INFINITY };
 
 function isBeyond({ start, bytesMax, keysMax, bytes, keys }: Counted, grown: readonly Grown[]) {
-  let [moreBytes, moreKeys] = [0, 0];
+  let moreBytes = 0;
+  let moreKeys = 0;
   for (const { key, bytes: by, keys: count, isWork } of grown) {
     if (!beginsWith(key, start)) continue;
     if (isWork === true && bytesMax !== 0 && bytes > WORK_TIMES_MAX * bytesMax) return true;

@@ -437,6 +437,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 /** Returns a state without records. `sum` covers them together with other items. */
 export function emptyRecords(sum: HashSum, open: OpenStore): RecordState {
   const system = new SystemSpace(sum);
-  const [leases, book] = [new LeaseTable(sum), new Book(sum)];
+  const leases = new LeaseTable(sum);
+  const book = new Book(sum);
   return { ...openKeys(open, sum), leases, book, system };
 }

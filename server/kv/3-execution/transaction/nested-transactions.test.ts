@@ -151,7 +151,8 @@ test("a put keeps value, type, lease and expiry of a key that exists", () => {
 
 test("the first operation that cannot be executed decides the reason", () => {
   const { ask } = start();
-  const [future, absent] = [read(ALL, 9), put("absent")];
+  const future = read(ALL, 9);
+  const absent = put("absent");
   assert.deepEqual(ask({ whenMet: [future, absent] }), refused("future-revision"));
   assert.deepEqual(ask({ whenMet: [absent, future] }), refused("no-such-key"));
 });

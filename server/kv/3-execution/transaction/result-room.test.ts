@@ -89,8 +89,10 @@ const COMMANDS = {
 
 for (const [what, command] of Object.entries(COMMANDS)) {
   test(`A replica without room keeps nothing of ${what}, and reaches the same state`, () => {
-    const [full, blank] = [filled(), filled()];
-    const [whole, cut] = [applyLong(full, command, 5_000), applyLong(blank, command, 0)];
+    const full = filled();
+    const blank = filled();
+    const whole = applyLong(full, command, 5_000);
+    const cut = applyLong(blank, command, 0);
     const shown = (result: KvResult) => [JSON.stringify(result).includes(VALUE), hasBlanks(result)];
     assert.deepEqual(
       [shown(whole), shown(cut)],

@@ -45,7 +45,10 @@ test("what a draft did to a collection happens in the log, if nobody changed it"
     step({ kind: "take", key: "z", of: "sorted-set", pick: first, shows: "all" }),
   );
   assert.deepEqual(taken, {
-    ...{ kind: "elements", length: 2, count: 1, isMore: false },
+    kind: "elements",
+    length: 2,
+    count: 1,
+    isMore: false,
     items: [{ name: "b", value: "", score: 1 }],
   });
   draft.keep();

@@ -77,7 +77,8 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
     const random = new SeededRandom(seed);
     const below = (end: number): number => random.below(end);
     const keys = seed % 2 === 0 ? 12 : 150;
-    const [base, model] = [new CountingStore(), new CountingStore()];
+    const base = new CountingStore();
+    const model = new CountingStore();
     for (let left = keys; left > 0; left -= 1) {
       const key = keyOf(below(keys));
       for (const store of [base, model]) write(store, key, "old");
@@ -87,7 +88,8 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
       const kept: (readonly [string, string | undefined])[] = [];
       let undone: typeof kept = [];
       for (let step = 0; step < 60; step += 1) {
-        const [first, value] = [below(keys), below(2) === 0 ? undefined : `v${step}`];
+        const first = below(keys);
+        const value = below(2) === 0 ? undefined : `v${step}`;
         // Scans jump over long runs of changes.
         for (let left = below(8) === 0 ? below(30) : 0; left >= 0; left -= 1) {
           const key = keyOf(first + left);
@@ -189,7 +191,8 @@ test("a rank in a changed collection costs its changes, and not its size", () =>
 });
 
 test("random pops ask the store for few ranks each, seed 1", () => {
-  const [base, random] = [new CountingStore(), new SeededRandom(1)];
+  const base = new CountingStore();
+  const random = new SeededRandom(1);
   for (let number = 0; number < 20_000; number += 1) write(base, keyOf(number), "old");
   const draft = new DraftElements(base, new IdleMeter());
   for (let popped = 0; popped < 1_000; popped += 1) {

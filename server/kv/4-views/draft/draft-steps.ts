@@ -11,7 +11,8 @@ import { LEVEL_FLAGS } from "../../2-commands/command/operation-encodings.ts";
 import { type EncodedSteps, STEP } from "../../2-commands/command/transaction-codec.ts";
 import { levelFlagsOf } from "../../2-commands/command/wide-command.ts";
 
-const [CAPACITY_MIN, CAPACITY_MAX] = [1_024, 64 * 1_024];
+const CAPACITY_MIN = 1_024;
+const CAPACITY_MAX = 64 * 1_024;
 
 /** Drafts in a row have similar sizes, and each growth of the buffer costs an allocation. */
 let lastLength = 0;

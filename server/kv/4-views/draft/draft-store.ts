@@ -39,7 +39,9 @@ import { MergedScan, textRangeOf } from "./merged-scan.ts";
 type Count = (record: StoredRecord, sign: 1 | -1) => void;
 
 /** The memory of the objects for a key that was looked at, a changed key, and its record. */
-const [SEEN_BYTES, CHANGE_BYTES, RECORD_BYTES] = [192, 192, 80];
+const SEEN_BYTES = 192;
+const CHANGE_BYTES = 192;
+const RECORD_BYTES = 80;
 /** A key that was looked at goes through the log as a condition. */
 const SEEN_COPIES = 6;
 

@@ -386,7 +386,8 @@ export class Draft {
    * `isNext`: the log gets no write before the effects. Keys may then expire, but none can appear.
    */
   effects(isNeeded = false, isNext = false): Effects | undefined {
-    const [values, heads] = [this.#store, this.#heads];
+    const values = this.#store;
+    const heads = this.#heads;
     const hasRead = this.seenCount > 0 || this.hasReadRanges;
     if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];

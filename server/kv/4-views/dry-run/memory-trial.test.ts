@@ -11,7 +11,8 @@ import type { KvReader } from "../reader/reader.ts";
 
 const MIB = 1024 * 1024;
 /** The limits on a result with 512 MiB and with 1 GiB. */
-const [SMALL, MEDIUM] = [32 * MIB, 64 * MIB];
+const SMALL = 32 * MIB;
+const MEDIUM = 64 * MIB;
 
 function readerAt(level: number): KvReader {
   const log = new LogWriter(new KvStateMachine());

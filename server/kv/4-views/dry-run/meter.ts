@@ -154,7 +154,8 @@ export class Meter {
 
   /** Stops a command before it collects more elements than it may change. */
   expect(count: number): void {
-    const [amount, most] = [this.#elements + count, this.budget.elementsMax];
+    const amount = this.#elements + count;
+    const most = this.budget.elementsMax;
     if (amount > most) this.#end({ limit: "elements", most, ...(this.#isOneStep && { amount }) });
     if (this.extent === "short" && this.work + count * WORK.change > this.#workMax)
       this.#end("long");

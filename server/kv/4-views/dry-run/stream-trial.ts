@@ -14,7 +14,8 @@ export function mayMeetStreamLimit({ whenMet }: Transaction, reader: KvReader): 
   const creating = whenMet.filter(createsInStream).length;
   const [first, second] = whenMet.filter((one) => one.kind === "change-stream").filter(isAdding);
   if (creating > 1 || first === undefined || second === undefined) return creating > 1;
-  const [key, view] = [textOf(first.key), reader.withCollections.view()];
+  const key = textOf(first.key);
+  const view = reader.withCollections.view();
   if (view.get(key)?.collection?.kind !== "stream") return false;
   return view.stream(key)?.last.startsWith(LAST_IDS) === true;
 }

@@ -206,7 +206,8 @@ function* readDrawn(
   if (pick.isDistinct && wanted * cost > length) {
     // Selection sampling: each element is taken with the chance that is needed to get enough.
     const next = numbersFrom(pick.seed);
-    let [missing, left] = [wanted, length + 1];
+    let missing = wanted;
+    let left = length + 1;
     const source = scanOf(open.elements, range, wanted, (record) => {
       left -= 1;
       if ((next() / 2 ** 32) * left >= missing) return undefined;

@@ -77,7 +77,8 @@ export function keyReader(present: () => Present): KeyReader {
 
 function pinned({ records, collections }: KeyStores): PinnedReader {
   const { revision } = records;
-  const [values, heads] = [records.hold(revision), collections.heads.hold(revision)];
+  const values = records.hold(revision);
+  const heads = collections.heads.hold(revision);
   const merged = new MergedKeys(values, heads);
   const release = (): void => {
     values.release();
@@ -91,7 +92,8 @@ function bothOf(one: Expiring, other: Expiring): Expiring {
   return {
     next: Number.isFinite(next) ? next : undefined,
     countIn: (database) => {
-      const [first, second] = [one.countIn(database), other.countIn(database)];
+      const first = one.countIn(database);
+      const second = other.countIn(database);
       return first === undefined || second === undefined ? undefined : first + second;
     },
   };

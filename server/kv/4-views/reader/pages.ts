@@ -54,9 +54,11 @@ export function scanOf(
   count: number,
   itemOf: (record: StoredRecord) => Item,
 ): Source {
-  let [rest, left] = [range, count];
+  let rest = range;
+  let left = count;
   return (items, room) => {
-    let [isFirst, isMore] = [true, false];
+    let isFirst = true;
+    let isMore = false;
     // A store assembles a key only when it is read.
     const hasRoom = (next: Pick<StoredRecord, "key">): boolean => {
       isMore = room.bytes <= 0 && !isFirst;

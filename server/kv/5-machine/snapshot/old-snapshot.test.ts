@@ -25,7 +25,8 @@ const SNAPSHOT = Buffer.from(
 const HOUR_MS = 60 * 60 * 1000;
 
 function writeLog(log: LogWriter): readonly Uint8Array[] {
-  const [first, second] = [log.openSession(), log.openSession()];
+  const first = log.openSession();
+  const second = log.openSession();
   let sequence = 0;
   const stamp = (id: string): SessionStamp => {
     sequence += 1;

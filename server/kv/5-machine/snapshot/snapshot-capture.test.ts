@@ -20,7 +20,8 @@ const STORES: Readonly<Record<string, OpenStore>> = {
 };
 
 function put(key: string): Operation<string> {
-  const [condition, expiry] = [{ kind: "none" }, { kind: "none" }] as const;
+  const condition = { kind: "none" } as const;
+  const expiry = { kind: "none" } as const;
   return { kind: "put", key, value: VALUE, type: "text", condition, expiry, wantPrevious: false };
 }
 
@@ -57,7 +58,8 @@ for (const [store, open] of Object.entries(STORES)) {
         for (; !machine.isSnapshotBehind && writes < 110; writes += 1) overwrite();
         allowed.push(writes);
       }
-      const [first = 0, middle = 0] = [allowed[0], allowed[allowed.length >> 1]];
+      const first = allowed[0] ?? 0;
+      const middle = allowed[allowed.length >> 1] ?? 0;
       assert.ok(first > 40 && first < 60 && middle > first + 15 && middle < 90, `${allowed}`);
       assert.equal(machine.isSnapshotBehind, false);
       const restored = new KvStateMachine();
@@ -74,7 +76,8 @@ for (const [store, open] of Object.entries(STORES)) {
 
     test(`overwritten ${what} end neither a snapshot nor a read during it (${store})`, () => {
       const { machine, overwrite } = start(open, write);
-      const [snapshot, checkpoint] = [machine.capture(), machine.captureBesideRecords()];
+      const snapshot = machine.capture();
+      const checkpoint = machine.captureBesideRecords();
       for (let n = 0; n < 300; n += 1) overwrite();
       const read = machine.reader.capture();
       overwrite();

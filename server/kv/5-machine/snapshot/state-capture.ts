@@ -129,7 +129,8 @@ export class KvStateCapture implements HeldState {
   *#pieces(): IterableIterator<Uint8Array> {
     const { summary, records, recordCount, sessions } = this.#state();
     const hasHistory = recordCount === "not counted";
-    const [last, sum] = [summary.revision, this.#sumElsewhere()];
+    const last = summary.revision;
+    const sum = this.#sumElsewhere();
     const writer = new ByteWriter(2 * CHUNK_BYTES);
     const lastDatabase = yield* this.#lastDatabase();
     writeHeader(writer, summary, lastDatabase);
@@ -279,7 +280,8 @@ function writeItems<Item>(
   from: ByteString,
 ): ByteString | undefined {
   let next: ByteString | undefined;
-  let [written, passed] = [0, 0];
+  let written = 0;
+  let passed = 0;
   const visit = (item: Item): boolean => {
     written += 1;
     if (writer.length >= CHUNK_BYTES || written > STEP_ITEMS_MAX) {

@@ -169,9 +169,12 @@ export class StateReader {
     const system = this.#system;
     system.begin(summary.revision);
     const sessions: SessionMap = new PinnableMap(...this.#sessions.build());
-    const [deadlines, sessionIndex, sum] = [this.#deadlines, this.#sessionIndex, this.#sum];
+    const deadlines = this.#deadlines;
+    const sessionIndex = this.#sessionIndex;
+    const sum = this.#sum;
     const answers = { sessions, sessionIndex, keyedAnswers };
-    const [leases, book] = [this.#leases, this.#book];
+    const leases = this.#leases;
+    const book = this.#book;
     return { summary, records, collections, leases, book, system, deadlines, ...answers, sum };
   }
 

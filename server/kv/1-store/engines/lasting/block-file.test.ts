@@ -20,7 +20,8 @@ function drawKey(random: SeededRandom): string {
 /** Returns changes in the order of their keys, each key once, as layers provide them. */
 function drawChanges(random: SeededRandom, entries: Entries): readonly Change[] {
   const changes = new Map<string, Uint8Array>();
-  const [from, deletions] = [drawKey(random), random.below(3) * 45];
+  const from = drawKey(random);
+  const deletions = random.below(3) * 45;
   for (let left = random.below(300); left > 0; left -= 1) {
     const key = drawKey(random);
     // Some of the time, many neighbouring keys are deleted.

@@ -84,7 +84,8 @@ export class BlockFile implements BlockSource {
   }
 
   scan({ start, end, reverse }: EngineRange, visit: VisitEntry): void {
-    const [first, behind] = [asBuffer(start), asBuffer(end)];
+    const first = asBuffer(start);
+    const behind = asBuffer(end);
     if (first.compare(behind) >= 0) return;
     if (reverse) this.#scanBack(first, behind, visit);
     else this.#scanOn(first, behind, visit);

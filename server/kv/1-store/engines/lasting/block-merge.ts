@@ -139,7 +139,9 @@ export class BlockMerge {
       if (next === undefined || bytes + next.length / 2 < byteCount / parts) continue;
       const nextStart = keyOfEntry(next);
       written.push(this.#put(start, nextStart, entries.slice(from, at + 1)));
-      [start, from, bytes] = [nextStart, at + 1, 0];
+      start = nextStart;
+      from = at + 1;
+      bytes = 0;
     }
     written.push(this.#put(start, end, entries.slice(from)));
     const later = end === undefined ? [] : this.#written.filter((each) => !isBefore(each, end));

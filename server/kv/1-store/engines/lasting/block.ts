@@ -59,7 +59,8 @@ export class Block {
 
   /** Returns the first entry whose key is not below this one; `count` if there is none. */
   search(key: Buffer): number {
-    let [low, high] = [0, this.count];
+    let low = 0;
+    let high = this.count;
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#compare(middle, key) < 0) low = middle + 1;

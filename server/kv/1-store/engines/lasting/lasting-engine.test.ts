@@ -156,7 +156,8 @@ for (const [where, layerBytesMax] of Object.entries({ "in memory": Infinity, "on
     const engine = new BusyEngine(random, [], layerBytesMax);
     const kept = new Set<number>();
     for (let round = 0; round < 600; round += 1) {
-      const [from, isPut] = [random.below(400), random.below(2) === 0];
+      const from = random.below(400);
+      const isPut = random.below(2) === 0;
       const to = from + (random.below(2) === 0 ? 1 : random.below(200));
       // Few writes go through the busy engine, whose saves would remove the deleted keys.
       const { put, delete: remove } = round % 20 === 0 ? engine : LastingEngine.prototype;

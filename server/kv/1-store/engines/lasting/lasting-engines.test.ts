@@ -258,7 +258,8 @@ test("a list of changes is written in short steps, unless it must hurry", () => 
   const mostPerStep = (isHurried: boolean): number => {
     const fileSystem = new SimulatedFileSystem();
     fileSystem.makeDirectorySync("/engine");
-    let [taken, most] = [0, 0];
+    let taken = 0;
+    let most = 0;
     function* changes(): IterableIterator<Change> {
       for (; taken < 20_000; taken += 1) yield [`key ${taken}`, Buffer.of(1)];
     }

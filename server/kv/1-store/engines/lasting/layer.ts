@@ -141,7 +141,9 @@ export class LayersScan {
 
   /** Passes the next key, and returns its value, unless a newer layer has deleted it. */
   take(key: string): Uint8Array | undefined {
-    const [layers, heads, first] = [this.#layers, this.#heads, this.#first];
+    const layers = this.#layers;
+    const heads = this.#heads;
+    const first = this.#first;
     let value = heads[first]?.[1];
     for (const [at, layer] of layers.entries()) {
       if (at < first && layer.hasDeleted(key)) value = undefined;

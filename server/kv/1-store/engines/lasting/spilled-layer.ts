@@ -19,7 +19,9 @@ import {
 } from "./layer.ts";
 
 /** Behind these bytes, recent-blocks.ts still tells the kinds of keys apart. */
-const [VALUES, DELETIONS, END] = ["\x10", "\x11", "\x12"];
+const VALUES = "\x10";
+const DELETIONS = "\x11";
+const END = "\x12";
 const NOTHING = Buffer.alloc(0);
 const BYTES_PER_READ = 16 * 1024;
 

@@ -20,7 +20,8 @@ export class BtreeEngine implements Engine {
   }
 
   scan({ start, end, reverse }: EngineRange, visit: VisitEntry): void {
-    const [first, behind] = [textOf(start), textOf(end)];
+    const first = textOf(start);
+    const behind = textOf(end);
     const pairs = reverse ? this.#tree.entriesReversed(behind) : this.#tree.entries(first);
     for (const [key, value] of pairs) {
       if (reverse && key === behind) continue;

@@ -166,7 +166,8 @@ export class ModelledStore {
     if (phaseWrites === undefined || this.#random.below(20) === 0) {
       return [this.#drawKey(), this.#random.below(100) < deletions];
     }
-    const [phase, n] = [Math.floor(this.#writes / phaseWrites), this.#writes % phaseWrites];
+    const phase = Math.floor(this.#writes / phaseWrites);
+    const n = this.#writes % phaseWrites;
     this.#writes += 1;
     return [keyOf(phase % 4 < 2 ? n : phaseWrites - 1 - n), phase % 2 === 1];
   }

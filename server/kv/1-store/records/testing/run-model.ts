@@ -77,7 +77,9 @@ const THRESHOLDS = [0, 48, 112, 4_096, 65_536];
 export const PACKED_FAMILIES: Readonly<Record<string, Habits>> = {
   ...FAMILIES,
   "keys and values of every size": {
-    ...{ keys: 400, deletions: 30, window: 0 },
+    keys: 400,
+    deletions: 30,
+    window: 0,
     keyOf: (n) => `${n % 3}`.padEnd((n * 37) % 1_200, n % 2 === 0 ? "p" : `${n}`),
     drawLength: (random) =>
       random.below(8) === 0
@@ -85,11 +87,16 @@ export const PACKED_FAMILIES: Readonly<Record<string, Habits>> = {
         : random.below(2 ** random.below(14)),
   },
   "a long prefix that a few keys lack": {
-    ...{ keys: 600, deletions: 40, window: 0 },
+    keys: 600,
+    deletions: 40,
+    window: 0,
     keyOf: (n) => `${n % 5}${"p".repeat(n % 31 === 0 ? n : 930)}${n}`,
   },
   "a queue that fills and drains at either end": {
-    ...{ keys: 700, deletions: 70, window: 0, phaseWrites: 700 },
+    keys: 700,
+    deletions: 70,
+    window: 0,
+    phaseWrites: 700,
     keyOf: (n) => `queue/${1_000 + n}`,
   },
 };

@@ -52,7 +52,10 @@ function samplePlain(s: Samples): Buffer {
 function sampleOfLevel3(s: Samples): Buffer {
   const context = sampleContext(s);
   if (s.below(4) > 0) return sampleWith(s, () => sampleOnValue(s), context);
-  const [name, lease, token, ttlMs] = [sampleKey(s), s.uint(), s.uint(), s.uint()];
+  const name = sampleKey(s);
+  const lease = s.uint();
+  const token = s.uint();
+  const ttlMs = s.uint();
   const request = s.of<Coordination[]>(
     { kind: "lease-grant", ttlMs },
     { kind: s.of("lease-renew", "lease-revoke"), lease },
@@ -107,7 +110,8 @@ export function sampleWith(
 }
 
 function sampleCompare(s: Samples): Compare<string> {
-  const [key, operator] = [sampleKey(s), s.of("=", "!=", "<", ">", "<=", ">=")];
+  const key = sampleKey(s);
+  const operator = s.of("=", "!=", "<", ">", "<=", ">=");
   return s.of<Compare<string>[]>(
     { kind: s.of("revision", "create-revision", "version"), key, operator, operand: s.uint() },
     { kind: "value", key, operator, operand: s.text() },
@@ -128,8 +132,11 @@ function sampleNested(s: Samples, depth: number): NestedTransaction<string> {
     if (depth > 0 && s.below(5) === 0) {
       return { kind: "transaction", transaction: sampleNested(s, depth - 1) };
     }
-    const [key, value, wantPrevious] = [sampleKey(s), s.maybe(s.text()), s.flag()];
-    const [type, lease] = [s.of("json", "text", "binary"), s.of(0, "keep", 2n ** 62n)];
+    const key = sampleKey(s);
+    const value = s.maybe(s.text());
+    const wantPrevious = s.flag();
+    const type = s.of("json", "text", "binary");
+    const lease = s.of(0, "keep", 2n ** 62n);
     const wants = s.of("records", "keys", "count");
     return s.of<NestedOperation<string>[]>(
       { kind: "put", key, value, type, lease, wantPrevious },

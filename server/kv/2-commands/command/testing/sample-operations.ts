@@ -15,7 +15,9 @@ export function sampleRange(s: Samples): Range<string> {
 }
 
 export function sampleOnValue(s: Samples): Operation<string> {
-  const [key, value, wantPrevious] = [sampleKey(s), s.text(), s.flag()];
+  const key = sampleKey(s);
+  const value = s.text();
+  const wantPrevious = s.flag();
   const type = s.of("json", "text", "binary");
   const condition = s.of<Condition[]>(
     { kind: "none" },
@@ -55,7 +57,9 @@ function keyFor(s: Samples, kind: string): string {
 
 function sampleOnCollection(s: Samples): Operation<string> {
   const of = s.of("hash", "set", "sorted-set", "list", "stream");
-  const [key, name, pick] = [keyFor(s, of), s.text(), samplePick(s)];
+  const key = keyFor(s, of);
+  const name = s.text();
+  const pick = samplePick(s);
   const shows = s.of("all", "names", "count");
   const when = s.of("always", "absent", "present");
   const than = s.of("any", "any", "any", "greater", "less");
@@ -78,7 +82,9 @@ function sampleOnCollection(s: Samples): Operation<string> {
 }
 
 function samplePick(s: Samples): ElementPick<string> {
-  const [isMinOpen, isMaxOpen, reverse] = [s.flag(), s.flag(), s.flag()];
+  const isMinOpen = s.flag();
+  const isMaxOpen = s.flag();
+  const reverse = s.flag();
   const slice = { isMinOpen, isMaxOpen, reverse, offset: s.u32(), limit: s.u32() };
   return s.of<ElementPick<string>[]>(
     { by: "name", names: s.some(() => s.text()) },
@@ -91,7 +97,9 @@ function samplePick(s: Samples): ElementPick<string> {
 }
 
 function sampleOnList(s: Samples): Operation<string> {
-  const [key, value, end] = [keyFor(s, "list"), s.text(), s.of("first", "last")];
+  const key = keyFor(s, "list");
+  const value = s.text();
+  const end = s.of("first", "last");
   return s.of<Operation<string>[]>(
     { kind: "push", key, end, values: s.some(() => s.text(), 9), onlyExisting: s.flag() },
     { kind: "move-item", key, from: s.of("first", "last"), to: keyFor(s, "list"), end },
@@ -104,7 +112,8 @@ function sampleOnList(s: Samples): Operation<string> {
 
 function sampleOnStream(s: Samples): Operation<string> {
   const key = keyFor(s, "stream");
-  const [group, consumer] = [s.of("g", ""), s.maybe(s.text())];
+  const group = s.of("g", "");
+  const consumer = s.maybe(s.text());
   const ends = { first: idAt(s.uint()), last: idAt(s.uint()), reverse: s.flag() };
   const part = s.of<StreamPart<string>[]>(
     { part: s.of("state", "groups") },
@@ -118,7 +127,10 @@ function sampleOnStream(s: Samples): Operation<string> {
 
 function sampleChange(s: Samples, group: string): StreamChange<string> {
   const drawId = (): string => idAt(s.uint());
-  const [id, ids, limit, consumer] = [drawId(), s.some(drawId), s.u32(), s.text()];
+  const id = drawId();
+  const ids = s.some(drawId);
+  const limit = s.u32();
+  const consumer = s.text();
   const newId = s.of<NewId[]>({ kind: "now" }, { kind: s.of("next", "exact"), id });
   const trim = s.of<Trim[]>({ by: "length", length: s.uint(), limit }, { by: "id", id, limit });
   const place = { group, after: s.maybe(id), read: s.maybe(s.uint()) };

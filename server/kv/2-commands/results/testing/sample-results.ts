@@ -34,7 +34,8 @@ const REASONS: readonly Refused["reason"][] = [
 ];
 
 export function sampleResult(s: Samples): KvResult {
-  const [answer, leftMs] = [sampleAnswer(s), s.uint()];
+  const answer = sampleAnswer(s);
+  const leftMs = s.uint();
   if (s.below(8) > 0) return answer;
   const keys = s.some(() => s.text());
   return s.flag() ? { kind: "keyed", answer, keys, leftMs } : { kind: "request-settled", leftMs };
@@ -67,7 +68,9 @@ export function sampleStepResult(s: Samples): StepResult {
 }
 
 function sampleOperationResult(s: Samples): OperationResult {
-  const [revision, length, isMore] = [s.uint(), s.uint(), s.flag()];
+  const revision = s.uint();
+  const length = s.uint();
+  const isMore = s.flag();
   const record = s.of<AnsweredRecord[]>(undefined, "omitted", sampleRecord(s));
   const previous = s.flag() ? { previous: record } : {};
   const element = () => ({ name: s.of("", "n"), value: s.of("", "v"), score: s.of(0, -1.5) });

@@ -8,9 +8,11 @@ const VALUES = ["x", "y", ""];
 const RANKS = [0, 1, 2, 5, -1, -2, -5];
 
 export function drawOnList(random: SeededRandom): Operation<string> {
-  const [key, value] = [pick(random, LISTS), pick(random, VALUES)];
+  const key = pick(random, LISTS);
+  const value = pick(random, VALUES);
   const end = pick(random, ["first", "last"] as const);
-  const [seed, count] = [random.below(2 ** 32), random.below(9)];
+  const seed = random.below(2 ** 32);
+  const count = random.below(9);
   const drawn = { by: "random", seed, count, isDistinct: random.below(2) === 0 } as const;
   const of = pick(random, ["hash", "set", "sorted-set", "list"] as const);
   const many = Array.from({ length: 120 }, (_, at) => String(at));

@@ -212,11 +212,13 @@ export class ModelledCollections {
       case 1:
         return { by: "after", name: this.#one([undefined, ...NAMES]), limit: 1 + random.below(4) };
       case 2: {
-        const [min, max] = [this.#one(SCORES), this.#one(SCORES)];
+        const min = this.#one(SCORES);
+        const max = this.#one(SCORES);
         return { by: "score", min, max, ...open, ...slice };
       }
       case 3: {
-        const [min, max] = [this.#one([undefined, ...NAMES]), this.#one([undefined, ...NAMES])];
+        const min = this.#one([undefined, ...NAMES]);
+        const max = this.#one([undefined, ...NAMES]);
         return { by: "lex", min, max, ...open, ...slice };
       }
       default:
@@ -263,7 +265,8 @@ function addTo(
 ): Partial<OperationResult> {
   const { members } = found;
   const before = members.get(name);
-  let [value, score] = ["", 0];
+  let value = "";
+  let score = 0;
   if (by.kind === "score") score = (before?.score ?? 0) + by.amount;
   else if (by.kind === "integer") {
     const text = before?.value ?? "0";

@@ -42,7 +42,8 @@ function drawTrim(random: SeededRandom): Trim {
 }
 
 function drawChange(random: SeededRandom): StreamChange<string> {
-  const [group, consumer] = [pick(random, GROUPS), pick(random, CONSUMERS)];
+  const group = pick(random, GROUPS);
+  const consumer = pick(random, CONSUMERS);
   const ids = Array.from({ length: 1 + random.below(9) }, () => drawId(random));
   const [id = ZERO_ID, after = ZERO_ID] = ids;
   const limit = 1 + random.below(6);
@@ -53,7 +54,13 @@ function drawChange(random: SeededRandom): StreamChange<string> {
   const added = { ...adding, id: { kind: "now" }, trim: undefined } as const;
   const delivered = { does: "deliver", group, consumer, limit, isForgotten: flag } as const;
   return pick<StreamChange<string>>(random, [
-    ...[added, added, added, added, delivered, delivered, delivered],
+    added,
+    added,
+    added,
+    added,
+    delivered,
+    delivered,
+    delivered,
     { ...adding, id: { kind: "exact", id }, trim: undefined },
     { ...adding, id: { kind: "next", id: idAt(1_000) }, trim: drawTrim(random) },
     { does: "trim", trim: drawTrim(random) },
@@ -69,8 +76,13 @@ function drawChange(random: SeededRandom): StreamChange<string> {
     { does: "acknowledge", group, ids },
     { does: "acknowledge", group, ids },
     {
-      ...{ does: "claim", ids, idleMs: limit, isForced: flag, ...claiming },
-      ...{ deliveries: flag ? 3 : undefined, last: flag ? id : undefined },
+      does: "claim",
+      ids,
+      idleMs: limit,
+      isForced: flag,
+      ...claiming,
+      deliveries: flag ? 3 : undefined,
+      last: flag ? id : undefined,
     },
     { does: "claim-idle", first: after, limit, ...claiming },
   ]);
@@ -79,7 +91,9 @@ function drawChange(random: SeededRandom): StreamChange<string> {
 function drawPart(random: SeededRandom): StreamPart<string> {
   const group = pick(random, GROUPS);
   const consumer = pick(random, [undefined, ...CONSUMERS]);
-  const [first, last, reverse] = [drawId(random), LAST_ID, random.below(2) === 0];
+  const first = drawId(random);
+  const last = LAST_ID;
+  const reverse = random.below(2) === 0;
   return pick<StreamPart<string>>(random, [
     { part: "state" },
     { part: "groups" },

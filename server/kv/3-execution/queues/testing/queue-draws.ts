@@ -47,7 +47,8 @@ export class QueueDraws {
 
   #ofWorker(to: string): QueueChange<string> {
     const random = this.#random;
-    const [ms, limit] = [pick(random, TIMES_MS), 1 + random.below(3)];
+    const ms = pick(random, TIMES_MS);
+    const limit = 1 + random.below(3);
     const receipts = Array.from({ length: limit }, () => pick(random, this.#receipts));
     const deadLetter = pick(random, [undefined, { to, maxDeliveries: 1 + random.below(3) }]);
     const how = { hasReceipts: random.below(4) > 0, onlyPending: random.below(9) === 0 };
@@ -55,7 +56,11 @@ export class QueueDraws {
     const claim = { does: "claim", limit, bytesMax, visibilityMs: ms, deadLetter, ...how } as const;
     const add = { does: "add", value: `${random.below(1_000)}`, delayMs: ms } as const;
     return pick<QueueChange<string>>(random, [
-      ...[claim, claim, claim, add, add],
+      claim,
+      claim,
+      claim,
+      add,
+      add,
       { does: "acknowledge", receipts },
       { does: "renew", receipts, visibilityMs: ms },
       { does: "release", receipts, delayMs: ms - 1, deadLetter },
@@ -67,14 +72,17 @@ export class QueueDraws {
     const random = this.#random;
     const plain = { id: { kind: "now" }, onlyExisting: false, trim: undefined } as const;
     if (random.below(2) === 0) return { does: "add", value: `${random.below(1_000)}`, ...plain };
-    const [group, ids] = [QUEUE_GROUP, [pick(random, this.#receipts).id]];
+    const group = QUEUE_GROUP;
+    const ids = [pick(random, this.#receipts).id];
     const consumer = pick(random, ["x", "y", ...Object.values(QUEUE_CONSUMERS)]);
     const claiming = { group, consumer, minIdleMs: 0, onlyIds: false };
     const forced = { idleMs: 10, deliveries: undefined, isForced: true, last: undefined };
     const start = { group, after: ZERO_ID, read: undefined };
     const deliver = { does: "deliver", group, consumer, limit: 2, isForgotten: false } as const;
     return pick<StreamChange<string>>(random, [
-      ...[deliver, deliver, deliver],
+      deliver,
+      deliver,
+      deliver,
       { does: "acknowledge", group, ids },
       { does: "delete", ids },
       { does: "trim", trim: { by: "length", length: 3, limit: 0xffff_ffff } },
