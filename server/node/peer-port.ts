@@ -119,6 +119,10 @@ function logNotice(log: Logger, notice: TransportNotice): void {
   if (kind === "refused") log.warn({ peer: id, reason }, "a member refuses the connection");
   else if (kind === "link-lost") log.info({ peer: id, reason }, "lost the connection to a member");
   else if (kind === "duplicate") log.error({ peer: id, reason }, "refusing a copy of a member");
-  else if (kind === "cannot-vouch") log.error({ reason }, "cannot vouch for long work");
-  else log.warn({ peer: id, reason }, "closed a connection that violated the protocol");
+  else if (kind === "cannot-vouch") {
+    log.warn(
+      { reason },
+      "cannot vouch for long work, which may now cause elections; check the limit on threads, and restart",
+    );
+  } else log.warn({ peer: id, reason }, "closed a connection that violated the protocol");
 }

@@ -45,6 +45,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["an invariant is broken", "invariant-broken"],
   ["this process was not scheduled", "stall"],
   ["this program blocked the event loop", "stall"],
+  ["cannot watch for code that blocks", "block-watch-failed"],
   ["accepting fewer client connections", "few-open-files"],
   ["limits on the connections", "connection-limits"],
   ["a setting has another effect", "setting"],

@@ -7,9 +7,9 @@
  * its stack, as a debugger does.
  */
 import { url as debuggerUrl } from "node:inspector";
-import { Worker } from "node:worker_threads";
 import type { Clock } from "../../../raft/index.ts";
 import { onProgress } from "../../platform/progress.ts";
+import { startThread } from "../../platform/thread.ts";
 
 export interface Block {
   readonly durationMs: number;
@@ -19,28 +19,24 @@ export interface Block {
 
 const BEAT_MS = 20;
 
-/** Returns a function that stops it. `tell` is called once the thread is free again. */
+/** Returns a function that stops the watch. `tell` is called once the thread is free again. */
 export function watchForBlocks(
   clock: Clock,
   limitMs: number,
   tell: (block: Block) => void,
+  failed: (error: Error) => void,
 ): () => void {
   // A breakpoint would look like a blocked thread, and only one debugger can be connected.
   if (debuggerUrl() !== undefined) return () => {};
   const beats = new Int32Array(new SharedArrayBuffer(4));
+  const worker = startThread(observe, { workerData: { beats, limitMs } }, failed);
+  if (worker === undefined) return () => {};
+  // A listener would keep the process alive again.
+  worker.on("message", tell).unref();
   const beat = (): void => void Atomics.add(beats, 0, 1);
   const timer = clock.every(BEAT_MS, beat);
   // The node vouches for its own work.
   const unsubscribe = onProgress(beat);
-  // Some compilers wrap functions in a helper, which does not exist in the worker.
-  const code = `const __name = (value) => value; (${observe.toString()})(require);`;
-  // The program's own flags might transform the code, or load the whole program again.
-  const options = { eval: true, execArgv: [], workerData: { beats, limitMs } };
-  const worker = new Worker(code, options);
-  worker.on("message", tell);
-  // The node also works without it.
-  worker.on("error", () => {});
-  worker.unref();
   return () => {
     timer.cancel();
     unsubscribe();

@@ -6,7 +6,7 @@ import type { Serve } from "../mode.ts";
 import { loadServerConfig, type ServerConfig } from "../settings/config.ts";
 import { type RunningNode, startNode } from "../start-node.ts";
 import { readVersion } from "../version.ts";
-import { watchForBlocks } from "./block-watch.ts";
+import { type Block, watchForBlocks } from "./block-watch.ts";
 import type { MemberOptions } from "./member-options.ts";
 
 const LOOK_MS = 10;
@@ -61,11 +61,14 @@ export class EmbeddedMember {
   #watchForBlocks(): () => void {
     const { electionTimeoutMs, members } = this.config;
     if (members.length === 1) return () => {};
-    return watchForBlocks(this.clock, electionTimeoutMs, (block) => {
+    const tell = (block: Block): void => {
       const message =
         "this program blocked the event loop for too long; a leader loses its leadership this way";
       this.log.warn({ ...block }, message);
-    });
+    };
+    const failed = ({ message: reason }: Error): void =>
+      this.log.warn({ reason }, "cannot watch for code that blocks the event loop");
+    return watchForBlocks(this.clock, electionTimeoutMs, tell, failed);
   }
 
   async #end(first: (() => Promise<void>) | undefined): Promise<void> {

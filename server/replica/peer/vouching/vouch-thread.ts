@@ -4,7 +4,8 @@
  * challenges. It sleeps between orders.
  */
 import type { Agent } from "node:http";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
+import { startThread } from "../../../platform/thread.ts";
 import type { PresharedOptions } from "../security/encryption.ts";
 import type { OpenCall } from "../security/handshake.ts";
 
@@ -23,24 +24,21 @@ export interface RepeatedCalls<Call> {
 }
 
 export class VouchThread {
-  readonly #worker: Worker;
+  /** Undefined if the thread could not start. Orders are then dropped. */
+  readonly #worker: Worker | undefined;
 
   constructor(failed: (error: Error) => void) {
-    // Some compilers wrap functions in a helper, which does not exist in the worker.
-    const code = `const __name = (value) => value; (${repeatCalls.toString()})(require);`;
-    // The program's own flags might transform the code, or load the whole program again.
     const resourceLimits = { maxYoungGenerationSizeMb: 2 };
-    this.#worker = new Worker(code, { eval: true, execArgv: [], env: {}, resourceLimits });
-    this.#worker.on("error", failed).unref();
+    this.#worker = startThread(repeatCalls, { env: {}, resourceLimits }, failed);
   }
 
   /** Replaces the previous order. */
   order(order: RepeatedCalls<ThreadCall>): void {
-    this.#worker.postMessage(order);
+    this.#worker?.postMessage(order);
   }
 
   close(): void {
-    void this.#worker.terminate();
+    void this.#worker?.terminate();
   }
 }
 
