@@ -15,7 +15,7 @@ export { writeBytes } from "./1-store/bytes/bytes.ts";
 export { KeySet } from "./1-store/bytes/key-set.ts";
 export { EngineStore } from "./1-store/engine-store/engine-store.ts";
 export { UnsupportedFeatureLevelError } from "./1-store/errors.ts";
-export { checkFeatureLevel, LEVEL_6, LEVEL_7 } from "./1-store/feature-level.ts";
+export { checkFeatureLevel, LEVEL_6, LEVEL_7, LEVEL_8 } from "./1-store/feature-level.ts";
 export { drawHashSecret } from "./1-store/hashes/keyed-hash.ts";
 export type { StateHash } from "./1-store/hashes/state-hash.ts";
 export { openMemoryStore } from "./1-store/memory/memory-store.ts";
@@ -104,6 +104,7 @@ export type {
   Transaction,
 } from "./2-commands/command/operation.ts";
 export type { DeadLetter, QueueChange, Receipt } from "./2-commands/command/queue-operation.ts";
+export { withRequestFingerprint } from "./2-commands/command/request-fingerprint.ts";
 export { SortedPuts } from "./2-commands/command/sorted-puts.ts";
 export type {
   NewId,

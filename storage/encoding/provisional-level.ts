@@ -6,8 +6,10 @@
 const MEANINGS: ReadonlyMap<number, number> = new Map([
   // Final: release 0.3.0 stores and sends this number.
   [6, 612],
-  // Final, too. A new level begins at 801, and its number rises with each change of its meaning.
+  // Final: release 0.4.0.
   [7, 705],
+  // Provisional: the number rises with each change of the meaning. The next level begins at 901.
+  [8, 801],
 ]);
 
 /** Converts a level to the number that is stored and sent, and that number back. */

@@ -14,16 +14,21 @@ import {
   KvStateMachine,
   LEVEL_6,
   LEVEL_7,
+  LEVEL_8,
   type OpenStore,
 } from "../index.ts";
 import { LogWriter, restoreFrom } from "../testing/entries.ts";
 import { SkipListEngine } from "./engines/skip-list.ts";
 
-test("a command with the flag of level 6 is proposed only at that level", () => {
-  const operation = 1;
-  assert.equal(isKnownWide(operation, LEVEL_FLAGS[LEVEL_6], LEVEL_6 - 1), false);
-  assert.equal(isKnownWide(operation, LEVEL_FLAGS[LEVEL_6], LEVEL_6), true);
-});
+for (const level of [LEVEL_6, LEVEL_7, LEVEL_8] as const) {
+  test(`a command with the flag of level ${level} is proposed only from that level on`, () => {
+    const operation = 1;
+    const kind = operation | (LEVEL_FLAGS[level] >> 8);
+    const flags = LEVEL_FLAGS[level] & 0xff;
+    assert.equal(isKnownWide(kind, flags, level - 1), false);
+    assert.equal(isKnownWide(kind, flags, level), true);
+  });
+}
 
 const REFUSAL = /level 6 as another build defined it.*Start the build that wrote the data/u;
 /** What builds with other meanings store, and the plain number, which no build stores. */
@@ -50,6 +55,15 @@ test("level 7 is refused with any other meaning than its final one", () => {
   for (const stored of [own - 1, own + 1, LEVEL_7]) {
     const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_7);
     assert.throws(check, /level 7 as another build defined it/u);
+  }
+});
+
+test("the provisional level 8 is refused with the meaning of another build", () => {
+  const own = swapProvisional(LEVEL_8);
+  checkFeatureLevel(swapProvisional(own), LEVEL_8);
+  for (const stored of [own - 1, own + 1, LEVEL_8]) {
+    const check = (): void => checkFeatureLevel(swapProvisional(stored), LEVEL_8);
+    assert.throws(check, /level 8 as another build defined it/u);
   }
 });
 

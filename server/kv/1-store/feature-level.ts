@@ -5,8 +5,11 @@ import { UnsupportedFeatureLevelError } from "./errors.ts";
 /** The level of release 0.3.0. Its meaning is final, including what the meter counts. */
 export const LEVEL_6 = 6;
 
-/** The newest level. Its meaning is final, too. */
+/** The level of release 0.4.0. Its meaning is final, too. */
 export const LEVEL_7 = 7;
+
+/** The newest level. Its meaning may change until a release (CONTRIBUTING.md). */
+export const LEVEL_8 = 8;
 
 /** Throws unless a build that knows the levels up to `known` can use data of this level. */
 export function checkFeatureLevel(level: number, known: number): void {

@@ -1,6 +1,7 @@
 /** Decodes one command, checks its author, and hands it to the part that executes it. */
 
 import { type CommandEntry, unreachable } from "../../../raft/index.ts";
+import { LEVEL_8 } from "../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
@@ -40,6 +41,7 @@ export class Commands {
   apply(data: Uint8Array, entry: CommandEntry): KvResult {
     const command = decodeCommand(data);
     if ("level" in command && command.level > this.#state.featureLevel) return MALFORMED;
+    if ("requestFingerprint" in command && this.#state.featureLevel < LEVEL_8) return MALFORMED;
     if (command.kind === "part") return this.#applyPart(command, entry);
     if (this.#budgeted.mustDefer(command)) return NEEDS_LONG_ENTRY;
     if (this.#state.executor.system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;

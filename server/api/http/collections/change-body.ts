@@ -27,6 +27,9 @@ import { badKey, badRequest, Parts, type RequestRefusal } from "../response/refu
 
 type Change = Operation<ByteString>;
 
+/** Release 0.3.0 removed before it added. Its operations are only needed to recognise retries. */
+export type Compilation = "current" | "0.3.0";
+
 const LISTS = ["remove", "add", "groups", "consumers", "pending"] as const;
 const OF_STREAMS = ["maxLength", "stream", "groups", "consumers", "pending"] as const;
 const FIELDS: readonly string[] = ["type", "moveFrom", "remove", "add", ...OF_STREAMS];
@@ -35,7 +38,11 @@ const EXAMPLE =
 const WHOLE = 0xffff_ffff;
 
 /** `json` is valid JSON. */
-export function parseChange(key: ByteString, json: Buffer): readonly Change[] | RequestRefusal {
+export function parseChange(
+  key: ByteString,
+  json: Buffer,
+  compilation: Compilation,
+): readonly Change[] | RequestRefusal {
   let change: JsonChange;
   try {
     change = collectionChangeSchema.parse(JSON.parse(json.toString()));
@@ -46,7 +53,7 @@ export function parseChange(key: ByteString, json: Buffer): readonly Change[] | 
   const why = faultOf(change);
   if (why !== undefined) return badRequest(why);
   const converter = new Converter(key, change);
-  return converter.parts.finish(converter.operations());
+  return converter.parts.finish(converter.operations(compilation));
 }
 
 function faultOf(change: JsonChange): string | undefined {
@@ -87,7 +94,7 @@ class Converter {
     this.#change = change;
   }
 
-  operations(): readonly Change[] {
+  operations(compilation: Compilation): readonly Change[] {
     const key = this.#key;
     const { type: of, moveFrom, add = [], remove = [] } = this.#change;
     if (moveFrom !== undefined) return this.#move(this.#bytes(moveFrom));
@@ -98,24 +105,37 @@ class Converter {
         ...changes.map((change): Change => ({ kind: "change-stream", key, change })),
       ];
     }
-    if (of === "list") return this.#items();
+    if (of === "list") return this.#items(compilation);
     const elements = add.map(({ name, value, score = 0 }) => ({
       name: this.#bytes(name),
       value: this.#bytes(value),
       score: typeof score === "number" ? score : Number(score.replace("inf", "Infinity")),
     }));
-    const names = new Set(remove.map(({ name }) => this.#bytes(name)));
+    const addition = {
+      kind: "set-elements",
+      key,
+      of,
+      when: "always",
+      than: "any",
+      elements,
+    } as const;
+    const removed = remove.map(({ name }) => this.#bytes(name));
+    if (compilation === "0.3.0") {
+      const pick = { by: "name", names: removed } as const;
+      return [{ kind: "take", key, of, pick, shows: "count" }, addition];
+    }
+    const names = new Set(removed);
     // An element that is added again is only counted as removed.
     const replaced = elements.map(({ name }) => name).filter((name) => names.delete(name));
     return [
       { kind: "elements", key, of, pick: { by: "name", names: replaced }, shows: "count" },
-      { kind: "set-elements", key, of, when: "always", than: "any", elements },
+      addition,
       { kind: "take", key, of, pick: { by: "name", names: [...names] }, shows: "count" },
     ];
   }
 
   /** New items could be taken for those to remove, so a placeholder keeps the list meanwhile. */
-  #items(): readonly Change[] {
+  #items(compilation: Compilation): readonly Change[] {
     const key = this.#key;
     const { add = [], remove = [] } = this.#change;
     const removed = remove.map(({ value }) => this.#bytes(value));
@@ -125,7 +145,7 @@ class Converter {
     if (add.length === 0) return [...removals, this.#typeCheck(key)];
     const values = add.map(({ value }) => this.#bytes(value));
     const push = { kind: "push", key, end: "last", values, onlyExisting: false } as const;
-    if (removed.length === 0) return [push];
+    if (removed.length === 0 || compilation === "0.3.0") return [...removals, push];
     const taken = new Set(removed);
     let placeholder = 0;
     while (taken.has(String(placeholder))) placeholder += 1;

@@ -1,4 +1,5 @@
 /** `POST /v1/collections/{key}`: one atomic change of a collection, as a transaction of the log. */
+import { assert } from "../../../../raft/index.ts";
 import {
   type ByteString,
   type Compare,
@@ -18,7 +19,7 @@ import { respond, toResponse } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
-import { parseChange } from "./change-body.ts";
+import { type Compilation, parseChange } from "./change-body.ts";
 import { COLLECTION_KEY } from "./read-routes.ts";
 
 export const changeRoutes = new Resource("Collections");
@@ -43,12 +44,21 @@ changeRoutes.add(
   (c) => {
     const { param, query, header, body, request } = c.var;
     const key = keyIn(query.db, param);
-    const changes = parseChange(key, body);
-    if (changes instanceof RequestRefusal) return toResponse(refuse(request, changes));
     const ttlMs = query.ttl ?? query.ttlMs ?? 0;
-    const transaction = transactionOf(key, changes, conditionOf(header), ttlMs);
-    const command = encodeTransaction(transaction, guardsOf(c.var));
-    return respond(runWrite(c.var, command, { key, changes: "collection" }));
+    const guards = guardsOf(c.var);
+    const compile = (compilation: Compilation): Buffer | RequestRefusal => {
+      const changes = parseChange(key, body, compilation);
+      if (changes instanceof RequestRefusal) return changes;
+      return encodeTransaction(transactionOf(key, changes, conditionOf(header), ttlMs), guards);
+    };
+    const command = compile("current");
+    if (command instanceof RequestRefusal) return toResponse(refuse(request, command));
+    const earlierCommand = (): Buffer => {
+      const earlier = compile("0.3.0");
+      assert(!(earlier instanceof RequestRefusal), "both compilations accept the same bodies");
+      return earlier;
+    };
+    return respond(runWrite(c.var, command, { key, changes: "collection", earlierCommand }));
   },
 );
 

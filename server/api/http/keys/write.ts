@@ -1,5 +1,5 @@
 /**
- * Executes a write: passes the encoded command to the gateway once, and converts its result to an
+ * Executes a write: passes the encoded command to the gateway, and converts its result to an
  * answer.
  */
 import { ANSWER_KEPT_HEADER, ERRORS } from "../../../../clients/contract.ts";
@@ -16,6 +16,7 @@ import {
 import type { Milestones, WriteOutcome } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { changeAnswer, trialAnswer } from "../collections/change-answer.ts";
+import type { SentValue } from "../request/body.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answer, jsonAnswer, plainHeaders, writeHeaders } from "../response/answer.ts";
 import {
@@ -29,6 +30,7 @@ import {
 import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 import { writeTiming } from "../response/server-timing.ts";
 import type { Call } from "../routing/route.ts";
+import { requestFingerprintOf, submitRepeatable } from "../sessions/retries.ts";
 import { type ShownKeys, transactionAnswer } from "../transactions/answer.ts";
 
 /** The client of the write. */
@@ -50,6 +52,17 @@ export type ForwardedCall = Call<{
   readonly query: { readonly forward: boolean; readonly explain?: boolean };
 }>;
 
+/** The fingerprint of a request covers its body, so a write has the body as bytes, or none. */
+export type WriteCall = ForwardedCall & {
+  readonly header: { readonly Session?: unknown; readonly "Idempotency-Key"?: unknown };
+  readonly body: Buffer | SentValue | undefined;
+};
+
+interface WriteOptions extends Omit<Writer, "request" | "answers"> {
+  /** See `RepeatableWrite`. */
+  readonly earlierCommand?: () => Uint8Array;
+}
+
 export function submit(
   gateway: Gateway,
   command: Uint8Array,
@@ -60,12 +73,15 @@ export function submit(
 
 /** Creates the answer in the gateway's callback, so that a write needs only one promise. */
 export function runWrite(
-  { gateway, deps, request, query }: ForwardedCall,
+  { gateway, deps, request, query, header, body }: WriteCall,
   command: Uint8Array,
-  { key, shownKeys, changes }: Omit<Writer, "request" | "answers"> = { key: "" },
+  { key, shownKeys, changes, earlierCommand }: WriteOptions = { key: "" },
 ): Promise<Answer> {
   const writer = { request, answers: deps.answers, key, shownKeys, changes };
   const milestones: Milestones | undefined = query.explain === true ? { takenMs: 0 } : undefined;
+  const { forward } = query;
+  const isRepeatable = header.Session !== undefined || header["Idempotency-Key"] !== undefined;
+  const requestFingerprint = isRepeatable ? requestFingerprintOf(request, bytesOf(body)) : 0;
   return new Promise((resolve) => {
     const done = (outcome: WriteOutcome): void => {
       const answer =
@@ -76,8 +92,17 @@ export function runWrite(
       if (milestones !== undefined) answer.headers["Server-Timing"] = writeTiming(milestones);
       resolve(answer);
     };
-    gateway.submit(command, query.forward, done, milestones);
+    if (isRepeatable) {
+      const write = { command, requestFingerprint, earlierCommand, forward, milestones };
+      submitRepeatable(gateway, write, done);
+    } else {
+      gateway.submit(command, forward, done, milestones);
+    }
   });
+}
+
+function bytesOf(body: WriteCall["body"]): Buffer | undefined {
+  return Buffer.isBuffer(body) ? body : body?.value;
 }
 
 export function resultAnswer(result: KvResult, writer: Writer): Answer {

@@ -69,7 +69,8 @@ const JOB: BodyFormat<SentValue> = {
 
 const queueName = keyInPath.describe("The name of the queue, which is the key of its stream.");
 
-type JobsCall = Call<Input<ByteString, z.output<typeof ackQuery>>> & GuardedCall;
+type JobsCall = Call<Input<ByteString, z.output<typeof ackQuery>, unknown, undefined>> &
+  GuardedCall;
 
 const OF_JOBS = {
   method: "POST",

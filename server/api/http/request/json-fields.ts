@@ -21,9 +21,12 @@ export function jsonFields<Fields>(schema: z.ZodType<Fields>): BodyFormat<Fields
 export const NO_FIELDS: BodyFormat<unknown> = { ...jsonFields(nothing), schema: undefined };
 
 /** The same for a route that declares the headers of writes. */
-export const NO_FIELDS_IN_WRITE: BodyFormat<unknown> = {
+export const NO_FIELDS_IN_WRITE: BodyFormat<undefined> = {
   ...NO_FIELDS,
-  parse: (bytes) => parseFields(bytes, nothing),
+  parse: (bytes) => {
+    const fields = parseFields(bytes, nothing);
+    return fields instanceof RequestRefusal ? fields : undefined;
+  },
 };
 
 const HEADERS_OF_WRITES = [

@@ -40,7 +40,8 @@ sessionRoutes.addAccelerated(
   },
   (call) => {
     const source = call.deps.repeats.sourceOf(call.request);
-    return runWrite(call, encodeOpenSession({ random: randomBytes(SESSION_RANDOM_BYTES), source }));
+    const command = encodeOpenSession({ random: randomBytes(SESSION_RANDOM_BYTES), source });
+    return runWrite({ ...call, header: {} }, command);
   },
 );
 
@@ -60,5 +61,5 @@ sessionRoutes.addAccelerated(
     answers: [json(schemas.sessionClosed, "The session is closed.")],
     errors: ["SESSION_EXPIRED", ...WRITING],
   },
-  (call) => runWrite(call, encodeCloseSession({ id: call.param })),
+  (call) => runWrite({ ...call, header: {} }, encodeCloseSession({ id: call.param })),
 );

@@ -93,7 +93,10 @@ function read(
   });
 }
 
-function write(call: GuardedCall & { readonly query: ReadQuery }, parsed: Transaction): Answering {
+function write(
+  call: GuardedCall & { readonly query: ReadQuery; readonly body: Buffer },
+  parsed: Transaction,
+): Answering {
   const { consistency, minRevision } = call.query;
   if (consistency !== DEFAULT_READ.consistency || minRevision !== DEFAULT_READ.minRevision) {
     const message = "consistency and minRevision are for transactions that only read.";

@@ -10,6 +10,7 @@ import type { Int64 } from "../../../../storage/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, readUint64 } from "../../1-store/bytes/bytes.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
+import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { valueTypeOf } from "../../1-store/records/record-codec.ts";
 import type { PlainCondition, SessionStamp } from "./command.ts";
@@ -19,6 +20,7 @@ import {
   COMMAND_VERSION,
   CONDITION_CODES,
   DELETE_FIXED_BYTES,
+  FLAG_HAS_REQUEST_FINGERPRINT,
   FLAG_HAS_SOURCE,
   FLAG_WANT_PREVIOUS,
   fingerprintOf,
@@ -29,6 +31,7 @@ import {
   KIND_OPEN_SESSION,
   KIND_PUT,
   PUT_FIXED_BYTES,
+  REQUEST_FINGERPRINT_BYTES,
   SESSION_NUMBERS_BYTES,
   SESSION_RANDOM_BYTES,
   SOURCE_BYTES,
@@ -47,6 +50,8 @@ interface DecodedWrite extends Caller {
   readonly session: SessionStamp | undefined;
   /** Distinguishes different commands with the same sequence number; 0 without a session. */
   readonly fingerprint: number;
+  /** See request-fingerprint.ts. */
+  requestFingerprint?: number;
 }
 
 export interface PutCommand extends DecodedWrite, PutOperation<ByteRange> {
@@ -79,6 +84,7 @@ export function isSupportedCommand(command: Uint8Array, featureLevel: number): b
   const flags = command[2];
   if (kind === undefined || flags === undefined) return false;
   if (command[0] === WIDE_VERSION) return isKnownWide(kind, flags, featureLevel);
+  if ((flags & FLAG_HAS_REQUEST_FINGERPRINT) !== 0 && featureLevel < LEVEL_8) return false;
   return command[0] === COMMAND_VERSION && isKnownKind(kind) && areKnownFlags(kind, flags);
 }
 
@@ -125,9 +131,17 @@ export function decodeCommand(data: Uint8Array): Command {
   if (kind === undefined || flags === undefined) return MALFORMED;
   if (!isKnownKind(kind)) throw unsupportedCommand("kind", kind);
   if (!areKnownFlags(kind, flags)) throw unsupportedCommand("flags", flags);
-  if (data.length < HEADER_BYTES) return MALFORMED;
-
   const command = asBuffer(data);
+  if ((flags & FLAG_HAS_REQUEST_FINGERPRINT) === 0) return decodePlain(command, kind);
+  const end = Math.max(0, command.length - REQUEST_FINGERPRINT_BYTES);
+  const write = decodePlain(command.subarray(0, end), kind);
+  if (write.kind !== "put" && write.kind !== "delete") return MALFORMED;
+  write.requestFingerprint = readUint64(command, end);
+  return Number.isSafeInteger(write.requestFingerprint) ? write : MALFORMED;
+}
+
+function decodePlain(command: Buffer, kind: number): Command {
+  if (command.length < HEADER_BYTES) return MALFORMED;
   const sessionIdBytes = command.readUInt8(3);
   const sessionBytes = sessionIdBytes === 0 ? 0 : sessionIdBytes + SESSION_NUMBERS_BYTES;
   const principalAt = HEADER_BYTES + sessionBytes;

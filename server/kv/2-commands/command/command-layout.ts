@@ -10,6 +10,7 @@
  *     29  session id, then sequence 8 and lowest unanswered sequence 8 (absent without a session)
  *         principal: nobody, a text, or from feature level 3 on the number of a token 4
  *         body
+ *         when flagged, from feature level 8 on: the fingerprint of the request 8
  *
  * Bodies:
  *
@@ -38,6 +39,8 @@ export const KIND_CLOSE_SESSION = 4;
 export const FLAG_WANT_PREVIOUS = 1;
 /** An open-session contains its source. */
 export const FLAG_HAS_SOURCE = 2;
+/** A put or a delete ends with the fingerprint of its request (request-fingerprint.ts). */
+export const FLAG_HAS_REQUEST_FINGERPRINT = 4;
 
 export const CONDITION_CODES = { none: 0, revision: 1, exists: 2, absent: 3 } as const;
 
@@ -50,6 +53,7 @@ export const SESSION_RANDOM_BYTES = 8;
 export const SOURCE_BYTES = 8;
 /** The size of a token's number, which replaces the principal. */
 export const AUTHOR_BYTES = 4;
+export const REQUEST_FINGERPRINT_BYTES = 8;
 
 export const OFFSET_ORIGIN_NODE = 5;
 export const OFFSET_ORIGIN_INCARNATION = 13;
@@ -59,7 +63,7 @@ const FINGERPRINT_LENGTHS = 2 ** 20;
 
 /**
  * Distinguishes different commands with the same sequence number: the CRC-32 of kind and body,
- * together with the length, as one number below 2^53.
+ * together with the length, as one number below 2^52.
  */
 export function fingerprintOf(body: Uint8Array, kind: number): number {
   return (body.length % FINGERPRINT_LENGTHS) * 4294967296 + crc32(body, kind);
@@ -76,6 +80,7 @@ export function isKnownKind(kind: number): boolean {
 }
 
 export function areKnownFlags(kind: number, flags: number): boolean {
-  const own = kind === KIND_OPEN_SESSION ? FLAG_HAS_SOURCE : 0;
+  const ofWrite = kind === KIND_PUT || kind === KIND_DELETE ? FLAG_HAS_REQUEST_FINGERPRINT : 0;
+  const own = kind === KIND_OPEN_SESSION ? FLAG_HAS_SOURCE : ofWrite;
   return (flags & ~(FLAG_WANT_PREVIOUS | own)) === 0;
 }

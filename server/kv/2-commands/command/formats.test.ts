@@ -8,16 +8,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { QueueDraws } from "../../3-execution/queues/testing/queue-draws.ts";
-import { encodeOperation, encodeRun } from "../../index.ts";
+import { encodeDelete, encodeOperation, encodeRun, withRequestFingerprint } from "../../index.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { decodeCommand } from "./command-decoder.ts";
 import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
 
 const DIGESTS = [
-  [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "7aed900afba1ad14" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "e45d5c47b8a2725c" }],
-  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "0a58c2c0a4b0f82f" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "57323287a7a0b40a" }],
+  [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "1fd49059e5a77a08" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "f38473f7d1ede6d5" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "4e902793c966b47f" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "c7094022bcc3553a" }],
 ] as const;
 
 function decoded(command: Buffer): string {
@@ -70,5 +70,20 @@ test("the operations on queues keep their format of feature level 7 (seed 7)", (
   assert.deepEqual(
     [digestOf(commands), digestOf(commands.map(decoded))],
     ["ed671313a31d6a17", "9353e96a07d9eeb6"],
+  );
+});
+
+test("the fingerprint of a request keeps its format of feature level 8", () => {
+  const session = { id: "s", sequence: 1, lowestUnanswered: 1 };
+  const commands = [
+    encodeDelete({ key: "k", session }),
+    encodeOperation({ kind: "get", key: "k" }, { session }),
+  ].map((command) => withRequestFingerprint(command, 0x0a0b_0c0d_0e0f));
+  assert.deepEqual(
+    commands.map((command) => command.toString("hex")),
+    [
+      "0102040100000000000000000000000000000000000000000000000000730100000000000000010000000000000000000000000000000001006b0f0e0d0c0b0a0000",
+      "032102017301000000000000000100000000000000040001006b0f0e0d0c0b0a0000",
+    ],
   );
 });

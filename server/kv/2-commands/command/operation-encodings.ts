@@ -36,7 +36,7 @@ import {
  * The flag that a command has in its header if it contains an operation of this feature level. So a
  * leader sees without decoding it whether all members can read it.
  */
-export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000 } as const;
+export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000, 8: 0x4000 } as const;
 
 interface Encoding<One> {
   /** The first byte of the operation. */

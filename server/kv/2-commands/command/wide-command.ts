@@ -14,7 +14,11 @@
  *        128 nothing: the leader has tried this run, which has the effects of scripts
  *        then the body of its kind (`BODIES`)
  *
- * The byte of flags is full, so the flag of level 7 is the highest bit of the kind.
+ * The byte of flags is full, so the three highest bits of the kind are flags, too:
+ *
+ *        128 nothing: some operation is of feature level 7
+ *        64  nothing: the same for level 8
+ *        32  behind the body, from level 8 on: the fingerprint of the request 8
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
  * the level rises must send the same body, or its session would take it for another write.
@@ -35,10 +39,10 @@ import {
   type Writable,
 } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { SessionStamp } from "./command.ts";
-import { AUTHOR_BYTES, fingerprintOf } from "./command-layout.ts";
+import { AUTHOR_BYTES, fingerprintOf, REQUEST_FINGERPRINT_BYTES } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
 import { KEY, VALUE } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
@@ -68,11 +72,13 @@ export const HAS_PRINCIPAL = 4;
 const HAS_LOCK = 8;
 const HAS_REQUEST_KEY = 16;
 const IS_TRIED = 128;
-const CODE_BITS = 0x7f;
+export const HAS_REQUEST_FINGERPRINT = 0x2000;
+const CODE_BITS = 0x1f;
 const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
 const LEVELS = [
   ...Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag })),
   { level: LEVEL_6, flag: IS_TRIED },
+  { level: LEVEL_8, flag: HAS_REQUEST_FINGERPRINT },
 ];
 const KNOWN_FLAGS = LEVELS.reduce((flags, { flag }) => flags | flag, FLAGS_OF_FIELDS);
 /** Nested transactions and requests for leases have neither sessions nor locks. */
@@ -114,6 +120,8 @@ interface Decoded {
   readonly requestKey: RequestKey | undefined;
   /** Distinguishes different commands with the same sequence number or key; 0 without either. */
   readonly fingerprint: number;
+  /** See request-fingerprint.ts. */
+  requestFingerprint?: number;
   /** The feature level that its flags demand; 0 for none. */
   readonly level: number;
   /** Set for the effects of scripts. */
@@ -373,8 +381,13 @@ function decode(command: Buffer): WideCommand | undefined {
   const kind = found.name;
   if ((kind === "nested" || kind === "lease") && (flags & ~FLAGS_OF_NESTED) !== 0) return undefined;
   const isRepeatable = session !== undefined || requestKey !== undefined;
+  const hasRequestFingerprint = (flags & HAS_REQUEST_FINGERPRINT) !== 0;
+  const bodyEnd = command.length - (hasRequestFingerprint ? REQUEST_FINGERPRINT_BYTES : 0);
   const fingerprint = isRepeatable
-    ? fingerprintOf(command.subarray(command.length - reader.remaining), WIDE_VERSION * 256 + code)
+    ? fingerprintOf(
+        command.subarray(command.length - reader.remaining, bodyEnd),
+        WIDE_VERSION * 256 + code,
+      )
     : 0;
   const decoded: Decoded & { readonly kind: string } = {
     kind,
@@ -389,6 +402,7 @@ function decode(command: Buffer): WideCommand | undefined {
   reader.isOfLevel6 = decoded.level >= LEVEL_6;
   if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
   found.readInto(reader, decoded);
+  if (hasRequestFingerprint) decoded.requestFingerprint = reader.uint();
   reader.finish();
   return decoded as WideCommand;
 }

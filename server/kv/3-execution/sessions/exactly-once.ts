@@ -13,13 +13,12 @@ import type { ClusterTime } from "../../../../raft/index.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { SessionStamp } from "../../2-commands/command/command.ts";
 import type { Unexecuted } from "../../2-commands/results/result.ts";
+import { type Fingerprints, isRetryOf } from "./fingerprints.ts";
 import type { Remembered } from "./session.ts";
 import type { Sessions } from "./sessions.ts";
 
-export interface Repeatable {
+export interface Repeatable extends Fingerprints {
   readonly principal: ByteString;
-  /** Distinguishes different commands with the same sequence number. */
-  readonly fingerprint: number;
 }
 
 export interface Executor<Command, Result> {
@@ -41,20 +40,20 @@ export function executeOnce<Command extends Repeatable, Result>(
   now: ClusterTime,
 ): Result | Unexecuted {
   const { sequence } = stamp;
-  const { fingerprint } = command;
+  const { fingerprint, requestFingerprint = 0 } = command;
   const session = sessions.find(stamp.id, command.principal, now);
   if (session === undefined) return EXPIRED;
   const lowest = Math.max(session.lowestUnanswered, stamp.lowestUnanswered);
   if (sequence < lowest || sequence - lowest >= sessions.limits.windowMax) return CONFLICT;
   const known = session.answerTo(sequence);
   if (known !== undefined) {
-    if (known.fingerprint !== fingerprint) return CONFLICT;
+    if (!isRetryOf(known, command)) return CONFLICT;
     sessions.use(session, now, lowest, undefined);
     return executor.recall(known, command);
   }
   if (!sessions.canRemember(session, sequence, lowest)) return FULL;
   const result = executor.execute(command);
-  const answer = { sequence, fingerprint, ...executor.remembered(result) };
+  const answer = { sequence, fingerprint, requestFingerprint, ...executor.remembered(result) };
   sessions.use(session, now, lowest, answer);
   return result;
 }

@@ -11,7 +11,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
-import { ByteReader, ByteWriter, readUint64 } from "../../1-store/bytes/bytes.ts";
+import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -20,6 +20,7 @@ import type { RequestKey, WideCommand } from "../../2-commands/command/wide-comm
 import type { KeyedAnswer, KvResult, RequestFate } from "../../2-commands/results/result.ts";
 import { isFate, isWriteResult } from "../../2-commands/results/result-codec.ts";
 import { shownKeysOf } from "../../2-commands/results/shown-keys.ts";
+import { type Fingerprints, isRetryOf } from "./fingerprints.ts";
 import { KeyedIndex } from "./keyed-index.ts";
 import { withoutRecords } from "./remembered-result.ts";
 import { ANSWER_BYTES_MAX, decodeAnswer, encodeAnswer } from "./whole-answer.ts";
@@ -36,7 +37,8 @@ const REMOVED_PER_ANSWER = 2;
 const REMOVED_PER_TIME_ENTRY = 500;
 const TRIMMED_PER_WRITE = 4;
 
-const FINGERPRINT_BYTES = 8;
+/** Added to the fingerprint of a command, which is lower, if that of its request follows. */
+const REQUEST_FOLLOWS = 2 ** 52;
 const reader = new ByteReader();
 const writer = new ByteWriter(4_096);
 
@@ -91,17 +93,16 @@ export class KeyedAnswers {
 
   /** Executes a command unless its key is remembered. */
   once(command: WideCommand, key: RequestKey, place: Place, execute: () => KvResult): KvResult {
-    const { fingerprint } = command;
     const known = this.#find(key.name, place.time);
     if (known !== undefined) {
-      const isSame = isSettled(known) || fingerprintOf(known) === fingerprint;
+      const isSame = isSettled(known) || isRetryOf(readFingerprints(known), command);
       return isSame ? fate(known, place.time) : CONFLICT;
     }
     if (!this.#hasRoomFor(key.source)) return FULL;
     const answer = execute();
     assert(!isFate(answer), "a command is executed under one key");
     const keys = shownKeysOf(command, answer);
-    const value = encodeValue(fingerprint, answer, keys);
+    const value = encodeValue(command, answer, keys);
     const { expiresAt } = this.#keep(key, place, value);
     return { kind: "keyed", answer, keys, leftMs: expiresAt - place.time };
   }
@@ -155,17 +156,18 @@ export class KeyedAnswers {
 const NOTHING = Buffer.alloc(0);
 
 /**
- * Encodes the fingerprint, the answer with its length, then each key with its length. If the keys
+ * Encodes the fingerprints, the answer with its length, then each key with its length. If the keys
  * alone are too long, the results are omitted, too.
  */
 function encodeValue(
-  fingerprint: number,
+  { fingerprint, requestFingerprint = 0 }: Fingerprints,
   answer: KeyedAnswer,
   keys: readonly ByteString[],
 ): Buffer {
   const isShort = keys.reduce((bytes, key) => bytes + key.length, 0) <= ANSWER_BYTES_MAX;
   const encoded = encodeAnswer(isShort || !isWriteResult(answer) ? answer : withoutRecords(answer));
-  writer.uint(fingerprint);
+  writer.uint(requestFingerprint === 0 ? fingerprint : fingerprint + REQUEST_FOLLOWS);
+  if (requestFingerprint !== 0) writer.uint(requestFingerprint);
   writer.u32(encoded.length);
   writer.range(wholeOf(encoded));
   for (const key of isShort ? keys : []) writer.latin1(key);
@@ -177,15 +179,18 @@ function isSettled({ valueBytes }: StoredRecord): boolean {
   return valueBytes.from === valueBytes.to;
 }
 
-function fingerprintOf({ valueBytes }: StoredRecord): number {
-  return readUint64(valueBytes.bytes, valueBytes.from);
+/** Leaves the reader at the answer. */
+function readFingerprints({ valueBytes: { bytes, from, to } }: StoredRecord): Fingerprints {
+  reader.reset(bytes, from, to);
+  const first = reader.uint();
+  if (first < REQUEST_FOLLOWS) return { fingerprint: first };
+  return { fingerprint: first - REQUEST_FOLLOWS, requestFingerprint: reader.uint() };
 }
 
 function fate(known: StoredRecord, now: number): RequestFate {
   const leftMs = known.expiresAt - now;
   if (isSettled(known)) return { kind: "request-settled", leftMs };
-  const { bytes, from, to } = known.valueBytes;
-  reader.reset(bytes, from + FINGERPRINT_BYTES, to);
+  readFingerprints(known);
   const answer = decodeAnswer(reader.range(reader.u32()));
   const keys: ByteString[] = [];
   while (reader.remaining > 0) keys.push(reader.latin1());

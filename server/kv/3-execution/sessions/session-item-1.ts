@@ -51,6 +51,8 @@ export function readSessionItem1(reader: ByteReader, sum: HashSum): SessionState
     sum.add();
     answers.push(sequence, fingerprint);
     for (let at = 0; at < RESULT_NUMBERS; at += 1) answers.push(result[at] ?? 0);
+    // That release knew no fingerprints of requests.
+    answers.push(0);
   }
   const whole = NONE_WHOLE;
   return { id, principal, source: 0, birth, lastUse, lowestUnanswered, answers, whole };

@@ -1,17 +1,29 @@
 /**
  * A session as an item of a snapshot: id length 1 and id, principal length 1 and principal, source
  * 8, birth 8, last use 8, lowest unanswered 8, number of answers 2, then ANSWER_NUMBERS of 8 bytes
- * for each answer (session.ts).
+ * for each answer (session.ts), of which versions below 4 omit the last.
  *
  * From version 3 of the section on: number of answers that are kept whole 2, then sequence 8,
  * length 4 and bytes for each (whole-answer.ts).
  */
 import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import { ANSWER_NUMBERS, NONE_WHOLE, type SessionState } from "./session.ts";
+import {
+  ANSWER_NUMBERS,
+  NONE_WHOLE,
+  REQUEST_FINGERPRINT_AT,
+  type SessionState,
+} from "./session.ts";
 
 /** The first version of the section with answers that are kept whole. */
 const WHOLE_FROM = 3;
+/** The first version with the fingerprints of requests. */
+const REQUESTS_FROM = 4;
+
+/** Whether this version has the number at this position of a session's answers. */
+function isStored(at: number, version: number): boolean {
+  return version >= REQUESTS_FROM || at % ANSWER_NUMBERS !== REQUEST_FINGERPRINT_AT;
+}
 
 export function writeSessionItem(writer: ByteWriter, session: SessionState, version: number): void {
   const { id, principal, answers } = session;
@@ -24,7 +36,9 @@ export function writeSessionItem(writer: ByteWriter, session: SessionState, vers
   writer.uint(session.lastUse);
   writer.uint(session.lowestUnanswered);
   writer.u16(answers.length / ANSWER_NUMBERS);
-  for (const number of answers) writer.uint(number);
+  for (let at = 0; at < answers.length; at += 1) {
+    if (isStored(at, version)) writer.uint(answers[at] ?? 0);
+  }
   if (version < WHOLE_FROM) return;
   writer.u16(session.whole.size);
   for (const [sequence, bytes] of session.whole) {
@@ -41,7 +55,9 @@ export function readSessionItem(reader: ByteReader, version: number): SessionSta
   const lastUse = reader.uint();
   const lowestUnanswered = reader.uint();
   const count = reader.u16() * ANSWER_NUMBERS;
-  const answers = Array.from({ length: count }, () => reader.uint());
+  const answers = Array.from({ length: count }, (_, at) =>
+    isStored(at, version) ? reader.uint() : 0,
+  );
   const whole = version < WHOLE_FROM ? NONE_WHOLE : readWhole(reader);
   return { id, principal, source, birth, lastUse, lowestUnanswered, answers, whole };
 }

@@ -12,6 +12,7 @@ import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { ITEM_KINDS } from "../../1-store/hashes/state-hash.ts";
 import type { Pinnable } from "../../1-store/records/pinnable-map.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
+import type { Fingerprints } from "./fingerprints.ts";
 
 /** What is remembered of a result. */
 export interface Remembered {
@@ -25,18 +26,17 @@ export interface Remembered {
 }
 
 /** What a session remembers of an executed command. */
-export interface Answer extends Remembered {
+export interface Answer extends Remembered, Fingerprints {
   readonly sequence: number;
-  /**
-   * The fingerprint of the command. The same sequence number with another command is a mistake of
-   * the client.
-   */
-  readonly fingerprint: number;
 }
 
 export const RESULT_NUMBERS = 5;
-/** An answer consists of its sequence number, its fingerprint and its result. */
-export const ANSWER_NUMBERS = 2 + RESULT_NUMBERS;
+/**
+ * An answer consists of its sequence number, the fingerprint of its command, its result, and the
+ * fingerprint of its request. Below feature level 8, the last is 0, and snapshots omit it.
+ */
+export const ANSWER_NUMBERS = 3 + RESULT_NUMBERS;
+export const REQUEST_FINGERPRINT_AT = ANSWER_NUMBERS - 1;
 
 /** A complete session, as in a snapshot. */
 export interface SessionState {
@@ -146,9 +146,10 @@ export class Session implements SessionState, Pinnable<SessionState> {
       const found = this.#at(place);
       if (found < sequence) return undefined;
       if (found > sequence) continue;
-      const result = this.#numbers.slice(place + 2, place + ANSWER_NUMBERS);
+      const result = this.#numbers.slice(place + 2, place + REQUEST_FINGERPRINT_AT);
       const whole = this.#whole?.get(sequence);
-      return { sequence, fingerprint: this.#at(place + 1), result, whole };
+      const requestFingerprint = this.#at(place + REQUEST_FINGERPRINT_AT);
+      return { sequence, fingerprint: this.#at(place + 1), requestFingerprint, result, whole };
     }
     return undefined;
   }
@@ -174,7 +175,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
   }
 
   /** Returns the position of the answer. */
-  remember({ sequence, fingerprint, result, whole }: Answer): number {
+  remember({ sequence, fingerprint, requestFingerprint = 0, result, whole }: Answer): number {
     assert(result.length <= RESULT_NUMBERS, "what is kept of a result is a few numbers");
     const numbers = this.#numbers;
     const count = this.answerCount;
@@ -185,6 +186,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
     numbers[place] = sequence;
     numbers[place + 1] = fingerprint;
     for (let at = 0; at < RESULT_NUMBERS; at += 1) numbers[place + 2 + at] = result[at] ?? 0;
+    numbers[place + REQUEST_FINGERPRINT_AT] = requestFingerprint;
     numbers[COUNT] = count + 1;
     if (whole !== undefined) this.#keepWhole(sequence, whole);
     return position;
@@ -199,8 +201,11 @@ export class Session implements SessionState, Pinnable<SessionState> {
 
   hashAnswer(sum: HashSum, position: number): void {
     sum.resume(this.#at(LANE_A), this.#at(LANE_B), ITEM_KINDS.answer);
-    const end = placeOf(position + 1);
+    const end = placeOf(position) + REQUEST_FINGERPRINT_AT;
     for (let place = placeOf(position); place < end; place += 1) sum.uint(this.#at(place));
+    // An answer without the fingerprint of a request has the same hash as in earlier releases.
+    const requestFingerprint = this.#at(end);
+    if (requestFingerprint !== 0) sum.uint(requestFingerprint);
     const whole = this.#whole?.get(this.#at(placeOf(position)));
     if (whole !== undefined) sum.latin1(whole);
   }

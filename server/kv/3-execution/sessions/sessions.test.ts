@@ -118,7 +118,8 @@ test("refused conditions leave no values behind, however large the record is", (
     const session = { id, sequence, lowestUnanswered: 1 };
     log.apply(encodeDelete({ key: "big", condition, session }));
   }
-  assert.equal(bytesOf() - before, 128 * 8 * ANSWER_NUMBERS);
+  // Below feature level 8, a snapshot omits the fingerprint of the request.
+  assert.equal(bytesOf() - before, 128 * 8 * (ANSWER_NUMBERS - 1));
 });
 
 test("concurrent writes may arrive in any order", () => {

@@ -16,7 +16,7 @@ import { swapProvisional } from "../../../../storage/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { hexadecimal } from "../../1-store/hashes/hash-sum.ts";
 import type { StateHash, StateNumbers } from "../../1-store/hashes/state-hash.ts";
 import { DATABASE_COUNT } from "../../1-store/records/database.ts";
@@ -93,12 +93,14 @@ export const SECTION_VERSION = 1;
 export const HISTORY_VERSION = 2;
 /**
  * Version 1 is that of 0.1.0. Version 3 has complete answers, which exist from feature level 3 on.
- * Below it, older builds must be able to read the section.
+ * Version 4 has the fingerprints of requests, from level 8 on. Below these levels, older builds must
+ * be able to read the section.
  */
-export const SESSIONS_VERSION = 3;
+export const SESSIONS_VERSION = 4;
 
 export function sessionsVersionAt(featureLevel: number): number {
-  return featureLevel < 3 ? 2 : SESSIONS_VERSION;
+  if (featureLevel >= LEVEL_8) return SESSIONS_VERSION;
+  return featureLevel < 3 ? 2 : 3;
 }
 
 export interface StateSummary extends StateNumbers {

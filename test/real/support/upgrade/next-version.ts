@@ -47,13 +47,13 @@ export const NEXT_EDITS: readonly Edit[] = [
   // One section of snapshots has a new version.
   {
     file: SNAPSHOT_FORMAT,
-    find: "export const SESSIONS_VERSION = 3;",
-    replace: "export const SESSIONS_VERSION = 4;",
+    find: "export const SESSIONS_VERSION = 4;",
+    replace: "export const SESSIONS_VERSION = 5;",
   },
   {
     file: SNAPSHOT_FORMAT,
-    find: "return featureLevel < 3 ? 2 : SESSIONS_VERSION;",
-    replace: `return featureLevel < 3 ? 2 : featureLevel < ${NEXT_LEVEL} ? 3 : SESSIONS_VERSION;`,
+    find: "if (featureLevel >= LEVEL_8) return SESSIONS_VERSION;",
+    replace: `if (featureLevel >= LEVEL_8) return featureLevel < ${NEXT_LEVEL} ? 4 : SESSIONS_VERSION;`,
   },
   // The hash includes the level again, so a member that raised its level at another entry has a
   // different hash.
