@@ -47,10 +47,8 @@ test("nodes that cannot start a thread warn once for each thread, and serve", as
     await kv.put("writer", `${at}`);
     assert.equal((await kv.get("writer"))?.value, `${at}`);
   }
-  assert.deepEqual(warnings.sort(), [
-    "1 block-watch-failed",
-    "1 vouching-failed",
-    "2 block-watch-failed",
-    "2 vouching-failed",
-  ]);
+  assert.deepEqual(
+    warnings.sort((one, other) => one.localeCompare(other)),
+    ["1 block-watch-failed", "1 vouching-failed", "2 block-watch-failed", "2 vouching-failed"],
+  );
 });

@@ -93,8 +93,8 @@ export const SECTION_VERSION = 1;
 export const HISTORY_VERSION = 2;
 /**
  * Version 1 is that of 0.1.0. Version 3 has complete answers, which exist from feature level 3 on.
- * Version 4 has the fingerprints of requests, from level 8 on. Below these levels, older builds must
- * be able to read the section.
+ * Version 4 has the fingerprints of requests, from level 8 on. Below these levels, older builds
+ * must be able to read the section.
  */
 export const SESSIONS_VERSION = 4;
 
