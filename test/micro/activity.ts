@@ -9,7 +9,7 @@ import { RequestRecord, RequestRecords } from "../../server/api/http/request/req
 import { AuditLog } from "../../server/api/insight/audit-log.ts";
 import { Activity } from "../../server/api/insight/index.ts";
 import { CommandTable } from "../../server/api/resp/command-table.ts";
-import { CommandMeters, Observer, type Sent } from "../../server/api/resp/observer.ts";
+import { CommandMeters, Observer, type Sent } from "../../server/api/resp/connection/observer.ts";
 import { FEATURE_LEVEL_MAX } from "../../server/kv/index.ts";
 import { SystemClock } from "../../server/platform/clock.ts";
 

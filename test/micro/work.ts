@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { type Clock, type CommandEntry, encodeCommands } from "../../raft/index.ts";
-import { CommandParser } from "../../server/api/resp/parser.ts";
+import { CommandParser } from "../../server/api/resp/wire/parser.ts";
 import { decodeCommand } from "../../server/kv/2-commands/command/command-decoder.ts";
 import {
   encodePut,

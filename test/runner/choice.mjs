@@ -73,7 +73,7 @@ const SLOW = [
   "server/api/http/direct/both-ways.test.ts",
   "server/api/http/fuzz.test.ts",
   "server/api/resp/dump/dump.test.ts",
-  "server/api/resp/large-reads.test.ts",
+  "server/api/resp/execution/large-reads.test.ts",
   "server/api/watch/model.test.ts",
   "server/kv/3-execution/sessions/exactly-once.test.ts",
   "server/kv/3-execution/sessions/keyed-answers.test.ts",

@@ -1,6 +1,6 @@
 /**
  * The actions of commands: an immediate reply, a read of the records, or a step of the log.
- * Commands are compiled to these without knowing the connection; runs.ts executes them.
+ * Commands are compiled to these without knowing the connection; execution/runs.ts executes them.
  */
 
 import type {
@@ -18,10 +18,10 @@ import type {
   Steps,
 } from "../../kv/index.ts";
 import type { Need } from "../access/principal.ts";
+import type { Rest } from "./execution/steps.ts";
 import type { Parts } from "./parts/in-parts.ts";
-import type { Reply } from "./reply.ts";
 import type { ScriptTexts } from "./scripts/script-texts.ts";
-import type { Rest } from "./steps.ts";
+import type { Reply } from "./wire/reply.ts";
 
 export type Bytes = ByteString | Uint8Array;
 
@@ -82,7 +82,7 @@ export type Action =
        */
       readonly clearing?: Step<Bytes>;
       readonly answer: (result: StepResult, reply: Reply) => void;
-      /** Special replies for some refusals. refusals.ts has the default ones. */
+      /** Special replies for some refusals. The default ones are in execution/refusals.ts. */
       readonly refusals?: Refusals;
       /** It may take several commands of the log. */
       readonly parts?: Parts;

@@ -21,8 +21,8 @@ import { SLOWLOG_COMMANDS } from "./commands/slowlog.ts";
 import { STRING_COMMANDS } from "./commands/strings.ts";
 import { SUBSCRIPTION_COMMANDS } from "./commands/subscriptions.ts";
 import { transactionCommands } from "./commands/transactions.ts";
+import { STARTING } from "./execution/refusals.ts";
 import { LEVEL_5_REQUESTS } from "./limits.ts";
-import { STARTING } from "./refusals.ts";
 import { ScriptTexts } from "./scripts/script-texts.ts";
 
 const SHOWN_WORDS_BYTES_MAX = 128;

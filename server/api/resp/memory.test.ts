@@ -6,10 +6,10 @@ import { LEVEL_6 } from "../../kv/index.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
 import { RESP_LIMITS } from "./limits.ts";
-import { PIECE_BYTES, Reply } from "./reply.ts";
 import { decodeCallText, encodeCallText } from "./scripts/call-text.ts";
 import { useRespLimits } from "./testing/limits.ts";
 import { encode, Talker } from "./testing/talker.ts";
+import { PIECE_BYTES, Reply } from "./wire/reply.ts";
 
 const MIB = 1024 * 1024;
 

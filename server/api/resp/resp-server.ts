@@ -1,4 +1,4 @@
-/** The port for Redis clients: its sockets and their limits. connection.ts handles the protocol. */
+/** The port for Redis clients: its sockets and their limits. connection/ handles the protocol. */
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createSecureServer } from "node:tls";
 import type { Clock } from "../../../raft/index.ts";
@@ -8,10 +8,10 @@ import { endSoon, listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { onRefusedCertificate } from "../../platform/tls/refused-certificates.ts";
-import type { Connection } from "./connection.ts";
-import type { Port } from "./output.ts";
+import type { Connection } from "./connection/connection.ts";
+import type { Port } from "./connection/output.ts";
+import type { ClientInfo } from "./connection/session.ts";
 import type { RespService } from "./resp-service.ts";
-import type { ClientInfo } from "./session.ts";
 
 export interface RespServerOptions extends PortLimits {
   readonly service: RespService;

@@ -108,11 +108,11 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = [
     title: "a pop whose leader died is done again, so its first element is lost",
     edits: [
       {
-        file: "server/api/resp/remembered-take.ts",
+        file: "server/api/resp/blocking/remembered-take.ts",
         find: 'else done({ kind: "applied", result: result.answer });',
         replace: 'else done({ kind: "undone" });',
       },
     ],
-    finders: [testFile("server/api/resp/waiting.test.ts")],
+    finders: [testFile("server/api/resp/blocking/waiting.test.ts")],
   },
 ];

@@ -7,7 +7,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     title: "a GET behind a SET on the same connection is answered from what the node has so far",
     edits: [
       {
-        file: "server/api/resp/runs.ts",
+        file: "server/api/resp/execution/runs.ts",
         find: 'const READ = { consistency: "linearizable"',
         replace: 'const READ = { consistency: "stale"',
       },
@@ -19,7 +19,7 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     title: "EXEC does not notice the first change after WATCH",
     edits: [
       {
-        file: "server/api/resp/transaction.ts",
+        file: "server/api/resp/connection/transaction.ts",
         find: "watched.set(key, reader.revision);",
         replace: "watched.set(key, reader.revision + 1);",
       },
@@ -31,19 +31,19 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     title: "a WATCH that was refused lets the next EXEC do what it likes",
     edits: [
       {
-        file: "server/api/resp/transaction.ts",
+        file: "server/api/resp/connection/transaction.ts",
         find: "watched.set(key, UNSEEN);",
         replace: "",
       },
       {
-        file: "server/api/resp/transaction.ts",
+        file: "server/api/resp/connection/transaction.ts",
         find: "if (watched.get(key) === UNSEEN)",
         replace: "if (!watched.has(key))",
       },
     ],
     finders: [
       simulation("partition", "kill-all", "stop"),
-      testFile("server/api/resp/connection.test.ts"),
+      testFile("server/api/resp/connection/connection.test.ts"),
     ],
   },
   {
@@ -51,23 +51,23 @@ export const REDIS_BUGS: readonly PlantedBug[] = [
     title: "a client whose SELECT was refused goes on in the database of somebody else",
     edits: [
       {
-        file: "server/api/resp/chosen-database.ts",
+        file: "server/api/resp/connection/chosen-database.ts",
         find: "this.#isRefused ||= words[1] !== String(this.number);",
         replace: "this.#isRefused = false;",
       },
     ],
-    finders: [testFile("server/api/resp/connection.test.ts")],
+    finders: [testFile("server/api/resp/connection/connection.test.ts")],
   },
   {
     number: 163,
     title: "an element whose client has gone is lost if a quota was filled meanwhile",
     edits: [
       {
-        file: "server/api/resp/giving-back.ts",
+        file: "server/api/resp/blocking/giving-back.ts",
         find: "if (hasNoRoom(outcome)) {",
         replace: "if (hasNoRoom(outcome) && timesLeft < 0) {",
       },
     ],
-    finders: [testFile("server/api/resp/waiting.test.ts")],
+    finders: [testFile("server/api/resp/blocking/waiting.test.ts")],
   },
 ];

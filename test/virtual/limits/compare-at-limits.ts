@@ -13,7 +13,7 @@ import { EVERYBODY } from "../../../server/api/access/keyring.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
-import { UNKNOWN } from "../../../server/api/resp/refusals.ts";
+import { UNKNOWN } from "../../../server/api/resp/execution/refusals.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
 import { type RespLimits, setRespLimits } from "../../../server/api/resp/testing/limits.ts";
 import {

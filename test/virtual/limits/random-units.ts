@@ -6,8 +6,8 @@
 import type { SeededRandom } from "../../../raft/index.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
-import { ChosenDatabase } from "../../../server/api/resp/chosen-database.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
+import { ChosenDatabase } from "../../../server/api/resp/connection/chosen-database.ts";
 import { scriptSession } from "../../../server/api/resp/scripts/script-session.ts";
 import { COLLECTIONS_LEVEL, FIXED_LIMITS } from "../../../server/kv/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { PIECE_BYTES } from "../reply.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { cluster } from "../testing/wires.ts";
+import { PIECE_BYTES } from "../wire/reply.ts";
 
 const NEWS = "*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$2\r\nhi\r\n";
 

@@ -5,7 +5,7 @@
  */
 import type { Clock } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
-import { matches } from "../glob.ts";
+import { matches } from "../keys/glob.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { type Counts, type NameKind, Names } from "./names.ts";
 import { OtherNodes, type OwnChannels } from "./other-nodes.ts";

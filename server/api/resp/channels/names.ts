@@ -1,6 +1,6 @@
 /** The names of channels and patterns to which somebody subscribes, with the number of those. */
 import type { ByteString } from "../../../kv/index.ts";
-import { matches } from "../glob.ts";
+import { matches } from "../keys/glob.ts";
 
 /** `shard` is the separate set of channels of SSUBSCRIBE and SPUBLISH. */
 export type NameKind = "channel" | "pattern" | "shard";

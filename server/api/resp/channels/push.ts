@@ -3,7 +3,7 @@
  * each version of the protocol, however many clients get them.
  */
 import type { ByteString } from "../../../kv/index.ts";
-import { Reply } from "../reply.ts";
+import { Reply } from "../wire/reply.ts";
 import type { NameKind } from "./names.ts";
 
 export interface Subscriber {

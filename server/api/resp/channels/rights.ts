@@ -4,9 +4,9 @@
  */
 import { type ByteString, prefixEnd } from "../../../kv/index.ts";
 import type { Need } from "../../access/principal.ts";
-import { literalPrefix } from "../glob.ts";
-import { mayHaveEvents, prefixOfEvents } from "../notifications.ts";
+import { literalPrefix } from "../keys/glob.ts";
 import type { NameKind } from "./names.ts";
+import { mayHaveEvents, prefixOfEvents } from "./notifications.ts";
 
 const KINDS: ReadonlyMap<string, NameKind> = new Map([
   ["subscribe", "channel"],

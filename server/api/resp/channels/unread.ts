@@ -6,9 +6,9 @@
  * counts once towards the limit of the port.
  */
 import type { ByteString } from "../../../kv/index.ts";
+import type { Output } from "../connection/output.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import type { Output } from "../output.ts";
-import { PIECE_BYTES } from "../reply.ts";
+import { PIECE_BYTES } from "../wire/reply.ts";
 
 interface Message {
   readonly text: ByteString;

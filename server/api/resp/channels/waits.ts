@@ -1,6 +1,6 @@
 /**
- * The clients of other nodes that wait for elements of collections (waiting.ts). Nodes tell each
- * other who begins and ends to wait, so that the cluster serves those who came first.
+ * The clients of other nodes that wait for elements of collections (blocking/waiting.ts). Nodes
+ * tell each other who begins and ends to wait, so that the cluster serves those who came first.
  *
  * This only decides about the order. A node that hears something too late, or never, lets somebody
  * wait a little longer, but loses no element.

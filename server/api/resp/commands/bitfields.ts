@@ -14,8 +14,8 @@ import {
   SYNTAX_ERROR,
   TOO_MUCH_TO_READ,
 } from "../action.ts";
-import { integer, safeInteger } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
+import { integer, safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import { toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
 import { TOO_LONG } from "./strings.ts";

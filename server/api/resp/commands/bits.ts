@@ -3,7 +3,7 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
-import { placeIn, safeInteger } from "../numbers.ts";
+import { placeIn, safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 import { deletionOf, toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
 import { put } from "./strings.ts";

@@ -2,9 +2,9 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
-import { integer, safeInteger } from "../numbers.ts";
-import type { ClientInfo, Session } from "../session.ts";
+import type { ClientInfo, Session } from "../connection/session.ts";
 import { setCaching, setTracking, trackingInfo } from "../tracking/commands.ts";
+import { integer, safeInteger } from "../wire/numbers.ts";
 
 export const NAME = /^[!-~]*$/u;
 export const BAD_NAME = fail(

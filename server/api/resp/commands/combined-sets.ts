@@ -2,9 +2,9 @@
 
 import type { ByteString, ReadResult, Steps } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
-import { placeIn, safeInteger } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import { eachOf, keepSome } from "../steps.ts";
+import { eachOf, keepSome } from "../execution/steps.ts";
+import { placeIn, safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { store, toStore } from "./derived.ts";
 import { ALL, type Element } from "./elements.ts";
 

@@ -2,9 +2,9 @@
 
 import type { ByteString, ReadResult, Steps } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { double } from "../doubles.ts";
-import { safeInteger } from "../numbers.ts";
-import { eachOf, sorted } from "../steps.ts";
+import { eachOf, sorted } from "../execution/steps.ts";
+import { double } from "../wire/doubles.ts";
+import { safeInteger } from "../wire/numbers.ts";
 import { type Combination, combine, countShared, tooMuch } from "./combined-sets.ts";
 import type { Commands } from "./command.ts";
 import { store, toStore } from "./derived.ts";

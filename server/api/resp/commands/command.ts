@@ -2,8 +2,8 @@
 import { LIMITS } from "../../../../clients/contract.ts";
 import { type ByteString, keyIn, nameOf } from "../../../kv/index.ts";
 import { type Action, beyondLimit } from "../action.ts";
-import { safeInteger } from "../numbers.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import { safeInteger } from "../wire/numbers.ts";
 
 export type Flag =
   | "write"

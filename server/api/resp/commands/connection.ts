@@ -1,9 +1,9 @@
 /** Commands for the connection itself: authentication, names, the protocol version. */
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
-import { safeInteger } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import { safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { BAD_NAME, client, NAME } from "./client.ts";
 import type { Commands } from "./command.ts";
 

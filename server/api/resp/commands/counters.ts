@@ -1,9 +1,9 @@
 /** INCR and similar commands: numbers in decimal digits. */
 import type { ByteString, StepResult } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER } from "../action.ts";
-import { double } from "../doubles.ts";
-import { integer } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
+import { double } from "../wire/doubles.ts";
+import { integer } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 
 const MIN = -(2n ** 63n);

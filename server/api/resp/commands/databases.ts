@@ -12,10 +12,10 @@ import {
 } from "../../../kv/index.ts";
 import { BUDGET_CEILING } from "../../../platform/limits.ts";
 import { type Action, fail, now, SYNTAX_ERROR } from "../action.ts";
-import { databaseFrom } from "../chosen-database.ts";
+import { databaseFrom } from "../connection/chosen-database.ts";
+import { databaseOfSession, type Session } from "../connection/session.ts";
 import { inParts } from "../parts/in-parts.ts";
-import type { Reply } from "../reply.ts";
-import { databaseOfSession, type Session } from "../session.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 
 function select([word]: readonly ByteString[], { database, node, transaction }: Session): Action {

@@ -15,7 +15,7 @@ import {
 } from "../../../kv/index.ts";
 import type { Need } from "../../access/principal.ts";
 import type { Action, Bytes, Write } from "../action.ts";
-import type { Reply } from "../reply.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Element } from "./elements.ts";
 
 /** The end of a range cannot be longer than a key, in the log either. */

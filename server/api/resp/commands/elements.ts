@@ -14,9 +14,9 @@ import type {
   Refused,
 } from "../../../kv/index.ts";
 import { type Action, type Bytes, type Elements, TOO_MUCH_TO_READ, type Write } from "../action.ts";
+import type { Rest } from "../execution/steps.ts";
 import { takeInParts } from "../parts/in-parts.ts";
-import type { Reply } from "../reply.ts";
-import type { Rest } from "../steps.ts";
+import type { Reply } from "../wire/reply.ts";
 
 export type Element = ElementOf<ByteString>;
 export type Changed = Extract<OperationResult, { kind: "changed" }>;

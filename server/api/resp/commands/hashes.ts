@@ -2,10 +2,10 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER } from "../action.ts";
-import { double, isDecimal } from "../doubles.ts";
-import { integer } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import { eachElement, eachItem, type Rest, sizeOf } from "../steps.ts";
+import { eachElement, eachItem, type Rest, sizeOf } from "../execution/steps.ts";
+import { double, isDecimal } from "../wire/doubles.ts";
+import { integer } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import {
   ALL,

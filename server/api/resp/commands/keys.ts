@@ -1,9 +1,15 @@
 /** Commands for keys, independent of their values. */
 import type { ByteString, Expiry, KvRecord, StepResult } from "../../../kv/index.ts";
 import { type Action, type Bytes, fail, unknownPart } from "../action.ts";
-import { expiryFrom, MILLISECONDS, SECONDS, UNIX_MILLISECONDS, UNIX_SECONDS } from "../expiry.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import {
+  expiryFrom,
+  MILLISECONDS,
+  SECONDS,
+  UNIX_MILLISECONDS,
+  UNIX_SECONDS,
+} from "../keys/expiry.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 
 const NO_CONDITION = { kind: "none" } as const;

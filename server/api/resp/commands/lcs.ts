@@ -10,8 +10,8 @@ import {
   type LongSurroundings,
   SYNTAX_ERROR,
 } from "../action.ts";
-import { placeIn } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
+import { placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 
 /** The number of compared pairs of bytes, as for two values of 2,048 bytes. */

@@ -2,8 +2,8 @@
 
 import type { ByteString, Steps } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { placeIn } from "../numbers.ts";
-import { eachOf, pagesIn } from "../steps.ts";
+import { eachOf, pagesIn } from "../execution/steps.ts";
+import { placeIn } from "../wire/numbers.ts";
 import { ask } from "./elements.ts";
 
 interface Options {

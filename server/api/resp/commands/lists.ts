@@ -2,11 +2,11 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { placeIn } from "../numbers.ts";
+import type { Session } from "../connection/session.ts";
+import { eachElement, type Rest, sizeOf } from "../execution/steps.ts";
 import { removeAllEqual } from "../parts/remove-equal.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
-import { eachElement, type Rest, sizeOf } from "../steps.ts";
+import { placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import { ALL, answerCount, answerLength, ask, change, outermost, takeOrAdd } from "./elements.ts";
 import { findPlaces } from "./list-places.ts";

@@ -4,8 +4,8 @@
  */
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Bytes, fail, type Write } from "../action.ts";
-import { safeInteger } from "../numbers.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import { safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 import { answerDeleted, remove } from "./keys.ts";
 import { overwrite, pairsOf, withExpiredNames, writeOptionsOf } from "./strings.ts";

@@ -2,9 +2,9 @@
 
 import type { ByteString, CollectionKind } from "../../../kv/index.ts";
 import { type Action, beyondLimit, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { placeIn } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import { eachElement, sizeOf } from "../steps.ts";
+import { eachElement, sizeOf } from "../execution/steps.ts";
+import { placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { ask, type Element } from "./elements.ts";
 
 const SEEDS = 2 ** 32;

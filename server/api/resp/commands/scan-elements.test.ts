@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, type CollectionKind } from "../../../kv/index.ts";
-import { evaluate } from "../found.ts";
+import { evaluate } from "../execution/found.ts";
+import { finish } from "../execution/steps.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { Reply } from "../reply.ts";
-import { finish } from "../steps.ts";
 import { Talker } from "../testing/talker.ts";
+import { Reply } from "../wire/reply.ts";
 import { scanElements } from "./scan-elements.ts";
 
 const NAMES = Array.from({ length: 40 }, (_, at) => `name${10 + at}`);

@@ -4,10 +4,10 @@
  */
 import type { ByteString, CollectionKind } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { allMatching, TOO_SLOW_PATTERN } from "../glob.ts";
-import { integer, placeIn } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import { cursorOf, ScanCursors } from "../scan-cursors.ts";
+import { allMatching, TOO_SLOW_PATTERN } from "../keys/glob.ts";
+import { cursorOf, ScanCursors } from "../keys/scan-cursors.ts";
+import { integer, placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { type Element, presentIn } from "./elements.ts";
 
 /** As in Redis, small collections are returned as a whole. */

@@ -11,12 +11,12 @@ import {
   NOT_AN_INTEGER,
   SYNTAX_ERROR,
 } from "../action.ts";
-import { literalPrefix, matches } from "../glob.ts";
-import { integer, safeInteger } from "../numbers.ts";
-import { drawKey } from "../random-key.ts";
-import type { Reply } from "../reply.ts";
-import { cursorOf, ScanCursors } from "../scan-cursors.ts";
-import { databaseOfSession } from "../session.ts";
+import { databaseOfSession } from "../connection/session.ts";
+import { literalPrefix, matches } from "../keys/glob.ts";
+import { drawKey } from "../keys/random-key.ts";
+import { cursorOf, ScanCursors } from "../keys/scan-cursors.ts";
+import { integer, safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import { typeOf } from "./keys.ts";
 

@@ -1,8 +1,8 @@
 /** The parts of sorted sets that commands name: by rank, by score, or by name. */
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { double } from "../doubles.ts";
-import { placeIn } from "../numbers.ts";
+import { double } from "../wire/doubles.ts";
+import { placeIn } from "../wire/numbers.ts";
 import type { Picked } from "./elements.ts";
 
 const NOT_A_FLOAT = fail("ERR min or max is not a float");

@@ -2,9 +2,9 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Call, fail, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
-import { safeInteger } from "../numbers.ts";
+import { databaseOfSession, type Session } from "../connection/session.ts";
 import type { ScriptTexts } from "../scripts/script-texts.ts";
-import { databaseOfSession, type Session } from "../session.ts";
+import { safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 
 /** The same for a script by its text and by its hash. */

@@ -5,8 +5,8 @@
  */
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, now } from "../action.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 
 /** What examples for Sentinel call it. Clients that ask by another name are answered, too. */

@@ -1,10 +1,10 @@
 /** Commands for the node, and for the commands themselves. */
 import { type ByteString, DATABASE_COUNT, nameOf, recordBytes } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
-import { matches } from "../glob.ts";
-import { integer, safeInteger } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import { matches } from "../keys/glob.ts";
+import { integer, safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { type Command, type Commands, keysAmong } from "./command.ts";
 
 /** Settings that tools read before they measure or connect. The values are always correct. */

@@ -2,10 +2,10 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, SYNTAX_ERROR } from "../action.ts";
-import { placeIn } from "../numbers.ts";
-import { WRONG_TYPE } from "../refusals.ts";
-import type { Reply } from "../reply.ts";
-import { eachElement, eachItem, type Rest, sizeOf } from "../steps.ts";
+import { WRONG_TYPE } from "../execution/refusals.ts";
+import { eachElement, eachItem, type Rest, sizeOf } from "../execution/steps.ts";
+import { placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { combineSets, countShared, storeSets } from "./combined-sets.ts";
 import type { Commands } from "./command.ts";
 import { toWrite, unchanged } from "./derived.ts";

@@ -2,8 +2,8 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { type Action, fail, now, unknownPart } from "../action.ts";
-import { safeInteger } from "../numbers.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import { safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 
 const BAD_COUNT = fail("ERR count should be greater than or equal to -1");

@@ -14,11 +14,11 @@ import {
   SYNTAX_ERROR,
   TOO_MUCH_TO_READ,
 } from "../action.ts";
-import { double } from "../doubles.ts";
+import { WRONG_TYPE } from "../execution/refusals.ts";
+import { eachOf, keepSome, sorted } from "../execution/steps.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { placeIn } from "../numbers.ts";
-import { WRONG_TYPE } from "../refusals.ts";
-import { eachOf, keepSome, sorted } from "../steps.ts";
+import { double } from "../wire/doubles.ts";
+import { placeIn } from "../wire/numbers.ts";
 import { type Commands, refusalOfKey, storedKeyFrom } from "./command.ts";
 import { deletionOf, toStore, valuesIn, writeIf } from "./derived.ts";
 import { ALL, named, type Picked } from "./elements.ts";

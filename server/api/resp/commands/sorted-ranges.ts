@@ -2,7 +2,7 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, TOO_MUCH_TO_READ } from "../action.ts";
-import { collect } from "../steps.ts";
+import { collect } from "../execution/steps.ts";
 import type { Commands } from "./command.ts";
 import { store, toStore } from "./derived.ts";
 import { answerCount, ask, takeOrAdd } from "./elements.ts";

@@ -2,10 +2,10 @@
 
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, SYNTAX_ERROR } from "../action.ts";
-import { double, textOfDouble } from "../doubles.ts";
-import { placeIn } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import { eachElement, eachItem, type Items, type Rest, sizeOf } from "../steps.ts";
+import { eachElement, eachItem, type Items, type Rest, sizeOf } from "../execution/steps.ts";
+import { double, textOfDouble } from "../wire/doubles.ts";
+import { placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import {
   ALL,

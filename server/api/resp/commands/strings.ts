@@ -20,6 +20,8 @@ import {
   TOO_MUCH_TO_READ,
   type Write,
 } from "../action.ts";
+import type { Session } from "../connection/session.ts";
+import { eachOf } from "../execution/steps.ts";
 import {
   durationOf,
   EXPIRY_OPTIONS,
@@ -28,11 +30,9 @@ import {
   invalidExpiry,
   MILLISECONDS,
   SECONDS,
-} from "../expiry.ts";
-import { integer, safeInteger } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
-import { eachOf } from "../steps.ts";
+} from "../keys/expiry.ts";
+import { integer, safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 
 const NO_CONDITION: Condition = { kind: "none" };

@@ -3,11 +3,11 @@ import { LIMITS } from "../../../../clients/contract.ts";
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, now, unknownPart } from "../action.ts";
 import type { NameKind } from "../channels/names.ts";
+import { mayHaveEvents } from "../channels/notifications.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
-import { allMatching, TOO_SLOW_PATTERN } from "../glob.ts";
-import { mayHaveEvents } from "../notifications.ts";
-import type { Session } from "../session.ts";
-import { LONG_CHANNEL } from "../subscriptions.ts";
+import { LONG_CHANNEL } from "../channels/subscriptions.ts";
+import type { Session } from "../connection/session.ts";
+import { allMatching, TOO_SLOW_PATTERN } from "../keys/glob.ts";
 import type { Command, Commands } from "./command.ts";
 
 const pubsub = { group: "pubsub", keys: [0, 0, 0], flags: ["loading", "stale"] } as const;

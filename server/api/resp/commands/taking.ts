@@ -4,9 +4,9 @@
  */
 import { type ByteString, type CollectionKind, nameOf } from "../../../kv/index.ts";
 import { type Action, type Elements, fail, SYNTAX_ERROR, type Take } from "../action.ts";
-import { double } from "../doubles.ts";
-import { placeIn, safeInteger } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
+import { double } from "../wire/doubles.ts";
+import { placeIn, safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 import { outermost, type Picked, presentIn } from "./elements.ts";
 import { type End, endOf } from "./lists.ts";

@@ -1,4 +1,4 @@
-/** MULTI, EXEC and WATCH. transaction.ts collects their commands. */
+/** MULTI, EXEC and WATCH. connection/transaction.ts collects their commands. */
 import type { Commands } from "./command.ts";
 
 const flags = ["noscript", "loading", "stale", "fast"] as const;

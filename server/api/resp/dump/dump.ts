@@ -16,8 +16,8 @@ import {
   unpackFields,
 } from "../../../kv/index.ts";
 import type { Action, Derivation, ReadMore } from "../action.ts";
-import type { Session } from "../session.ts";
-import { collect, type Items, pagesIn, sizeOf } from "../steps.ts";
+import type { Session } from "../connection/session.ts";
+import { collect, type Items, pagesIn, sizeOf } from "../execution/steps.ts";
 import { LAST_ID, ZERO_ID } from "../streams/ids.ts";
 import { double, length, listpack, littleEndian, payloadOf, string } from "./payload.ts";
 

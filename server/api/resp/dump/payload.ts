@@ -7,7 +7,7 @@
  */
 import { crc64, PLAIN_TYPES, type ValueKind } from "../../../../clients/rdb/index.ts";
 import type { ByteString, Steps } from "../../../kv/index.ts";
-import { eachOf } from "../steps.ts";
+import { eachOf } from "../execution/steps.ts";
 
 const VERSION_BYTES = 2;
 const CHECKSUM_BYTES = 8;

@@ -28,12 +28,12 @@ import {
 } from "../../../kv/index.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type Action, beyondLimit, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { durationOf, expiryIn, MILLISECONDS, UNIX_MILLISECONDS } from "../expiry.ts";
-import { safeInteger } from "../numbers.ts";
-import { refusalText } from "../refusals.ts";
-import { overBudget, requestBudget } from "../request-size.ts";
-import type { NodeView, Session } from "../session.ts";
+import { overBudget, requestBudget } from "../connection/request-size.ts";
+import type { NodeView, Session } from "../connection/session.ts";
+import { refusalText } from "../execution/refusals.ts";
+import { durationOf, expiryIn, MILLISECONDS, UNIX_MILLISECONDS } from "../keys/expiry.ts";
 import { idFrom, ZERO_ID } from "../streams/ids.ts";
+import { safeInteger } from "../wire/numbers.ts";
 import { openPayload, type Payload } from "./payload.ts";
 
 const BAD_CHECKSUM = fail("ERR DUMP payload version or checksum are wrong");

@@ -13,10 +13,10 @@ import { refusalOfKey } from "../commands/command.ts";
 import { store, toStore } from "../commands/derived.ts";
 import { named } from "../commands/elements.ts";
 import { EVERYTHING } from "../commands/score-ranges.ts";
-import { double } from "../doubles.ts";
-import { placeIn } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import { eachOf, keepSome, type Rest, sorted } from "../steps.ts";
+import { eachOf, keepSome, type Rest, sorted } from "../execution/steps.ts";
+import { double } from "../wire/doubles.ts";
+import { placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import {
   distanceOf,
   isWithin,

@@ -1,8 +1,8 @@
 /** Positions and distances in the words of commands, and in replies. */
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail } from "../action.ts";
-import { double } from "../doubles.ts";
-import type { Reply } from "../reply.ts";
+import { double } from "../wire/doubles.ts";
+import type { Reply } from "../wire/reply.ts";
 import { isOnMap, type Position } from "./geohash.ts";
 
 const METRES = new Map(Object.entries({ m: 1, km: 1_000, ft: 0.3048, mi: 1_609.34 }));

@@ -6,7 +6,7 @@ import { type Action, type Derivation, TOO_MUCH_TO_READ } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import { toWrite, valuesIn, writeIf } from "../commands/derived.ts";
 import { put } from "../commands/strings.ts";
-import type { Reply } from "../reply.ts";
+import type { Reply } from "../wire/reply.ts";
 import {
   cachedCount,
   decode,

@@ -7,8 +7,8 @@
  */
 import type { Operation, Refused, StepResult } from "../../../kv/index.ts";
 import type { Bytes, Write } from "../action.ts";
-import { UNKNOWN } from "../refusals.ts";
-import type { Reply } from "../reply.ts";
+import { UNKNOWN } from "../execution/refusals.ts";
+import type { Reply } from "../wire/reply.ts";
 
 export interface Parts {
   /** Whether later commands may share its run: the log stops behind a part that leaves some. */

@@ -6,7 +6,7 @@
 import type { ByteString, CommandLimits, Refused, StepResult } from "../../../kv/index.ts";
 import type { Write } from "../action.ts";
 import { answerCount, presentIn, takeOrAdd } from "../commands/elements.ts";
-import { failureText } from "../refusals.ts";
+import { failureText } from "../execution/refusals.ts";
 import { inParts, type Parts } from "./in-parts.ts";
 
 const TOO_LONG: Refused = { kind: "refused", reason: "too-many-keys", at: 0 };

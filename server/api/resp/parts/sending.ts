@@ -1,4 +1,4 @@
-/** How a run that has commands in parts goes to the log (../write-run.ts). */
+/** How a run that has commands in parts goes to the log (../execution/write-run.ts). */
 import {
   encodeOperation,
   encodeRun,

@@ -2,12 +2,12 @@
 import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import type { Action, Call, CallTransaction } from "../action.ts";
-import { answerNow } from "../found.ts";
-import type { Store } from "../patience.ts";
-import { failureText, refusalText, UNKNOWN } from "../refusals.ts";
-import type { Reply } from "../reply.ts";
-import type { Done, Short } from "../runs.ts";
-import { skipReplies } from "../skip-replies.ts";
+import { answerNow } from "../execution/found.ts";
+import type { Store } from "../execution/patience.ts";
+import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
+import type { Done, Short } from "../execution/runs.ts";
+import type { Reply } from "../wire/reply.ts";
+import { skipReplies } from "../wire/skip-replies.ts";
 import { encodeCallText, NEEDS_SCRIPTS, partsOfAnswer, type Unit } from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 

@@ -3,7 +3,7 @@
  * client uses to the leader.
  */
 import { type ByteString, databaseOf, type Keys, keyIn, nameOf } from "../../../kv/index.ts";
-import type { Protocol } from "../reply.ts";
+import type { Protocol } from "../wire/reply.ts";
 
 /** What runs as a whole: one script, or the commands of a transaction. */
 export interface Unit {

@@ -21,15 +21,6 @@ import {
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
 import {
-  mayDo,
-  mayWrite,
-  NO_CHANNEL,
-  NO_KEYS,
-  NO_KEYS_TEXT,
-  sees,
-  writtenKeys,
-} from "../accounts.ts";
-import {
   type Action,
   type Ask,
   type Derived,
@@ -38,21 +29,30 @@ import {
   TOO_MUCH_TO_READ,
   type Write,
 } from "../action.ts";
-import { answerWrite } from "../blocks.ts";
 import type { Outbox } from "../channels/outbox.ts";
 import { channelNeeds } from "../channels/rights.ts";
-import { ChosenDatabase } from "../chosen-database.ts";
 import { badKeyOf, type CommandTable, hasCount } from "../command-table.ts";
 import { type Command, withKeysIn } from "../commands/command.ts";
-import { type Asking, nextOf } from "../deriving.ts";
-import { answerAsked, shownOf } from "../found.ts";
+import {
+  mayDo,
+  mayWrite,
+  NO_CHANNEL,
+  NO_KEYS,
+  NO_KEYS_TEXT,
+  sees,
+  writtenKeys,
+} from "../connection/accounts.ts";
+import { ChosenDatabase } from "../connection/chosen-database.ts";
+import type { Session } from "../connection/session.ts";
+import { answerWrite } from "../execution/blocks.ts";
+import { type Asking, nextOf } from "../execution/deriving.ts";
+import { answerAsked, shownOf } from "../execution/found.ts";
+import { inRanges } from "../execution/ranges-of-texts.ts";
+import { failureText, WRONG_TYPE } from "../execution/refusals.ts";
+import { finish } from "../execution/steps.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { inRanges } from "../ranges-of-texts.ts";
-import { failureText, WRONG_TYPE } from "../refusals.ts";
-import { type Protocol, Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
-import { finish } from "../steps.ts";
 import { nowOf } from "../streams/reading.ts";
+import { type Protocol, Reply } from "../wire/reply.ts";
 import { isCachedGroup, type ReplyCache } from "./reply-cache.ts";
 import { scriptSession } from "./script-session.ts";
 

@@ -3,7 +3,7 @@
  * much memory, or that may be damaged, is replaced.
  */
 import type { ByteString } from "../../../kv/index.ts";
-import type { Protocol } from "../reply.ts";
+import type { Protocol } from "../wire/reply.ts";
 import { BIT_LIBRARY } from "./lua/bits.ts";
 import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
 import { pushCjson } from "./lua/cjson.ts";

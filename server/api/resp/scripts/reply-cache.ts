@@ -6,7 +6,7 @@
 import type { ByteString, Draft } from "../../../kv/index.ts";
 import type { Action } from "../action.ts";
 import type { Command } from "../commands/command.ts";
-import type { Protocol } from "../reply.ts";
+import type { Protocol } from "../wire/reply.ts";
 
 const KEYS_MAX = 256;
 const COMMANDS_PER_KEY = 8;

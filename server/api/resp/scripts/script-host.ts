@@ -22,10 +22,10 @@ import { type Caller, Keyring } from "../../access/keyring.ts";
 import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
+import { TOO_LARGE_FOR_NODE } from "../connection/request-size.ts";
 import { LEVEL_5_RULES } from "../level-5/script-rules.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { memoryOf } from "../parser.ts";
-import { TOO_LARGE_FOR_NODE } from "../request-size.ts";
+import { memoryOf } from "../wire/parser.ts";
 import {
   type CallText,
   decodeCallText,

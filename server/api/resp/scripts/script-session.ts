@@ -2,14 +2,14 @@
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { Clocks, Draft } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
-import type { ChosenDatabase } from "../chosen-database.ts";
-import { ClockOffset } from "../expiry.ts";
-import { scriptInfoText } from "../info.ts";
-import { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
-import type { Subscriptions } from "../subscriptions.ts";
-import { TransactionState } from "../transaction.ts";
+import type { Subscriptions } from "../channels/subscriptions.ts";
+import { scriptInfoText } from "../commands/info.ts";
+import type { ChosenDatabase } from "../connection/chosen-database.ts";
+import type { Session } from "../connection/session.ts";
+import { TransactionState } from "../connection/transaction.ts";
+import { ClockOffset } from "../keys/expiry.ts";
 import { REDIS_VERSION } from "../version.ts";
+import { Reply } from "../wire/reply.ts";
 
 /** Commands that need more than this are not allowed in scripts. */
 function absent(): never {

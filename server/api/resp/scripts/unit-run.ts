@@ -4,9 +4,9 @@ import type { ByteString, Clocks, Draft, KvReader } from "../../../kv/index.ts";
 import type { Caller } from "../../access/keyring.ts";
 import type { Outbox } from "../channels/outbox.ts";
 import type { CommandTable } from "../command-table.ts";
-import { isUnchanged } from "../found.ts";
+import { isUnchanged } from "../execution/found.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { type Protocol, Reply } from "../reply.ts";
+import { type Protocol, Reply } from "../wire/reply.ts";
 
 import type { Unit } from "./call-text.ts";
 import { Dispatcher, type DispatcherParts, type DispatchOptions } from "./dispatch.ts";

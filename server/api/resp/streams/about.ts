@@ -25,10 +25,10 @@ import {
 } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import type { Element } from "../commands/elements.ts";
-import { placeIn } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
-import { collect, type Rest } from "../steps.ts";
+import type { Session } from "../connection/session.ts";
+import { collect, type Rest } from "../execution/steps.ts";
+import { placeIn } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { answerEntry, ENTRIES_MAX, errorOf } from "./entries.ts";
 import { firstOf, itemsOf, ofAll, reads } from "./groups.ts";
 import { bulkId, LAST_ID, ZERO_ID } from "./ids.ts";

@@ -26,10 +26,10 @@ import {
   type Element,
   type Picked,
 } from "../commands/elements.ts";
-import { safeInteger } from "../numbers.ts";
+import { eachElement, type Items, type Rest, sizeOf } from "../execution/steps.ts";
 import { inParts, trimmingAfter } from "../parts/in-parts.ts";
-import type { Reply } from "../reply.ts";
-import { eachElement, type Items, type Rest, sizeOf } from "../steps.ts";
+import { safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import {
   bulkId,
   type IdRange,

@@ -1,15 +1,15 @@
 /**
  * Executes XREAD and XREADGROUP with BLOCK. Who finds nothing waits for changes of the streams
- * (waiting.ts), and tries again. For a group, the log decides who gets an entry.
+ * (blocking/waiting.ts), and tries again. For a group, the log decides who gets an entry.
  */
 import { encodeRun, type PausableReader } from "../../../kv/index.ts";
 import type { Follow } from "../action.ts";
-import { evaluate } from "../found.ts";
-import { type Answer, PendingReply } from "../pending-reply.ts";
-import { failureText, refusalText, UNKNOWN } from "../refusals.ts";
-import { finish } from "../steps.ts";
-import type { TakeParts } from "../takes.ts";
-import type { Waiter } from "../waiting.ts";
+import { type Answer, PendingReply } from "../blocking/pending-reply.ts";
+import type { TakeParts } from "../blocking/takes.ts";
+import type { Waiter } from "../blocking/waiting.ts";
+import { evaluate } from "../execution/found.ts";
+import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
+import { finish } from "../execution/steps.ts";
 
 const STREAM_GONE = "UNBLOCKED the stream key no longer exists";
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;

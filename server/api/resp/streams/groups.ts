@@ -26,11 +26,11 @@ import {
 } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
 import { answerCount, type Element } from "../commands/elements.ts";
-import { safeInteger } from "../numbers.ts";
+import type { Session } from "../connection/session.ts";
+import { collect, eachOf, type Items } from "../execution/steps.ts";
 import { inParts } from "../parts/in-parts.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
-import { collect, eachOf, type Items } from "../steps.ts";
+import { safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { changeStream, ENTRIES_MAX, errorOf, idsFrom } from "./entries.ts";
 import { bulkId, endFrom, INVALID_ID, idFrom, idRangeFrom, LAST_ID, ZERO_ID } from "./ids.ts";
 

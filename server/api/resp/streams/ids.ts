@@ -9,7 +9,7 @@ import {
   ZERO_ID,
 } from "../../../kv/index.ts";
 import { type Action, fail } from "../action.ts";
-import type { Reply } from "../reply.ts";
+import type { Reply } from "../wire/reply.ts";
 
 export const INVALID_ID = fail("ERR Invalid stream ID specified as stream command argument");
 export { idFrom, LAST_ID, ZERO_ID };

@@ -19,10 +19,10 @@ import {
   SYNTAX_ERROR,
 } from "../action.ts";
 import { type Commands, refusalOfKey } from "../commands/command.ts";
-import { safeInteger } from "../numbers.ts";
-import type { Reply } from "../reply.ts";
-import { databaseOfSession, type Session } from "../session.ts";
-import { finish, type Items, type Rest, sizeOf } from "../steps.ts";
+import { databaseOfSession, type Session } from "../connection/session.ts";
+import { finish, type Items, type Rest, sizeOf } from "../execution/steps.ts";
+import { safeInteger } from "../wire/numbers.ts";
+import type { Reply } from "../wire/reply.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
 import { INVALID_ID, idFrom, LAST_ID, ZERO_ID } from "./ids.ts";
 

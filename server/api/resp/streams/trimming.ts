@@ -1,7 +1,7 @@
 /** The options of XADD and XTRIM that say which entries go: `MAXLEN ~ 1000 LIMIT 100`. */
 import type { ByteString, Trim } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
-import { safeInteger } from "../numbers.ts";
+import { safeInteger } from "../wire/numbers.ts";
 import { INVALID_ID, idFrom } from "./ids.ts";
 
 const NO_LIMIT = 0xffff_ffff;

@@ -6,16 +6,16 @@ import { Keyring } from "../../access/keyring.ts";
 import { LongCalls } from "../../access/long-calls.ts";
 import { settingOr } from "../../access/settings.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
-import { Accounts } from "../accounts.ts";
+import { Waiting } from "../blocking/waiting.ts";
 import type { Channels } from "../channels/channels.ts";
+import { Notifications } from "../channels/notifications.ts";
 import type { AllUnread } from "../channels/unread.ts";
 import { CommandTable } from "../command-table.ts";
-import { Connection } from "../connection.ts";
-import { ClockOffset } from "../expiry.ts";
-import { Notifications } from "../notifications.ts";
-import { Opening } from "../opening.ts";
-import type { ClientInfo } from "../session.ts";
-import { Waiting } from "../waiting.ts";
+import { Accounts } from "../connection/accounts.ts";
+import { Connection } from "../connection/connection.ts";
+import { Opening } from "../connection/opening.ts";
+import type { ClientInfo } from "../connection/session.ts";
+import { ClockOffset } from "../keys/expiry.ts";
 
 export class Talker {
   readonly gateway: FakeGateway;

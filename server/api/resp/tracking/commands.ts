@@ -1,8 +1,8 @@
 /** The subcommands of CLIENT for caches in clients. */
 import type { ByteString } from "../../../kv/index.ts";
 import { type Action, fail, now, SYNTAX_ERROR } from "../action.ts";
-import type { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
+import type { Session } from "../connection/session.ts";
+import type { Reply } from "../wire/reply.ts";
 
 const UNSUPPORTED: ReadonlySet<string> = new Set([
   ...["BCAST", "NOLOOP", "OPTOUT", "PREFIX", "REDIRECT"],

@@ -6,12 +6,12 @@
  * It cannot simply wait for that run, which may block while the client has an older copy.
  */
 import { type ByteString, nameOf } from "../../../kv/index.ts";
-import type { Account } from "../accounts.ts";
 import type { Action } from "../action.ts";
 import type { CommandTable } from "../command-table.ts";
+import type { Account } from "../connection/accounts.ts";
+import type { Session } from "../connection/session.ts";
 import { RESP_LIMITS } from "../limits.ts";
-import { Reply } from "../reply.ts";
-import type { Session } from "../session.ts";
+import { Reply } from "../wire/reply.ts";
 import { type KeyAccess, keyAccessOf } from "./key-access.ts";
 import type { ClientCache, TrackingTable } from "./tracking-table.ts";
 

@@ -1,6 +1,6 @@
 /** At the end of a run: checks what became of the items of all queues and streams. */
 
-import { inRanges } from "../../../../server/api/resp/ranges-of-texts.ts";
+import { inRanges } from "../../../../server/api/resp/execution/ranges-of-texts.ts";
 import { rangeOf } from "../../../../server/kv/1-store/bytes/byte-range.ts";
 import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
 import {

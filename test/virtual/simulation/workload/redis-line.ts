@@ -3,7 +3,7 @@
  * each chunk a little later than the previous one.
  */
 import type { SeededRandom } from "../../../../raft/index.ts";
-import type { Connection } from "../../../../server/api/resp/connection.ts";
+import type { Connection } from "../../../../server/api/resp/connection/connection.ts";
 import { encodeWords, type Reply, ReplyReader, type Words } from "../../../judges/redis/reply.ts";
 import { promised } from "../checks/violation.ts";
 import { CLIENT_LATENCY_MS_MAX, type Cluster } from "../cluster.ts";

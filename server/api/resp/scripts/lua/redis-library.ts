@@ -1,8 +1,8 @@
 /** The table `redis` of scripts. */
 import { createHash } from "node:crypto";
 import type { ByteString } from "../../../../kv/index.ts";
-import type { Protocol } from "../../reply.ts";
 import { REDIS_VERSION } from "../../version.ts";
+import type { Protocol } from "../../wire/reply.ts";
 import { STEPS_PER_CALL } from "./budget.ts";
 import { type HostFunction, type Lua, TYPE } from "./lua.ts";
 import { numberText } from "./number-text.ts";

@@ -3,8 +3,8 @@
  * rules of Redis: https://redis.io/docs/latest/develop/programmability/lua-api/
  */
 import type { ByteString } from "../../../../kv/index.ts";
-import { textOfDouble } from "../../doubles.ts";
-import type { Protocol } from "../../reply.ts";
+import { textOfDouble } from "../../wire/doubles.ts";
+import type { Protocol } from "../../wire/reply.ts";
 import { type Lua, LuaError, TYPE } from "./lua.ts";
 import { replaced } from "./replacing.ts";
 

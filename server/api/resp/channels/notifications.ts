@@ -1,0 +1,268 @@
+/**
+ * Keyspace notifications: the subscriptions to channels, and the messages for changes of records.
+ * They are read from history like every watch, so writes need no additional work.
+ *
+ * As in Redis, earlier changes are not reported, and a disconnected client misses changes: `GET
+ * /v1/watch` is for clients that must not miss any.
+ */
+
+import type { ByteString, KvRecord, RecordChange, VisitChange } from "../../../kv/index.ts";
+import {
+  DATABASE_COUNT,
+  DATABASES,
+  databaseOf,
+  HISTORY_LEVEL,
+  keyIn,
+  nameOf,
+  textOf,
+} from "../../../kv/index.ts";
+import type { NodeGateway } from "../../gateway.ts";
+import { literalPrefix, matches } from "../keys/glob.ts";
+import type { NameKind } from "./names.ts";
+import { Push, type Subscriber } from "./push.ts";
+
+/** The beginnings of the channels, by database. */
+const KEYSPACE = DATABASES.map((database) => `__keyspace@${database}__:`);
+const KEYEVENT = DATABASES.map((database) => `__keyevent@${database}__:`);
+const BEGINNINGS = [...KEYSPACE, ...KEYEVENT];
+/** A pattern that is meant for events, and does not merely match their channels. */
+const NAMES_EVENTS = /__|keyspace|keyevent/u;
+/** The letters that `A` stands for in `notify-keyspace-events`. */
+const ALL_CLASSES = "g$lshzxetd";
+const LETTERS = [...`${ALL_CLASSES}nKEm`];
+/** The letter of each event, but for the generic ones. */
+const CLASSES: Readonly<Record<string, string>> = {
+  set: "$",
+  expired: "x",
+  hset: "h",
+  hdel: "h",
+  rpush: "l",
+  lpop: "l",
+  lset: "l",
+  sadd: "s",
+  srem: "s",
+  zadd: "z",
+  zrem: "z",
+  xadd: "t",
+  xdel: "t",
+};
+/** The number of changes that are examined in one step. */
+const SLICE_CHANGES = 500;
+const HERE = { consistency: "stale", minRevision: 0, forward: true } as const;
+
+export interface EventSubscriber extends Subscriber {
+  /** A pattern may match the channels of any database, so these events are checked one by one. */
+  mayRead(key: ByteString): boolean;
+}
+
+interface Event {
+  readonly key: ByteString;
+  readonly name: string;
+  readonly revision: number;
+}
+
+/** What one revision has done to one key. */
+interface KeyEvents extends Omit<Event, "name"> {
+  readonly names: string[];
+}
+
+/** Whether the channel, or one that matches the pattern, has keyspace events. */
+export function mayHaveEvents(name: ByteString, kind: NameKind): boolean {
+  if (kind === "shard") return false;
+  if (BEGINNINGS.some((beginning) => name.startsWith(beginning))) return true;
+  const start = literalPrefix(name);
+  return kind === "pattern" && BEGINNINGS.some((beginning) => beginning.startsWith(start));
+}
+
+/**
+ * Returns the common beginning of all keys whose events a subscription with this name can have. If
+ * it names no database, these are all keys of database 0.
+ */
+export function prefixOfEvents(name: ByteString): ByteString {
+  const at = BEGINNINGS.findIndex((beginning) => name.startsWith(beginning));
+  if (at === -1) return "";
+  const beginning = KEYSPACE[at];
+  const prefix = beginning === undefined ? "" : literalPrefix(name.slice(beginning.length));
+  return keyIn(at % DATABASE_COUNT, prefix);
+}
+
+export class Notifications {
+  readonly #gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">;
+  readonly #work: (step: () => boolean) => void;
+  /** Each with the revision behind which it is told. */
+  readonly #channels = new Map<ByteString, Map<EventSubscriber, number>>();
+  readonly #patterns = new Map<ByteString, Map<EventSubscriber, number>>();
+  /** Changes up to this revision were reported. */
+  #revision = 0;
+  #isWorking = false;
+  #isHooked = false;
+  /** The letters of `notify-keyspace-events`, which choose the events of patterns such as `*`. */
+  #letters: string | undefined;
+  /** The part of them that each token has chosen. */
+  readonly #choices = new Map<string | undefined, string>();
+
+  constructor(
+    gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">,
+    work: (step: () => boolean) => void,
+  ) {
+    this.#gateway = gateway;
+    this.#work = work;
+  }
+
+  /** Until it is set, it says what subscriptions get that name events. */
+  get setting(): string {
+    const letters = this.#letters ?? `${ALL_CLASSES}KE`;
+    const ordered = LETTERS.filter((letter) => letters.includes(letter));
+    return ordered.join("").replace(ALL_CLASSES, "A");
+  }
+
+  /** A token replaces only its own choice. Without its name, all choices are replaced. */
+  choose(letters: string, tokenName: string | undefined): void {
+    if (tokenName === undefined) this.#choices.clear();
+    const chosen = letters.replace("A", ALL_CLASSES);
+    this.#choices.set(tokenName, LETTERS.filter((letter) => chosen.includes(letter)).join(""));
+    this.#letters = [...this.#choices.values()].join("");
+  }
+
+  /** Tells of what comes behind the present revision. */
+  subscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
+    const { revision } = this.#gateway.reader;
+    if (this.#channels.size + this.#patterns.size === 0) this.#revision = revision;
+    const names = isPatterned ? this.#patterns : this.#channels;
+    const listeners = names.get(name) ?? new Map<EventSubscriber, number>();
+    if (!listeners.has(listener)) listeners.set(listener, revision);
+    names.set(name, listeners);
+    if (this.#isHooked) return;
+    this.#isHooked = true;
+    this.#gateway.onAdvance(() => this.#wake());
+  }
+
+  unsubscribe(name: ByteString, listener: EventSubscriber, isPatterned: boolean): void {
+    const names = isPatterned ? this.#patterns : this.#channels;
+    const listeners = names.get(name);
+    listeners?.delete(listener);
+    if (listeners?.size === 0) names.delete(name);
+  }
+
+  #wake(): void {
+    if (this.#isWorking || this.#channels.size + this.#patterns.size === 0) return;
+    this.#isWorking = true;
+    this.#work(() => {
+      this.#isWorking = this.#step();
+      return !this.#isWorking;
+    });
+  }
+
+  /** Returns true if there are more changes. A node that may not show its state reports nothing. */
+  #step(): boolean {
+    let isMore = false;
+    this.#gateway.read(HERE, (outcome) => {
+      if (outcome.kind === "granted") isMore = this.#tellSome();
+    });
+    return isMore;
+  }
+
+  /** Reports whole revisions, until there were enough changes. */
+  #tellSome(): boolean {
+    const { reader } = this.#gateway;
+    if (reader.featureLevel < HISTORY_LEVEL) return false;
+    const from = Math.max(this.#revision, reader.compactedRevision);
+    const changes: KeyEvents[] = [];
+    const lastOfKey = new Map<ByteString, KeyEvents>();
+    let last = reader.revision;
+    for (const database of DATABASES) {
+      let [left, revision] = [SLICE_CHANGES, from];
+      const visit: VisitChange = (change) => {
+        if (left <= 0 && change.revision !== revision) last = revision;
+        if (change.revision > last) return false;
+        left -= 1;
+        revision = change.revision;
+        const key = textOf(change.key);
+        const events = { key, revision, names: eventsOf(change) };
+        const earlier = lastOfKey.get(key);
+        // A collection that replaces a value is visited before the deletion of that value.
+        if (earlier?.revision === revision && change.kind === "delete") {
+          earlier.names.unshift(...events.names);
+        } else changes.push(events);
+        lastOfKey.set(key, events);
+        return true;
+      };
+      reader.withCollections.changesAfter(from, visit, { database });
+    }
+    changes.sort((a, b) => a.revision - b.revision);
+    for (const { key, revision, names } of changes) {
+      if (revision <= last) for (const name of names) this.#tell({ key, name, revision });
+    }
+    this.#revision = last;
+    return last < reader.revision;
+  }
+
+  #tell(event: Event): void {
+    const [database, key] = [databaseOf(event.key), nameOf(event.key)];
+    this.#publish(`${KEYSPACE[database]}${key}`, event.name, event);
+    this.#publish(`${KEYEVENT[database]}${event.name}`, key, event);
+  }
+
+  #publish(channel: ByteString, message: ByteString, event: Event): void {
+    const listeners = this.#channels.get(channel);
+    if (listeners !== undefined) {
+      tellAll(event, listeners, new Push("channel", channel, channel, message));
+    }
+    const needed = [channel.startsWith("__keyspace") ? "K" : "E", CLASSES[event.name] ?? "g"];
+    const isForAll = needed.every((letter) => this.#letters?.includes(letter));
+    for (const [pattern, those] of this.#patterns) {
+      if (!(isForAll || NAMES_EVENTS.test(pattern)) || !matches(pattern, channel)) continue;
+      tellAll(event, those, new Push("pattern", pattern, channel, message));
+    }
+  }
+}
+
+function tellAll(
+  { key, revision }: Event,
+  listeners: ReadonlyMap<EventSubscriber, number>,
+  push: Push,
+): void {
+  for (const [listener, since] of listeners) {
+    if (revision > since && (databaseOf(key) === 0 || listener.mayRead(key))) listener.tell(push);
+  }
+}
+
+/** The events of collections: more elements, fewer, or as many as before. */
+const OF_COLLECTIONS = {
+  hash: ["hset", "hdel", "hset"],
+  list: ["rpush", "lpop", "lset"],
+  set: ["sadd", "srem", "sadd"],
+  "sorted-set": ["zadd", "zrem", "zadd"],
+  stream: ["xadd", "xdel", "xadd"],
+} as const;
+
+/** History has what became of a key, and not by which command. */
+function eventsOf(change: RecordChange): string[] {
+  if (change.kind === "delete") return [change.cause === "write" ? "del" : "expired"];
+  const { record } = change;
+  // A key that was deleted and created again in one revision has nothing to do with its past.
+  const previous = record.createRevision === record.revision ? undefined : change.previous;
+  const isEnding = record.expiresAt !== 0;
+  if (previous !== undefined && isOnlyExpiry(record, previous))
+    return [isEnding ? "expire" : "persist"];
+  const written = writtenEvent(record, previous);
+  return isEnding && record.expiresAt !== previous?.expiresAt ? [written, "expire"] : [written];
+}
+
+/** The version also stays if a write follows a change of the expiry in the same revision. */
+function isOnlyExpiry(record: KvRecord, previous: KvRecord): boolean {
+  return (
+    record.version === previous.version &&
+    (record.expiresAt !== 0 || previous.expiresAt !== 0 || record.lease !== previous.lease) &&
+    record.collection?.length === previous.collection?.length &&
+    record.collection?.bytes === previous.collection?.bytes &&
+    record.value === previous.value
+  );
+}
+
+function writtenEvent({ collection }: KvRecord, previous: KvRecord | undefined): string {
+  if (collection === undefined) return "set";
+  const before = previous?.collection?.length ?? 0;
+  const [more, fewer, equal] = OF_COLLECTIONS[collection.kind];
+  return collection.length > before ? more : collection.length < before ? fewer : equal;
+}

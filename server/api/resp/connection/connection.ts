@@ -1,0 +1,469 @@
+/**
+ * One connection of a Redis client, independent of its socket. It keeps the order of commands: one
+ * run of commands is in progress at a time, and the next one contains everything that arrived
+ * meanwhile, so a busy connection creates its own batches.
+ *
+ * Commands usually wait until the client has read the earlier replies. But many clients read only
+ * after they have written a whole pipeline. So when their input piles up, it is executed, and the
+ * replies wait instead (output.ts).
+ */
+
+import type { ByteString } from "../../../kv/index.ts";
+import { type Action, fail } from "../action.ts";
+import { type AllUnread, Unread } from "../channels/unread.ts";
+import { nextRun } from "../execution/next-run.ts";
+import { isBlocking, isShort, isSlow, type Short, type Slow } from "../execution/runs.ts";
+import { RESP_LIMITS } from "../limits.ts";
+import { CommandParser, memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
+import { Reply } from "../wire/reply.ts";
+import { Account, type Accounts } from "./accounts.ts";
+import { compile } from "./compile.ts";
+import { connectionSession, type SessionParts } from "./connection-session.ts";
+import type { Observer, Sent } from "./observer.ts";
+import type { Opening } from "./opening.ts";
+import { Output, type Port } from "./output.ts";
+import {
+  type Budget,
+  isLongToCompile,
+  NO_MEMORY,
+  parserLimits,
+  type Requests,
+  refusalOfDropped,
+  unpackedMemoryOf,
+} from "./request-size.ts";
+import { databaseOfSession, type ReplyMode, type Session } from "./session.ts";
+
+interface Waiting extends Sent {
+  readonly bytes: number;
+  /** The memory that it uses, for an EXEC with its transaction. */
+  readonly heldBytes: number;
+}
+
+type Understood = Extract<Parsed, { kind: "command" }>;
+
+export interface ConnectionParts extends SessionParts {
+  readonly port: Port;
+  readonly observer?: Observer | undefined;
+  /** These are shared by all connections of a port. */
+  readonly opening: Pick<Opening, "wait">;
+  readonly allUnread: AllUnread;
+  readonly valueBytesMax: () => number;
+}
+
+export class Connection {
+  readonly #parts: ConnectionParts;
+  readonly #parser: CommandParser;
+  readonly #reply = new Reply();
+  readonly #session: Session;
+  readonly #account: Account;
+  /** Parsed commands that were not executed yet, in their order. */
+  #waiting: Waiting[] = [];
+  #heldBytes = 0;
+  /** This one is too early: the cluster has just started, or long work is not announced yet. */
+  #early: Understood | undefined;
+  #isAnnounced = false;
+  #isBusy = false;
+  /** The rest of a long reply. It may pin a revision, so it does not wait for the client. */
+  #pieces: Iterator<ByteString> | undefined;
+  /** The next piece waits until there is room for it. */
+  #needsRoom = false;
+  readonly #output: Output;
+  #isAdvancing = false;
+  /** The time that was used since other work had its turn. */
+  #usedMs = 0;
+  /** The messages of subscriptions. Those of one callback are written together. */
+  readonly #unread: Unread;
+  readonly #continue = (): void => this.#advance();
+  readonly #commandAt = (position: number): Waiting | undefined =>
+    this.#waiting[position] ?? this.#understandNext();
+  readonly #budget = (): Budget => this.#gateway().reader.budget;
+  #hasToldSome = false;
+  /** The mode of CLIENT REPLY. Unwanted replies are created but not sent. */
+  #replies: ReplyMode = "on";
+  /** The number of runs until `skip` ends: the current one, and one with the next command. */
+  #skipsLeft = 0;
+  /** Ends a command that waits for elements. */
+  #leaveQueue: ((isThere: boolean) => boolean) | undefined;
+  #isPaused = false;
+  #isOver = false;
+  #isClosed = false;
+  #isStopping = false;
+  /** The client has closed its sending side, so it may have gone. */
+  #isHalfClosed = false;
+  #isInputOver = false;
+
+  constructor(parts: ConnectionParts) {
+    this.#parts = parts;
+    const { client, port } = parts;
+    this.#parser = new CommandParser(() => this.#parserLimits());
+    const address = client.address.slice(0, client.address.lastIndexOf(":"));
+    const { clock, allOutput: all } = parts.accounts.parts;
+    const retry = (): void => this.#useRoom();
+    this.#output = new Output({ port, clock, all, retry });
+    this.#unread = new Unread(parts.allUnread, this.#output, (text) => this.#send(text));
+    this.#account = new Account(parts.accounts, address, () => this.stop(), client.principal);
+    this.#session = connectionSession(parts, {
+      account: this.#account,
+      reply: this.#reply,
+      budget: this.#budget,
+      tell: (text) => this.#tell(text),
+      sendTold: () => this.#sendTold(),
+      isSilent: () => this.#replies !== "on",
+      setReplies: (mode) => this.#setReplies(mode),
+      quit: () => this.#end(),
+    });
+  }
+
+  /** The size of the input that waits behind other commands. */
+  get pendingBytes(): number {
+    return this.#mayStart() ? 0 : this.#parser.pendingBytes;
+  }
+
+  get requests(): Requests {
+    const { transaction } = this.#session;
+    const refusableBytes = this.#parser.unfinishedBytes + transaction.heldBytes;
+    const refuse = (): void => {
+      this.#parser.drop();
+      transaction.drop();
+      this.#advance();
+    };
+    return { bytes: this.#heldBytes + refusableBytes, refusableBytes, refuse };
+  }
+
+  #gateway(): Accounts["parts"]["gateway"] {
+    return this.#parts.accounts.parts.gateway;
+  }
+
+  #parserLimits(): ParserLimits {
+    return parserLimits(this.#budget(), this.#parts.valueBytesMax());
+  }
+
+  receive(chunk: Buffer): void {
+    if (this.#isOver) return;
+    this.#parser.push(chunk);
+    this.#advance();
+  }
+
+  /** The client has read the written data. */
+  drained(): void {
+    this.#output.drained();
+    this.#unread.sendDue();
+    this.#useRoom();
+  }
+
+  #useRoom(): void {
+    if (this.#pieces === undefined) this.#advance();
+    else if (this.#needsRoom) this.#sendPieces(this.#pieces);
+  }
+
+  /** The node stops. Earlier commands are still answered. */
+  stop(): void {
+    this.#isStopping = true;
+    if (!this.#isBusy || this.#leaveQueue?.(true) === true) this.#end();
+  }
+
+  /**
+   * A client that has closed its sending side gets its replies. But it may have gone, so a blocking
+   * command ends the connection, and does not take elements that would be lost.
+   */
+  halfClosed(): void {
+    this.#isHalfClosed = true;
+    if (this.#leaveQueue !== undefined && isBlocking(this.#waiting[0]?.action)) this.#end();
+  }
+
+  /** The connection ends once all received commands are answered. */
+  endInput(): void {
+    this.#isInputOver = true;
+    this.#advance();
+  }
+
+  closed(): void {
+    this.#leaveQueue?.(false);
+    this.#account.close();
+    this.#hold(-this.#heldBytes);
+    this.#isClosed = true;
+    this.#isOver = true;
+    this.#pieces?.return?.();
+    this.#pieces = undefined;
+    this.#session.subscriptions.close();
+    this.#session.setTracking(undefined);
+    this.#output.clear();
+    this.#unread.clear();
+  }
+
+  /** Sends a message between replies. A client that does not read messages is disconnected. */
+  #tell(text: ByteString): void {
+    if (this.#isOver) return;
+    if (!this.#unread.add(text)) {
+      this.#unread.clear();
+      this.#output.clear();
+      this.#end();
+    } else if (!this.#hasToldSome) {
+      this.#hasToldSome = true;
+      queueMicrotask(() => this.#sendTold());
+    }
+  }
+
+  /** A long reply is sent first, so that no message is in the middle of it. */
+  #sendTold(): void {
+    if (this.#pieces !== undefined) return;
+    this.#hasToldSome = false;
+    this.#unread.markDue();
+  }
+
+  #hasMuchInput(): boolean {
+    return this.#parser.pendingBytes > RESP_LIMITS.waitingBytesMax;
+  }
+
+  #mayStart(): boolean {
+    if (this.#isBusy || this.#isOver) return false;
+    return !this.#output.isFull || (this.#hasMuchInput() && this.#output.hasRoom);
+  }
+
+  #advance(): void {
+    // A run that is answered at once returns to the loop below.
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
+    const { workClock } = this.#parts.accounts.parts;
+    const sinceMs = workClock.now() - this.#usedMs;
+    while (this.#mayStart()) {
+      if (this.#usedMs > RESP_LIMITS.sliceMs) this.#yield();
+      else if (this.#startNext()) this.#usedMs = workClock.now() - sinceMs;
+      else break;
+    }
+    this.#isAdvancing = false;
+    this.#pace();
+  }
+
+  #yield(): void {
+    this.#usedMs = 0;
+    this.#isBusy = true;
+    this.#parts.accounts.parts.work(() => {
+      this.#done(0);
+      return true;
+    });
+  }
+
+  /** Returns false if there is no command to execute. */
+  #startNext(): boolean {
+    const run = nextRun(this.#commandAt, this.#replies === "skip" ? 1 : RESP_LIMITS.runCommandsMax);
+    const [first] = run;
+    const isFinished = this.#isInputOver && first === undefined && this.#early === undefined;
+    if (isFinished || (this.#isHalfClosed && isBlocking(first))) this.#end();
+    if (first === undefined || this.#isOver) return false;
+    this.#isBusy = true;
+    this.#parts.observer?.begin(this.#waiting[0]);
+    if (!isShort(first)) this.#session.tracking?.beginRun(run);
+    if (first.kind === "long") this.#startLong(first);
+    else if (isSlow(first)) this.#startSlow(first);
+    else this.#start(run.filter(isShort));
+    return true;
+  }
+
+  /** An unfinished command may grow, but further input stays in the client. */
+  #pace(): void {
+    const isWaiting = !this.#mayStart() || this.#early !== undefined;
+    // After the end, input is dropped, since the client may read only when it has written all.
+    const isMuch = isWaiting && this.#hasMuchInput() && !this.#isOver;
+    if (isMuch === this.#isPaused) return;
+    this.#isPaused = isMuch;
+    if (isMuch) this.#parts.port.pause();
+    else this.#parts.port.resume();
+  }
+
+  #start(run: readonly Short[]): void {
+    const session = this.#session;
+    const begin = session.tracking && (() => session.tracking?.beginRun(run));
+    const done = (answered: number): void => {
+      this.#sendReplies();
+      this.#done(answered);
+    };
+    const start = (): void =>
+      this.#account.inTime(() => this.#account.runs.start(run, this.#reply, done, begin));
+    const last = run.at(-1);
+    if (last?.kind === "now" && last.prepare !== undefined) last.prepare(start);
+    else start();
+  }
+
+  #setReplies(mode: ReplyMode): void {
+    // Earlier replies use the previous mode.
+    this.#sendReplies();
+    this.#replies = mode;
+    this.#skipsLeft = mode === "skip" ? 2 : 0;
+  }
+
+  #done(answered: number): void {
+    this.#session.tracking?.endRun();
+    this.#parts.observer?.finished(this.#waiting, answered, this.#account.tokenName);
+    for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#hold(-heldBytes);
+    this.#isBusy = false;
+    if (this.#replies === "skip" && answered > 0) {
+      this.#skipsLeft -= 1;
+      if (this.#skipsLeft === 0) this.#replies = "on";
+    }
+    if (this.#isStopping) this.#end();
+    this.#advance();
+  }
+
+  /** Meanwhile, later commands wait. */
+  #startSlow(action: Slow): void {
+    this.#account.inTime(() => {
+      let isOver = false;
+      const leave = this.#account.runs.slow(action, this.#reply, (answered) => {
+        isOver = true;
+        this.#leaveQueue = undefined;
+        this.#sendReplies();
+        this.#done(answered);
+      });
+      if (!isOver) this.#leaveQueue = leave;
+    });
+  }
+
+  #startLong({ start }: Extract<Action, { kind: "long" }>): void {
+    const { work } = this.#parts.accounts.parts;
+    this.#account.runs.long(this.#reply, start, work, (pieces) => {
+      if (this.#isOver) pieces.return?.();
+      else this.#sendPieces(pieces);
+    });
+  }
+
+  #sendPieces(pieces: Iterator<ByteString>): void {
+    this.#unread.sendAllDue();
+    this.#pieces = pieces;
+    this.#needsRoom = false;
+    this.#parts.accounts.parts.work(() => {
+      this.#needsRoom = !this.#output.hasRoom;
+      if (this.#isOver || this.#needsRoom) return true;
+      const { done, value } = pieces.next();
+      if (done !== true) {
+        this.#sendReply(value);
+        return false;
+      }
+      this.#pieces = undefined;
+      this.#sendTold();
+      this.#done(1);
+      return true;
+    });
+  }
+
+  #understandNext(): Waiting | undefined {
+    for (;;) {
+      const parsed = this.#early ?? this.#parser.next();
+      switch (parsed.kind) {
+        case "more":
+          return undefined;
+        case "foreign":
+          this.#end();
+          return undefined;
+        case "broken": {
+          const { message } = parsed;
+          const answer = (reply: Reply): void => {
+            reply.error(message);
+            this.#end();
+          };
+          return this.#keep({ kind: "now", isLast: true, answer }, 0, []);
+        }
+        case "dropped": {
+          this.#account.spend(parsed.bytes);
+          const refusal = refusalOfDropped(parsed, this.#parserLimits());
+          return this.#keep(this.#session.transaction.refuse(refusal), 0, []);
+        }
+        case "command":
+          if (this.#isEarly(parsed)) return undefined;
+          // An empty line is not a command.
+          if (parsed.words.length > 0) return this.#understood(parsed);
+      }
+    }
+  }
+
+  /** Whether it has to wait for a feature level, or for an announcement. */
+  #isEarly(command: Understood): boolean {
+    const { table, opening } = this.#parts;
+    const isLong =
+      !this.#isAnnounced &&
+      isLongToCompile(command, this.#session.transaction.heldBytes) &&
+      this.#account.isKnown;
+    this.#isAnnounced = false;
+    const isEarly = isLong || (table.needsLevel(command.words) && opening.wait(this.#continue));
+    this.#early = isEarly ? command : undefined;
+    if (isLong && this.#waiting.length === 0) this.#announce();
+    return isEarly;
+  }
+
+  #announce(): void {
+    this.#isBusy = true;
+    this.#parts.accounts.parts.work(() => {
+      this.#gateway().doLongWork(() => {
+        [this.#isAnnounced, this.#usedMs] = [true, 0];
+        this.#done(0);
+        this.#isAnnounced = false;
+      });
+      return true;
+    });
+  }
+
+  #understood(command: Understood): Waiting {
+    const { words, bytes } = command;
+    const { transaction } = this.#session;
+    this.#account.spend(bytes);
+    const queuedBytes = transaction.heldBytes;
+    const { executed } = this.#parts.accounts;
+    if (!executed.hasRoomToUnpack(words)) {
+      return this.#keep(transaction.refuse(fail(NO_MEMORY)), 0, words.slice(0, 1));
+    }
+    const action = compile(command, this.#session, this.#parts.table, this.#budget);
+    this.#session.tracking?.compiled(action, words, this.#session);
+    const released = queuedBytes - transaction.heldBytes;
+    const ownBytes = memoryOf(words.length, bytes) + unpackedMemoryOf(action);
+    const heldBytes = released < 0 ? 0 : released + ownBytes;
+    // An immediate reply may stand for something that is done already, such as DISCARD.
+    const fits = action.kind === "now" || executed.hasRoomFor(heldBytes);
+    if (!fits) return this.#keep(fail(NO_MEMORY), 0, words.slice(0, 1));
+    return this.#keep(action, bytes, words, heldBytes);
+  }
+
+  #keep(action: Action, bytes: number, words: Sent["words"], heldBytes = 0): Waiting {
+    const next = { action, bytes, words, heldBytes, database: databaseOfSession(this.#session) };
+    this.#hold(heldBytes);
+    this.#waiting.push(next);
+    return next;
+  }
+
+  /** A closed connection counts nothing, although its last run may still end. */
+  #hold(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#heldBytes += bytes;
+    this.#parts.accounts.executed.bytes += bytes;
+  }
+
+  #sendReplies(): void {
+    this.#unread.sendAllDue();
+    const pieces = this.#reply.takePieces();
+    if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
+    if (pieces.length > 0 && this.#replies === "on" && !this.#isOver) {
+      for (const { length } of pieces) this.#account.spend(length);
+      if (!this.#output.writePieces(pieces)) this.#isOver = true;
+    }
+    this.#sendReply(this.#reply.take());
+  }
+
+  #sendReply(text: ByteString): void {
+    this.#parts.observer?.replied(text);
+    if (this.#replies === "on") this.#send(text);
+  }
+
+  #send(text: ByteString): void {
+    this.#account.spend(text.length);
+    if (!this.#isOver) this.#output.write(text);
+  }
+
+  /** Earlier replies are still sent. */
+  #end(): void {
+    if (this.#isOver) return;
+    this.#sendReplies();
+    this.#isOver = true;
+    // Nothing that it would get now could be sent.
+    this.#leaveQueue?.(false);
+    this.#output.end();
+  }
+}

@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { RESP_LIMITS } from "../limits.ts";
+import { encode, Talker } from "../testing/talker.ts";
+
+const { allReplyBytesMax, replyBytesMax, stalledMs, waitingBytesMax } = RESP_LIMITS;
+const VALUE = "x".repeat(1024 * 1024);
+const GET = encode(["GET", "a"]);
+const FOUND = `$${VALUE.length}\r\n${VALUE}\r\n`;
+/** More input than a connection keeps. */
+const ECHO = encode(["ECHO", "e".repeat(waitingBytesMax)]);
+const ECHOED = `$${waitingBytesMax}\r\n${"e".repeat(waitingBytesMax)}\r\n`;
+
+/** Returns a client whose socket is full. */
+async function stalled(): Promise<Talker> {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(3);
+  await talker.command("SET", "a", VALUE);
+  talker.isTaking = false;
+  await talker.command("PING");
+  return talker;
+}
+
+function readAll(talker: Talker): Promise<string> {
+  const before = talker.sent.length;
+  talker.isTaking = true;
+  talker.connection.drained();
+  return talker.say("").then(() => talker.sent.slice(before));
+}
+
+/** Stores keys that take several steps to list. Returns how many revisions are pinned. */
+async function withKeys(talker: Talker, context: TestContext): Promise<() => number> {
+  const keys = Array.from({ length: 1_500 }, (_, n) => encode(["SET", `key ${n}`, "x"]));
+  await new Talker(talker.gateway).say(keys.join(""));
+  const reader = talker.gateway.reader.withCollections;
+  const pin = reader.pin.bind(reader);
+  const release = context.mock.fn();
+  const { mock } = context.mock.method(reader, "pin", () => ({ ...pin(), release }));
+  return () => mock.callCount() - release.mock.callCount();
+}
+
+test("a short pipeline waits for its client, however large the replies are", async () => {
+  const talker = await stalled();
+  assert.equal(await talker.say(GET.repeat(3)), "");
+  talker.clock.advance(stalledMs);
+  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [0, false]);
+  assert.ok((await readAll(talker)) === FOUND.repeat(3));
+});
+
+test("a client can write a long pipeline before it reads the first reply", async () => {
+  const talker = await stalled();
+  for (let left = 5; left > 0; left -= 1) {
+    await talker.say(encode(["INCR", "n"]) + GET + ECHO);
+    assert.equal(talker.isPaused, false);
+  }
+  await talker.say(encode(["QUIT"]) + ECHO);
+  assert.equal(talker.isEnded, false);
+  const replies = [1, 2, 3, 4, 5].map((n) => `:${n}\r\n${FOUND}${ECHOED}`);
+  assert.ok((await readAll(talker)) === `${replies.join("")}+OK\r\n`);
+  assert.deepEqual([talker.allOutput.bytes, talker.isEnded], [0, true]);
+});
+
+test("beyond the limit a slow client is waited for, and a stalled one is cut off", async () => {
+  const talker = await stalled();
+  await talker.say(GET.repeat(200) + ECHO + ECHO);
+  assert.equal(talker.isPaused, true);
+  assert.ok(Math.abs(talker.allOutput.bytes - replyBytesMax) < 2 * VALUE.length);
+  for (let left = 3; left > 0; left -= 1) {
+    talker.connection.drained();
+    await talker.say("");
+    talker.clock.advance(stalledMs);
+    assert.equal(talker.isCutOff, false);
+  }
+  talker.clock.advance(stalledMs);
+  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [0, true]);
+});
+
+test("a pipeline goes on when other clients have made room", async () => {
+  const talker = await stalled();
+  talker.allOutput.bytes += allReplyBytesMax;
+  await talker.say(GET + ECHO);
+  assert.equal(talker.isPaused, true);
+  talker.allOutput.bytes -= allReplyBytesMax;
+  talker.clock.advance(stalledMs);
+  await talker.say("");
+  assert.deepEqual([talker.isPaused, talker.isCutOff], [false, false]);
+});
+
+test("the large reply of a write ends its connection if others fill the memory twice", async () => {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(6);
+  await talker.command("RPUSH", "a", ...Array<string>(10).fill(VALUE));
+  talker.isTaking = false;
+  talker.allOutput.bytes += 2 * allReplyBytesMax;
+  await talker.command("LPOP", "a", "9");
+  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [2 * allReplyBytesMax, true]);
+});
+
+test("a client that quits without reading its replies is cut off", async () => {
+  const talker = await stalled();
+  await talker.say(GET + encode(["QUIT"]) + ECHO);
+  talker.clock.advance(stalledMs);
+  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [0, true]);
+});
+
+test("KEYS pins no revision for a client that does not read", async (context) => {
+  const talker = await stalled();
+  const pinned = await withKeys(talker, context);
+  talker.connection.drained();
+  assert.equal(await talker.command("KEYS", "key *"), "*1500\r\n");
+  assert.equal(pinned(), 0);
+  assert.equal((await readAll(talker)).match(/key \d+/gu)?.length, 1_500);
+});
+
+test("KEYS without room for its reply ends with the connection", async (context) => {
+  const talker = await stalled();
+  const pinned = await withKeys(talker, context);
+  talker.connection.drained();
+  talker.allOutput.bytes += allReplyBytesMax;
+  await talker.command("KEYS", "key *");
+  assert.equal(pinned(), 1);
+  talker.clock.advance(stalledMs);
+  talker.clock.advance(stalledMs);
+  assert.deepEqual([pinned(), talker.isCutOff], [0, true]);
+});

@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
+import { useRespLimits } from "../testing/limits.ts";
+import { encode, Talker } from "../testing/talker.ts";
+import { keepRequestsWithinMemory } from "./request-size.ts";
+
+function talkerAt(level: number): Talker {
+  const talker = new Talker();
+  talker.gateway.raiseLevel(level);
+  return talker;
+}
+
+const KEYS = Array.from({ length: 2_001 }, (_, at) => `k${at}`);
+const multi = (name: string): string =>
+  [["MULTI"], ...KEYS.map((key) => [name, key]), ["EXEC"]].map(encode).join("");
+
+test("below level 6, only writes are limited to 2,000 keys", async () => {
+  const talker = talkerAt(COLLECTIONS_LEVEL);
+  assert.equal(await talker.command("EXISTS", ...KEYS), ":0\r\n");
+  assert.match(await talker.say(multi("GET")), /\*2001\r\n/u);
+  assert.match(await talker.command("DEL", ...KEYS), /at most 2000 keys/u);
+  assert.match(await talker.command("WATCH", ...KEYS), /at most 2000 keys/u);
+  assert.match(await talker.say(multi("INCR")), /at most 2000 keys\r\n-EXECABORT/u);
+});
+
+test("at level 6, commands, transactions and watches have the budget", async () => {
+  const talker = talkerAt(LEVEL_6);
+  assert.equal(await talker.command("WATCH", ...KEYS), "+OK\r\n");
+  assert.match(await talker.say(multi("INCR")), /\*2001\r\n:1\r\n/u);
+  assert.equal(await talker.command("DEL", ...KEYS), ":2001\r\n");
+});
+
+test("a command beyond the budget is refused with its size, and the connection goes on", async () => {
+  const talker = talkerAt(LEVEL_6);
+  const value = Buffer.from(`$1000000\r\n${"x".repeat(1_000_000)}\r\n`);
+  talker.connection.receive(Buffer.from("*42\r\n$5\r\nRPUSH\r\n$1\r\nk\r\n"));
+  for (let left = 39; left > 0; left -= 1) talker.connection.receive(value);
+  assert.equal(talker.connection.requests.bytes, 0);
+  assert.match(
+    await talker.say(value),
+    /40000006 bytes, and the limit is 33554432.*command-bytes/u,
+  );
+  const many = `*700000\r\n${"$1\r\nx\r\n".repeat(700_000)}`;
+  assert.match(
+    await talker.say(many),
+    /700000 arguments, and the limit is 600016.*command-elements/u,
+  );
+  assert.equal(await talker.command("EXISTS", "k"), ":0\r\n");
+});
+
+test("a large command is compiled as long work, behind the commands before it", async (context) => {
+  useRespLimits(context, { longWorkArguments: 100 });
+  const talker = talkerAt(LEVEL_6);
+  const { mock } = context.mock.method(talker.gateway, "doLongWork");
+  const commands = [
+    ["RPUSH", "k", "a"],
+    ["RPUSH", "k", ...KEYS.slice(1_800)],
+    ["LLEN", "k"],
+  ];
+  assert.equal(await talker.say(commands.map(encode).join("")), ":1\r\n:202\r\n:202\r\n");
+  assert.equal(mock.callCount(), 1);
+  assert.equal(talker.connection.requests.bytes, 0);
+});
+
+test("when requests fill the memory, the largest ones are refused and do nothing", async (context) => {
+  useRespLimits(context, { allRequestBytesMax: 80_000 });
+  const command = talkerAt(LEVEL_6);
+  const [transaction, last] = [new Talker(command.gateway), new Talker(command.gateway)];
+  const push = (key: string, count: number): string =>
+    encode(["RPUSH", key, ...Array<string>(count).fill("x".repeat(1_000))]);
+  await command.say(push("a", 300).slice(0, -10));
+  await transaction.say(encode(["MULTI"]) + push("b", 200));
+  await last.say(push("c", 100).slice(0, -10));
+  for (let times = 0; times < 5; times += 1) {
+    keepRequestsWithinMemory([command, transaction, last].map((one) => one.connection.requests));
+  }
+  assert.match(await command.say(push("a", 300).slice(-10)), /^-TRYAGAIN other large commands/u);
+  assert.equal(await transaction.command("RPUSH", "b", "x"), "+QUEUED\r\n");
+  assert.match(await transaction.command("EXEC"), /^-EXECABORT .* other large commands/u);
+  assert.equal(await last.say(push("c", 100).slice(-10)), ":100\r\n");
+  assert.equal(await command.command("EXISTS", "a", "b"), ":0\r\n");
+});

@@ -1,0 +1,88 @@
+/** The state of a connection, apart from its commands. */
+import type { Clocks, CommandBudget, CommandLimits } from "../../../kv/index.ts";
+import type { HostPort } from "../../../platform/address.ts";
+import type { Principal } from "../../access/principal.ts";
+import type { Activity } from "../../insight/index.ts";
+import type { PublishChannels } from "../channels/outbox.ts";
+import type { Subscriptions } from "../channels/subscriptions.ts";
+import type { ClockOffset } from "../keys/expiry.ts";
+import type { Tracking, TrackingMode } from "../tracking/tracking.ts";
+import type { Reply } from "../wire/reply.ts";
+import type { Account } from "./accounts.ts";
+import type { ChosenDatabase } from "./chosen-database.ts";
+import type { TransactionState } from "./transaction.ts";
+
+export interface ClientInfo {
+  readonly id: number;
+  readonly address: string;
+  readonly localAddress: string;
+  readonly sinceMs: number;
+  /** Set if the client has shown its token before the connection began, as over HTTP. */
+  readonly principal?: Principal | undefined;
+  name: string;
+  /** Absent until the first SELECT. */
+  database?: number;
+  library: string;
+  libraryVersion: string;
+  /** Set by the connection, for the filters of CLIENT LIST and CLIENT KILL. */
+  session?: Pick<Session, "account" | "subscriptions">;
+}
+
+export type ReplyMode = "on" | "off" | "skip";
+
+/** The access of commands to the node. */
+export interface NodeView {
+  readonly clocks: Clocks;
+  readonly clockOffset: ClockOffset;
+  /** Returns the text of `INFO` for these sections. */
+  info(sections: readonly string[], isVisible: (database: number) => boolean): string;
+  readonly clients: readonly ClientInfo[];
+  /** Closes a connection at once. Returns false if there is none with this id. */
+  kill(id: number): boolean;
+  /** The number of followers that have everything that is applied here. */
+  readonly replicas: number;
+  readonly version: string;
+  /** The feature level of the log. */
+  readonly featureLevel: number;
+  /** The limits of commands that have no budget, such as the parts of a large removal. */
+  readonly commandLimits: CommandLimits;
+  /** Undefined below feature level 6. */
+  readonly budget?: CommandBudget | undefined;
+  /** The limit for a value that a client sends. */
+  readonly valueBytesMax: number;
+  /** Without one it can carry out nothing. */
+  readonly hasLeader: boolean;
+  /** 40 characters, which stay the same while the node is a member. */
+  readonly runId: string;
+  /** These two are undefined in a script. */
+  readonly activity?: Pick<Activity, "slow" | "forgetSlow"> | undefined;
+  readonly stateBytesMax?: number | undefined;
+  /** Returns where clients find this node. By default, that is where one has reached it. */
+  readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
+}
+
+export interface Session {
+  readonly client: ClientInfo;
+  readonly account: Account;
+  readonly reply: Reply;
+  readonly node: NodeView;
+  readonly channels: PublishChannels;
+  readonly transaction: TransactionState;
+  /** The leader executes the commands on a draft: those of a script, or of a transaction. */
+  readonly isOnDraft?: true;
+  readonly subscriptions: Subscriptions;
+  readonly database: ChosenDatabase;
+  /** Undefined unless CLIENT TRACKING is on. */
+  tracking?: Tracking | undefined;
+  setTracking(mode: TrackingMode | undefined): void;
+  /** Chooses which replies are sent. `skip` omits that of the next command. */
+  setReplies(mode: ReplyMode): void;
+  /** Closes the connection after all replies were sent. */
+  quit(): void;
+  reset(): void;
+}
+
+/** Returns the database of the next command. */
+export function databaseOfSession({ transaction, database }: Session): number {
+  return transaction.selected ?? database.number;
+}

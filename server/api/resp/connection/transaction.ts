@@ -1,0 +1,280 @@
+/** MULTI and WATCH: the commands and keys that a connection collects until EXEC. */
+
+import { type ByteString, namedIn, namedMaxOf } from "../../../kv/index.ts";
+import {
+  type Action,
+  beyondLimit,
+  type Call,
+  fail,
+  type Now,
+  now,
+  type Queueable,
+  type Take,
+  UNSEEN,
+  weightOf,
+} from "../action.ts";
+import { LEVEL_5_REQUESTS, RESP_LIMITS } from "../limits.ts";
+import { isRepeatedAlone } from "../parts/sending.ts";
+import type { ScriptTexts } from "../scripts/script-texts.ts";
+import { nowOf } from "../streams/reading.ts";
+import { memoryOf } from "../wire/parser.ts";
+import type { ChosenDatabase } from "./chosen-database.ts";
+import {
+  type Budget,
+  NO_MEMORY,
+  overBudget,
+  refusalOfSize,
+  requestBudget,
+  TOO_LARGE_FOR_NODE,
+  unpackedMemoryOf,
+} from "./request-size.ts";
+
+const QUEUED = now((reply) => reply.simple("QUEUED"));
+const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
+const READING: ReadonlySet<Action["kind"]> = new Set(["now", "read", "ask", "look"]);
+/** These commands concern the node or the connection, and no keys. */
+const LOCAL = /^(?:acl|client|command|config|module|role|sentinel|slowlog)$/iu;
+const DROPPED = fail(`EXECABORT Transaction discarded: ${NO_MEMORY.replace("TRYAGAIN ", "")}`);
+/** What a queued command uses besides its arguments, as a number of them. */
+const COMMAND_ARGUMENTS = 4;
+/** Limits the memory of a transaction whose arguments are many and short. */
+const ARGUMENTS_PER_ELEMENT = 16;
+
+export class TransactionState {
+  /** The database of a queued SELECT, which counts for the connection only if it is executed. */
+  selected: number | undefined;
+  #queued: Queueable[] | undefined;
+  /** The words of the queued commands. */
+  #commands: (readonly ByteString[])[] = [];
+  #local = new Map<number, Now>();
+  /** Set if it has scripts. */
+  #scripts: ScriptTexts | undefined;
+  #sent: ByteString[] = [];
+  /** The reply to EXEC if one of its commands was refused when it arrived, or all were dropped. */
+  #abortion: Action | undefined;
+  #hasWrites = false;
+  #queuedBytes = 0;
+  #watchedBytes = 0;
+  readonly #budget: () => Budget;
+  #bytes = 0;
+  #keys = 0;
+  #arguments = 0;
+  /** The number of keys and elements that the log would have to decode. */
+  #named = 0;
+  #watched = new Map<ByteString, number>();
+
+  constructor(budget: () => Budget) {
+    this.#budget = budget;
+  }
+
+  /** About how much memory the queued commands and the watched keys use. */
+  get heldBytes(): number {
+    return this.#queuedBytes + this.#watchedBytes;
+  }
+
+  /** Frees that memory. The next EXEC does nothing. */
+  drop(): void {
+    const [{ isOpen }, [watchedKey]] = [this, this.#watched.keys()];
+    this.reset();
+    if (watchedKey !== undefined) this.#watched.set(watchedKey, UNSEEN);
+    if (!isOpen) return;
+    this.#queued = [];
+    this.#abortion = DROPPED;
+  }
+
+  get isOpen(): boolean {
+    return this.#queued !== undefined;
+  }
+
+  reset(): void {
+    this.#queued = undefined;
+    this.selected = undefined;
+    this.#commands = [];
+    this.#local = new Map();
+    this.#scripts = undefined;
+    this.#sent = [];
+    this.#abortion = undefined;
+    this.#hasWrites = false;
+    this.#queuedBytes = 0;
+    this.#watchedBytes = 0;
+    this.#bytes = 0;
+    this.#keys = 0;
+    this.#arguments = 0;
+    this.#named = 0;
+    this.#watched = new Map();
+  }
+
+  begin(): Action {
+    if (this.isOpen) return fail("ERR MULTI calls can not be nested");
+    this.#queued = [];
+    return now((reply) => reply.ok());
+  }
+
+  discard(): Action {
+    if (!this.isOpen) return fail("ERR DISCARD without MULTI");
+    this.reset();
+    return now((reply) => reply.ok());
+  }
+
+  /** The command is valid. EXEC returns its reply. */
+  queue(action: Action, bytes: number, words: readonly ByteString[]): Action {
+    const unpackedBytes = action.kind === "write" ? action.unpackedBytes : undefined;
+    this.#bytes += Math.max(bytes, unpackedBytes ?? 0);
+    this.#named += action.kind === "write" ? namedIn(action.step) : namesOf(action, words);
+    this.#keys += weightOf(action);
+    this.#arguments += words.length;
+    this.#hasWrites ||= !READING.has(action.kind);
+    const excess = this.#excess();
+    if (excess !== undefined) return this.refuse(excess);
+    if (this.#abortion === DROPPED) return QUEUED;
+    const memory = memoryOf(words.length + COMMAND_ARGUMENTS, bytes) + unpackedMemoryOf(action);
+    if (this.heldBytes + memory > RESP_LIMITS.requestBytesMax)
+      return this.refuse(beyondLimit(TOO_LARGE_FOR_NODE));
+    this.#queuedBytes += memory;
+    if (action.kind === "call") {
+      this.#scripts = action.texts;
+      this.#sent.push(...action.sent);
+      this.#commands.push(action.words);
+      return QUEUED;
+    }
+    const queueable = queueableOf(action);
+    if (queueable === "never") {
+      return this.refuse(fail("ERR this command cannot be part of a transaction"));
+    }
+    if (queueable !== "at-leader") this.#queued?.push(queueable);
+    if (action.kind === "now" && action.isLast !== true && LOCAL.test(words[0] ?? "")) {
+      this.#local.set(this.#commands.length, action);
+    }
+    this.#commands.push(words);
+    return QUEUED;
+  }
+
+  #excess(): Action | undefined {
+    const [budget, keys, bytes] = [this.#budget(), this.#keys, this.#bytes];
+    if (budget === undefined && this.#hasWrites) {
+      const { keysMax, bytesMax } = LEVEL_5_REQUESTS;
+      if (bytes > bytesMax) return fail("ERR the transaction is too large");
+      if (keys > keysMax) return fail(`ERR a transaction can have at most ${keysMax} keys`);
+    }
+    const { elementsMax, bytesMax } = requestBudget(budget);
+    if (bytes > bytesMax) return refusalOfSize(bytes, bytesMax);
+    if (this.#arguments > ARGUMENTS_PER_ELEMENT * elementsMax) {
+      return overBudget({ limit: "elements", most: elementsMax });
+    }
+    const most = namedMaxOf({ elementsMax, bytesMax });
+    if (this.#hasWrites && this.#named > most) return overBudget({ limit: "elements", most });
+    if (keys <= elementsMax) return undefined;
+    return overBudget({ limit: "elements", amount: keys, most: elementsMax });
+  }
+
+  /** An unknown command cancels the whole transaction. */
+  refuse(refusal: Action): Action {
+    if (this.isOpen) this.#abortion ??= ABORTED;
+    return refusal;
+  }
+
+  exec(chosen: ChosenDatabase): Action {
+    const actions = this.#queued;
+    if (actions === undefined) return fail("ERR EXEC without MULTI");
+    const [abortion, watched, commands] = [this.#abortion, this.#watched, this.#commands];
+    const [texts, sent, local] = [this.#scripts, this.#sent, this.#local];
+    const { number: database } = chosen;
+    const { selected = database } = this;
+    this.reset();
+    if (abortion !== undefined) return abortion;
+    const call = {
+      kind: "call-transaction",
+      database,
+      texts,
+      sent,
+      commands,
+      local,
+      watched,
+    } as const;
+    if (selected !== database) {
+      return { ...call, isLast: true, onExecuted: () => chosen.select(selected) };
+    }
+    // The leader has to execute the whole transaction if a command has no action here, or would
+    // need a step of the log that reads all keys.
+    const has = (kind: Queueable["kind"]): boolean => actions.some((one) => one.kind === kind);
+    return actions.length === commands.length && !(has("look") && has("write"))
+      ? { kind: "exec", actions, commands, watched }
+      : call;
+  }
+
+  watch(keys: readonly ByteString[]): Action {
+    if (this.isOpen) return fail("ERR WATCH inside MULTI is not allowed");
+    const watched = this.#watched;
+    const [budget, amount] = [this.#budget(), watched.size + keys.length];
+    const most =
+      budget === undefined ? LEVEL_5_REQUESTS.keysMax : requestBudget(budget).elementsMax;
+    if (amount > most) {
+      if (budget !== undefined) return overBudget({ limit: "elements", amount, most });
+      return fail(`ERR a connection can watch at most ${most} keys`);
+    }
+    const bytes = keys.reduce((sum, key) => sum + memoryOf(1, key.length), this.#watchedBytes);
+    if (bytes > RESP_LIMITS.requestBytesMax) return beyondLimit(TOO_LARGE_FOR_NODE);
+    for (const key of keys) {
+      if (watched.has(key)) continue;
+      watched.set(key, UNSEEN);
+      this.#watchedBytes += memoryOf(1, key.length);
+    }
+    return {
+      kind: "look",
+      look: (reader, reply) => {
+        for (const key of keys) {
+          if (watched.get(key) === UNSEEN) watched.set(key, reader.revision);
+        }
+        reply.ok();
+      },
+    };
+  }
+
+  unwatch(): Action {
+    if (!this.isOpen) this.reset();
+    return now((reply) => reply.ok());
+  }
+}
+
+/** A read of elements may name one with each argument. */
+function namesOf(action: Action, words: readonly ByteString[]): number {
+  return action.kind === "ask" ? Math.max(1, words.length - 2) : weightOf(action);
+}
+
+/** `at-leader`: its writes depend on what the commands before it have done. */
+function queueableOf(action: Exclude<Action, Call>): Queueable | "at-leader" | "never" {
+  switch (action.kind) {
+    case "long":
+    case "exec":
+    case "call-transaction":
+      return "never";
+    case "derived":
+      return "at-leader";
+    case "take":
+      return action.keys.length === 1 ? takeNow(action) : "at-leader";
+    case "follow":
+      return nowOf(action);
+    case "write":
+      return isRepeatedAlone(action) ? "never" : action;
+    default:
+      return action;
+  }
+}
+
+/** Within a transaction, nothing waits. */
+function takeNow({
+  keys: [key = ""],
+  operation,
+  answer,
+  answerNone,
+  answerNoneAtOnce = answerNone,
+}: Take): Queueable {
+  return {
+    kind: "write",
+    step: { kind: "operation", operation: operation(key) },
+    answer: (result, reply) => {
+      if (result.kind === "elements" && result.items.length > 0) answer(key, result, reply);
+      else answerNoneAtOnce(reply);
+    },
+  };
+}

@@ -1,0 +1,164 @@
+/** Executes writes that depend on reads: SMOVE, SUNIONSTORE and similar commands. */
+import {
+  encodeRun,
+  ITEM_BYTES,
+  type ReadResult,
+  type Refused,
+  type Steps,
+} from "../../../kv/index.ts";
+import {
+  type Derivation,
+  type Derived,
+  type ReadMore,
+  TOO_MUCH_TO_READ,
+  type Write,
+} from "../action.ts";
+import {
+  type ExecutedRequests,
+  isLongToEncode,
+  memoryOfStep,
+  NO_MEMORY,
+  refusalOfStep,
+  refusalToStore,
+} from "../connection/request-size.ts";
+import { RESP_LIMITS } from "../limits.ts";
+import type { WorkClock } from "../scripts/work-limit.ts";
+import type { Reply } from "../wire/reply.ts";
+import { answerWrite } from "./blocks.ts";
+import { evaluate, pausable } from "./found.ts";
+import type { LargeReads } from "./large-reads.ts";
+import type { Store } from "./patience.ts";
+import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
+import { type Rest, stepsOf } from "./steps.ts";
+
+/** How often a write is derived again because something that it depends on has changed. */
+const TIMES_MAX = 100;
+const CONTENDED = "TRYAGAIN other clients kept changing the same keys; nothing was done";
+const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
+
+type Answer = (reply: Reply) => Rest;
+
+export interface DerivingParts {
+  readonly store: Store;
+  readonly workClock: WorkClock;
+  readonly largeReads: LargeReads;
+  readonly executed: ExecutedRequests;
+  readonly hasGone: () => boolean;
+}
+
+type Asked = readonly ReadResult[] | Refused;
+export type Asking = (operations: Derived["reads"]) => Asked | Steps<Asked>;
+
+/**
+ * Executes the reads of the action with `ask`, and returns its write or its reply. Its further
+ * reads may have `bytesMax` together.
+ */
+export function* nextOf(
+  action: Derived,
+  ask: Asking,
+  revision: number,
+  bytesMax: number,
+): Steps<Derivation | "too-much"> {
+  const found = yield* stepsOf(ask(action.reads));
+  if ("kind" in found) return errorOf(failureText(found));
+  let room = bytesMax;
+  function* readMore(operation: Derived["reads"][number]): ReturnType<ReadMore> {
+    if (room < 0) return undefined;
+    const more = yield* stepsOf(ask([operation]));
+    const [result] = "kind" in more ? [] : more;
+    const bytes = bytesOf(result);
+    room -= bytes;
+    yield bytes;
+    if ("kind" in more && more.reason === "wrong-type") return undefined;
+    if (result === undefined || (result.kind === "elements" && result.isMore)) room = -1;
+    return result;
+  }
+  const next = yield* stepsOf(action.then(found, revision, readMore));
+  return room < 0 ? "too-much" : next;
+}
+
+/** Without further pages. */
+function bytesOf(result: ReadResult | undefined): number {
+  let bytes = ITEM_BYTES;
+  if (result?.kind === "record" && typeof result.record === "object") {
+    bytes += result.record.value.length;
+  }
+  for (const item of result?.kind === "elements" ? result.items : []) {
+    bytes += (item?.name.length ?? 0) + (item?.value.length ?? 0);
+  }
+  return bytes;
+}
+
+/** Calls `done` without an answer if the action's call has to be sent instead. */
+export function derive(
+  parts: DerivingParts,
+  action: Derived,
+  reply: Reply,
+  done: (answer: Answer | undefined) => void,
+  timesLeft = TIMES_MAX,
+): void {
+  const { store, executed } = parts;
+  const fail = (text: string): void => done(errorOf(text));
+  const submit = (write: Write, heldBytes: number): void => {
+    const command = encodeRun([write.step], {});
+    executed.bytes += command.length;
+    store.submit(command, true, (written) => {
+      executed.bytes -= heldBytes + command.length;
+      if (written.kind === "unknown") return fail(UNKNOWN);
+      if (written.kind === "not-applied") return fail(refusalText(written.reason));
+      const [result] = written.result.kind === "run" ? written.result.results : [];
+      if (result === undefined || result.kind === "block") return fail(UNKNOWN);
+      const isStale =
+        result.kind === "refused"
+          ? result.reason === "compacted"
+          : result.kind === "transaction" && !result.succeeded;
+      if (!isStale) return done((to) => answerWrite(write, result, to));
+      if (action.call !== undefined) return done(undefined);
+      if (timesLeft === 0) return fail(CONTENDED);
+      derive(parts, action, reply, done, timesLeft - 1);
+    });
+  };
+  read(parts, action, reply, (next) => {
+    if (typeof next === "function") return done(next);
+    const refusal =
+      refusalOfStep(next.step, () => store.reader.budget) ?? refusalToStore(next.step);
+    if (refusal !== undefined) return done(refusal.answer);
+    const heldBytes = memoryOfStep(next.step);
+    if (!executed.hasRoomFor(heldBytes)) return fail(NO_MEMORY);
+    executed.bytes += heldBytes;
+    if (isLongToEncode(next.step)) store.doLongWork(() => submit(next, heldBytes));
+    else submit(next, heldBytes);
+  });
+}
+
+/**
+ * An action without a write is answered within its read. As a second read, the answer would wait
+ * behind all others, and nothing would count the elements that it keeps.
+ */
+function read(
+  parts: DerivingParts,
+  action: Derived,
+  reply: Reply,
+  done: (next: Derivation) => void,
+): void {
+  const { store, workClock, largeReads, hasGone } = parts;
+  store.read(READ, (outcome) => {
+    if (outcome.kind === "refused") return done(errorOf(refusalText(outcome.reason)));
+    const reader = pausable(store.reader);
+    let next: Derivation = () => {};
+    function* steps(): Steps {
+      const ask: Asking = (operations) => evaluate(reader, operations);
+      const derived = yield* nextOf(action, ask, reader.revision, RESP_LIMITS.keptBytesMax);
+      if (derived === "too-much") reply.error(TOO_MUCH_TO_READ);
+      else if (typeof derived === "function") yield* derived(reply) ?? [];
+      else next = derived;
+    }
+    const end = (error?: string): void => done(error === undefined ? next : errorOf(error));
+    const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
+    if (largeReads.begin({ reader, steps: steps(), reply, hasGone }, untilMs, end)) end();
+  });
+}
+
+function errorOf(text: string): Answer {
+  return (reply) => reply.error(text);
+}

@@ -1,0 +1,144 @@
+/**
+ * Repeats what certainly was not done because there was no leader, until there is one. The replica
+ * already lets requests wait for about a second; a longer election, or the end of a leader that had
+ * not committed its last entries, would otherwise be an error in the client's program.
+ *
+ * - What may have been done is never repeated.
+ * - A connection has one run in progress, so the order of its commands stays.
+ * - While it waits, a command is in the queues of the replica, whose limits hold.
+ * - A node that was cut off keeps nobody waiting: once the time is up, it refuses at once until the
+ *   log goes on.
+ */
+import type { Clock, MonotonicMs } from "../../../../raft/index.ts";
+import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
+import type { Gateway, NodeGateway } from "../../gateway.ts";
+
+/** Counted from the first refusal, which takes a second if there is no leader. */
+const PATIENCE_MS = 2_000;
+/** A node that has just lost the leadership refuses at once. */
+const AGAIN_MS = 20;
+
+/** The time without a leader, as far as clients have noticed it. All connections share it. */
+export class Outage {
+  readonly clock: Pick<Clock, "after" | "now">;
+  readonly #gateway: Pick<NodeGateway, "leader">;
+  #sinceMs: MonotonicMs | undefined;
+
+  constructor(
+    gateway: Pick<NodeGateway, "leader" | "onAdvance">,
+    clock: Pick<Clock, "after" | "now">,
+  ) {
+    this.#gateway = gateway;
+    this.clock = clock;
+    // Each new leader begins with an entry of its own.
+    gateway.onAdvance(() => {
+      this.#sinceMs = undefined;
+    });
+  }
+
+  /** Whether waiting has not helped, and there is still no leader. */
+  get isLong(): boolean {
+    if (this.#sinceMs === undefined || this.#gateway.leader() !== undefined) return false;
+    return this.clock.now() >= this.#sinceMs + PATIENCE_MS;
+  }
+
+  /** Something was refused. Returns until when it may be repeated. */
+  noticed(): MonotonicMs {
+    this.#sinceMs ??= this.clock.now();
+    return this.#sinceMs + PATIENCE_MS;
+  }
+}
+
+/** What the commands of a connection need. */
+export type Store = Pick<
+  Gateway,
+  "clocks" | "doLongWork" | "read" | "reader" | "status" | "submit"
+>;
+
+export class PatientStore implements Store {
+  /** Answers as soon as the replica does. */
+  readonly hasty: Gateway;
+  readonly #outage: Outage;
+  readonly #hasGone: () => boolean;
+
+  /** `hasGone` says whether the client has closed its connection. */
+  constructor(gateway: Gateway, outage: Outage, hasGone: () => boolean) {
+    this.hasty = gateway;
+    this.#outage = outage;
+    this.#hasGone = hasGone;
+  }
+
+  get clocks(): Gateway["clocks"] {
+    return this.hasty.clocks;
+  }
+
+  get reader(): Gateway["reader"] {
+    return this.hasty.reader;
+  }
+
+  doLongWork(work: () => void): void {
+    this.hasty.doLongWork(work);
+  }
+
+  status(): ReturnType<Gateway["status"]> {
+    return this.hasty.status();
+  }
+
+  submit(command: Uint8Array, forward: boolean, done: (outcome: WriteOutcome) => void): void {
+    this.#submit(command, forward, done, undefined);
+  }
+
+  read(request: ReadRequest, done: (outcome: ReadOutcome) => void): void {
+    this.#read(request, done, undefined);
+  }
+
+  /** Without a leader to forward it to, the replica refuses a request at once. */
+  #submit(
+    command: Uint8Array,
+    forward: boolean,
+    done: (outcome: WriteOutcome) => void,
+    untilMs: MonotonicMs | undefined,
+  ): void {
+    this.hasty.submit(command, forward && !this.#outage.isLong, (outcome) => {
+      const isOver = outcome.kind !== "not-applied" || !isLeaderless(outcome.reason);
+      const again = (nextUntilMs: MonotonicMs): void =>
+        this.#submit(command, forward, done, nextUntilMs);
+      if (isOver) done(outcome);
+      else this.#wait(again, () => done(outcome), untilMs);
+    });
+  }
+
+  #read(
+    request: ReadRequest,
+    done: (outcome: ReadOutcome) => void,
+    untilMs: MonotonicMs | undefined,
+  ): void {
+    const asked = this.#outage.isLong ? { ...request, forward: false } : request;
+    this.hasty.read(asked, (outcome) => {
+      const isOver = outcome.kind !== "refused" || !isLeaderless(outcome.reason);
+      const again = (nextUntilMs: MonotonicMs): void => this.#read(request, done, nextUntilMs);
+      if (isOver) done(outcome);
+      else this.#wait(again, () => done(outcome), untilMs);
+    });
+  }
+
+  /**
+   * Called after a refusal. The log may go on and stop several times meanwhile, but nobody waits
+   * longer for that.
+   */
+  #wait(
+    again: (untilMs: MonotonicMs) => void,
+    giveUp: () => void,
+    untilMs: MonotonicMs | undefined,
+  ): void {
+    const { clock } = this.#outage;
+    const outageUntilMs = this.#outage.noticed();
+    const ownUntilMs = untilMs ?? outageUntilMs;
+    if (clock.now() >= ownUntilMs) giveUp();
+    else clock.after(AGAIN_MS, () => (this.#hasGone() ? giveUp() : again(ownUntilMs)));
+  }
+}
+
+function isLeaderless(reason: string): boolean {
+  return reason === "no-leader" || reason === "not-leader";
+}

@@ -1,0 +1,70 @@
+/**
+ * The replies if a command was not executed, or its outcome is unknown. Client libraries react to
+ * the first word: words after which they retry by themselves are only used if nothing was done.
+ */
+
+import { budgetText, type Refused } from "../../../kv/index.ts";
+import type { ReadOutcome, Refusal } from "../../../replica/outcome.ts";
+
+const DOWN = "CLUSTERDOWN no leader can be reached; nothing was done";
+
+const REFUSALS: Readonly<Record<Refusal, string>> = {
+  "no-leader": DOWN,
+  "not-leader": DOWN,
+  overloaded: "TRYAGAIN overloaded; nothing was done",
+  "disk-full": "MISCONF the disk is full; nothing was done",
+  stopping: "TRYAGAIN this node is stopping; nothing was done",
+  starting: "LOADING this node is starting",
+  repairing: "LOADING this node is repairing its log",
+  disputed: "CLUSTERDOWN the states of the nodes differ; nothing was done",
+  fenced: "CLUSTERDOWN the state of this node differs from the others'; nothing was done",
+  "too-large": "ERR the command is too large; nothing was done",
+  "over-quota": "OOM command not allowed when the store has reached its limit",
+  survivor: "READONLY this node only shows the data on its disk",
+  "no-token": "NOAUTH Authentication required.",
+  forbidden: "NOPERM this token does not allow this; nothing was done",
+  upgrading: "TRYAGAIN not all nodes run a version that supports this; nothing was done",
+};
+
+export type ReadRefusal = Extract<ReadOutcome, { kind: "refused" }>["reason"];
+
+export function refusalText(reason: Refusal | ReadRefusal): string {
+  const isUnconfirmed = reason === "timeout" || reason === "beyond" || reason === "behind";
+  return isUnconfirmed ? DOWN : REFUSALS[reason];
+}
+
+/** No client library repeats a command after this reply. */
+export const UNKNOWN = "ERR outcome unknown: the command may have been applied, or may still be";
+
+export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value";
+
+const FAILURES: Readonly<Record<Refused["reason"], string>> = {
+  "not-a-number": "ERR value is not an integer or out of range",
+  overflow: "ERR increment or decrement would overflow",
+  "too-large": "ERR string exceeds maximum allowed size (proto-max-bulk-len)",
+  "too-many-keys":
+    "ERR the command has too many keys or elements (the limits are in docs/limits.md); " +
+    "nothing was done",
+  "over-budget": "ERR the command exceeds the budget; nothing was done",
+  "lock-lost": "ERR the lock is lost",
+  "no-such-lease": "ERR no such lease",
+  "lease-exists": "ERR the lease exists",
+  "lease-full": "ERR the lease is full",
+  "no-room": "ERR the maximum number is reached",
+  "no-such-key": "ERR no such key",
+  "wrong-type": WRONG_TYPE,
+  "no-such-group": "NOGROUP No such consumer group",
+  "out-of-range": "ERR index out of range",
+  compacted: "ERR that revision is no longer kept",
+  "future-revision": "ERR that revision does not exist yet",
+  "no-token": "NOAUTH Authentication required.",
+  "over-quota": "OOM command not allowed: a quota is reached",
+};
+
+export function failureText({ reason, excess }: Refused): string {
+  return excess === undefined ? FAILURES[reason] : `ERR ${budgetText(excess)}`;
+}
+
+export const STARTING =
+  "TRYAGAIN not all nodes of this new cluster have connected yet (see: raft-kv status); " +
+  "nothing was done";

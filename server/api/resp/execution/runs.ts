@@ -1,0 +1,327 @@
+/**
+ * Executes runs: the commands that a connection sent together, as one read of the records or one
+ * command of the log. Only one run of a connection is in progress at a time, so its replies are in
+ * order, and a read sees all earlier writes.
+ *
+ * - A run ends where reads are followed by writes or the other way round (next-run.ts).
+ * - Commands that would exceed the limits of a run are left for the next one. So are reads
+ *   once the run has used its slice of time: the next run is confirmed in a later turn.
+ * - A read that needs more than that slice is the last one of its run (large-reads.ts).
+ */
+import type { Clock } from "../../../../raft/index.ts";
+import type { ByteString, PausableReader, Steps } from "../../../kv/index.ts";
+import {
+  type Action,
+  type Derived,
+  type Exec,
+  type Follow,
+  type LongDone,
+  type LongSurroundings,
+  type Queueable,
+  type StartLong,
+  type Take,
+  weightOf,
+} from "../action.ts";
+import { TakeCall, type TakeParts } from "../blocking/takes.ts";
+import { RESP_LIMITS } from "../limits.ts";
+import { callLeader, isCalling, type WrittenKeys } from "../scripts/call-leader.ts";
+import { FollowCall } from "../streams/follow-call.ts";
+import { PIECE_BYTES, Reply } from "../wire/reply.ts";
+import { type DerivingParts, derive } from "./deriving.ts";
+import {
+  answerRefused,
+  answerShort,
+  evaluate,
+  find,
+  findOne,
+  isUnchanged,
+  pausable,
+} from "./found.ts";
+import { NO_ROOM } from "./large-reads.ts";
+import type { PatientStore } from "./patience.ts";
+import { refusalText, WRONG_TYPE } from "./refusals.ts";
+import { finish, NOTHING_KEPT, type Rest } from "./steps.ts";
+import { writeRun } from "./write-run.ts";
+
+export type Short = Exclude<Action, { kind: "long" | "take" | "follow" | "derived" }>;
+/** A command that needs several requests, and has one reply. */
+export type Slow = Take | Follow | Derived;
+
+export function isSlow(action: Action): action is Slow {
+  return action.kind === "take" || action.kind === "follow" || action.kind === "derived";
+}
+
+export function isBlocking(action: Action | undefined): boolean {
+  return (action?.kind === "take" || action?.kind === "follow") && action.waitMs !== undefined;
+}
+
+export function isShort(action: Action): action is Short {
+  return action.kind !== "long" && !isSlow(action);
+}
+
+/** The number of answered commands. The others must be executed next. */
+export type Done = (answered: number) => void;
+
+const REPLY_BYTES_MAX = 1024 * 1024;
+/**
+ * How often, and how many times, a read is repeated if a key has expired but was not removed yet.
+ */
+const DUE_AGAIN_MS = 10;
+const DUE_TIMES_MAX = 10;
+/** A command with more keys is taken to read one that has expired, if there is any. */
+const DUE_KEYS_MAX = 2_000;
+/** After this time, the keys that were written with a time in the past are gone. */
+const EXPIRED_MS = 2;
+const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
+
+/** Which way an action goes. A run has only one. */
+export type Way = "read" | "write" | "call";
+
+export function wayOf(action: Action): Way {
+  if (isCalling(action)) return "call";
+  return isWriting(action) ? "write" : "read";
+}
+
+function isWriting(action: Action): boolean {
+  if (action.kind === "exec") return action.actions.some(({ kind }) => kind === "write");
+  return action.kind === "write";
+}
+
+function writesExpired(action: Action): boolean {
+  return action.kind === "write" && action.expiredNames !== undefined;
+}
+
+/** Without a look at the records. */
+function isKnown(action: Action): boolean {
+  return action.kind === "now" && action.isCurrent !== true;
+}
+
+interface RunParts extends TakeParts, DerivingParts {
+  readonly store: PatientStore;
+  readonly lookups: { hits: number; misses: number };
+  readonly written: WrittenKeys | undefined;
+}
+
+export class Runs {
+  readonly #parts: RunParts;
+  readonly #store: PatientStore;
+  readonly #clock: Pick<Clock, "after">;
+
+  constructor(parts: RunParts) {
+    this.#parts = parts;
+    this.#store = parts.store;
+    this.#clock = parts.clock;
+  }
+
+  /** `begin` is called as late as possible before the run reads or writes anything. */
+  start(run: readonly Short[], reply: Reply, done: Done, begin?: () => void): void {
+    if (run.some(isCalling)) {
+      begin?.();
+      callLeader(this.#parts, run, reply, done);
+    } else if (run.some(isWriting)) {
+      begin?.();
+      const doneLater: Done = (answered) => this.#clock.after(EXPIRED_MS, () => done(answered));
+      writeRun(this.#store, run, reply, run.some(writesExpired) ? doneLater : done);
+    } else if (run.every(isKnown)) this.#answerAll(run, reply, done);
+    else this.#read(run, reply, done, DUE_TIMES_MAX, begin);
+  }
+
+  /**
+   * Executes an action that takes several turns of the event loop. `done` takes its whole reply.
+   */
+  long(reply: Reply, start: StartLong, work: LongSurroundings["work"], done: LongDone): void {
+    const newReply = (): Reply => {
+      const other = new Reply();
+      other.protocol = reply.protocol;
+      return other;
+    };
+    this.#store.read(READ, (outcome) => {
+      if (outcome.kind === "granted") {
+        start({ reader: this.#store.reader.withCollections, newReply, work }, done);
+        return;
+      }
+      const refusal = newReply();
+      refusal.error(refusalText(outcome.reason));
+      done([refusal.take()].values());
+    });
+  }
+
+  /**
+   * Returns how to end a command that waits, without a reply. If the client is still there, this
+   * returns false for a command that is about to have its reply.
+   */
+  slow(action: Slow, reply: Reply, done: Done): (isThere: boolean) => boolean {
+    const reader = pausable(this.#store.reader);
+    const end = (answer: (to: Reply) => Rest): void => {
+      const steps = answer(reply);
+      const untilMs = this.#parts.workClock.now() + RESP_LIMITS.sliceMs;
+      if (steps === undefined || this.#begin(reader, steps, reply, untilMs, () => done(1))) done(1);
+    };
+    if (action.kind === "derived") {
+      const { call } = action;
+      derive(this.#parts, action, reply, (answer) => {
+        if (answer !== undefined) end(answer);
+        else if (call !== undefined) callLeader(this.#parts, [call], reply, done);
+      });
+      return () => false;
+    }
+    const call =
+      action.kind === "follow"
+        ? new FollowCall(this.#parts, reader, action, end)
+        : new TakeCall(this.#parts, action, end);
+    call.start();
+    return (isThere) => call.cancel(isThere);
+  }
+
+  #read(
+    run: readonly Short[],
+    reply: Reply,
+    done: Done,
+    timesLeft: number,
+    begin?: () => void,
+  ): void {
+    // Such replies do not depend on what is read.
+    const isOptional = run.every(({ kind }) => kind === "now");
+    (isOptional ? this.#store.hasty : this.#store).read(READ, (outcome) => {
+      if (outcome.kind === "refused") {
+        for (const action of run) {
+          if (action.kind === "now") action.answer(reply);
+          else reply.error(refusalText(outcome.reason));
+        }
+        done(run.length);
+        return;
+      }
+      // Time is that of the log: an expired key is removed when the log says so, which takes a
+      // moment.
+      if (timesLeft > 0 && run.some((action) => this.#isDue(action))) {
+        this.#clock.after(DUE_AGAIN_MS, () => this.#read(run, reply, done, timesLeft - 1, begin));
+        return;
+      }
+      begin?.();
+      this.#answerAll(run, reply, done);
+    });
+  }
+
+  #isDue(action: Short): boolean {
+    const { reader, clocks } = this.#store;
+    const now = clocks.clusterTime;
+    const { expiring } = reader.withCollections;
+    if ((expiring.next ?? Number.POSITIVE_INFINITY) > now) return false;
+    if (weightOf(action) > DUE_KEYS_MAX) return true;
+    if (action.kind === "exec") return action.actions.some((each) => this.#isDue(each));
+    return keysRead(action).some((key) => {
+      const { expiresAt } = reader.withCollections.get(key) ?? { expiresAt: 0 };
+      return expiresAt !== 0 && expiresAt <= now;
+    });
+  }
+
+  /** Called within a granted read, or if nothing is read. */
+  #answerAll(run: readonly Short[], reply: Reply, done: Done): void {
+    let answered = 0;
+    let reader: PausableReader | undefined;
+    const { workClock } = this.#parts;
+    const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
+    const end = (): void => done(answered);
+    for (const action of run) {
+      if (answered > 0 && (reply.length > REPLY_BYTES_MAX || workClock.now() > untilMs)) break;
+      answered += 1;
+      if (isCalling(action) || this.#answerAtOnce(action, reply)) continue;
+      reader ??= pausable(this.#store.reader);
+      const steps =
+        action.kind === "exec"
+          ? this.#readTogether(reader, action, reply)
+          : this.#answer(reader, action, reply);
+      if (!this.#begin(reader, steps, reply, untilMs, end)) return;
+    }
+    end();
+  }
+
+  /** Returns false if the read goes on in later turns, and calls `end` then. */
+  #begin(
+    reader: PausableReader,
+    steps: Steps,
+    reply: Reply,
+    untilMs: number,
+    end: () => void,
+  ): boolean {
+    const { largeReads, hasGone } = this.#parts;
+    return largeReads.begin({ reader, steps, reply, hasGone }, untilMs, (error) => {
+      if (error !== undefined) reply.error(error);
+      end();
+    });
+  }
+
+  /** The most frequent commands have one key, one element or none, and are spared the steps. */
+  #answerAtOnce(action: Queueable | Exec, reply: Reply): boolean {
+    if (action.kind === "ask") return answerShort(this.#store.reader, action, reply);
+    if (action.kind === "now") action.answer(reply);
+    if (action.kind !== "read" || action.keys.length !== 1) return action.kind === "now";
+    const { reader, clocks } = this.#store;
+    const shown = findOne(reader.withCollections, action.keys[0] ?? "", action);
+    this.#count(shown);
+    if (shown === "wrong-type") reply.error(WRONG_TYPE);
+    else if (this.#lacksRoomFor(shown?.value)) reply.error(NO_ROOM);
+    else finish(action.answer([shown], reply, clocks));
+    return true;
+  }
+
+  #lacksRoomFor(value: ByteString = ""): boolean {
+    return value.length > PIECE_BYTES && this.#parts.largeReads.isFull;
+  }
+
+  #count(record: unknown): void {
+    if (record === undefined) this.#parts.lookups.misses += 1;
+    else this.#parts.lookups.hits += 1;
+  }
+
+  *#answer(reader: PausableReader, action: Queueable, reply: Reply): Steps {
+    switch (action.kind) {
+      case "now":
+        action.answer(reply);
+        return;
+      case "read": {
+        const found = yield* find(reader, action);
+        if (typeof found === "string") return reply.error(found);
+        for (const record of found) this.#count(record);
+        yield* action.answer(found, reply, this.#store.clocks) ?? [];
+        return;
+      }
+      case "ask": {
+        const [first] = action.operations;
+        const key = first !== undefined && "key" in first ? first.key : undefined;
+        if (typeof key === "string") this.#count(this.#store.reader.withCollections.get(key));
+        const found = yield* evaluate(reader, action.operations);
+        if ("kind" in found) answerRefused(action, found, reply);
+        else yield* action.answer(found, reply) ?? [];
+        return;
+      }
+      case "look":
+        yield* action.look({ revision: reader.revision, withCollections: reader }, reply) ?? [];
+        return;
+      default:
+        throw new Error("a write is not answered from the records");
+    }
+  }
+
+  *#readTogether(reader: PausableReader, { actions, watched }: Exec, reply: Reply): Steps {
+    // A key may be examined after the state was held. Then the transaction counts as executed at
+    // the time of its change, which is true of one that reads nothing.
+    for (const [key, revision] of watched) {
+      if (!isUnchanged(this.#store.reader, key, revision)) return reply.noList();
+      yield 0;
+    }
+    reply.list(actions.length);
+    for (const [at, action] of actions.entries()) {
+      if (at > 0) yield NOTHING_KEPT;
+      yield* this.#answer(reader, action, reply);
+    }
+  }
+}
+
+function keysRead(action: Short): readonly ByteString[] {
+  if (action.kind === "read") return action.keys;
+  const operations = action.kind === "ask" ? action.operations : [];
+  return operations.flatMap((operation) =>
+    "key" in operation && typeof operation.key === "string" ? [operation.key] : [],
+  );
+}

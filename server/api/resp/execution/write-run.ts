@@ -1,0 +1,129 @@
+/** Sends the writes of a run as one command of the log, and answers those that it executed. */
+
+import { encodePut, encodeRun, type Run, type RunDone } from "../../../kv/index.ts";
+import type { WriteOutcome } from "../../../replica/outcome.ts";
+import type { Gateway } from "../../gateway.ts";
+import { type Bytes, TOO_MUCH_IN_ONE } from "../action.ts";
+import { goesOn, sendingOf } from "../parts/sending.ts";
+import type { Reply } from "../wire/reply.ts";
+import { answerBlock, answerFailure, answerWrite, blockOf } from "./blocks.ts";
+import type { Store } from "./patience.ts";
+import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
+import type { Done, Short } from "./runs.ts";
+
+/**
+ * The leader refuses a whole command for one of its blocks, and does not say which. Each of them
+ * is then sent alone.
+ */
+const suspects = new WeakSet<Short>();
+
+export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, done: Done): void {
+  const firstAt = waiting.findIndex(({ kind }) => kind !== "now");
+  const first = waiting[firstAt];
+  // The leader looks for blocks only in a command that begins with one
+  // (kv/4-views/dry-run/trial.ts).
+  const blockAt = first?.kind === "exec" ? -1 : waiting.findIndex(({ kind }) => kind === "exec");
+  const end = first?.kind === "exec" && suspects.has(first) ? firstAt + 1 : blockAt;
+  const run = end === -1 ? waiting : waiting.slice(0, end);
+  const steps = stepsOf(run, store.reader.featureLevel);
+  const hasBudget = store.reader.budget !== undefined;
+  const sending = first?.kind === "write" ? sendingOf(first, steps, hasBudget) : undefined;
+  store.submit(sending?.command ?? encodeSteps(steps), true, (outcome) => {
+    const results = resultsOf(outcome);
+    if (typeof results !== "string") {
+      done(answerWrites(run, sending?.ofSteps(results) ?? results, reply, store));
+      return;
+    }
+    const refusal = first?.kind === "exec" ? refusalByTrial(outcome) : undefined;
+    if (refusal !== undefined && steps.length > 1) {
+      for (const action of run) suspects.add(action);
+      writeRun(store, run, reply, done);
+      return;
+    }
+    for (const action of run) {
+      if (action.kind === "now") action.answer(reply);
+      else if (action.kind === "write") answerFailure(action, results, reply);
+      else reply.error(refusal ?? results);
+    }
+    done(run.length);
+  });
+}
+
+function refusalByTrial(outcome: WriteOutcome): string | undefined {
+  if (outcome.kind !== "not-applied") return undefined;
+  if (outcome.reason === "too-large") return TOO_MUCH_IN_ONE;
+  return outcome.reason === "over-quota" ? refusalText(outcome.reason) : undefined;
+}
+
+/** An action with an immediate reply has no step. */
+function stepsOf(run: readonly Short[], featureLevel: number): Run<Bytes> {
+  const steps: Run<Bytes>[number][] = [];
+  for (const action of run) {
+    if (action.kind === "write") steps.push(action.step);
+    else if (action.kind === "exec") steps.push(blockOf(action, featureLevel));
+  }
+  return steps;
+}
+
+/** A single command in the oldest format, which every version supports, keeps this format. */
+function encodeSteps(steps: Run<Bytes>): Buffer {
+  const [first] = steps;
+  if (steps.length === 1 && first?.kind === "operation") {
+    const { operation } = first;
+    const isPlain =
+      operation.kind === "put" &&
+      !operation.wantPrevious &&
+      operation.condition.kind === "none" &&
+      operation.expiry.kind === "none";
+    if (isPlain) {
+      const { key, value, type } = operation;
+      return encodePut({ key, value, type });
+    }
+  }
+  return encodeRun(steps, {});
+}
+
+/** Returns the results, or one reply for all commands. */
+function resultsOf(outcome: WriteOutcome): RunDone["results"] | string {
+  switch (outcome.kind) {
+    case "applied": {
+      const { result } = outcome;
+      if (result.kind === "run") return result.results;
+      if (result.kind === "refused") return failureText(result);
+      const isOfStep =
+        result.kind === "put" || result.kind === "deleted" || result.kind === "elements";
+      return isOfStep ? [result] : UNKNOWN;
+    }
+    case "not-applied":
+      return refusalText(outcome.reason);
+    case "unknown":
+      return UNKNOWN;
+  }
+}
+
+function answerWrites(
+  run: readonly Short[],
+  results: RunDone["results"],
+  reply: Reply,
+  { clocks }: Pick<Gateway, "clocks">,
+): number {
+  let answered = 0;
+  let at = 0;
+  for (const action of run) {
+    if (action.kind === "now") action.answer(reply);
+    else {
+      const result = results[at];
+      // The log stopped at this step, so the rest is sent again.
+      if (result === undefined) return answered;
+      at += 1;
+      if (action.kind === "exec") answerBlock(action, result, reply, clocks);
+      else if (action.kind === "write" && result.kind !== "block") {
+        // The next run repeats the action, until nothing is left to do.
+        if (goesOn(action, result)) return answered;
+        answerWrite(action, result, reply);
+      }
+    }
+    answered += 1;
+  }
+  return answered;
+}

@@ -1,0 +1,44 @@
+/**
+ * The cursors of SCAN. Each stands for the next key: a node remembers the keys of its own cursors,
+ * and finds others by searching for a key with that number, so a client can continue at another
+ * node.
+ */
+import { crc32 } from "node:zlib";
+import type { ByteString } from "../../../kv/index.ts";
+
+const REMEMBERED_MAX = 10_000;
+const [FNV_START, FNV_PRIME] = [0x811c9dc5, 0x01000193];
+
+export class ScanCursors {
+  readonly #keys = new Map<number, ByteString>();
+
+  cursorFor(key: ByteString): number {
+    const cursor = cursorOf(key);
+    this.#keys.delete(cursor);
+    this.#keys.set(cursor, key);
+    if (this.#keys.size > REMEMBERED_MAX) {
+      for (const oldest of this.#keys.keys()) {
+        this.#keys.delete(oldest);
+        break;
+      }
+    }
+    return cursor;
+  }
+
+  find(cursor: number): ByteString | undefined {
+    return this.#keys.get(cursor);
+  }
+}
+
+/**
+ * Returns 48 bits, which every client supports, and never 0, which means the beginning. The second
+ * hash has another method, because keys of the same length with the same CRC have the same value of
+ * every CRC.
+ */
+export function cursorOf(key: ByteString): number {
+  let hash = FNV_START;
+  for (let at = 0; at < key.length; at += 1) {
+    hash = Math.imul(hash ^ key.charCodeAt(at), FNV_PRIME);
+  }
+  return crc32(Buffer.from(key, "latin1")) * 2 ** 16 + ((hash ^ (hash >>> 16)) & 0xffff) || 1;
+}

@@ -1,0 +1,239 @@
+/**
+ * Parses the bytes of a connection into commands, which are lists of byte strings. Input may be cut
+ * anywhere; an incomplete command waits for the rest.
+ *
+ * - Every length is checked before memory is allocated for it, and no argument is parsed twice.
+ * - A command that is too large is read to its end without being kept, so the connection goes on.
+ * - After a protocol error, the rest of the input cannot be understood, so the connection ends.
+ * - Input of other protocols (from a web browser or a TLS client) is detected and never executed: a
+ *   page that makes a browser send a request must have no effect.
+ */
+
+import type { ByteString } from "../../../kv/index.ts";
+import { progressed } from "../../../platform/progress.ts";
+import { splitInline } from "./inline.ts";
+
+/** They are asked for each command, because settings may change. */
+export interface ParserLimits {
+  /** Including the name. */
+  readonly argumentsMax: number;
+  readonly bulkBytesMax: number;
+  /** The limit for all arguments together. */
+  readonly commandBytesMax: number;
+}
+
+export type Parsed =
+  | { readonly kind: "command"; readonly words: readonly ByteString[]; readonly bytes: number }
+  /** It was beyond a limit, or `drop` was called. */
+  | { readonly kind: "dropped"; readonly count: number; readonly bytes: number }
+  | { readonly kind: "more" }
+  | { readonly kind: "broken"; readonly message: string }
+  | { readonly kind: "foreign" };
+
+/** A command of which only some arguments have come. */
+interface Unfinished {
+  /** Undefined if it is dropped. */
+  words: ByteString[] | undefined;
+  readonly count: number;
+  /** The number of arguments whose length has not been parsed. */
+  left: number;
+  bytes: number;
+  /** The rest of an argument that is dropped. */
+  skippedBytes: number;
+}
+
+/** As in Redis, a higher count breaks the protocol. */
+const COUNT_MAX = 2 ** 31 - 1;
+const MORE: Parsed = { kind: "more" };
+const FOREIGN: Parsed = { kind: "foreign" };
+
+const INLINE_BYTES_MAX = 64 * 1024;
+const ARGUMENT_BYTES = 96;
+const LENGTH_DIGITS_MAX = 12;
+const [CR, LF, STAR, DOLLAR, MINUS, ZERO] = [0x0d, 0x0a, 0x2a, 0x24, 0x2d, 0x30];
+/** The first byte of a TLS handshake. */
+const TLS = 0x16;
+const NOTHING: Buffer = Buffer.alloc(0);
+/** The beginnings of HTTP requests and headers. No command has such a name. */
+const HTTP_WORD = /^(?:post|put|delete|head|options|patch|connect|trace|host:)$/iu;
+
+export class CommandParser {
+  readonly #limits: () => ParserLimits;
+  #unfinished: Unfinished | undefined;
+  #chunks: Buffer[] = [];
+  #bytes = 0;
+  /** The command cannot be complete before this many bytes have arrived. */
+  #needed = 1;
+  #at = 0;
+
+  constructor(limits: () => ParserLimits) {
+    this.#limits = limits;
+  }
+
+  /** The size of the input that was not parsed yet. */
+  get pendingBytes(): number {
+    return this.#bytes;
+  }
+
+  push(chunk: Buffer): void {
+    this.#chunks.push(chunk);
+    this.#bytes += chunk.length;
+  }
+
+  /** About how much memory the arguments of an unfinished command use. */
+  get unfinishedBytes(): number {
+    const { words, bytes = 0 } = this.#unfinished ?? {};
+    return words === undefined ? 0 : memoryOf(words.length, bytes) + this.#bytes;
+  }
+
+  /** Forgets the unfinished command, and will not keep the rest of it. */
+  drop(): void {
+    if (this.#unfinished === undefined) return;
+    this.#unfinished.words = undefined;
+    this.#needed = 1;
+  }
+
+  next(): Parsed {
+    if (this.#bytes < this.#needed) return MORE;
+    const buffer = this.#whole();
+    this.#at = 0;
+    this.#needed = 1;
+    const isMultibulk = this.#unfinished !== undefined || buffer[0] === STAR;
+    const parsed = isMultibulk ? this.#multibulk(buffer) : this.#inline(buffer);
+    if (parsed.kind === "broken" || this.#at === 0) return parsed;
+    this.#chunks = this.#at === buffer.length ? [] : [buffer.subarray(this.#at)];
+    this.#bytes = buffer.length - this.#at;
+    return parsed;
+  }
+
+  #whole(): Buffer {
+    const [first = NOTHING] = this.#chunks;
+    if (this.#chunks.length === 1) return first;
+    const whole = Buffer.concat(this.#chunks);
+    this.#chunks = [whole];
+    return whole;
+  }
+
+  #multibulk(buffer: Buffer): Parsed {
+    const limits = this.#limits();
+    let command = this.#unfinished;
+    if (command === undefined) {
+      const count = this.#length(buffer, COUNT_MAX, "multibulk");
+      if (typeof count !== "number") return count;
+      const words = count > limits.argumentsMax ? undefined : [];
+      command = { words, count, left: count, bytes: 0, skippedBytes: 0 };
+    }
+    const interruption = this.#arguments(buffer, command, limits);
+    this.#unfinished = interruption === undefined ? undefined : command;
+    const { words, count, bytes } = command;
+    if (interruption !== undefined) return interruption;
+    return words === undefined
+      ? { kind: "dropped", count, bytes }
+      : { kind: "command", words, bytes };
+  }
+
+  /** Returns undefined at the end of the command. */
+  #arguments(buffer: Buffer, command: Unfinished, limits: ParserLimits): Parsed | undefined {
+    for (;;) {
+      if (command.skippedBytes > 0) {
+        const skipped = Math.min(command.skippedBytes, buffer.length - this.#at);
+        this.#at += skipped;
+        command.skippedBytes -= skipped;
+        if (command.skippedBytes > 0) return MORE;
+      }
+      if (command.left === 0) return undefined;
+      const from = this.#at;
+      const first = buffer[from];
+      if (first === undefined) return MORE;
+      if (first !== DOLLAR) return broken(`expected '$', got '${String.fromCharCode(first)}'`);
+      const length = this.#length(buffer, Number.MAX_SAFE_INTEGER, "bulk");
+      if (typeof length !== "number") return length;
+      const most = limits.bulkBytesMax;
+      // A dropped command may have been a RESTORE.
+      const isSkipped = command.words === undefined && length <= limits.commandBytesMax;
+      if (length > most && !isSkipped && !isPayloadNext(command.words)) {
+        return broken(`invalid bulk length: ${length} bytes, and a value has at most ${most} here`);
+      }
+      if (command.bytes + length > limits.commandBytesMax) command.words = undefined;
+      const end = this.#at + length;
+      if (command.words === undefined) command.skippedBytes = length + 2;
+      else if (end + 2 > buffer.length) {
+        this.#at = from;
+        return this.#wait(end + 2);
+      } else {
+        command.words.push(buffer.toString("latin1", this.#at, end));
+        this.#at = end + 2;
+      }
+      command.bytes += length;
+      command.left -= 1;
+      progressed();
+    }
+  }
+
+  /** Parses the number of `*N` or `$N`, and moves to the position after its line. */
+  #length(buffer: Buffer, max: number, what: string): number | Parsed {
+    const from = this.#at + 1;
+    // The line is shorter than a call of `indexOf` is worth.
+    let end = from;
+    while (end < buffer.length && buffer[end] !== LF) end += 1;
+    if (end >= buffer.length) {
+      const isTooLong = buffer.length - from > LENGTH_DIGITS_MAX;
+      return isTooLong ? broken(`invalid ${what} length`) : this.#wait(buffer.length + 1);
+    }
+    let length = 0;
+    const isNegative = buffer[from] === MINUS;
+    for (let at = isNegative ? from + 1 : from; at < end - 1; at += 1) {
+      const digit = (buffer[at] ?? 0) - ZERO;
+      if (digit < 0 || digit > 9) return broken(`invalid ${what} length`);
+      length = 10 * length + digit;
+    }
+    const digits = end - 1 - from;
+    const isWrong = digits <= 0 || buffer[end - 1] !== CR || (buffer[from] === ZERO && digits > 1);
+    if (isWrong || length > max || (isNegative && what === "bulk")) {
+      return broken(`invalid ${what} length`);
+    }
+    this.#at = end + 1;
+    return isNegative ? 0 : length;
+  }
+
+  #inline(buffer: Buffer): Parsed {
+    if (buffer[0] === TLS) return FOREIGN;
+    const end = buffer.indexOf(LF);
+    if (end === -1) {
+      return buffer.length > INLINE_BYTES_MAX
+        ? broken("too big inline request")
+        : this.#wait(buffer.length + 1);
+    }
+    if (end > INLINE_BYTES_MAX) return broken("too big inline request");
+    const words = splitInline(buffer.toString("latin1", 0, end));
+    if (words === undefined) return broken("unbalanced quotes in request");
+    if (isHttp(words)) return FOREIGN;
+    this.#at = end + 1;
+    return { kind: "command", words, bytes: end };
+  }
+
+  /** Waits until the buffer has this length. What is before the position is not parsed again. */
+  #wait(length: number): Parsed {
+    this.#needed = length - this.#at;
+    return MORE;
+  }
+}
+
+/** About how much memory so many arguments use, with what is compiled from them. */
+export function memoryOf(count: number, bytes: number): number {
+  return bytes + count * ARGUMENT_BYTES;
+}
+
+/** The payload of RESTORE has a whole collection, so only the limit of a command applies to it. */
+function isPayloadNext(words: readonly ByteString[] | undefined): boolean {
+  return words?.length === 3 && words[0]?.toUpperCase() === "RESTORE";
+}
+
+/** `GET key` is a command, `GET / HTTP/1.1` is not. */
+function isHttp(words: readonly ByteString[]): boolean {
+  return HTTP_WORD.test(words[0] ?? "") || /^HTTP\/\d/iu.test(words.at(-1) ?? "");
+}
+
+function broken(message: string): Parsed {
+  return { kind: "broken", message: `ERR Protocol error: ${message}` };
+}
