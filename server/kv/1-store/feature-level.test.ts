@@ -31,7 +31,10 @@ for (const level of [LEVEL_6, LEVEL_7, LEVEL_8] as const) {
 }
 
 const REFUSAL = /level 6 as another build defined it.*Start the build that wrote the data/u;
-/** What builds with other meanings store, and the plain number, which no build stores. */
+/**
+ * The numbers that builds with other meanings of level 6 store, and a plain 6, which no build
+ * stores.
+ */
 const OTHERS = [swapProvisional(LEVEL_6) - 1, swapProvisional(LEVEL_6) + 1, LEVEL_6];
 
 test("a log entry raises the level to 6 only with the meaning of release 0.3.0", () => {
@@ -71,7 +74,7 @@ test("a snapshot, a backup or an engine's state with another meaning of level 6 
   const open: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
   const machine = new KvStateMachine({ openStore: open });
   new LogWriter(machine).raiseLevel(LEVEL_6);
-  // Behind a magic number, two versions and two revisions.
+  // The level follows a magic number, two versions and two revisions.
   const levelAt = 22;
   for (const held of [machine.capture(), machine.captureBesideRecords()]) {
     const state = Buffer.concat([...(held?.chunks() ?? [])]);

@@ -4,7 +4,7 @@
  *
  *     node --import tsx server/kv/testing/measure-store.ts KEYS [VALUE_BYTES] [CHECKOUT ...]
  *
- * Each is bundled as for a release. Microseconds are the CPU time of the whole process per
+ * Each checkout is bundled as for a release. Microseconds are the CPU time of the whole process per
  * operation, including the garbage collector's threads, as the median of the rounds. A tick applies
  * 100 commands, and its duration is wall-clock time. Each checkout uses its latest feature level,
  * with its history.
@@ -26,7 +26,7 @@ const HERE = fileURLToPath(new URL("../../..", import.meta.url));
 
 type Figures = Readonly<Record<string, number>>;
 
-/** The work of one process, which it does on request in this order. */
+/** The phases that a child process runs on request, in this order. */
 type Phases = Readonly<Record<string, () => Figures>>;
 
 function median(values: readonly number[]): number {

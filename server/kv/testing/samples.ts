@@ -11,7 +11,7 @@ export class Samples extends SeededRandom {
     return values[this.below(values.length)];
   }
 
-  /** Calls one of the functions. */
+  /** Calls one of the functions, chosen at random. */
   either<Value>(...draws: readonly (() => Value)[]): Value {
     return this.of(...draws)();
   }
@@ -28,7 +28,7 @@ export class Samples extends SeededRandom {
     return Array.from({ length: this.below(most + 1) }, draw);
   }
 
-  /** Most numbers are small, so that commands meet what earlier commands wrote. */
+  /** Most numbers are small, so that commands often refer to what earlier commands wrote. */
   u32(): number {
     return this.below(8) === 0 ? this.of(300, 70_000, 2 ** 32 - 1) : this.below(6);
   }
@@ -41,7 +41,7 @@ export class Samples extends SeededRandom {
     return this.of("", "a", "b", "7", "-1.5", "\0\xff", "longer than a loop copies".repeat(2));
   }
 
-  /** Returns copies that are cut off, too long, or have one other byte. */
+  /** Returns copies that are cut off, too long, or have one byte changed. */
   damaged(bytes: Buffer): readonly Buffer[] {
     const changed = [this.below(256), this.below(8), this.below(40), 255].map((byte) => {
       const copy = Buffer.from(bytes);
@@ -63,7 +63,7 @@ export function outcomeOf(work: () => unknown): string {
 }
 
 function canonical(name: string, value: unknown): unknown {
-  // Only for this field does undefined mean something else than its absence.
+  // Only for `previous` does undefined differ from an absent field.
   if (value === undefined) return name === "previous" ? null : undefined;
   if (typeof value === "bigint") return `${value}n`;
   if (typeof value === "number") return Number.isFinite(value) ? value : String(value);

@@ -15,7 +15,7 @@ export interface ByteRange {
   readonly from: number;
   /** Exclusive. */
   readonly to: number;
-  /** Of a key that is not in database 0 (database.ts). The bytes are its name. */
+  /** Set for a key outside database 0 (records/database.ts). The bytes are then the key's name. */
   readonly database?: number | undefined;
 }
 
@@ -26,7 +26,7 @@ const SHORT_COPY_BYTES = 512;
 /** Up to this length, a loop turns a string into bytes faster. */
 const SHORT_TEXT_BYTES = 48;
 
-/** Bytes as a protocol has them. */
+/** Bytes in any of the forms in which the protocols pass them. */
 export type Bytes = ByteString | Uint8Array | ByteRange;
 
 /** Returns the bytes of a string in a new buffer. */
@@ -52,7 +52,7 @@ export class RangePool {
   #bytes = Buffer.alloc(0);
   #used = 0;
 
-  /** Returns room that the caller must fill. It is never used again. */
+  /** Returns an uninitialised range that the caller must fill. No range is handed out twice. */
   take(length: number): ByteRange {
     if (length > POOL_BYTES / 8) return wholeOf(Buffer.allocUnsafe(length));
     if (this.#used + length > this.#bytes.length) {
@@ -66,7 +66,7 @@ export class RangePool {
 
 const shortLived = new RangePool();
 
-/** Returns room for bytes that one operation needs. */
+/** Returns an uninitialised range for short-lived bytes, such as those of one operation. */
 export function newRange(length: number): ByteRange {
   return shortLived.take(length);
 }
@@ -109,7 +109,7 @@ export function wholeOf(bytes: Buffer): ByteRange {
   return { bytes, from: 0, to: bytes.length };
 }
 
-/** The keys from `start` up to and without `end`; without one, up to the last key. */
+/** The keys from `start` (inclusive) to `end` (exclusive); without `end`, up to the last key. */
 export function keyRangeOf(start: ByteString, end: ByteString | undefined) {
   return { start: rangeOf(start), end: end === undefined ? undefined : rangeOf(end) };
 }
@@ -122,12 +122,12 @@ export function textOf({ bytes, from, to, database = 0 }: ByteRange): ByteString
   return keyIn(database, bytes.toString("latin1", from, to));
 }
 
-/** Like `textOf`, for a key that is likely to come again soon. */
+/** Like `textOf`, for a key that is likely to be used again soon. */
 export function recentTextOf({ bytes, from, to, database = 0 }: ByteRange): ByteString {
   return keyIn(database, recentText(bytes, from, to));
 }
 
-/** Returns bytes that may be kept. */
+/** Returns a copy that the caller may keep. */
 export function copyOf(range: ByteRange): ByteRange {
   const bytes = Buffer.allocUnsafe(range.to - range.from);
   copyRange(range, bytes, 0);
@@ -142,7 +142,7 @@ export function copyRange(source: ByteRange, target: Buffer, at: number): void {
   }
   let next = from;
   let put = at;
-  // Short copies go between too many buffers for their views to be kept.
+  // Short copies involve too many different buffers for the cache of views (words.ts).
   if (
     to - from > SHORT_BYTES &&
     areWordsWorthIt(bytes, to - from) &&
@@ -154,7 +154,7 @@ export function copyRange(source: ByteRange, target: Buffer, at: number): void {
       targetWords.setInt32(put, words.getInt32(next, true), true);
     }
   }
-  // V8 checks both buffers once in each iteration.
+  // Unrolled, because V8 checks both buffers once in each iteration.
   for (; next + 4 <= to; next += 4, put += 4) {
     target[put] = bytes[next] ?? 0;
     target[put + 1] = bytes[next + 1] ?? 0;
@@ -198,7 +198,7 @@ export function isWholeDatabase(range: {
   return range.end === undefined && lengthOf(range.start) === 0;
 }
 
-/** Returns the length of the common beginning, at most `atMost`. */
+/** Returns the length of the common prefix, at most `atMost`. */
 export function sharedLength(a: ByteRange, b: ByteRange, atMost = Number.MAX_SAFE_INTEGER): number {
   const end = Math.min(a.to - a.from, b.to - b.from, atMost);
   return equalBytes(a.bytes, a.from, b.bytes, b.from, end);

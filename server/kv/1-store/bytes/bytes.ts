@@ -17,10 +17,13 @@ export { asBuffer, viewOf } from "../../../../storage/index.ts";
 const TWO_32 = 4294967296;
 /** Up to this length, a loop is faster than a call of native code. */
 const SHORT_BYTES = 24;
-/** Strings arrive here in so many inner forms that V8 would look this up for each character. */
+/** Cached: with so many kinds of strings, V8 would look the method up for each character. */
 const { charCodeAt } = String.prototype;
 
-/** Plain stores keep the low eight bits, and are several times faster than the checked methods. */
+/**
+ * Assigning to an index keeps the low eight bits, and is several times faster than Buffer's checked
+ * methods.
+ */
 function writeUint32(buffer: Buffer, value: number, offset: number): void {
   buffer[offset] = value;
   buffer[offset + 1] = value >>> 8;
@@ -52,7 +55,7 @@ function highWord(value: number): number {
 
 /** A growing buffer that is written at its end and read from its front. */
 export class ByteWriter {
-  /** Set when a field is written in a form of feature level 6 (command/field-formats.ts). */
+  /** Set when a field is written in a format of feature level 6 (field-formats.ts). */
   isOfLevel6 = false;
   #buffer: Buffer;
   #view: DataView;
@@ -102,7 +105,7 @@ export class ByteWriter {
     this.#view.setFloat64(at, value, true);
   }
 
-  /** Writes an integer that need not be safe. Safe ones have the same bytes as with `uint`. */
+  /** Writes an integer that need not be safe. A safe integer has the same bytes as with `uint`. */
   int(value: Int64): void {
     const at = this.#extend(8);
     setInt64(this.#view, at, value);
@@ -159,7 +162,10 @@ export class ByteWriter {
     return at;
   }
 
-  /** Moves the remaining bytes to the front if the buffer has as much free space after them. */
+  /**
+   * Moves the remaining bytes to the front, or to a larger buffer if this one would be over half
+   * full.
+   */
   #makeRoom(count: number): void {
     const { length } = this;
     const needed = length + count;
@@ -179,7 +185,7 @@ const NO_VIEW = viewOf(NO_BYTES);
 
 /** Reads what a ByteWriter wrote, between two offsets of a buffer. */
 export class ByteReader {
-  /** Whether fields may have the forms of feature level 6 (command/field-formats.ts). */
+  /** Whether fields may have the formats of feature level 6 (field-formats.ts). */
   isOfLevel6 = false;
   #buffer: Buffer = NO_BYTES;
   #view: DataView = NO_VIEW;
@@ -231,7 +237,7 @@ export class ByteReader {
     return value;
   }
 
-  /** Reads a whole number from eight bytes of `f64`, which may be negative. */
+  /** Reads an integer, which may be negative, that was written with `f64`. */
   whole(): number {
     const value = this.f64();
     if (Number.isInteger(value)) return value;
@@ -247,7 +253,7 @@ export class ByteReader {
     return this.bytes(this.u32());
   }
 
-  /** Reads one byte, the position in a closed list. */
+  /** Reads one byte as an index into `values`. */
   choice<Value>(values: readonly (Value | undefined)[]): Value {
     const position = this.u8();
     const value = values[position];
@@ -255,11 +261,11 @@ export class ByteReader {
     throw new SnapshotFormatError(`${position} is outside a list of ${values.length}`);
   }
 
-  /** Returns the position of the next bytes and skips them. */
+  /** Returns the next `count` bytes as a range, without a copy. */
   range(count: number): ByteRange {
     progressed();
     const from = this.#advance(count);
-    // If one position arrives as a boxed number, V8 boxes those of every range from then on.
+    // `>>> 0` unboxes: after one boxed offset, V8 would box the offsets of every later range.
     return { bytes: this.#buffer, from: from >>> 0, to: (from + count) >>> 0 };
   }
 

@@ -1,9 +1,9 @@
-/** Returns how many of `most` bytes are equal, from a position in each buffer on. */
+/** Returns the length of the common prefix of `a` from `atA` and `b` from `atB`, up to `most`. */
 export function equalBytes(a: Buffer, atA: number, b: Buffer, atB: number, most: number): number {
   const end = atA + most;
   let i = atA;
   let j = atB;
-  // V8 checks both buffers once in each iteration, which costs more than a comparison.
+  // Unrolled: V8 checks both buffers once in each iteration, which costs more than a comparison.
   for (; i + 4 <= end; i += 4, j += 4) {
     if (a[i] !== b[j]) return i - atA;
     if (a[i + 1] !== b[j + 1]) return i + 1 - atA;

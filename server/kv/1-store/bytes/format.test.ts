@@ -30,7 +30,7 @@ function assertWritesAndReads(): void {
 test("a case is written as its code and its fields in order", assertWritesAndReads);
 
 test("formats work in a process that may not generate code", (t) => {
-  // biome-ignore lint/complexity/useArrowFunction: it is called as a constructor
+  // biome-ignore lint/complexity/useArrowFunction: the mock is called as a constructor
   const refusing = t.mock.method(globalThis, "Function", function () {
     throw new EvalError("Code generation from strings disallowed for this context");
   });

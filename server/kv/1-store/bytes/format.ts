@@ -17,7 +17,10 @@ import type { ByteString } from "../records/record.ts";
 import type { ByteRange, Bytes } from "./byte-range.ts";
 import type { ByteReader, ByteWriter } from "./bytes.ts";
 
-/** What all targets can write: log entries, messages between nodes, and the numbers of sessions. */
+/**
+ * The methods common to all writers: of log entries, of messages between nodes, and of the numbers
+ * that sessions store.
+ */
 export interface Writer {
   u8(value: number): void;
   uint(value: number): void;
@@ -25,12 +28,12 @@ export interface Writer {
   latin1(value: ByteString): void;
 }
 
-/** Refuses values that no writer produces, with the error of its source. */
+/** A reader throws its own kind of error for a value that no writer produces. */
 export interface Reader {
   uint(): number;
   int(): Int64;
   latin1(): ByteString;
-  /** Reads a position in a closed list. */
+  /** Reads an index into `values`. */
   choice<Value>(values: readonly (Value | undefined)[]): Value;
 }
 
@@ -39,7 +42,7 @@ export interface Codec<Read, Written, R, W> {
   readonly read: (reader: R) => Read;
 }
 
-/** Keys and values are read as positions in a buffer, but may be written from any bytes. */
+/** Keys and values are read as ranges of a buffer, but may be written from any bytes. */
 export type Writable<Value> = Value extends ByteRange
   ? Bytes
   : Value extends object
@@ -114,7 +117,7 @@ export function choice<const Values extends readonly unknown[]>(
   };
 }
 
-/** A flag, and the value if it is set. */
+/** A flag that says whether there is a value, then the value. */
 export function optional<Read, Written, R extends Reader, W extends Writer>(
   format: Codec<Read, Written, R, W>,
 ): Codec<Read | undefined, Written | undefined, R, W> {
@@ -177,7 +180,10 @@ export function union<Value, const Tag extends keyof Value, R extends Reader, W 
   return { write, read: (reader) => reader.choice(byCode).read(reader) };
 }
 
-/** A union to which later releases may add cases, so an unknown code throws this error. */
+/**
+ * A union to which later releases may add cases, so an unknown code throws the error that `errorOf`
+ * returns.
+ */
 export function openUnion<Value, const Tag extends keyof Value>(
   tag: Tag,
   errorOf: (code: number) => Error,
@@ -255,7 +261,7 @@ export function formatOfCase<Value, R, W>(
   name: string,
   description: object,
 ): Format<Value, R, W> {
-  // A field may be called `read`, too, but its format is no function.
+  // A field may be called `read`, too, but a field's format is not a function.
   const isByHand = "read" in description && typeof description.read === "function";
   return isByHand ? (description as Format<Value, R, W>) : formatOf(description, { [tag]: name });
 }
@@ -281,7 +287,8 @@ function quoted(text: unknown): string {
 
 /**
  * Evaluates the code that one would write by hand, with the parts as `f0`, `f1` and so on. Looking
- * names up takes three times as long. Only the names in descriptions become code, never data.
+ * fields up by name takes three times as long. Only the names in descriptions become code, never
+ * data.
  */
 function generated<Result>(code: string, parts: readonly unknown[]): Result | undefined {
   try {
@@ -293,7 +300,7 @@ function generated<Result>(code: string, parts: readonly unknown[]): Result | un
   }
 }
 
-/** Writes fields, and reads them into an object that may have others already. */
+/** Writes fields, and reads them into an object that may have other fields already. */
 export function fieldsOf<R, W>(description: object) {
   const formats: [string, Format<unknown, R, W>][] = Object.entries(description);
   const fields = formats.map(([name, { write, read }]) => ({ name, write, read }));

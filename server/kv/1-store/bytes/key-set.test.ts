@@ -6,7 +6,7 @@ import { KeySet } from "./key-set.ts";
 
 const SEED = 20_261_221;
 
-test("a key is new once, as for a Set of strings", () => {
+test("add reports a key as new only once, like a Set of strings", () => {
   const random = new SeededRandom(SEED);
   for (let run = 0; run < 200; run += 1) {
     const count = 1 + random.below(300);

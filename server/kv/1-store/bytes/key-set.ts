@@ -1,6 +1,6 @@
 /**
- * A set of keys without a string for any of them. The keys stay in their buffers, which must not
- * move.
+ * A set of keys that creates no strings. The keys are not copied, so their bytes must stay in
+ * place.
  */
 
 import { hashOf } from "../memory/hash-index.ts";
@@ -8,7 +8,7 @@ import { type ByteRange, isEqual } from "./byte-range.ts";
 
 export class KeySet {
   readonly #keys: ByteRange[] = [];
-  /** Positions of keys in the list, from 1, by their hashes. Half of them stay free. */
+  /** A hash table of indexes into `#keys`, plus 1; 0 means free. At least half of it stays free. */
   readonly #places: Uint16Array;
 
   /** `countMax` must be below 32,768. */
@@ -16,7 +16,7 @@ export class KeySet {
     this.#places = new Uint16Array(2 ** Math.ceil(Math.log2(2 * countMax + 1)));
   }
 
-  /** Returns false if the key was in the set. */
+  /** Returns false if the key was already in the set. */
   add(key: ByteRange): boolean {
     const mask = this.#places.length - 1;
     let at = hashOf(key) & mask;

@@ -1,5 +1,5 @@
 /**
- * A cache for the strings of short names that come again and again, such as the keys of a script.
+ * A cache for the strings of short names that are used repeatedly, such as the keys of a script.
  * A new string costs a call of native code, and a second one when a Map hashes it.
  *
  * Each name has one slot. A collision only costs a new string, so the hash needs no secret.
@@ -11,7 +11,7 @@ import { equalBytes } from "./equal-bytes.ts";
 const SLOT_BITS = 11;
 const SLOT_BYTES = 64;
 const FNV_PRIME = 0x01000193;
-/** Spreads the last byte, too, over the highest bits. */
+/** Makes the highest bits, which choose the slot, depend on the last hashed byte, too. */
 const GOLDEN_RATIO = 0x9e3779b1 | 0;
 
 const texts = Array.from({ length: 2 ** SLOT_BITS }, (): ByteString => "");
@@ -31,7 +31,10 @@ export function recentText(bytes: Buffer, from: number, to: number): ByteString 
   return text;
 }
 
-/** Similar names differ near their end, so the steps grow towards the beginning. */
+/**
+ * Similar names differ near their end, so the hash samples bytes at doubling distances from the
+ * end.
+ */
 function hashOf(bytes: Buffer, from: number, to: number): number {
   let hash = to - from;
   for (let back = 1; back <= to - from; back *= 2) {

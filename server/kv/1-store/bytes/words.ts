@@ -15,7 +15,7 @@ let view = viewOf(buffer);
 let otherBuffer = buffer;
 let otherView = view;
 
-/** Whether so many bytes of this buffer are read or written faster as words. */
+/** Whether `count` bytes of this buffer are read or written faster as 32-bit words. */
 export function areWordsWorthIt(bytes: Uint8Array, count: number): boolean {
   return count >= WORDS_WORTH_BYTES && bytes.length >= VIEW_WORTH_BYTES;
 }

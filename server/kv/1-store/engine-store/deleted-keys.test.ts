@@ -13,10 +13,10 @@ function allOf(keys: MergedKeys): string[] {
   return found;
 }
 
-test("keys are found that were deleted since a change, in order and once, in any part", () => {
+test("the keys deleted since a change are listed in order and without duplicates, across parts", () => {
   const random = new SeededRandom(3);
   const deleted = new DeletedKeys(new BtreeEngine());
-  /** By key, the positions of its deletions. */
+  /** The places of each key's deletions among the changes. */
   const places = new Map<string, number[]>();
   for (let place = 1; place <= CHANGES; place += 1 + random.below(20)) {
     const key = `key ${random.below(2_000)}`;

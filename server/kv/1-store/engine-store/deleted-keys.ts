@@ -1,6 +1,6 @@
 /**
- * Deleted keys, as entries of the engine that had their records, for as long as the deletion can be
- * read:
+ * An index of deleted keys, in the same engine as the records. A key stays in the index for as long
+ * as its deletion can be read:
  *
  *     7 | part 8 | key     position of the deletion among the changes 8
  *
@@ -15,11 +15,11 @@ import { asBuffer } from "../bytes/bytes.ts";
 import type { Engine } from "../engines/engine.ts";
 import type { KeyRange } from "../records/record-store.ts";
 
-/** After the kinds of entry-keys.ts. */
+/** The first byte of these entries. entry-keys.ts and ending-keys.ts use 1 to 6. */
 const DELETED = 7;
 /**
- * The number of changes in a part. A whole history has about fifty parts, and each scan begins in
- * all of them.
+ * The number of changes in a part. A whole history has about fifty parts, and a scan may have to
+ * seek in each of them.
  */
 const PART_CHANGES = 8_192;
 const KEY_AT = 9;
@@ -41,7 +41,7 @@ export class DeletedKeys {
     this.#engine.put(entryKey(partOf(place), key), value);
   }
 
-  /** The deletion at this position is not needed any more. The key may have a later one. */
+  /** Removes the deletion at `place`. The entry stays if the key was deleted again in that part. */
   remove(key: ByteRange, place: number): void {
     const entry = entryKey(partOf(place), key);
     const value = this.#engine.get(entry);
@@ -58,7 +58,7 @@ export class DeletedKeys {
   }
 }
 
-/** Returns the keys of a range out of a few unsorted ones. */
+/** Filters a short, unsorted list of keys by `range`, and sorts the result. */
 export function sortedKeys(keys: readonly ByteRange[], range: KeyRange): MergedKeys {
   const { start, end, reverse = false } = range;
   const found = keys.filter(
@@ -108,8 +108,8 @@ export class MergedKeys {
   }
 
   /**
-   * Returns a negative number if the next key comes before this one, and a positive one if it comes
-   * after it or there is none.
+   * Returns a negative number if the next key comes before `key` in the scan, and a positive number
+   * if it comes after `key` or no key is left.
    */
   compare(key: ByteRange): number {
     const next = this.#next;
@@ -137,12 +137,12 @@ export class MergedKeys {
   }
 }
 
-/** Reads several keys at a time, because a scan of an engine cannot be paused for another one. */
+/** Reads keys in batches, because an engine cannot pause one scan while another scan runs. */
 class PartOfKeys implements KeySource {
   readonly #engine: Engine;
   readonly #first: number;
   readonly #isReverse: boolean;
-  /** The beginning of the unread part. */
+  /** The bounds of the entries that are still unread. */
   #start: Buffer;
   #end: Buffer;
   #keys: ByteRange[] = [];

@@ -8,7 +8,7 @@ import { BtreeEngine } from "../engines/testing/btree.ts";
 import { NumberedKeysInMemory } from "../records/numbered-keys.ts";
 import { BY_DEADLINE, EndingKeys } from "./ending-keys.ts";
 
-test("the first keys are the lowest ones, whatever was added and removed before", () => {
+test("first and upTo return the keys with the lowest numbers after random adds and removes", () => {
   const random = new SeededRandom(3);
   const keys = new EndingKeys(new BtreeEngine(), BY_DEADLINE);
   const expected = new Set<number>();
@@ -31,7 +31,7 @@ test("the first keys are the lowest ones, whatever was added and removed before"
   }
 });
 
-test("the highest id that a client can choose for a lease has keys like every other", () => {
+test("keys can be indexed under the highest lease id that a client can choose", () => {
   const highest = 2n ** 63n - 1n;
   for (const keys of [new EndingKeys(new BtreeEngine(), BY_DEADLINE), new NumberedKeysInMemory()]) {
     keys.add(highest, rangeOf("key"));
@@ -41,7 +41,7 @@ test("the highest id that a client can choose for a lease has keys like every ot
   }
 });
 
-/** Simulates an engine whose scans pass deleted keys before they find an existing one. */
+/** Simulates an engine whose scans must skip deleted keys (tombstones) to reach an existing key. */
 class Lingering extends BtreeEngine {
   readonly #deleted = new BtreeEngine();
   passed = 0;
@@ -65,7 +65,7 @@ class Lingering extends BtreeEngine {
   }
 }
 
-test("keys that end together cost no more than those that end one by one", () => {
+test("removing many keys with one deadline skips each deleted entry at most once", () => {
   const engine = new Lingering();
   const keys = new EndingKeys(engine, BY_DEADLINE);
   for (let n = 0; n < 1_000; n += 1) keys.add(7, rangeOf(`key ${n}`));

@@ -1,12 +1,12 @@
 /**
- * Keys sorted by a number, as entries of the engine that has their records:
+ * An index of keys by deadline or by lease, in the same engine as the records:
  *
  *     kind 1 | number 8 | key
  *
- * So they need no memory, and survive the process together with the engine.
+ * So the index needs no memory, and survives the process together with the engine.
  *
  * - Skipping recently deleted entries may be slow in an engine. Keys are removed from the lowest
- *   number up, so the position of the first one is remembered, and the next search begins there.
+ *   number up, so the position of the first entry is remembered, and the next search begins there.
  */
 
 import { type Int64, nextInt64, sortedAt, writeSorted } from "../../../../storage/index.ts";
@@ -14,7 +14,7 @@ import { type ByteRange, copyRange, wholeOf } from "../bytes/byte-range.ts";
 import type { Engine } from "../engines/engine.ts";
 import type { NumberedKey, NumberedKeys } from "../records/numbered-keys.ts";
 
-/** After the kinds of entry-keys.ts. */
+/** The first byte of these entries. entry-keys.ts has the other kinds. */
 export const BY_DEADLINE = 3;
 export const BY_LEASE = 4;
 
@@ -58,7 +58,7 @@ export class EndingKeys implements NumberedKeys {
     return this.#read(0, highest, countMax).map(keyIn);
   }
 
-  /** Entries with these numbers, as copies. */
+  /** Returns copies of the entry keys with numbers from `lowest` to `highest`, inclusive. */
   #read(lowest: Int64, highest: Int64 | undefined, countMax: number): readonly Buffer[] {
     const from = this.#entryKey(lowest);
     const isFromFirst = from.compare(this.#first) <= 0;

@@ -1,6 +1,6 @@
 /**
- * Several stores in one engine. Each but the first has a byte before all its keys, after the kinds
- * of entry-keys.ts. The engine is closed when none of them needs it any more.
+ * Several stores in one engine. Every store but the first prefixes its keys with a byte that is
+ * higher than the kinds of entry-keys.ts. The engine is closed with the last store.
  */
 
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engines/engine.ts";
@@ -25,7 +25,7 @@ export class EngineSpaces {
     return readNumbers(new EngineSpace(this.#engine, FIRST_SPACE + place, () => {})).revision > 0;
   }
 
-  /** One of the stores is not needed any more. */
+  /** Called when one of the stores is closed. */
   release(): void {
     this.#users -= 1;
     if (this.#users === 0) this.#engine.close();

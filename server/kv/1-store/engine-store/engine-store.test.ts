@@ -10,7 +10,7 @@ import { FAMILIES, runModel, STORES } from "../records/testing/run-model.ts";
 import { EngineStore } from "./engine-store.ts";
 
 for (const [name, habits] of Object.entries(FAMILIES)) {
-  test(`a store over an engine answers as a model does: ${name}`, () => {
+  test(`a store over an engine gives the same answers as the model: ${name}`, () => {
     for (let seed = 1; seed <= 3; seed += 1) {
       runModel(STORES.engine, seed, habits, 1_500);
       runModel(STORES["long values"], seed, habits, 1_500);
@@ -39,7 +39,7 @@ class Watched extends BtreeEngine {
   }
 }
 
-test("long values are entries of their own, which go with their versions", () => {
+test("long values are separate entries, read on demand and removed with their versions", () => {
   const engine = new Watched();
   const read: number[] = [];
   const get = engine.get.bind(engine);
@@ -76,7 +76,7 @@ test("long values are entries of their own, which go with their versions", () =>
   assert.equal(engine.entryCount, 4 + 2);
 });
 
-test("what a read of a range costs follows what is in it, and what was since the moment of the read", () => {
+test("a range read costs in proportion to its keys and the deletions since its revision", () => {
   const engine = new BtreeEngine();
   let entries = 0;
   const scan = engine.scan.bind(engine);
@@ -125,7 +125,7 @@ test("what a read of a range costs follows what is in it, and what was since the
   assert.equal(countIn(store.at(20)), 10);
 });
 
-test("the engine keeps what can be read, and is closed when nobody reads", () => {
+test("the engine keeps only readable versions, and closes when the last hold is released", () => {
   const engine = new Watched();
   const store = new EngineStore(engine, new HashSum(), NOBODY_TOLD);
   for (let revision = 1; revision <= 100; revision += 1) {
@@ -148,7 +148,7 @@ test("the engine keeps what can be read, and is closed when nobody reads", () =>
   assert.equal(engine.isClosed, true);
 });
 
-test("a store of the present keeps earlier versions only for those who hold them", () => {
+test("a store without history keeps earlier versions only while they are held", () => {
   const engine = new Watched();
   const all = { start: rangeOf(""), end: undefined };
   const store = new EngineStore(engine, new HashSum(), NOBODY_TOLD, 10, 0, true);
@@ -191,7 +191,7 @@ test("a store of the present keeps earlier versions only for those who hold them
   assert.ok(smallest <= 0, "nothing was kept while nobody held anything");
 });
 
-test("compacted changes that are held end with the deletion of a key", () => {
+test("held changes include a key's deletion even after compaction", () => {
   const store = new EngineStore(new BtreeEngine(), new HashSum(), NOBODY_TOLD);
   store.put(rangeOf("a"), rangeOf("value"), { ...PLAIN, revision: 1 });
   const held = new ChangeHolder(store, 0, () => {});

@@ -3,13 +3,13 @@
  * revisions. Each version is a separate entry, and so is each change that can still be read
  * (entry-keys.ts).
  *
- * - Its results are those of the store in memory, so replicas with different engines are equal.
- * - Current records are separate from their history: a read of a range meets only its records, and
- *   a read of the past also the keys that were deleted since then (deleted-keys.ts).
+ * - Results equal those of the store in memory, so replicas with different engines agree.
+ * - Current records are separate from their history: a range read visits only current records,
+ *   and a read of the past also visits the keys deleted since then (deleted-keys.ts).
  * - The version before a change is removed when nobody can read it any more, and so is a deletion
  *   without a later version.
- * - If the engine survived the process, the store continues with it; the data that is not in its
- *   entries was saved beside them (store-numbers.ts).
+ * - If the engine survived the process, the store reopens it. The store's counters were saved in
+ *   further entries (store-numbers.ts).
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf, textOf, wholeOf } from "../bytes/byte-range.ts";
@@ -53,9 +53,9 @@ import { bytesOfChange, changeValue, type StoredChange } from "./stored-change.t
 import { newVersion, type StoredVersion, withoutValue } from "./stored-version.ts";
 import { VersionReader } from "./version-reader.ts";
 
-/** Some of them share a page of a file. */
+/** Values up to this size are stored inline: several such records share a page of a file. */
 const NEAR_BYTES_MAX = 1_024;
-/** Examining them takes a millisecond. */
+/** Examining this many changes takes about a millisecond. */
 const FEW_CHANGES = 1_000;
 const NOTHING = wholeOf(Buffer.alloc(0));
 
@@ -64,7 +64,7 @@ export class EngineStore implements LoadedStore {
   readonly #engine: Engine;
   readonly #spaces: EngineSpaces;
   readonly #nearBytesMax: number;
-  /** Covers the records, together with other items. */
+  /** The hash sum of the state, which covers these records and other items. */
   readonly #sum: Summing;
   readonly #ends: EndingRecords;
   readonly #versions: VersionReader;
@@ -74,12 +74,13 @@ export class EngineStore implements LoadedStore {
   readonly #history: HistorySizes;
   /** Numbers the changes, to keep their order within a revision. */
   #place: number;
-  /** The last trimmed change. The next one has this revision or a later one. */
+  /** The last change that was trimmed. */
   #trimmed: StoreNumbers["trimmed"];
+  /** The first untrimmed change has this revision or a later one. */
   #untrimmedRevision = 0;
   #size: number;
   #recordBytes: number;
-  /** The part of the records in the sum. */
+  /** The records' share of the hash sum. */
   #laneA: number;
   #laneB: number;
   #revision: number;
@@ -201,7 +202,7 @@ export class EngineStore implements LoadedStore {
   }
 
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
-    // Copies the key, because the next record may use the same memory.
+    // Copies the key, because the caller may reuse its buffer for the next record.
     return this.#add(rangeOf(textOf(key)), value, valueTypeCode(numbers.type), numbers);
   }
 
@@ -369,17 +370,17 @@ export class EngineStore implements LoadedStore {
     });
   }
 
-  /** Whether each change was trimmed. */
+  /** Whether all changes have been trimmed. */
   get #isTrimmed(): boolean {
     return this.#trimmed.place === this.#place;
   }
 
-  /** There are no earlier versions, and nobody needs the current ones once they are replaced. */
+  /** Whether a write can skip the history: the store keeps none, and no revision is held. */
   get #hasOnlyPresent(): boolean {
     return this.#isOfPresent && this.#isTrimmed && !Number.isFinite(this.#holds.oldest);
   }
 
-  /** Writes a record without a change that can be read, and without an earlier version. */
+  /** Writes a record without history: no entry for the change, and no earlier version. */
   #add(
     key: ByteRange,
     value: ByteRange,
@@ -394,7 +395,7 @@ export class EngineStore implements LoadedStore {
     return version;
   }
 
-  /** The current record is replaced or removed, and nobody reads it any more. */
+  /** Subtracts a record that leaves no history from the totals, and deletes its long value. */
   #forget(current: StoredVersion): void {
     this.#count(current, -1);
     if (current.isApart) this.#engine.delete(valueKey(current.key, current.revision));
@@ -473,7 +474,7 @@ export class EngineStore implements LoadedStore {
     else this.#ends.remove(record);
   }
 
-  /** The version before this change cannot be read any more. */
+  /** Deletes a trimmed change, and the version before it, which nobody can read any more. */
   #settle(change: StoredChange): void {
     const { key, revision, place, byteCount, previousRevision, isDeletion, wasApart } = change;
     this.#trimmed = { revision, place };
@@ -484,7 +485,7 @@ export class EngineStore implements LoadedStore {
     if (isDeletion) this.#forgetDeletion(change);
   }
 
-  /** There is no earlier version that could be mistaken for the current one. */
+  /** Safe only if the key has no earlier version that could be mistaken for the current one. */
   #forgetDeletion(deletion: StoredChange | StoredVersion): void {
     this.#engine.delete(versionKey(deletion.key, deletion.revision));
     this.#deleted.remove(deletion.key, deletion.place);

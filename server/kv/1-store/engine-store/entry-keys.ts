@@ -10,13 +10,13 @@
  *
  * A group consists of eight bytes of the key, padded with zeros, and a ninth with the number of
  * bytes that count: 9 if another group follows. So the entries sort like the keys, for any bytes,
- * and no key is the beginning of another.
+ * and no encoded key is a prefix of another.
  */
 import type { ByteRange } from "../bytes/byte-range.ts";
 
 const VERSION = 1;
 const CHANGE = 2;
-/** After the kinds of ending-keys.ts. */
+/** ending-keys.ts uses 3 and 4. */
 const VALUE = 5;
 const RECORD = 6;
 const GROUP_BYTES = 8;
@@ -30,12 +30,12 @@ export function recordKey(key: ByteRange): Buffer {
   return encoded;
 }
 
-/** After all records. */
+/** Sorts after the keys of all records. */
 export const BEHIND_LAST_RECORD = Buffer.of(RECORD + 1);
 
 /**
- * Returns the position before the newest version that is not after `revision`, which is infinite
- * for the present.
+ * Returns the key of the version at `revision`. A scan from this key finds the newest version that
+ * is not after `revision`; by default, the newest of all.
  */
 export function versionKey(key: ByteRange, revision = Number.POSITIVE_INFINITY): Buffer {
   const encoded = keyWithRoom(key, NUMBER_BYTES);
@@ -54,7 +54,7 @@ export function valueKey(key: ByteRange, revision: number): Buffer {
   return encoded;
 }
 
-/** Returns the position after all versions of the key, and before those of the next. */
+/** Returns a bound that sorts after all versions of the key, and before those of the next key. */
 export function behindVersions(key: ByteRange): Buffer {
   const encoded = keyWithRoom(key, 0);
   const last = encoded.length - 1;

@@ -1,4 +1,6 @@
-/** The size of parts of the history, to find the revision up to which it must be removed. */
+/**
+ * Tracks the size of the history in parts, to find the revision up to which it must be compacted.
+ */
 import { assert } from "../../../../raft/index.ts";
 
 const PART_BYTES = 64 * 1024;
@@ -36,7 +38,7 @@ export class HistorySizes {
     this.#total += bytes;
   }
 
-  /** Another change of the same revision replaces the newest one. */
+  /** Subtracts a change that was replaced by another change of the same revision. */
   takeBack(bytes: number): void {
     const part = this.#parts.at(-1);
     assert(part !== undefined, "what is taken back was counted");
@@ -44,7 +46,7 @@ export class HistorySizes {
     this.#total -= bytes;
   }
 
-  /** The oldest change was trimmed. */
+  /** Subtracts the oldest change, which was trimmed. */
   pass(revision: number, bytes: number): void {
     while ((this.#parts[1]?.firstRevision ?? Number.POSITIVE_INFINITY) <= revision) {
       this.#parts.shift();
@@ -56,8 +58,8 @@ export class HistorySizes {
   }
 
   /**
-   * Returns the oldest revision after which at most this many bytes followed; `last` if a single
-   * one exceeds it.
+   * Returns the oldest revision after which at most this many bytes followed; `last` if the newest
+   * part alone is larger.
    */
   revisionBefore(bytes: number, last: number): number {
     let sum = 0;

@@ -1,4 +1,4 @@
-/** Tests that an engine counts like a sorted array, without visiting everything in between. */
+/** Tests that an engine counts like a sorted array, without visiting every key of the range. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
@@ -39,7 +39,7 @@ test("counts and ranks are right while keys come and go, and after a restart", (
     const draw = (): string => String(random.below(9_000));
     for (let revision = 1; revision <= 12_000; revision += 1) {
       const key = seed === 3 ? String(100_000 + revision) : draw();
-      // First there are more and more, then fewer and fewer.
+      // The number of keys first grows, then shrinks.
       const isRemoving = random.below(4) < (revision < 7_000 ? 1 : 3);
       const [first = ""] = keys;
       if (!isRemoving) {

@@ -1,7 +1,7 @@
 /**
- * Counts the keys of an engine in many short parts of their order, so that a rank or a count costs
- * a look at two of these parts, and not at everything in between. The counts are only in memory;
- * the store saves them with its other numbers (store-numbers.ts).
+ * Divides the sorted keys of an engine into short parts and counts each part, so that a rank or a
+ * count scans at most two parts instead of the whole range. The counts are only in memory; the
+ * store saves them with its other numbers (store-numbers.ts).
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, compareRanges, copyOf, wholeOf } from "../bytes/byte-range.ts";
@@ -22,17 +22,17 @@ interface Part {
 /** The start of each part, in base64, and its count. */
 export type SavedRanks = readonly (readonly [string, number])[];
 
-/** Reading so many keys takes a few hundred microseconds. */
+/** Reading this many keys takes a few hundred microseconds. */
 const PART_KEYS_MAX = 256;
-/** Parts that have so few keys together become one. */
+/** Two neighbouring parts with at most this many keys in total are merged. */
 const PART_KEYS_MIN = 64;
 const FIRST = wholeOf(Buffer.alloc(0));
 
 export class KeyRanks {
   readonly #keys: Pick<RecordView, "scan">;
-  /** Sorted. Without any, the keys are not counted, and each question visits them. */
+  /** Sorted. Empty if the keys are not counted; then `count` and `nth` scan the range. */
   readonly #parts: Part[];
-  /** No key is behind this one; undefined if it is not known. */
+  /** An upper bound of all keys; undefined if none is known. */
   #last: ByteRange | undefined;
 
   /** Without `saved`, the keys are not counted. */
@@ -50,7 +50,7 @@ export class KeyRanks {
     return this.#parts.map(({ start, count }) => [start.bytes.toString("base64"), count]);
   }
 
-  /** Counts a key that is there already, or one that goes. */
+  /** Counts a key that was just written (1), or one that is being removed (-1). */
   note(key: ByteRange, sign: 1 | -1): void {
     if (this.#parts.length === 0) return;
     if (sign === 1) this.#add(key);
@@ -63,7 +63,7 @@ export class KeyRanks {
     const part = this.#partAt(at);
     if (isLast) {
       this.#last = copyOf(key);
-      // A snapshot is loaded in this order.
+      // Ascending keys, as from a snapshot, start a new part, which avoids the scan for a split.
       if (part.count >= PART_KEYS_MAX / 2) {
         this.#parts.push({ start: this.#last, count: 1 });
         return;
@@ -128,7 +128,7 @@ export class KeyRanks {
     part.count = half;
   }
 
-  /** Returns the last part that does not begin behind the key. */
+  /** Returns the last part that starts at or before the key. */
   #find(key: ByteRange): number {
     let from = 0;
     let to = this.#parts.length - 1;

@@ -10,7 +10,7 @@ import { readChange, type StoredChange } from "./stored-change.ts";
 import type { StoredVersion } from "./stored-version.ts";
 import type { VersionReader } from "./version-reader.ts";
 
-/** Returns false to end. `record` is the current one, if the key still has any. */
+/** Returns false to end the scan. `record` is the key's current record, if it has one. */
 type VisitKey = (key: ByteRange, record: StoredVersion | undefined) => boolean;
 
 export function scanChanges(
@@ -61,7 +61,10 @@ export class PastKeys {
     while (goesOn && deleted?.next !== undefined) visitDeleted(deleted.next);
   }
 
-  /** Returns undefined if there were no changes since then. A few changes are examined directly. */
+  /**
+   * Returns undefined if there were no changes after `revision`. A few changes are examined
+   * directly.
+   */
   #deletedAfter(revision: number, newest: number, range: KeyRange): MergedKeys | undefined {
     let first: number | undefined;
     const keys: ByteRange[] = [];

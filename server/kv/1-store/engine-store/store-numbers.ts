@@ -1,6 +1,6 @@
 /**
- * The data of a store that is not in other entries of its engine, as one more entry. It is written
- * when the engine is saved, and read when another process continues with it.
+ * The counters of a store, as one more entry of its engine. The entry is written when the engine is
+ * saved, and read when a later process reopens the engine.
  */
 
 import { asBuffer } from "../bytes/bytes.ts";
@@ -34,14 +34,14 @@ const NO_NUMBERS: StoreNumbers = {
   history: [],
 };
 
-/** Before the kinds of entry-keys.ts. */
+/** Sorts before the kinds of entry-keys.ts. */
 const KEY = Buffer.of(0);
 
 export function writeNumbers(engine: Engine, numbers: StoreNumbers): void {
   engine.put(KEY, Buffer.from(JSON.stringify(numbers)));
 }
 
-/** Of this many parts, each is at most as long as the longest key. So they fit into a value. */
+/** This many parts fit into one value, even if each starts with a key of the maximum length. */
 const PARTS_PER_ENTRY = 400;
 
 function ranksKey(place: number): Buffer {
@@ -50,7 +50,7 @@ function ranksKey(place: number): Buffer {
   return key;
 }
 
-/** Replaces the ranks that were saved before. An empty entry is behind the last one. */
+/** Replaces the ranks that were saved before. An empty list marks the end. */
 export function writeRanks(engine: Engine, ranks: SavedRanks): void {
   if (ranks.length === 0) return;
   let place = 0;
@@ -71,7 +71,7 @@ export function readRanks(engine: Engine): SavedRanks {
   }
 }
 
-/** Returns the numbers of an empty engine if there are none. */
+/** Returns the numbers of an empty store if none were saved. */
 export function readNumbers(engine: Engine): StoreNumbers {
   const bytes = engine.get(KEY);
   if (bytes === undefined) return NO_NUMBERS;

@@ -15,7 +15,6 @@ const FLAGS = 12;
 const IS_DELETION = 1;
 const WAS_APART = 2;
 const HEADER_BYTES = 13;
-/** The overhead of a change. */
 const OVERHEAD_BYTES = 64;
 
 export interface StoredChange {

@@ -43,11 +43,11 @@ export type ReadValue = (key: ByteRange, revision: number) => Buffer;
 
 export class StoredVersion implements Version {
   readonly bytes: Buffer;
-  /** In an entry of the engine it has another form, which is only decoded if somebody needs it. */
+  /** A Buffer is the encoded key of an entry (entry-keys.ts), which is decoded on first use. */
   #key: ByteRange | Buffer;
   readonly #readValue: ReadValue | undefined;
 
-  /** `key` is that of the record, or of its entry. */
+  /** `key` is the record's key, or the encoded key of its entry. */
   constructor(key: ByteRange | Buffer, bytes: Buffer, readValue?: ReadValue) {
     this.#key = key;
     this.bytes = bytes;
@@ -74,7 +74,7 @@ export class StoredVersion implements Version {
     return this.bytes[WAS_APART] === 1;
   }
 
-  /** The size including its value. */
+  /** The size of header and value, even if the value is separate. */
   get byteCount(): number {
     const { from, to } = this.valueBytes;
     return HEADER_BYTES + to - from;
@@ -101,7 +101,7 @@ export class StoredVersion implements Version {
     return this.bytes.readDoubleLE(PLACE);
   }
 
-  /** The revision of the previous version, which may be removed; 0 for none. */
+  /** The revision of the previous version, which may have been trimmed; 0 for none. */
   get previousRevision(): number {
     return this.bytes.readDoubleLE(PREVIOUS_REVISION);
   }
@@ -194,7 +194,7 @@ class ApartValue implements ByteRange {
   }
 }
 
-/** The positions of the change and the previous version. */
+/** The place of a version among the changes, and the link to the previous version. */
 export interface VersionPlaces {
   readonly place: number;
   readonly previousRevision: number;

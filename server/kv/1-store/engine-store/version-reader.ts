@@ -1,6 +1,6 @@
 /**
- * Finds versions in an engine: the current one of a key, the one at some revision, and all of a
- * range.
+ * Finds versions in an engine: a key's current record, its version at a given revision, or the
+ * current records of a range.
  */
 import { assert } from "../../../../raft/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
@@ -37,7 +37,7 @@ export class VersionReader {
     return this.#versionIn(key, this.#engine.get(recordKey(key)));
   }
 
-  /** Returns its newest version that is not after `revision`, which may be a deletion. */
+  /** Returns the key's newest version that is not after `revision`, which may be a deletion. */
   at(key: ByteRange, revision?: number): StoredVersion | undefined {
     const record = this.record(key);
     const isSought = record !== undefined && record.revision <= (revision ?? record.revision);
@@ -55,7 +55,7 @@ export class VersionReader {
     return this.#versionIn(key, this.#engine.get(versionKey(key, previousRevision)));
   }
 
-  /** Whether anybody can see a change of this key after `revision`. */
+  /** Whether the key has a visible change after `revision` (see `isUnseen`). */
   isChangedAfter(revision: number, newest: StoredVersion): boolean {
     let version: StoredVersion | undefined = newest;
     while (version !== undefined && version.revision > revision) {

@@ -72,7 +72,7 @@ class Check {
       const value = String.fromCharCode(this.#below(256)).repeat(length);
       const valueBytes = bytesOf(value);
       this.#engine.put(keyBytes, valueBytes);
-      // The owner of the buffers reuses them.
+      // Callers may reuse their buffers, so the engine must have made copies.
       valueBytes.fill(1);
       this.#expected.set(key, value);
     }

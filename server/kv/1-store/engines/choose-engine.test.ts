@@ -8,7 +8,7 @@ import { chooseEngine, EngineError } from "./choose-engine.ts";
 import { BlockFile } from "./lasting/block-file.ts";
 import { LastingEngine } from "./lasting/lasting-engine.ts";
 
-test("each engine that can be named is one", (t) => {
+test("each built-in choice of --engine gives a working engine", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-engine-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   assert.deepEqual(chooseEngine("memory", directory), { kind: "memory" });
@@ -26,7 +26,7 @@ test("each engine that can be named is one", (t) => {
   checkEngine(open, { seeds: 2 });
 });
 
-test("a module that is no engine is refused, with the reason", (t) => {
+test("a module that exports no engine is refused, with the reason", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-engine-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const refusalOf = (name: string, source: string | undefined): string => {

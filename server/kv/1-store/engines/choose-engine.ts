@@ -65,7 +65,7 @@ function ownEngine(path: string): OpenEngine {
   return open;
 }
 
-/** `checkEngine`, which the author runs, checks the engine itself. */
+/** Checks only the type. The author of an engine tests its behaviour with `checkEngine`. */
 function isOpenEngine(value: unknown): value is OpenEngine {
   return typeof value === "function";
 }

@@ -22,13 +22,13 @@ export interface EngineRange {
   readonly reverse: boolean;
 }
 
-/** Returns false to end a scan. It may read from the engine, but not write to it. */
+/** Returns false to end a scan. The visitor may read from the engine, but not write to it. */
 export type VisitEntry = (key: Uint8Array, value: Uint8Array) => boolean;
 
 export interface Engine {
   /** Returns undefined if the key does not exist. The result is valid until the next write. */
   get(key: PassingBytes): Uint8Array | undefined;
-  /** Stores copies of both, and replaces an existing value. */
+  /** Stores copies of key and value, and replaces an existing value. */
   put(key: PassingBytes, value: PassingBytes): void;
   /** Does nothing if the key does not exist. */
   delete(key: PassingBytes): void;

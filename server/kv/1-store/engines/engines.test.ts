@@ -5,14 +5,14 @@ import { checkEngine } from "./check-engine.ts";
 import { SkipListEngine } from "./skip-list.ts";
 import { BtreeEngine } from "./testing/btree.ts";
 
-test("the B+tree is an engine", () => checkEngine(() => new BtreeEngine()));
+test("the B+tree passes checkEngine", () => checkEngine(() => new BtreeEngine()));
 
-test("the skip list is an engine", () => {
+test("the skip list passes checkEngine", () => {
   const random = new SeededRandom(1);
   checkEngine(() => new SkipListEngine(() => random.next()));
 });
 
-test("an engine that keeps what it was handed, forgets or is out of order is found", () => {
+test("checkEngine finds an engine that does not copy values, ignores deletes or scans too far", () => {
   class Keeper extends BtreeEngine {
     readonly #kept = new Map<string, Uint8Array>();
     override put(key: Uint8Array, value: Uint8Array): void {

@@ -15,7 +15,7 @@ interface Entry {
 }
 
 export class SkipListEngine implements Engine {
-  /** Before all entries. */
+  /** A sentinel before all entries. */
   #head: Entry = emptyEntry();
   readonly #random: () => number;
 

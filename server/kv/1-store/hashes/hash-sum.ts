@@ -1,6 +1,6 @@
 /**
- * The sum of the hashes of items, so that adding and removing one always costs the same, and their
- * order does not matter.
+ * The sum of the hashes of items, so that adding or removing an item has a constant cost, and the
+ * order of the items does not matter.
  *
  * An item is hashed field by field in two lanes of 32-bit arithmetic, 64 bits in total. This
  * detects accidents, not attacks; a cryptographic hash would cost more than applying a command.
@@ -12,7 +12,7 @@ import type { ByteString } from "../records/record.ts";
 
 /**
  * Odd multipliers (of MurmurHash3 and xxHash). The lanes differ in multiplier and shift, so that
- * two differences that cancel out in one do not in the other.
+ * two differences that cancel out in one lane do not cancel out in the other.
  */
 const MULTIPLIER_A = 0x85ebca6b;
 const MULTIPLIER_B = 0x9e3779b1;
@@ -28,12 +28,13 @@ export function addLanes(sum: Lanes, other: Lanes | undefined): Lanes {
   return { a: (sum.a + (other?.a ?? 0)) | 0, b: (sum.b + (other?.b ?? 0)) | 0 };
 }
 
-/** What a store needs of the sum. */
+/** The part of HashSum that a store uses. */
 export type Summing = Pick<HashSum, "addHashed">;
 
 /**
- * A store hashes only the names of its keys, so the hashes of each database are multiplied with a
- * number of its own. It is odd, which keeps different hashes different, and 1 for database 0.
+ * A store hashes only the names of its keys, so the hashes of each database are multiplied by a
+ * different factor. The factor is odd, which keeps different hashes different, and 1 for database
+ * 0.
  */
 export function inDatabase(database: number, lane: number): number {
   return Math.imul(lane, 2 * database + 1);
@@ -89,7 +90,7 @@ export class HashSum {
     if (low !== value) this.u8((value / TWO_32) | 0);
   }
 
-  /** Adds any integer. A safe one adds the same as with `uint`. */
+  /** Adds any integer. A safe integer gives the same hash as with `uint`. */
   int(value: Int64): void {
     if (typeof value === "number") {
       this.uint(value);
@@ -123,7 +124,7 @@ export class HashSum {
     this.#b = b;
   }
 
-  /** Adds the same as `latin1` for the same bytes. */
+  /** Gives the same hash as `latin1` for the same bytes. */
   bytes({ bytes, from, to }: ByteRange): void {
     let a = mixA(this.#a, to - from);
     let b = mixB(this.#b, to - from);
@@ -180,7 +181,7 @@ export class HashSum {
   }
 }
 
-/** For a given word, different lanes stay different, and for a given lane, different words. */
+/** A bijection in each argument: changing only the lane, or only the word, changes the result. */
 function mixA(lane: number, word: number): number {
   const mixed = Math.imul(lane ^ word, MULTIPLIER_A);
   return mixed ^ (mixed >>> 15);
@@ -191,7 +192,7 @@ function mixB(lane: number, word: number): number {
   return mixed ^ (mixed >>> 13);
 }
 
-/** The lanes of two items must be unrelated when they are added. */
+/** The final mix, so that the hashes of similar items are unrelated when they are summed. */
 function finishA(lane: number): number {
   const mixed = Math.imul(lane ^ (lane >>> 16), 0xc2b2ae35);
   return mixed ^ (mixed >>> 16);
@@ -202,7 +203,7 @@ function finishB(lane: number): number {
   return mixed ^ (mixed >>> 13);
 }
 
-/** Returns a lane as eight digits. */
+/** Returns a lane as eight hexadecimal digits. */
 export function hexadecimal(word: number): string {
   return word.toString(16).padStart(8, "0");
 }

@@ -13,7 +13,7 @@ const VECTORS = [
   0x577999b1, 0xc839caed, 0xe4fa32cf, 0x959246ee, 0x6b28096c, 0x66dd9cd6, 0x16658a7c, 0xd0257b04,
 ];
 
-test("the hash is HalfSipHash-1-3, wherever the key stands in its buffer", () => {
+test("the hash is HalfSipHash-1-3, at any offset of the key in its buffer", () => {
   const secret = { low: 0x03020100, high: 0x07060504 };
   const bytes = Buffer.from(Array.from({ length: 40 }, (_, at) => Math.max(at - 3, 0)));
   for (const [length, expected] of VECTORS.entries()) {
@@ -21,7 +21,7 @@ test("the hash is HalfSipHash-1-3, wherever the key stands in its buffer", () =>
   }
 });
 
-test("what collides by one secret does not by another", () => {
+test("keys that collide under one secret do not collide under another", () => {
   const random = new SeededRandom(1);
   const keys = Array.from({ length: 30_000 }, (_, n) => wholeOf(Buffer.from(`key ${n}`)));
   drawHashSecret(random);

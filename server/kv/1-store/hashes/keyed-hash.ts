@@ -18,12 +18,12 @@ export interface HashSecret {
 const drawn = randomBytes(8);
 let secret: HashSecret = { low: drawn.readInt32LE(0), high: drawn.readInt32LE(4) };
 
-/** For a new table. */
+/** Returns the secret for a new table. */
 export function hashSecret(): HashSecret {
   return secret;
 }
 
-/** Uses this source of random numbers for new tables, so that a simulated run can be repeated. */
+/** Draws the secret for new tables from `random`, so that a simulated run can be repeated. */
 export function drawHashSecret(random: Random): void {
   secret = { low: random.below(2 ** 32) | 0, high: random.below(2 ** 32) | 0 };
 }
@@ -32,7 +32,7 @@ const CONSTANT_2 = 0x6c796765;
 const CONSTANT_3 = 0x74656462;
 const CLOSING_ROUNDS = 3;
 
-/** Never 0. */
+/** Never returns 0, which marks a free place in a table. */
 export function keyedHash({ bytes, from, to }: ByteRange, { low, high }: HashSecret): number {
   let v0 = low;
   let v1 = high;

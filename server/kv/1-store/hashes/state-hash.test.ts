@@ -98,7 +98,7 @@ function step(random: SeededRandom, log: LogWriter, sessions: Map<string, number
   }
 }
 
-test("after any history the hash is that of the state alone", () => {
+test("after any history, the incremental hash equals the hash computed from the state", () => {
   for (let seed = 1; seed <= 30; seed += 1) {
     const random = new SeededRandom(seed);
     const machine = new KvStateMachine();
@@ -113,7 +113,7 @@ test("after any history the hash is that of the state alone", () => {
   }
 });
 
-test("a restored replica goes on with the hash of those that never stopped", () => {
+test("a restored replica keeps the same hash as a replica that never stopped", () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const steady = new KvStateMachine();
     let restless = new KvStateMachine();
@@ -134,7 +134,7 @@ test("a restored replica goes on with the hash of those that never stopped", () 
   }
 });
 
-test("order plays no part, and what is removed leaves nothing behind", () => {
+test("the hash depends neither on the order of items nor on items that were removed", () => {
   const keys = Array.from({ length: 50 }, (_, n) => `key-${n}`);
   const forward = hashOf((sum) => {
     for (const key of keys) add(sum, key, RECORD);
@@ -198,7 +198,7 @@ test("every field changes both halves of the hash", () => {
   assert.equal(new Set(hashes.map((hash) => hash.slice(8))).size, hashes.length);
 });
 
-test("no single bit and no swap of two words of a value goes unnoticed", () => {
+test("flipping any bit of a value, or swapping two adjacent words, changes the hash", () => {
   const random = new SeededRandom(5);
   const value = Buffer.from(Array.from({ length: 512 }, () => random.below(256)));
   const hashOfValue = (changed: Buffer) =>
@@ -218,7 +218,7 @@ test("no single bit and no swap of two words of a value goes unnoticed", () => {
   assert.equal(seen.size, 1 + value.length * 8 + value.length / 4 - 1);
 });
 
-test("two keys that swap their values are noticed", () => {
+test("swapping the values of two keys changes the hash", () => {
   const other = { ...RECORD, value: "other" };
   const straight = hashOf((sum) => {
     add(sum, "a", RECORD);
@@ -231,7 +231,7 @@ test("two keys that swap their values are noticed", () => {
   assert.notEqual(straight, crossed);
 });
 
-test("a state that was changed on its way is refused", () => {
+test("a snapshot whose contents do not match its hash is refused", () => {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
   log.apply(encodePut({ key: "a", value: bytes("the value"), type: "text" }));
@@ -248,7 +248,7 @@ test("a state that was changed on its way is refused", () => {
   restoreFrom(new KvStateMachine(), [state]);
 });
 
-test("memory that changed under the machine goes into no snapshot", ({ mock }) => {
+test("a record that was corrupted in memory is not written to a snapshot", ({ mock }) => {
   const allocate = mock.method(Buffer, "allocUnsafeSlow");
   for (const [text, distance] of [
     ["the value", 0],
@@ -269,7 +269,7 @@ test("memory that changed under the machine goes into no snapshot", ({ mock }) =
   }
 });
 
-test("another way of hashing is another version", () => {
+test("the hash is pinned: changing it needs a new HASH_VERSION", () => {
   const value = hashOf((sum) => {
     add(sum, "key", RECORD);
     addSession(sum, SESSION);

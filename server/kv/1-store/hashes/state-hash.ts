@@ -27,7 +27,7 @@ export interface StateNumbers {
   /** Older revisions cannot be read any more; 0 while no history is kept. */
   readonly compactedRevision: number;
   readonly featureLevel: number;
-  /** The stamp of the last applied entry. */
+  /** The cluster time of the last applied entry. */
   readonly clusterTime: number;
 }
 
@@ -47,7 +47,7 @@ export function hashRecord(sum: HashSum, record: HashedRecord): void {
   hashFields(sum, record, valueBytes);
 }
 
-/** Adds a record whose key has its database, or subtracts it. */
+/** Adds a record to the sum, or subtracts it, with the factor of its key's database. */
 export function addRecord(sum: HashSum, record: HashedRecord, sign: 1 | -1 = 1): void {
   const { database = 0 } = record.key;
   hashRecord(sum, record);
@@ -75,7 +75,7 @@ export function hashFields(sum: HashSum, numbers: RecordNumbers, value: ByteRang
   sum.uint(value.to - value.from);
   sum.u8(checksumOf(value));
   const { time, principal } = numbers;
-  // Records from below feature level 3 have neither, and keep their hash.
+  // Records from below feature level 3 have no time and no principal, and keep their old hash.
   if (time === 0 && principal === 0) return;
   sum.uint(time);
   sum.uint(principal);

@@ -1,5 +1,5 @@
 /**
- * The hash of a version (snapshot/hash-sum.ts), stored with it. So the record can be subtracted
+ * The hash of a version (hash-sum.ts), stored with that version. So the record can be subtracted
  * from the state's sum without hashing it again, and changes by faulty memory or disks are detected
  * when the version is moved.
  */
@@ -18,7 +18,7 @@ export interface HashedVersion extends Version {
 /** Deletions are not part of the state's hash. This kind distinguishes them only in memory. */
 const KIND_DELETION = 0;
 
-/** Only contains the item that is being hashed. */
+/** Scratch space for hashing one item; its sum is not used. */
 const hash = new HashSum();
 
 export function setHash(version: HashedVersion): void {

@@ -21,7 +21,7 @@ const SPARE_MAX = 8;
 /** The source of memory for chunks. */
 export interface ChunkMemory {
   take(byteCount: number): Buffer;
-  /** These bytes are not needed any more. */
+  /** Takes back a buffer from `take` that is not needed any more. */
   giveBack(bytes: Buffer): void;
 }
 
@@ -48,9 +48,9 @@ export class Chunk {
   readonly view: DataView;
   /** Values that are too long for the chunk, by the offsets of their items. */
   readonly #longValues = new Map<number, Buffer>();
-  /** The size of these values. */
+  /** The total size of the long values. */
   longBytes = 0;
-  /** Ascending offsets of some of the items, to search for one (see item-log.ts). */
+  /** Ascending offsets of some of the items, at which a search can begin (see item-log.ts). */
   readonly marks: number[] = [];
   /** Items are stored without gaps from the beginning up to here. */
   used = 0;
@@ -69,7 +69,7 @@ export class Chunk {
     return this.#longValues.size;
   }
 
-  /** The number of bytes without a living item. */
+  /** The number of bytes that are unused or belong to dead items. */
   get empty(): number {
     return this.bytes.length - this.used + this.dead;
   }
@@ -124,7 +124,7 @@ export class Chunks {
     return this.#chunks;
   }
 
-  /** Each chunk is twice as large as the previous one, up to the full size. */
+  /** A new chunk is as large as all open chunks together, within the limits. */
   open(): Chunk {
     const { chunkBytesMin, chunkBytesMax, chunksMax } = this.limits;
     const number = this.#freeNumbers.pop() ?? this.#chunks.length;

@@ -1,7 +1,7 @@
 /**
  * Frees memory of dead versions: copies the living items of the emptiest chunk elsewhere, and
- * releases the chunk (the log-structured memory of RAMCloud, FAST 2014). It also manages the chunk
- * for settled items, including those of a snapshot.
+ * releases the chunk (the log-structured memory of RAMCloud, FAST 2014). The cleaner also manages
+ * the chunk for settled items, including those of a snapshot.
  *
  * - Empty space contains no living item, because versions died there or because the chunk was never
  *   filled: long values end a chunk early.
@@ -19,8 +19,8 @@ import type { Items } from "./items.ts";
 
 /**
  * Cleaning begins if more than this part of the settled chunks is empty, plus a few chunks. A lower
- * value would save memory but cause more copies: with random overwrites, a third costs about one
- * copy for each write, and a fifth more than two.
+ * value would save memory but cause more copies: with random overwrites, a limit of 1/3 costs about
+ * one copy for each write, and 1/5 costs more than two.
  */
 const EMPTY_PART_MAX = 1 / 3;
 const EMPTY_PART_MUCH = 0.4;
@@ -65,7 +65,7 @@ export class Cleaner implements ItemSpace {
     return chunk;
   }
 
-  /** All items of this chunk are settled. */
+  /** Takes over a chunk whose items are all settled. */
   settle(chunk: Chunk): void {
     chunk.isSettled = true;
     this.closeIfDead(chunk);

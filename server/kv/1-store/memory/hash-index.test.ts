@@ -40,7 +40,7 @@ for (const [shape, hashOf] of Object.entries(HASHES)) {
   });
 }
 
-test("what is not in a table cannot be taken out of it", () => {
+test("a table refuses the hash 0, and the removal of a slot that it does not contain", () => {
   const table = new SlotTable();
   assert.throws(() => table.add(0, 1), /free place/);
   table.add(7, 1);
@@ -67,7 +67,7 @@ const FAMILIES: Readonly<Record<string, (n: number) => string>> = {
 };
 
 for (const [family, keyNumber] of Object.entries(FAMILIES)) {
-  test(`keys stand near their homes: ${family}`, () => {
+  test(`keys stay close to their ideal places: ${family}`, () => {
     const index = new HashIndex({ keyOf: (slot) => rangeOf(keyNumber(slot)) });
     const count = 20_000;
     for (let slot = 1; slot <= count; slot += 1) index.add(rangeOf(keyNumber(slot)), slot);

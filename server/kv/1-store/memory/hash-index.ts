@@ -1,9 +1,9 @@
 /**
- * Finds the slot of a key in one step: open tables with linear probing that store hash and slot
- * next to each other, so that a search usually reads no other key than the right one.
+ * Finds the slot of a key in one step: open-addressing tables with linear probing that store hash
+ * and slot next to each other, so that a search usually reads no other key than the right one.
  *
- * - It consists of several tables, so that a growing one blocks the loop only for its own part of
- *   the keys.
+ * - The index consists of several tables, so that a resize blocks the event loop only for a part
+ *   of the keys.
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, isEqual } from "../bytes/byte-range.ts";
@@ -16,10 +16,15 @@ const PLACES_MIN = 16;
 const PAIR_BYTES = 8;
 /** A table is doubled if more than three quarters of its places would be used. */
 const TAKEN_QUARTERS_MAX = 3;
-/** It is halved if less than an eighth are used, so that it does not change its size repeatedly. */
+/**
+ * A table is halved only if less than an eighth is used, so that it is not resized back and forth.
+ */
 const PLACES_PER_KEY_MAX = 8;
 
-/** A key is looked up among the values and among the heads, and may then be added. */
+/**
+ * Caches the last hash: a key is looked up among the values and among the heads of collections, and
+ * may then be added.
+ */
 let lastKey: ByteRange | undefined;
 let lastSecret: HashSecret | undefined;
 let lastHash = 0;
@@ -50,7 +55,7 @@ export class HashIndex {
     return this.#tables.reduce((sum, table) => sum + table.displacement, 0);
   }
 
-  /** 0 for none. */
+  /** Returns the slot of the key; 0 for none. */
   find(key: ByteRange): number {
     const hash = hashOnce(key, this.#secret);
     return this.#table(hash).find(hash, key, this.#keys);
@@ -67,7 +72,7 @@ export class HashIndex {
     this.#table(hash).remove(hash, slot);
   }
 
-  /** Uses the highest bits, since tables use the lowest ones. */
+  /** Chooses a table by the highest bits of the hash, since the tables use the lowest bits. */
   #table(hash: number): SlotTable {
     const table = this.#tables[hash >>> (32 - TABLE_BITS)];
     assert(table !== undefined, "six bits name one of 64 tables");
@@ -81,14 +86,14 @@ export function hashOf(key: ByteRange): number {
 }
 
 /**
- * - A place is free if its hash is 0, and at least a quarter of them are.
+ * - A place is free if its hash is 0, and at least a quarter of the places are free.
  * - There is no free place between a key's ideal place and its actual one.
  */
 export class SlotTable {
   #pairs = NO_PAIRS;
   /**
-   * The number of places minus one. It is a power of two, so the lowest bits of a hash are the
-   * ideal place.
+   * The number of places minus one. The number of places is a power of two, so the lowest bits of a
+   * hash are the ideal place.
    */
   #mask = PLACES_MIN - 1;
   #taken = 0;
@@ -126,10 +131,7 @@ export class SlotTable {
     this.#taken += 1;
   }
 
-  /**
-   * Moves the following keys as close to their ideal places as possible, so that no place is
-   * wasted.
-   */
+  /** Shifts the following keys back towards their ideal places, so that no tombstone is needed. */
   remove(hash: number, slot: number): void {
     const mask = this.#mask;
     let free = hash & mask;

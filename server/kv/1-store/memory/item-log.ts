@@ -74,7 +74,7 @@ export class ItemLog implements ItemSpace {
     return new Item(chunk, this.#trimmed);
   }
 
-  /** The oldest item was trimmed. */
+  /** Moves past the oldest item, which was trimmed. */
   pass(byteCount: number): void {
     this.#trimmed += byteCount;
   }
@@ -88,7 +88,7 @@ export class ItemLog implements ItemSpace {
     return chunk;
   }
 
-  /** Visits the items behind one that is not trimmed, in the same way as `scanAfter`. */
+  /** Like `scanAfter`, but visits the items after `last`, which must not be trimmed. */
   scanBehind(last: Item, visit: (item: Item) => boolean): void {
     const first = this.#log.lastIndexOf(last.chunk);
     assert(first !== -1, "a change that can be read is in the log");

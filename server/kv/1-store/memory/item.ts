@@ -26,7 +26,7 @@ import { type Chunk, type Chunks, positionOf, UNIT_BYTES } from "./chunk.ts";
 const FLAGS = 1;
 const KEY_LENGTH = 2;
 const VALUE_LENGTH = 4;
-/** The position of the low bits. The high ones follow them in the same order. */
+/** The offsets of the low 32 bits. The high 16 bits follow at HIGH_BITS, in the same order. */
 const REVISION = 8;
 const CREATE_REVISION = 12;
 const VERSION = 16;
@@ -66,7 +66,7 @@ export class Item implements StoredRecord {
     return positionOf(this.chunk, this.offset);
   }
 
-  /** The distance to the next item. */
+  /** The size in the chunk, including padding. */
   get byteCount(): number {
     return itemBytes(flagsOf(this), this.keyLength, this.valueLength);
   }
@@ -84,7 +84,7 @@ export class Item implements StoredRecord {
     return (flagsOf(this) & IS_DEAD) !== 0;
   }
 
-  /** Whether its value has a separate buffer. */
+  /** Whether the value has a separate buffer. */
   get isLong(): boolean {
     return (flagsOf(this) & IS_LONG) !== 0;
   }
@@ -211,7 +211,7 @@ export class Item implements StoredRecord {
     this.chunk.view.setInt32(this.offset + LANE_B, b, true);
   }
 
-  /** The item cannot be reached any more. */
+  /** Marks the item as dead, and frees its long value. */
   die(): void {
     assert(!this.isDead, "a version is let go of once");
     this.chunk.dead += this.byteCount;
@@ -235,13 +235,15 @@ export class Item implements StoredRecord {
     return { value, type, revision, createRevision, version, lease, expiresAt, time, principal };
   }
 
-  /** Whether it has an expiry or a lease. */
+  /** Whether the record has an expiry or a lease. */
   get hasDeadline(): boolean {
     return (flagsOf(this) & HAS_DEADLINE) !== 0;
   }
 }
 
-/** This and the next are no private getters, because each use of one calls V8's runtime. */
+/**
+ * `flagsOf` and `keyOffsetOf` are plain functions: a private getter calls V8's runtime on each use.
+ */
 function flagsOf({ chunk, offset }: Item): number {
   return chunk.view.getUint8(offset + FLAGS);
 }
@@ -253,7 +255,7 @@ function keyOffsetOf(item: Item): number {
 /** The numbers that records and deletions have in common. */
 export type Times = Omit<RecordNumbers, "type">;
 
-/** The place for the next item. */
+/** Provides the chunk for the next item. */
 export interface ItemSpace {
   readonly longValueBytes: number;
   chunkFor(byteCount: number): Chunk;

@@ -1,9 +1,9 @@
 /**
  * Finds items by slot or position, and links the versions of a key.
  *
- * - The slot of a key leads to its newest version, and each version to the previous one, as long as
- *   that can be read; `next` leads in the other direction. Milestones are shortcuts to older
- *   versions.
+ * - The slot of a key leads to its newest version, and each version to the previous one, as long
+ *   as the previous one can be read; `next` leads in the other direction. Milestones are shortcuts
+ *   to older versions.
  */
 import { assert } from "../../../../raft/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
@@ -74,8 +74,8 @@ export class Items implements KeyOfSlot {
   }
 
   /**
-   * No search uses this item as a milestone any more: it was replaced, or the versions before it
-   * are compacted.
+   * Removes the item from the milestones, because it was replaced or the versions before it are
+   * compacted.
    */
   forgetMilestone(item: Item): void {
     if (item.distance !== 0) return;
@@ -87,7 +87,7 @@ export class Items implements KeyOfSlot {
     return this.#milestones.size;
   }
 
-  /** An item without an older version was moved. */
+  /** Updates the one link to a settled item that was moved. */
   relink(moved: Item): void {
     assert(moved.previous === 0, "only settled items are moved");
     if (moved.next === 0) this.#slots.move(moved.slot, moved.position);

@@ -11,7 +11,9 @@ export class Keys {
   readonly #slots: Slots;
   readonly #index: HashIndex;
   readonly #tree: KeyTree;
-  /** An operation looks its key up several times before it writes. */
+  /**
+   * Caches the last look-up, because an operation looks its key up several times before it writes.
+   */
   #lastKey: ByteRange | undefined;
   #lastSlot = 0;
 
@@ -21,14 +23,14 @@ export class Keys {
     this.#tree = new KeyTree(items);
   }
 
-  /** 0 for none. */
+  /** Returns the slot of the key; 0 for none. */
   find(key: ByteRange): number {
     if (key !== this.#lastKey) this.#lastSlot = this.#index.find(key);
     this.#lastKey = key;
     return this.#lastSlot;
   }
 
-  /** Also releases the buffer of that key, which may be a large command. */
+  /** Clears the cached look-up, to release the key's buffer, which may be a large command. */
   forgetLast(): void {
     this.#lastKey = undefined;
     forgetHash();
@@ -44,7 +46,7 @@ export class Keys {
     return this.#tree.count(range);
   }
 
-  /** Returns the slot of the living key after this many others of the range; 0 for none. */
+  /** Returns the slot of the living key with rank `place` in the range; 0 for none. */
   nth(range: KeyRange, place: number): number {
     if (place !== 0) return this.#tree.nth(range, place);
     let first = 0;
@@ -55,13 +57,13 @@ export class Keys {
     return first;
   }
 
-  /** The newest version of a key changed from a record to a deletion, or back. */
+  /** Called when the newest version of a key changed from a record to a deletion, or back. */
   turn(newest: Item): void {
     if (newest.isDeletion) this.#tree.markDeleted(newest.slot, newest.revision);
     else this.#tree.markLiving(newest.slot);
   }
 
-  /** Adds the first version of a key without a slot. `isLast`: it comes after all others. */
+  /** Adds the first version of a key without a slot. `isLast`: the key sorts after all others. */
   add(key: ByteRange, item: Item, isLast = false): void {
     const slot = this.#slots.take(item.position);
     item.slot = slot;

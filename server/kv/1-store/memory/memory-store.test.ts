@@ -8,7 +8,7 @@ import { Items } from "./items.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 for (const [name, habits] of Object.entries(FAMILIES)) {
-  test(`the store answers as a model does: ${name}`, () => {
+  test(`the store gives the same answers as the model: ${name}`, () => {
     for (let seed = 1; seed <= 6; seed += 1) runModel(STORES.memory, seed, habits, 1_500);
   });
 }
@@ -38,7 +38,7 @@ function costOfFirst(view: RecordView): number {
   return looks.mock.callCount();
 }
 
-test("what a read of a range costs follows what is in it, and not what was", () => {
+test("the cost of a range read does not grow with the keys deleted earlier", () => {
   const store = new MemoryStore(new HashSum());
   const key = (n: number) => rangeOf(`key-${100_000 + n}`);
   for (let n = 0; n < 20_000; n += 1) {
@@ -55,7 +55,7 @@ test("what a read of a range costs follows what is in it, and not what was", () 
 
 const MIB = 2 ** 20;
 
-test("memory is what the records need, however often they are written", () => {
+test("memory stays near the size of the records, however often they are overwritten", () => {
   const store = new MemoryStore(new HashSum());
   const keys = 20_000;
   const value = "v".repeat(200);
@@ -70,7 +70,7 @@ test("memory is what the records need, however often they are written", () => {
   assert.ok(most < needed / 0.75 + 8 * MIB, `${most} bytes for ${needed}`);
 });
 
-test("what a hold kept back goes soon after it, and deleted keys leave nothing", () => {
+test("held versions are freed soon after the release, and deleted keys leave nothing behind", () => {
   const store = new MemoryStore(new HashSum());
   const value = "v".repeat(1_000);
   for (let n = 0; n < 1_000; n += 1) write(store, n, value);
@@ -86,7 +86,7 @@ test("what a hold kept back goes soon after it, and deleted keys leave nothing",
   store.check();
 });
 
-test("what died goes although nobody writes any more, and long values leave no empty chunks", () => {
+test("ticks free dead items without further writes, and long values leave no empty chunks", () => {
   for (const { length, keys, apart } of [
     { length: 1_000, keys: 50_000, apart: 0 },
     { length: 33_000, keys: 2_000, apart: 33_000 },
@@ -111,7 +111,7 @@ test("what died goes although nobody writes any more, and long values leave no e
   }
 });
 
-test("a store that reaches its last position stops, and numbers of chunks are used again", () => {
+test("chunk numbers are reused, and a store that runs out of them throws", () => {
   const limits = { chunkBytesMin: 1_024, chunkBytesMax: 1_024, chunksMax: 8, longValueBytes: 300 };
   const store = new MemoryStore(new HashSum(), { limits });
   for (let n = 0; n < 2_000; n += 1) write(store, n % 10, "v".repeat(100));

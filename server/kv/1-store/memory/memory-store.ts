@@ -1,5 +1,5 @@
 /**
- * The records as a log in memory. Five words:
+ * The records as a log in memory. Terms:
  *
  * - item: one version of a record, stored in a chunk outside the JavaScript heap;
  * - slot: a number for each key, which leads to its newest item;
@@ -13,8 +13,8 @@
  *                  +--> slot --> newest version --> the one before --> ...
  *     tree --------+
  *
- * - An item is in the log (item-log.ts) until nobody can read the version before it. Then that one
- *   dies, and the item is settled.
+ * - An item is in the log (item-log.ts) until nobody can read the version before it. Then that
+ *   older version dies, and the item is settled.
  * - A deleted key keeps its slot until its deletion is trimmed.
  * - Each write trims and cleans in proportion to its length.
  */
@@ -53,23 +53,23 @@ import { Keys } from "./keys.ts";
 import { PastView } from "./past-view.ts";
 import { Slots } from "./slots.ts";
 
-/** The revision after which nothing was deleted. */
+/** A scan with this revision visits no deleted keys. */
 const PRESENT = Number.POSITIVE_INFINITY;
 const NOTHING = wholeOf(Buffer.alloc(0));
-/** About as many changes as a millisecond allows. */
+/** Examining this many changes takes about a millisecond. */
 const CHANGES_COUNTED_MAX = 5_000;
 
 export interface StoreOptions {
   readonly memory?: ChunkMemory | undefined;
   readonly limits?: ChunkLimits | undefined;
-  /** Gets all records with an expiry or a lease. */
+  /** Is told about all records with an expiry or a lease. */
   readonly ends?: EndingRecords | undefined;
 }
 
 export const openMemoryStore: OpenStore = (sum, ends) => new MemoryStore(sum, { ends });
 
 export class MemoryStore implements LoadedStore {
-  /** Covers the records, together with other items. */
+  /** The hash sum of the state, which covers these records and other items. */
   readonly #sum: Summing;
   readonly #ends: EndingRecords | undefined;
   readonly #chunks: Chunks;
@@ -130,8 +130,8 @@ export class MemoryStore implements LoadedStore {
   }
 
   /**
-   * Counts the keys of an earlier revision: those of today, without the keys that were created
-   * since, and with the deleted ones. Returns undefined if there were too many changes.
+   * Counts the keys of an earlier revision: the current keys, minus those created since, plus those
+   * deleted since. Returns undefined if there were too many changes.
    */
   readonly #countAt = (range: KeyRange, revision: number): number | undefined => {
     const seen = new Set<number>();
@@ -270,7 +270,9 @@ export class MemoryStore implements LoadedStore {
     this.#compactedRevision = Math.max(this.#compactedRevision, revision);
   }
 
-  /** For a store whose past only snapshots read: removes some old versions that none holds. */
+  /**
+   * For a store whose history only snapshots read: removes a few old versions that are not held.
+   */
   forgetPast(versionsMax = 4): void {
     this.compact(this.#revision);
     this.trim(versionsMax);
@@ -400,7 +402,10 @@ export class MemoryStore implements LoadedStore {
     else this.#ends?.remove(record);
   }
 
-  /** The version before this one cannot be read any more. */
+  /**
+   * Frees the version before `item`, which nobody can read any more, and the key if `item` is its
+   * final deletion.
+   */
   #settle(item: Item): void {
     this.#items.forgetMilestone(item);
     const previous = this.#items.previousOf(item);

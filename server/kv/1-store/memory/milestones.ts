@@ -43,7 +43,7 @@ export class Milestones {
     if (positions.length === 0) this.#lines.delete(slot);
   }
 
-  /** Returns the oldest one after `revision`; 0 for none. */
+  /** Returns the position of the key's oldest milestone after `revision`; 0 for none. */
   firstAfter(slot: number, revision: number): number {
     const line = this.#lines.get(slot);
     if (line === undefined) return 0;

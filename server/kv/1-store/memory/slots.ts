@@ -1,7 +1,7 @@
 /**
  * A permanent number for each known key, which leads to the position of its newest version. The
- * hash index and the tree contain slots, so neither a write to a known key nor the cleaner changes
- * them.
+ * hash index and the tree contain slots, so neither a write to a known key nor the cleaner has to
+ * change the index or the tree.
  *
  * - Slot 0 is never used: 0 means none.
  * - A free slot contains the number of the next free one, as a negative number.

@@ -3,7 +3,7 @@
  * the key as one number, so that a search seldom reads a key itself, which is elsewhere in memory.
  *
  * - All keys in and below a node begin with the same `#shared` bytes, and the six bytes are those
- *   after them. Otherwise keys with a long common beginning would all have equal numbers.
+ *   after them. Otherwise keys with a long common prefix would all have equal numbers.
  * - A leaf has an entry for each of its keys. An inner node has the least key of each of its
  *   children.
  * - The slot of an entry is negative if its key is deleted, or if all keys below it are.
@@ -50,7 +50,7 @@ export class TreeNode {
     return Math.abs(this.#signedSlotAt(index));
   }
 
-  /** Whether the key, or one below the child, is not deleted. */
+  /** Whether the entry's key is living; in an inner node, whether any key below the child is. */
   livesAt(index: number): boolean {
     return this.#signedSlotAt(index) > 0;
   }
@@ -64,7 +64,7 @@ export class TreeNode {
     return this.#living > 0;
   }
 
-  /** Returns how many of the first entries, and of the keys below them, are not deleted. */
+  /** Returns the number of living keys in and below the entries before `index`. */
   livingBefore(index: number): number {
     let living = 0;
     for (let at = 0; at < index; at += 1) {
@@ -73,7 +73,10 @@ export class TreeNode {
     return living;
   }
 
-  /** Returns the entry with the living key after this many others, which must exist. */
+  /**
+   * Returns the index of the entry that contains the living key with rank `place`, which must
+   * exist.
+   */
   indexOfLiving(place: number): number {
     let left = place;
     for (let at = 0; at < this.#count; at += 1) {
@@ -83,7 +86,7 @@ export class TreeNode {
     throw new InvariantError("a node has as many living keys as it says");
   }
 
-  /** The number of living keys below a child changed by this much. */
+  /** Called when the number of living keys below a child has changed. */
   changeLiving(by: number): void {
     this.#living += by;
   }
@@ -92,7 +95,7 @@ export class TreeNode {
     return this.#lastDeletion;
   }
 
-  /** Revisions never decrease. */
+  /** Needs no maximum, because revisions never decrease. */
   sawDeletion(revision: number): void {
     this.#lastDeletion = revision;
   }
@@ -116,8 +119,8 @@ export class TreeNode {
   }
 
   /**
-   * Returns how many keys come before this one, including it with `orEqual`. The first `known`
-   * bytes of the key must be those of all keys here.
+   * Returns the number of entries below `key`, or up to `key` with `orEqual`. The caller knows that
+   * `key` matches this node's shared prefix in its first `known` bytes.
    */
   countBelow(key: ByteRange, orEqual: boolean, known: number): number {
     const shared = this.#shared;
@@ -139,20 +142,26 @@ export class TreeNode {
     return low;
   }
 
-  /** Returns how many first bytes the key shares with an entry, as far as the entry shows. */
+  /**
+   * Returns the length of the prefix that the key shares with an entry, judged without reading the
+   * entry's key.
+   */
   knownAt(index: number, key: ByteRange): number {
     const common = commonBytes(this.#prefixAt(index), prefixOf(key, this.#shared));
     return Math.min(this.#shared + common, key.to - key.from);
   }
 
-  /** Prepares the node for a new key in or below it. `known` is as for `countBelow`. */
+  /**
+   * Shortens the shared prefix to fit a new key in or below this node. `known` is as for
+   * `countBelow`.
+   */
   admit(key: ByteRange, known: number): void {
     if (known >= this.#shared || this.#count === 0) return;
     const common = sharedLength(this.#keys.keyOf(this.least), key, this.#shared);
     if (common < this.#shared) this.#share(common);
   }
 
-  /** Inserts an admitted key with its slot. Without a child, the key lives. */
+  /** Inserts a key after `admit`. In a leaf, the new key is living. */
   insert(index: number, slot: number, key: ByteRange, child: TreeNode | undefined): void {
     assert(this.#count < ENTRIES_MAX, "a full node is split first");
     const at = index * ENTRY_BYTES;
@@ -167,7 +176,10 @@ export class TreeNode {
     this.#put(index, child?.hasLiving === false ? -slot : slot, key);
   }
 
-  /** Keys below the child were added or removed. Its least one was admitted. */
+  /**
+   * Updates an entry after keys below its child were added or removed. The child's least key must
+   * have been admitted.
+   */
   update(index: number): void {
     const child = this.childAt(index);
     const { least } = child;
@@ -175,7 +187,7 @@ export class TreeNode {
     this.setLiving(index, child.hasLiving);
   }
 
-  /** The keys below a removed child are gone, or in another one. */
+  /** A child may only be removed when it is empty, or its keys have moved to another child. */
   remove(index: number): void {
     if (this.children === undefined && this.livesAt(index)) this.#living -= 1;
     const at = index * ENTRY_BYTES;
@@ -186,8 +198,8 @@ export class TreeNode {
   }
 
   /**
-   * Keeps this many entries, and returns a node with the others. Both may share more bytes than
-   * they use, but an admitted key can still be inserted.
+   * Keeps this many entries, and returns a node with the others. Both nodes keep the old shared
+   * prefix, even if their keys share more, so that an admitted key can still be inserted.
    */
   split(kept: number): TreeNode {
     const right = new TreeNode(this.#keys, this.children?.splice(kept));
@@ -201,7 +213,7 @@ export class TreeNode {
     return right;
   }
 
-  /** Checks whether the keys share more bytes than when the node was created. */
+  /** Lengthens the shared prefix if the keys now have enough further bytes in common. */
   shareMore(): void {
     const shared = this.#sharedByAll();
     if (shared >= this.#shared + SHARED_BYTES_WORTH) this.#share(shared);
@@ -277,7 +289,7 @@ function prefixOf({ bytes, from, to }: ByteRange, skipped: number): number {
   return prefix;
 }
 
-/** Returns how many first bytes two prefixes share. */
+/** Returns the number of leading bytes that two results of `prefixOf` share. */
 function commonBytes(a: number, b: number): number {
   const high = (a / TWO_24) ^ (b / TWO_24);
   if (high !== 0) return (Math.clz32(high) - 8) >>> 3;

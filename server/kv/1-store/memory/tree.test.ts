@@ -52,7 +52,7 @@ function keysOf(
 }
 
 for (const [family, keyNumber] of Object.entries(FAMILIES)) {
-  test(`keys come, go and stand in order: ${family}`, () => {
+  test(`keys stay sorted through inserts and removals: ${family}`, () => {
     const random = new SeededRandom(3);
     const table = new KeyTable();
     const tree = new KeyTree(table);
@@ -89,7 +89,7 @@ for (const [family, keyNumber] of Object.entries(FAMILIES)) {
 }
 
 for (const [family, keyNumber] of Object.entries(FAMILIES)) {
-  test(`deleted keys are found by who looks at the past alone: ${family}`, () => {
+  test(`only scans of earlier revisions visit deleted keys: ${family}`, () => {
     const random = new SeededRandom(5);
     const table = new KeyTable();
     const tree = new KeyTree(table);
@@ -97,7 +97,7 @@ for (const [family, keyNumber] of Object.entries(FAMILIES)) {
     for (let step = 1; step <= 12_000; step += 1) {
       const key = keyNumber(random.below(1_500));
       const known = slots.get(key);
-      // Most keys exist after some thousand steps, and hardly any after the next ones.
+      // Phases of 2,000 steps alternate between mostly writing and mostly deleting.
       const isWritten = random.below(10) < (Math.floor(step / 2_000) % 2 === 0 ? 7 : 1);
       if (known === undefined) {
         if (!isWritten) continue;
@@ -135,7 +135,7 @@ for (const [family, keyNumber] of Object.entries(FAMILIES)) {
   });
 }
 
-test("a range that was emptied long ago is not gone through once more", () => {
+test("a scan skips keys that were deleted long before its revision", () => {
   const table = new KeyTable();
   const tree = new KeyTree(table);
   const count = 20_000;
@@ -151,7 +151,7 @@ test("a range that was emptied long ago is not gone through once more", () => {
   assert.deepEqual(looked.slice(-10), last);
 });
 
-test("keys that begin otherwise than all others may come at any moment", () => {
+test("a key without the common prefix can be inserted at any size of the tree", () => {
   for (let count = 1; count <= 150; count += 1) {
     const table = new KeyTable();
     const tree = new KeyTree(table);
@@ -166,7 +166,7 @@ test("keys that begin otherwise than all others may come at any moment", () => {
   }
 });
 
-test("keys that come in order need not be looked for, and others may follow them", () => {
+test("sorted keys are appended without a search, and other keys can be inserted later", () => {
   for (const [family, keyNumber] of Object.entries(FAMILIES)) {
     const all = Array.from({ length: 3_000 }, (_, n) => keyNumber(n));
     const sorted = [...new Set(all)].sort((a, b) => (a < b ? -1 : 1));
@@ -184,7 +184,7 @@ test("keys that come in order need not be looked for, and others may follow them
   }
 });
 
-test("a scan ends when it is told to, in both directions", () => {
+test("a scan ends when the visitor returns false, in both directions", () => {
   const table = new KeyTable();
   const tree = new KeyTree(table);
   for (let n = 1; n <= 500; n += 1) {

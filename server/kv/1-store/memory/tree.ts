@@ -6,7 +6,7 @@
  *   living key, and each node the revision of the last deletion, so that a scan skips deleted keys
  *   node by node.
  * - All leaves have the same depth, and only the root may be empty.
- * - Nodes are joined when little is left of them, not at half: otherwise a tree that shrinks and
+ * - Nodes are joined when they are a quarter full, not half full: otherwise a tree that shrinks and
  *   grows would split and join the same nodes again and again (Johnson and Shasha, "B-trees with
  *   inserts and deletes", 1993).
  */
@@ -52,7 +52,7 @@ export class KeyTree {
     this.#root = new TreeNode(keys, undefined);
   }
 
-  /** The key is not in the tree yet. */
+  /** The key must not be in the tree yet. */
   insert(added: Added): void {
     const old = this.#root;
     const right = this.#insert(old, added, added.isLast ? this.#sharedWithLast(added.key) : 0);
@@ -96,7 +96,7 @@ export class KeyTree {
     return Math.max(0, upToEnd - before);
   }
 
-  /** Returns the slot of the living key after this many others of the range; 0 for none. */
+  /** Returns the slot of the living key with rank `place` in the range; 0 for none. */
   nth({ start, end, reverse }: SlotRange, place: number): number {
     const first = start === undefined ? 0 : this.#countBefore(start);
     const last = (end === undefined ? this.#root.living : this.#countBefore(end)) - 1;
@@ -128,12 +128,15 @@ export class KeyTree {
     return this.#check(this.#root).keys;
   }
 
-  /** What a key shares with the greatest one is known in every node on the way to that one. */
+  /**
+   * The prefix that a key shares with the greatest key is valid as `known` in every node on the
+   * path to the greatest key.
+   */
   #sharedWithLast(key: ByteRange): number {
     return this.#root.count === 0 ? 0 : sharedLength(this.#keys.keyOf(this.#root.greatest), key);
   }
 
-  /** Returns the new following node if this one was split. */
+  /** Returns the new right sibling if `node` was split. */
   #insert(node: TreeNode, added: Added, known: number): TreeNode | undefined {
     const { key, isLast } = added;
     node.admit(key, known);
@@ -154,7 +157,7 @@ export class KeyTree {
   }
 
   #remove(node: TreeNode, key: ByteRange, slot: number): void {
-    // An existing key shares the common beginning.
+    // A key that is in the tree is known to have the node's shared prefix.
     const shared = key.to - key.from;
     if (node.children === undefined) {
       const index = node.countBelow(key, false, shared);
@@ -238,7 +241,7 @@ export class KeyTree {
   }
 }
 
-/** Returns the child for a key. */
+/** Returns the index of the child to which a key belongs. */
 function childIndexOf(node: TreeNode, key: ByteRange, known: number): number {
   return Math.max(node.countBelow(key, true, known) - 1, 0);
 }

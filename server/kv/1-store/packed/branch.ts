@@ -7,9 +7,9 @@ import { abbreviate, type SoughtKey, WORDS } from "./sought-key.ts";
 
 export type TreeNode = Branch | Leaf;
 
-/** What a child takes in the arrays of its branch. */
+/** The memory for one child in the arrays of its branch. */
 const CHILD_BYTES = 8 * (3 + WORDS);
-/** A node that is emptier merges with a neighbour. */
+/** A node that is less full than this merges with a neighbour. */
 const FULLNESS_MIN = 1 / 4;
 
 export class Branch {
@@ -47,7 +47,10 @@ export class Branch {
     return count;
   }
 
-  /** Above 1, the branch must be split. Ranks add up counts, so it is narrower than a leaf. */
+  /**
+   * Above 1, the branch must be split. A branch has half as many entries as a leaf, because a rank
+   * adds up their counts.
+   */
   fullness(countMax: number): number {
     return (2 * this.children.length) / countMax;
   }

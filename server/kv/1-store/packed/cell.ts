@@ -27,7 +27,10 @@ import { varintAt, varintBytes, varintEnd, writeVarint } from "./varint.ts";
 
 const TYPE_BITS = 3;
 const HAS_WHOLE_HASH = 4;
-/** The high bits of the flags have the size of the numbers, which most reads skip. */
+/**
+ * The high bits of the flags hold the size of the revisions and the version, so that reads can skip
+ * them.
+ */
 const NUMBERS_SHIFT = 3;
 const LANE_BYTES = 4;
 const CHECK_BYTES = 2;
@@ -35,7 +38,7 @@ const SHORT_VALUE_BYTES = 48;
 /** A longer value has a buffer of its own, and is not copied with its page. */
 const INLINE_VALUE_BYTES = 4_096;
 
-/** Only contains the record that was hashed last. */
+/** Scratch space for hashing one record; its sum is not used. */
 const hash = new HashSum();
 
 function hashCell(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
@@ -207,7 +210,10 @@ export class Cell implements StoredRecord {
     return { key: textOf(this.key), record: this.copy() };
   }
 
-  /** `key` is the record's own key, which the caller has in one piece. */
+  /**
+   * `key` is the record's own key. The caller has it already, which saves joining prefix and
+   * suffix.
+   */
   subtractFrom(sum: Summing, key: ByteRange): void {
     const page = this.#page;
     const at = hashIn(page, this.#bodyAt);

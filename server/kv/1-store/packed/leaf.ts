@@ -4,7 +4,8 @@
  *     slots, sorted by key | free space | cells | prefix of all keys
  *
  * - A new cell takes free space, and a removed one leaves a gap. Without free space, or with too
- *   many gaps, the cells move to a new page whose size fits them. So half a leaf wastes no memory.
+ *   many gaps, the cells move to a new page whose size fits them. So a half-full leaf wastes no
+ *   memory.
  * - No cell changes in a page that a hold shares. So a copy of a leaf needs only its own slots.
  */
 import { assert } from "../../../../raft/index.ts";
@@ -23,7 +24,10 @@ const FREE_PART = 1 / 6;
 const FREE_BYTES_MIN = 512;
 /** A page shrinks when its gaps and its free space exceed this part of its contents. */
 const UNUSED_PART_MAX = 2 / 3;
-/** The same at the end of a queue, whose other cells will soon be gone, too. */
+/**
+ * The limit after a removal at either end of a leaf, as in a queue, whose other cells will soon be
+ * removed, too.
+ */
 const DRAINED_PART_MAX = 3;
 /** A page also shrinks when it exceeds what `--state-bytes-max` counts by this part. */
 const UNCOUNTED_PART_MAX = 1 / 4;
@@ -39,7 +43,7 @@ export class Leaf {
   readonly #pages: Pages;
   #page = NO_PAGE;
   #pageEpoch = 0;
-  /** The page itself, unless the leaf has left the present tree. */
+  /** The page itself, or a copy of its slots once the leaf has left the present tree. */
   #slots = NO_PAGE;
   #prefixLength = 0;
   /** The end of the free space. */
@@ -48,7 +52,7 @@ export class Leaf {
   #plainBytes = 0;
   /** The index at which the last search ended. */
   #finger = 0;
-  /** By index, if any cell has a long value. */
+  /** The long values by the index of their cell; undefined if there are none. */
   #longValues: (Buffer | undefined)[] | undefined;
 
   constructor(pages: Pages) {
@@ -74,7 +78,8 @@ export class Leaf {
     const hint = hintOf(key.bytes, key.from + this.#prefixLength, key.to);
     let low = 0;
     let high = this.count;
-    // Queues and the fields of one hash are used in order, so most keys lie beside the last one.
+    // Queues and the fields of one hash are used in order, so most keys are next to the key of the
+    // last search.
     let middle = Math.min(this.#finger, high - 1);
     for (let isFirst = true; low < high; isFirst = false) {
       this.#finger = middle;
@@ -94,7 +99,10 @@ export class Leaf {
     return index < 0 ? ~index : index;
   }
 
-  /** `isLast`: this leaf ends the tree, where new collections and snapshots add their records. */
+  /**
+   * `isLast`: this is the last leaf of the tree, where new collections and snapshots add their
+   * records.
+   */
   insert(index: number, cell: NewCell, isLast = false): void {
     const freeBytes = this.#cellsAt - SLOT_BYTES * (this.count + 1);
     const hasRoom = cell.plainBytes - this.#prefixLength <= freeBytes;
@@ -133,7 +141,7 @@ export class Leaf {
     this.#shrink(index === 0 || index === this.count);
   }
 
-  /** Returns the leaf that takes over the page. This one keeps its records for the holds. */
+  /** Returns a new leaf that takes over the page. This leaf keeps its records for the holds. */
   fork(): Leaf {
     const fork = new Leaf(this.#pages);
     fork.#adopt(this);
@@ -244,7 +252,10 @@ export class Leaf {
     this.#longValues = other.#longValues;
   }
 
-  /** Returns a new leaf with these cells, whose prefix and free space also suit the coming cell. */
+  /**
+   * Returns a new leaf with these cells, whose prefix and free space also fit `coming`, which is
+   * inserted next.
+   */
   #pack(slices: readonly Slice[], coming?: NewCell, freePart = FREE_PART): Leaf {
     const leaf = new Leaf(this.#pages);
     const outerKeys = coming === undefined ? [] : [coming.key];
@@ -326,7 +337,7 @@ function usedBytes(count: number, plainBytes: number, prefixLength: number): num
   return plainBytes + count * (SLOT_BYTES - prefixLength) + prefixLength;
 }
 
-/** Returns the offset behind the copy. */
+/** Returns the offset after the copy. */
 function copyBytes(bytes: Buffer, from: number, to: number, target: Buffer, at: number): number {
   copyRange({ bytes, from, to }, target, at);
   return at + to - from;

@@ -6,7 +6,7 @@ import { PACKED_FAMILIES, runPackedModel } from "../records/testing/run-model.ts
 import { PackedStore } from "./packed-store.ts";
 
 for (const [name, habits] of Object.entries(PACKED_FAMILIES)) {
-  test(`the packed store answers as a model does: ${name}`, () => {
+  test(`the packed store gives the same answers as the model: ${name}`, () => {
     for (let seed = 1; seed <= 3; seed += 1) runPackedModel(seed, habits, 2_300);
   });
 }
@@ -56,7 +56,7 @@ test("memory stays near the counted size while long values are removed", () => {
   }
 });
 
-test("a hold costs no page for a few writes to it, and each page at most once", () => {
+test("a hold retains no page after a few writes, and each page at most once after many", () => {
   const store = filled();
   const { memoryBytes } = store;
   const held = store.hold(store.revision);
@@ -81,7 +81,7 @@ test("pages that only released holds needed do not count for an older hold", () 
   assert.ok(store.oldBytes < 20_000, `${store.oldBytes} bytes`);
 });
 
-test("a damaged record stops the store before a wrong hash leaves the sum", () => {
+test("a damaged record throws before a wrong hash is subtracted from the sum", () => {
   const store = filled();
   const value = store.find(keyOf(7))?.valueBytes;
   assert.ok(value !== undefined);

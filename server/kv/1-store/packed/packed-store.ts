@@ -3,7 +3,8 @@
  * Elements have no history, deadline or author, so a record takes about 12 bytes besides its value
  * and the end of its key.
  *
- * A hold keeps the root of its moment. A write copies the nodes on its path that a hold shares.
+ * A hold keeps the root that the tree had when the hold began. A write copies the nodes on its path
+ * that a hold shares.
  */
 import { assert } from "../../../../raft/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
@@ -25,12 +26,15 @@ import { SoughtKey } from "./sought-key.ts";
 import { TreeView } from "./tree-view.ts";
 
 const LEAF_RECORDS_MAX = 256;
-/** Of a slot and a cell. Keys count in full, which makes up for the free space of pages. */
+/**
+ * The overhead of a slot and a cell. Keys count in full, which makes up for the free space of
+ * pages.
+ */
 const OVERHEAD_BYTES = 12;
-/** Keys of elements are much shorter (collections/element-key.ts). */
+/** Keys of elements are much shorter (3-execution/collections/element-key.ts). */
 const KEY_BYTES_MAX = 4_096;
 
-/** The way from a node up to the root. */
+/** The path from a node up to the root. */
 interface Path {
   readonly branch: Branch;
   readonly index: number;
@@ -129,7 +133,7 @@ export class PackedStore extends TreeView implements LoadedStore {
       count: (range) => view().count(range),
       changesBetween: unsupported,
       release: () => {
-        // A reader that was given up may keep this object for long, but must not keep the pages.
+        // An abandoned reader may keep this object for long, but must not keep the pages.
         held = undefined;
         release();
       },

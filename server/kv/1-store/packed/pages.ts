@@ -6,7 +6,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 
-/** The objects of a buffer and of its owner, on the heap and in the allocator. */
+/** The overhead of a buffer and of the object that owns it, on the heap and in the allocator. */
 const OBJECT_BYTES = 384;
 
 interface Hold {
@@ -20,10 +20,10 @@ export class Pages {
   epoch = 1;
   /** The pages and long values of the present tree. */
   byteCount = 0;
-  /** From the oldest. */
+  /** Sorted from the oldest. */
   readonly #holds: Hold[] = [];
   #heldEpoch = 0;
-  /** Everything that ever left the tree while a hold saw it. */
+  /** The total size of everything that ever left the tree while a hold saw it. */
   #retiredBytes = 0;
 
   /** An upper bound of the memory that only holds need. */
@@ -44,7 +44,7 @@ export class Pages {
     return Buffer.allocUnsafeSlow(byteCount);
   }
 
-  /** A buffer of this epoch leaves the present tree. */
+  /** Called when a buffer that was created in `epoch` leaves the present tree. */
   free(bytes: Buffer, epoch: number): void {
     this.byteCount -= bytes.length + OBJECT_BYTES;
     this.retain(bytes.length, epoch);

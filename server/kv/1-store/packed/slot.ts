@@ -1,6 +1,6 @@
 /**
  * A slot of a page (leaf.ts): the offset of a cell 2 | hint 2. The hint repeats the first bytes of
- * the key behind the prefix, so a search seldom has to load a cell.
+ * the key after the prefix, so a search seldom has to load a cell.
  */
 
 export const SLOT_BYTES = 4;

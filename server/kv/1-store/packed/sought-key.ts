@@ -11,7 +11,7 @@ const WORD_BYTES = 6;
 
 export class SoughtKey {
   readonly key: ByteRange;
-  /** Big-endian, with zeros behind the end of the key. Fractions make V8 store doubles. */
+  /** Big-endian, padded with zeros. The initial fractions make V8 use an array of doubles. */
   readonly words = [0.5, 0.5, 0.5, 0.5, 0.5];
 
   constructor(key: ByteRange) {
@@ -41,7 +41,7 @@ export class SoughtKey {
   }
 }
 
-/** `flatMap` would put each number on the heap. */
+/** Uses a loop, because `flatMap` would put each number on the heap. */
 export function abbreviate(separators: readonly ByteString[]): number[] {
   const words: number[] = [];
   for (const separator of separators) words.push(...new SoughtKey(rangeOf(separator)).words);

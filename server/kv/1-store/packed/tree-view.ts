@@ -1,4 +1,4 @@
-/** Reads the records below a root: the present one, or one that is held. */
+/** Reads the records below a root: the present root, or the root of a hold. */
 import { progressed } from "../../../platform/progress.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
 import type { KeyRange, RecordView, StoredRecord, Visit } from "../records/record-store.ts";

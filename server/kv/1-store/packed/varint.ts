@@ -22,7 +22,7 @@ export function varintEnd(bytes: Buffer, at: number): number {
   return last + 1;
 }
 
-/** Returns the offset behind the number. */
+/** Returns the offset after the number. */
 export function writeVarint(bytes: Buffer, at: number, value: number): number {
   let next = at;
   let rest = value;

@@ -1,9 +1,11 @@
 /**
- * The records of all databases, with a store for each that was ever written.
+ * The records of all databases, with a store for each database that was ever written.
  *
- * - The store of database 0 has the revision of all of them. The others learn it when they compact.
+ * - The store of database 0 keeps the revision for all databases. The other stores catch up when
+ *   they compact.
  * - Sizes are those of all databases together.
- * - Changes are those of database 0 unless another one is asked for, so a watch sees no others.
+ * - Changes are those of database 0 unless another one is asked for, so a watch sees only one
+ *   database.
  */
 
 import { type ByteRange, isWholeDatabase, rangeIn } from "../bytes/byte-range.ts";
@@ -45,7 +47,10 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     }
   }
 
-  /** Opens the store if it is needed for the first time. Its keys are names. */
+  /**
+   * Opens the store if it is needed for the first time. The keys in that store have no database
+   * number.
+   */
   storeOf(database: number): LoadedStore {
     const known = this.views[database];
     if (known !== undefined) return known;
@@ -78,7 +83,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     return this.zero.compactedRevision;
   }
 
-  /** An engine would read a whole database in order to count it. */
+  /** Uses the size of the store for a whole database, which an engine would otherwise scan. */
   override count(range: KeyRange): number {
     if (!isWholeDatabase(range)) return super.count(range);
     return this.views[range.start.database ?? 0]?.size ?? 0;
@@ -131,7 +136,7 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     return store?.isUnchanged(namesOf(range), revision, left) ?? true;
   }
 
-  /** Each store keeps its share. */
+  /** Divides `bytes` among the stores in proportion to the size of their histories. */
   revisionBefore(bytes: number): number {
     if (this.#others.length === 0) return this.zero.revisionBefore(bytes);
     const part = bytes / Math.max(1, this.historyBytes);

@@ -18,7 +18,7 @@ const FIRST_NAME = rangeOf("");
 
 export class DatabaseView<View extends RecordView> implements RecordView {
   protected readonly zero: View;
-  /** By database. One that was never written has none. */
+  /** By database; undefined for a database that was never written. */
   protected readonly views: (View | undefined)[];
 
   constructor(views: readonly [View, ...(View | undefined)[]]) {
@@ -41,7 +41,7 @@ export class DatabaseView<View extends RecordView> implements RecordView {
     return this.views[range.start.database ?? 0]?.count(namesOf(range)) ?? 0;
   }
 
-  /** Continues in later databases if the end of the range is in one. */
+  /** Continues in later databases if the range ends in a later database. */
   scan(range: KeyRange, visit: Visit, passOver?: PassOver): void {
     const first = range.start.database ?? 0;
     const last = range.end === undefined ? first : (range.end.database ?? 0);
@@ -66,7 +66,7 @@ export class DatabaseView<View extends RecordView> implements RecordView {
   }
 }
 
-/** Returns a range as the store of its database needs it. */
+/** Returns the range without its database number, as the store of that database needs it. */
 export function namesOf(range: KeyRange): KeyRange {
   const { start, end, reverse = false } = range;
   if (start.database === undefined) return range;

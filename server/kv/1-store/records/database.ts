@@ -1,7 +1,8 @@
 /**
  * A key is a name in one of the databases 0 to 15. As a string, a key of database 0 is its name.
- * Any other begins with a mark that is no byte, so no client can name it, and keys sort by database
- * first. The mark is never stored: a `ByteRange` has the number beside the bytes of the name.
+ * Any other key begins with a mark, a character above 255, so no client can send the mark, and keys
+ * sort by database first. The mark is never stored: a `ByteRange` has the number beside the bytes
+ * of the name.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { ByteString } from "./record.ts";
@@ -9,7 +10,7 @@ import type { ByteString } from "./record.ts";
 export const DATABASE_COUNT: number = LIMITS.databases;
 export const DATABASES: readonly number[] = [...Array(DATABASE_COUNT).keys()];
 
-/** Marks are unpaired surrogates, with which no valid text begins, either. */
+/** Marks are unpaired surrogates, so no valid Unicode text begins with a mark, either. */
 const MARKS = 0xdc00;
 
 export function keyIn(database: number, name: ByteString): ByteString {

@@ -8,7 +8,7 @@ import { STORES } from "./testing/run-model.ts";
 const PLAIN = { type: "text", lease: 0, expiresAt: 0, time: 0, principal: 0 } as const;
 
 for (const [name, open] of Object.entries(STORES)) {
-  test(`held changes are read after a compaction, deletions too: ${name}`, () => {
+  test(`held changes, including deletions, stay readable after a compaction: ${name}`, () => {
     const store = open(new HashSum());
     store.put(rangeOf("a"), rangeOf("1"), { ...PLAIN, revision: 1 });
     const held = new ChangeHolder(store, 1, () => {});

@@ -4,7 +4,6 @@
  */
 import type { ChangeScope, HeldView, RecordStore, VisitChange } from "./record-store.ts";
 
-/** Changes that stay readable although they are compacted. */
 export interface HeldChanges {
   /** False once a snapshot has replaced the state, or if there was too much history to hold. */
   readonly isReadable: boolean;

@@ -2,7 +2,9 @@
 import { type ByteRange, copyRange, lengthOf, RangePool, rangeIn } from "../bytes/byte-range.ts";
 import type { KeyRange, RecordStore } from "./record-store.ts";
 
-/** In a shared pool, each copy would keep the garbage of the scan around it alive. */
+/**
+ * A separate pool: in the shared one, each copy would keep the garbage of the scan around it alive.
+ */
 const copies = new RangePool();
 
 export function keysToRemove(

@@ -1,9 +1,9 @@
 /**
- * Keys sorted by a number: their expiry or their lease. It follows from the records, so it is not
- * in snapshots.
+ * Keys sorted by a number: their expiry or their lease. This index is derived from the records, so
+ * it is not in snapshots.
  *
- * For records in memory, these are the keys of a separate store, outside the heap like the records.
- * An engine stores them beside its records (engine/ending-keys.ts).
+ * For records in memory, the index is a separate store, outside the heap like the records.
+ * An engine stores the index beside its records (engine-store/ending-keys.ts).
  */
 import { LIMITS } from "../../../../clients/contract.ts";
 import { type Int64, sortedAt, writeSorted } from "../../../../storage/index.ts";
@@ -12,7 +12,7 @@ import { HashSum } from "../hashes/hash-sum.ts";
 import { PackedStore } from "../packed/packed-store.ts";
 
 const NUMBER_BYTES = 8;
-/** These entries add a few bytes to a name. */
+/** An indexed key may be a few bytes longer than the name that a client gave. */
 const KEY_BYTES_MAX = LIMITS.keyBytesMax + 16;
 const NOTHING = rangeOf("");
 const WRITTEN = {
@@ -31,7 +31,7 @@ export interface NumberedKey {
 }
 
 export interface NumberedKeys {
-  /** Undefined where they are not counted. */
+  /** Undefined in an engine, which does not count the keys. */
   readonly size: number | undefined;
   add(number: Int64, key: ByteRange): void;
   /** Removes a key that was added before. */
@@ -40,7 +40,7 @@ export interface NumberedKeys {
   first(lowest?: Int64): NumberedKey | undefined;
   /** Returns copies of all keys with this number. The caller of `add` limits how many there are. */
   keysOf(number: Int64): readonly ByteRange[];
-  /** The first keys with no higher number, in order, as copies. */
+  /** Returns copies of the first `countMax` keys with numbers up to `highest`, in order. */
   upTo(highest: number, countMax: number): readonly ByteRange[];
 }
 

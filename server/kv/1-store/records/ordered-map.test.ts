@@ -14,7 +14,7 @@ function sorted(model: ReadonlyMap<string, number>): [string, number][] {
   return [...model].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test("keys stand in the order of their UTF-8 bytes, not of UTF-16 units", () => {
+test("keys are sorted by their UTF-8 bytes, not by UTF-16 units", () => {
   // In UTF-16, the emoji's surrogates (d83d) come before U+FF5E. In UTF-8, the emoji comes after
   // it.
   const texts = ["~", "é", "€", "\uff5e", "😀", "\u{10ffff}"];
@@ -26,7 +26,7 @@ test("keys stand in the order of their UTF-8 bytes, not of UTF-16 units", () => 
   assert.deepEqual(order, byBytes);
 });
 
-test("a map and its clones go their own ways, as a model says", () => {
+test("a map and its clones change independently, like their models", () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const random = new SeededRandom(seed);
     const versions = [{ map: new OrderedMap<number>(), model: new Map<string, number>() }];
@@ -51,7 +51,7 @@ test("a map and its clones go their own ways, as a model says", () => {
   }
 });
 
-test("a map loaded from sorted pairs goes on like one that grew", () => {
+test("a map loaded from sorted pairs handles later writes like any other map", () => {
   for (const count of [0, 1, 2, 31, 57, 58, 64, 65, 500, 3_400, 5_000]) {
     const keys = Array.from({ length: count }, (_, n) => `k${String(n).padStart(5, "0")}`);
     const values = keys.map((_, n) => n);
@@ -72,7 +72,7 @@ test("a map loaded from sorted pairs goes on like one that grew", () => {
   }
 });
 
-test("a scan visits a range until it is told to stop", () => {
+test("a scan visits a range until the visitor returns false", () => {
   const map = new OrderedMap<number>();
   for (let n = 0; n < 300; n += 1) map.set(`k${String(n).padStart(3, "0")}`, n);
   const scan = (start: string, end: string | undefined, limit = 1_000): number[] => {

@@ -74,7 +74,7 @@ export class OrderedMap<Value> {
     );
   }
 
-  /** Returns all pairs in order, each time in the same array. */
+  /** Returns all pairs in order. One array is reused for every pair. */
   entries(): IterableIterator<[ByteString, Value]> {
     return this.#tree.entries(undefined, []);
   }

@@ -56,7 +56,7 @@ function change(
   }
 }
 
-test("items are what a model says, and pinned ones stay what they were", () => {
+test("the items match the model, and pinned items keep their old values", () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const random = new SeededRandom(seed);
     const items = new PinnableMap<Shown, Counter>();
@@ -81,7 +81,7 @@ test("items are what a model says, and pinned ones stay what they were", () => {
   }
 });
 
-test("a pin keeps what changes of its own state, and nothing that came later", () => {
+test("a pin copies a changed item once, and copies no item that was added later", () => {
   const items = new PinnableMap<Shown, Counter>();
   const old = new Counter(1);
   items.insert("old", old);
@@ -97,7 +97,7 @@ test("a pin keeps what changes of its own state, and nothing that came later", (
   assert.deepEqual(pairsOf(pinned), [["old", 0]]);
 });
 
-test("what was not pinned cannot be given back", () => {
+test("a pin cannot be released twice", () => {
   const items = new PinnableMap<Shown, Counter>();
   const pinned = items.pin(0);
   items.unpin(pinned);

@@ -75,7 +75,10 @@ export class PinnableMap<Copy, Item extends Copy & Pinnable<Copy>> {
   }
 }
 
-/** The items of one moment: copies of those that changed since, and the others themselves. */
+/**
+ * The items at the time of a pin: copies of those that changed since, and the originals of the
+ * others.
+ */
 export class PinnedItems<Copy, Item extends Copy & Pinnable<Copy>> {
   readonly #ordered: OrderedMap<Item>;
   readonly #pinnedAt: number;
@@ -104,7 +107,7 @@ export class PinnedItems<Copy, Item extends Copy & Pinnable<Copy>> {
     this.#ordered.scan(start, end, (key, item) => visit(key, this.#changed.get(key) ?? item));
   }
 
-  /** The first copy of a key is the pinned one. */
+  /** Copies an item only before its first change, when it still has the pinned state. */
   keep(key: ByteString, item: Item): void {
     const isPinned = item.createdAt <= this.#pinnedAt;
     if (isPinned && !this.#changed.has(key)) this.#changed.set(key, item.copy());

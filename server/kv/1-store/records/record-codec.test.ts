@@ -5,7 +5,7 @@ import { SeededRandom } from "../../../../raft/index.ts";
 import { rangeOf } from "../bytes/byte-range.ts";
 import { checksumOf } from "./record-codec.ts";
 
-test("a value has the checksum that native code computes of its text, whatever its bytes", () => {
+test("the checksum of any bytes equals the native CRC-32 of their latin1 string", () => {
   const random = new SeededRandom(11);
   for (let length = 0; length < 300; length += 1) {
     for (const below of [128, 256]) {

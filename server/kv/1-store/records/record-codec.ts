@@ -48,10 +48,10 @@ export function checksumOf({ bytes, from, to }: ByteRange): number {
   return ~sum;
 }
 
-/** The positions are the numbers in commands, snapshots and frames; 0 is not used. */
+/** The index of a type is its code in commands, snapshots and frames; 0 is not used. */
 const VALUE_TYPES: readonly (ValueType | undefined)[] = [undefined, "json", "text", "binary"];
 
-/** The same number in commands and in snapshots. */
+/** Commands and snapshots use the same codes. */
 export function valueTypeCode(type: ValueType): number {
   switch (type) {
     case "json":
@@ -69,7 +69,7 @@ export function valueTypeOf(code: number): ValueType | undefined {
   return VALUE_TYPES[code];
 }
 
-/** These numbers differ from those of types, so that one byte identifies a version. */
+/** The codes of deletions differ from those of types, so that one byte can hold either. */
 const DELETION_CODE_MIN = 64;
 
 export function isDeletionCode(code: number): boolean {

@@ -58,7 +58,7 @@ export interface KeysLeft {
   keys: number;
 }
 
-/** Returns false to end a scan. It must not write. */
+/** Returns false to end a scan. The visitor must not write. */
 export type Visit = (record: StoredRecord) => boolean;
 /** Visits a key that has no record at this revision, but at an earlier or a later one. */
 export type PassOver = (key: ByteRange) => boolean;
@@ -72,7 +72,7 @@ export interface RecordView {
   count(range: KeyRange): number;
 }
 
-/** For stores that cannot count otherwise. */
+/** The fallback for stores that keep no counts. */
 export function countByScan(view: Pick<RecordView, "scan">, range: KeyRange): number {
   let count = 0;
   view.scan(range, () => {
@@ -82,7 +82,7 @@ export function countByScan(view: Pick<RecordView, "scan">, range: KeyRange): nu
   return count;
 }
 
-/** For stores that cannot find it otherwise. */
+/** The fallback for stores that keep no ranks. */
 export function nthByScan(
   view: Pick<RecordView, "scan">,
   range: KeyRange,
@@ -101,11 +101,11 @@ export function nthByScan(
 export interface ChangeScope {
   /** Only a `DatabaseStore` has other databases than 0. */
   readonly database?: number | undefined;
-  /** Continues within the first revision, behind its change of this key. */
+  /** Resumes within the first revision, after that revision's change of this key. */
   readonly behind?: ByteRange | undefined;
 }
 
-/** Does not change when others write, until it is released. */
+/** A view that later writes do not change. It is valid until it is released. */
 export interface HeldView extends RecordView {
   /** Visits the changes after `after`, which must not be below the held revision, up to `last`. */
   changesBetween(after: number, last: number, visit: VisitHeldChange, scope?: ChangeScope): void;
@@ -131,16 +131,18 @@ export interface RecordDeletion extends KeyChange, Removal {
   readonly kind: "delete";
 }
 
-/** Returns false to end. It must not write. */
+/** Returns false to end the scan. The visitor must not write. */
 export type VisitChange = (change: RecordChange) => boolean;
 /** `isFinal`: up to the last revision that is asked for, no other change of the key follows. */
 export type VisitHeldChange = (change: RecordChange, isFinal: boolean) => boolean;
 
 /** Tracks the records with a lease or an expiry. */
 export interface EndingRecords {
-  /** Whether it needs all records, not only those that expire. */
+  /** Whether `add` and `remove` are also called for records without a lease or an expiry. */
   readonly wantsAll?: boolean | undefined;
-  /** Called if the store can keep this data beside the records, where some may exist already. */
+  /**
+   * Called by a store that keeps both indexes beside its records. They may have entries already.
+   */
   keepWith?(byDeadline: NumberedKeys, byLease: NumberedKeys): void;
   add(record: StoredRecord): void;
   /** The record was replaced or deleted. */
@@ -151,35 +153,44 @@ export interface RecordStore extends RecordView {
   readonly size: number;
   /** The size of the records, as counted for limits on the state. */
   readonly recordBytes: number;
-  /** A store that packs its records needs so much less for each than `recordBytes` counts. */
+  /** A packed store needs this many fewer bytes for each record than `recordBytes` counts. */
   readonly savedBytes?: number;
   /** The memory in use, including history and unused space. */
   readonly memoryBytes: number;
   /** The oldest revision whose records can be read. */
   readonly compactedRevision: number;
 
-  /** So many elements are about to change. An overlay stops a command that cannot do that. */
+  /**
+   * Announces that `count` elements will change. An overlay stops a command that would exceed a
+   * limit.
+   */
   expect?(count: number): void;
-  /** Names of this total size were collected for removal. An overlay may lack the memory. */
+  /**
+   * Announces the total size of the names collected for removal. An overlay may lack the memory for
+   * them.
+   */
   expectRemoved?(nameBytes: number): void;
 
-  /** An overlay meters a `find` that the caller skips, since the counts are part of the log. */
+  /**
+   * Makes an overlay meter a `find` that the caller skips: the counts are part of the log's
+   * meaning.
+   */
   chargeFind?(): void;
 
-  /** Of an overlay: repeats a scan that the meter has counted. */
+  /** Only in an overlay: repeats a scan that the meter has counted, without counting it again. */
   readonly unmetered?: Pick<RecordView, "scan">;
 
-  /** Whether `count` and `nth` visit other records. */
+  /** Whether `count` and `nth` may have to scan records. */
   readonly isUncounted?: boolean | undefined;
 
   /**
-   * Returns the record of a range that comes after this many others. The store in memory need not
-   * visit them.
+   * Returns the record with rank `place` in a range, from 0. The store in memory need not visit the
+   * records before it.
    */
   nth(range: KeyRange, place: number): StoredRecord | undefined;
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord;
-  /** Uses a revision for a change outside the records. */
+  /** Raises the revision without a write, for a change outside the records. */
   advance(revision: number): void;
   /** Deletes a key, which must have a record. */
   remove(key: ByteRange, revision: number, by?: Removal): void;
@@ -220,7 +231,7 @@ export interface LoadedStore extends RecordStore {
   batch(work: () => void): void;
   /** Adds a record of a snapshot, sorted by key, with its original numbers. */
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord;
-  /** All records were added. They belong to this revision. */
+  /** Called after the last `load`, with the revision to which the loaded records belong. */
   begin(revision: number): void;
   /** Like `put`, for a write with known numbers that was applied before, in this order. */
   replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void;
@@ -230,17 +241,20 @@ export interface LoadedStore extends RecordStore {
    */
   noteNumbers?(): Lanes | undefined;
   /**
-   * Opens another store in the same engine, which continues with the data of an earlier process as
-   * this one does. `place` identifies it, from 0 to 31.
+   * Opens another store in the same engine, which reopens the data of an earlier process as this
+   * store does. `place` identifies the store, from 0 to 31.
    *
-   * `isOfPresent`: of this store, nobody reads earlier revisions but those that are held. So it
-   * need not keep others, and `count` and `nth` visit only a few hundred records. Its records
-   * have no deadline and no author, and only its present revision can be held.
+   * `isOfPresent`: nobody reads the store's earlier revisions unless they are held. So the store
+   * need not keep other versions, and `count` and `nth` visit only a few hundred records. Its
+   * records have no deadline and no author, and only its present revision can be held.
    */
   beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent?: boolean): LoadedStore;
   /** Whether an earlier process has written to the store at this place. */
   hasBeside?(place: number): boolean;
-  /** Another store replaces this one. Held revisions can be read until they are released. */
+  /**
+   * Called when another store replaces this one. Held revisions can be read until they are
+   * released.
+   */
   close(): void;
 }
 

@@ -1,6 +1,4 @@
-/**
- * One key's value and its revisions, as they were at one moment.
- */
+/** One key's value and its revisions, as they were at one moment. */
 
 import type { Int64 } from "../../../../storage/index.ts";
 
@@ -23,7 +21,10 @@ export type ByteString = string;
 export interface CollectionView {
   readonly kind: CollectionKind;
   readonly length: number;
-  /** With its elements, as counted for limits on the state. Results of commands lack it. */
+  /**
+   * The size including the elements, as counted for limits on the state. Absent in results of
+   * commands.
+   */
   readonly bytes?: number | undefined;
 }
 
@@ -34,7 +35,7 @@ export interface KvRecord {
   readonly revision: number;
   /** The revision of the store that created the key. */
   readonly createRevision: number;
-  /** The number of writes since then, from 1. */
+  /** The number of writes since the key was created, from 1. */
   readonly version: number;
   /** The lease with which the record ends; 0 for none. */
   readonly lease: Int64;
@@ -45,8 +46,8 @@ export interface KvRecord {
   /** The number of the author; 0 if there are no tokens. */
   readonly principal: number;
   /**
-   * The key has a collection, and `value` is empty. Only readers that were asked for collections
-   * return such records.
+   * Set if the key holds a collection; `value` is then empty. Only readers that were asked for
+   * collections return such records.
    */
   readonly collection?: CollectionView | undefined;
 }

@@ -1,7 +1,7 @@
 /**
  * Finds out quickly whether a list is still up to date. There are two ways: examine the changes
- * since then, which are few for a client that asks often, or the keys of the range, which are few
- * in a small one.
+ * since the list's revision, which are few for a client that asks often, or the keys of the range,
+ * which are few in a small range.
  */
 import { type ByteRange, compareRanges } from "../bytes/byte-range.ts";
 import type { KeyRange, RecordStore, VisitChange } from "./record-store.ts";
@@ -9,7 +9,7 @@ import type { KeyRange, RecordStore, VisitChange } from "./record-store.ts";
 const CHANGES_MAX = 1_000;
 const KEYS_MAX = 2_000;
 
-/** Also returns false if it would take too long. History must go back to `revision`. */
+/** Also returns false if the check would take too long. History must go back to `revision`. */
 export function isKnownUnchanged(records: RecordStore, range: KeyRange, revision: number): boolean {
   let changesLeft = CHANGES_MAX;
   let isChanged = false;

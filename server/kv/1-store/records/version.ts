@@ -22,7 +22,7 @@ export function recordBytes(keyLength: number, valueLength: number): number {
   return RECORD_OVERHEAD_BYTES + keyLength + valueLength;
 }
 
-/** Returns what counts for a record. */
+/** Returns the size that a record counts for. */
 export type BytesOf = (record: Pick<StoredRecord, "key" | "valueBytes">) => number;
 
 export const bytesOfRecord: BytesOf = ({ key, valueBytes }) =>
@@ -43,7 +43,7 @@ export interface Version extends StoredRecord {
   readonly cause: DeletionCause;
 }
 
-/** Returns the numbers of the next write to a key whose newest version is this one. */
+/** Returns the numbers for a write to a key, given the key's newest version. */
 export function numbersOfWrite(
   newest: Pick<Version, "revision" | "createRevision" | "version" | "isDeletion"> | undefined,
   written: Written,

@@ -23,7 +23,7 @@ function isParsed(text: string): boolean {
   }
 }
 
-/** Each rule of the grammar, followed and broken. */
+/** Valid and invalid examples for each rule of the grammar. */
 const TEXTS = [
   "0",
   "-0",
@@ -96,7 +96,7 @@ const TEXTS = [
   "1\u00a0",
 ];
 
-test("what JSON.parse accepts is valid, and nothing else", () => {
+test("a text is valid exactly if JSON.parse accepts it", () => {
   for (const text of TEXTS) {
     const verdict = isParsed(text) ? "valid" : "the body is not valid JSON";
     assert.equal(judge(text), verdict, JSON.stringify(text));
@@ -104,7 +104,7 @@ test("what JSON.parse accepts is valid, and nothing else", () => {
   }
 });
 
-test("texts with one byte changed, taken out or put in are judged as JSON.parse judges them", () => {
+test("texts with one byte changed, removed or inserted are judged as JSON.parse judges them", () => {
   const random = new SeededRandom(7);
   const alphabet = '{}[]:,"\\ue0-+.1 tfn\n\u0001';
   let valid = 0;

@@ -24,7 +24,7 @@ const NOT_UTF8 = badJson("JSON is UTF-8");
 const TOO_DEEP = badJson(`JSON is nested at most ${LIMITS.jsonDepthMax} levels deep`);
 const TOO_MANY = badJson(`JSON has at most ${LIMITS.jsonValuesMax} values`);
 
-/** What is expected next. The states in between are created below. */
+/** The states, named after what is expected next. TransitionTable creates those within tokens. */
 const NOTHING = 0;
 const VALUE = 1;
 const VALUE_OR_END = 2;
@@ -37,7 +37,7 @@ const IN_KEY = 7;
 const IN_VALUE = 8;
 const FIRST_MADE = 9;
 
-/** Higher than all states: `#turn` decides. */
+/** Brackets and commas have codes above all states, and `#turn` computes the next state. */
 const OPEN_ARRAY = 250;
 const OPEN_OBJECT = 251;
 const CLOSE_ARRAY = 252;
@@ -139,7 +139,7 @@ class TransitionTable {
     for (const state of [exponent, sign, power]) this.#on(state, DIGITS, power);
   }
 
-  /** A state in which the number may be complete. Then the same may follow as after any value. */
+  /** A state in which the number may be complete. Whatever may follow a value may follow here. */
   #numberEnd(): number {
     const state = this.#state();
     this.#afterValue(state);
@@ -166,7 +166,7 @@ export class JsonCheck {
     this.#view = viewOf(bytes);
   }
 
-  /** Checks `count` more bytes. Returns "more" if the text is not complete. */
+  /** Checks `count` more bytes. Returns "more" if unchecked bytes remain. */
   advance(count: number): JsonVerdict {
     const bytes = this.#bytes;
     if (this.#at === 0 && !isUtf8(bytes)) return NOT_UTF8;

@@ -48,7 +48,9 @@ export class JsonReader {
     this.#at += 1;
   }
 
-  /** Whether the current array or object has more elements. Leaves it at its end. */
+  /**
+   * Whether the current array or object has more elements. If not, consumes its closing bracket.
+   */
   hasMore(): boolean {
     const byte = this.#next();
     const isOver = byte === CLOSE_ARRAY || byte === CLOSE_OBJECT;
@@ -64,7 +66,7 @@ export class JsonReader {
     return name;
   }
 
-  /** Skips one value and returns its position. */
+  /** Skips one value and returns the range of its bytes. */
   value(): ByteRange {
     const bytes = this.#bytes;
     const first = this.#next();
@@ -84,7 +86,7 @@ export class JsonReader {
     return wholeOf(Buffer.from(text, "utf8"));
   }
 
-  /** Skips white space. */
+  /** Skips white space, and returns the next byte without consuming it. */
   #next(): number {
     const bytes = this.#bytes;
     let byte = bytes[this.#at] ?? 0;

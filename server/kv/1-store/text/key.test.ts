@@ -39,14 +39,14 @@ test("a bad escape, a raw byte beyond ASCII, an empty and a long key are refused
   assert.match(messageOf(keyFromUrl("%6b".repeat(1025))), /at most 1024/);
 });
 
-test("every byte survives the way through a URL", () => {
+test("every byte survives percent-encoding in a URL", () => {
   for (let byte = 0; byte < 256; byte += 1) {
     const escaped = `%${byte.toString(16).padStart(2, "0")}`;
     assert.equal(keyFromUrl(`a${escaped}z`), `a${String.fromCharCode(byte)}z`);
   }
 });
 
-test("any bytes survive the way through JSON, as text or as base64", () => {
+test("any key survives a round trip through JSON, as text or as base64", () => {
   const seed = 11;
   const random = new SeededRandom(seed);
   const texts = ["a", 'qu"ote\\', "line\nfeed", "\u2028", "é€😀", "__proto__", "\x7f"];

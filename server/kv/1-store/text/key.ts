@@ -2,8 +2,8 @@
  * Converts keys from URLs, and to JSON. Internally, a key is a byte string.
  *
  * - A key has 1 to LIMITS.keyBytesMax bytes of any value, and is never normalised.
- * - An invalid key is a value, not an exception; a valid one is a plain string, so that a request
- *   allocates nothing else.
+ * - An invalid key is returned as a `BadKey`, not thrown; a valid key is a plain string, so that
+ *   a request allocates nothing else.
  */
 
 import { isUtf8 } from "node:buffer";

@@ -1,6 +1,6 @@
 /** Skips plain characters in a JSON string, four bytes in each step. Most text consists of them. */
 
-/** One bit for each of four bytes. */
+/** The highest bit of each of four bytes. */
 const HIGH = 0x8080_8080 | 0;
 const ONES = 0x0101_0101;
 const SPACES = 0x2020_2020;
@@ -18,7 +18,8 @@ export function plainRunEnd(text: DataView, from: number, end: number): number {
     const word = text.getInt32(at, true);
     const quotes = word ^ QUOTES;
     const backslashes = word ^ BACKSLASHES;
-    // A byte below another one borrows from the highest bit ("Hacker's Delight", 6-1).
+    // Subtracting from a smaller byte borrows, which sets that byte's highest bit ("Hacker's
+    // Delight", 6-1).
     const found =
       ((word - SPACES) & ~word) |
       ((quotes - ONES) & ~quotes) |

@@ -23,7 +23,7 @@ test("the content type and the bytes decide the type of a value", () => {
   assert.equal(classifyValue("Application/JSON ;charset=utf-8", bytes('{"a":1}')), "json");
 });
 
-test("JSON and text are known by their kind, not by a few names", () => {
+test("JSON and text are recognised by suffixes such as +json, and by common media types", () => {
   for (const type of ["application/ld+json", "Application/Problem+JSON; charset=utf-8"]) {
     assert.equal(classifyValue(type, bytes("{}")), "json", type);
   }
@@ -50,7 +50,7 @@ test("a record has its fields in the order of the contract", () => {
   );
 });
 
-test("a record says when it was written, and how long it still lives", () => {
+test("a record's JSON has the time of the write and the remaining time to live", () => {
   const record = { ...recordOf("x", "text", 1, 1, 1), lease: 9, expiresAt: 5_300, time: 7 };
   const clocks = { clusterTime: 5_000, wallTimeMs: 1_000_000 };
   const common = '{"key":"k","value":"x","type":"text","revision":1,"createRevision":1,"version":1';
@@ -73,7 +73,7 @@ test("JSON is embedded as it was sent", () => {
   assert.ok(jsonOf(byteString(sent), "json").includes(`"value":${sent},"type":"json"`));
 });
 
-test("text is a JSON string, whatever stands in it", () => {
+test("text is a JSON string, whatever characters it contains", () => {
   for (const text of ["", 'a"b\\c', "\x00\x1f\x7f", "tab\t\r\n", "é€😀\u2028", "</script>"]) {
     const parsed: unknown = JSON.parse(jsonOf(byteString(text), "text"));
     assert(typeof parsed === "object" && parsed !== null && "value" in parsed);
@@ -81,12 +81,12 @@ test("text is a JSON string, whatever stands in it", () => {
   }
 });
 
-test("binary is base64, and so is text that is not", () => {
+test("binary values are base64, and so is text that is not valid UTF-8", () => {
   assert.ok(jsonOf("\x00\xff", "binary").includes('"value":"AP8=","type":"binary"'));
   assert.ok(jsonOf("\xff", "text").includes('"value":"/w==","type":"binary"'));
 });
 
-test("in pieces a record is the same JSON, wherever its value is cut", () => {
+test("a record written in pieces gives the same JSON, wherever its value is cut", () => {
   const long = (unit: string): string => byteString(unit.repeat(Math.ceil(100_001 / unit.length)));
   const values: readonly (readonly [ValueType, string])[] = [
     ["text", long("a")],

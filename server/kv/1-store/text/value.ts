@@ -74,11 +74,11 @@ export function recordToJson(key: ByteString, record: KvRecord, clocks?: Clocks)
   return `{${keyToJsonFields(key)},${valueToJsonFields(record)},${numbers}}`;
 }
 
-/** All fields of a record behind its key, its value and its type. */
+/** The JSON fields of a record that follow its key, its value and its type. */
 export function numbersToJsonFields(record: KvRecord, clocks: Clocks | undefined): string {
   const { revision, createRevision, version, lease, expiresAt, time } = record;
   let json = `"revision":${revision},"createRevision":${createRevision},"version":${version}`;
-  // Clients of this API read only safe integers; longer ids come from those of etcd.
+  // Clients of this API read only safe integers; larger ids come from etcd clients.
   if (lease !== 0)
     json += typeof lease === "number" ? `,"lease":${lease}` : `,"leaseId":"${lease}"`;
   if (expiresAt !== 0 && clocks !== undefined) {
@@ -120,7 +120,7 @@ export function* recordToJsonPieces(
   yield* valueToJsonPieces(`{${keyToJsonFields(key)},`, record, after);
 }
 
-/** The same for `valueToJsonFields`, between two texts. */
+/** Returns the bytes of `valueToJsonFields` in pieces, between `before` and `after`. */
 export function* valueToJsonPieces(
   before: string,
   { type, value }: Pick<KvRecord, "type" | "value">,
@@ -143,8 +143,8 @@ export function hasLineEnds({ type, value }: KvRecord): boolean {
 }
 
 /**
- * Returns a JSON value with line ends on one line: they become spaces, and `text` has the original
- * value.
+ * Returns a record on one line although its JSON value has line ends: they become spaces, and the
+ * field `text` has the original value.
  */
 export function* recordToLinePieces(
   key: ByteString,
@@ -179,8 +179,8 @@ function pieceToJson(piece: ByteString, type: ValueType): Buffer {
 }
 
 /**
- * `"value":…,"type":"…"`: JSON as it was sent, text as a string, anything else as base64. If `type`
- * has another meaning, the type of the value has another name.
+ * `"value":…,"type":"…"`: JSON as it was sent, text as a string, anything else as base64.
+ * `typeField` renames the second field for objects in which `type` has another meaning.
  */
 export function valueToJsonFields(
   { type, value }: Pick<KvRecord, "type" | "value">,

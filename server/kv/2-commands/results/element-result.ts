@@ -10,7 +10,7 @@ const HAS_VALUES = 2;
 const HAS_SCORES = 4;
 const SCORE_BYTES = 8;
 
-/** All items have the same fields, which a number before them names. */
+/** All items have the same fields, which a bit mask before the items lists. */
 export const ELEMENTS: PortableFormat<ElementsResult> = {
   write(writer, { length, count, items, isMore }) {
     writer.uint(length);
@@ -40,10 +40,10 @@ export const ELEMENTS: PortableFormat<ElementsResult> = {
   },
 };
 
-/** The first is for a key with a value. */
+/** `none` is for a key with a plain value. */
 const KIND = choice("none", "hash", "set", "sorted-set", "list", "stream");
 
-/** A record, after the kind and the length of its collection. */
+/** The kind and the length of the key's collection, then the record. */
 export const DESCRIPTION: PortableFormat<KvRecord> = {
   write(writer, record) {
     const { collection } = record;

@@ -1,4 +1,4 @@
-/** The results of nested transactions, and their format beside that of other results. */
+/** The results of nested transactions, and their format. */
 import {
   FLAG,
   list,
@@ -17,7 +17,7 @@ export type NestedResult =
   | {
       readonly kind: "put";
       readonly revision: number;
-      /** Undefined if the key did not exist, or if nobody asked for its record. */
+      /** Undefined if the key did not exist, or if the command did not ask for its record. */
       readonly previous: KvRecord | undefined;
     }
   | {
@@ -30,7 +30,7 @@ export type NestedResult =
   | {
       readonly kind: "read";
       readonly revision: number;
-      /** The number of all records of the range, of which `items` may be the first. */
+      /** The number of records in the range. `items` may hold only the first of them. */
       readonly count: number;
       readonly items: readonly KeyedRecord[];
     }

@@ -1,6 +1,6 @@
 /**
- * The bytes and the numbers of results, and how damaged ones are refused. Snapshots and older nodes
- * have them, so no digest here may ever change.
+ * Pins the encodings of results, as bytes and as numbers, and how damaged results are refused.
+ * Snapshots and older nodes use these encodings, so no digest here may ever change.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +30,7 @@ function decode(bytes: Buffer): KvResult {
   return result;
 }
 
-test("results keep their bytes, and come back with every field (seed 1)", () => {
+test("results encode to the pinned bytes, and decode with every field (seed 1)", () => {
   const samples = new Samples(1);
   const results = Array.from({ length: 1_000 }, () => sampleResult(samples));
   const encoded = results.map(encode);
@@ -43,7 +43,7 @@ test("results keep their bytes, and come back with every field (seed 1)", () => 
   );
 });
 
-test("the results that sessions remember keep their numbers (seed 2)", () => {
+test("the results that sessions remember encode to the pinned numbers (seed 2)", () => {
   const samples = new Samples(2);
   const results = Array.from({ length: 1_000 }, () => sampleStepResult(samples));
   const numbers = results.map(toNumbers);

@@ -35,7 +35,7 @@ import { ITEMS, RECORD } from "./result-items.ts";
 
 /** `none`: the result does not have this field. */
 const RECORDS = ["none", "absent", "present", "omitted"] as const;
-/** With an additional value for the deletion of a range: whether it still has keys. */
+/** Two more values for the deletion of a range, which say whether the range still has keys. */
 const DELETIONS = [...RECORDS, "whole", "more"] as const;
 
 const ANSWERED_RECORD: PortableFormat<AnsweredRecord> = {
@@ -176,7 +176,7 @@ const BLOCK: PortableFormat<Omit<BlockDone, "kind">> = struct({
   results: list(UINT, STEP_RESULT),
 });
 
-/** A flag says whether it is a block. */
+/** A leading flag says whether the result is that of a block. */
 const STEP_OR_BLOCK: PortableFormat<StepResult | BlockDone> = {
   write(writer, result) {
     FLAG.write(writer, result.kind === "block");

@@ -7,7 +7,7 @@ import type { NestedDone } from "./nested-result.ts";
 
 /**
  * A record in an answer; undefined if the key did not exist. Sessions remember no records, so the
- * answer to a repetition may lack one.
+ * answer to a retry may have "omitted" instead.
  */
 export type AnsweredRecord = KvRecord | "omitted" | undefined;
 
@@ -51,11 +51,11 @@ export interface ElementsResult {
   readonly kind: "elements";
   /** The number of elements that the collection has now. */
   readonly length: number;
-  /** How many elements this is about. There may be more than `items`. */
+  /** The number of elements that the operation counted or affected. `items` may have fewer. */
   readonly count: number;
   /** Undefined for a name without an element. */
   readonly items: readonly (Element | undefined)[];
-  /** The limits of one command did not allow more. */
+  /** Whether the limits of one command cut the result short. */
   readonly isMore: boolean;
 }
 
@@ -73,7 +73,7 @@ export type KvResult =
   | TransactionDone
   | NestedDone
   | RunDone
-  /** A session was opened. The id contains its creation in cluster time. */
+  /** A session was opened. The id contains the cluster time of its creation. */
   | { readonly kind: "session-opened"; readonly id: string; readonly ttlMs: number }
   | { readonly kind: "session-closed" }
   /** A lease was created or renewed. */
@@ -88,7 +88,7 @@ export type KvResult =
 /** Nothing changed, and the leader proposes the command again. No client gets this result. */
 export interface Deferred {
   readonly kind: "deferred";
-  /** Whether the command needs a long entry, or only one with more room. */
+  /** Whether the command needs a long entry, or only an entry with more room. */
   readonly isLong: boolean;
 }
 
@@ -96,7 +96,7 @@ export interface TransactionDone {
   readonly kind: "transaction";
   /** Whether all conditions held. */
   readonly succeeded: boolean;
-  /** The revision of the store after it. */
+  /** The revision of the store after the transaction. */
   readonly revision: number;
   /** In the order of the operations; omitted if they are no longer remembered. */
   readonly results: readonly OperationResult[] | "omitted";
@@ -126,7 +126,7 @@ export type Element = ElementOf<ByteString>;
  *
  * - `not-a-number`, `overflow`: the value is not a 64-bit integer, or the result would not be one.
  * - `too-large`: a value, or the whole command, would write too much.
- * - `too-many-keys`: its ranges have more keys than one command may read.
+ * - `too-many-keys`: the ranges have more keys than one command may read.
  * - `lock-lost`: the lock in `If-Lock` is not held under that token.
  * - `no-such-lease`: the lease is unknown, expired or revoked.
  * - `lease-exists`: another lease has this id.
@@ -169,7 +169,7 @@ export interface Refused {
   readonly excess?: Excess | undefined;
 }
 
-/** The limit that a command exceeds (budget/budget.ts). */
+/** The limit that a command exceeds (3-execution/system/budget.ts). */
 export interface Excess {
   /** Only a leader refuses for `memory`, before the log has the command. */
   readonly limit: "elements" | "bytes" | "examined" | "reply" | "memory";
@@ -181,11 +181,11 @@ export interface Excess {
 /** The result of a request for a lock. */
 export interface LockResult {
   readonly kind: "lock";
-  /** `taken`: another owner has it, and this one does not wait. */
+  /** `taken`: another owner holds the lock, and the caller does not wait. */
   readonly state: "held" | "waiting" | "taken";
   /** The token of the holder, or the place of a waiting client. */
   readonly token: number;
-  /** The revision of its last renewal. */
+  /** The revision of the last renewal. */
   readonly revision: number;
   /** In cluster time. */
   readonly expiresAt: number;
@@ -195,9 +195,12 @@ export interface LockResult {
 export interface ConditionFailed {
   readonly kind: "condition-failed";
   readonly revision: number;
-  /** The revision of the record that did not meet it; 0 if the key did not exist. */
+  /** The revision of the record that failed the condition; 0 if the key did not exist. */
   readonly currentRevision: number;
-  /** That record. Omitted from the answer to a repetition if the key has a newer record. */
+  /**
+   * The record that failed the condition. Omitted from the answer to a retry if the key has a newer
+   * record.
+   */
   readonly current: AnsweredRecord;
 }
 
@@ -210,9 +213,9 @@ export type RequestFate =
       readonly kind: "keyed";
       /** The answer to the write. */
       readonly answer: KeyedAnswer;
-      /** The keys that its results are shown with (shown-keys.ts). */
+      /** The keys to show with the results of the answer (shown-keys.ts). */
       readonly keys: readonly ByteString[];
-      /** How long it is still remembered, in cluster time. */
+      /** How much longer the answer is remembered, in cluster time. */
       readonly leftMs: number;
     }
   /** The write was not executed, and will not be while this is remembered. */
@@ -220,14 +223,14 @@ export type RequestFate =
 
 /** Reasons why a command was not executed. */
 export type Unexecuted =
-  /** Its session is unknown or expired (410). */
+  /** The command's session is unknown or expired (410). */
   | { readonly kind: "session-expired" }
   /**
-   * The sequence number was used for another command, or its answer was forgotten, or it is too far
-   * ahead of the lowest unanswered one (409).
+   * The sequence number was used for another command, or its answer was forgotten, or the number is
+   * too far ahead of the lowest unanswered one (409).
    */
   | { readonly kind: "session-conflict" }
-  /** There is no room for another session, or for another answer of this one (429). */
+  /** There is no room for another session, or for another answer in this session (429). */
   | { readonly kind: "sessions-full" }
   /** The idempotency key was used for another write (409). */
   | { readonly kind: "request-conflict" }

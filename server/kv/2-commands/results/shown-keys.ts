@@ -10,7 +10,9 @@ import type { Operation } from "../command/operation.ts";
 import type { WideCommand } from "../command/wide-command.ts";
 import type { KeyedAnswer } from "./result.ts";
 
-/** Returns an empty key if the answer to an operation of a transaction has none. */
+/**
+ * Returns the key to show with the result of an operation in a transaction; empty if none is shown.
+ */
 export function shownKey(operation: Operation): ByteString {
   const { kind } = operation;
   return kind === "get" || kind === "add" || kind === "append" ? nameOf(textOf(operation.key)) : "";

@@ -131,6 +131,6 @@ class TwinMap implements DiskMap {
     this.#after(run);
   }
 
-  /** Other readers may still use the file. */
+  /** Does nothing, because other readers may still use the file. */
   close(): void {}
 }

@@ -49,7 +49,7 @@ export interface Habits {
   readonly isOfPresent?: boolean;
   /** Returns the length of a value. */
   readonly drawLength?: (random: SeededRandom) => number;
-  /** For so many writes the store grows, and for as many it shrinks, with neighbouring keys. */
+  /** The store grows for this many writes, then shrinks for as many, with neighbouring keys. */
   readonly phaseWrites?: number;
 }
 
