@@ -1,4 +1,4 @@
-/** Tests what is answered for names of a collection that does not exist. */
+/** Tests reads by name from a collection that does not exist. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeOperation } from "../../2-commands/command/wide-command.ts";
@@ -7,7 +7,7 @@ import { LogWriter } from "../../testing/entries.ts";
 
 const LEVEL = 5;
 
-test("a read of more names than a call has arguments is refused, and one of fewer answered", () => {
+test("a read of 500,000 absent names is refused, and one of 5,000 is answered", () => {
   const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const read = (count: number) => {

@@ -1,10 +1,10 @@
-/** What the stores for values and for collections do together. */
+/** Functions that act on the stores of values, heads and elements together. */
 
 import { addLanes, type Lanes } from "../../1-store/hashes/hash-sum.ts";
 import type { HeldView, RecordStore, RecordView } from "../../1-store/records/record-store.ts";
 import type { KeyStores } from "./collections.ts";
 
-/** The history that all of them keep. */
+/** The history of values and heads, seen as one. */
 export type History = Pick<
   RecordStore,
   "compactedRevision" | "historyBytes" | "revision" | "revisionBefore"
@@ -17,7 +17,7 @@ export function historyOf({ records, collections: { heads } }: KeyStores): Histo
     revision,
     compactedRevision,
     historyBytes,
-    // Each store keeps its share.
+    // Each store keeps a share of `bytes` in proportion to the size of its history.
     revisionBefore: (bytes) => {
       const part = bytes / Math.max(1, historyBytes);
       const ofHeads =
@@ -28,8 +28,8 @@ export function historyOf({ records, collections: { heads } }: KeyStores): Histo
 }
 
 /**
- * Returns a number that rises and falls with the size of the old versions. History also has the
- * newest versions, so what they add to the records is subtracted.
+ * Returns a number that rises and falls with the size of the old versions. A store's history also
+ * counts the newest versions, so the size of the current records is subtracted.
  */
 export function oldBytesOf({ records, collections }: KeyStores): number {
   const of = (store: RecordStore): number =>
@@ -86,8 +86,8 @@ const NO_RECORDS: HeldView = {
 };
 
 /**
- * Writes data that is only in memory to the engine. Returns what a capture has of records that stay
- * there, or undefined without an engine.
+ * Writes data that is only in memory to the engine. Returns a stand-in for the records, which has
+ * only their hash, since they stay in the engine. Returns undefined without an engine.
  */
 export function keepAll(
   { records, collections }: KeyStores,
@@ -102,7 +102,7 @@ export function keepAll(
   return { ...nothing, elementCount: 0, elsewhere };
 }
 
-/** Other stores replace these. Held revisions can be read until they are released. */
+/** Called when other stores replace these. Held revisions stay readable until they are released. */
 export function closeAll({ records, collections }: KeyStores): void {
   records.close();
   collections.heads.close();

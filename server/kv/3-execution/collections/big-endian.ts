@@ -1,6 +1,6 @@
 /**
- * The numbers in heads and in the keys of elements, which sort like their bytes. The methods of
- * Buffer check their arguments, and take several times as long.
+ * Big-endian numbers for heads and the keys of elements, where byte order must be numeric order.
+ * Buffer's own methods check their arguments, and take several times as long.
  */
 const TWO_32 = 2 ** 32;
 

@@ -1,6 +1,6 @@
 /**
- * Executes the operations on collections (command/collection-operation.ts). What changes an element
- * also changes the head, so that conditions, watches and history see one change of the key.
+ * Executes the operations on collections (2-commands/command/collection-operation.ts). A change of
+ * an element also changes the head, so conditions, watches and history see one change of the key.
  *
  * - An operation that cannot be executed changes nothing and returns the reason.
  * - A collection without elements does not exist.
@@ -80,7 +80,7 @@ export class CollectionOperations {
       return { kind: "elements", length, count: wanted, items, isMore: false };
     }
     let isMore = false;
-    // The meter does not count the element at which a full answer ends, so it must cost nothing.
+    // The meter does not count the element that finds the answer full, so it must not be copied.
     const copied = this.#allowance.answerBytes > 0 ? shows : "nothing";
     visitPicked(elements, head, pick, this.#allowance.limits, copied, (element) => {
       isMore = !this.#takeAnswerBytes(element);
@@ -211,11 +211,12 @@ export class CollectionOperations {
       one !== undefined && this.#remove(head, one, isOnce, at) ? one : undefined,
     );
     const count = countOf(items);
-    // As operations/collections.ts counts them.
+    // Must agree with `countTaken` in operations/collections.ts.
     allowance.elements -= (isByName ? found.length : count) * each;
     if (count > 0) this.#save(key, head, revision, moment);
     const isMore = isByName ? found.length < pick.names.length : count < wanted;
-    // Whoever asks again also sends again what follows, so nothing of that may happen now.
+    // The client sends this step again, with all later steps. Use up the allowance, so that the run
+    // ends here and no later step is executed twice.
     if (isMore) allowance.elements = Math.min(allowance.elements, 0);
     const answered = isAnswered ? items.map((one) => one && shownOf(head, one)) : [];
     return { kind: "elements", length: head.length, count, items: answered, isMore };
@@ -226,7 +227,7 @@ export class CollectionOperations {
     const { kind } = head;
     const collections = this.#collections;
     const isFirst = head.length === 0;
-    // An id is only used up by what uses up its revision, too.
+    // An id is taken only by a real change, which also uses up the id's revision.
     const takeId = (): void => {
       if (isFirst) head.id = collections.newId(head.id.revision);
     };
@@ -257,10 +258,10 @@ export class CollectionOperations {
     return true;
   }
 
-  /** `isOnce`: it is certainly there. Otherwise, returns false if it is gone already. */
+  /** Returns false if the element is already gone. With `isOnce`, it is known to exist. */
   #remove(head: ChangingHead, { name, score }: Element, isOnce: boolean, at: number): boolean {
     const range = pooledRangeOf(name);
-    // The first element repeats no other.
+    // The first element cannot be a duplicate, so it needs no lookup.
     if (!isOnce && at === 0) this.#collections.elements.chargeFind?.();
     else if (!isOnce && this.#recordOf(head, range) === undefined) return false;
     head.length -= 1;
@@ -282,7 +283,7 @@ export class CollectionOperations {
     this.#keys.records.advance(revision);
   }
 
-  /** Removes whatever the key has. */
+  /** Removes the key's value or collection. */
   #clear(key: ByteRange, revision: number, moment: Moment): void {
     const { records } = this.#keys;
     if (this.#collections.find(key) !== undefined) this.#drop(key, revision, moment);
@@ -300,7 +301,7 @@ export class CollectionOperations {
     return this.#collections.elements.find(keyByName(id, name));
   }
 
-  /** The last one may be too much: what a command asks for first is always answered. */
+  /** The last element may exceed the limit, so a command's first read is always answered. */
   #takeAnswerBytes(
     element: Element | undefined,
     hasRoom: boolean = this.#allowance.answerBytes > 0,
@@ -325,7 +326,7 @@ function isPermitted(
   return than === "greater" ? score > before : score < before;
 }
 
-/** The items of a list are stored under names that nobody else knows (place.ts). */
+/** Hides the name of a list's item, which is only its internal place (place.ts). */
 function shownOf({ kind }: Head, element: Element): Element {
   if (kind !== "list") return element;
   return { name: "", value: element.value, score: element.score };

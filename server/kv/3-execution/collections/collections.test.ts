@@ -1,6 +1,6 @@
 /**
- * Compares collections with a model that is obviously correct. Replicas with different stores apply
- * the same log, and one of them restarts from snapshots. All must answer the same, have equal
+ * Compares collections with a reference model. Replicas with different stores apply the same log,
+ * and one of them restarts from snapshots. All replicas must give the same answers, have equal
  * hashes, and end with equal snapshots.
  */
 import assert from "node:assert/strict";
@@ -28,7 +28,7 @@ function resultOf(result: KvResult): unknown {
   return result.results[0];
 }
 
-/** Everything in the model must be in the answer. */
+/** Compares only the fields that the model predicts. */
 function assertAnswer(found: unknown, expected: object | undefined): void {
   if (expected === undefined) return;
   assert(typeof found === "object" && found !== null);
@@ -36,7 +36,7 @@ function assertAnswer(found: unknown, expected: object | undefined): void {
   assert.deepEqual(same, expected);
 }
 
-/** A snapshot that is written while the state goes on, with what it must contain. */
+/** A snapshot that is written while the state changes, and its expected chunks. */
 interface Held {
   readonly capture: HeldState;
   readonly expected: readonly Uint8Array[];
@@ -102,6 +102,6 @@ function plain(_name: string, value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-test("collections do what the model does, on replicas with any store", () => {
+test("collections behave like the model, on replicas with any store", () => {
   for (let seed = 1; seed <= 12; seed += 1) run(seed, 120);
 });

@@ -7,8 +7,8 @@
  *   are numbered by log index, and only the current ones are kept.
  *
  * So protocols that know only values read their own store, and need not skip anything. Deleting a
- * collection of any size removes its head, and leaves the elements: each later log entry removes a
- * fixed number of them, the same on every replica, since they are part of the state's hash.
+ * collection of any size removes only its head. Its elements become leftovers, of which each later
+ * log entry removes a fixed number: the same on every replica, since they are in the state's hash.
  */
 
 import { type ByteRange, pooledCopyOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
@@ -39,14 +39,14 @@ const HEADS = 0;
 const ELEMENTS = 1;
 const NOBODY_TOLD: EndingRecords = { add: () => {}, remove: () => {} };
 const NOTHING = wholeOf(Buffer.alloc(0));
-/** About a millisecond in memory, and twenty with an engine on disk. */
+/** Removing this many takes about 1 ms in memory, and 20 ms with an engine on disk. */
 const LEFTOVERS_PER_ENTRY = 500;
-/** A write leaves one version, and removes several, like those of values. */
+/** Each write leaves one old version and removes several, as a write of a value does. */
 const TRIMMED_PER_WRITE = 4;
-/** Or as many as were written, since otherwise a busy node would keep more and more. */
+/** The limit for one entry. It rises to the number written, or old versions would pile up. */
 const TRIMMED_PER_ENTRY = 1_000;
 
-/** Everything that keys can have. */
+/** The stores of values and of collections. */
 export interface KeyStores {
   readonly records: LoadedStore;
   readonly collections: Collections;
@@ -55,7 +55,7 @@ export interface KeyStores {
 export interface OpenKeys extends KeyStores {
   readonly records: DatabaseStore;
   readonly heads: DatabaseStore;
-  /** Those of the values. */
+  /** The deadlines of the values. Collections have their own. */
   readonly deadlines: Deadlines;
 }
 
@@ -85,7 +85,7 @@ export class Collections {
   /** The number of collections that the newest revision created. */
   #created = 0;
   #createdAt = 0;
-  /** Undefined until somebody asks. */
+  /** Computed on first use. */
   #hasLeftovers: boolean | undefined;
   #written = 0;
   /** The number of elements that the current entry has put. */
@@ -128,19 +128,19 @@ export class Collections {
   }
 
   /**
-   * Ends a log entry, which removes as many leftovers as it wrote elements. So they cannot become
-   * more and more, however many commands an entry has.
+   * Ends a log entry, and removes as many leftovers as the entry wrote elements. So leftovers
+   * cannot pile up, however many commands an entry has.
    */
   end(isLong: boolean): void {
     if (this.#added > 0 && this.hasLeftovers) this.#removeLeftovers(this.#added);
     this.#added = 0;
-    // Peers wait for a long entry, but not for the one behind it.
+    // Trim at once after a long entry: peers wait for that entry, but not for the next one.
     if (!isLong) return;
     this.#trim(this.#written);
     this.#written = 0;
   }
 
-  /** Removes old versions of elements, which nobody reads but a snapshot that is being written. */
+  /** Removes old versions of elements. Only a snapshot that is being written reads them. */
   #trim(versionsMax: number): void {
     if (versionsMax === 0) return;
     this.elements.compact(this.elements.revision);
@@ -156,7 +156,7 @@ export class Collections {
 
   // ---- Heads -----------------------------------------------------------------------------------
 
-  /** For work within one revision. Quotas would not see the sizes of cached heads. */
+  /** `work` must stay within one revision. Quotas do not see the sizes of cached heads. */
   withCachedHeads<Result>(planned: readonly PlannedWrite[], work: () => Result): Result {
     const cache = new HeadCache(this.heads, planned);
     this.#cache = cache;
@@ -225,21 +225,21 @@ export class Collections {
     return this.heads.put(key, writeHead(head), written);
   }
 
-  /** Removes a head, which must exist. Its elements remain for later entries. */
+  /** Removes a head, which must exist. Later entries remove its elements. */
   drop(key: ByteRange, revision: number, by: Removal): void {
     const head = this.headOf(key);
     this.remove(key, revision, by);
     if (head !== undefined) this.leave(head);
   }
 
-  /** Leaves the elements of a collection that no head has any more to later entries. */
+  /** Marks the elements of a collection without a head as leftovers, which later entries remove. */
   leave({ id, bytes }: Head): void {
     if (bytes === 0) return;
     this.putElement(leftoverKey(id), NOTHING, false);
     this.#hasLeftovers = true;
   }
 
-  /** Leaves the records whose keys begin like this to later entries. */
+  /** Marks the records with this key prefix as leftovers. */
   leavePart(beginning: ByteRange): void {
     this.putElement(leftoverOf(beginning), NOTHING, false);
     this.#hasLeftovers = true;
@@ -259,7 +259,7 @@ export class Collections {
     this.#written += 1;
     this.#added += 1;
     this.elements.put(key, value, {
-      // An element has no type of its own, so this one says which form the value has.
+      // Elements have no type, so this field says whether the value includes the name.
       type: isLong ? "text" : "binary",
       revision: this.#index,
       lease: 0,
@@ -271,7 +271,7 @@ export class Collections {
     return this.elements.recordBytes - recordBytes;
   }
 
-  /** Returns its size. */
+  /** Returns the size of the removed record. */
   removeElement(key: ByteRange): number {
     const { recordBytes } = this.elements;
     this.#written += 1;

@@ -1,6 +1,6 @@
 /**
- * The head of a collection says how many records it has, and how large they are. Limits, quotas and
- * what remains of deleted collections depend on it, so it must say what the elements are.
+ * The head of a collection stores the number and the size of its records. Limits, quotas and the
+ * removal of leftovers depend on these counts, so they must match the stored elements.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -43,7 +43,7 @@ function newMachine() {
   return { machine, heads, elements };
 }
 
-/** Returns the number of its records. */
+/** Checks a head against its records, and returns their number. */
 function check(elements: LoadedStore, head: Head): number {
   const { id, stream } = head;
   let records = 0;
@@ -78,7 +78,7 @@ function check(elements: LoadedStore, head: Head): number {
   return records;
 }
 
-test("a head says what its elements are, and no others remain", () => {
+test("the counts in each head match its elements, and no orphaned elements remain", () => {
   for (let seed = 1; seed <= 4; seed += 1) {
     const random = new SeededRandom(seed);
     const model = new ModelledCollections(random);
@@ -105,7 +105,7 @@ test("a head says what its elements are, and no others remain", () => {
   }
 });
 
-test("the head of a queue counts the records of its order by time (seed 1)", () => {
+test("the head of a queue counts the records of its index by time (seed 1)", () => {
   const draws = new QueueDraws(new SeededRandom(1));
   const { machine, heads, elements } = newMachine();
   const log = new LogWriter(machine);

@@ -1,6 +1,6 @@
 /**
- * Draws elements by a seed from the log, so that every replica draws the same. The sequence is part
- * of what the log means, and never changes.
+ * Draws random elements with a seed from the log, so that every replica draws the same ones. The
+ * sequence is part of the meaning of the log, and never changes.
  */
 import type { ElementPick } from "../../2-commands/command/collection-operation.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
@@ -14,7 +14,7 @@ export function drawRanks(pick: Drawn, length: number, limits: CommandLimits): I
   return drawAll({ ...pick, count: Math.min(pick.count, limits.drawnMax) }, length);
 }
 
-/** The same without the limit of a command. */
+/** Like `drawRanks`, without the limit of a command. */
 export function* drawAll(pick: Drawn, length: number): Iterable<number> {
   const { seed, count: wanted, isDistinct } = pick;
   if (length === 0) return;
@@ -24,7 +24,7 @@ export function* drawAll(pick: Drawn, length: number): Iterable<number> {
     for (let left = wanted; left > 0; left -= 1) yield below(length);
     return;
   }
-  // Floyd's algorithm draws no rank twice, with one number for each.
+  // Floyd's algorithm draws distinct ranks with one random number for each.
   const drawn = new Set<number>();
   for (let last = Math.max(0, length - wanted); last < length; last += 1) {
     const rank = below(last + 1);

@@ -1,18 +1,18 @@
 /**
  * The keys of the records that collections consist of:
  *
- *     0 | id 10                       its key is gone, but not all of its elements are
- *     0 | id 10 | …                   the same for records whose keys begin like this
+ *     0 | id 10                       marks the elements of a deleted collection as leftovers
+ *     0 | id 10 | …                   the same for the records with this key prefix
  *     1 | id 10 | 1 | name            an element of a hash or a set
  *     1 | id 10 | 2 | score 8 | name  the order of a sorted set
  *     1 | id 10 | 3 or 4 | …          the groups of a stream, and their work (stream-key.ts)
- *     2 | offset 4                    a part of a long command (budget/staging.ts)
+ *     2 | offset 4                    a part of a long command (5-machine/staging.ts)
  *
- * An id is the revision that created the collection, and its number among those of this revision.
- * So no two collections ever have the same.
+ * An id is the revision that created the collection, and its number among the collections of that
+ * revision. So ids are unique for all time.
  *
- * - An engine takes keys of up to 1,200 bytes. Of a longer name, the key has the beginning and a
- *   hash, and the value has all of it (element.ts).
+ * - An engine takes keys of up to 1,200 bytes. For a long name, the key has a prefix and a hash of
+ *   the name, and the value has the whole name (element.ts).
  */
 
 import { createHash } from "node:crypto";
@@ -42,7 +42,7 @@ const ELEMENT = 1;
 const PART = 2;
 const REVISION_BYTES = 6;
 const ID_BYTES = 10;
-/** All keys of one collection begin with the same so many bytes. */
+/** The length of the prefix that all keys of one collection share. */
 export const COLLECTION_PREFIX_BYTES = 1 + ID_BYTES;
 const ORDER_AT = COLLECTION_PREFIX_BYTES;
 const SCORE_AT = ORDER_AT + 1;
@@ -82,12 +82,12 @@ export function revisionInKey({ bytes, from }: ByteRange): number {
   return uint48At(bytes, from + 1);
 }
 
-/** The key of a leftover may end before the order, and other bytes follow it in its buffer. */
+/** Checks the length first: a leftover's key may end before the order byte, in a shared buffer. */
 export function isKeyByScore({ bytes, from, to }: ByteRange): boolean {
   return from + ORDER_AT < to && bytes[from + ORDER_AT] === ORDERS.score;
 }
 
-/** The key that says that records whose keys begin like this one remain. */
+/** Returns the key that marks the records with this prefix as leftovers. */
 export function leftoverOf(beginning: ByteRange): ByteRange {
   const key = pooledCopyOf(beginning);
   key.bytes[key.from] = LEFTOVER;
@@ -100,9 +100,9 @@ export function rangeOfLeftover(leftover: ByteRange): KeyRange {
   return rangeBehind(start);
 }
 
-/** All keys with this beginning. */
+/** Returns the range of all keys with this prefix. */
 export function rangeBehind(beginning: ByteRange): KeyRange {
-  // The first byte says what the record is, so there is always a next beginning.
+  // The first byte is a small tag, so the increment never overflows.
   return { start: beginning, end: incremented(pooledCopyOf(beginning)) };
 }
 
@@ -129,7 +129,7 @@ export function keyByName(id: CollectionId, name: ByteRange): ByteRange {
   return key;
 }
 
-/** Returns a key that consists of these bytes behind the order. */
+/** Returns the key that has these bytes after the order byte. */
 export function keyByBytes(id: CollectionId, order: Order, bytes: Uint8Array): ByteRange {
   const key = begun(id, ORDERS[order], bytes.length);
   key.bytes.set(bytes, key.from + ORDER_AT + 1);
@@ -150,7 +150,7 @@ export function keyByScore(id: CollectionId, score: number, name: ByteRange): By
   return key;
 }
 
-/** The position before all elements with this score, or behind them. */
+/** Returns the position before all elements with this score, or after them if `isBehind`. */
 export function boundOfScore(id: CollectionId, score: number, isBehind: boolean): ByteRange {
   const key = keyByScore(id, score, newRange(0));
   return isBehind ? incremented(key) : key;
@@ -163,7 +163,7 @@ export function withId(key: ByteRange, id: CollectionId): ByteRange {
   return copy;
 }
 
-/** Returns the name as far as the key of an element has it. */
+/** Returns the name as the key stores it: shortened, if the name is long. */
 export function nameInKey(key: ByteRange): ByteRange {
   const { bytes, from, to } = key;
   return { bytes, from: from + SCORE_AT + (isKeyByScore(key) ? SCORE_BYTES : 0), to };
@@ -186,7 +186,7 @@ export function rangeFrom(range: KeyRange, key: ByteRange): KeyRange {
   return isReverse ? { ...range, end: keyBehind(key) } : { ...range, start: copyOf(key) };
 }
 
-/** Writes a number so that the bytes have its order. There is only one zero. */
+/** Encodes a number so that byte order is numeric order. -0 is stored as 0. */
 export function writeScore(target: Buffer, at: number, score: number): void {
   target.writeDoubleBE(score === 0 ? 0 : score, at);
   const flipped = score < 0 ? 0xff : 0;
@@ -205,7 +205,7 @@ export function scoreAt(source: Buffer, at: number): number {
   return SCORE.readDoubleBE(0);
 }
 
-/** Returns a key with room for so many bytes behind the order. */
+/** Returns a key with room for `restBytes` after the order byte. */
 function begun({ revision, ordinal }: CollectionId, order: number, restBytes: number): ByteRange {
   const key = newRange(ORDER_AT + 1 + restBytes);
   const { bytes, from } = key;

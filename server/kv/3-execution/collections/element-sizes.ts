@@ -1,4 +1,4 @@
-/** What elements count for limits on the state. */
+/** The sizes of elements, as counted for limits on the state. */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { CollectionKind } from "../../1-store/records/record.ts";
@@ -12,7 +12,7 @@ import { FIRST_PLACE } from "./place.ts";
 
 const NO_ID = { revision: 0, ordinal: 0 };
 
-/** The size of a new item of a list, at nearly any place. */
+/** The size of a new item of a list, assuming a place of one digit, as nearly all are. */
 export function bytesOfItem(valueBytes: number): number {
   const key = keyByName(NO_ID, FIRST_PLACE);
   return recordBytes(key.to - key.from, valueBytes);

@@ -1,6 +1,6 @@
 /**
- * Elements as their records have them. The value of a hash's field and the score of a member are
- * the value of the record. If the key could not take the whole name, the name comes before it:
+ * How elements are stored in records. The value of a hash's field, or the score of a member, is the
+ * value of the record. If the name is too long for the key, the value begins with the name:
  *
  *     length of the name 4 | name | value
  */
@@ -65,7 +65,7 @@ export function partsOf({ key, valueBytes, type }: StoredRecord): Parts {
   return { name: { bytes, from: nameAt, to: end }, value: { bytes, from: end, to } };
 }
 
-/** Spares the store the work of assembling the key. */
+/** Like `partsOf(record).value`, but spares the store the work of assembling the key. */
 export function valueIn(record: StoredRecord): ByteRange {
   return record.type === "text" ? partsOf(record).value : record.valueBytes;
 }
@@ -95,7 +95,7 @@ export function elementByScore(
   const score = scoreInKey(key);
   const name = nameInKey(key);
   if (type !== "text") return { name: textOf(name), value: "", score };
-  // The key is that of the other record, which has the whole name.
+  // The name is long, and only the element's record by name has all of it.
   const record = elements.find(keyByStoredName(id, name));
   return {
     name: record === undefined || !hasLongName ? "" : textOf(partsOf(record).name),
@@ -104,7 +104,7 @@ export function elementByScore(
   };
 }
 
-/** For a name as the key of another record has it. */
+/** Takes a name from another record's key, where a long name is already shortened. */
 function keyByStoredName(id: CollectionId, name: ByteRange): ByteRange {
   return keyByBytes(id, "name", name.bytes.subarray(name.from, name.to));
 }

@@ -1,4 +1,4 @@
-/** Tests that a full quota only refuses what needs more space, also in a collection. */
+/** Tests that a full quota refuses only the writes to a collection that need more space. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type {
@@ -17,7 +17,7 @@ function add(name: string, by: Amount<string>): AddToElementOperation<string> {
   return { kind: "add-to-element", key: "a", of: "hash", when: "always", than: "any", name, by };
 }
 
-test("a number in a full hash can change, but not become longer", () => {
+test("under a full quota, a number in a hash can change, but not become longer", () => {
   const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const write = (operation: Operation<string>) => log.apply(encodeOperation(operation, {}));

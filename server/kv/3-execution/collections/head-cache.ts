@@ -1,9 +1,10 @@
 /**
- * A write-back cache for heads during the effects of scripts, which may change the same few
- * collections hundreds of times. Each of these steps changes its keys, so the cache can look ahead.
+ * A write-back cache for heads while the effects of scripts are applied, which may change the same
+ * few collections hundreds of times. Each such step changes its keys, so the cache can look ahead.
  *
- * The store gets the first write of a head, and so always has the right keys and revisions. It also
- * gets the last one at once, since the order of changes decides which waiting client comes first.
+ * The first write of a head goes to the store, which therefore always has the right keys and
+ * revisions. The last write goes there at once, too, since the order of changes decides which
+ * blocked client is served first.
  */
 
 import { type ByteRange, isSameKey } from "../../1-store/bytes/byte-range.ts";
@@ -16,7 +17,7 @@ const LOOK_AHEAD = 16;
 /** Fewer steps seldom repeat a key often enough. */
 const STEPS_MIN = 32;
 
-/** A key of a step. A postponed trim (draft/unrefusable.ts) is not certain to change it. */
+/** A key that a step writes. A postponed trim (4-views/draft/unrefusable.ts) may not change it. */
 export interface PlannedWrite {
   readonly key: ByteRange;
   readonly isCertain: boolean;
@@ -34,7 +35,7 @@ export function plannedWritesOf({ steps }: Block): readonly PlannedWrite[] | und
   if (steps.length < STEPS_MIN) return undefined;
   const planned: PlannedWrite[] = [];
   for (const step of steps) {
-    // These keep one record while they look up the next, so no eviction may write in between.
+    // These steps hold one record while they look up the next, so no eviction may write between.
     if (step.kind === "transaction") return undefined;
     const { operation } = step;
     if (operation.kind === "copy" || operation.kind === "rename") return undefined;
@@ -92,7 +93,7 @@ export class HeadCache {
     for (const cached of [...this.#cached]) this.#evict(cached);
   }
 
-  /** Returns the same key as a later step has it, by which that step finds the head faster. */
+  /** Returns the key object of the next step that writes this key, so that its lookup is fast. */
   #nextWriteOf(key: ByteRange): ByteRange | undefined {
     const planned = this.#planned;
     while (this.#at < planned.length && planned[this.#at]?.key !== key) this.#at += 1;

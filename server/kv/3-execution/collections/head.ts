@@ -1,6 +1,6 @@
 /**
- * The head of a collection: the one record under the key's own name. Deletion, expiry, a new name
- * and a new value change it alone, whatever the number of elements.
+ * The head of a collection: the one record under the key's own name. Deleting, expiring, renaming
+ * or overwriting a collection changes only its head, whatever the number of elements.
  *
  *     kind 1 | id 10 | number of elements 6 | their size 6 | [state of a stream]
  */
@@ -26,7 +26,7 @@ export interface Head {
   readonly length: number;
   /** The size of their records, as counted for limits on the state. */
   readonly bytes: number;
-  /** Only of a stream, which always has one. */
+  /** Present if and only if the collection is a stream. */
   readonly stream?: StreamState | undefined;
 }
 
@@ -48,8 +48,8 @@ export function newHead(kind: CollectionKind, revision: number): ChangingHead {
 }
 
 /**
- * Whether a key has a value, or a collection of another kind. `head` is the collection that it has;
- * `members` stands for a set or a sorted set.
+ * Whether a key holds a value, or a collection of another kind than `wanted`. `head` is the key's
+ * collection, if any; `members` stands for a set or a sorted set.
  */
 export function isOtherThan(
   wanted: CollectionKind | "members",

@@ -1,6 +1,6 @@
 /**
- * Tests blocks whose steps change what earlier ones added, moved or gave another name. That is
- * unknown when a block is checked, but its limits hold.
+ * Tests blocks whose steps change elements that earlier steps added, moved or renamed. The check
+ * before a block cannot see these elements, but the limits must still hold.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -45,7 +45,7 @@ function countRefused(results: readonly StepResult[]): number {
   return results.filter(({ kind }) => kind === "refused").length;
 }
 
-test("a block cannot move a new item again and again", () => {
+test("a block can move an item that it has pushed only a limited number of times", () => {
   const log = newLog();
   const move = { kind: "move-item", key: "l", from: "first", to: "l", end: "last" } as const;
   const results = block(log, push(LARGE), ...Array<Operation<string>>(40).fill(move));
@@ -53,7 +53,7 @@ test("a block cannot move a new item again and again", () => {
   assert.equal(lengthOf(log, "l"), 1);
 });
 
-test("a block does not pop more than an answer can have", () => {
+test("a block pops no more items than fit into an answer", () => {
   const log = newLog();
   block(log, push("short"));
   for (let item = 0; item < 12; item += 1) block(log, push(LARGE));
@@ -72,7 +72,7 @@ test("a block compares a limited number of new items", () => {
   assert.equal(countRefused(results), 120);
 });
 
-test("a block removes a limited number of elements under another name", () => {
+test("a block removes a limited number of elements from a collection that it has renamed", () => {
   const log = newLog();
   for (let part = 0; part < 3; part += 1) {
     const elements = Array.from({ length: 5_000 }, (_, at) => {
@@ -97,7 +97,7 @@ test("a block removes a limited number of elements under another name", () => {
   assert.equal(lengthOf(log, "t"), 15_000);
 });
 
-test("a script that would exceed the limits of its block is too much", () => {
+test("a draft is full when its script would exceed the limits of a block", () => {
   const log = newLog();
   block(log, push("short"));
   for (let item = 0; item < 6; item += 1) block(log, push(LARGE));

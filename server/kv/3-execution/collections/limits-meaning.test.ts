@@ -1,7 +1,7 @@
 /**
- * Limits of commands on collections are part of what the log means: if one release did more of an
- * entry than another, their states would differ. So these digests never change, just as those of
- * meaning.test.ts. Another limit needs a feature level.
+ * The limits of commands on collections are part of the meaning of the log: if one release executed
+ * more of an entry than another, their states would differ. So these digests never change, like
+ * those of meaning.test.ts. A different limit needs a new feature level.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -48,7 +48,7 @@ function* onElements(): Generator<Operation<string>> {
   }
   const pick = { by: "random", seed: 5, count: 9_000, isDistinct: true } as const;
   yield { kind: "take", key: "s", of: "set", pick, shows: "names" };
-  // What remains of it goes with the next entries.
+  // The next entries remove the leftovers of this set.
   yield { kind: "delete", key: "t", condition: { kind: "none" }, wantPrevious: false };
   for (let entry = 0; entry < 25; entry += 1) yield { kind: "get", key: "none" };
   yield push("long", 1, "first");
@@ -87,11 +87,11 @@ function digestsOf(steps: Iterable<Operation<string>>) {
   return [states, answers].map((hash) => hash.digest("hex").slice(0, 16));
 }
 
-test("an entry does for ever as much to elements as today", () => {
+test("the limits of level 5 on elements never change", () => {
   assert.deepEqual(digestsOf(onElements()), ["510a05fc2d819a7d", "398a860c8977948c"]);
 });
 
-test("an entry does for ever as much to streams as today", () => {
+test("the limits of level 5 on streams never change", () => {
   const changes = [...onStreams()];
   const steps = [undefined, AT].flatMap((at) =>
     changes.map((change): Operation<string> => {

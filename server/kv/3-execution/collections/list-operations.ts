@@ -1,6 +1,6 @@
 /**
- * Executes the operations on lists (command/list-operation.ts). An item is stored like the field of
- * a hash, under its place as the name (place.ts).
+ * Executes the operations on lists (2-commands/command/list-operation.ts). An item is stored like
+ * the field of a hash, with its place as the name (place.ts).
  */
 
 import { assert } from "../../../../raft/index.ts";
@@ -138,7 +138,7 @@ export class ListOperations {
     return { kind: "changed", length: head.length, created: 1, changed: 0 };
   }
 
-  /** Returns a free place before the item with this rank, or behind all of them. */
+  /** Returns a free place before the item with this rank, or after the last item. */
   #placeAt(head: Head, rank: number, isNearAfter: boolean): ByteRange | undefined {
     const [before, after] = [rank - 1, rank].map((at) => {
       const record = at < 0 ? undefined : this.#itemAt(head, at);
@@ -166,7 +166,7 @@ export class ListOperations {
       if (!isMore) places.push(pooledCopyOf(place));
       return !isMore && places.length < wanted;
     });
-    // Whoever asks again for the same number would remove too many.
+    // Only "remove all" is done in parts: a retry with the same count would remove too many.
     const isOver = isCompared || places.length === wanted;
     const isPart = count === 0 && !this.#allowance.isWhole;
     if (isMore ? !isPart : !isOver) return refused("too-many-keys");
@@ -196,8 +196,8 @@ export class ListOperations {
   }
 
   /**
-   * Moves the items from rank `from` up to and without `to` to a new collection. The others remain
-   * for later entries, so it does not matter how many they are.
+   * Moves the items with ranks from `from` to `to` (exclusive) to a new collection. The other items
+   * become leftovers for later entries to remove, so their number does not matter.
    */
   #keepOnly(head: ChangingHead, from: number, to: number): void {
     const values = this.#keysAt(head, from, to).map((key) => {
@@ -214,7 +214,7 @@ export class ListOperations {
 
   // ---- Items -----------------------------------------------------------------------------------
 
-  /** Returns copies of the keys from rank `from` up to and without `to`. */
+  /** Returns copies of the keys with ranks from `from` to `to` (exclusive). */
   #keysAt(head: Head, from: number, to: number): readonly ByteRange[] {
     const start = from < to ? this.#itemAt(head, from) : undefined;
     if (start === undefined) return [];
@@ -265,7 +265,7 @@ export class ListOperations {
   }
 
   #put(head: ChangingHead, place: ByteRange, value: ByteRange): void {
-    // Also for a list that was emptied before: only ids of this revision are certainly new.
+    // A list that was just emptied gets a new id, too: only ids of this revision are surely unused.
     if (head.length === 0) head.id = this.#collections.newId(this.#revision);
     const key = keyByName(head.id, place);
     this.#collections.putElement(key, value, false, true);

@@ -145,7 +145,7 @@ function readAll(log: LogWriter, key: string): readonly string[] {
   return items.map((item) => item?.value ?? "");
 }
 
-test("lists do what arrays do, on replicas with any store", () => {
+test("lists behave like arrays, on replicas with any store", () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const random = new SeededRandom(seed);
     const logs = [newLog(openMemoryStore), newLog(openEngineStore)];
@@ -167,7 +167,7 @@ test("lists do what arrays do, on replicas with any store", () => {
   }
 });
 
-test("a long list is cut to its first items at once, and the rest goes later", () => {
+test("a long list is trimmed at once, and later entries remove the trimmed items", () => {
   const log = newLog(openMemoryStore);
   const values = Array.from({ length: 4_000 }, (_, at) => String(at));
   for (let round = 0; round < 3; round += 1) {
@@ -186,7 +186,7 @@ test("a long list is cut to its first items at once, and the rest goes later", (
   assert(log.machine.recordBytes < bytes / 100);
 });
 
-test("a list that is filled anew has an id that no replica used before", () => {
+test("a list that is emptied and refilled gets an unused id, also on a restarted replica", () => {
   const log = newLog(openMemoryStore);
   const push = (key: string, count: number) => {
     const values = Array.from({ length: count }, (_, at) => String(at));
@@ -210,7 +210,7 @@ test("a list that is filled anew has an id that no replica used before", () => {
   assert.deepEqual(again.machine.hash, log.machine.hash);
 });
 
-test("items can be inserted at the same place very often", () => {
+test("500 items can be inserted next to the same pivot", () => {
   for (const isBefore of [true, false]) {
     const log = newLog(openMemoryStore);
     answerOf(log, { kind: "push", key: "a", end: "last", values: ["x", "y"], onlyExisting: false });

@@ -1,4 +1,4 @@
-/** Tests that nobody asks an engine for a key that is longer than it can take. */
+/** Tests that an engine is never asked for a key that is too long for it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
@@ -12,7 +12,7 @@ import { LogWriter } from "../../testing/entries.ts";
 import { LAST_ID, ZERO_ID } from "../streams/stream-id.ts";
 import { packFields } from "../streams/stream-records.ts";
 
-/** Engines on disk fail for longer keys, in the middle of an entry of the log. */
+/** Fails for long keys, as an engine on disk would in the middle of a log entry. */
 class StrictEngine extends SkipListEngine {
   override get(key: PassingBytes): Uint8Array | undefined {
     assert.ok(key.length <= 1_200, `a key has ${key.length} bytes`);
@@ -76,7 +76,7 @@ test("groups and consumers with long names are refused, or not found", () => {
     ];
     for (const one of steps) {
       const what = JSON.stringify(one).slice(0, 120);
-      // As a command, behind another one, and within a transaction.
+      // Alone, after another step, and in a block.
       const commands = [
         [one],
         [first, one],

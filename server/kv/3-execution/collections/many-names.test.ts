@@ -1,4 +1,4 @@
-/** Tests that one command looks for a limited number of names, whether they exist or not. */
+/** Tests that one command looks up a limited number of names, whether they exist or not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation, Step } from "../../2-commands/command/operation.ts";
@@ -9,7 +9,7 @@ import { LogWriter } from "../../testing/entries.ts";
 const LEVEL = 5;
 const TOO_MANY = { kind: "refused", reason: "too-many-keys", at: 0 };
 
-test("names that do not exist count, too", () => {
+test("names that do not exist count against the limit on elements", () => {
   const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const elements = [{ name: "a", value: "", score: 0 }];

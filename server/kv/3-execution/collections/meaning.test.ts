@@ -1,7 +1,7 @@
 /**
- * The encoding of operations on collections, what they lead to, and their form in snapshots. Logs
- * and snapshots with them exist, so no digest here may ever change. For a changed effect, add a
- * feature level, and test it beside this one.
+ * Pins the encoding of operations on collections, their effects, and their form in snapshots. Such
+ * logs and snapshots exist, so no digest here may ever change. To change an effect, add a feature
+ * level, and test it beside this one.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -161,7 +161,7 @@ function* streamOperations(): Generator<Operation<string>> {
   yield { kind: "rename", key: "copy", to: key, isReplacing: true };
 }
 
-test("an entry with streams means for ever what it means today", () => {
+test("the encoding, effects and snapshots of operations on streams never change", () => {
   assert.deepEqual(digestsOf(streamOperations()), {
     log: "c905f5fa360d0346",
     states: "b08e589f1a12829d",
@@ -169,7 +169,7 @@ test("an entry with streams means for ever what it means today", () => {
   });
 });
 
-test("an entry with collections means for ever what it means today", () => {
+test("the encoding, effects and snapshots of operations on collections never change", () => {
   assert.deepEqual(digestsOf(operations()), {
     log: "7407d88829d3d39c",
     states: "f4e1193dfca4c6ee",

@@ -1,7 +1,7 @@
 /**
- * Values and collections together, in the order of their keys or of their changes. The heads are
- * copied page by page while the values are scanned. A head is shown as a record with an empty
- * value, which says what the collection is.
+ * Merges values and collections, in the order of their keys or of their changes. The heads are
+ * copied page by page while the values are scanned. A head appears as a record with an empty value
+ * and a description of the collection.
  */
 
 import {
@@ -36,7 +36,7 @@ export class MergedKeys implements Scanned {
   readonly #records: Scanned;
   readonly #heads: Scanned;
 
-  /** Both as they are now, or as they were at one revision. */
+  /** Both views must show the same revision. */
   constructor(records: Scanned, heads: Scanned) {
     this.#records = records;
     this.#heads = heads;
@@ -120,7 +120,7 @@ function* headsIn(heads: Scanned, range: KeyRange): Generator<StoredRecord, unde
   } while (page.length === PAGE_HEADS);
 }
 
-/** A page has whole revisions. */
+/** Reads in pages, and never splits a revision between two of them. */
 function* headChanges(
   heads: RecordStore,
   after: number,

@@ -1,4 +1,4 @@
-/** Tests that old versions of elements go as fast as new ones come, however much an entry does. */
+/** Tests that old versions of elements are removed as fast as new ones are written. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation, Step } from "../../2-commands/command/operation.ts";
@@ -8,7 +8,7 @@ import { LogWriter } from "../../testing/entries.ts";
 
 const LEVEL = 5;
 
-test("a busy queue does not keep what it has passed on", () => {
+test("a busy list does not keep old versions of its popped items", () => {
   const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
   const first = { by: "rank", first: 0, last: 0, reverse: false } as const;

@@ -1,6 +1,6 @@
 /**
- * Finds the elements that an operation picks (command/collection-operation.ts). In memory, neither
- * a rank nor a count costs a visit of the elements before it.
+ * Finds the elements that an operation picks (2-commands/command/collection-operation.ts). The
+ * store in memory finds a rank or a count without visiting the preceding elements.
  */
 import { unreachable } from "../../../../raft/index.ts";
 import { type ByteRange, compareRanges, copyOf } from "../../1-store/bytes/byte-range.ts";
@@ -28,7 +28,7 @@ import type { Head } from "./head.ts";
 type Drawn = Extract<ElementPick<ByteRange>, { readonly by: "random" }>;
 type Elements = Pick<RecordStore, "count" | "find" | "isUncounted" | "nth" | "scan">;
 
-/** Some elements that follow each other. */
+/** A contiguous range of elements. */
 interface Span {
   readonly order: Order;
   readonly range: KeyRange;
@@ -37,10 +37,10 @@ interface Span {
   readonly count: number;
 }
 
-/** Returns false to end. It must not write. */
+/** Returns false to stop. Must not write to the store. */
 type Visit = (element: Element | undefined) => boolean;
 
-/** Visits copies of the picked elements; undefined for a name that has none. */
+/** Visits copies of the picked elements. Passes undefined for a name that does not exist. */
 export function visitPicked(
   elements: Elements,
   head: Head,
@@ -76,16 +76,15 @@ export function visitPicked(
   );
 }
 
-/** To look for a name takes an engine as long as comparing so many items of a list. */
+/** On an engine, one lookup by name takes as long as comparing this many items of a list. */
 const COMPARED_PER_NAME = 20;
-/** To count, or to find a rank, may mean to visit a hundred others at both ends. */
+/** A count or a search for a rank may visit a hundred other elements at both ends. */
 const COMPARED_PER_COUNT = 100;
-/** What is drawn and removed takes as long as writing so many elements. */
+/** Drawing and removing one element takes as long as writing this many. */
 const ELEMENTS_PER_DRAWN = 5;
 
 /**
- * Returns how much a read looks at besides what it answers, in items of lists that could be
- * compared instead.
+ * Returns the cost of a read apart from its answer. The unit is one comparison of a list's item.
  */
 export function effortOf(
   operation: ElementsOperation<ByteRange> | RankOperation<ByteRange>,
@@ -117,7 +116,7 @@ export function recordsPerElement(kind: ElementsOperation<ByteRange>["of"]): num
   return kind === "sorted-set" ? 2 : 1;
 }
 
-/** Returns how many elements with one record could be written instead of removing one of these. */
+/** Returns the cost of removing one picked element. The unit is the write of one record. */
 export function weightOf(
   pick: ElementPick<ByteRange>,
   head: Pick<Head, "kind" | "length">,
@@ -138,7 +137,7 @@ function isOfAll({ length }: Pick<Head, "length">, { isDistinct, count }: Drawn)
   return isDistinct && count >= length;
 }
 
-/** For an engine, finding an element by its rank costs as much as a scan of so many. */
+/** On an engine, finding an element by its rank costs as much as scanning this many. */
 const RANK_COST = 128;
 
 /** An engine finds a few elements by their ranks, and many by one scan. */
@@ -185,7 +184,7 @@ export function countPicked(
   }
 }
 
-/** Whether all elements go, so that only the head has to go. */
+/** Whether the pick removes all elements of a large collection, so dropping the head is enough. */
 export function isDropped(
   head: Head,
   pick: ElementPick<ByteRange>,
@@ -195,7 +194,7 @@ export function isDropped(
   return isOnceEach(pick) && count === head.length && count > limits.fewElements;
 }
 
-/** Whether it picks no element twice, and only those that exist. */
+/** Whether the pick yields only existing elements, and none of them twice. */
 export function isOnceEach(pick: ElementPick<ByteRange>): boolean {
   return pick.by === "random" ? pick.isDistinct : pick.by !== "name";
 }
@@ -252,7 +251,7 @@ function orderOf({ kind }: Head): Order {
   return kind === "sorted-set" ? "score" : "name";
 }
 
-/** An engine need not take a range that ends before it starts. */
+/** Makes an inverted range empty, because an engine need not accept one. */
 function orNothing(span: Span): Span {
   const { start, end } = span.range;
   const isEmpty = end !== undefined && compareRanges(start, end) >= 0;

@@ -1,8 +1,8 @@
 /**
- * The places of items in a list: the names under which they are stored, whose order is that of the
- * list. A place has one or more digits of six bytes. The first item of a list gets the middle of
- * all digits, and each push the next digit on its side. An item between two neighbours gets the
- * next digit of one of them, or one digit more.
+ * The places of items in a list: the names under which the items are stored, which sort in list
+ * order. A place has one or more digits of six bytes. The first item of a list gets the middle
+ * digit, and each push the next digit on its side. An item inserted between two neighbours gets a
+ * place next to one of them, or a place that is one digit longer.
  */
 
 import {
@@ -17,7 +17,7 @@ import { setUint48, uint48At } from "./big-endian.ts";
 const DIGIT_BYTES = 6;
 const MIDDLE = 2 ** 47;
 const DIGIT_MAX = 2 ** 48 - 1;
-/** Longer names are not stored as a whole, and would lose their order. */
+/** Longer names are shortened in keys (element-key.ts), and would lose their order. */
 const PLACE_BYTES_MAX = 900;
 
 export const FIRST_PLACE = wholeOf(digits(MIDDLE));
@@ -32,14 +32,14 @@ function firstDigit({ bytes, from }: ByteRange): number {
   return uint48At(bytes, from);
 }
 
-/** Returns the place before or behind all others, of which `outermost` is the last one there. */
+/** Returns the place before the first item or after the last one, whose place is `outermost`. */
 export function placeBeyond(outermost: ByteRange, isBehind: boolean): ByteRange {
   const place = newRange(DIGIT_BYTES);
   setUint48(place.bytes, place.from, firstDigit(outermost) + (isBehind ? 1 : -1));
   return place;
 }
 
-/** Returns the place with the same beginning and the next digit at its end. */
+/** Returns the neighbour's place with its last digit changed by `by`; undefined on overflow. */
 function stepFrom(neighbour: ByteRange, by: 1 | -1): ByteRange | undefined {
   const place = copyOf(neighbour).bytes;
   const at = place.length - DIGIT_BYTES;
@@ -54,8 +54,8 @@ function within({ bytes, from, to }: ByteRange): ByteRange {
 }
 
 /**
- * Returns a place between two neighbours. Undefined if it would be too long, after hundreds of
- * items that were each put between the two before them.
+ * Returns a place between two neighbours, or undefined if the place would be too long. That takes
+ * hundreds of inserts, each between the two items inserted before it.
  */
 export function placeBetween(
   before: ByteRange,

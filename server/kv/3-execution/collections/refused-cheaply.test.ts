@@ -1,4 +1,4 @@
-/** Tests that commands which are refused cannot keep a node busy either. */
+/** Tests that refused commands cannot keep a node busy. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
@@ -37,7 +37,7 @@ test("a command measures a limited number of items that a trimmed list would kee
   assert.deepEqual(run(log, true, ...trims), [TOO_LARGE]);
 });
 
-test("a block that is too large is not measured to its end", () => {
+test("measuring a block stops once the block is known to be too large", () => {
   let looked = 0;
   const log = newLog((...parts) => {
     const store = openMemoryStore(...parts);

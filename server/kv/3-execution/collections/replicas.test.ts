@@ -41,7 +41,7 @@ function drawCommand(random: SeededRandom, model: ModelledCollections): Buffer {
   }
 }
 
-test("replicas are equal, whenever they started and whatever they keep", () => {
+test("replicas are equal, whatever their stores, restarts and held snapshots", () => {
   for (let seed = 1; seed <= 4; seed += 1) {
     const random = new SeededRandom(seed);
     const model = new ModelledCollections(random);
@@ -65,7 +65,7 @@ test("replicas are equal, whenever they started and whatever they keep", () => {
       assert.deepEqual(hashes, Array(logs.length).fill(hashes[0]), what);
       const sizes = logs.map(({ machine }) => machine.recordBytes);
       assert.deepEqual(sizes, Array(logs.length).fill(sizes[0]), what);
-      // The first two go on as they are.
+      // The first two replicas are never restarted or tidied.
       const place = 2 + random.below(2);
       const log = logs[place];
       assert(log !== undefined);
@@ -79,7 +79,7 @@ test("replicas are equal, whenever they started and whatever they keep", () => {
       if (random.below(10) === 0) held.push(pick(random, logs).machine.capture());
       if (random.below(10) === 0) {
         const capture = held.shift();
-        // It asserts that its hash is that of its moment.
+        // Reading the chunks asserts that they match the hash at the time of the capture.
         if (capture !== undefined) for (const _chunk of capture.chunks());
         capture?.release();
       }

@@ -1,4 +1,4 @@
-/** Finds the items of a list that equal a value, by comparing one after the other. */
+/** Finds the items of a list that equal a value, by linear search. */
 
 import { type ByteRange, isEqual } from "../../1-store/bytes/byte-range.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
@@ -6,7 +6,7 @@ import type { RemoveItemsOperation } from "../../2-commands/command/list-operati
 import { nameInKey, rangeOfCollection } from "./element-key.ts";
 import type { Head } from "./head.ts";
 
-/** Returns false to end. It must not write. */
+/** Returns false to stop. Must not write to the store. */
 type VisitEqual = (place: ByteRange, rank: number) => boolean;
 
 /**

@@ -10,7 +10,7 @@ import { partsOf, scoreOf } from "./element.ts";
 
 type Sum = Omit<Element, "name">;
 
-/** Returns what the element becomes, or the reason why it cannot. An absent one counts as 0. */
+/** Returns the new value and score, or the reason for a refusal. An absent element counts as 0. */
 export function sumOf(
   { of, by }: Pick<AddToElementOperation<ByteRange>, "by" | "of">,
   current: StoredRecord | undefined,
@@ -30,7 +30,7 @@ export function sumOf(
     }
     case "score": {
       const score = (current === undefined ? 0 : scoreOf(current)) + by.amount;
-      // Infinity and its opposite have no sum.
+      // Infinity plus -Infinity is NaN.
       return Number.isNaN(score) ? "not-a-number" : { value: "", score };
     }
     default:

@@ -1,6 +1,6 @@
 /**
- * Tests what happens if a command would change too many elements at once. A single operation does a
- * part and says so, or nothing. A transaction or a block is refused before its first change.
+ * Tests commands that would change too many elements at once. A single operation does a part and
+ * reports that, or does nothing. A transaction or a block is refused before its first change.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -33,7 +33,7 @@ function block(log: LogWriter, ...operations: readonly Operation<string>[]) {
   return result.results[0];
 }
 
-/** Returns a log with a list that has each value so many times, 1,000 after each other. */
+/** Returns a log with a list that has each value `count` times, in alternating series of 1,000. */
 function listOf(count: number, ...values: readonly string[]): LogWriter {
   const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL }));
   log.raiseLevel(LEVEL);
@@ -55,7 +55,7 @@ function countOf(
   return { count, isMore };
 }
 
-test("who removes all equal items asks again until there are none", () => {
+test("removing all equal items is done in parts, and too large a count is refused", () => {
   const log = listOf(8_000, "x", "y");
   assert.deepEqual(countOf(run(log, REMOVE_ALL)[0]), { count: 5_000, isMore: true });
   assert.deepEqual(countOf(run(log, REMOVE_ALL)[0]), { count: 3_000, isMore: false });
@@ -112,7 +112,7 @@ test("items that do not fit into an answer are not removed", () => {
   }
 });
 
-test("an operation that only fits alone is sent again", () => {
+test("an operation that only fits a command of its own ends the run, to be sent again", () => {
   const log = listOf(120_000, "y");
   const insert = { kind: "insert-item", key: "l", pivot: "x", value: "z", isBefore: true } as const;
   assert.equal(run(log, insert, insert).length, 1);
@@ -122,7 +122,7 @@ test("an operation that only fits alone is sent again", () => {
   assert.equal(run(log, { ...whole, pick }, { ...whole, pick }).length, 1);
 });
 
-test("a block trims a stream and removes a consumer whole, whatever it has read before", () => {
+test("a block trims a stream and deletes a consumer fully, even after a large delivery", () => {
   const log = listOf(0);
   const change = (of: StreamChange<string>): Operation<string> => ({
     kind: "change-stream",
@@ -183,7 +183,7 @@ test("no command of the log delivers or examines too many entries of streams", (
   }
 });
 
-/** Adds an entry, so that only about `length` remain, or exactly so many. */
+/** Adds an entry, and trims the stream to `length`, exactly or approximately. */
 function adding(length: number, isExact: boolean, at?: StreamTime): Operation<string> {
   const trim = { by: "length", length, limit: isExact ? 0xffff_ffff : 10_000 } as const;
   const entry = { id: { kind: "now" }, value: "v", onlyExisting: false, trim } as const;
@@ -196,7 +196,7 @@ function fillStream(log: LogWriter, thousands: number): void {
   }
 }
 
-test("each entry that a script adds removes few others, if only about so many have to go", () => {
+test("an approximate trim in a script removes few entries for each added one", () => {
   const log = listOf(0);
   const at = { time: log.time, wallMs: log.time };
   fillStream(log, 3);
@@ -208,7 +208,7 @@ test("each entry that a script adds removes few others, if only about so many ha
   assert.equal(lengthOf(log, "s"), 1_000);
 });
 
-test("an entry that is added leaves exactly so many, or says that there are more", () => {
+test("an addition with an exact trim reaches the length, or reports that more remains", () => {
   const log = listOf(0);
   const at = { time: log.time, wallMs: log.time };
   fillStream(log, 12);
@@ -244,7 +244,7 @@ test("members of sorted sets count twice, and drawn ones five times", () => {
   assert.deepEqual(run(log, draw(1_001)), many);
   assert.equal(run(log, draw(1_000), draw(1)).length, 1);
   assert.equal(lengthOf(log, "set"), 9_000);
-  // An odd number remains for the members, and yet nothing follows them.
+  // The allowance left for the members is odd, so one unit remains. Still, the run ends there.
   run(log, add("sorted-set", 2_500, 1));
   const pick = { by: "rank", first: 0, last: 3_999, reverse: false } as const;
   const take = { kind: "take", key: "sorted-set", of: "sorted-set", pick, shows: "count" } as const;
@@ -258,7 +258,7 @@ test("members of sorted sets count twice, and drawn ones five times", () => {
   assert.equal(lengthOf(log, "set"), 0);
 });
 
-test("a command looks for so many names, and claims so many entries", () => {
+test("a command looks up at most 5,000 names in a read, and claims at most 1,000 entries", () => {
   const log = listOf(0);
   const always = { when: "always", than: "any" } as const;
   const elements = [{ name: "a", value: "b", score: 0 }];

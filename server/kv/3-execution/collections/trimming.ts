@@ -1,7 +1,7 @@
 /**
- * How a list is trimmed. Either the items outside are removed one by one, or those that remain move
- * to a new collection, and the old one is left to later entries. This depends on the list alone, so
- * that every replica does the same.
+ * Chooses how a list is trimmed. Either the items outside the range are removed one by one, or the
+ * kept items move to a new collection, and later entries remove the old one. The choice depends
+ * only on the list, so every replica makes the same one.
  */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
@@ -12,13 +12,13 @@ import type { Head } from "./head.ts";
 import { visitPicked } from "./picked.ts";
 
 export interface Trimming {
-  /** The ranks of the items that remain: from the first one up to and without the second one. */
+  /** The ranks of the kept items: `from` is inclusive, and `to` exclusive. */
   readonly from: number;
   readonly to: number;
   readonly removed: number;
-  /** Whether those that remain move. */
+  /** Whether the kept items move to a new collection. */
   readonly isMoving: boolean;
-  /** The size of what is written. */
+  /** The size of the moved values. */
   readonly writtenBytes: number;
 }
 
@@ -39,7 +39,7 @@ export function measuredBy(head: Head, operation: Kept, limits: CommandLimits): 
   return isMovable ? kept : 0;
 }
 
-/** Returns undefined if too many items go, and too many remain. */
+/** Returns undefined if there are both too many items to remove and too many to move. */
 export function trimmingOf(
   { elements }: Pick<Collections, "elements">,
   head: Head,
@@ -57,12 +57,12 @@ export function trimmingOf(
   return { from, to, removed, isMoving: false, writtenBytes: 0 };
 }
 
-/** Items beyond this stay in their place, so that moving them does not exceed the allowance. */
+/** Larger kept items are not moved, so that the move does not exceed the allowance. */
 function movedBytesMax(limits: CommandLimits): number {
   return Math.min(limits.writtenBytesMax, 16 * 1024 * 1024);
 }
 
-/** Stops when it is too much. */
+/** Stops counting once the size exceeds `movedBytesMax`. */
 function bytesBetween(
   elements: Collections["elements"],
   head: Head,

@@ -1,4 +1,4 @@
-/** Tests what collections are to the rest of the store: keys that most protocols do not see. */
+/** Tests how the rest of the store sees collections: as keys hidden from most protocols. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
@@ -63,7 +63,7 @@ function kindsOf(results: readonly (OperationResult | StepResult)[]): readonly s
   return results.map((result) => (result.kind === "refused" ? result.reason : result.kind));
 }
 
-test("protocols that know only values see no collections, and cannot take their keys", () => {
+test("protocols that know only values see no collections, but find their keys taken", () => {
   for (const open of STORES) {
     const log = opened(open);
     const { reader } = log.machine;
@@ -94,7 +94,7 @@ test("protocols that know only values see no collections, and cannot take their 
   }
 });
 
-test("an unconditional write replaces a collection, and other ones of values are refused", () => {
+test("an unconditional put replaces a collection, and other value operations are refused", () => {
   const log = opened();
   run(log, hash("b", 3));
   const get = { kind: "get", key: "b" } as const;
@@ -118,7 +118,7 @@ function withoutSize(record: KvRecord | undefined) {
   return collection;
 }
 
-test("who asks for collections finds them between the values, with what they are", () => {
+test("the reader with collections lists them among the values, with their kind and length", () => {
   for (const open of STORES) {
     const log = opened(open);
     const { withCollections } = log.machine.reader;
@@ -151,7 +151,7 @@ test("who asks for collections finds them between the values, with what they are
   }
 });
 
-test("whoever watches a key learns that an element of it changed", () => {
+test("a change of an element counts as a change of its watched key", () => {
   for (const open of STORES) {
     const log = opened(open);
     run(log, hash("b", 2));
@@ -178,7 +178,7 @@ test("whoever watches a key learns that an element of it changed", () => {
   }
 });
 
-test("a large collection goes at once, and its elements in a fixed number for each entry", () => {
+test("a large collection is deleted at once, and each later entry removes some elements", () => {
   for (const open of STORES) {
     const log = opened(open);
     run(log, hash("b", 3_000));
@@ -199,7 +199,7 @@ test("a large collection goes at once, and its elements in a fixed number for ea
   }
 });
 
-test("what is deleted does not pile up, while entries write more than they clean", () => {
+test("leftovers do not pile up when entries keep creating and deleting collections", () => {
   const log = opened();
   const commands = Array.from({ length: 10 }, (_, n) =>
     [hash(`h${n}`, 300), deletion(`h${n}`)].map((operation) =>
@@ -213,7 +213,7 @@ test("what is deleted does not pile up, while entries write more than they clean
   assert.ok(Math.max(...sizes) < 300 * 1_000, `${sizes.join(", ")} bytes`);
 });
 
-test("one command removes a limited number, in a block all or none of them", () => {
+test("a command removes a limited number of elements, and a block all of them or none", () => {
   const log = opened();
   const elements = (from: number) =>
     Array.from({ length: 2_000 }, (_, n) => ({ name: `${from + n}`, value: "", score: from + n }));
@@ -233,7 +233,7 @@ test("one command removes a limited number, in a block all or none of them", () 
   ]);
 });
 
-test("one entry writes a limited number of elements, whatever its commands are", () => {
+test("a run or a transaction copies a limited number of elements and bytes", () => {
   const log = opened();
   run(log, hash("h", 2_000));
   const copies = Array.from({ length: 10 }, (_, n): Operation<string> => {
@@ -255,7 +255,7 @@ test("one entry writes a limited number of elements, whatever its commands are",
   assert.equal(run(log, ...copies).length, 5);
 });
 
-test("a snapshot has the elements of its moment, while they change", () => {
+test("a snapshot has the elements as of its capture, although they change meanwhile", () => {
   for (const open of STORES) {
     const log = opened(open);
     run(log, hash("b", 1_000));
@@ -275,7 +275,7 @@ test("a snapshot has the elements of its moment, while they change", () => {
   }
 });
 
-test("a process goes on with the collections that an engine kept", () => {
+test("a restarted process continues with the collections that its engine kept", () => {
   const engine = new SkipListEngine();
   const store: OpenStore = (...parts) => new EngineStore(engine, ...parts);
   const log = opened(store);
@@ -345,7 +345,7 @@ test("each item of a list counts in quotas before it is added", () => {
   assert.deepEqual(kindsOf(run(log, ...moves)), expected);
 });
 
-test("nothing of them is in the log or in snapshots before the level", () => {
+test("collections are in neither the log nor snapshots below feature level 5", () => {
   const command = encodeRun([{ kind: "operation", operation: hash("b", 1) }], {});
   assert.ok(!isSupportedCommand(command, 4));
   assert.ok(isSupportedCommand(command, 5));
@@ -357,7 +357,7 @@ test("nothing of them is in the log or in snapshots before the level", () => {
   assert.equal(Buffer.concat(captureChunks(log.machine))[sectionsAt], 7);
 });
 
-test("names that differ only behind their first 900 bytes are different ones", () => {
+test("names that differ only after their first 900 bytes are distinct", () => {
   const log = opened();
   const long = "x".repeat(100_000);
   const names = [long, `${long}1`, `${long}2`, long.slice(0, 900)];

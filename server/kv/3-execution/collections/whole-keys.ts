@@ -1,6 +1,6 @@
 /**
- * What operations on whole keys do to collections: they change heads. Only a copy also writes
- * elements.
+ * Deletes, copies, renames and sets the expiry of whole collections. These operations change heads;
+ * only a copy also writes elements.
  */
 
 import { type ByteRange, copyOf, isSameKey } from "../../1-store/bytes/byte-range.ts";
@@ -20,7 +20,7 @@ import type { Collections, KeyStores } from "./collections.ts";
 import { type CollectionId, keyBehind, rangeOfCollection, withId } from "./element-key.ts";
 import { type Head, headIn } from "./head.ts";
 
-/** A scan must not write, and a whole collection may not fit into memory. */
+/** A copy works in batches: a scan must not write, and a collection may not fit into memory. */
 const BATCH_BYTES = 256 * 1024;
 
 /** The fields that every write of a command has. */
@@ -68,7 +68,7 @@ export class WholeKeys {
     this.#keys.records.advance(stamp.revision);
   }
 
-  /** The source has a collection, and the target may be replaced. */
+  /** The source must hold a collection, and the caller has checked that `to` may be replaced. */
   copy(
     { kind, key, to }: CopyOperation<ByteRange>,
     source: StoredRecord,
@@ -100,7 +100,8 @@ export class WholeKeys {
     elements.expect?.(from.length);
     const id = this.#collections.newId(revision);
     const ranges = rangesOf(elements, from);
-    // The counts of the meter are part of the log, and have all visits before the first change.
+    // Charge for all visits before the first change: the meter's counts are part of the log's
+    // meaning.
     if (elements.unmetered !== undefined) for (const range of ranges) countByScan(elements, range);
     for (const range of ranges) {
       let rest: KeyRange | undefined = range;
@@ -126,7 +127,7 @@ export class WholeKeys {
   }
 }
 
-/** Returns where the records of a collection are. Streams may have others, which are to go. */
+/** Returns the ranges of a collection's records, without the leftovers of a stream's groups. */
 function rangesOf(elements: RecordView, head: Head): readonly KeyRange[] {
   return head.stream === undefined
     ? [rangeOfCollection(head.id)]

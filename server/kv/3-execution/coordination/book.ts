@@ -1,11 +1,11 @@
 /**
- * Locks and waiting clients, as records of a store beside that of the keys: so they expire,
- * are pinned for snapshots and are part of the state's hash like all records.
+ * Locks and waiting clients, as records in a store of their own. So they expire, are pinned for
+ * snapshots and are part of the state's hash, like all records.
  *
  *     2 | length 2 | name               ttl 8 | owner      the holder of the lock
  *     3 | length 2 | name | place 8     ttl 8 | owner      waiting clients, in order of arrival
  *
- * All writes use revisions of the one store that users see.
+ * All writes use the revisions of the users' store.
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
@@ -34,7 +34,7 @@ export type Place =
 
 export interface Entry {
   /**
-   * The revision that created it: the token of a lock, or the place of a waiting client.
+   * The revision that created the record: the token of a lock, or the place of a waiting client.
    */
   readonly created: number;
   /** The revision of its last renewal. */
@@ -55,7 +55,7 @@ export class Book {
     this.#store = new MemoryStore(sum, { ends: this.#deadlines });
   }
 
-  /** Holders and waiting clients. */
+  /** The number of holders and waiting clients. */
   get lockCount(): number {
     return this.#store.size;
   }
@@ -96,7 +96,7 @@ export class Book {
     return this.#places.get(ownerKey(name, owner));
   }
 
-  /** Returns the client that has waited longest and still waits at that time. */
+  /** Returns the client that has waited longest, among those still waiting at `now`. */
   firstWaiter(
     name: ByteString,
     now: number,
@@ -146,14 +146,14 @@ export class Book {
     return this.#store.hold(this.#store.revision);
   }
 
-  /** Adds an item of a snapshot. They come in the order of their keys. */
+  /** Adds an item of a snapshot. Items arrive in the order of their keys. */
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
     const record = this.#store.load(key, value, numbers);
     this.#count(placeOf(textOf(key)), entryOf(record), 1);
     return record;
   }
 
-  /** All items of the snapshot were added. */
+  /** Called after the last item of the snapshot was added. */
   begin(revision: number): void {
     this.#store.begin(revision);
   }

@@ -48,7 +48,7 @@ function put(key: string, lease: number): Operation<Bytes> {
   return { kind: "put", key, value: "v", type: "text", condition, expiry, wantPrevious: false };
 }
 
-test("a lock has one owner, who gets the same token again", () => {
+test("a lock has one owner, who gets the same token by acquiring it again", () => {
   const { acquire, ask, owner } = start();
   const first = acquire("ana");
   assert.equal(first.state, "held");
@@ -63,7 +63,7 @@ test("a lock has one owner, who gets the same token again", () => {
   assert.ok(acquire("ben").token > token, "tokens rise");
 });
 
-test("who waits gets the lock in the order of coming, in the revision that frees it", () => {
+test("waiting clients get the lock in order of arrival, in the revision that frees it", () => {
   const { machine, acquire, ask, owner, handOvers, log } = start();
   const { token } = acquire("ana");
   const places = ["ben", "eve", "dan"].map((name) => acquire(name, 60_000));
@@ -84,7 +84,7 @@ test("who waits gets the lock in the order of coming, in the revision that frees
   assert.equal(owner(), "eve");
 });
 
-test("a lock passes by who is gone: who does not claim it, and whose time to wait is over", () => {
+test("a lock skips clients that do not claim it, and clients whose wait has expired", () => {
   const { acquire, ask, owner, log, machine } = start();
   const { token } = acquire("ana", 0, 10_000);
   acquire("impatient", 5_000);
@@ -175,7 +175,7 @@ test("no more keys are attached to a lease than one revision deletes", () => {
   assert.equal(attach("key 0", lease).kind, "put", "it is attached already");
 });
 
-test("a snapshot brings leases and locks, and they go on as on every other replica", () => {
+test("leases and locks restored from a snapshot behave as on every other replica", () => {
   const { grant, attach, acquire, log, machine } = start();
   const lease = grant(2_000);
   attach("leased", lease);
@@ -211,7 +211,7 @@ test("a snapshot brings leases and locks, and they go on as on every other repli
   assert.equal(restored.nextDeadline(), machine.nextDeadline());
 });
 
-test("from level 4 on, clients choose the ids, and only deleted keys are a revision", () => {
+test("from level 4 on, clients choose lease ids, and only deleting keys uses a revision", () => {
   const { grant, attach, log, machine } = start();
   const before = grant(5_000);
   attach("before", before);
@@ -255,7 +255,7 @@ test("from level 4 on, clients choose the ids, and only deleted keys are a revis
   assert.equal(machine.reader.get("before")?.value, "v");
 });
 
-test("an id that no lease can have is refused, and ends no node that applies it", () => {
+test("an invalid lease id is refused, and does not crash the node that applies it", () => {
   const { log, machine } = start();
   log.raiseLevel(4);
   const unknown: KvResult = { kind: "refused", reason: "no-such-lease", at: 0 };

@@ -3,10 +3,10 @@
  *
  * - A lock is free only if nobody waits for it: when its holder releases or loses it, the first
  *   waiting client gets it in the same revision.
- * - This client keeps the lock only for a moment, until its node claims it. So a lock skips clients
- *   that are gone, and no client is told of a lock that it has already lost.
- * - The token of a lock is the revision at which its holder changed: it increases, and renewals
- *   keep it.
+ * - That client has the lock only for a moment, unless its node claims the lock. So a lock skips
+ *   clients that are gone, and no client is told of a lock that it has already lost.
+ * - The token of a lock is the revision at which its holder last changed. So tokens increase, and a
+ *   renewal keeps the token.
  */
 import { unreachable } from "../../../../raft/index.ts";
 import { textOf } from "../../1-store/bytes/byte-range.ts";
@@ -36,7 +36,7 @@ export class Coordinator {
   readonly #lessor: Lessor;
   readonly #records: RecordStore;
   readonly #onHandOver: (handOver: HandOver) => void;
-  /** The time up to which the current entry ends leases, locks and the waits for them. */
+  /** The current entry expires the leases, locks and waits that are due by this time. */
   #dueBy = 0;
 
   constructor(
@@ -52,8 +52,9 @@ export class Coordinator {
   }
 
   /**
-   * Ends everything that is due by `time`, in one revision. Returns the rest of `budget`. The
-   * earliest deadlines come first, and leases before locks.
+   * Expires the leases, locks and waits that are due by `time`, in one revision. The earliest
+   * deadlines come first, and leases before locks. `budget` is the number of records that the entry
+   * may still expire; returns how many of those are left.
    */
   expire(moment: Moment, time: number, revision: number, budget: number): number {
     this.#dueBy = time;
@@ -63,7 +64,7 @@ export class Coordinator {
       const nextLease = this.#lessor.table.nextDeadline ?? Number.POSITIVE_INFINITY;
       const nextLock = this.book.next ?? Number.POSITIVE_INFINITY;
       if (Math.min(nextLease, nextLock) > time) break;
-      // A large lease is the first to end in the next entry, which replicas then know to be long.
+      // Leave a large lease for the start of the next entry, which replicas then know to be long.
       if (nextLease <= nextLock && !isLong && this.#lessor.isLargeDue(time)) break;
       if (nextLease <= nextLock) left -= this.#lessor.endFirstDue(moment, revision);
       else this.#expireLock(revision, moment);

@@ -1,12 +1,12 @@
 /**
- * The leases, as records of a store beside that of the keys: so they expire, are pinned for
- * snapshots and are part of the state's hash like all records.
+ * The leases, as records in a store of their own. So they expire, are pinned for snapshots and are
+ * part of the state's hash, like all records.
  *
  *     1 | lease 8      ttl 8
  *
- * Below feature level 4, each write uses a revision of the one store that users see. From that
- * level on, it uses the index of its log entry, so that a thousand clients that renew their leases
- * do not use up the history.
+ * Below feature level 4, each write uses a revision of the users' store. From that level on, a
+ * write uses the index of its log entry, so that a thousand clients that renew their leases do not
+ * use up the history.
  */
 import { type Int64, sortedAt, writeSorted } from "../../../../storage/index.ts";
 import { type ByteRange, wholeOf } from "../../1-store/bytes/byte-range.ts";
@@ -32,7 +32,7 @@ export class LeaseTable {
   readonly #sum: HashSum;
   #deadlines = new Deadlines();
   #store: MemoryStore;
-  /** The highest number of the records that were loaded. */
+  /** The highest revision among the records loaded from a snapshot. */
   #newest = 0;
 
   constructor(sum = new HashSum()) {
@@ -71,7 +71,7 @@ export class LeaseTable {
     return found;
   }
 
-  /** Creates or renews a lease. `revision` is explained above. */
+  /** Creates or renews a lease. From feature level 4 on, `revision` is a log index. */
   put({ id, ttlMs, expiresAt }: Lease, revision: number, { wallMs: time, author }: Author): void {
     const value = Buffer.allocUnsafe(TTL_BYTES);
     writeSorted(value, ttlMs, 0);
@@ -85,7 +85,7 @@ export class LeaseTable {
     this.#store.forgetPast();
   }
 
-  /** The numbers of writes are log indexes from this one on, which may be lower than before. */
+  /** Switches from revisions to log indexes. `index` may be lower than the last revision. */
   renumber(index: number): void {
     const before = this.#store;
     const found: (Lease & Author)[] = [];
@@ -99,7 +99,7 @@ export class LeaseTable {
     const ended = before.revision + 1;
     for (const lease of found) {
       this.put(lease, index, lease);
-      // A snapshot that is being written still reads it at the revision before.
+      // A snapshot that is being written still reads the lease at the previous revision.
       before.remove(keyOf(lease.id), ended);
     }
   }
@@ -110,13 +110,13 @@ export class LeaseTable {
     return this.#store.hold(this.#store.revision);
   }
 
-  /** Adds an item of a snapshot. They come in the order of their keys. */
+  /** Adds an item of a snapshot. Items arrive in the order of their keys. */
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
     this.#newest = Math.max(this.#newest, numbers.revision);
     return this.#store.load(key, value, numbers);
   }
 
-  /** All items of the snapshot were added. */
+  /** Called after the last item of the snapshot was added. */
   begin(): void {
     this.#store.begin(this.#newest);
   }

@@ -29,7 +29,7 @@ const LARGE_LEASE_KEYS = 5_000;
 export class Lessor {
   readonly table: LeaseTable;
   readonly #records: RecordStore;
-  /** The leases of the records. */
+  /** Knows the keys of each lease. */
   readonly #endings: Deadlines;
   readonly #system: SystemReader;
   #isQuiet = false;
@@ -128,7 +128,7 @@ export class Lessor {
     return { kind: "lease", lease: id, ttlMs };
   }
 
-  /** Returns how many keys were deleted with it. */
+  /** Returns how many keys were deleted with the lease. */
   #end(lease: Int64, revision: number, moment: Moment): number {
     const removal = { cause: "lease", time: moment.wallMs, principal: moment.author } as const;
     const keys = this.#endings.keysOf(lease);

@@ -4,7 +4,7 @@ import type { Int64 } from "../../../../storage/index.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 export const COORDINATION_LIMITS = {
   leasesMax: 100_000,
-  /** All of them are deleted in one revision. From feature level 4 on, there may be more. */
+  /** A lease's keys are deleted in one revision. From feature level 4 on, the limit is higher. */
   keysPerLeaseMax: 2_000,
   /** Holders and waiting clients of all locks. */
   locksMax: 100_000,

@@ -14,7 +14,7 @@ class CountingEngine extends BtreeEngine {
   }
 }
 
-test("keys that expire with one entry are looked for once", () => {
+test("the keys that expire in one entry are found without a scan for each key", () => {
   const engine = new CountingEngine();
   const machine = new KvStateMachine({
     openStore: (sum, ends) => {

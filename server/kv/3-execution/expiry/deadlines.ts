@@ -1,7 +1,7 @@
 /**
- * Records that expire or belong to a lease, sorted by expiry and by lease. It follows from the
- * records, so it is not in snapshots. Each database has its own, and that of database 0 answers
- * for all of them.
+ * An index of the records that expire or belong to a lease, sorted by expiry and by lease. The
+ * index is derived from the records, so it is not in snapshots. Each database has its own, and the
+ * index of database 0 answers for all of them.
  */
 import { type Int64, nextInt64 } from "../../../../storage/index.ts";
 import { type ByteRange, rangeIn } from "../../1-store/bytes/byte-range.ts";
@@ -12,24 +12,24 @@ import { Usage } from "../system/usage.ts";
 
 /** The records that expire. */
 export interface Expiring {
-  /** When the next one does, in cluster time; passed, while the log has not said so yet. */
+  /** The earliest deadline, in cluster time. May be past, until an entry removes the record. */
   readonly next: number | undefined;
-  /** Undefined where an engine does not count them. */
+  /** The number of expiring records; undefined if the engine does not count them. */
   countIn(database: number): number | undefined;
 }
 
 export class Deadlines implements EndingRecords, Expiring {
-  /** The use of quotas, for which all records count. */
+  /** The usage of quotas, which counts all records, whether they expire or not. */
   readonly usage: Usage;
   readonly #bytesOf: BytesOf;
   #byDeadline: NumberedKeys = new NumberedKeysInMemory();
   #byLease: NumberedKeys = new NumberedKeysInMemory();
   readonly #countByLease = new Map<Int64, number>();
-  /** Infinity if nothing expires; undefined until somebody asks for it again. */
+  /** Cached. Infinity if nothing expires; undefined if it must be computed again. */
   #next: number | undefined = Number.POSITIVE_INFINITY;
 
   readonly #database: number;
-  /** In the order of their databases, which is the same on all replicas. */
+  /** The indexes of the other databases, sorted by database, so all replicas use the same order. */
   readonly #others: Deadlines[] = [];
 
   constructor(usage = new Usage(), bytesOf = bytesOfRecord, database = 0) {
@@ -106,7 +106,7 @@ export class Deadlines implements EndingRecords, Expiring {
     return first;
   }
 
-  /** The keys of the first records that are due, by database and then by their end; copies. */
+  /** Returns copies of the keys of the first expired records, by database and then by deadline. */
   due(now: number, countMax: number): readonly ByteRange[] {
     const { next } = this;
     if (next === undefined || next > now) return [];

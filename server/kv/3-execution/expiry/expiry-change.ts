@@ -1,4 +1,4 @@
-/** When a new expiry ends, and whether it replaces the one that a record has. */
+/** Computes the deadline of a new expiry, and whether it replaces a record's current expiry. */
 import { unreachable } from "../../../../raft/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { Expiry, SetExpiryOperation } from "../../2-commands/command/operation.ts";

@@ -1,6 +1,6 @@
 /**
- * Computes the maximum size of a block's answers and writes before its first step: if the answers
- * would not fit, the transaction is not executed at all.
+ * Computes an upper bound for the size of a block's answers and writes, before its first step. If
+ * the answers would not fit, the block is not executed at all.
  *
  * Lengths are tracked from step to step, as if each step had its largest effect. So a block
  * slightly below the limit may be refused, but none above it is executed.
@@ -14,17 +14,17 @@ import { rowOf } from "../operations/table.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 
 export class BlockSize {
-  /** The size of the values that it may return. */
+  /** The size of the values that the block may return. */
   answeredBytes = 0;
-  /** The size of the values that it may create from others. */
+  /** The size of the values that the block may create from stored ones. */
   writtenBytes = 0;
-  /** How many elements of collections it may write or remove. */
+  /** How many elements of collections the block may write or remove. */
   elements = 0;
-  /** How many items of lists it may compare with a value. */
+  /** How many items of lists the block may compare with a value. */
   compared = 0;
   readonly #keys: KeyStores;
   readonly #limits: CommandLimits;
-  /** The lengths of keys that its steps may have changed. */
+  /** The value lengths of the keys that the steps so far may have changed. */
   readonly #lengths = new Map<ByteString, number>();
 
   constructor(keys: KeyStores & { readonly limits: CommandLimits }, steps: readonly Step[]) {
@@ -45,7 +45,7 @@ export class BlockSize {
     const { elementCost, valueCost } = rowOf(operation);
     const { collections } = this.#keys;
     this.compared += elementCost.compared(collections, operation, this.#limits);
-    // Counting elements takes time, too.
+    // Counting elements takes time, so stop once the block is known to be too large.
     if (!this.#isTooLarge) {
       this.elements += elementCost.changed(collections, operation, this.#limits);
       this.writtenBytes += elementCost.copiedBytes(collections, operation, this.#limits);

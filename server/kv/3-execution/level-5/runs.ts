@@ -1,7 +1,7 @@
 /**
- * Executes a run as entries below feature level 6 mean it, which never changes. Its cost is
- * predicted before each step, and execution may stop before one that would exceed a limit. The
- * connection then sends the rest again.
+ * Executes a run with the frozen meaning of entries below feature level 6. The cost of each step is
+ * predicted, and the run may stop before a step that would exceed a limit. The connection then
+ * sends the remaining steps again.
  */
 
 import type { Operation, Run } from "../../2-commands/command/operation.ts";
@@ -19,7 +19,7 @@ export function runAtLevel5(executor: RecordExecutor, run: Run, author: number):
     if (results.length > 0 && left.isExhausted) break;
     if (results.length > 0 && !hasElementsFor(executor.collections, left, step)) break;
     if (step.kind === "block" && !hasRoomFor(left, new BlockSize(executor, step.steps))) {
-      // The step may still be possible with the limits of a whole command.
+      // A later block is sent again, since it may fit the limits of a command of its own.
       if (results.length === 0) results.push({ kind: "refused", reason: "too-large", at: 0 });
       break;
     }
@@ -28,7 +28,7 @@ export function runAtLevel5(executor: RecordExecutor, run: Run, author: number):
   return { kind: "run", results };
 }
 
-/** A step that does everything or nothing is sent again if the steps before it did too much. */
+/** Returns false for an all-or-nothing step that needs more than the earlier steps have left. */
 function hasElementsFor(collections: Collections, left: Allowance, step: Run[number]): boolean {
   if (step.kind === "operation") return !mustWait(collections, left, step.operation);
   if (step.kind === "block") return true;
@@ -42,12 +42,12 @@ function hasElementsFor(collections: Collections, left: Allowance, step: Run[num
   );
 }
 
-/** Whether so many elements can still be written or removed. */
+/** Whether this many elements can still be written or removed. */
 function canChange(left: Allowance, elements: number): boolean {
   return elements === 0 || elements <= left.elements;
 }
 
-/** Whether an operation that does everything or nothing would be refused only here. */
+/** Whether an operation needs more than is left, and cannot be done in part. */
 function mustWait(collections: Collections, left: Allowance, operation: Operation): boolean {
   const cost = rowOf(operation).elementCost;
   if (cost.compared(collections, operation, left.limits) > left.compared) return true;
@@ -56,7 +56,7 @@ function mustWait(collections: Collections, left: Allowance, operation: Operatio
   return !canChange(left, cost.changed(collections, operation, left.limits));
 }
 
-/** Whether a whole block can still be executed and answered. */
+/** Whether the remaining allowance covers the answers, writes and comparisons of a whole block. */
 function hasRoomFor(
   left: Allowance,
   { answeredBytes, writtenBytes, elements, compared }: BlockSize,

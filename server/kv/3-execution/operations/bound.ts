@@ -1,5 +1,5 @@
 /**
- * The most that an operation can do whatever the store has (../../4-views/dry-run/bounds.ts).
+ * Upper bounds for the cost of operations, whatever the store holds (4-views/dry-run/bounds.ts).
  * Bounds decide which commands an entry defers, so they are part of the meaning of the log.
  */
 
@@ -11,12 +11,12 @@ import { WORK } from "./work.ts";
 
 const RECORD_WORK = WORK.find + WORK.change;
 
-/** `elements` are touched besides the record of the key, and `ranks` are searched for. */
+/** `elements` counts the records touched besides the key's own, and `ranks` the rank searches. */
 function boundBy(elements: number, ranks: number, values: number, mayMeetLimit = false): Bound {
   return { work: (1 + elements) * RECORD_WORK + ranks * WORK.rank, values, mayMeetLimit };
 }
 
-/** Such an operation is tried first, which is slower but never wrong. */
+/** An operation without a bound gets a dry run first, which is slower but never wrong. */
 export const unbounded = (): Bound => boundBy(Infinity, 0, 0);
 export const oneRecord = (): Bound => boundBy(0, 0, 0);
 export const oneRank = (): Bound => boundBy(0, 1, 0);

@@ -130,7 +130,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
   },
 };
 
-/** An absent key is an empty collection. A block that has done too much changes no more of them. */
+/** An absent key is an empty collection. Refuses the change if a block is overdrawn. */
 function changing<One extends OnCollection<ByteRange>>(
   change: (
     elements: CollectionOperations,
@@ -147,8 +147,8 @@ function changing<One extends OnCollection<ByteRange>>(
 }
 
 /**
- * The items of a list have places instead of names, and streams have operations of their own. Only
- * scores are greater or less than others.
+ * Lists cannot be written by name, since their items have places, and streams have operations of
+ * their own. The conditions "greater" and "less" apply only to scores.
  */
 function isWritableByName({ of, than }: OnCollection<ByteRange> & Permission): boolean {
   return of !== "list" && of !== "stream" && (than === "any" || of === "sorted-set");
@@ -178,7 +178,7 @@ function countTaken(
 ): number {
   const head = collections.headOf(key);
   if (head === undefined) return 0;
-  // Looking for a name that does not exist costs about as much.
+  // Looking up an absent name costs about as much as removing an element.
   const each = weightOf(pick, head, limits);
   if (pick.by === "name") return pick.names.length * each;
   const count = countPicked(collections.elements, head, pick);

@@ -144,7 +144,7 @@ export const LIST_ROWS: Rows<ListOperation<unknown>["kind"]> = {
   },
 };
 
-/** An absent key is an empty list. A block that has done too much changes no more lists. */
+/** An absent key is an empty list. Refuses the change if a block is overdrawn. */
 function changing<One>(
   change: (
     lists: ListOperations,

@@ -1,8 +1,9 @@
 /**
- * A row says how one kind of operation is checked, counted and executed. All parts are required, so
- * nothing is free or allowed because somebody forgot it.
+ * A row says how one kind of operation is checked, counted and executed. All fields are required,
+ * so a forgotten field cannot make an operation free or permitted. The codes, levels and formats of
+ * operations are in 2-commands/command/operation-encodings.ts.
  *
- * Except for the rights, a row is the meaning of the log. No part of it changes after a release.
+ * Except for the rights, a row is part of the meaning of the log, and is frozen by a release.
  */
 
 import type { Operation, OperationOf } from "../../2-commands/command/operation.ts";
@@ -27,7 +28,7 @@ export type Reason = Refused["reason"];
 
 export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   readonly rights: <Text>(operation: OperationOf<Kind, Text>) => readonly Access<Text>[];
-  /** Why it cannot be executed. Asked before anything changes; `head` is what its key has. */
+  /** Why the operation is refused. Called before any change; `head` is the key's collection. */
   readonly refusal: (
     keys: KeyStores,
     operation: One,
@@ -38,7 +39,7 @@ export interface Row<Kind extends AnyKind, One = OperationOf<Kind>> {
   readonly bound: (operation: One) => Bound;
   readonly valueCost: ValueCost<One>;
   readonly elementCost: ElementCost<One>;
-  /** What it would add to the state or free, for quotas. It must never be too low. */
+  /** What the operation would add to the state or free, for quotas. Must never be too low. */
   readonly growth: (keys: KeyStores, operation: One) => readonly Grown[];
   /** Only called without a refusal. An operation without a change uses no revision. */
   readonly execute: (execution: Execution, operation: One) => OperationResult;
@@ -54,11 +55,11 @@ export interface Bound {
   readonly mayMeetLimit: boolean;
 }
 
-/** What an operation does with values at most. Transactions and blocks have different formulas. */
+/** An operation's maximum cost in values. Transactions and blocks have different formulas. */
 export interface ValueCost<One> {
-  /** Takes its share from `left`. Returns why the transaction must be refused as a whole. */
+  /** Subtracts the cost from `left`. Returns why the whole transaction must be refused, if so. */
   readonly inTransaction: (check: TransactionCheck, operation: One) => Reason | undefined;
-  /** Adds what it may answer and write, and notes the lengths that it leaves to later steps. */
+  /** Adds the bytes that the operation may answer and write, and records the new value lengths. */
   readonly inBlock: (size: BlockSize, operation: One) => void;
 }
 
@@ -69,17 +70,17 @@ export interface TransactionCheck {
 }
 
 /**
- * What an operation does with elements at most. It is computed before the first operation of a
- * transaction or block, so earlier operations of the same command may add elements.
+ * An operation's maximum cost in elements. The cost is computed before the first operation of a
+ * transaction or block, so it misses elements that earlier operations of that command add.
  */
 export interface ElementCost<One> {
-  /** The number of elements that it writes or removes. */
+  /** The number of elements that the operation writes or removes. */
   readonly changed: Count<One>;
-  /** The number of items that it compares with a value or measures, or what takes as long. */
+  /** The number of items that the operation compares or measures, or work that takes as long. */
   readonly compared: Count<One>;
-  /** The size of the existing elements that it writes again. */
+  /** The size of the existing elements that the operation writes again. */
   readonly copiedBytes: Count<One>;
-  /** The size of the elements that it removes and shows. */
+  /** The size of the elements that the operation removes and returns. */
   readonly takenBytes: Count<One>;
 }
 
@@ -94,11 +95,11 @@ export interface Execution {
   readonly allowance: Allowance;
   readonly revision: number;
   readonly moment: Moment;
-  /** The collection that the key of the operation has. */
+  /** The collection under the operation's key, if any. */
   readonly head: ChangingHead | undefined;
 }
 
-/** Takes bytes from what a transaction may still write. */
+/** Subtracts `bytes` from what a transaction may still write. */
 export function wouldWrite(bytes: number, left: Left): Reason | undefined {
   left.writtenBytes -= bytes;
   return left.writtenBytes < 0 ? "too-large" : undefined;

@@ -52,7 +52,7 @@ const INTEGER_BYTES_MAX = 20;
 /** The maximum length of a decimal number, including fractions. */
 const NUMBER_BYTES_MAX = 160;
 
-/** In a block, a range returns what fits, and says whether there is more. */
+/** In a block, a range returns the records that fit, and says whether there are more. */
 const RANGE_COST: ValueCost<OperationOf<"delete-range" | "range">> = {
   inTransaction({ records, left }, range) {
     let seen = 0;

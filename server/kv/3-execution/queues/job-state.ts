@@ -1,7 +1,8 @@
 /**
- * A queue is a stream with the group `workers`. Its claimed and delayed jobs are pending entries,
- * whose consumer tells their state. Their time of delivery is their deadline, so they become idle
- * only then: XAUTOCLAIM respects deadlines, and a copy of the stream keeps them.
+ * A queue is a stream with the group `workers`. Claimed and delayed jobs are pending entries, and
+ * the name of the consumer gives a job's state. The delivery time of such a job is set to its
+ * deadline, so the job becomes idle only then. Therefore XAUTOCLAIM respects deadlines, and a copy
+ * of the stream keeps them.
  */
 import type { ByteString } from "../../1-store/records/record.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Executes one operation on a queue (command/queue-operation.ts). A job leaves its queue only by an
- * acknowledgement, or in the revision in which another queue gets it.
+ * Executes one operation on a queue (2-commands/command/queue-operation.ts). A job leaves its queue
+ * only by an acknowledgement, or in the revision that adds the job to another queue.
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, copyOf, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
@@ -23,7 +23,7 @@ import { type Candidate, oldestFirst } from "./queue-view.ts";
 
 type Change<Does> = Extract<QueueChange<ByteRange>, { readonly does: Does }>;
 
-/** A dead letter without room is delayed for this time, so that other jobs can pass it. */
+/** If the dead-letter queue is full, the job is delayed this long, so other jobs can pass it. */
 const FULL_TARGET_DELAY_MS = 10_000;
 
 export function executeInQueue(
@@ -97,7 +97,7 @@ class QueueExecution {
     const id = this.#append(queue, value);
     queue.group.orderByTime(JOBS_PER_COMMAND);
     queue.hide(id, "delayed", delayMs, 0);
-    // Otherwise a claim skips the job, when it has taken those before it.
+    // Pass the job now if it is the next unread one. Otherwise a later claim skips it.
     if (queue.view().unread().next().value?.id === id) queue.group.advance([id]);
     this.#isChanged = true;
     return elementsOf(queue.stream.length, 1, [{ name: id, value: "", score: 0 }]);
@@ -164,7 +164,7 @@ class QueueExecution {
     return { ...elementsOf(this.#queue.stream.length, count), isMore };
   }
 
-  /** Offers jobs to `take`. Returns whether a limit ended that early. */
+  /** Offers jobs to `take`. Returns whether a limit stopped the loop early. */
   #take(
     candidates: Iterable<Candidate>,
     take: (job: Candidate, value: ByteRange) => "next" | "enough" | "left",
@@ -212,13 +212,13 @@ class QueueExecution {
     return elementsOf(queue.stream.length, count, items);
   }
 
-  /** Returns false if the job may be delivered again. */
+  /** Dead-letters a job that has used up its deliveries. Returns false if it has some left. */
   #setAside(id: EntryId, deadLetter: DeadLetter<ByteRange> | undefined): boolean {
     if (deadLetter === undefined) return false;
     const queue = this.#queue;
     const deliveries = queue.deliveriesOf(id);
     if (deliveries < deadLetter.maxDeliveries) return false;
-    // A claim moves what is too much for this command.
+    // If this command has no allowance left, a later claim moves the job.
     if (this.#execution.allowance.isExhausted) queue.hide(id, "delayed", 0, deliveries);
     else if (!this.#move(id, deadLetter.to))
       queue.hide(id, "delayed", FULL_TARGET_DELAY_MS, deliveries);

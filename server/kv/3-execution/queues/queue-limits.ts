@@ -47,7 +47,7 @@ function refusalOfKey(keys: KeyStores, key: ByteRange, getsJobs: boolean): Reaso
   return room < names.length && room < names.filter(isMissing).length ? "no-room" : undefined;
 }
 
-/** Which jobs move depends on the time, so their quota is checked when they do. */
+/** Which jobs move depends on the time, so the quota for a move is checked during execution. */
 export function grownByQueue(keys: KeyStores, { key, change }: QueueOperation<ByteRange>): Grown {
   return change.does === "add"
     ? grownByJobs(keys, key, entryBytes(change.value) + PENDING_JOB_BYTES)

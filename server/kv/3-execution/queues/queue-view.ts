@@ -1,4 +1,4 @@
-/** Finds and counts the jobs of a queue, without reading those whose time has not come. */
+/** Finds and counts the jobs of a queue, without reading the jobs that are not due yet. */
 
 import { type ByteRange, lengthOf, pooledCopyOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { KeyRange, RecordStore } from "../../1-store/records/record-store.ts";
@@ -72,12 +72,12 @@ export class QueueView {
     this.#now = now;
   }
 
-  /** Whether `due` knows all pending entries. */
+  /** Whether the index by time, which `due` reads, covers all pending entries. */
   get isOrdered(): boolean {
     return this.#group.pending === (this.#group.order?.records ?? 0);
   }
 
-  /** The entries that the group has not read, by id. Of a series of delayed jobs, only the ends. */
+  /** The group's unread entries, by id. A series of delayed jobs yields only its first and last. */
   *unread(): Generator<Candidate, undefined> {
     const { time, wallMs } = this.#now;
     let keys = this.#keysIn(this.#entriesBehind(this.#group.last));
@@ -95,8 +95,9 @@ export class QueueView {
   }
 
   /**
-   * Finds the last of the delayed jobs that directly follow a delayed job, by exponential search.
-   * Each delayed job has an entry, so the nth of both are equal only if no other job is between.
+   * Finds the last of the delayed jobs that directly follow `first`, by exponential search. Each
+   * delayed job has an entry, so the nth entry is the nth delayed job only if no other job lies
+   * between.
    */
   #endOfSeries(first: EntryId): Pick<Candidate, "id" | "omitted"> | undefined {
     const elements = this.#elements;
@@ -129,7 +130,7 @@ export class QueueView {
     return record && consumerIn(record.valueBytes);
   }
 
-  /** The pending jobs whose time has come. Without a deadline, that is after `idleMs`. */
+  /** The pending jobs that are due. A job without a deadline is due after `idleMs`. */
   due(
     idleMs = Number.POSITIVE_INFINITY,
     states: readonly JobState[] = JOB_STATES,
@@ -180,7 +181,7 @@ export class QueueView {
     return { waiting, delayed: delayed - ready, claimed: pending - delayed - overdue, oldestMs };
   }
 
-  /** After XGROUP SETID, behind very many claimed jobs, the result is an upper bound. */
+  /** The result is only an upper bound if XGROUP SETID has put very many claimed jobs ahead. */
   #oldestMs(): number {
     let left = SKIPPED_MAX;
     for (const { kind, since } of oldestFirst([this.unread(), this.due()])) {

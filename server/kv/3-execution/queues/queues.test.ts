@@ -47,7 +47,7 @@ function opened(open: OpenStore = openMemoryStore, level = LEVEL_7) {
   return { log, stream, queue };
 }
 
-test("a claim visits as many records beside 600 claimed and delayed jobs as beside 6", () => {
+test("a claim visits as many records with 600 claimed and delayed jobs as with 6", () => {
   const visitsBeside = (jobs: number): number => {
     let visits = 0;
     const beside: LoadedStore["beside"] = (_place, sum, ends) => {
@@ -89,7 +89,7 @@ test("a claim finds each job between series of delayed jobs, also on an engine",
   }
 });
 
-test("jobs that were claimed below level 7 are ordered in steps, and all come again", () => {
+test("jobs claimed below level 7 are indexed in steps, and all are delivered again", () => {
   const { log, stream, queue } = opened(openMemoryStore, LEVEL_6);
   for (let job = 0; job < 600; job += 1) stream(ADD);
   stream({ does: "create-group", group: "workers", after: ZERO_ID, read: 0, makesStream: false });

@@ -1,4 +1,4 @@
-/** What one operation on a stream did, and whether the stream is different now. */
+/** The result of one operation on a stream, and whether it changed the stream. */
 import type { Element, ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
 
 export interface Executed {

@@ -1,6 +1,6 @@
 /**
- * Executes the operations on the groups of a stream. An entry that a consumer got belongs to it
- * until it acknowledges the entry, or another consumer claims it.
+ * Executes the operations on the consumer groups of a stream. A delivered entry belongs to its
+ * consumer until that consumer acknowledges the entry, or another consumer claims it.
  */
 
 import { type ClusterTime, unreachable } from "../../../../raft/index.ts";
@@ -22,7 +22,7 @@ import { ELEMENTS_PER_DELIVERY, examinedForClaims, SKIPPED_MAX } from "./stream-
 type OnGroup = Extract<StreamChange<ByteRange>, { readonly group: ByteRange }>;
 type Change<Does extends OnGroup["does"]> = Extract<OnGroup, { readonly does: Does }>;
 
-/** An entry costs about as much as so many bytes. */
+/** The overhead of one entry in an answer, in bytes. */
 const ENTRY_ANSWER_BYTES = 64;
 
 export class GroupOperations {
@@ -123,7 +123,7 @@ export class GroupOperations {
 
   // ---- Delivery --------------------------------------------------------------------------------
 
-  /** How many entries consumers may still get. */
+  /** How many entries this command may still deliver. */
   get #deliverable(): number {
     const left = Math.floor(this.#allowance.elements / ELEMENTS_PER_DELIVERY);
     return Math.max(1, Math.min(left, this.#allowance.limits.deliveredMax));
@@ -176,7 +176,7 @@ export class GroupOperations {
     const { ids, minIdleMs, idleMs, deliveries, isForced, onlyIds, last } = change;
     if (last !== undefined && last > group.state.last) group.state = { ...group.state, last };
     const items: Element[] = [];
-    // Only who gets something is created.
+    // The consumer is created only if it gets an entry.
     let member: Member | undefined;
     for (const id of ids) {
       const delivery = group.deliveryOf(id);
@@ -186,7 +186,7 @@ export class GroupOperations {
         continue;
       }
       if (delivery === undefined && !isForced) continue;
-      // After its acknowledgement, the group would read such a job as a new one.
+      // Skip a delayed job: after an acknowledgement, the group would read it again as a new one.
       if (group.isAhead(id)) continue;
       if (delivery !== undefined && this.#now - delivery.time < minIdleMs) continue;
       const item = this.#answer(id, onlyIds ? undefined : entry.valueBytes);
@@ -245,7 +245,7 @@ export class GroupOperations {
 
   // ---- Entries ---------------------------------------------------------------------------------
 
-  /** Returns entries that a consumer has not acknowledged, behind this id. */
+  /** Returns the ids of a consumer's pending entries after the id `after`. */
   #ownedBy(group: OpenGroup, member: Member, after: EntryId, limit: number): readonly EntryId[] {
     const stream = this.#stream;
     const ids: EntryId[] = [];
@@ -256,7 +256,7 @@ export class GroupOperations {
     return ids;
   }
 
-  /** Undefined if the answer is full. What cannot be told is not delivered. */
+  /** Returns undefined if the answer is full. The entry must then not be delivered. */
   #answer(id: EntryId, value: ByteRange | undefined): Element | undefined {
     const allowance = this.#allowance;
     if (allowance.answerBytes <= 0) return undefined;

@@ -1,6 +1,6 @@
 /**
- * A group of a stream while one operation changes it: its consumers, and the entries that they got
- * and have not acknowledged. `save` must be called at the end.
+ * A consumer group while one operation changes it: its consumers and their pending entries. `save`
+ * must be called at the end.
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, copyOf, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
@@ -42,7 +42,7 @@ const NOTHING = wholeOf(Buffer.alloc(0));
 
 type Changing<State> = { -readonly [Field in keyof State]: Changing<State[Field]> };
 
-/** A consumer that may change. */
+/** A consumer whose state is changed in place. */
 export interface Member {
   readonly name: ByteRange;
   readonly jobState: JobState;
@@ -90,7 +90,7 @@ export class OpenGroup {
     return this.#kept(name, { number, seen: now, pending: 0 });
   }
 
-  /** Its entries must be released already. */
+  /** The consumer's pending entries must have been released. */
   removeMember({ name, state: { number } }: Member): void {
     const { id } = this.#stream;
     const { number: group, consumers, nameBytes } = this.state;
@@ -106,7 +106,7 @@ export class OpenGroup {
     return record === undefined ? undefined : deliveryIn(record.valueBytes);
   }
 
-  /** The group has read these entries, and `skipped` others between them. */
+  /** Records that the group has read these entries, and `skipped` others between them. */
   advance(entries: readonly EntryId[], skipped = 0): void {
     const last = entries.at(-1);
     if (last === undefined) return;
@@ -119,7 +119,7 @@ export class OpenGroup {
     this.state.last = last;
   }
 
-  /** Gives an entry to a consumer, whoever had it before. `receipt` is 0 for none. */
+  /** Makes an entry pending for a consumer, whoever owned it before. `receipt` is 0 for none. */
   give(entry: EntryId, member: Member, time: number, count: number, receipt = 0): void {
     const { id } = this.#stream;
     const { number: group } = this.state;
@@ -138,7 +138,7 @@ export class OpenGroup {
     this.#putTimed(entry, delivery, receipt);
   }
 
-  /** Returns false if nobody has the entry. */
+  /** Returns false if the entry is not pending. */
   release(entry: EntryId): boolean {
     const delivery = this.deliveryOf(entry);
     if (delivery === undefined) return false;
@@ -158,7 +158,7 @@ export class OpenGroup {
     this.#stream.put(groupKey(id, this.#name), wholeOf(groupToBytes(this.state)));
   }
 
-  /** Removes the group. What belongs to it remains for later entries. */
+  /** Removes the group. Later log entries remove its consumers and pending entries. */
   drop(): void {
     const { id, state } = this.#stream;
     const { number, pending, consumers, nameBytes } = this.state;
@@ -171,7 +171,7 @@ export class OpenGroup {
     this.#stream.leave(workOf(id, number), count + timed, bytes + timed * TIMED_BYTES);
   }
 
-  /** Begins or continues the order by time. Returns how many pending entries were added to it. */
+  /** Builds up to `limit` more records of the index by time. Returns how many were added. */
   orderByTime(limit: number): number {
     const { order, number } = this.state;
     if (order?.upTo === LAST_ID) return 0;
@@ -192,13 +192,13 @@ export class OpenGroup {
     return found.length;
   }
 
-  /** Whether a job with a deadline is pending before the group has read it, as delayed ones are. */
+  /** Whether a job has a deadline although the group has not read it yet, as a delayed job may. */
   isAhead(entry: EntryId): boolean {
     return entry > this.state.last && this.#hasDeadline(entry);
   }
 
   /**
-   * A job with a deadline is pending only while its entry exists, on which QueueView relies. Other
+   * A job with a deadline is pending only while its entry exists; QueueView relies on this. Other
    * deleted entries stay pending, as in Redis.
    */
   releaseIfDeleted(entry: EntryId): boolean {
@@ -228,7 +228,7 @@ export class OpenGroup {
     if (this.#countTimed(entry, -1)) this.#stream.remove(this.#timedKey(entry, delivery), true);
   }
 
-  /** Returns false if the order by time does not cover the entry. */
+  /** Returns false if the index by time does not cover the entry yet. */
   #countTimed(entry: EntryId, by: 1 | -1): boolean {
     const { order } = this.state;
     if (order === undefined || entry > order.upTo) return false;
@@ -279,7 +279,7 @@ function sizeOf(key: ByteRange, valueBytes: number): number {
   return recordBytes(key.to - key.from, valueBytes);
 }
 
-/** The size of the two records of a pending entry, and of a consumer without its name. */
+/** The sizes of the two records of a pending entry, and of a consumer's two without its name. */
 const DELIVERED_BYTES =
   sizeOf(deliveryKey(NO_ID, 0, ANY_ENTRY), DELIVERY_BYTES) +
   sizeOf(ownedKey(NO_ID, 0, 0, ANY_ENTRY), 0);

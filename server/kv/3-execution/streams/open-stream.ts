@@ -1,6 +1,6 @@
 /**
- * A stream while one operation changes it. It counts its records, and its head is written at the
- * end. Unlike other collections, a stream may be empty.
+ * A stream while one operation changes it. This class counts the stream's records, and `save`
+ * writes the head at the end. Unlike other collections, a stream may be empty.
  */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
@@ -59,7 +59,7 @@ export class OpenStream {
     this.#records += this.elements.size - size;
   }
 
-  /** Returns false if there is no such record. `isThere`: the caller has just seen it. */
+  /** Returns false if there is no such record. With `isThere`, the record is known to exist. */
   remove(key: ByteRange, isThere = false): boolean {
     if (isThere) this.elements.chargeFind?.();
     else if (this.find(key) === undefined) return false;
@@ -94,7 +94,7 @@ export class OpenStream {
     return { ...NEW_GROUP, number, last, read };
   }
 
-  /** Later entries remove the records whose keys begin like this. */
+  /** Marks the records with this key prefix as leftovers, which later log entries remove. */
   leave(beginning: ByteRange, records: number, bytes: number): void {
     this.#records -= records;
     this.#bytes -= bytes;
@@ -106,7 +106,7 @@ export class OpenStream {
     const expiresAt = collections.expiryOf(key);
     const written = { type: "binary", revision, lease: 0, expiresAt, time, principal } as const;
     const { last, deleted, groups, groupsMade, isQueue } = this.state;
-    // A draft keeps the head without encoding it.
+    // Clamp here, because a draft keeps the head without encoding it.
     const added = atMost(this.state.added);
     const stream = { last, deleted, added, records: this.#records, groups, groupsMade, isQueue };
     const { id, length } = this;

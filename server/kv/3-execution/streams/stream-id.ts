@@ -1,6 +1,6 @@
 /**
- * The ids of entries in a stream: milliseconds and a number, in eight bytes each, the highest byte
- * first. So their order is that of the bytes.
+ * The id of an entry in a stream: milliseconds and a sequence number, each in eight bytes,
+ * big-endian. So ids sort in byte order.
  */
 import { writeBytes } from "../../1-store/bytes/bytes.ts";
 import type { EntryId, NewId } from "../../2-commands/command/stream-operation.ts";
@@ -8,17 +8,17 @@ import { setUint32, uint32At } from "../collections/big-endian.ts";
 
 const HALF_BYTES = 8;
 const ZEROS = "\0".repeat(HALF_BYTES);
-/** No entry has it. */
+/** No entry has this id. */
 export const ZERO_ID: EntryId = ZEROS + ZEROS;
 export const LAST_ID: EntryId = "\xff".repeat(2 * HALF_BYTES);
-/** Behind any id that does not begin so, there are more ids than one transaction has entries. */
+/** The prefix of the last 2^32 ids. After any other id, no transaction can run out of ids. */
 export const LAST_IDS = LAST_ID.slice(0, -4);
 
 const TWO_32 = 2 ** 32;
 const SCRATCH = Buffer.alloc(2 * HALF_BYTES);
 const ID_CODES = [...SCRATCH];
 
-/** Each look at the head of a stream reads two ids, for which native code would take longer. */
+/** Every read of a stream's head decodes two ids, and a call into native code would be slower. */
 export function idIn(bytes: Buffer, at: number): EntryId {
   for (let next = 0; next < ID_CODES.length; next += 1) ID_CODES[next] = bytes[at + next] ?? 0;
   return String.fromCharCode(...ID_CODES);
@@ -30,7 +30,7 @@ function bytesOf(id: EntryId): Buffer {
   return SCRATCH;
 }
 
-/** Returns undefined behind the last of all ids. */
+/** Returns the next id, or undefined after the highest possible id. */
 export function idBehind(id: EntryId): EntryId | undefined {
   const bytes = bytesOf(id);
   for (let at = bytes.length - 1; at >= 0; at -= 1) {
@@ -52,7 +52,7 @@ function msOf(id: EntryId): string {
   return id.slice(0, HALF_BYTES);
 }
 
-/** Returns the id of an entry behind `last`, or undefined if it would not be higher. */
+/** Returns the id for a new entry, or undefined if that id would not be higher than `last`. */
 export function nextId(wanted: NewId, last: EntryId, wallMs: number): EntryId | undefined {
   switch (wanted.kind) {
     case "now": {
@@ -85,7 +85,7 @@ export function idOf(ms: bigint, sequence: bigint): EntryId {
   return bytes.toString("latin1");
 }
 
-/** Parses `1700000000000-0`. `sequence` is meant if the client gives only milliseconds. */
+/** Parses `1700000000000-0`. `sequence` is the default if the client gives only milliseconds. */
 export function idFrom(text: string | undefined, sequence = 0n): EntryId | undefined {
   const [first = "", second, ...more] = (text ?? "").split("-");
   const ms = half(first);

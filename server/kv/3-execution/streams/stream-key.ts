@@ -1,6 +1,6 @@
 /**
- * The keys of the records that streams have besides their entries, behind the id of the collection.
- * An entry is stored like the field of a hash, with its id as the name.
+ * The keys of a stream's records other than its entries, shown from after the collection's id. An
+ * entry is stored like the field of a hash, with its id as the name.
  *
  *     3 | name                          a group
  *     4 | group 4 | 1 | name            a consumer
@@ -42,8 +42,8 @@ export function entryKey(id: CollectionId, entry: EntryId): ByteRange {
 }
 
 /**
- * Returns a name as far as a key may have it. Longer names are refused, so the beginning of one is
- * nobody's name: whoever looks for it finds nothing, and no engine gets a key that is too long.
+ * Cuts a name to one byte more than the maximum. No stored name is that long, so a lookup finds
+ * nothing, and no engine gets a key that is too long.
  */
 function shortened({ bytes, from, to }: ByteRange): Uint8Array {
   return bytes.subarray(from, Math.min(to, from + STREAM_NAME_BYTES_MAX + 1));
@@ -53,7 +53,7 @@ export function groupKey(id: CollectionId, name: ByteRange): ByteRange {
   return keyByBytes(id, "group", shortened(name));
 }
 
-/** The beginning of all other records of a group. */
+/** The key prefix of a group's consumers and pending entries. */
 export function workOf(id: CollectionId, group: number): ByteRange {
   return keyOfWork(id, group, 0);
 }
@@ -136,13 +136,13 @@ export function timeInKey({ bytes, to }: ByteRange): number {
   return bytes.readUIntBE(to - ID_BYTES - TIME_BYTES, TIME_BYTES);
 }
 
-/** What was delivered to a group and not acknowledged, from this id on. */
+/** The pending entries of a group, from the id `first` on. */
 export function deliveriesFrom(id: CollectionId, group: number, first: EntryId): KeyRange {
   const all = rangeBehind(partKey(id, group, "delivery", ""));
   return { ...all, start: deliveryKey(id, group, first) };
 }
 
-/** The same for one consumer, behind this id. */
+/** The pending entries of one consumer, after the id `after`. */
 export function ownedBehind(
   id: CollectionId,
   group: number,
@@ -168,7 +168,7 @@ export function entryInKey({ bytes, to }: ByteRange): EntryId {
   return idIn(bytes, to - ID_BYTES);
 }
 
-/** Returns where the records of a stream are, except for what remains of deleted groups. */
+/** Returns the ranges of a stream's records, without the leftovers of deleted groups. */
 export function rangesOfStream(
   elements: Pick<RecordView, "scan">,
   id: CollectionId,

@@ -1,6 +1,7 @@
 /**
- * Executes the operations on streams (command/stream-operation.ts): here those on entries, and in
- * group-operations.ts those on groups. Each costs what it touches, whatever the stream has.
+ * Executes the operations on the entries of streams (2-commands/command/stream-operation.ts);
+ * group-operations.ts has those on groups. The cost of an operation depends on what it touches, not
+ * on the size of the stream.
  */
 
 import { type ByteRange, pooledCopyOf } from "../../1-store/bytes/byte-range.ts";
@@ -28,13 +29,13 @@ import { examinedInStream, isExact } from "./stream-sizes.ts";
 type Adding = Extract<StreamChange<ByteRange>, { readonly does: "add" }>;
 type SettingLast = Extract<StreamChange<ByteRange>, { readonly does: "set-last" }>;
 
-/** How many entries go at most when a script adds one, unless all have to. */
+/** The most entries that an approximate trim removes when a script adds an entry. */
 const REMOVED_IN_SCRIPT = 10;
 
 export class StreamOperations {
   readonly #keys: KeyStores;
   readonly #shared: Allowance;
-  /** Of the current operation. */
+  /** The allowance of the current operation: `#shared`, or a fresh one for a script. */
   #allowance: Allowance;
 
   constructor(keys: KeyStores, allowance: Allowance) {
@@ -53,8 +54,9 @@ export class StreamOperations {
   }
 
   /**
-   * What a script was told must be what the log does, whatever comes before it there. So each
-   * operation of a script has the limits of a whole command, when it is tried and in the log.
+   * The log must produce the result that a script has seen, whatever precedes the script in the
+   * log. So each operation of a script gets the limits of a whole command, both in the draft and
+   * when it is applied.
    */
   change(
     operation: ChangeStreamOperation<ByteRange>,
@@ -71,8 +73,8 @@ export class StreamOperations {
     if (operation.at === undefined) return this.#change(operation, head, revision, moment);
     const allowance = new Allowance();
     allowance.begin(this.#shared.limits);
-    // With the last entry, this is less than all operations of a script may answer together, beyond
-    // which the script ends (draft/draft.ts).
+    // Even with one entry over this limit, the answer stays below the limit for all answers of a
+    // script, which would abort the script (4-views/draft/draft.ts).
     allowance.answerBytes = allowance.limits.answerBytesMax / 2;
     const { elements, answerBytes } = allowance;
     this.#allowance = allowance;
@@ -135,12 +137,12 @@ export class StreamOperations {
   }
 
   /**
-   * Returns whether entries remain that have to go, for which the client asks again. If only about
-   * so many may remain, the next ones that are added remove the rest.
+   * Returns whether an exact trim is incomplete, so that the client must ask again. An approximate
+   * trim leaves the surplus to later additions.
    */
   #trimByAdding(stream: OpenStream, trim: Trim): boolean {
     if (isExact(trim)) return this.#trim(stream, trim, this.#allowance.removable).isMore;
-    // A script may add many entries, and has no effect at all if it takes too long.
+    // Trim little in a script, which may add many entries, and is discarded if it takes too long.
     const isOfScript = this.#allowance !== this.#shared;
     const most = isOfScript ? REMOVED_IN_SCRIPT : Math.max(1, this.#allowance.elements);
     this.#trim(stream, trim, most);

@@ -1,6 +1,6 @@
 /**
- * How many entries a group has read of all that its stream ever had, from which follows how many it
- * has before it. As in Redis, this is unknown after entries were deleted ahead of the group.
+ * Computes a group's `entries-read`, counted over all entries ever added, and from that its lag. As
+ * in Redis, both are unknown after entries were deleted ahead of the group.
  */
 import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import { ZERO_ID } from "./stream-id.ts";
@@ -13,12 +13,12 @@ export interface Progressing extends Pick<StreamState, "added" | "deleted" | "la
   readonly first: EntryId;
 }
 
-/** Whether an entry at this id or behind it was deleted. */
+/** Whether an entry with this id or a higher one was deleted. */
 function hasGaps({ length, deleted }: Progressing, id: EntryId): boolean {
   return length > 0 && deleted !== ZERO_ID && id <= deleted;
 }
 
-/** Returns how many entries there ever were up to this id. */
+/** Returns how many entries were ever added up to this id; undefined if that is unknown. */
 function readUpTo(stream: Progressing, id: EntryId): number | undefined {
   const { added, length, last, first, deleted } = stream;
   if (added === 0) return 0;
@@ -30,7 +30,7 @@ function readUpTo(stream: Progressing, id: EntryId): number | undefined {
   return id === first ? added - length + 1 : undefined;
 }
 
-/** Returns how many entries a group has read when it gets this one. */
+/** Returns a group's number of read entries after it gets the entry `id`. */
 export function readWith(
   stream: Progressing,
   read: number | undefined,

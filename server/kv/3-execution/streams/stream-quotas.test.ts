@@ -1,4 +1,4 @@
-/** Tests what a quota means for streams: who works entries off may exceed it, but not by far. */
+/** Tests quotas on streams: consumers may exceed a quota, but only by a bounded amount. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StreamChange } from "../../2-commands/command/stream-operation.ts";
@@ -50,7 +50,7 @@ test("a worker that creates its group again learns that it exists, even if the q
   assert.equal(reasonOf(change({ does: "create-group", group: "h", ...START })), "over-quota");
 });
 
-test("groups get entries beyond a full quota until they take several times as much", () => {
+test("deliveries continue under a full quota, until the usage is several times the quota", () => {
   const { machine, change, fill } = opened();
   const groups = Array.from({ length: 9 }, (_, at) => `g${at}`);
   for (const group of groups) change({ does: "create-group", group, ...START });
@@ -73,7 +73,7 @@ test("groups get entries beyond a full quota until they take several times as mu
   assert.equal(deliver("g8"), "elements");
 });
 
-test("what groups note of a full store does not outgrow its memory", () => {
+test("pending entries cannot grow far beyond the limit on the size of the state", () => {
   const { machine, change, fill } = opened();
   const groups = Array.from({ length: 3 }, (_, at) => `g${at}`);
   for (const group of groups) change({ does: "create-group", group, ...START });

@@ -1,4 +1,4 @@
-/** Reads what a stream has besides its entries. Answers have the records as they are. */
+/** Reads the state, groups, consumers and pending entries of a stream. Answers have raw records. */
 
 import { type ByteRange, textOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
 import type { KeyRange, RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
@@ -59,10 +59,10 @@ export function readStream(
   return { ...elementsOf(head.length, items.length, items), isMore: isMore || isCut };
 }
 
-/** Returns false to end. */
+/** Returns false to stop. */
 type Visit = (item: Element) => boolean;
 
-/** Returns whether it ended before it had examined all that was asked for. */
+/** Returns whether the scan stopped at the limit on examined entries. */
 function visitPart(
   elements: Elements,
   head: Head,
@@ -128,7 +128,7 @@ export function scanOfPart(
   };
 }
 
-/** Finds deliveries. The name of the consumer follows the record. */
+/** Finds pending entries. Each value is the delivery record followed by the consumer's name. */
 function scanOfPending(
   elements: Found,
   id: CollectionId,

@@ -1,6 +1,6 @@
 /**
- * What the records of a stream contain besides its entries. Answers have these values as they are,
- * so protocols read them with these functions.
+ * The formats of a stream's records other than its entries. Answers contain these records
+ * undecoded, so protocols read them with these functions.
  */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
@@ -10,7 +10,7 @@ import type { EntryId } from "../../2-commands/command/stream-operation.ts";
 import { setUint32, setUint48, uint32At, uint48At } from "../collections/big-endian.ts";
 import { idIn, ZERO_ID } from "./stream-id.ts";
 
-/** The head of a stream has it behind what all collections have. */
+/** Stored in the head of a stream, after the fields that all collections have. */
 export interface StreamState {
   /** The highest id that an entry ever had. */
   readonly last: EntryId;
@@ -18,10 +18,10 @@ export interface StreamState {
   readonly deleted: EntryId;
   /** How many entries were ever added. */
   readonly added: number;
-  /** The number of records, of which entries are only a part. */
+  /** The number of records: entries, groups, consumers and pending entries. */
   readonly records: number;
   readonly groups: number;
-  /** Each group gets the next number, so that what remains of earlier ones is not confused. */
+  /** Group numbers are never reused, so a new group cannot see the leftovers of a deleted one. */
   readonly groupsMade: number;
   /** Whether a group was ever ordered by time. Other streams delete entries without a look-up. */
   readonly isQueue: boolean;
@@ -31,7 +31,7 @@ export interface GroupState {
   readonly number: number;
   /** The last entry that was delivered. */
   readonly last: EntryId;
-  /** The number of entries up to it that the stream ever had; undefined if that is unknown. */
+  /** How many entries were ever added up to `last`; undefined if that is unknown. */
   readonly read: number | undefined;
   readonly pending: number;
   readonly consumers: number;
@@ -42,7 +42,7 @@ export interface GroupState {
   readonly order?: TimeOrder;
 }
 
-/** A group may already have many pending entries, so they are ordered in steps. */
+/** The index by time is built in steps, since a group may already have many pending entries. */
 interface TimeOrder {
   /** The pending entries up to this id have a record by time. */
   readonly upTo: EntryId;
@@ -81,7 +81,7 @@ export const STREAM_STATE_BYTES = 2 * ID_BYTES + 2 * NUMBER_BYTES + 2 * ORDINAL_
 export const GROUP_BYTES = ID_BYTES + 2 * NUMBER_BYTES + 4 * ORDINAL_BYTES;
 const CONSUMER_BYTES = ORDINAL_BYTES + 2 * NUMBER_BYTES;
 export const DELIVERY_BYTES = CONSUMER_BYTES;
-/** Clients choose some of the numbers. Higher ones count as this one. */
+/** Clients choose some of the counts. Higher ones are clamped to this. */
 const COUNT_MAX = 2 ** 48 - 2;
 const UNKNOWN = COUNT_MAX + 1;
 /** Stored with the number of groups, which is far lower. */
@@ -192,9 +192,9 @@ function threeNumbers(ordinal: number, first: number, second: number): Buffer {
   return bytes;
 }
 
-/** What the score of an element says if it is not an entry that exists. */
+/** As the score of an element: the entry was deleted. */
 export const GONE = 1;
-/** Where XAUTOCLAIM goes on. */
+/** As the score of an element: its name is the cursor of XAUTOCLAIM. */
 export const CURSOR = 2;
 
 // ---- The fields of an entry --------------------------------------------------------------------
@@ -202,8 +202,8 @@ export const CURSOR = 2;
 const LENGTH_BYTES_MAX = 5;
 
 /**
- * An entry's value has its fields and their values in turn. Each text follows its length: seven
- * bits in a byte, the lowest first, and the highest bit if another byte follows.
+ * An entry's value alternates field names and values. Each is preceded by its length as a varint:
+ * seven bits per byte, lowest first, with the high bit set if another byte follows.
  */
 export function packFields(texts: readonly ByteString[]): ByteString {
   return texts.map((text) => lengthText(text.length) + text).join("");

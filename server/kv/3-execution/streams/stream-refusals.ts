@@ -1,4 +1,4 @@
-/** Why operations on streams cannot be executed. Asked before anything changes. */
+/** Why operations on streams are refused. Checked before anything changes. */
 
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type {
@@ -19,7 +19,7 @@ import { deliveredMax } from "./stream-sizes.ts";
 type Reason = Refused["reason"];
 
 export const GROUPS_MAX = 1_000;
-/** Of one group. */
+/** For each group. */
 export const CONSUMERS_MAX = 20_000;
 
 export function refusalOfWrite(

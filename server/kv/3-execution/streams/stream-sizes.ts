@@ -1,4 +1,4 @@
-/** What operations on streams count for limits, before they are executed. */
+/** Predicts the cost and growth of operations on streams, for checks against limits. */
 
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import { recordBytes } from "../../1-store/records/version.ts";
@@ -28,8 +28,8 @@ const NO_ID = { revision: 0, ordinal: 0 };
 const NO_LIMIT = 0xffff_ffff;
 
 /**
- * An entry that a consumer gets takes as long as several elements: it is looked up, and has two
- * records. So one command of the log delivers a thousand.
+ * Delivering an entry takes as long as writing this many elements: it needs a lookup and two
+ * records. So within the fixed limits, one command delivers a thousand entries.
  */
 export const ELEMENTS_PER_DELIVERY = 5;
 
@@ -41,9 +41,9 @@ export function deliveredMax(limits: CommandLimits): number {
 }
 
 /**
- * Consumers get entries although a quota is full, since this makes room. So what is noted of them
- * may exceed it, up to a limit of its own (system/usage.ts). Claims are always possible, because
- * acknowledgements need them after a consumer was lost.
+ * Entries are delivered even if a quota is full, since processing them frees space. So consumers
+ * and pending entries may exceed the quota, up to a higher limit (system/usage.ts). Claims of
+ * pending entries are always allowed, so that a lost consumer's entries can be acknowledged.
  */
 export function grownByStream(
   collections: Collections,
@@ -85,8 +85,8 @@ export function emptyStreamBytes(key: ByteRange): number {
 }
 
 /**
- * Returns how many elements could be written instead. Deliveries take what is possible, except in
- * scripts, where they have limits of their own.
+ * Returns the cost of a change, in written elements. A delivery counts as 0, since it adapts to the
+ * remaining allowance, except in a script, where each delivery has its own limits.
  */
 export function changedInStream(
   collections: Collections,
@@ -147,9 +147,9 @@ function deliverableBy(
   return collections.elements.count({ ...rangeOfCollection(id, "name"), start });
 }
 
-/** As long as it takes to examine one, so many items of lists are compared. */
+/** Examining one pending entry takes as long as comparing this many items of a list. */
 const COMPARED_PER_PENDING = 4;
-/** For one consumer, each delivery is looked up. */
+/** A search among one consumer's entries also looks up each delivery. */
 const COMPARED_PER_OWNED = 20;
 
 type Pending = Extract<StreamPart<ByteRange>, { readonly part: "pending" }>;
@@ -161,18 +161,18 @@ export function examinedMax(
 ): number {
   return consumer === undefined ? limits.pendingMax : limits.lookedUpMax;
 }
-/** A claim also looks whether the entry still exists. */
+/** A claim also checks whether the entry still exists. */
 const COMPARED_PER_CLAIM = 20;
 const EXAMINED_PER_CLAIM = 10;
 
-/** Returns how many pending entries are examined to find so many that can be claimed. */
+/** Returns how many pending entries a search for `limit` idle ones examines at most. */
 export function examinedForClaims(limit: number, limits: CommandLimits): number {
   return Math.min(limit * EXAMINED_PER_CLAIM, limits.lookedUpMax);
 }
 
 /**
- * Returns how much is examined without being changed, in items of lists that could be compared
- * instead. A single operation is always within the limit for a command.
+ * Returns the cost of the records that an operation examines without changing them. The unit is one
+ * comparison of a list's item. A single operation is always within the limit for a command.
  */
 export function examinedInStream(
   collections: Collections,
@@ -212,12 +212,12 @@ function groupOf(
   return record === undefined ? undefined : groupIn(record.valueBytes);
 }
 
-/** Without a limit, all entries have to go. Otherwise, some of them may stay for a while. */
+/** A trim without a limit must remove the whole surplus. Any other trim is approximate. */
 export function isExact({ limit }: Trim): boolean {
   return limit === NO_LIMIT;
 }
 
-/** Returns how many entries have to go when this one comes. */
+/** Returns how many entries an exact trim removes when this entry is added. */
 function removedByAdding(
   collections: Collections,
   key: ByteRange,

@@ -62,7 +62,7 @@ function excessOf(result: KvResult): string | undefined {
     : undefined;
 }
 
-test("a block is done as with any larger budget, or does nothing, on both engines", () => {
+test("a block has the same result as with a larger budget, or does nothing, on both stores", () => {
   const digest = createHash("sha256");
   const seen = new Map<string, number>();
   for (let seed = 1; seed <= 4; seed += 1) {
@@ -172,7 +172,7 @@ test("a step that only the limits of an ordinary entry would refuse is deferred"
   }
 });
 
-test("a command that names thousands of elements is deferred without a try", (context) => {
+test("a command that names thousands of elements is deferred without a dry run", (context) => {
   const log = open();
   const tries = context.mock.method(Overlay.prototype, "try");
   assert.deepEqual(log.apply(blockOf(push("a", 2_000), push("b", 2_000))), NEEDS_LONG_ENTRY);
@@ -237,7 +237,7 @@ test("the values that an etcd transaction copies or shows count as work and as b
   );
 });
 
-test("a run ends before a long step, and an entry defers what it has no room for", () => {
+test("a run ends before a long step, and a full entry defers its remaining commands", () => {
   const log = open();
   const steps = [push("a", 1), push("a", 5_000), push("a", 1)].map(stepOf);
   const result = log.apply(encodeRun(steps, {}));

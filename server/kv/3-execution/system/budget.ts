@@ -11,7 +11,7 @@ const MIB = 1024 * 1024;
 export interface CommandBudget {
   /** The number of keys that a command may write or delete, and the number of elements. */
   readonly elementsMax: number;
-  /** The size of the keys, values and elements that it may write. */
+  /** The size of the keys, values and elements that a command may write. */
   readonly bytesMax: number;
 }
 

@@ -33,7 +33,7 @@ function write(changes: readonly SystemChange[], compares: readonly [string, num
 
 const PUT = encodePut({ key: "k", value: "v", type: "text" });
 
-test("changes are made together, or not at all when something else was there", () => {
+test("changes are applied together, or not at all if a compared record has changed", () => {
   const { machine, log } = start();
   const first = log.apply(write([set("a", "1"), set("b", "2")], [["a", 0]]));
   assert.deepEqual(first, { kind: "transaction", succeeded: true, revision: 1, results: [] });
@@ -50,7 +50,7 @@ test("changes are made together, or not at all when something else was there", (
   assert.equal(machine.revision, 2);
 });
 
-test("what has a time to live is gone after it, on every replica alike", () => {
+test("a system record is removed when its time to live ends", () => {
   const { machine, log } = start();
   log.apply(write([set("a", "1", 500), set("b", "2")]));
   assert.equal(machine.nextDeadline(), log.time + 500);
@@ -62,7 +62,7 @@ test("what has a time to live is gone after it, on every replica alike", () => {
   assert.equal(machine.nextDeadline(), undefined);
 });
 
-test("a snapshot brings it back, with the tokens and when they end", () => {
+test("a snapshot restores the system space, with its tokens and their deadlines", () => {
   const { machine, log } = start();
   log.apply(PUT);
   log.apply(write([set("token/7/ab", "seven"), set("token/9/cd", "nine", 900)]));
@@ -76,7 +76,7 @@ test("a snapshot brings it back, with the tokens and when they end", () => {
   assert.equal(restored.nextDeadline(), log.time + 900);
 });
 
-test("without a token nothing is done once one is needed, and with a revoked one neither", () => {
+test("once tokens are required, commands without a token or with a revoked one are refused", () => {
   const { machine, log } = start();
   const refused = { kind: "refused", reason: "no-token", at: 0 };
   log.apply(write([set("token/7/ab", "seven"), set(TOKENS_NEEDED, "true")]));
@@ -144,12 +144,12 @@ function textOfRange({ bytes, from, to }: ReturnType<typeof rangeOf>): string {
   return Buffer.from(bytes).toString("latin1", from, to);
 }
 
-test("below feature level 3 nobody is asked to understand it", () => {
+test("a system write is not supported below feature level 3", () => {
   assert.equal(isSupportedCommand(write([set("a", "1")]), 2), false);
   assert.equal(isSupportedCommand(write([set("a", "1")]), 3), true);
 });
 
-test("there is an end to it, and what makes room is always done", () => {
+test("the system space limits its values and its records, and always allows deletions", () => {
   const { machine, log } = start();
   const long = "x".repeat(64 * 1024 + 1);
   assert.deepEqual(log.apply(write([set("a", long)])), {

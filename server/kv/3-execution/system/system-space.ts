@@ -1,15 +1,15 @@
 /**
- * The system space: tokens, settings and quotas as records beside those of the users. Their names
- * and values are not interpreted here. They expire by cluster time, are in snapshots and are part
- * of the state's hash like all records.
+ * The system space: tokens, settings and quotas, as records beside those of the users. Their names
+ * and values are mostly not interpreted here. They expire by cluster time, are in snapshots and are
+ * part of the state's hash, like all records.
  *
- *     token/NUMBER/HASH   rights (api/access/tokens.ts); the hash is that of the token
+ *     token/NUMBER/HASH   rights (server/api/access/tokens.ts); the hash is that of the token
  *     setting/NAME        a setting of the whole cluster
  *     backup/PLACE        results of the backups there (server/api/access/backup-notes.ts)
  *
- * Only three of these affect `apply`: which numbers have a token, whether one is required, and how
- * many sessions there may be. The other settings are for the leader and for the code that serves
- * clients.
+ * `apply` depends on which numbers have a token, whether a token is required, the limit on
+ * sessions, the budget (budget.ts) and the quotas (usage.ts). The other settings are for the leader
+ * and for the code that serves clients.
  */
 
 import { type ByteRange, passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
@@ -192,14 +192,14 @@ export class SystemSpace implements SystemReader {
     return this.#store.hold(this.#store.revision);
   }
 
-  /** Adds an item of a snapshot. They come in the order of their keys. */
+  /** Adds an item of a snapshot. Items arrive in the order of their keys. */
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
     const record = this.#store.load(key, value, numbers);
     this.#know(textOf(record.key), record.value);
     return record;
   }
 
-  /** All items of the snapshot were added. */
+  /** Called after the last item of the snapshot was added. */
   begin(revision: number): void {
     this.#store.begin(revision);
   }

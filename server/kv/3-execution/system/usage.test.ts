@@ -49,7 +49,7 @@ function start(machine = new KvStateMachine()) {
   };
 }
 
-test("what grows beyond a quota is refused, and what makes room is not", () => {
+test("a write that grows beyond a quota is refused, and a write that frees space is not", () => {
   const { machine, log, run } = start();
   run(put("shop/a", 100));
   log.apply(quota("shop/", 1_000, 3));
@@ -76,7 +76,7 @@ test("what grows beyond a quota is refused, and what makes room is not", () => {
   assert.equal(run(put("shop/d", 0)).kind, "put");
 });
 
-test("a quota that warns refuses nothing, and knows when it is beyond", () => {
+test("a quota that only warns refuses nothing, and reports when it is exceeded", () => {
   const { machine, log, run } = start();
   log.apply(quota("a", 0, 0, { keysWarn: 1 }));
   const isBeyond = () => machine.reader.quotas.map(isWarned);
@@ -88,7 +88,7 @@ test("a quota that warns refuses nothing, and knows when it is beyond", () => {
   assert.deepEqual(isBeyond(), [false]);
 });
 
-test("a transaction is done whole or not at all, and each command of a run by itself", () => {
+test("a quota refuses a transaction as a whole, and each step of a run separately", () => {
   const { machine, log } = start();
   log.apply(quota("", 0, 2));
   const both = { compares: [], whenMet: [put("a", 1), put("b", 1), put("c", 1)], otherwise: [] };
@@ -112,7 +112,7 @@ test("a transaction is done whole or not at all, and each command of a run by it
   );
 });
 
-test("a quota that is raised or taken away counts at once, and expiry makes room", () => {
+test("raising or removing a quota takes effect at once, and expiry frees space", () => {
   const { log, run } = start();
   log.apply(quota("a", 0, 1));
   run(put("a1", 1, 500));
@@ -141,7 +141,7 @@ test("a quota that has expired refuses nothing, with a restart or without", () =
   assert.deepEqual(restored.reader.quotas, []);
 });
 
-test("what is counted is what is there, on every store and after a restore", () => {
+test("the usage of a quota matches the stored records, on every store and after a restore", () => {
   const stores = [
     openMemoryStore,
     (...parts: Parameters<typeof openMemoryStore>) =>

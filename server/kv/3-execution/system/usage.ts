@@ -1,6 +1,6 @@
 /**
- * The use of quotas, and whether a write would exceed one. It is updated with each record, so that
- * `apply` knows it at once; a new quota counts the existing records.
+ * Tracks the usage of quotas, and decides whether a write would exceed one. The usage is updated
+ * with each record, so that `apply` knows it at once; a new quota counts the existing records.
  *
  * Only growth is refused: deletes, expiry, and writes of shorter values always succeed, so that
  * clients can free space.
@@ -59,7 +59,7 @@ type Records = Pick<RecordStore, "count" | "scan" | "size" | "recordBytes">;
 
 export class Usage {
   #counted: readonly Counted[] = [];
-  /** Whether a write was allowed that more use of its quota would have refused. */
+  /** Whether a write was allowed that a fuller quota would have refused. */
   hasAllowedGrowth = false;
 
   get isLimited(): boolean {
@@ -70,7 +70,7 @@ export class Usage {
     return this.#counted.map(({ start: _start, ...used }) => used);
   }
 
-  /** The quotas or the records were replaced. */
+  /** Counts everything again, after the quotas or the records were replaced. */
   restart(system: SystemReader, records: Records, heads: Records): void {
     this.#counted = quotasIn(system).map((quota) => {
       const counted = countedIn(quota, records);
@@ -79,7 +79,7 @@ export class Usage {
     });
   }
 
-  /** Continues with the quotas and the use of another one, which stays as it is. */
+  /** Copies the quotas and their usage from `other`. */
   copyFrom(other: Usage): this {
     this.#counted = other.#counted.map((quota) => ({ ...quota }));
     return this;
@@ -102,7 +102,7 @@ export class Usage {
   }
 }
 
-/** How many times a quota may be used before nobody gets entries of streams any more. */
+/** Deliveries from streams are refused once the usage exceeds this multiple of the quota. */
 const WORK_TIMES_MAX = 4;
 
 const USED_UP = { bytes: Number.POSITIVE_INFINITY, keys: Number.POSITIVE_INFINITY };

@@ -1,7 +1,7 @@
 /** What the operations of one command may still do together (limits.ts). */
 import { type CommandLimits, FIXED_LIMITS } from "./limits.ts";
 
-/** A short element costs about as much in an answer as so many bytes. */
+/** The overhead of one element in an answer, in bytes. */
 export const ELEMENT_ANSWER_BYTES = 64;
 
 export type Spent = Readonly<
@@ -20,17 +20,19 @@ export class Allowance {
   /** How many items of lists can still be compared with a value. */
   compared = 0;
   /**
-   * In a transaction or a block, nobody asks again for what is left. So it is checked as a whole
-   * before its first change, and then each operation on elements does everything or nothing.
+   * True in a transaction or a block, whose operations no client repeats to get the rest. Such a
+   * command is checked as a whole before its first change, and then each operation on elements does
+   * everything or nothing.
    *
-   * The check sees the elements of that moment. Those that a step adds, moves or gives another name
-   * may cost as much again; beyond that, operations on elements are refused.
+   * The check sees only the elements that exist at that moment. Elements that a step adds, moves or
+   * renames may overdraw each limit by as much again. Beyond that, operations on elements are
+   * refused.
    */
   isWhole = false;
-  /** Of the current command. */
+  /** The limits of the current command. */
   limits: CommandLimits = FIXED_LIMITS;
 
-  /** Begins a command. */
+  /** Resets the allowance for a new command. */
   begin(limits: CommandLimits): void {
     this.limits = limits;
     this.answerBytes = limits.answerBytesMax;
@@ -45,7 +47,7 @@ export class Allowance {
     return this.answerBytes <= 0 || this.writtenBytes <= 0 || this.elements <= 0;
   }
 
-  /** Whether a block did so much that it can change no more elements. */
+  /** Whether a block has exceeded its limits so far that it may change no more elements. */
   get isOverdrawn(): boolean {
     const isSpent = this.elements <= -this.limits.elementsMax || !this.canTell;
     const isLong = this.writtenBytes <= -this.limits.writtenBytesMax;
@@ -53,8 +55,8 @@ export class Allowance {
   }
 
   /**
-   * Whether an element can be removed and shown. A block may answer half as much again: with the
-   * last element, that still fits into a message between nodes (FRAME_BYTES_MAX).
+   * Whether the answer has room for another removed element. A block may exceed the limit by half:
+   * with the last element, that still fits into a message between nodes (FRAME_BYTES_MAX).
    */
   get canTell(): boolean {
     return this.answerBytes > (this.isWhole ? -this.limits.answerBytesMax / 2 : 0);
@@ -75,7 +77,7 @@ export class Allowance {
     return answerBytesMax - this.answerBytes + (writtenBytesMax - this.writtenBytes);
   }
 
-  /** What was used since the beginning. */
+  /** What the current command has used so far. */
   get spent(): Spent {
     return {
       answerBytes: this.limits.answerBytesMax - this.answerBytes,

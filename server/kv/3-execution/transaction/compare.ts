@@ -11,7 +11,7 @@ import type {
 import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 
-/** Checks the condition of a single write. `head` is the record if the key has a collection. */
+/** Checks the condition of a single write. `head` is given if the key holds a collection. */
 export function isMet(
   condition: Condition,
   current: StoredRecord | undefined,
@@ -35,8 +35,8 @@ export function isMet(
 }
 
 /**
- * Returns whether the condition holds, or why that is unknown. A collection has the numbers of a
- * record, but no value.
+ * Returns whether the condition holds, or why that is unknown. A collection has revisions and a
+ * version like any record, but no value.
  */
 export function holds(
   keys: KeyStores,

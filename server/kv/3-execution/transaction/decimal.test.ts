@@ -17,7 +17,7 @@ test("decimals are added exactly and printed without exponent", () => {
   for (const [a, b, sum] of cases) assert.equal(addDecimals(a, b), sum, `${a} + ${b}`);
 });
 
-test("what is no decimal is refused", () => {
+test("text that is not a decimal is refused", () => {
   for (const text of ["", ".", "e5", "1 ", "0x1", "inf", "nan", "1e5000", "1".repeat(129)]) {
     assert.equal(addDecimals("1", text), undefined, text);
     assert.equal(addDecimals(text, "1"), undefined, text);

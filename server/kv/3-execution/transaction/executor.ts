@@ -61,11 +61,11 @@ export interface RecordState {
 }
 
 /**
- * A write leaves one unneeded version, but removes several, so that those held by a snapshot are
- * removed soon after it.
+ * Each write leaves one old version but removes several, so that the versions that a snapshot held
+ * are removed soon after the snapshot ends.
  */
 const TRIMMED_PER_WRITE = 4;
-/** Or half as many again as it wrote, since old versions would otherwise pile up without end. */
+/** The limit for one command. It rises to 1.5 times the number written, or versions pile up. */
 const TRIMMED_PER_COMMAND = 1_000;
 /**
  * The number of expired records that one entry removes. If there are more, the leader proposes
@@ -82,7 +82,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   readonly collections: Collections;
   readonly system: SystemSpace;
   readonly usage: Usage;
-  /** The limits of commands that have no budget. */
+  /** The limits of commands to which the budget does not apply. */
   readonly limits: CommandLimits;
   readonly #deadlines: Deadlines;
   readonly #operations: Operations;
@@ -94,7 +94,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #canRebuild = false;
   #keepsHistory = false;
   #hasCollections = false;
-  /** The limits of all such commands but a plain put, whose value the port has checked. */
+  /** The limits in `execute`, except for a plain put, whose value the protocol has checked. */
   #editLimits: CommandLimits;
 
   /** With `draftUsage`, the records are those of another executor, and changes are only tried. */
@@ -132,7 +132,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#lessor;
   }
 
-  /** Locks. */
+  /** The locks and their waiting clients. */
   get book(): Book {
     return this.#coordinator.book;
   }
@@ -147,7 +147,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
 
   /** When the next record, lease or lock expires. It is in the past while expired ones remain. */
   get nextDeadline(): number | undefined {
-    // The next entry removes more of them.
+    // The next entry removes more leftovers.
     if (this.collections.hasLeftovers) return 0;
     const records = this.#deadlines.next ?? Number.POSITIVE_INFINITY;
     const collections = this.collections.deadlines.next ?? Number.POSITIVE_INFINITY;
@@ -158,7 +158,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return Number.isFinite(next) ? next : undefined;
   }
 
-  /** The state has this feature level. */
+  /** Called with the current feature level of the state. */
   atLevel(level: number): void {
     this.#canRebuild = level >= LEVEL_6;
     this.#keepsHistory = level >= HISTORY_LEVEL;
@@ -193,12 +193,11 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     if (ended.length > 0) this.#changedSystem(ended, revision);
   }
 
-  /** Ends an entry. */
   end(isLong = false): void {
     if (this.#hasCollections) this.collections.end(isLong);
   }
 
-  /** Returns an executor for `stores` and `usage`, which begin as these do. Only they change. */
+  /** Returns an executor that changes only the given stores and `usage`, which mirror its own. */
   draft({ records, collections }: KeyStores, usage: Usage, moment: Moment): RecordExecutor {
     const { system, leases, book } = this;
     const state = { records, collections, deadlines: this.#deadlines, leases, book, system };
@@ -287,20 +286,20 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#transaction(transaction);
   }
 
-  /** Begins a command of steps and blocks. Returns what it may still do, which changes. */
+  /** Begins a command of steps and blocks. Returns its allowance, which each step reduces. */
   beginCommand(author: number, limits: CommandLimits): Allowance {
     this.#operations.begin(this.#momentOf(author), limits);
     return this.#operations.left;
   }
 
-  /** Executes one step or block of that command, without asking whether it fits the limits. */
+  /** Executes one step or block of the current command, without checking that it fits. */
   executePart(part: Step | Block): StepResult | BlockDone {
     const result = part.kind === "block" ? this.#block(part) : this.#step(part, this.revision + 1);
     if (!this.#isDraft) this.#forgetHistory(versionsIn(result));
     return result;
   }
 
-  /** The same as a command of its own. */
+  /** Executes a step or block as a command of its own. */
   executeAlone(part: Step | Block, author: number, limits: CommandLimits): StepResult | BlockDone {
     this.beginCommand(author, limits);
     return this.executePart(part);
@@ -310,12 +309,12 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#moment;
   }
 
-  /** What the last command has left of its limits. */
+  /** The remaining allowance of the last command. */
   get left(): Allowance {
     return this.#operations.left;
   }
 
-  /** What nested transactions need. */
+  /** The result size and the cost of nested transactions. */
   get nesting(): Pick<NestedTransactions, "resultBytesOf" | "spent"> {
     return this.#nested;
   }
@@ -330,7 +329,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return result;
   }
 
-  /** Executes a nested transaction that only reads. A write would be done on this node alone. */
+  /** Executes a read-only nested transaction outside the log. A write would stay on this node. */
   evaluateNested(transaction: NestedTransaction, limits: CommandLimits): NestedDone | Refused {
     assert(readsOnly(transaction), "what changes the state comes from the log");
     return this.#nested.execute(transaction, this.#moment, limits);
@@ -376,7 +375,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return { kind: "block", succeeded, results };
   }
 
-  /** If the history is no longer kept, there may have been changes. */
+  /** A condition whose history was compacted counts as failed, since the keys may have changed. */
   #holdAll(compares: Block["compares"]): boolean {
     const left = allLeft(this.left.limits);
     return compares.every((compare) => holds(this, compare, left) === true);
@@ -416,7 +415,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return { kind: "transaction", succeeded: true, revision: this.revision, results: [] };
   }
 
-  /** The same for a client, which keeps what was changed at this revision. */
+  /** Compacts at a client's request, and keeps the changes of `revision` itself. */
   compactBefore(revision: number): TransactionDone | Refused {
     if (revision > this.revision) return { kind: "refused", reason: "future-revision", at: 0 };
     const isGone = this.records.compactedRevision > 0 && revision <= keptFrom(this.records);
@@ -424,7 +423,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.compact(revision - 1);
   }
 
-  /** Removes old versions after this many were written. */
+  /** Removes old versions, in proportion to the number just written. */
   #forgetHistory(written = 1): void {
     if (!this.#keepsHistory) this.records.compact(this.revision);
     const most = Math.max(TRIMMED_PER_COMMAND, Math.ceil(1.5 * written));

@@ -2,10 +2,10 @@
  * Checks whether a transaction can be executed before its first change, so that nothing must be
  * undone.
  *
- * Each operation is checked against the records before all of them. That is sufficient, since such
- * a transaction writes no key twice. There is one exception from feature level 6 on: a transaction
- * that begins by deleting a key may build a list or a stream there. Its author must know that these
- * operations are possible, as RESTORE does.
+ * Each operation is checked against the state before the transaction. That is sufficient, since
+ * such a transaction writes no key twice. There is one exception from feature level 6 on: a
+ * transaction that begins by deleting a key may build a list or a stream there. The caller must
+ * then make sure that these operations are possible, as RESTORE does.
  */
 import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
@@ -16,7 +16,7 @@ import { type Reason, wouldWrite } from "../operations/row.ts";
 import { rowOf } from "../operations/table.ts";
 import type { Left } from "./transaction-allowance.ts";
 
-/** Returns undefined if it can be executed. */
+/** Returns undefined if the transaction can be executed. */
 export function refusalOf(
   keys: KeyStores,
   leases: Leases,

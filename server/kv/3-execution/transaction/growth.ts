@@ -48,7 +48,7 @@ function growthOfOperation(keys: CountedKeys, operation: Operation): number {
   return grownBy(keys, operation).reduce((sum, grown) => sum + bytesOf(keys, grown), 0);
 }
 
-/** Whether a command may note who works on what is there. */
+/** Whether a command may add consumers or pending entries to a stream. */
 export function notesWork(keys: KeyStores, command: Command): boolean {
   const isWork = (operation: Operation): boolean =>
     grownBy(keys, operation).some((grown) => grown.isWork === true);
@@ -68,7 +68,7 @@ export function grownBy(keys: KeyStores, operation: Operation): readonly Grown[]
   return rowOf(operation).growth(keys, operation);
 }
 
-/** Each operation on an absent stream grows it as if it created the stream, but only one does. */
+/** Each operation on an absent stream counts the new stream's head. Counts that head only once. */
 export function grownTogether(keys: KeyStores, operations: readonly Operation[]): readonly Grown[] {
   const created = new Set<string>();
   return operations.flatMap((operation) =>

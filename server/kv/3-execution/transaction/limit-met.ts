@@ -1,4 +1,4 @@
-/** Tells a step that a limit or a quota has stopped from one that fails in Redis, too. */
+/** Distinguishes a step that a limit or a quota stopped from one that would fail in Redis, too. */
 
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
@@ -34,7 +34,7 @@ export function limitMetBy(step: Step<Bytes> | Step, result: StepResult): Reason
   return undefined;
 }
 
-/** The same for a block of several steps. One step does everything or nothing by itself. */
+/** Like `limitMetBy`, for a block of several steps. A single step is atomic by itself. */
 export function limitMetInBlock(
   part: Step | Block,
   done: StepResult | BlockDone,

@@ -5,14 +5,14 @@
 import type { ClusterTime } from "../../../../raft/index.ts";
 
 export interface Moment {
-  /** The stamp of its entry, with which deadlines are compared. */
+  /** The timestamp of the command's entry, with which deadlines are compared. */
   readonly time: ClusterTime;
   /**
-   * The wall-clock time of the leader that proposed it; 0 if the entry has none. It is only
-   * displayed.
+   * The wall-clock time of the leader that proposed the entry; 0 if the entry has none. It is
+   * displayed and gives the ids of stream entries, but deadlines never use it.
    */
   readonly wallMs: number;
-  /** The index of its entry. */
+  /** The log index of the command's entry. */
   readonly index: number;
   /** The number of the author. */
   readonly author: number;

@@ -72,7 +72,7 @@ function refused(reason: Refused["reason"]): Refused {
   return { kind: "refused", reason, at: 0 };
 }
 
-test("all is one revision, and each result has the revision behind it", () => {
+test("a transaction is one revision; each result reports the revision after its operation", () => {
   const { machine, done } = start();
   done(put("a", "1"));
   const [first, second, third, removed, last] = done(
@@ -120,7 +120,7 @@ test("a condition holds if all records of the range satisfy it", () => {
   assert.ok(!holds({ target: "lease", operator: "<", operand: -1, keys }));
 });
 
-test("inner transactions are of the same revision, and see the records before it", () => {
+test("inner transactions share the revision, and their conditions see the state before it", () => {
   const { ask, machine } = start();
   const compares = [{ target: "version", operator: "=", operand: 0, keys: { key: "a" } }] as const;
   const transaction = { compares, whenMet: [put("b", "1")], otherwise: [put("c", "1")] };
@@ -221,7 +221,7 @@ test("transactions that are nested too deeply are malformed", () => {
   assert.equal(log.apply(encodeNested(transaction)).kind, "malformed");
 });
 
-test("the checks of many puts and reads do not compare each with each", (context) => {
+test("checking many puts and reads does not compare every put with every read", (context) => {
   const { done } = start();
   // Buffer compares long keys, so its calls can be counted.
   const keys = Array.from({ length: 1_000 }, (_, n) => `${"k".repeat(200)}${n}`);

@@ -1,9 +1,9 @@
 /**
- * Executes nested transactions (command/nested-transaction.ts) in three steps, so that nothing must
- * be undone and no answer is incomplete:
+ * Executes nested transactions (2-commands/command/nested-transaction.ts) in three steps, so that
+ * nothing must be undone and no answer is incomplete:
  *
  * 1. The conditions of all transactions decide which operations are executed.
- * 2. These are checked against the records before all of them.
+ * 2. The chosen operations are checked against the state before the transaction.
  * 3. They are executed in order, as one revision.
  */
 
@@ -64,7 +64,7 @@ interface Left extends KeysLeft {
   readonly attached: Map<Int64, number>;
 }
 
-/** The keys of a whole range may not fit into memory. */
+/** A range is deleted in batches, since all of its keys may not fit into memory. */
 const DELETED_AT_ONCE = 1_000;
 
 interface NestedSpent {
@@ -75,7 +75,7 @@ interface NestedSpent {
 }
 
 export class NestedTransactions {
-  /** What the last transaction has needed, up to its refusal. */
+  /** What the last transaction used, up to its refusal if it was refused. */
   spent: NestedSpent = { keys: 0, answerBytes: 0, writtenBytes: 0 };
   readonly #keys: KeyStores;
   readonly #records: RecordStore;
@@ -96,7 +96,7 @@ export class NestedTransactions {
     moment: Moment,
     limits: CommandLimits,
   ): NestedDone | Refused {
-    // The checks count the result, too, but build nothing.
+    // The checks also measure the result, but build nothing, so they get a room of their own.
     const { result: chosen } = withRoom(0, () => this.#check(transaction, limits));
     return "parts" in chosen ? this.#execute(chosen, this.#records.revision + 1, moment) : chosen;
   }
@@ -148,7 +148,7 @@ export class NestedTransactions {
       return isMet && left.keys >= 0;
     });
     if (!isEmpty) return isMet;
-    // Reads show no collections, but a key with one is not free.
+    // Reads show no collections, but a key that holds one must not count as absent.
     const isSingle = "key" in compare.keys && compare.target !== "value";
     const head = isSingle ? this.#keys.collections.find(compare.keys.key) : undefined;
     if (head !== undefined) return isOrdered(orderOf(head, compare), compare);
@@ -198,7 +198,7 @@ export class NestedTransactions {
     return this.#leases.refusalOf(lease, more);
   }
 
-  /** Earlier puts of the same transaction may lie in a range, too, so they count in addition. */
+  /** Earlier puts of the same transaction may lie in a read's range, so their sizes are added. */
   #excessOf(operation: Plain, written: SortedPuts, left: Left): Reason | undefined {
     switch (operation.kind) {
       case "put": {

@@ -42,7 +42,7 @@ export class Operations {
     this.left.begin(limits);
   }
 
-  /** Executes operations that were checked together, and of which nobody repeats one. */
+  /** Executes operations that were checked together, each of which does everything or nothing. */
   asWhole<Result>(work: () => Result): Result {
     const wasWhole = this.left.isWhole;
     this.left.isWhole = true;

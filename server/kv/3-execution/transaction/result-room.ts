@@ -1,9 +1,9 @@
 /**
- * How much of a result this node keeps while it executes a command. A legal result may be larger
- * than a small node's heap, and only the node that answers the client needs it.
+ * Limits how much of a result this node keeps while it executes a command: the room. A legal result
+ * may be larger than a small node's heap, and only the node that answers the client needs it.
  *
- * Beyond the room, a result keeps its shape but gets blanks for its values and elements. Nothing
- * that decides the effect of a command may depend on them, so the room may differ between replicas.
+ * Beyond the room, a result keeps its shape, but its values and elements are blank. The effect of a
+ * command must not depend on those values and elements, so the room may differ between replicas.
  */
 
 import { lengthOf } from "../../1-store/bytes/byte-range.ts";
@@ -26,7 +26,7 @@ export const BLANK_ELEMENT: Element = { name: "", value: "", score: 0 };
 let room = { bytesMax: Number.POSITIVE_INFINITY, bytes: 0 };
 
 export interface Measured<Result> {
-  /** It has blanks if `bytes` is more than the room. */
+  /** Has blanks if `bytes` exceeds the room. */
   readonly result: Result;
   /** The size of the whole result. */
   readonly bytes: number;
@@ -73,7 +73,7 @@ export function keptElement(element: Element): Element {
   return keeps(element.name.length + element.value.length) ? element : BLANK_ELEMENT;
 }
 
-/** For an element that the command goes on to change, by its name and score. */
+/** Blanks only the value: the command still needs the name and the score to change the element. */
 export function keptValue(element: Element): Element {
   const { name, value, score } = element;
   return keeps(name.length + value.length) || value === "" ? element : { name, value: "", score };

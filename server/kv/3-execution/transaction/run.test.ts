@@ -47,7 +47,7 @@ function step(operation: Operation<Bytes>): Step<Bytes> {
   return { kind: "operation", operation };
 }
 
-test("each step of a run is a revision of its own, a block is one for all of it", () => {
+test("each step of a run has its own revision, and the steps of a block share one", () => {
   const { machine, run, value } = start();
   run(put("a", "1"), put("b", "2"), {
     kind: "block",
@@ -62,7 +62,7 @@ test("each step of a run is a revision of its own, a block is one for all of it"
   assert.equal(value("a"), "1");
 });
 
-test("in a block what cannot be done says so, and the rest is done", () => {
+test("a step that fails in a block reports its error, and the other steps are executed", () => {
   const { run, value } = start();
   run(put("text", "x"));
   const steps = [step({ kind: "add", key: "text", by: 1n }), put("a", "1")];
@@ -72,7 +72,7 @@ test("in a block what cannot be done says so, and the rest is done", () => {
   assert.equal(value("a"), "1");
 });
 
-test("a run stops before it makes more than one command may", () => {
+test("a run stops when it reaches the limits on written and answered bytes", () => {
   const { run, value } = start();
   const large = "v".repeat(1024 * 1024);
   run(put("large", large));
@@ -108,7 +108,7 @@ test("values are patched, and moved with their expiry", () => {
   assert.equal(value("sum"), "10.6");
 });
 
-test("an expiry changes when it may, as a revision and not as a version", () => {
+test("an expiry changes if its condition holds, with a new revision but the same version", () => {
   const { machine, log, run, value } = start();
   run(put("a", "1"));
   const expire = (ttlMs: number, when: "unset" | "set" | "later" | "earlier" | "always") =>
@@ -131,7 +131,7 @@ test("an expiry changes when it may, as a revision and not as a version", () => 
 const TOO_LARGE = { kind: "refused", reason: "too-large", at: 0 } as const;
 const NO_CONDITION = { kind: "none" } as const;
 
-test("a block that could not tell all of its answers is not done at all", () => {
+test("a block whose answers would not all fit is not executed at all", () => {
   const { machine, run, value } = start();
   const keys = Array.from({ length: 6 }, (_, n) => `key ${n}`);
   for (const key of keys) run(put(key, "v".repeat(MIB)));
@@ -167,7 +167,7 @@ test("a block that would write too much does not even build a value", (context) 
   assert.equal(mock.calls.filter(({ result }) => (result?.length ?? 0) > 1_000_000).length, 0);
 });
 
-test("a block that has no room behind other steps waits for the next run", () => {
+test("a block that does not fit after other steps waits for the next run", () => {
   const { run } = start();
   run(put("large", "v".repeat(MIB)));
   const read = step({ kind: "get", key: "large" });
@@ -190,7 +190,7 @@ test("whatever a run reads and writes, its answer fits into a frame between node
   assert.ok(results.length > 3 && writer.length < FRAME_BYTES_MAX, `${writer.length} bytes`);
 });
 
-test("a bit is set within a value that grows for it, and nothing changes without need", () => {
+test("setting a bit grows the value as needed, and an unchanged bit uses no revision", () => {
   const { machine, run, value } = start();
   const bit = (offset: number, to: 0 | 1) =>
     run(step({ kind: "set-bit", key: "a", offset, bit: to }));

@@ -4,7 +4,6 @@ import type { Int64 } from "../../../../storage/index.ts";
 import type { KeysLeft } from "../../1-store/records/record-store.ts";
 import type { CommandLimits } from "./limits.ts";
 
-/** The remaining limits of a transaction. */
 export interface Left extends KeysLeft {
   readonly limits: CommandLimits;
   writtenBytes: number;
@@ -12,9 +11,9 @@ export interface Left extends KeysLeft {
   elements: number;
   /** How many items of lists can still be compared with a value. */
   compared: number;
-  /** The remaining size of the elements that it removes and shows. */
+  /** The remaining size of the elements that the transaction may remove and return. */
   takenBytes: number;
-  /** The number of keys that it attaches to each lease. */
+  /** The number of keys that the transaction attaches to each lease. */
   readonly attached: Map<Int64, number>;
 }
 

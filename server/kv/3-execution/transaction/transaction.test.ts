@@ -41,7 +41,7 @@ test("a transaction is one revision, and its operations see each other in order"
   assert.deepEqual(gone, { kind: "record", record: undefined });
 });
 
-test("compares decide which of the two lists is done", () => {
+test("the conditions decide which of the two branches is executed", () => {
   const { run, value } = start();
   run({ whenMet: [put("a", "5"), put("b", "x")] });
   const cases: readonly (readonly [Compare<Bytes>, boolean])[] = [
@@ -63,7 +63,7 @@ test("compares decide which of the two lists is done", () => {
   }
 });
 
-test("what cannot be done is refused before anything changes", () => {
+test("a transaction with an impossible operation is refused before anything changes", () => {
   const { machine, run } = start();
   run({ whenMet: [put("text", "many"), put("most", String(2n ** 63n - 1n))] });
   const before = machine.hash;
@@ -98,7 +98,7 @@ test("ranges of a transaction look at a bounded number of keys", () => {
   assert.equal(machine.reader.keyCount, 0);
 });
 
-test("a range is compared with what it was, and all that is looked at is bounded", () => {
+test("unchanged-since detects changes in a range, and examines a bounded number of keys", () => {
   const { log, run } = start();
   log.raiseLevel(3);
   run({ whenMet: [put("a/1", "x"), put("b/1", "x")] });
@@ -122,7 +122,7 @@ test("a range is compared with what it was, and all that is looked at is bounded
   assert.deepEqual(twice, { kind: "refused", reason: "too-many-keys", at: 1 });
 });
 
-test("a record expires by the time of the log, and with it only what was written so", () => {
+test("a record expires by the time of the log, unless it is overwritten without an expiry", () => {
   const { machine, log, run, value } = start();
   run({ whenMet: [put("soon", "x", 100), put("late", "x", 200), put("never", "x")] });
   assert.equal(machine.nextDeadline(), log.time + 100);
@@ -139,7 +139,7 @@ test("a record expires by the time of the log, and with it only what was written
   assert.equal(machine.nextDeadline(), undefined);
 });
 
-test("a transaction that fills all of its room is done as a whole, or refused as a whole", () => {
+test("a transaction at the byte limit is executed whole, and one above it refused whole", () => {
   const { machine, run } = start();
   const { writtenBytesMax, valueBytesMax } = FIXED_LIMITS;
   const value = "v".repeat(valueBytesMax);

@@ -297,7 +297,7 @@ export class ValueOperations {
     this.#whole.remove(to, revision, this.#removal());
     if (kind === "rename") this.#remove(key, revision);
     const { value, type, expiresAt } = source;
-    // A lease has a limited number of keys. A renamed key keeps its place, and a copy gets none.
+    // A lease has a limited number of keys, so a renamed key keeps its lease, and a copy has none.
     const lease = kind === "rename" ? source.lease : 0;
     const written = { type, revision, time, principal, lease, expiresAt };
     this.#left.writtenBytes -= value.length;
@@ -318,14 +318,14 @@ export class ValueOperations {
   }
 
   /**
-   * Asked before a value is built. A transaction never meets this: its check counts at least as
-   * much, and refuses it as a whole.
+   * Checked before a value is built. Never true in a transaction, whose own check counts at least
+   * as much, and refuses the whole transaction.
    */
   #isFull(): boolean {
     return this.#left.writtenBytes < 0;
   }
 
-  /** What is asked for and cannot be told is not replaced: it would be lost. */
+  /** Whether the answer has room for the previous value. If not, a write would lose the value. */
   #canShow(record: StoredRecord | undefined): boolean {
     return record === undefined || this.#left.answerBytes > 0;
   }
@@ -335,14 +335,14 @@ export class ValueOperations {
     return this.#takeAnswerBytes(record) ? keptRecord(record) : "omitted";
   }
 
-  /** The last one may be too much: what a command asks for first is always answered. */
+  /** The last value may exceed the limit, so a command's first read is always answered. */
   #takeAnswerBytes({ valueBytes }: StoredRecord): boolean {
     if (this.#left.answerBytes <= 0) return false;
     this.#left.answerBytes -= valueBytes.to - valueBytes.from;
     return true;
   }
 
-  /** Most callers know no collections, so they are told that there is something, but not what. */
+  /** Most callers know no collections, so for a collection the record is reported as omitted. */
   #conditionFailed({ current, head }: Found): OperationResult {
     const currentRevision = (current ?? head)?.revision ?? 0;
     const { revision } = this.#records;
@@ -356,7 +356,7 @@ export class ValueOperations {
   }
 }
 
-/** Results have no database, because the command says which it is. */
+/** Strips the database from the key, because the command already names the database. */
 function withName({ key, record }: KeyedRecord): KeyedRecord {
   return { key: nameOf(key), record };
 }

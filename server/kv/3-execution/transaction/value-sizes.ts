@@ -1,4 +1,4 @@
-/** The values that operations would create, both for their rows and for their execution. */
+/** Computes the values that operations would create, for their rows and for their execution. */
 
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { RecordStore } from "../../1-store/records/record-store.ts";
@@ -11,7 +11,7 @@ import type {
 import { integerOf, isInRange } from "./integer.ts";
 import type { CommandLimits } from "./limits.ts";
 
-/** Returns the new number of a key, or the reason why there is none. */
+/** Returns the new value of a counter, or the reason for a refusal. */
 export function sumOf(
   records: Pick<RecordStore, "find">,
   { key, by }: AddOperation<ByteRange>,
@@ -46,7 +46,7 @@ export function setBitRefusal(
   return bytesUpTo(offset) > limits.valueBytesMax ? "too-large" : undefined;
 }
 
-/** Returns the length of a value with this bit. */
+/** Returns the least length of a value that has this bit. */
 export function bytesUpTo(bitOffset: number): number {
   return Math.floor(bitOffset / 8) + 1;
 }

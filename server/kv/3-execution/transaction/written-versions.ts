@@ -1,4 +1,4 @@
-/** How many versions a command wrote, in proportion to which old ones are removed. */
+/** Counts the versions that a command wrote. Old versions are removed in proportion. */
 import type { NestedDone } from "../../2-commands/results/nested-result.ts";
 import type { BlockDone, StepResult } from "../../2-commands/results/result.ts";
 

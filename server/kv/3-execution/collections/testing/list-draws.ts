@@ -1,4 +1,4 @@
-/** Random operations on lists, of which a few keys and values have many. */
+/** Random operations on lists. There are few keys and values, so that the operations interact. */
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import { pick } from "../../../../../raft/testing/dice.ts";
 import type { Operation } from "../../../2-commands/command/operation.ts";

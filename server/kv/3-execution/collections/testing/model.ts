@@ -1,6 +1,6 @@
 /**
- * Collections that are obviously correct: maps and arrays, which are sorted on demand. It draws
- * random operations, and says what each must answer.
+ * A reference model of collections, made of maps and arrays that are sorted on demand. The model
+ * draws random operations, and computes the expected answer of each.
  */
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import type { CollectionKind } from "../../../1-store/records/record.ts";
@@ -49,7 +49,7 @@ export class ModelledCollections {
     this.#random = random;
   }
 
-  /** Time goes on, and what is due ends. */
+  /** Advances the time, and removes expired keys. */
   wait(now: number): void {
     this.#now = now;
     for (const [key, { endsAt }] of this.#keys) if (endsAt <= now) this.#keys.delete(key);
@@ -167,7 +167,7 @@ export class ModelledCollections {
     } else if (operation.kind === "add-to-element") {
       result = addTo(found, operation);
     } else {
-      // What was taken is not there a second time.
+      // A name that is picked twice is removed only once.
       const isTaken = operation.kind === "take";
       const picked = pickedOf(found, operation.pick).map((one) =>
         one === undefined || (isTaken && !members.delete(one.name)) ? undefined : one,

@@ -1,4 +1,4 @@
-/** Random operations on streams, of which a few keys, groups and consumers have many. */
+/** Random operations on streams. Few keys, groups and consumers make the operations interact. */
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import { pick } from "../../../../../raft/testing/dice.ts";
 import type { Operation } from "../../../2-commands/command/operation.ts";

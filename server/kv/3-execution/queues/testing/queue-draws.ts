@@ -1,4 +1,4 @@
-/** Random operations on two queues, mixed with what Redis clients do to their streams. */
+/** Random operations on two queues, mixed with the stream commands of Redis clients. */
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import { pick } from "../../../../../raft/testing/dice.ts";
 import type { Operation } from "../../../2-commands/command/operation.ts";
