@@ -1,13 +1,13 @@
 /**
- * Executes the commands of Redis and etcd clients from feature level 6 on: each step, block and
- * nested transaction is done whole, or refused whole.
+ * Executes the commands of Redis and etcd clients from feature level 6 on. Each step, block and
+ * nested transaction is either executed completely or refused completely.
  *
- * A step is first executed on an overlay, whose meter stops it at the budget. If it gets through,
- * it is executed again on the stores, where no limit can stop it half-way. Small steps skip the
- * overlay (bounds.ts).
+ * A step first gets a dry run on an overlay, whose meter stops the step at the budget. A step that
+ * passes is executed again on the stores, where no limit can stop it half-way. Small steps skip the
+ * dry run (4-views/dry-run/bounds.ts).
  *
  * An ordinary entry only does a few milliseconds of work. A command that needs more is deferred: it
- * does nothing, and the leader proposes it again (server/replica/requests/long-commands.ts).
+ * has no effect, and the leader proposes it again (server/replica/requests/long-commands.ts).
  */
 
 import { type Command, leaseEndedBy } from "../2-commands/command/command-decoder.ts";
@@ -56,7 +56,7 @@ export class BudgetedCommands {
     return lease !== undefined && !this.isLong && this.#state.executor.lessor.isLarge(lease);
   }
 
-  /** Executes the steps while the entry has room. The connection sends the others again. */
+  /** Executes steps until the entry's work is used up. The connection resends the other steps. */
   run({ run, author, isTried }: Extract<Command, { readonly kind: "run" }>): RunDone | Deferred {
     const budget = budgetIn(this.#state.executor.system);
     if (isTried === true) return this.#tried(run, author, budget);
@@ -70,7 +70,7 @@ export class BudgetedCommands {
         break;
       }
       results.push(refusal ?? this.#execute(part, author, budget));
-      // The connection may repeat the step in parts, before those behind it.
+      // The connection may split the step and resend it, which must precede the later steps.
       if (refusal?.reason === "over-budget") break;
     }
     return { kind: "run", results };
@@ -88,7 +88,7 @@ export class BudgetedCommands {
     return { kind: "run", results };
   }
 
-  /** A nested transaction counts before its first change, so it needs no overlay. */
+  /** A nested transaction checks its limits before its first change, so it needs no dry run. */
   nested(transaction: NestedTransaction, author: number): NestedDone | Refused | Deferred {
     const { executor } = this.#state;
     const budget = budgetIn(executor.system);

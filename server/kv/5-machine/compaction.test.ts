@@ -27,7 +27,7 @@ function start(limits: Partial<HistoryLimits>) {
   const machine = new KvStateMachine({ history });
   const log = new LogWriter(machine);
   log.raiseLevel(3);
-  /** Does the work of a leader's tick. Returns whether there was any. */
+  /** Does the work of a leader's tick. Returns whether the leader proposed a command. */
   const lead = (): boolean => {
     const [command] = machine.wanted(log.time);
     if (command !== undefined) log.apply(command);
@@ -40,7 +40,7 @@ function start(limits: Partial<HistoryLimits>) {
   return { machine, log, lead, put };
 }
 
-test("what is older than the window goes, and an idle leader has nothing more to propose", () => {
+test("history older than the window is compacted, and an idle leader then stops proposing", () => {
   const { machine, log, lead, put } = start({ ageMsMax: 60_000 });
   for (let second = 0; second < 100; second += 1) {
     put("a", 10);
@@ -60,7 +60,7 @@ test("what is older than the window goes, and an idle leader has nothing more to
   assert.ok(proposals <= 31, `${proposals} entries of an idle cluster`);
 });
 
-test("history takes no more memory than it may, with values of any length", () => {
+test("history stays within its memory limit, with values of any length", () => {
   for (const length of [20, 5_000, 200_000]) {
     const { machine, lead, put } = start({ bytesMax: 4 * MIB });
     let most = 0;
@@ -75,7 +75,7 @@ test("history takes no more memory than it may, with values of any length", () =
   }
 });
 
-test("what a transaction overwrote goes as fast as transactions come", () => {
+test("versions that transactions overwrite are removed as fast as new ones are written", () => {
   const { machine, log, lead } = start({ bytesMax: 2 * MIB });
   const whenMet: Operation[] = Array.from({ length: 500 }, (_, at) => {
     const key = rangeOf(`key ${at}`);
@@ -93,7 +93,7 @@ test("what a transaction overwrote goes as fast as transactions come", () => {
   assert.ok(most < 12 * MIB, `${most} bytes, of which 2 MiB may be history`);
 });
 
-test("history is no longer than a start can go through, however small its values are", () => {
+test("history stays within its limit on revisions, however small the values are", () => {
   const { machine, lead, put } = start({ revisionsMax: 1_000, bytesMax: 100 * MIB });
   for (let n = 1; n <= 5_000; n += 1) {
     put(`key ${n % 7}`, 1);
@@ -104,7 +104,7 @@ test("history is no longer than a start can go through, however small its values
   }
 });
 
-test("what is compacted is let go of although nobody writes", () => {
+test("compacted versions are freed even without further writes", () => {
   const { machine, log, lead, put } = start({ ageMsMax: 1_000, bytesMax: 100 * MIB });
   for (let n = 0; n < 10_000; n += 1) put("a", 1_000);
   assert.ok(machine.memoryBytes > 10 * MIB);
@@ -115,7 +115,7 @@ test("what is compacted is let go of although nobody writes", () => {
   assert.ok(machine.memoryBytes < 2 * MIB, `${machine.memoryBytes} bytes`);
 });
 
-test("a backup that takes too long to write is given up, and its memory with it", () => {
+test("a backup that takes too long is aborted, and its memory is freed", () => {
   const { machine, lead, put } = start({ bytesMax: MIB });
   for (let n = 0; n < 1_000; n += 1) put(`key ${n}`, 1_000);
   const capture = machine.reader.capture();
@@ -136,7 +136,7 @@ test("a backup that takes too long to write is given up, and its memory with it"
   assert.ok(captureChunks(machine).length > 4, "the next one begins anew");
 });
 
-test("a snapshot passes keys that came after it in short steps", () => {
+test("a snapshot skips newer keys in short steps", () => {
   const { machine, put } = start({});
   for (let n = 0; n < 10_000; n += 1) put(`key ${n}`, 1);
   const pieces = [...machine.capture().chunks()];
@@ -145,7 +145,7 @@ test("a snapshot passes keys that came after it in short steps", () => {
 });
 
 /** Tests followers that apply the same log, while the readers of each hold different revisions. */
-test("replicas stay equal, whatever their readers hold and whenever they restart", () => {
+test("replicas stay equal, whichever revisions their readers pin and whenever they restart", () => {
   for (let seed = 1; seed <= 5; seed += 1) {
     const random = new SeededRandom(seed);
     const leader = start({ ageMsMax: 200, bytesMax: MIB / 4 });
@@ -231,7 +231,7 @@ test("a client compacts to a revision whose changes it can still watch", () => {
   assert.equal(compact(9), "transaction");
 });
 
-test("without a maximum age, history goes only at a higher limit on its size", () => {
+test("without a maximum age, history is only compacted at a higher size limit", () => {
   const endless = { bytesMax: 4 * MIB, revisionsMax: 1e9 };
   const { machine, log, lead, put } = start({ endless });
   const value = `${Number.POSITIVE_INFINITY}`;

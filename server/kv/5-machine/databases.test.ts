@@ -28,7 +28,9 @@ import { Samples } from "../testing/samples.ts";
 
 const openEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 const PLAIN = { type: "text", condition: { kind: "none" }, wantPrevious: false } as const;
-/** They are what a mark would be if it were a byte, and the first and the last of all names. */
+/**
+ * Names that would collide with a database prefix of one byte, and the lowest and highest names.
+ */
 const NAMES = ["a", "\x01a", "\0", "\xdc\x01a", "\xff", "\xff".repeat(1_024)];
 const USED = [0, 1, 2, 15];
 
@@ -58,7 +60,7 @@ function keysIn({ reader }: KvStateMachine, database: number): readonly string[]
   return keys;
 }
 
-/** Returns a random command, and does the same to the keys, which have their deadlines. */
+/** Returns a random command, and applies it to the model `keys`, which maps keys to deadlines. */
 function drawn(s: Samples, keys: Map<string, number>, now: number): Buffer {
   const draw = (): string => keyIn(s.of(...USED), s.of(...NAMES));
   const key = draw();
@@ -96,7 +98,7 @@ function drawn(s: Samples, keys: Map<string, number>, now: number): Buffer {
 
 describe("databases", () => {
   for (const seed of [1, 2]) {
-    test(`random commands keep their keys apart in both stores and in snapshots (seed ${seed})`, () => {
+    test(`random commands keep databases apart in both stores and in snapshots (seed ${seed})`, () => {
       const samples = new Samples(seed);
       const keys = new Map<string, number>();
       const memory = opened();
@@ -122,7 +124,7 @@ describe("databases", () => {
     });
   }
 
-  test("a process goes on with the databases that an engine kept", () => {
+  test("a restarted process recovers the databases from its engine", () => {
     const engine = new SkipListEngine();
     const store: OpenStore = (...parts) => new EngineStore(engine, ...parts);
     const log = opened(store);
@@ -140,7 +142,7 @@ describe("databases", () => {
     assert.deepEqual(all(), [keyIn(15, "a")]);
   });
 
-  test("a snapshot that is being written lacks a database that is written later", () => {
+  test("a snapshot in progress omits writes that other databases get after its capture", () => {
     const log = opened();
     log.apply(put(keyIn(1, "a")));
     const expected = captureChunks(log.machine);
@@ -183,7 +185,7 @@ describe("databases", () => {
     assert.equal(opened().apply(put(keyIn(16, "a"))).kind, "malformed");
   });
 
-  test("a lease ends its key in another database", () => {
+  test("revoking a lease deletes its key in another database", () => {
     const log = opened();
     log.apply(encodeLease({ kind: "grant", lease: 7, ttlMs: 1_000 }));
     run(log, { kind: "put", key: "a", value: "v", ...PLAIN, expiry: { kind: "lease", lease: 7 } });

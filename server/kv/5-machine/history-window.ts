@@ -17,21 +17,21 @@ export interface HistoryLimits {
   readonly ageMsMax: number;
   /** The size in memory, including the overhead of versions. */
   readonly bytesMax: number;
-  /** A limit because a start applies these changes again, whatever their length. */
+  /** Limits the startup time: a restart replays every kept change, however small. */
   readonly revisionsMax: number;
   /** The limits on the size while there is no maximum age. */
   readonly endless: Pick<HistoryLimits, "bytesMax" | "revisionsMax">;
 }
 
-/** With the smallest values, they take 32 MiB. */
+/** With the smallest values, this many revisions take 32 MiB. */
 const REVISIONS_MAX = 420_000;
 
-/** A start with so much history takes about four seconds longer. */
+/** The factor for `endless`. With that much history, startup takes about four seconds longer. */
 const ENDLESS_TIMES = 4;
 
 /**
- * A tenth of the limit on the state, within bounds, because a start has to load it (64 MiB per
- * second).
+ * History gets a tenth of the limit on the state, within bounds, because a node must load the
+ * history at startup (64 MiB per second).
  */
 export function historyLimits(stateBytesMax: number): HistoryLimits {
   const bytesMax = Math.min(Math.max(stateBytesMax / 10, 32 * MIB), 64 * MIB);
@@ -42,14 +42,14 @@ export function historyLimits(stateBytesMax: number): HistoryLimits {
   return { ageMsMax: 5 * 60 * 1000, bytesMax, revisionsMax: REVISIONS_MAX, endless };
 }
 
-/** How many moments are remembered within the kept time. */
+/** How many samples of time and revision are kept within the maximum age. */
 const MOMENTS = 30;
 /**
- * When the limit is exceeded, this additional part is removed, so that a busy leader seldom
- * proposes it.
+ * When a limit is exceeded, this fraction of the limit is removed in addition, so that a busy
+ * leader seldom proposes a compaction.
  */
 const STEP_PART = 1 / 8;
-/** As a multiple of the limit. Beyond it, memory is more important than readers of the past. */
+/** A multiple of `bytesMax`. Beyond it, readers of old revisions are aborted to free memory. */
 const HELD_PART_MAX = 4;
 
 interface Seen {
@@ -60,14 +60,14 @@ interface Seen {
 
 export class HistoryWindow {
   readonly #limits: HistoryLimits;
-  /** Sorted from the oldest. */
+  /** Oldest first. */
   readonly #seen: Seen[] = [];
 
   constructor(limits: HistoryLimits) {
     this.#limits = limits;
   }
 
-  /** Whether so much history is kept that readers of compacted revisions must give up. */
+  /** Whether so much history is kept that readers of compacted revisions must be aborted. */
   isOverrun(records: History, ageMsMax = this.#limits.ageMsMax): boolean {
     return records.historyBytes > HELD_PART_MAX * this.#sizesFor(ageMsMax).bytesMax;
   }
@@ -78,8 +78,8 @@ export class HistoryWindow {
   }
 
   /**
-   * Returns the used part of the limits on the size, up to 1, if history should be kept until a
-   * client compacts it; 0 otherwise.
+   * Returns the used fraction of the size limits, up to 1, if history should be kept until a client
+   * compacts it; 0 otherwise.
    */
   fullness(records: History, ageMsMax = this.#limits.ageMsMax): number {
     if (Number.isFinite(ageMsMax)) return 0;
@@ -88,7 +88,7 @@ export class HistoryWindow {
     return Math.min(1, Math.max(records.historyBytes / bytesMax, revisions / revisionsMax));
   }
 
-  /** Must be called regularly. Without it, history is kept for longer. */
+  /** Samples the current revision. Must be called regularly, or history is kept for longer. */
   see(time: ClusterTime, revision: number, ageMsMax = this.#limits.ageMsMax): void {
     const last = this.#seen.at(-1);
     const isDue = last === undefined || time >= last.time + ageMsMax / MOMENTS;

@@ -51,7 +51,7 @@ function changesOf(reader: KvReader, revision: number): readonly string[] {
   return changes;
 }
 
-test("each revision can be read as it was, and each change after it", () => {
+test("every past revision can be read, and so can the changes after it", () => {
   const { machine, log, run } = start();
   run(put("a", "1"), put("b", "1"));
   run(put("a", "2"), remove("b"));
@@ -81,7 +81,7 @@ test("each revision can be read as it was, and each change after it", () => {
   ]);
 });
 
-test("a range that nobody touched is known to be unchanged", () => {
+test("a range without writes is known to be unchanged", () => {
   const { machine, run } = start();
   run(put("a", "1"), put("b", "1"));
   run(remove("b"));
@@ -93,7 +93,7 @@ test("a range that nobody touched is known to be unchanged", () => {
   assert.equal(machine.reader.isUnchanged("a", "b", 1), true);
 });
 
-test("a short look tells it of a large range, and of a small one after many changes", () => {
+test("isUnchanged is exact if either the range or the number of changes is small", () => {
   const { machine, run } = start();
   for (let first = 0; first < 5_000; first += 500) {
     run(...Array.from({ length: 500 }, (_, at) => put(`large/${first + at}`, "1")));
@@ -168,7 +168,7 @@ function busy(seed: number) {
   return { ...started, write };
 }
 
-test("a node that was restored knows the same past", () => {
+test("a restored node has the same history", () => {
   for (let seed = 1; seed <= 6; seed += 1) {
     const { machine, write } = busy(seed);
     write(150);
@@ -181,7 +181,7 @@ test("a node that was restored knows the same past", () => {
   }
 });
 
-test("a snapshot has the past of its own moment, whatever is written while it is made", () => {
+test("a snapshot has the history up to its capture, whatever is written meanwhile", () => {
   for (let seed = 1; seed <= 3; seed += 1) {
     const { machine, write } = busy(seed);
     write(300);
@@ -199,7 +199,7 @@ test("a snapshot has the past of its own moment, whatever is written while it is
   }
 });
 
-test("how long history is kept can be set, on every node from the same entry on", () => {
+test("the maximum age of history is a cluster setting, and survives a restore", () => {
   const { machine, log, run } = start();
   const minutes = (count: number): void => log.wait(count * 60_000);
   const set = (value: string | undefined): void => {

@@ -1,6 +1,6 @@
 /**
- * Snapshots and readers that hold an old state, whose versions then cannot be removed. A reader is
- * given up if that keeps too much history. A snapshot never is.
+ * Tracks the snapshots and readers that pin an old state, whose versions then cannot be removed. A
+ * reader is aborted if it pins too much history. A snapshot is not aborted for that reason.
  */
 import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.ts";
 import type { RecordStore } from "../1-store/records/record-store.ts";
@@ -15,7 +15,7 @@ export class Holders {
   readonly snapshots = new Set<SnapshotCapture>();
   /** Changes that are about to be read. */
   readonly #changes = new Set<ChangeHolder>();
-  /** The most history that one long entry has added, as far as it may still be kept. */
+  /** The most history that one long entry has added, capped by the history that is still kept. */
   #longBytes = 0;
 
   get isSnapshotBehind(): boolean {
@@ -37,12 +37,12 @@ export class Holders {
     for (const held of this.#changes) held.release();
   }
 
-  /** Gives up the readers of compacted revisions if the history has overrun its limit. */
+  /** Aborts the readers of compacted revisions if the history has overrun its limit. */
   tick(stores: KeyStores, isOverrun: (history: History) => boolean): void {
     for (const snapshot of this.snapshots) snapshot.tick();
-    // While a snapshot keeps the old versions, giving up other readers would free nothing.
+    // While a snapshot pins the old versions, aborting other readers would free nothing.
     if (this.snapshots.size > 0 || this.captures.size + this.#changes.size === 0) return;
-    // One revision may be larger than all the history, and its readers still get it.
+    // One revision may exceed the limit on history by itself, and must still be readable.
     const history = historyOf(stores);
     this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
     const historyBytes = history.historyBytes - this.#longBytes;

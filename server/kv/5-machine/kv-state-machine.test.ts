@@ -36,7 +36,7 @@ test("a put always raises the revision, and counts the versions of its key", () 
   assert.equal(machine.reader.keyCount, 2);
 });
 
-test("the commands of one entry are carried out and answered one after the other", () => {
+test("the commands of one entry are executed and answered in order", () => {
   const { machine } = start();
   const once = { kind: "absent" } as const;
   const create = encodePut({ key: "a", value: bytes("2"), type: "text", condition: once });
@@ -64,7 +64,7 @@ test("a record that was read does not change with the next write", () => {
   assert.deepEqual(listed, { key: "a", record: first });
 });
 
-test("a key that comes back after a delete begins a new life", () => {
+test("a key that is written again after a delete gets a new create revision and version 1", () => {
   const { machine, log } = start();
   log.apply(put("a", "1"));
   assert.deepEqual(log.apply(encodeDelete({ key: "a" })), {
@@ -92,7 +92,7 @@ test("deleting an absent key changes nothing", () => {
   assert.equal(machine.revision, 1);
 });
 
-test("the record before is part of the answer when it is asked for", () => {
+test("a write returns the previous record on request", () => {
   const { log } = start();
   const request = { key: "a", value: bytes("1"), type: "binary", wantPrevious: true } as const;
   const first = log.apply(encodePut(request));
@@ -171,7 +171,7 @@ test("a list is in UTF-8 order and pages by count and by bytes", () => {
   assert.equal(Object.hasOwn({}, "a"), false);
 });
 
-test("values come back byte for byte, empty, large and with every byte", () => {
+test("values are returned byte for byte: empty, large, and with every byte value", () => {
   const { machine, log } = start();
   const all = Uint8Array.from({ length: 256 }, (_, n) => n);
   const large = Buffer.alloc(1024 * 1024, 0xe9);
@@ -183,7 +183,7 @@ test("values come back byte for byte, empty, large and with every byte", () => {
   }
 });
 
-test("a stored value does not change with the buffer it came in", () => {
+test("a stored value does not share the buffer of its command", () => {
   const { machine, log } = start();
   const data = put("key", "value");
   log.apply(data);
@@ -191,7 +191,7 @@ test("a stored value does not change with the buffer it came in", () => {
   assert.equal(machine.reader.get("key")?.value, "value");
 });
 
-test("malformed bytes are an answer, a foreign command is not", () => {
+test("a malformed command gets an answer, and a command of an unknown version throws", () => {
   const { machine, log } = start();
   assert.deepEqual(log.apply(new Uint8Array(0)), { kind: "malformed" });
   assert.deepEqual(log.apply(put("a", "1").subarray(0, 40)), { kind: "malformed" });

@@ -1,4 +1,4 @@
-/** What a leader has to know about long commands (server/replica/requests/long-commands.ts). */
+/** The rules that a leader needs for long commands (server/replica/requests/long-commands.ts). */
 
 import type { Entry } from "../../../raft/index.ts";
 import { isCall } from "../2-commands/command/call.ts";

@@ -27,7 +27,7 @@ test("a small key costs at most 300 bytes of heap over its key and value", () =>
   assert.ok(overheadRestoredBytes > 50 && overheadRestoredBytes <= OVERHEAD_BYTES_MAX, message);
 });
 
-test("a write under a session leaves nothing on the heap", () => {
+test("a write in a session retains no heap memory", () => {
   const report = measure(
     new URL("../testing/measure-sessions.ts", import.meta.url),
     "1000",
@@ -37,7 +37,7 @@ test("a write under a session leaves nothing on the heap", () => {
   assert.ok(report.retainedBytes < 16, JSON.stringify(report));
 });
 
-test("the store can be measured beside that of another checkout", () => {
+test("the store benchmark can compare this checkout with another", () => {
   const other = fileURLToPath(new URL("../../..", import.meta.url));
   const table = output(
     new URL("../testing/measure-store.ts", import.meta.url),

@@ -139,6 +139,6 @@ function run(seed: number): void {
   assert.deepEqual(captureChunks(steady), captureChunks(restless), `seed ${seed}`);
 }
 
-test("replicas do what the model does, and end with equal bytes", () => {
+test("replicas agree with the model, and end with identical snapshots", () => {
   for (let seed = 1; seed <= 40; seed += 1) run(seed);
 });

@@ -1,6 +1,6 @@
 /**
- * The newest state as protocols read it: copies that can be kept. It is the same object for as long
- * as its machine lives, whatever snapshots are installed.
+ * The newest state as protocols read it, in copies that they may keep. One `PresentState` serves
+ * its state machine for life, even when snapshots are installed.
  */
 
 import type { Int64 } from "../../../storage/index.ts";
@@ -61,7 +61,7 @@ import type {
 import { pinnedReader, revisionReader } from "../4-views/reader/revision-reader.ts";
 import { longNested } from "./budgeted-commands.ts";
 
-/** What the log has led to; its parts change, and a snapshot replaces them. */
+/** The state that applying the log has produced. Installing a snapshot replaces its fields. */
 export interface KvState {
   executor: RecordExecutor;
   sessions: Sessions;
@@ -76,7 +76,7 @@ export function hasBudget({ featureLevel }: Readonly<KvState>): boolean {
   return featureLevel >= LEVEL_6;
 }
 
-/** What the machine does itself, because it limits the history. */
+/** The functions that the state machine provides, because it enforces the limits on history. */
 interface Holding {
   readonly capture: () => HeldState;
   readonly holdKeys: () => HeldKeys;

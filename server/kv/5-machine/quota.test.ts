@@ -29,7 +29,7 @@ function setUp() {
   return { machine, quota, apply, put };
 }
 
-test("what would exceed the limit is not admitted, and deletes make room again", () => {
+test("a write that would exceed the limit is not admitted, and deletes make room again", () => {
   const { quota, apply, put } = setUp();
   assert.equal(quota.admits(put("a", LIMIT), 0), false);
   assert.equal(quota.admits(put("a", 6_000), 0), true);
@@ -42,7 +42,7 @@ test("what would exceed the limit is not admitted, and deletes make room again",
   assert.equal(quota.admits(put("b", 6_000), 5_000), false, "what is under way counts");
 });
 
-test("a full store takes an overwrite that does not grow", () => {
+test("a full store admits an overwrite that does not grow the state", () => {
   const { machine, quota, apply, put } = setUp();
   apply(put("a", LIMIT));
   assert.ok(machine.recordBytes > LIMIT);
@@ -52,7 +52,7 @@ test("a full store takes an overwrite that does not grow", () => {
   assert.equal(quota.admits(put("b", 0), 0), false);
 });
 
-test("the count is the sum over all records, also after a restore", () => {
+test("recordBytes is the sum over all records, also after a restore", () => {
   const { machine, apply, put } = setUp();
   for (const [key, bytes] of [
     ["a", 10],
@@ -80,7 +80,7 @@ function putting(key: string, bytes: number): Operation<Bytes> {
   return { kind: "put", key, value, type: "text", expiry: { kind: "none" }, ...PLAIN };
 }
 
-test("a transaction is admitted by what it would leave, in whichever branch leaves more", () => {
+test("a transaction is admitted by the net growth of its larger branch", () => {
   const { quota, apply, put } = setUp();
   apply(put("a", LIMIT));
   apply(put("n", 1));
@@ -138,7 +138,7 @@ test("elements count as packed from level 7 on, unless an engine stores them", (
   ]);
 });
 
-test("the growth of a command is what the packed state gains or loses by it", () => {
+test("growthOf predicts exactly how a command changes the size of the packed state", () => {
   const log = new LogWriter(new KvStateMachine());
   log.raiseLevel(LEVEL_7);
   const operations: readonly Operation<string>[] = [

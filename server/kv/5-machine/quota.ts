@@ -1,18 +1,17 @@
 /**
- * Enforces the limit on the state on the leader, which does not append commands that would exceed
- * it. Writes that add nothing, such as deletes, are always accepted, so that clients can free
- * space.
+ * Enforces the size limit of the state: the leader appends no command that would exceed it. Writes
+ * that add nothing, such as deletes, are always accepted, so that clients can free space.
  */
 import type { KvStateMachine } from "./kv-state-machine.ts";
 
 /** More than the overhead of a record, whose key and value are in the command. */
 const RECORD_BYTES_MARGIN = 256;
 /**
- * Whoever works on what is there makes room, so what is noted of them may exceed the limit, but not
- * by more than a part of it: many groups could note much more than a stream has.
+ * Consumers of a stream help to free space, so their pending entries may exceed the limit, but only
+ * by this fraction of it: with many groups, they could be much larger than the stream.
  */
 const WORK_PART_MAX = 1 / 4;
-/** With this part free, the state is not full, whatever was too large for it. */
+/** With this fraction free, the state does not count as full, however large a refused write was. */
 const ALARM_PART_MAX = 1 / 10;
 
 type Limited = Pick<KvStateMachine, "stateBytes" | "growthOf" | "notesWork">;
@@ -20,7 +19,7 @@ type Limited = Pick<KvStateMachine, "stateBytes" | "growthOf" | "notesWork">;
 export class StateQuota {
   readonly #machine: Limited;
   readonly #bytesMax: number;
-  /** The room that the last refused command needed; undefined once there is as much. */
+  /** The room that the last refused command needed; undefined once that much is free. */
   #lackedBytes: number | undefined;
 
   constructor(machine: Limited, bytesMax: number) {
@@ -35,7 +34,7 @@ export class StateQuota {
     return room <= 0 || this.#lackedBytes !== undefined;
   }
 
-  /** Uncommitted commands count completely, because all of their data may be new. */
+  /** Uncommitted commands count with their full size, because all of their data may be new. */
   admits(command: Uint8Array, bytesUnderWay: number): boolean {
     const room = this.#bytesMax - this.#machine.stateBytes - bytesUnderWay;
     // In most cases the command need not even be decoded.

@@ -1,10 +1,10 @@
 /**
  * A long command reaches the log in parts of at most a megabyte, one entry each, and takes effect
- * with the last one. Until then, the parts are records beside the elements of collections. So they
- * are hashed and in snapshots, on either engine, and use no revision.
+ * with the last part. Until then, the parts are records in the store of the elements of
+ * collections. So they are hashed and included in snapshots, on either engine, and use no revision.
  *
- * A leader stages one command at a time. The first part of the next one drops what is left of an
- * incomplete command, and so does the first entry of the next leader.
+ * A leader stages one command at a time. The parts of an incomplete command are dropped by the
+ * first part of the next command, or by the first entry of the next leader.
  */
 
 import { commandCount, type Entry, forEachCommand } from "../../../raft/index.ts";
@@ -38,7 +38,7 @@ export function isLastPart({ offset, bytes, length }: Part): boolean {
   return offset + lengthOf(bytes) >= length;
 }
 
-/** Returns the part with which an entry executes a long command. The leader proposes it alone. */
+/** Returns the entry's part if that part completes a long command. It is always proposed alone. */
 export function lastPartIn(entry: Entry): Part | undefined {
   if (entry.type !== "command" || commandCount(entry.data) !== 1) return undefined;
   let part: Part | undefined;
@@ -48,7 +48,7 @@ export function lastPartIn(entry: Entry): Part | undefined {
   return part !== undefined && isLastPart(part) ? part : undefined;
 }
 
-/** Keeps a part. For the last one, returns the whole command unless parts of it are missing. */
+/** Stores a part. For the last part, returns the whole command unless parts are missing. */
 export function stage(collections: Collections, part: Part): Uint8Array | undefined {
   if (part.offset === 0) dropStaged(collections);
   if (!isLastPart(part)) {

@@ -2,14 +2,14 @@
 import { type ClusterTime, commandCount, type Entry, leasesEndByOf } from "../../../raft/index.ts";
 import { LEVEL_7 } from "../1-store/feature-level.ts";
 
-/** A leader proposes such an entry because something must expire. */
+/** Whether an entry only advances the time. A leader proposes one when something must expire. */
 export function bringsTimeAlone(entry: Entry): boolean {
   return entry.type === "command" ? commandCount(entry.data) === 0 : entry.type === "time";
 }
 
 /**
- * Returns the time up to which an entry ends leases and locks. From level 7 on, the leader decides
- * that, since renewals may be waiting. The entries in which it cannot say so end none.
+ * Returns the time up to which an entry expires leases and locks. From level 7 on, the leader
+ * chooses that time, since renewals may be waiting. Entries that cannot carry it expire nothing.
  */
 export function leasesEndBy(entry: Entry, featureLevel: number): ClusterTime {
   if (featureLevel < LEVEL_7 || entry.type === "time") return entry.time;

@@ -1,7 +1,7 @@
 /**
- * The changes of a draft in the order of their keys: an AVL tree whose nodes know how many records
- * their subtree adds and hides. So a count, a rank and the next record each cost one descent,
- * however many deletions lie in between. No node is ever removed: an undone change counts nothing.
+ * The changes of a draft, sorted by key: an AVL tree whose nodes know how many records their
+ * subtree adds and hides. So a count, a rank and the next record each cost one descent, however
+ * many deletions lie in between. No node is ever removed: an undone change counts as zero.
  */
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
@@ -16,12 +16,12 @@ export class ChangeNode {
   readonly key: ByteString;
   /** Undefined if the key is deleted, or the change is undone. */
   record: StoredRecord | undefined = undefined;
-  /** Whether the change replaces or deletes a record of the store behind the draft. */
+  /** Whether the change replaces or deletes a record of the base store. */
   isHiding = false;
   left: ChangeNode | undefined = undefined;
   right: ChangeNode | undefined = undefined;
   height = 1;
-  /** The number of nodes in the subtree that have a record, and that hide one. */
+  /** How many nodes of the subtree have a record, and how many hide a record of the base store. */
   added = 0;
   hidden = 0;
 
@@ -33,7 +33,7 @@ export class ChangeNode {
 type Tree = ChangeNode | undefined;
 export type Sums = Pick<ChangeNode, "added" | "hidden">;
 
-/** Adds a node, or counts it anew if the tree has it. Returns the new root. */
+/** Inserts a node, or updates its sums if it is in the tree already. Returns the new root. */
 export function withNode(tree: Tree, node: ChangeNode): ChangeNode {
   if (tree === undefined || tree === node) return summed(node);
   if (node.key < tree.key) tree.left = withNode(tree.left, node);
@@ -41,7 +41,7 @@ export function withNode(tree: Tree, node: ChangeNode): ChangeNode {
   return balanced(tree);
 }
 
-/** Returns the first node with a record from a key on, or behind it. */
+/** Returns the first node with a record at or after `key`; with `isBehind`, strictly after. */
 export function firstAdded(tree: Tree, key: ByteString, isBehind: boolean): Tree {
   if (tree === undefined || tree.added === 0) return undefined;
   if (isBehind ? tree.key <= key : tree.key < key) return firstAdded(tree.right, key, isBehind);
@@ -60,7 +60,7 @@ export function lastAdded(tree: Tree, end: ByteString): Tree {
   );
 }
 
-/** Returns the part of a range up to its first node, or in reverse down to its last one. */
+/** Returns the part of a range before its first change, or in reverse after its last change. */
 export function unchangedPart(
   tree: Tree,
   { start, end }: TextRange,
@@ -84,8 +84,9 @@ export function sumsIn(tree: Tree, { start, end }: TextRange): Sums {
 }
 
 /**
- * Finds the record with a rank in a range: a changed one, or else its rank in the store behind the
- * draft. `storedBefore` counts the records of that store from the range's start up to a node.
+ * Finds the record with a given rank in a range. Returns the record if the draft wrote it, and
+ * otherwise its rank in the base store. `storedBefore` counts the records of the base store from
+ * the start of the range up to a node.
  */
 export function findRank(
   tree: Tree,
@@ -93,7 +94,7 @@ export function findRank(
   rank: number,
   storedBefore: (node: ChangeNode) => number,
 ): StoredRecord | number {
-  // By how many records the range has grown before the subtree.
+  // The net number of records that the draft adds to the range before the current subtree.
   let growth = -growthOf(sumsBefore(tree, start));
   for (let node = tree; node !== undefined; ) {
     let isPassed = node.key < start;
@@ -108,7 +109,7 @@ export function findRank(
   return rank - growth;
 }
 
-/** Returns how many more records there are with these changes. */
+/** Returns the net number of records that these changes add. */
 export function growthOf(sums: Sums | undefined): number {
   return sums === undefined ? 0 : sums.added - sums.hidden;
 }

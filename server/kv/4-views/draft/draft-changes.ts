@@ -1,7 +1,7 @@
 /**
- * The keys that a draft has changed, with what is needed to undo that. They are found by their
- * hash, and only sorted when somebody reads a range, which most commands never do. A range within
- * one collection leaves the elements of the others unsorted.
+ * The keys that a draft has changed, with their undo information. Changes are kept in a hash map,
+ * and are only sorted when a range is read, which most commands never do. A read within one
+ * collection leaves the elements of the other collections unsorted.
  */
 
 import { progressed } from "../../../platform/progress.ts";
@@ -13,11 +13,11 @@ import { ChangeNode, type TextRange, withNode } from "./change-tree.ts";
 const GROUPS = 1_024;
 
 export class DraftChange extends ChangeNode {
-  /** Whether the key is as in the store behind the draft. */
+  /** Whether the key has the same state as in the base store. */
   isUndone = true;
-  /** Whether the tree counts the change as it is now. */
+  /** Whether the tree and its sums are up to date for this change. */
   isSorted = true;
-  /** The number of the last period between two calls of `keep` or `undo` that changed it. */
+  /** The last period in which the key was changed. `keep` and `undo` each begin a new period. */
   period = -1;
 }
 
@@ -28,11 +28,11 @@ interface Former extends Pick<DraftChange, "record" | "isHiding"> {
 export class DraftChanges {
   readonly #byKey = new Map<ByteString, DraftChange>();
   #tree: ChangeNode | undefined;
-  /** By `groupOf` their keys. */
+  /** The changes that are not sorted into the tree yet, by the `groupOf` their key. */
   readonly #unsorted = new Map<number, DraftChange[]>();
   /** The keys that were first changed in this period. */
   #fresh: DraftChange[] = [];
-  /** The state at the beginning of this period of each other key that was changed in it. */
+  /** For each other key that was changed in this period, its state when the period began. */
   #former: Former[] = [];
   #period = 0;
 
@@ -40,7 +40,7 @@ export class DraftChanges {
     return this.#byKey.size === 0;
   }
 
-  /** The present root. The tree still has what `treeFor` has sorted since the last change. */
+  /** The current root. Changes since the last call of `treeFor` may be missing from the tree. */
   get tree(): ChangeNode | undefined {
     return this.#tree;
   }
@@ -74,7 +74,7 @@ export class DraftChanges {
     return this.#byKey.get(key);
   }
 
-  /** Returns an undone change for a key that is not known, for `set`. */
+  /** Adds a new key, and returns its change, which counts as undone until `set` is called. */
   add(key: ByteString): DraftChange {
     const change = new DraftChange(key);
     this.#byKey.set(key, change);
@@ -91,7 +91,7 @@ export class DraftChanges {
     this.#assign(change, record, isHiding);
   }
 
-  /** Makes all changes until now final. */
+  /** Makes all changes so far final: `undo` no longer reverts them. */
   keep(): void {
     this.#fresh = [];
     this.#former = [];

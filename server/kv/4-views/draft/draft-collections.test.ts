@@ -1,4 +1,4 @@
-/** Tests that collections can be tried like values: the log does the same, or nothing. */
+/** Tests collections in a draft: the log repeats the draft's changes exactly, or makes none. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
@@ -35,7 +35,7 @@ function opened(): LogWriter {
   return log;
 }
 
-test("what a draft did to a collection happens in the log, if nobody changed it", () => {
+test("the log repeats a draft's changes to a collection only if the collection is unchanged", () => {
   const log = opened();
   const { reader } = log.machine;
   const { hash } = log.machine;
@@ -96,7 +96,7 @@ test("the effects are a run of the kept steps that changed something", () => {
   assert.deepEqual(draft.effects()?.command, encodeRun([block], {}));
 });
 
-test("a draft is full when the log would have to answer too much of a stream", () => {
+test("a draft is full when its stream deliveries would make the reply too large", () => {
   const log = opened();
   const change = (one: StreamChange<string>): Step<string> =>
     step({ kind: "change-stream", key: "s", change: one });
@@ -115,7 +115,7 @@ test("a draft is full when the log would have to answer too much of a stream", (
   assert.ok(draft.isFull);
 });
 
-test("a step with too many elements is not called too long", () => {
+test("a step with too many elements is refused as too-many-keys, not as too-large", () => {
   const log = opened();
   const draft = log.machine.reader.draft(log.time, 0, log.time);
   const elements = Array.from({ length: 2_501 }, (_, at) => {
@@ -128,7 +128,7 @@ test("a step with too many elements is not called too long", () => {
   assert.equal(done.kind, "changed");
 });
 
-test("the log cannot check how many keys a draft saw", () => {
+test("reading the key count in a draft counts as a range read", () => {
   const log = opened();
   const draft = log.machine.reader.draft(log.time, 0, log.time);
   assert.equal(draft.withCollections.get("z")?.collection?.length, 3);
@@ -137,7 +137,7 @@ test("the log cannot check how many keys a draft saw", () => {
   assert.ok(draft.hasReadRanges);
 });
 
-test("A script that has seen too many keys leaves the conditions of earlier scripts", () => {
+test("undoing a script that read too many keys keeps the conditions of earlier scripts", () => {
   const log = opened();
   const draft = log.machine.reader.draft(log.time, 0, log.time, false, 1_000);
   draft.do(step(scored("d", 9)));
@@ -148,7 +148,7 @@ test("A script that has seen too many keys leaves the conditions of earlier scri
   assert.deepEqual(draft.effects()?.command, before);
 });
 
-test("of a draft's deletions, the log gets the keys that exist, and checks the absent ones", () => {
+test("a draft logs deletions only for existing keys, and conditions for absent keys", () => {
   const log = new LogWriter(new KvStateMachine());
   log.raiseLevel(6);
   log.apply(encodeRun([step(scored("a", 1))], {}));
@@ -185,7 +185,7 @@ test("of a draft's deletions, the log gets the keys that exist, and checks the a
   assert.equal(log.machine.reader.withCollections.keyCount, 0);
 });
 
-test("effects that are next in the log check keys that may expire or are due, but no absent ones", () => {
+test("effects that are next in the log check expiring and expired keys, but not absent keys", () => {
   const log = new LogWriter(new KvStateMachine());
   log.raiseLevel(6);
   const expiry = { kind: "ttl", ttlMs: 100 } as const;

@@ -1,4 +1,4 @@
-/** Tests that a draft of elements answers like a store with the same changes, and as cheaply. */
+/** Tests that a draft of elements reads like a store with the same changes, and as cheaply. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -27,10 +27,10 @@ const WRITTEN = {
 } as const;
 const EVERYTHING: KeyRange = { start: rangeOf(""), end: undefined };
 
-/** Counts the records that scans pass. */
+/** Counts the records that scans visit. */
 class CountingStore extends PackedStore {
   visited = 0;
-  /** Counts and searches by rank, each of which costs an engine about a hundred visits. */
+  /** The calls of `count` and `nth`, each of which costs an engine about a hundred visits. */
   ranked = 0;
 
   constructor() {
@@ -55,7 +55,7 @@ class CountingStore extends PackedStore {
   }
 }
 
-/** Ten neighbours share the prefix of a collection. */
+/** Ten consecutive keys share the prefix of a collection. */
 function keyOf(number: number): string {
   return String(number).padStart(COLLECTION_PREFIX_BYTES + 1, "0");
 }
@@ -127,7 +127,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
   });
 }
 
-test("pops from either end do not pass the elements that earlier pops removed", () => {
+test("pops from either end do not visit the elements that earlier pops removed", () => {
   const base = new CountingStore();
   for (let number = 0; number < 5_000; number += 1) write(base, keyOf(number), "old");
   const draft = new DraftElements(base, new IdleMeter());
@@ -141,7 +141,7 @@ test("pops from either end do not pass the elements that earlier pops removed", 
   assert.ok(base.visited < 12_000, `${base.visited} records were passed`);
 });
 
-test("scans from changing bounds do not pass the elements that were removed", () => {
+test("scans with varying bounds do not visit removed elements", () => {
   const base = new CountingStore();
   for (let number = 0; number < 5_000; number += 1) write(base, keyOf(number), "old");
   const draft = new DraftElements(base, new IdleMeter());
@@ -156,7 +156,7 @@ test("scans from changing bounds do not pass the elements that were removed", ()
   assert.ok(base.visited < 20_000, `${base.visited} records were passed`);
 });
 
-test("the changes stay balanced in any order of their keys, seed 1", () => {
+test("the tree of changes stays balanced in any order of insertion, seed 1", () => {
   const random = new SeededRandom(1);
   const orders = [
     (at: number) => at,
@@ -175,7 +175,7 @@ test("the changes stay balanced in any order of their keys, seed 1", () => {
   }
 });
 
-test("a rank in a changed collection costs its changes, and not its size", () => {
+test("finding a rank in a changed collection does not scan the collection", () => {
   const base = new CountingStore();
   for (let number = 0; number < 20_000; number += 2) write(base, keyOf(number), "old");
   const draft = new DraftElements(base, new IdleMeter());
@@ -190,7 +190,7 @@ test("a rank in a changed collection costs its changes, and not its size", () =>
   assert.ok(base.visited < 20, `${base.visited} records were passed`);
 });
 
-test("random pops ask the store for few ranks each, seed 1", () => {
+test("each random pop needs few rank queries on the base store, seed 1", () => {
   const base = new CountingStore();
   const random = new SeededRandom(1);
   for (let number = 0; number < 20_000; number += 1) write(base, keyOf(number), "old");
@@ -203,7 +203,7 @@ test("random pops ask the store for few ranks each, seed 1", () => {
   assert.ok(base.ranked <= 2_000, `${base.ranked} ranks were asked for`);
 });
 
-test("the records of a draft do not keep the keys of its reads in memory", () => {
+test("the records of a draft do not retain the buffers of keys that were only read", () => {
   const draft = new DraftElements(new CountingStore(), new IdleMeter());
   const buffers = new Set<Buffer>();
   for (let number = 0; number < 200; number += 1) {
@@ -213,7 +213,7 @@ test("the records of a draft do not keep the keys of its reads in memory", () =>
   assert.ok(buffers.size <= 2, `${buffers.size} buffers`);
 });
 
-test("a scan misses nothing if its visits read other collections", () => {
+test("a scan misses no record if its visitor reads other collections", () => {
   const draft = new DraftElements(new CountingStore(), new IdleMeter());
   for (let number = 0; number < 200; number += 1) write(draft, keyOf(number), "new");
   let visits = 0;

@@ -1,6 +1,6 @@
 /**
- * The elements of collections with changes that are only tried. They never expire, so the store
- * behind them can count, and find an element by its rank.
+ * The overlay for the elements of collections. Elements never expire, so counts and searches by
+ * rank can be delegated to the base store.
  */
 
 import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
@@ -13,24 +13,24 @@ import { type ChangeNode, findRank, growthOf } from "./change-tree.ts";
 import { DraftStore } from "./draft-store.ts";
 import { textRangeOf } from "./merged-scan.ts";
 
-/** A record that is so near to the end of its range is found faster by a scan. */
+/** Up to this rank, a scan finds a record faster than a search by rank. */
 const SCANNED_MAX = 4;
 
-/** The number of the store's records from `start` up to a change. */
+/** The number of records in the base store from `start` up to a change. */
 interface Counted {
   readonly start: ByteString;
   readonly count: number;
 }
 
 export class DraftElements extends DraftStore {
-  /** Also over a store in memory, because the meter must count the same with either engine. */
+  /** True even if the base store is in memory: the meter must count the same on every engine. */
   readonly isUncounted = true;
   readonly #base: RecordStore;
-  /** Searches by rank pass the same changes again and again, and an engine counts slowly. */
+  /** A cache: searches by rank visit the same changes repeatedly, and an engine counts slowly. */
   #counted: Map<ChangeNode, Counted> | undefined;
   readonly #stateRevision: number;
 
-  /** The store has no collection that was created after `stateRevision`. */
+  /** The base store has no collection that was created after `stateRevision`. */
   constructor(base: RecordStore, meter: Meter, stateRevision = Number.POSITIVE_INFINITY) {
     super(base, 0, undefined, meter);
     this.#base = base;
@@ -67,7 +67,7 @@ export class DraftElements extends DraftStore {
   }
 
   #storedBetween(start: ByteString, change: ChangeNode): number {
-    // An engine need not take an empty range.
+    // An engine may reject an empty range.
     if (change.key === start) return 0;
     this.#counted ??= new Map();
     const known = this.#counted.get(change);
@@ -85,6 +85,6 @@ export class DraftElements extends DraftStore {
     this.meter.elementChanged(key, value);
   }
 
-  /** What changes an element also changes the head, so the log checks only that. */
+  /** Every change of an element also changes the head, so the log only checks the head. */
   protected override see(): void {}
 }

@@ -1,6 +1,6 @@
 /**
- * The heads of collections with changes that are only tried. Each change of an element writes the
- * head, and the next operation reads it again, so a changed head stays decoded.
+ * The overlay for the heads of collections. Each change of an element writes the head, and the next
+ * operation reads the head again, so a changed head is kept decoded.
  */
 
 import { type ByteRange, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";

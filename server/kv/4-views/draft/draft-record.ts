@@ -1,6 +1,6 @@
 /**
- * A record that is only tried: it has its own copy of key and value. One command may create 400,000
- * of them, so they share their buffers and their numbers.
+ * A record in an overlay, with its own copy of the key and the value. One command may create
+ * 400,000 such records, so they share pooled buffers and equal `RecordNumbers`.
  */
 import {
   type ByteRange,

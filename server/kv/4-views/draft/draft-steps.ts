@@ -1,6 +1,6 @@
 /**
- * The steps of a draft as the log will have them. Each is encoded once, and the draft executes what
- * it reads back from these bytes, so that it cannot do anything else than the replicas.
+ * The steps of a draft, encoded for the log. Each step is encoded once, and the draft executes the
+ * step that it decodes from these bytes, so that the draft cannot diverge from the replicas.
  */
 
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
@@ -14,7 +14,7 @@ import { levelFlagsOf } from "../../2-commands/command/wide-command.ts";
 const CAPACITY_MIN = 1_024;
 const CAPACITY_MAX = 64 * 1_024;
 
-/** Drafts in a row have similar sizes, and each growth of the buffer costs an allocation. */
+/** Consecutive drafts have similar sizes, and each growth of the buffer costs an allocation. */
 let lastLength = 0;
 
 export class DraftSteps implements EncodedSteps {
@@ -22,7 +22,7 @@ export class DraftSteps implements EncodedSteps {
   levelFlags = 0;
   readonly #writer = new ByteWriter(Math.min(CAPACITY_MIN + 2 * lastLength, CAPACITY_MAX));
   readonly #reader = new ByteReader();
-  /** The size of the steps. The one that was written last may follow them. */
+  /** The size of the added steps. A step that is written but not yet added may follow them. */
   #length = 0;
   #kept = { count: 0, levelFlags: 0, length: 0 };
 

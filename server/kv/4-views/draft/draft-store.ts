@@ -1,9 +1,10 @@
 /**
- * Records with changes that are only tried. The store behind them stays as it is, and must not
- * change while this one is in use.
+ * An overlay of temporary changes above a base store. The base store is never written, and must not
+ * change while the overlay is in use.
  *
- * It notes which records were looked at, so that the log can do the same again only if they are
- * still the same. A record that is due counts as deleted: the log deletes it before anything else.
+ * The overlay tracks which records were read, so that the log can repeat the changes on condition
+ * that those records are unchanged. An expired record counts as deleted, because the log deletes it
+ * before it executes any command.
  */
 import type { ClusterTime } from "../../../../raft/index.ts";
 import {
@@ -35,14 +36,14 @@ import { CopiedRecord, DraftRecord } from "./draft-record.ts";
 import { LastKey } from "./last-key.ts";
 import { MergedScan, textRangeOf } from "./merged-scan.ts";
 
-/** Gets each record that comes or goes. */
+/** Called for each record that is added (1) or removed (-1). */
 type Count = (record: StoredRecord, sign: 1 | -1) => void;
 
-/** The memory of the objects for a key that was looked at, a changed key, and its record. */
+/** The heap size of the objects for a key that was read, for a changed key, and for a record. */
 const SEEN_BYTES = 192;
 const CHANGE_BYTES = 192;
 const RECORD_BYTES = 80;
-/** A key that was looked at goes through the log as a condition. */
+/** How often a key that was read is copied on its way through the log as a condition. */
 const SEEN_COPIES = 6;
 
 export class DraftStore implements LoadedStore {
@@ -54,13 +55,13 @@ export class DraftStore implements LoadedStore {
   recordBytes: number;
   /** The number of changes, including those that were undone. */
   changes = 0;
-  /** Whether more was read than single keys, so that nothing says whether it is still the same. */
+  /** Whether a range was read. The log can only check that single keys are unchanged. */
   hasReadRanges = false;
-  /** Whether a record counted as deleted because it is due. One entry deletes only some of them. */
+  /** Whether an expired record was treated as deleted. One entry may not delete all of them. */
   hasSeenDue = false;
-  /** The revisions of the records that were looked at, before any change; 0 without a record. */
+  /** The read set: for each key, its revision in the base store, or 0 if the key is absent. */
   readonly seen = new Map<ByteString, number>();
-  /** About how much memory `seen` uses, with the conditions that it becomes. */
+  /** The approximate memory of `seen`, including the conditions that are made from it. */
   seenBytes = 0;
   #keptSeen = { count: 0, bytes: 0 };
   protected readonly meter: Meter;
@@ -72,7 +73,7 @@ export class DraftStore implements LoadedStore {
   readonly #lastKey: LastKey;
   #lastText: ByteString = "";
   #lastChange: DraftChange | undefined;
-  /** What the store behind has under that key, once it was looked at. */
+  /** The record of the last key in the base store. Only valid if `#isLastSeen`. */
   #lastStored: StoredRecord | undefined;
   #isLastSeen = false;
   #keptSize: number;
@@ -98,7 +99,7 @@ export class DraftStore implements LoadedStore {
     this.#keptBytes = this.recordBytes;
   }
 
-  /** Forgets the keys that were first seen since `keep`. Nothing may depend on them any more. */
+  /** Drops the keys that were first read since `keep`. No remaining step may depend on them. */
   forgetSeen(): void {
     this.#isLastSeen = false;
     let place = 0;
@@ -109,7 +110,7 @@ export class DraftStore implements LoadedStore {
     this.seenBytes = this.#keptSeen.bytes;
   }
 
-  /** Makes all changes until now final. */
+  /** Makes all changes so far final: `undo` no longer reverts them. */
   keep(): void {
     this.#changed.keep();
     this.#keptSeen = { count: this.seen.size, bytes: this.seenBytes };
@@ -120,7 +121,7 @@ export class DraftStore implements LoadedStore {
   /** Undoes the changes since `keep`. */
   undo(): void {
     this.#changed.undo();
-    // Records that were hidden are back.
+    // Hidden records are visible again, so the jumps of earlier scans are invalid.
     this.#merged = undefined;
     this.size = this.#keptSize;
     this.recordBytes = this.#keptBytes;
@@ -148,7 +149,7 @@ export class DraftStore implements LoadedStore {
     this.seenBytes += SEEN_BYTES + SEEN_COPIES * key.length;
   }
 
-  /** The revision of a record before any change; 0 without one. */
+  /** Returns the revision of a key in the base store, or 0 if the key is absent. */
   revisionOf(key: ByteString): number {
     return this.seen.get(key) ?? this.stored(pooledRangeOf(key))?.revision ?? 0;
   }
@@ -214,7 +215,7 @@ export class DraftStore implements LoadedStore {
     return nthByScan(this, range, place);
   }
 
-  /** Changes beside the records have no revision of their own here. */
+  /** A draft does not advance its revision for changes outside the records. */
   advance(): void {}
   compact(): void {}
   trim(): void {}
@@ -273,7 +274,10 @@ export class DraftStore implements LoadedStore {
     return isDue ? undefined : record;
   }
 
-  /** Does not count as a look: an unconditional write does not depend on the previous record. */
+  /**
+   * Returns the record that a write replaces, without adding the key to `seen`: an unconditional
+   * write does not depend on the previous record.
+   */
   #before(key: ByteRange, change: DraftChange): StoredRecord | undefined {
     if (!change.isUndone) return change.record;
     return this.#isLastSeen ? this.#lastStored : this.stored(key);
@@ -336,7 +340,7 @@ function numbersOfRecord({ revision, createRevision, version }: StoredRecord) {
   return { revision, createRevision, version, isDeletion: false };
 }
 
-/** The draft has one copy of the bytes, and the store gets another. */
+/** The bytes count twice: the draft has one copy, and the store will get another. */
 function memoryOf(record: StoredRecord | undefined, length: number): number {
   return record === undefined ? 0 : RECORD_BYTES + 2 * length;
 }

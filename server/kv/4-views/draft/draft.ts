@@ -1,8 +1,8 @@
 /**
- * Tries commands on the newest state, one after the other, and encodes what the log has to do so
- * that they really happen: the same steps, if everything that they read is still the same.
+ * Executes commands one after the other on an overlay of the newest state, and encodes their
+ * effects for the log: the same steps, on condition that every key that they read is unchanged.
  *
- * It is only valid until the next entry is applied.
+ * A draft is only valid until the next entry is applied.
  */
 
 import { commandRoomOf } from "../../../platform/memory.ts";
@@ -50,16 +50,19 @@ import {
   UNREFUSABLE_BYTES_MAX,
 } from "./unrefusable.ts";
 
-/** With their conditions, these fit into one entry, and into what a leader leaves uncommitted. */
+/**
+ * Effects of this size fit, with their conditions, into one entry and into the leader's limit on
+ * uncommitted bytes.
+ */
 const SHORT_EFFECTS_BYTES_MAX = 3 * 1024 * 1024;
 export const EFFECTS_BYTES_MAX = 56 * 1024 * 1024;
-/** Nobody sees this result: the script ends, and `meter.stop` says why. */
+/** A placeholder that no client gets: the script is aborted, and `meter.stop` says why. */
 const STOPPED: StepResult = { kind: "refused", reason: "too-large", at: 0 };
 
-/** What has to happen in the log, and what is expected of it. */
+/** The command to propose, and the results that are expected of it. */
 export interface Effects {
   readonly command: Buffer;
-  /** How each of its steps ended here; undefined if it was postponed. */
+  /** The kind of each step's result in the draft; undefined for a postponed step. */
   readonly kinds: readonly (StepResult["kind"] | undefined)[];
 }
 
@@ -72,25 +75,25 @@ export class Draft {
   protected readonly author: number;
   /** The length of the encoded steps. */
   protected bytes = 0;
-  /** Whether the effects tell the log that it need not try them again. */
+  /** Whether the effects are marked as tried, so that the log skips its own dry run. */
   protected readonly isTried: boolean = true;
   readonly #overlay: Overlay;
   readonly #store: DraftStore;
   readonly #heads: DraftStore;
-  /** The use of quotas with the steps that are kept. */
+  /** The quota usage at the last `keep`. */
   readonly #keptUsage = new Usage();
-  /** What the memory of the members allows for the result of a step, and for the conditions. */
+  /** The limit that the members' memory sets on a step's result, and on the conditions. */
   readonly #roomBytes: number;
-  /** The same for the encoded steps. */
+  /** The limit that the members' memory sets on the encoded steps. */
   readonly #effectsBytesMax: number;
-  /** What streams use as the time, here and in the log. */
+  /** The time that stream operations use, both in the draft and in the log. */
   readonly #now: StreamTime;
   readonly #steps = new DraftSteps();
   readonly #kinds: Effects["kinds"][number][] = [];
   readonly #postponed = new PostponedSteps((step) => this.#catchUp(step));
   /** The number of keys and elements that the steps name. */
   #named = 0;
-  /** The size of their results. */
+  /** The total size of the steps' results. */
   #answerBytes = 0;
 
   constructor(
@@ -129,17 +132,17 @@ export class Draft {
     return this.#store.revision;
   }
 
-  /** Whether the keys that were looked at are too many to become the conditions of the effects. */
+  /** Whether too many keys were read to make a condition of the effects from each. */
   get hasSeenTooMuch(): boolean {
     return Math.max(this.#store.seenBytes, this.#heads.seenBytes) > 2 * this.#roomBytes;
   }
 
-  /** Whether the steps do more than one command of the log may. */
+  /** Whether the steps exceed the limits of one command. */
   get isFull(): boolean {
     return this.meter.stop !== undefined;
   }
 
-  /** The number of keys that were looked at, each of which becomes a condition of the effects. */
+  /** The number of keys that were read, each of which becomes a condition of the effects. */
   protected get seenCount(): number {
     return this.#store.seen.size + this.#heads.seen.size;
   }
@@ -158,14 +161,18 @@ export class Draft {
     return this.#store.hasReadRanges || this.#heads.hasReadRanges;
   }
 
-  /** Whether the log cannot check that everything is still the same: a range, or a quota. */
+  /**
+   * Whether the draft must run with no other write in flight: it depends on a range or a quota,
+   * which the log cannot check with a condition.
+   */
   get needsAlone(): boolean {
     return this.hasReadRanges || this.#overlay.usage.hasAllowedGrowth;
   }
 
   /**
-   * See `KvReader`. Must be read before the next step. It is made on demand, because V8 allocates
-   * getters in its old generation, from where they would keep each draft until a full collection.
+   * See `KvReader`. The reader is only valid until the next step. It is created on demand, because
+   * V8 allocates getters in its old generation, where they would keep each draft alive until a full
+   * garbage collection.
    */
   get withCollections(): Omit<KeyReader, "changesAfter"> {
     this.#postponed.executeAll();
@@ -190,13 +197,13 @@ export class Draft {
     return this.#store.changes + this.#heads.changes;
   }
 
-  /** Prepares the stores for a key. */
+  /** Executes the postponed steps of a key, and returns the key as bytes. */
   #rangeOf(key: ByteString): ByteRange {
     this.#postponed.execute(key);
     return this.#overlay.lastKey.set(passingRangeOf(key), key);
   }
 
-  /** Spares the stores the conversion of a step's key back into its text. */
+  /** Caches the text of the step's key, so that the stores need not decode the key again. */
   #withKey(step: Step, key: ByteString | undefined): Step {
     if (key !== undefined && step.kind === "operation" && "key" in step.operation) {
       this.#overlay.lastKey.set(step.operation.key, key);
@@ -231,7 +238,7 @@ export class Draft {
     this.#steps.write(atTime(wanted, this.#now));
     const step = this.#withKey(this.#steps.read(this.#steps.offset), key);
     const changes = this.#changes();
-    // The log executes the step in a block, too: completely, or not at all.
+    // The log also executes the step in a block: completely, or not at all.
     const result = this.execute({ kind: "block", compares: [], steps: [step] });
     if (result === STOPPED || this.#changes() === changes) return result;
     this.bytes += this.#steps.add(wanted);
@@ -247,7 +254,7 @@ export class Draft {
     this.#limitEffects(namedIn(step));
   }
 
-  /** For a step whose result is not needed. Returns false if it must be executed with `do`. */
+  /** Postpones a step whose result is not needed. Returns false if the step needs `do` instead. */
   postpone(step: Step<Bytes>): boolean {
     const { meter } = this;
     const key = keyOf(step);
@@ -270,7 +277,7 @@ export class Draft {
     return true;
   }
 
-  /** Returns the collection that an operation changes, if nothing can refuse that. */
+  /** Returns the collection that an operation changes; undefined if it might be refused. */
   #contentsFor(key: ByteString, operation: Operation<Bytes>): Contents | undefined {
     let contents = this.#postponed.lastOf(key)?.contents;
     const kind = kindChangedBy(operation, contents === undefined);
@@ -293,7 +300,7 @@ export class Draft {
     );
   }
 
-  /** Nothing can refuse these, so the log needs only the deletions of the keys that exist. */
+  /** Plain deletes cannot be refused, so the log only needs those whose keys exist. */
   #deleteEach(operations: readonly Operation<Bytes>[]): StepResult {
     const { revision } = this;
     const results: OperationResult[] = [];
@@ -314,19 +321,19 @@ export class Draft {
     return (this.#store.find(key) ?? this.executor.collections.find(key)) === undefined;
   }
 
-  /** Executes a read of this key. The log never gets it, so it is not encoded. */
+  /** Executes a read of this key. Reads are not logged, so the operation is not encoded. */
   read(key: ByteString, operation: Operation): StepResult {
     this.#postponed.execute(key);
     return this.execute(this.#withKey({ kind: "operation", operation }, key));
   }
 
-  /** Executes a transaction as the log does for HTTP. It does not become a part of `effects`. */
+  /** Executes a transaction as the log does for HTTP, without adding it to `effects`. */
   tryTransaction(transaction: Transaction): StepResult | BlockDone {
     const limits = withLargeValues(this.limits);
     return this.executor.executeAlone({ kind: "transaction", transaction }, 0, limits);
   }
 
-  /** Executes one step, which may stand in a block. */
+  /** Executes one step, which may be wrapped in a block. */
   protected execute(part: Step | Block): StepResult {
     const done =
       this.#roomBytes === Number.POSITIVE_INFINITY
@@ -343,7 +350,7 @@ export class Draft {
     return undefined;
   }
 
-  /** The log executes all steps as one block, which must fit into its entries and its result. */
+  /** The log executes all steps as one block, so the limits on entries and results apply. */
   #limitEffects(named: number): void {
     const { meter } = this;
     this.#named += named;
@@ -359,7 +366,7 @@ export class Draft {
     if (this.#answerBytes >= REPLY_EXCESS.most) meter.stop ??= REPLY_EXCESS;
   }
 
-  /** All steps until now belong together with the later ones. */
+  /** Keeps the steps so far: `undo` no longer reverts them, and later steps join their block. */
   keep(): void {
     for (const store of [this.#store, this.#heads, this.#overlay.elements]) store.keep();
     this.#keptUsage.copyFrom(this.#overlay.usage);
@@ -380,10 +387,12 @@ export class Draft {
   }
 
   /**
-   * Undefined if nothing was read or changed, unless an entry `isNeeded` for another reason. Reads
-   * need an entry, too: only its commit shows that this node still led when it made them.
+   * Returns undefined if nothing was read or changed, unless an entry `isNeeded` for another
+   * reason. Reads need an entry, too: only its commit proves that this node was still the leader at
+   * the time of the reads.
    *
-   * `isNext`: the log gets no write before the effects. Keys may then expire, but none can appear.
+   * `isNext` means that the log gets no other write before the effects. Keys may then expire, but
+   * no key can appear.
    */
   effects(isNeeded = false, isNext = false): Effects | undefined {
     const values = this.#store;
@@ -392,11 +401,11 @@ export class Draft {
     if (!hasRead && this.#steps.count === 0 && !isNeeded) return undefined;
     const compares: Compare<Bytes>[] = [];
     const require = (key: ByteString, operand: number): void => {
-      // The look-up of the operand may be the first to meet a record that is due.
+      // Looking up `operand` may have found the first expired record, so this is checked per key.
       const staysAbsent = operand === 0 && isNext && !this.#hasSeenDue();
       if (!staysAbsent) compares.push({ kind: "revision", key, operator: "=", operand });
     };
-    // What changes an element also changes the head.
+    // Every change of an element also changes the head, so elements need no conditions.
     for (const [key, revision] of values.seen) require(key, revision || heads.revisionOf(key));
     for (const [key, revision] of heads.seen) {
       if (!values.seen.has(key)) require(key, revision || values.revisionOf(key));

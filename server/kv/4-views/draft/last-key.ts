@@ -1,13 +1,16 @@
-/** An operation uses its key several times, and in the stores of both values and heads. */
+/**
+ * Caches the text of the last key. An operation uses its key several times, in the stores of both
+ * values and heads.
+ */
 import { type ByteRange, recentTextOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 
 export class LastKey {
-  /** The bytes of a range in use never change. */
+  /** Compared by identity: the bytes of a range never change while the range is in use. */
   #range: ByteRange | undefined;
   #text: ByteString = "";
 
-  /** For a caller that has made the range from this text. */
+  /** For a caller that already has the text of the range. */
   set(range: ByteRange, text: ByteString): ByteRange {
     this.#range = range;
     this.#text = text;

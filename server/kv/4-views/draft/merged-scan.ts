@@ -1,8 +1,8 @@
 /**
- * Scans the records of a store together with the changes of a draft.
+ * Scans the records of the base store, merged with the changes of a draft.
  *
- * A scan remembers where it has found only records that the changes hide, and later scans jump over
- * those. Otherwise, a thousand pops would cost half a million visits.
+ * A scan remembers the stretches in which all records were hidden by changes, and later scans jump
+ * over those stretches. Otherwise, a thousand pops would cost half a million visits.
  */
 import { pooledRangeOf, recentTextOf } from "../../1-store/bytes/byte-range.ts";
 import { keyIn } from "../../1-store/records/database.ts";
@@ -16,10 +16,10 @@ import type {
 import { firstAdded, lastAdded, type TextRange, unchangedPart } from "./change-tree.ts";
 import type { DraftChanges } from "./draft-changes.ts";
 
-/** Passing fewer records costs less than beginning another scan. */
+/** Visiting fewer records than this is cheaper than beginning a new scan. */
 const JUMPED_MIN = 8;
 
-/** Between each bound and the other one, the store has no record that the draft has not changed. */
+/** Maps a bound to a later one. Between the two, the draft hides every record of the base store. */
 type Jumps = Map<ByteString, ByteString>;
 
 export class MergedScan {
@@ -33,7 +33,7 @@ export class MergedScan {
     this.#changes = changes;
   }
 
-  /** `visitStored` gets the records of the store, and `visit` those of the draft. */
+  /** `visitStored` gets the records of the base store, and `visit` those of the draft. */
   scan(range: KeyRange, visitStored: Visit, visit: Visit): void {
     const texts = textRangeOf(range);
     const tree = this.#changes.treeFor(texts);
@@ -45,7 +45,7 @@ export class MergedScan {
         const { key } = next;
         if (isReverse ? key < bound : key >= bound) break;
         isOver = !visit(next.record);
-        // A visit that reads another range may have rotated the tree.
+        // A visitor that reads another range may have rotated the tree.
         const root = this.#changes.tree;
         if (!isOver) next = isReverse ? lastAdded(root, key) : firstAdded(root, key, true);
       }
@@ -90,14 +90,14 @@ export class MergedScan {
         isWorthJump = false;
       }
       if (!goesOnAt(key) || !visit(stored)) return false;
-      // A range without an end has no last bound that a store would take.
+      // `#scanToChange` needs an end, and an open range has no end that a store would accept.
       if (range.end !== undefined) unchanged += 1;
       if (unchanged === JUMPED_MIN) next = reverse ? key : `${key}\0`;
       return next === undefined;
     };
     while (next !== undefined) {
       const bound: ByteString = next;
-      // An engine need not take an empty range.
+      // An engine may reject an empty range.
       const isBeyond = reverse ? bound <= start : bound >= end;
       isWorthJump = true;
       if (isBeyond) break;
@@ -123,7 +123,10 @@ export class MergedScan {
     arriveAt(next ?? (reverse ? start : end));
   }
 
-  /** Needs no look at the keys. Returns the bound at which the scan goes on, unless it is over. */
+  /**
+   * Scans the base store up to the next change, without decoding keys. Returns the bound at which
+   * to continue, or undefined if the visitor ended the scan.
+   */
   #scanToChange(rest: TextRange, reverse: boolean, visit: Visit): ByteString | undefined {
     const { start, end } = unchangedPart(this.#changes.tree, rest, reverse);
     let goesOn = true;

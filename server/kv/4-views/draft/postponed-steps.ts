@@ -1,7 +1,7 @@
 /**
  * Scripts ignore the replies to most writes, and often never read those keys again. So a draft
- * postpones a write that nothing can refuse until its key is used. If that never happens, only the
- * log executes it.
+ * postpones a write that cannot be refused until its key is used again. If the key is never used
+ * again, only the log executes the write.
  */
 
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
@@ -13,7 +13,7 @@ export interface Postponed {
   readonly key: ByteString;
   /** The position among the encoded steps. */
   readonly offset: number;
-  /** Undefined if the step replaces or deletes whatever the key has. */
+  /** Undefined if the step overwrites or deletes the key, regardless of its contents. */
   readonly contents: Contents | undefined;
 }
 
@@ -48,7 +48,7 @@ export class PostponedSteps {
     }
   }
 
-  /** Executes the steps on which another one depends. Returns the key of that one. */
+  /** Executes the postponed steps on which `step` depends. Returns the key of `step`. */
   executeBefore(step: Step<Bytes>): ByteString | undefined {
     const key = keyOf(step);
     const to = step.kind === "operation" && "to" in step.operation ? step.operation.to : key;
@@ -68,7 +68,7 @@ export class PostponedSteps {
     this.#executed = [];
   }
 
-  /** Drops the steps from `offset` on. Earlier ones whose execution is undone wait again. */
+  /** Drops the steps from `offset` on. Earlier steps run since `keep` are postponed again. */
   undo(offset: number): void {
     const steps = [this.#executed, ...this.#byKey.values()].flat();
     this.#byKey.clear();

@@ -1,6 +1,6 @@
 /**
- * Streams depend on the time: ids come from it, and claims compare it. So the log gets the time
- * that a draft used, and does the same.
+ * Stream operations depend on the time: ids are made from it, and claims compare it. So a step
+ * carries the time that the draft used, and the log gets the same result.
  */
 
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";

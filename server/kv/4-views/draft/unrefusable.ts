@@ -1,6 +1,6 @@
 /**
- * The writes that can be postponed (postponed-steps.ts): if they are small and there is no quota,
- * a look at their key shows that their rows will not refuse them, and their work is known.
+ * Recognizes the writes that can be postponed (postponed-steps.ts). If such a write is small and
+ * there is no quota, its key alone shows that it will not be refused, and its work is known.
  */
 
 import { type Bytes, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
@@ -13,13 +13,13 @@ import { LAST_IDS } from "../../3-execution/streams/stream-id.ts";
 
 /** Far below every limit on a value. */
 export const UNREFUSABLE_BYTES_MAX = 64 * 1024;
-/** A trim may remove so many entries besides one for each that was added. */
+/** How many entries a trim may remove, beyond one for each entry that was added. */
 const SURPLUS_MAX = 4;
 
-/** The collection that a key has before its postponed steps, or gets by the first of them. */
+/** The collection of a key before its postponed steps, or the one that the first step creates. */
 export type Contents = Pick<Head, "kind" | "length" | "stream">;
 
-/** Whether an operation overwrites or deletes its key, whatever the key has. */
+/** Whether an operation overwrites or deletes its key, regardless of the key's contents. */
 export function isReplacing(operation: Operation<Bytes>): boolean {
   if (operation.kind !== "put" && operation.kind !== "delete") return false;
   if (operation.condition.kind !== "none" || operation.wantPrevious) return false;
@@ -27,8 +27,9 @@ export function isReplacing(operation: Operation<Bytes>): boolean {
 }
 
 /**
- * Returns the kind of collection that an operation certainly changes. A trim may change nothing, so
- * it counts only behind another write. An increment needs the present value (`canAdd`).
+ * Returns the kind of collection that an operation is certain to change. A trim may change nothing,
+ * so it only qualifies after another write. An increment only qualifies as the first write, because
+ * `canAdd` needs the current value.
  */
 export function kindChangedBy(
   operation: Operation<Bytes>,
@@ -59,7 +60,7 @@ export function kindChangedBy(
   }
 }
 
-/** Whether a stream has ids left, and the operation trims little. True for other collections. */
+/** Whether a stream has ids left, and the operation trims few entries. True for other kinds. */
 export function isBounded(operation: Operation<Bytes>, { length, stream }: Contents): boolean {
   if (operation.kind !== "change-stream") return true;
   if (stream !== undefined && (stream.isQueue || stream.last >= LAST_IDS)) return false;
@@ -80,7 +81,7 @@ export function canAdd(
   return current === undefined || typeof sumOf({ of, by }, current) !== "string";
 }
 
-/** An upper bound. Each new entry of a stream also counts for the one that a trim then removes. */
+/** An upper bound. Each new stream entry counts twice, for the entry that a later trim removes. */
 export function elementsChangedBy(operation: Operation<Bytes>, named: number): number {
   if (operation.kind !== "change-stream") return named;
   return "trim" in operation.change && operation.change.trim !== undefined ? 2 + SURPLUS_MAX : 2;

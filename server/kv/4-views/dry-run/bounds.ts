@@ -1,31 +1,31 @@
 /**
- * Recognizes steps that are small whatever the store has, such as `INCR` or `LPOP`. They need no
- * overlay.
+ * Recognizes steps that are small in any state of the store, such as `INCR` or `LPOP`. Such steps
+ * need no dry run.
  */
 import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
 import type { Bound } from "../../3-execution/operations/row.ts";
 import { rowOf } from "../../3-execution/operations/table.ts";
 import { WORK } from "../../3-execution/operations/work.ts";
 
-/** A stored value may have 4 MiB, so a small step shows or copies only a few. */
+/** A stored value may have 4 MiB, so a small step may return or copy only a few values. */
 const VALUES_MAX = 8;
 
 type Sum = { -readonly [Field in keyof Bound]: Bound[Field] };
 
-/** Returns the most work that a step or block can be; Infinity if it has to be tried. */
+/** Returns an upper bound on the work of a step or block; Infinity if it needs a dry run. */
 export function boundOf(part: Step | Block): number {
   const bound: Sum = { work: 0, values: 0, mayMeetLimit: false };
   if (part.kind !== "block") addStep(bound, part);
   else {
     bound.work += part.compares.length * WORK.watched;
     for (const step of part.steps) addStep(bound, step);
-    // The other steps would be executed all the same.
+    // If one step met a limit, the other steps would still be executed.
     if (bound.mayMeetLimit && part.steps.length > 1) return Infinity;
   }
   return bound.values > VALUES_MAX ? Infinity : bound.work;
 }
 
-/** Returns how many keys and elements a step or block names, whatever the store has. */
+/** Returns how many keys and elements a step or block names, regardless of the store. */
 export function namedIn<Text>(part: Step<Text> | Block<Text>): number {
   if (part.kind === "block") return part.steps.reduce((sum, step) => sum + namedIn(step), 0);
   if (part.kind === "operation") return namedBy(part.operation);

@@ -10,7 +10,7 @@ import { DraftStore } from "../draft/draft-store.ts";
 import type { KvReader } from "../reader/reader.ts";
 
 const MIB = 1024 * 1024;
-/** The limits on a result with 512 MiB and with 1 GiB. */
+/** The limits on a result for nodes with 512 MiB and with 1 GiB of memory. */
 const SMALL = 32 * MIB;
 const MEDIUM = 64 * MIB;
 

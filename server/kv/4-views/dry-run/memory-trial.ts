@@ -1,6 +1,7 @@
 /**
- * The budget allows commands for which a node with less than 2 GiB has no room. Every replica has
- * to apply what the log has, so the leader tries a long command first, and keeps it out of the log.
+ * The budget allows commands that need more memory than a node with less than 2 GiB has. Every
+ * replica must apply every entry, so the leader first makes a dry run of a long command, and keeps
+ * the command out of the log if it needs too much memory.
  */
 import { commandRoomOf } from "../../../platform/memory.ts";
 import { LEVEL_7 } from "../../1-store/feature-level.ts";
@@ -39,7 +40,7 @@ function excessOf(executor: RecordExecutor, command: Command, most: number): Exc
   const ofReply = (bytes: number): Excess | undefined =>
     bytes > most ? { limit: "reply", most } : undefined;
   if (command.kind === "nested") return ofReply(nestedBytes(executor, command.transaction));
-  // The first step has made the command a long one, and fills its entry.
+  // Only the first step is tried: it made the command a long one, and it fills the entry.
   if (command.kind !== "run" || command.run[0] === undefined) return undefined;
   const meter = new Meter(budgetIn(executor.system), "long");
   meter.heldBytesMax = commandRoomOf(most).changeBytes;

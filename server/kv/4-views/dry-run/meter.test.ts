@@ -1,6 +1,7 @@
 /**
- * What the meter counts decides whether a command in a log of feature level 6 was done, deferred or
- * refused. So no digest here may ever change, not even because an operation has become cheaper.
+ * What the meter counts decides whether a command in a log of feature level 6 was executed,
+ * deferred or refused. So no digest here may ever change, not even because an operation has become
+ * cheaper.
  */
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";

@@ -12,9 +12,11 @@ import { isKeyByScore, nameInKey } from "../../3-execution/collections/element-k
 import { BYTES_PER_WORK, WORK } from "../../3-execution/operations/work.ts";
 import type { CommandBudget } from "../../3-execution/system/budget.ts";
 
-/** A step beyond this needs a long entry: 3,000 changes, or 10 ms in memory and 100 on disk. */
+/**
+ * A step with more work needs a long entry. This is 3,000 changes: 10 ms in memory, 100 on disk.
+ */
 const SHORT_WORK_MAX = 24_000;
-/** Tests with a tiny budget have long entries, too. */
+/** Lowers the limit for a tiny budget, so that tests with such a budget have long entries, too. */
 const SHORT_WORK_PER_ELEMENT = 8;
 /** A command may examine many records for each one that it may change. */
 const WORK_PER_ELEMENT = 200;
@@ -23,7 +25,7 @@ export function shortWorkOf({ elementsMax }: CommandBudget): number {
   return Math.min(SHORT_WORK_MAX, SHORT_WORK_PER_ELEMENT * elementsMax);
 }
 
-/** `long`: within the budget so far, but beyond the work for which peers wait unasked. */
+/** `long`: the command is within the budget so far, but needs a long entry. */
 export type Stop = Excess | "long";
 
 /** `script`: a long script, which is limited by its time instead of its work. */
@@ -32,11 +34,11 @@ export type Extent = "short" | "long" | "script";
 const STOPPED = new Error("the meter has stopped a command");
 
 export class Meter {
-  /** Why the command cannot go on. Its changes must then be undone. */
+  /** Why the command was stopped. Its changes must then be undone. */
   stop: Stop | undefined;
   /** The work since `restart`. */
   work = 0;
-  /** The memory for the changes of a command. Only a leader limits it, never the log. */
+  /** The memory limit for a command's changes. Only the leader's dry runs set it, never the log. */
   heldBytesMax = Number.POSITIVE_INFINITY;
   readonly budget: CommandBudget;
   readonly extent: Extent;
@@ -48,7 +50,10 @@ export class Meter {
   #heldBytes = 0;
   #isGuarded = false;
 
-  /** Only of one step is it known how much it would have needed. */
+  /**
+   * With `isOneStep`, a refusal also reports how many elements the command needed. For several
+   * steps that number is unknown, because the later steps are never executed.
+   */
   constructor(budget: CommandBudget, extent: Extent, isOneStep = false) {
     this.#isOneStep = isOneStep;
     this.budget = budget;
@@ -68,7 +73,7 @@ export class Meter {
     this.#heldBytes = 0;
   }
 
-  /** Returns undefined if `execute` was stopped. Outside of it, the meter only counts. */
+  /** Returns undefined if `execute` was stopped. Outside `guard`, the meter never throws. */
   guard<Result>(execute: () => Result): Result | undefined {
     this.#isGuarded = true;
     try {
@@ -81,7 +86,7 @@ export class Meter {
     }
   }
 
-  /** For changes that were counted in advance. It must not be called within `guard`. */
+  /** Runs changes that were counted in advance, without counting. Not for use within `guard`. */
   without(execute: () => void): void {
     const { stop, work } = this;
     const keys = this.#keys;
@@ -112,7 +117,7 @@ export class Meter {
     this.spend(Math.floor(bytes / BYTES_PER_WORK));
   }
 
-  /** Counts a scan. The store ends it as usual before the command is stopped. */
+  /** Counts a scan. At a limit, the scan ends normally, and only then is the command stopped. */
   scan(scan: (visit: Visit) => void, visit: Visit): void {
     const wasGuarded = this.#isGuarded;
     this.#isGuarded = false;
@@ -124,7 +129,7 @@ export class Meter {
     this.spend(WORK.find);
   }
 
-  /** A key's value or head is written or removed. `bytes` is 0 for all but a new value. */
+  /** Counts a write or removal of a key's value or head. `bytes` is 0 except for a new value. */
   keyChanged(bytes: number): void {
     this.#keys += 1;
     this.#changed(this.#keys, bytes);
@@ -140,14 +145,17 @@ export class Meter {
     }
   }
 
-  /** The changes need so much more memory. */
+  /** Adds to the memory that the changes need. */
   hold(bytes: number): void {
     this.#heldBytes += bytes;
     const most = this.heldBytesMax;
     if (this.#heldBytes > most) this.#end({ limit: "memory", most });
   }
 
-  /** If the coming changes cannot fit, a scan ends at once, and the command at its next change. */
+  /**
+   * If changes of this size cannot fit, ends the current scan at once, and stops the command at its
+   * next change.
+   */
   expectHeld(bytes: number): void {
     if (this.#heldBytes + bytes > this.heldBytesMax) this.hold(Number.POSITIVE_INFINITY);
   }

@@ -1,4 +1,4 @@
-/** An executor whose changes are only tried: its stores lie over those of the state. */
+/** An executor for dry runs: its changes go to temporary stores above the stores of the state. */
 
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
 import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
@@ -23,7 +23,7 @@ export class Overlay {
   readonly values: DraftStore;
   readonly heads: DraftHeads;
   readonly elements: DraftElements;
-  /** The use of quotas with all changes. */
+  /** The quota usage, including the changes of the overlay. */
   readonly usage: Usage;
   readonly executor: RecordExecutor;
   readonly #meter: Meter;
@@ -53,13 +53,13 @@ export class Overlay {
     const done = meter.guard(() => executor.executeAlone(part, author, limits));
     if (done === undefined) return undefined;
     meter.spendBytes(executor.left.spentBytes);
-    // A delivery ends with the entry that fills the reply, and lacks nothing.
+    // A stream delivery ends with the entry that fills the reply, and still counts as complete.
     const beyond = -executor.left.answerBytes;
     const met = limitMet(part, done);
     if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || met !== undefined)) {
       meter.stop ??= REPLY_EXCESS;
     }
-    // SPOP and LMPOP compare with a limit before they do anything that the meter counts.
+    // SPOP and LMPOP check a limit before they do any work that the meter counts.
     if (meter.extent === "short" && (met === "too-many-keys" || met === "too-large")) {
       meter.stop ??= "long";
     } else if (met === "too-many-keys") {
@@ -69,7 +69,7 @@ export class Overlay {
   }
 }
 
-/** Executes a step on an overlay of its own, for its outcome and the size of its result. */
+/** Makes a dry run of a step on a new overlay, for its outcome and the size of its result. */
 export function tried(
   executor: RecordExecutor,
   part: Step | Block,

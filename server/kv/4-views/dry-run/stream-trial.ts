@@ -1,8 +1,8 @@
 /**
- * The log checks each operation of a transaction against the state before the first one. So several
- * new groups, consumers or entries of a stream may meet its limit half-way, and the log goes on
- * with the rest. That is the meaning of such entries, so the leader tries them first
- * (./trial.ts).
+ * The log checks each operation of a transaction against the state before the first operation. So a
+ * transaction that adds several groups, consumers or entries to a stream may meet a limit of the
+ * stream half-way, and the log then executes the remaining operations. The meaning of such entries
+ * is frozen, so the leader makes a dry run first (./trial.ts).
  */
 
 import { textOf } from "../../1-store/bytes/byte-range.ts";

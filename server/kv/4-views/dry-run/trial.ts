@@ -1,6 +1,7 @@
 /**
- * The log would execute a few commands only in part if they met a limit. So the leader tries them
- * on a draft, and keeps them out of the log if they do (server/replica/requests/trials.ts).
+ * The log would execute a few commands only in part if they met a limit. So the leader tries such
+ * commands on a draft, and keeps those that meet a limit out of the log
+ * (server/replica/requests/trials.ts).
  */
 
 import type { Clocks } from "../../1-store/text/value.ts";
@@ -37,7 +38,7 @@ export class TrialRules {
     return needsBlockTrial(command, this.#reader, areQuotasKnown);
   }
 
-  /** Each trial sees the effects of the earlier ones that were not refused. */
+  /** Begins a series of trials. Each trial sees the effects of the accepted trials before it. */
   begin(): { readonly isFull: boolean; refusalOf(command: Uint8Array): Refusal | undefined } {
     const { clusterTime, wallTimeMs } = this.#clocks;
     const draft = this.#reader.draft(clusterTime, 0, wallTimeMs);
@@ -57,7 +58,7 @@ export class TrialRules {
   }
 }
 
-/** A transaction that is refused as a whole goes into the log, which remembers that answer. */
+/** A transaction that is refused as a whole is still logged, so that its answer is remembered. */
 function isDoneInPart(draft: Draft, transaction: Transaction): boolean {
   const done = draft.tryTransaction(transaction);
   if (done.kind !== "transaction" || done.results === "omitted") return false;

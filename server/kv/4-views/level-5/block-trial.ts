@@ -1,10 +1,10 @@
 /**
- * Below feature level 6, the leader tries a block (`MULTI`) on a draft before it appends it.
+ * Below feature level 6, the leader tries a block (`MULTI`) on a draft before it appends the block.
  *
  * The log only predicts the size of a block, from the state before its first step. A step may still
- * meet a limit or a quota, and the log then goes on with the next one: the read of a list fails,
- * and its deletion is done. That is the meaning of such entries, so the leader keeps them out of
- * the log.
+ * meet a limit or a quota, and the log then continues with the next step: for example, the read of
+ * a list fails, but the list is deleted. The meaning of such entries is frozen, so the leader keeps
+ * them out of the log.
  */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
@@ -20,7 +20,7 @@ import type { Draft } from "../draft/draft.ts";
 import type { KvReader } from "../reader/reader.ts";
 import { Level5Draft } from "./draft.ts";
 
-/** Redis connections put a block first in its run, so that other runs are not decoded here. */
+/** Redis connections put a block first in its run, so other runs need not be decoded here. */
 export function needsBlockTrial(
   command: Uint8Array,
   reader: KvReader,
@@ -36,7 +36,9 @@ export function needsBlockTrial(
   );
 }
 
-/** Returns why the log would execute a block in part. Otherwise the draft keeps the changes. */
+/**
+ * Returns why the log would execute a block only in part. Otherwise the draft keeps the changes.
+ */
 export function refusalOfBlocks(
   draft: Draft,
   command: Command,
@@ -64,19 +66,19 @@ function limitInBlocks(run: Run, { results }: RunDone): Refused["reason"] | unde
   return undefined;
 }
 
-/** One step does everything or nothing by itself. */
+/** A single step is atomic anyway. */
 function hasSeveralSteps({ steps }: Block): boolean {
   return steps.length > 1;
 }
 
-/** Whether the block is within the limits if the log predicts that, whatever the keys have. */
+/** Whether the log's prediction of the block's size is reliable, whatever the keys contain. */
 function isFixed({ steps }: Block, limits: CommandLimits): boolean {
   const operations = steps.flatMap((step) =>
     step.kind === "operation"
       ? step.operation
       : [...step.transaction.whenMet, ...step.transaction.otherwise],
   );
-  // Names count for nothing in the prediction if an earlier step creates their collection.
+  // The prediction ignores names if an earlier step of the block creates their collection.
   const named = operations.reduce((sum, operation) => sum + recordsNamedBy(operation), 0);
   return (
     named <= limits.elementsMax && operations.every((operation) => hasFixedSize(operation, limits))

@@ -1,6 +1,7 @@
 /**
- * The draft of a cluster below feature level 6. Its log executes the effects within the fixed
- * limits, and refuses a block whose predicted size exceeds them. So this draft predicts that, too.
+ * The draft of a cluster below feature level 6. At those levels, the log executes the effects
+ * within the fixed limits, and refuses a block whose predicted size exceeds them. So this draft
+ * makes the same prediction.
  */
 
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
@@ -20,9 +21,9 @@ const COUNT_MAX = 60_000;
 export class Level5Draft extends Draft {
   override readonly canRead = false;
   protected override readonly isTried = false;
-  /** The most that the log may have to answer and to write for all steps. */
+  /** The predicted upper bounds on the reply and the writes of all steps. */
   readonly #size: BlockSize;
-  /** What the steps really used, which is more if they change what others added or moved. */
+  /** What the steps really used: more than predicted if they change data from earlier steps. */
   #spent: Spent = { answerBytes: 0, writtenBytes: 0, elements: 0, compared: 0 };
 
   constructor(executor: RecordExecutor, moment: Moment, roomBytes?: number) {
@@ -61,7 +62,7 @@ export class Level5Draft extends Draft {
     return false;
   }
 
-  /** Executes a whole command as the log would. It does not become a part of `effects`. */
+  /** Executes a whole command as the log would, without adding it to `effects`. */
   run(run: Run, author: number): RunDone {
     const done = runAtLevel5(this.executor, run, author);
     this.#countSpent();
@@ -90,7 +91,7 @@ export class Level5Draft extends Draft {
     };
   }
 
-  /** The log gives one reason for all blocks that would do too much, but a step has its own. */
+  /** The log refuses every oversized block as `too-large`; this finds the step's exact reason. */
   #explained(result: StepResult | undefined, part: Step | Block): StepResult | undefined {
     if (part.kind !== "block") return result;
     if (result?.kind !== "refused" || result.reason !== "too-large") return result;

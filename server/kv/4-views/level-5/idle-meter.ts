@@ -2,7 +2,7 @@
 
 import { Meter } from "../dry-run/meter.ts";
 
-/** Counts no work. Nothing runs within its `guard`, so it stops no command. */
+/** Counts no work. Its `guard` is never used, so it stops no command. */
 export class IdleMeter extends Meter {
   constructor() {
     super({ elementsMax: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY }, "script");

@@ -1,6 +1,6 @@
 /**
- * Executes the operations that read a collection outside the log. Their results are those of the
- * log, but have no limit: what does not fit into the first page is read later (pages.ts).
+ * Executes the operations that read a collection outside the log. The results are the same as in
+ * the log, but have no size limit: items beyond the first page are read later (pages.ts).
  */
 
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
@@ -44,7 +44,7 @@ import {
 
 export type Ranks = Pick<RecordStore, "count" | "isUncounted" | "nth">;
 
-/** What the functions return is only valid until the next pause. */
+/** The results of `elements` and `ranks` are only valid until the next pause. */
 export interface OpenCollection {
   readonly head: Head;
   readonly limits: Readonly<Record<"cursorPageBytes" | "pageBytes", number>>;
@@ -85,7 +85,7 @@ function absent(operation: Read | RankOperation<ByteRange>): PagedElements {
 
 type ItemOf = (record: StoredRecord) => Item;
 
-/** The items of a list are stored under names that nobody else knows (place.ts). */
+/** The items of a list are stored under internal names (3-execution/collections/place.ts). */
 function itemsOf({ kind }: Head, hasValues: boolean): ItemOf {
   if (kind !== "list") return (record) => elementOf(kind, record, hasValues);
   return ({ valueBytes }) => ({ name: "", value: hasValues ? textOf(valueBytes) : "", score: 0 });
@@ -112,7 +112,7 @@ function* readRank(
   return elementsOf(head.length, rank, [{ name: textOf(name), value: "", score }]);
 }
 
-/** Reads the first page. `countAll` is only called if there are more. */
+/** Reads the first page. `countAll` is only called if there are more pages. */
 function* paged(
   { head, limits: { pageBytes } }: OpenCollection,
   source: Source,
@@ -132,7 +132,7 @@ function* paged(
   return { kind: "elements", length, count, items, isMore: false, rest };
 }
 
-/** The item lacks its name, which the caller knows. */
+/** The returned item has an empty name, because the caller knows the name. */
 export function findItem(
   elements: RecordView,
   head: Head,
@@ -190,7 +190,7 @@ function* readSpan(
   return { ...elementsOf(head.length, items.length), items, isMore };
 }
 
-/** To find an element by its rank costs as much as a scan of so many. */
+/** The cost of finding an element by its rank, as a number of scanned elements. */
 const RANK_COST = { counted: 8, uncounted: 128 } as const;
 
 function* readDrawn(
@@ -204,7 +204,7 @@ function* readDrawn(
   const wanted = pick.isDistinct ? Math.min(pick.count, length) : pick.count;
   const cost = RANK_COST[(yield* open.ranks()).isUncounted === true ? "uncounted" : "counted"];
   if (pick.isDistinct && wanted * cost > length) {
-    // Selection sampling: each element is taken with the chance that is needed to get enough.
+    // Selection sampling: each element is taken with the probability `missing / left`.
     const next = numbersFrom(pick.seed);
     let missing = wanted;
     let left = length + 1;

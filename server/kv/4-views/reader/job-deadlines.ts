@@ -1,6 +1,6 @@
 /**
- * Finds the next deadline of a delayed or claimed job. No entry of the log acts on such a deadline,
- * so the state has no index of them, and they are searched only when the log is idle.
+ * Finds the next deadline of a delayed or claimed job. No log entry acts on such a deadline, so the
+ * state has no index of these deadlines. They are only searched when the log is idle.
  */
 import type { ClusterTime } from "../../../../raft/index.ts";
 import { keyRangeOf } from "../../1-store/bytes/byte-range.ts";
@@ -10,7 +10,7 @@ import type { CollectionId } from "../../3-execution/collections/element-key.ts"
 import { headIn } from "../../3-execution/collections/head.ts";
 import { QueueView } from "../../3-execution/queues/queue-view.ts";
 
-/** To search more collections would cost more than to log the time. */
+/** Searching more collections would cost more than appending a time entry. */
 const SEARCHED_MAX = 1_000;
 
 /**

@@ -1,4 +1,4 @@
-/** Shows protocols that know collections all keys. */
+/** The reader for protocols that support collections: it shows keys of every type. */
 
 import { keyRangeOf, passingRangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { isKnownUnchanged } from "../../1-store/records/unchanged.ts";
@@ -16,7 +16,7 @@ interface Present extends KeyStores {
   readonly expiring: Expiring;
 }
 
-/** `present` returns the stores of today: a snapshot replaces them. */
+/** `present` returns the current stores, which change when a snapshot is installed. */
 export function keyReader(present: () => Present): KeyReader {
   const merged = (): MergedKeys => {
     const { records, collections } = present();

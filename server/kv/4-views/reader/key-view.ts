@@ -1,6 +1,6 @@
 /**
- * All keys with their elements at one moment, read in pages. A page continues at a record of the
- * store, so it costs the same anywhere in a collection, and other writes do not shift it.
+ * All keys with their elements at one moment, read in pages. A page's cursor is a key of the store,
+ * so a page costs the same anywhere in a collection, and other writes do not shift it.
  */
 import { assert } from "../../../../raft/index.ts";
 import { passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
@@ -45,7 +45,7 @@ import { listPage } from "./list-page.ts";
 import type { ListPage, ListQuery } from "./reader.ts";
 
 export interface PageQuery {
-  /** The `next` of the page before; undefined for the first page. */
+  /** The `next` of the previous page; undefined for the first page. */
   readonly from?: ByteString | undefined;
   readonly reverse?: boolean | undefined;
   readonly limit: number;
@@ -57,7 +57,7 @@ export interface Paged<Item> {
   readonly next: ByteString | undefined;
 }
 
-/** An entry that a consumer got and has not acknowledged. */
+/** An entry that was delivered to a consumer and is not acknowledged yet. */
 export interface PendingEntry {
   readonly id: EntryId;
   readonly consumer: ByteString;
@@ -71,7 +71,7 @@ type Named<State> = State & { readonly name: ByteString };
 /** A page ends with the item that exceeds this size. */
 const PAGE_BYTES = 256 * 1024;
 
-/** The methods with a key need a key that has a collection. */
+/** Except for `get`, the methods that take a key require that the key holds a collection. */
 export class KeyView {
   readonly revision: number;
   readonly #keys: MergedKeys;
@@ -154,7 +154,7 @@ export class KeyView {
     return headIn(record.valueBytes);
   }
 
-  /** A place outside of the range belongs to another collection, and ends the pages. */
+  /** A cursor outside the range belongs to another collection, and gives an empty last page. */
   #page<Item>(
     whole: KeyRange,
     query: PageQuery,
@@ -185,13 +185,13 @@ export class KeyView {
   }
 }
 
-/** Something that keeps old versions, and is given up if they take too much memory. */
+/** A reader that pins old versions. It is aborted if those versions take too much memory. */
 export interface Hold {
   readonly heldRevision: number;
   giveUp(): void;
 }
 
-/** A view that later writes do not change. It is one of `holds` until it is released. */
+/** A view that later writes do not change. It stays in `holds` until it is released. */
 export class HeldKeys implements Hold {
   readonly heldRevision: number;
   readonly view: KeyView;

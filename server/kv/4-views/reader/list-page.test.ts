@@ -55,7 +55,7 @@ function randomKey(random: SeededRandom): string {
   return Array.from({ length }, () => "ab//\xff\0"[random.below(6)]).join("");
 }
 
-test("pages one after the other are the whole list, in either order, with groups and without", () => {
+test("consecutive pages form the whole list, in either order, with and without groups", () => {
   for (let seed = 1; seed <= 300; seed += 1) {
     const random = new SeededRandom(seed);
     const keys = [...new Set(Array.from({ length: random.below(60) }, () => randomKey(random)))];
@@ -91,7 +91,7 @@ test("pages one after the other are the whole list, in either order, with groups
   }
 });
 
-test("a delimiter counts behind the part that all keys share", () => {
+test("a delimiter only counts after the prefix that all keys share", () => {
   const store = storeOf(["a/b", "a/b/1", "a/b/2", "a/c"]);
   const range = { start: "a/", end: "a0", limit: 9, bytesMax: 999 };
   const query = { ...range, grouping: { delimiter: "/", sharedLength: 2 } };
@@ -115,7 +115,7 @@ test("a group costs the same however many keys are in it", () => {
   assert.equal(visited, 6);
 });
 
-test("a page of the past ends after so many keys that came later, and goes on behind them", () => {
+test("a page of an old revision ends after skipping many newer keys, and the next continues", () => {
   const later = Array.from({ length: 12_000 }, (_, at) => `k${at + 10_000}`);
   const store = storeOf(["a", "z", ...later]);
   const past = store.at(2);

@@ -25,8 +25,8 @@ import type { Counted, Grouping, ListPage, ListQuery, WalkQuery } from "./reader
 type Scanned = Pick<RecordView, "scan">;
 
 /**
- * A page ends after this many keys without a record, even if it is not full: a read of the past may
- * meet any number of later keys in a row.
+ * A page ends after it has skipped this many keys, even if it is not full: a read of an old
+ * revision may meet any number of newer keys in a row.
  */
 const PASSED_KEYS_MAX = 5_000;
 
@@ -58,7 +58,7 @@ export function countPage(records: Scanned, query: WalkQuery): Counted {
   return { count, next };
 }
 
-/** Returns false to end before this record. Of a group, it gets the first record. */
+/** Returns false to end the page before this record. A group is visited by its first record. */
 type Visit = (record: StoredRecord, group: ByteString | undefined) => boolean;
 
 /** Returns the key to continue from, or undefined at the end of the range. */
@@ -88,7 +88,7 @@ function walk(records: Scanned, query: WalkQuery, visit: Visit): ByteString | un
   return next;
 }
 
-/** Returns the key up to the first delimiter after the part that all keys share. */
+/** Returns the key up to the first delimiter after the prefix that all keys share. */
 function groupOf(key: ByteRange, grouping: Grouping): ByteString | undefined {
   const { delimiter, sharedLength, isAnyByte } = grouping;
   const text = textOf(key);

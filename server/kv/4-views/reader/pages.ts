@@ -1,21 +1,21 @@
-/** Work that can pause, and the pages in which it reads the elements of a collection. */
+/** Reads that can pause, and the pages in which they return the elements of a collection. */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { KeyRange, RecordView, StoredRecord } from "../../1-store/records/record-store.ts";
 import type { Element, ElementsResult, OperationResult } from "../../2-commands/results/result.ts";
 import { rangeFrom } from "../../3-execution/collections/element-key.ts";
 
-/** Each step takes a fraction of a millisecond, and yields how many more bytes the work keeps. */
+/** Each step takes a fraction of a millisecond, and yields how many more bytes the read retains. */
 export type Steps<Result = void> = Generator<number, Result, undefined>;
 
 /** Undefined stands for a name without an element. */
 export type Item = Element | undefined;
 
 export interface PagedElements extends ElementsResult {
-  /** What follows `items`, which then are not empty. A page is read when it is asked for. */
+  /** The items after `items`, which is then not empty. Each page is read on demand. */
   readonly rest?:
     | {
-        /** Of pending entries with an idle time, there may be fewer. */
+        /** An upper bound if pending entries are filtered by idle time; otherwise exact. */
         readonly count: number;
         readonly pages: Iterable<readonly Item[]>;
       }
@@ -24,15 +24,15 @@ export interface PagedElements extends ElementsResult {
 
 export type ReadResult = Exclude<OperationResult, ElementsResult> | PagedElements;
 
-/** What remains of a page. */
+/** The space that is left in a page. */
 export interface Room {
   bytes: number;
 }
 
-/** What an item costs besides its texts, in memory and in time. */
+/** The overhead of an item beyond its name and value, in memory and in time. */
 export const ITEM_BYTES = 128;
 
-/** Appends the next items, at least while there is room. Returns whether more may follow. */
+/** Appends the next items until the room is used up. Returns whether more items may follow. */
 export type Source = (items: Item[], room: Room) => boolean;
 
 export function* pagesOf(source: Source, pageBytes: number): Iterable<readonly Item[]> {
@@ -47,7 +47,7 @@ export function spend(room: Room, item: Item): void {
   room.bytes -= ITEM_BYTES + (item === undefined ? 0 : item.name.length + item.value.length);
 }
 
-/** Reads up to `count` items of a range. Records for which `itemOf` returns none do not count. */
+/** Reads up to `count` items of a range. Skips the records for which `itemOf` returns undefined. */
 export function scanOf(
   view: () => Pick<RecordView, "scan">,
   range: KeyRange,
@@ -59,7 +59,7 @@ export function scanOf(
   return (items, room) => {
     let isFirst = true;
     let isMore = false;
-    // A store assembles a key only when it is read.
+    // Takes the record rather than its key, because a store assembles a key only on access.
     const hasRoom = (next: Pick<StoredRecord, "key">): boolean => {
       isMore = room.bytes <= 0 && !isFirst;
       if (isMore) rest = rangeFrom(rest, next.key);
@@ -75,7 +75,7 @@ export function scanOf(
       left -= 1;
       return left > 0;
     };
-    // A held state passes over the elements that were added later, which takes time, too.
+    // A pinned view skips the elements that were added later, which also takes time.
     const passOver = (key: ByteRange): boolean => {
       spend(room, undefined);
       return hasRoom({ key });

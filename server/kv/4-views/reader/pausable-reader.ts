@@ -1,6 +1,6 @@
 /**
- * Reads one state of all keys and their elements, in as many turns as that takes. Until its first
- * pause it reads the present stores, so a small read holds nothing.
+ * Reads all keys and their elements at one revision, over as many turns of the event loop as
+ * needed. Until its first pause the reader uses the current stores, so a small read pins nothing.
  */
 
 import {
@@ -36,23 +36,23 @@ import type { ListPage, ListQuery } from "./reader.ts";
 export interface PausableLimits {
   /** The size of the items that one step reads. */
   readonly pageBytes: number;
-  /** The same for a pick `after` a name, which has one page: its client asks for the rest. */
+  /** The size of the only page of a pick `after` a name. The client asks for the rest. */
   readonly cursorPageBytes: number;
-  /** The size of the changes that the stores keep for a held state. */
+  /** The limit on the history that the stores keep for a pinned state. */
   readonly heldBytesMax: number;
 }
 
 interface Held extends Views<HeldView> {
   readonly stores: KeyStores;
-  /** By database. A held store would count by a scan. */
+  /** The number of keys in each database, cached because a pinned store counts by scanning. */
   readonly keyCounts: readonly number[];
   readonly historyBytes: number;
-  /** Of the collections that have changed since, by their keys. */
+  /** The ranks of the collections that have changed since the state was pinned, by key. */
   readonly ranks: Map<ByteString, Ranks>;
 }
 
 export class PausableReader {
-  /** Returns the stores of today: a snapshot replaces them. */
+  /** Returns the current stores, which change when a snapshot is installed. */
   readonly #present: () => KeyStores;
   readonly #limits: PausableLimits;
   #held: Held | undefined;
@@ -62,7 +62,7 @@ export class PausableReader {
     this.#limits = limits;
   }
 
-  /** Must be called before the first turn ends, if the read goes on in a later one. */
+  /** Pins the state. Must be called in the first turn if the read continues in a later turn. */
   hold(): void {
     const stores = this.#present();
     const keyCounts = DATABASES.map((database) => this.countKeys(keyIn(database, ""), undefined));
@@ -75,7 +75,7 @@ export class PausableReader {
     this.#held = undefined;
   }
 
-  /** Whether the state must be released: a snapshot has replaced it, or it costs too much. */
+  /** Whether the state must be released: a snapshot replaced it, or it pins too much history. */
   get isLost(): boolean {
     if (this.#held === undefined) return false;
     const { stores, historyBytes } = this.#held;
@@ -115,7 +115,7 @@ export class PausableReader {
     return { kind: "elements", length: head.length, count, items: [item], isMore: false };
   }
 
-  /** Executes operations that read one key each. Of many elements, a result has the first page. */
+  /** Executes operations that read one key each. A large result contains only its first page. */
   *evaluate(operations: Iterable<Operation>): Steps<readonly ReadResult[] | Refused> {
     const results: ReadResult[] = [];
     // All operations share the first page.
@@ -167,8 +167,8 @@ export class PausableReader {
   }
 
   /**
-   * A held store finds a rank only by a scan. But the present one has the same ranks until the
-   * collection changes; after that, its elements are counted once.
+   * A pinned store finds a rank only by scanning. The current store has the same ranks until the
+   * collection changes; after that, the pinned elements are counted once.
    */
   *#ranksOf(key: ByteRange, head: Head): Steps<Ranks> {
     const held = this.#held;
@@ -210,7 +210,7 @@ function historyBytesOf({ records, collections }: KeyStores): number {
   return records.historyBytes + collections.heads.historyBytes + collections.elements.historyBytes;
 }
 
-/** Limits a range that is open at its ends. */
+/** Clamps an open-ended range to `whole`. */
 function within(whole: KeyRange, range: KeyRange): KeyRange {
   const start = compareRanges(range.start, whole.start) < 0 ? whole.start : range.start;
   return { ...range, start, end: range.end ?? whole.end };

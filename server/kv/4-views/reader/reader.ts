@@ -1,4 +1,4 @@
-/** Read access to the state of this node for protocols. Synchronous, without changes. */
+/** The protocols' read-only, synchronous access to the state of this node. */
 
 import type { StateCapture } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
@@ -42,9 +42,7 @@ export interface WalkQuery {
 /** Keys with the same bytes up to a delimiter are one group, like files in a folder. */
 export interface Grouping {
   readonly delimiter: ByteString;
-  /**
-   * The length of the common beginning of all keys in the range. Delimiters count only after it.
-   */
+  /** The length of the prefix that all keys in the range share. Delimiters count only after it. */
   readonly sharedLength: number;
   /** Each byte of `delimiter` is a delimiter. */
   readonly isAnyByte?: boolean | undefined;
@@ -59,7 +57,7 @@ export interface ListQuery extends WalkQuery {
 
 export interface ListPage {
   readonly items: readonly { readonly key: ByteString; readonly record: KvRecord }[];
-  /** The common beginning of each group's keys, including the delimiter. */
+  /** The common prefix of each group's keys, including the delimiter. */
   readonly groups: readonly ByteString[];
   /** The key to continue from (inclusive), or undefined at the end of the range. */
   readonly next: ByteString | undefined;
@@ -78,8 +76,8 @@ export interface RevisionReader {
   /** Returns how many items and groups a list would have. */
   count(query: WalkQuery): Counted;
   /**
-   * Returns the number of all keys in [start, end). For records in memory, this costs little,
-   * however many there are.
+   * Returns the number of keys in [start, end). For records in memory, this is cheap for a range of
+   * any size.
    */
   countKeys(start: ByteString, end: ByteString | undefined): number;
   /** Pins the revision, to read it over several turns. */
@@ -116,16 +114,16 @@ export interface CollectionRange {
   readonly limit: number;
 }
 
-/** The same for keys with values and keys with collections, which have the value "" here. */
+/** Reads keys of every type. A key that holds a collection has the value "" here. */
 export interface KeyReader
   extends Pick<RevisionReader, "count" | "countKeys" | "get" | "list" | "pin">,
     Pick<KvReader, "changesAfter" | "expiring" | "isUnchanged" | "keyCount"> {
   /**
-   * Returns how many keys of a range had a collection at a revision that is kept, and at most
-   * `limit`. Lists of values lack them.
+   * Returns how many keys of a range held a collection at a revision that is not compacted, up to
+   * `limit`. Lists of plain values omit those keys.
    */
   countCollections(range: CollectionRange): number;
-  /** The same for the collections that the revision has created, changed or removed. */
+  /** Likewise counts the collections that the revision created, changed or removed. */
   countChangedCollections(range: CollectionRange): number;
   /** For reads of keys and their elements that may take several turns. */
   pausable(limits: PausableLimits): PausableReader;
@@ -136,8 +134,8 @@ export interface KeyReader
 }
 
 /**
- * Reads the newest revision, which each change increases by one. Except for `withCollections` and
- * what `evaluate` is asked for, it shows no collections.
+ * Reads the newest revision, which each change increases by one. Collections are only visible
+ * through `withCollections` and the operations given to `evaluate`.
  */
 export interface KvReader extends RevisionReader {
   readonly withCollections: KeyReader;
@@ -145,19 +143,25 @@ export interface KvReader extends RevisionReader {
   capture(): HeldState;
   /** Pins all keys with their elements for an export. They must be released. */
   holdKeys(): HeldKeys;
-  /** In all databases. */
+  /** The number of keys in all databases. */
   readonly keyCount: number;
   /** The tokens and settings of the cluster. */
   readonly system: SystemReader;
   readonly quotas: readonly Used[];
-  /** Up to 1 if there may soon be no room for a client's session. */
+  /** From 0 to 1: how near the cluster, or any one source, is to its limit on sessions. */
   readonly sessionCrowdedness: number;
   readonly expiring: Expiring;
   /** Executes a transaction that only reads. */
   evaluate(transaction: Transaction): TransactionDone | Refused;
-  /** With room for its result, it is long work (`Gateway.doLongWork`) and has the whole budget. */
+  /**
+   * With `roomBytes` for its result, this is long work (`Gateway.doLongWork`) and may use the whole
+   * budget.
+   */
   evaluateNested(transaction: NestedTransaction, roomBytes?: number): NestedDone | Refused;
-  /** Tries a long command, as long work. Returns its refusal if a small member lacks the memory. */
+  /**
+   * Makes a dry run of a long command, as long work. Returns a refusal if the smallest member lacks
+   * the memory for the command.
+   */
   refusalByMemory(command: Uint8Array, roomBytes: number): KvResult | undefined;
   /** The limits of commands that have no budget. */
   readonly limits: CommandLimits;
@@ -169,7 +173,7 @@ export interface KvReader extends RevisionReader {
   readonly clusterTime: number;
   /** The latest time on the wall clocks of the leaders that this node has seen in the log. */
   readonly wallTimeMs: number;
-  /** Tries commands on the newest state without changing it. Only valid during this turn. */
+  /** Returns a draft above the newest state. The draft is only valid during this turn. */
   draft(
     clusterTime: number,
     author: number,
@@ -181,24 +185,25 @@ export interface KvReader extends RevisionReader {
   lock(name: ByteString): LockView | undefined;
   /** Returns leases after this id, sorted; all of them after 0. */
   leasesAfter(id: Int64, limit: number): readonly ListedLease[];
-  /** Returns locks after this name, short ones first; all of them after the empty name. */
+  /** Returns locks after this name, shorter names first; all of them after the empty name. */
   locksAfter(name: ByteString, limit: number): readonly ListedLock[];
   /** Returns the outcome of a write with this idempotency key; undefined if it is unknown. */
   fateOf(requestKey: ByteString): RequestFate | undefined;
   /** The oldest revision that can be read. Changes after it can be watched. */
   readonly compactedRevision: number;
-  /** The oldest revision for clients of etcd, which watch from a revision on, not after it. */
+  /** The oldest revision for etcd clients, whose watches include their start revision. */
   readonly keptFrom: number;
-  /** Up to 1 if the oldest history is soon removed although no client has compacted it. */
+  /** From 0 to 1: how near the history is to being removed although no client compacted it. */
   readonly historyFullness: number;
   /** `compacted`: no longer kept; `ahead`: not applied on this node yet. */
   at(revision: number): RevisionReader | "compacted" | "ahead";
   /**
-   * Visits the changes after `revision`, which must not be below the compacted one, in order. All
-   * changes of one revision follow each other. They are those of one database, by default 0.
+   * Visits the changes after `revision` in order; `revision` must not be below the compacted
+   * revision. The changes of one revision are consecutive. Only one database is visited, by default
+   * database 0.
    */
   changesAfter(revision: number, visit: VisitChange, scope?: ChangeScope): void;
-  /** Holds the changes after a revision that is not compacted, for somebody who reads them soon. */
+  /** Pins the changes after a revision that is not compacted, for a reader that needs them soon. */
   holdChanges(after: number): HeldChanges;
   /** Visits the kept versions of a key up to `revision`, newest first. */
   versionsOf(key: ByteString, revision: number, visit: VisitChange): void;

@@ -14,7 +14,7 @@ export function pinnedReader(records: RecordStore, revision: number): PinnedRead
   return { revision, ...readerOf(() => held), release: () => held.release() };
 }
 
-/** `view` is asked for each read. */
+/** `view` is called again for each read. */
 export function readerOf(
   view: () => Pick<RecordView, "count" | "find" | "scan">,
 ): Omit<RevisionReader, "pin" | "revision"> {

@@ -1,5 +1,5 @@
 /**
- * Tests that a complete backup file restores the state that it describes, and that any other one is
+ * Tests that an intact backup file restores the state that it describes, and that a damaged file is
  * refused.
  */
 import assert from "node:assert/strict";
@@ -42,7 +42,7 @@ function damageIn(file: Uint8Array): CorruptionError {
   return assert.fail("a damaged backup was taken for a whole one");
 }
 
-test("a whole backup is the state that it describes", () => {
+test("an intact backup restores the state that it describes", () => {
   const machine = filled(3_000);
   const file = archiveBytes(machine);
   const restored = new KvStateMachine();
@@ -56,13 +56,13 @@ test("a whole backup is the state that it describes", () => {
   assert.deepEqual(restored.hash, machine.hash);
 });
 
-test("people can read what a backup is", () => {
+test("a backup's description is a readable line of JSON", () => {
   const text = archiveBytes(filled(1)).toString("latin1");
   const line = text.split("\n").find((each) => each.includes("backup"));
   assert.equal(JSON.parse(line ?? "").revision, 1);
 });
 
-test("a backup that was cut anywhere is refused, with the place where it ends", () => {
+test("a backup that is truncated anywhere is refused, with the offset of the damage", () => {
   const file = archiveBytes(filled(2_000));
   assert.ok(file.length > 200_000, `${file.length} bytes`);
   for (let end = 0; end < file.length; end += 100) {
@@ -74,7 +74,7 @@ test("a backup that was cut anywhere is refused, with the place where it ends", 
   damageIn(Buffer.concat([file, Buffer.from("x")]));
 });
 
-test("each flipped bit is found in the frame in which it is", () => {
+test("each flipped bit is detected in its own frame", () => {
   const file = archiveBytes(filled(1_000));
   const random = new SeededRandom(22);
   const frameBytesMax = 70 * 1024;
@@ -88,7 +88,7 @@ test("each flipped bit is found in the frame in which it is", () => {
   }
 });
 
-test("frames that were left out, doubled or swapped are noticed", () => {
+test("missing, duplicated and swapped frames are detected", () => {
   const frames = [...archiveOf(filled(3_000).capture(), descriptionOf(filled(1)))];
   const [description, first, second, third] = frames;
   assert.ok(description && first && second && third);
@@ -104,12 +104,12 @@ test("frames that were left out, doubled or swapped are noticed", () => {
   }
 });
 
-test("what is no backup is said to be none", () => {
+test("a file that is not a backup is refused", () => {
   assert.match(damageIn(bytes("key,value\n".repeat(10))).message, /at byte 0: /u);
   assert.match(damageIn(Buffer.alloc(0)).message, /ends too early/u);
 });
 
-test("a state that could not be held says why in its last frame", () => {
+test("an aborted backup gives the reason in its last frame", () => {
   const held = filled(3_000).capture();
   const frames = archiveOf(held, descriptionOf(filled(1)));
   const begun = [frames.next().value, frames.next().value];

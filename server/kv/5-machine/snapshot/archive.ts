@@ -31,11 +31,10 @@ const descriptionSchema = z.object({
   time: z.iso.datetime(),
   /** The hash of the state, which the restored state must have, too. */
   hash: z.object({ version: z.int(), value: z.string() }),
-  /** The number of keys. */
   keys: z.int().min(0),
   featureLevel: z.int().min(0),
   clusterTime: z.int().min(0),
-  /** The index of the last log entry in it. */
+  /** The index of the last log entry that the backup includes. */
   index: z.int().min(0),
   /** The version of raft-kv. */
   software: z.string(),
@@ -58,8 +57,8 @@ export function describeArchive(fields: Omit<ArchiveDescription, "backup">): Arc
 }
 
 /**
- * Creates a backup. If the state cannot be held for long enough, the last frame contains this
- * error.
+ * Creates a backup. If the pinned state is given up before the end, the last frame contains the
+ * reason.
  */
 export function* archiveOf(
   held: HeldState,
@@ -78,11 +77,11 @@ export function* archiveOf(
   return undefined;
 }
 
-/** Clients of etcd only accept a snapshot of whole sectors that a SHA-256 follows. */
+/** Clients of etcd only accept a snapshot of whole sectors, followed by a SHA-256 checksum. */
 const SECTOR_BYTES = 512;
 export const SUM_BYTES = 32;
 
-/** Ends a backup as a snapshot of etcd ends: with zeros, and the checksum of all before it. */
+/** Ends a backup like a snapshot of etcd: zero padding, then the checksum of all earlier bytes. */
 export function* withChecksum(
   pieces: Generator<Buffer, "cut" | undefined>,
 ): Generator<Buffer, "cut" | undefined> {
@@ -104,8 +103,8 @@ function zerosAfter(size: number): number {
 }
 
 /**
- * Any damage is an error with the file and the position. Of the ending that `withChecksum` adds
- * only the length is checked: it has no data, and the frames have their own checksums.
+ * Any damage is an error that names the file and the offset. Only the length of the trailer from
+ * `withChecksum` is checked: the trailer has no data, and the frames have their own checksums.
  */
 export class ArchiveParser extends FrameParser<Archive> {
   #ending = { at: 0, bytes: 0 };

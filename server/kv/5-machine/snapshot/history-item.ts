@@ -47,7 +47,7 @@ export function hashChange(
   if (change.kind === "put" && isFinal) addRecord(sum, change.record);
 }
 
-/** Repeats the change. */
+/** Reads one item of the history section, and applies its change to `records`. */
 export function replayChange(reader: ByteReader, records: LoadedStore): void {
   const code = reader.u8();
   if (code === PUT) {

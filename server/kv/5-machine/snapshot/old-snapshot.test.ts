@@ -48,7 +48,7 @@ function writeLog(log: LogWriter): readonly Uint8Array[] {
   return commands;
 }
 
-test("a snapshot of 0.1.0 restores to the state that its log makes today", () => {
+test("a snapshot of 0.1.0 restores to the same state as a replay of its log", () => {
   const replayed = new KvStateMachine();
   const log = new LogWriter(replayed);
   const commands = writeLog(log);

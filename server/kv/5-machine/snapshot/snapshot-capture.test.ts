@@ -47,7 +47,7 @@ function start(open: OpenStore, write: typeof setField) {
 
 for (const [store, open] of Object.entries(STORES)) {
   for (const [what, write] of Object.entries({ values: put, elements: setField })) {
-    test(`overwritten ${what} put a snapshot behind until it advances (${store})`, () => {
+    test(`overwritten ${what} make a snapshot fall behind until it advances (${store})`, () => {
       const { machine, overwrite } = start(open, write);
       const { hash } = machine;
       const chunks: Uint8Array[] = [];
@@ -67,14 +67,14 @@ for (const [store, open] of Object.entries(STORES)) {
       assert.deepEqual(restored.hash, hash);
     });
 
-    test(`new ${what} do not put a snapshot behind (${store})`, () => {
+    test(`new ${what} do not make a snapshot fall behind (${store})`, () => {
       const { machine, overwrite } = start(open, write);
       machine.capture();
       for (let n = 0; n < 300; n += 1) overwrite(`new ${n}`);
       assert.equal(machine.isSnapshotBehind, false);
     });
 
-    test(`overwritten ${what} end neither a snapshot nor a read during it (${store})`, () => {
+    test(`overwritten ${what} abort neither a snapshot nor a concurrent read (${store})`, () => {
       const { machine, overwrite } = start(open, write);
       const snapshot = machine.capture();
       const checkpoint = machine.captureBesideRecords();

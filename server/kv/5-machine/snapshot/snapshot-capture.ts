@@ -1,7 +1,7 @@
 /**
- * The state that is pinned for a snapshot of the replica. Unlike a backup, it is not given up when
- * writes leave too many old versions, because only a snapshot shortens the log. It says that it is
- * behind instead, and the replica slows the writes down (server/replica/snapshots/write-pace.ts).
+ * The state that is pinned for a snapshot of the replica. Unlike a backup, a snapshot is not given
+ * up when writes leave too many old versions, because only a snapshot shortens the log. Instead it
+ * reports `isBehind`, and the replica throttles writes (server/replica/snapshots/write-pace.ts).
  */
 import type { HeldState } from "../../4-views/reader/reader.ts";
 
@@ -11,9 +11,9 @@ const STUCK_TICKS = 3_000;
 export interface CaptureSizes {
   /** About how much the snapshot has to write. */
   readonly stateBytes: number;
-  /** By how much the old versions may have grown when it is written. */
+  /** By how much the old versions may grow until the snapshot is complete. */
   readonly roomBytes: number;
-  /** Rises and falls with the size of all old versions. */
+  /** Returns a measure of the size of all old versions. Only its differences are used. */
   readonly oldBytes: () => number;
 }
 
@@ -21,7 +21,7 @@ export class SnapshotCapture implements HeldState {
   readonly summary: Uint8Array;
   readonly #held: HeldState;
   readonly #sizes: CaptureSizes;
-  /** Versions that an earlier snapshot has left are still being removed, so this may fall. */
+  /** The lowest `oldBytes` so far. It may fall while an earlier snapshot's versions are removed. */
   #leastOldBytes: number;
   #writtenBytes = 0;
   #idleTicks = 0;

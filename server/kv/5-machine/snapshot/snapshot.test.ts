@@ -56,7 +56,7 @@ function refuses(state: Uint8Array, pattern: RegExp): void {
   assert.equal(machine.reader.keyCount, 1, "a refused snapshot leaves the state as it was");
 }
 
-test("a state is read from memory that is used again for each piece, whatever holds it", () => {
+test("every kind of store restores a state from chunks that reuse one buffer", () => {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
   log.raiseLevel(FEATURE_LEVEL_MAX);
@@ -98,7 +98,7 @@ test("a state goes through a snapshot unchanged, wherever the chunks are cut", (
   }
 });
 
-test("a small state may arrive byte by byte, in a buffer that is used again", () => {
+test("a small state may arrive byte by byte, in a reused buffer", () => {
   const state = smallState();
   const machine = new KvStateMachine();
   const restore = machine.beginRestore();
@@ -112,7 +112,7 @@ test("a small state may arrive byte by byte, in a buffer that is used again", ()
   assert.deepEqual(Buffer.concat(captureChunks(machine)), state);
 });
 
-test("a pinned state does not see what happens after it", () => {
+test("a pinned state does not see later writes", () => {
   const machine = filled();
   const expected = captureChunks(machine);
   const capture = machine.capture();
@@ -136,7 +136,7 @@ test("a pinned state does not see what happens after it", () => {
   assert.deepEqual(pieces, expected);
 });
 
-test("a step of writing a snapshot is 200 records at most, and one of reading about a thousand", () => {
+test("a snapshot is written in steps of at most 200 records, and read in steps of about 1,000", () => {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
   for (let n = 0; n < 5_000; n += 1) log.apply(put(String.fromCharCode(n >> 6, n & 63), bytes("")));
@@ -146,7 +146,7 @@ test("a step of writing a snapshot is 200 records at most, and one of reading ab
   assert.ok(steps >= 25, `${steps} steps`);
 });
 
-test("a state is let go of when its last piece is made, before the file is checked", () => {
+test("a capture is released with its last chunk, before the file is checked", () => {
   const capture = filled().capture();
   for (const _chunk of capture.chunks());
   assert.throws(() => [...capture.chunks()], /released/);
@@ -159,7 +159,7 @@ test("a released capture cannot be read", () => {
   assert.throws(() => [...capture.chunks()], /released/);
 });
 
-test("a restore replaces everything that was there", () => {
+test("a restore replaces the whole previous state", () => {
   const machine = filled();
   const chunks = captureChunks(new KvStateMachine());
   assert.equal(Buffer.concat(chunks).length, EMPTY_STATE_BYTES);
@@ -183,7 +183,7 @@ test("the summary names revision, feature level, cluster time and hash", () => {
   assert.throws(() => decodeSummary(new Uint8Array(0)), SnapshotFormatError);
 });
 
-test("every cut of a state is refused, and so is what follows its end", () => {
+test("a truncated state is refused, and so are bytes after its end", () => {
   const state = smallState();
   for (let length = 0; length < state.length; length += 1) {
     refuses(state.subarray(0, length), /ends before/);
@@ -218,7 +218,7 @@ test("a snapshot of a newer feature level is refused", () => {
   assert.throws(() => restoreFrom(machine, [state]), UnsupportedFeatureLevelError);
 });
 
-test("a newer version's state is refused by its level, whatever else is new in it", () => {
+test("a state from a newer release is refused for its feature level, before any other check", () => {
   const state = smallState();
   // The positions follow from the header: a magic number, two versions, two revisions, and the
   // number of sections at the end.

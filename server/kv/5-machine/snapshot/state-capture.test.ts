@@ -50,7 +50,7 @@ function* chunksUpTo(badExpiry: number): IterableIterator<Uint8Array> {
   yield* new KvStateCapture(state, () => {}).chunks();
 }
 
-test("a step of a capture reads a chunk of the state and no more: others have their turn", () => {
+test("each step of a capture reads only one chunk of the state", () => {
   const chunks = chunksUpTo(-1);
   for (let n = 0; n < 16; n += 1) {
     const { value } = chunks.next();
@@ -59,7 +59,7 @@ test("a step of a capture reads a chunk of the state and no more: others have th
   assert.throws(() => chunks.next(), /safe/, "only the next step comes to the last record");
 });
 
-test("a number that eight bytes cannot bring back is not written", () => {
+test("a number that eight bytes cannot represent exactly is not written", () => {
   for (const version of [-1, 0.5, 2 ** 32 + 0.5, 2 ** 53, Number.NaN, Number.POSITIVE_INFINITY]) {
     assert.throws(() => [...chunksUpTo(version)], /safe/, String(version));
   }

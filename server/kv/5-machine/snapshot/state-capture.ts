@@ -1,7 +1,8 @@
 /**
- * Writes a pinned state as the chunks of a snapshot, one chunk per step, so that the loop runs in
- * between. The store keeps the versions that are read here (see store/record-store.ts). For
- * sessions that changed since, the pin has copies (see store/pinnable-map.ts).
+ * Writes a pinned state as the chunks of a snapshot, one chunk per step, so that the event loop
+ * runs in between. The store keeps the versions that are read here
+ * (1-store/records/record-store.ts). The pin has copies of the sessions that changed since
+ * (1-store/records/pinnable-map.ts).
  */
 
 import { assert } from "../../../../raft/index.ts";
@@ -103,7 +104,7 @@ export class KvStateCapture implements HeldState {
     this.summary = encodeSummary(pinned.summary);
   }
 
-  /** The oldest revision that the store must keep for it. */
+  /** The oldest revision that the store must keep for this capture. */
   get heldRevision(): number {
     return this.#state().records.revision;
   }
@@ -148,7 +149,7 @@ export class KvStateCapture implements HeldState {
       hash: (session) => new Session(session, sum).addTo(sum),
     });
     yield* this.#fromLeases(writer, sum, lastDatabase);
-    // A wrong state must not be passed on: the process ends, and starts again from its disk.
+    // A corrupt state must not be passed on: the process ends, and restarts from its disk.
     assert(
       stateHash(sum, summary).value === summary.hash.value,
       "the state in memory is what applying the log made it",
@@ -172,7 +173,7 @@ export class KvStateCapture implements HeldState {
     yield* historySection(writer, sum, type + 1, view, summary.revision);
   }
 
-  /** The databases behind the last one with a record or a change get no sections. */
+  /** Returns the last database with a record or a change. Later databases get no sections. */
   *#lastDatabase(): Generator<Uint8Array, number> {
     const { records, heads, summary } = this.#state();
     if (summary.featureLevel < LEVEL_6) return 0;
@@ -184,7 +185,7 @@ export class KvStateCapture implements HeldState {
     return 0;
   }
 
-  /** Writes the sections behind the sessions, as far as the feature level has them. */
+  /** Writes those sections after the sessions that exist at the feature level. */
   *#fromLeases(
     writer: ByteWriter,
     sum: HashSum,
@@ -245,7 +246,7 @@ const NOTHING = new Uint8Array(0);
 const STEP_ITEMS_MAX = 200;
 const UNCOUNTED = { version: HISTORY_VERSION, size: 0 } as const;
 
-/** The loop runs between two steps even if there is nothing to write yet. */
+/** Yields an empty chunk if there is nothing to write yet, so that the event loop still runs. */
 function* chunksOfStep(writer: ByteWriter, hasMore: boolean): IterableIterator<Uint8Array> {
   if (writer.length < CHUNK_BYTES && hasMore) yield NOTHING;
   while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
@@ -385,7 +386,7 @@ function writeChanges(
   return next;
 }
 
-/** With its length before it. */
+/** Writes an item with its length as a prefix. */
 function writeItem(writer: ByteWriter, write: () => void): void {
   const lengthAt = writer.length;
   writer.u32(0);

@@ -58,7 +58,7 @@ const ITEM_LENGTH_BYTES = 4;
 /** An empty item ends the section. */
 const UNCOUNTED = Number.POSITIVE_INFINITY;
 
-/** A state, together with the sum over its items. */
+/** A state, together with the hash sum over its items. */
 export interface RestoredKvState {
   readonly summary: StateSummary;
   readonly records: LoadedStore;
@@ -84,7 +84,7 @@ export class StateReader {
   readonly #book = new Book(this.#sum);
   readonly #keyedAnswers = noKeyedAnswers(this.#sum);
   readonly #system = new SystemSpace(this.#sum);
-  /** These have log indexes instead of revisions. */
+  /** The newest revisions of keyed answers and of elements, which are really log indexes. */
   #newestAnswer = 0;
   #newestElement = 0;
   #lastRecord: StoredRecord | undefined;
@@ -105,7 +105,7 @@ export class StateReader {
   #sectionCount = SECTION_LOCKS;
   #version = 0;
   #itemsLeft = 0;
-  /** The records were those of the compacted revision, and changes follow them. */
+  /** Whether the keys section has the compacted revision, and a history of changes follows. */
   #hasHistory = false;
 
   /** Throws if this build cannot use the state. Called before anything is read. */
@@ -185,7 +185,7 @@ export class StateReader {
     this.#pendingBytes += bytes.length;
   }
 
-  /** The state must be the one that was captured, or it is not used. */
+  /** Refuses a state whose hash differs from the hash that was saved with it. */
   #checkHash(summary: StateSummary): void {
     const { version, value } = summary.hash;
     const sum = version === HASH_VERSION ? this.#sum : this.#sum1;
