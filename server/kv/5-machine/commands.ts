@@ -1,4 +1,4 @@
-/** Decodes one command, checks its author, and hands it to the part that executes it. */
+/** Decodes one command, checks its author, and dispatches the command by its kind. */
 
 import { type CommandEntry, unreachable } from "../../../raft/index.ts";
 import { LEVEL_8 } from "../1-store/feature-level.ts";
@@ -23,7 +23,7 @@ const SESSION_CLOSED: KvResult = { kind: "session-closed" };
 export class Commands {
   readonly #state: Readonly<KvState>;
   readonly #budgeted: BudgetedCommands;
-  /** How much of the result of a long command is kept (answers/result-room.ts). */
+  /** How much of a long command's result is kept (3-execution/transaction/result-room.ts). */
   roomBytes = Number.POSITIVE_INFINITY;
 
   constructor(state: Readonly<KvState>) {
@@ -31,7 +31,7 @@ export class Commands {
     this.#budgeted = new BudgetedCommands(state);
   }
 
-  /** Ends an entry. Returns its work, as far as the budget counts it (budget/meter.ts). */
+  /** Ends an entry. Returns its work, as the meter counts it (4-views/dry-run/meter.ts). */
   endEntry(): number {
     const { work } = this.#budgeted;
     this.#budgeted.work = 0;

@@ -98,7 +98,7 @@ function drawn(s: Samples, keys: Map<string, number>, now: number): Buffer {
 
 describe("databases", () => {
   for (const seed of [1, 2]) {
-    test(`random commands keep databases apart in both stores and in snapshots (seed ${seed})`, () => {
+    test(`random commands keep databases apart in both stores and snapshots (seed ${seed})`, () => {
       const samples = new Samples(seed);
       const keys = new Map<string, number>();
       const memory = opened();

@@ -3,8 +3,8 @@
  * revision and the sessions, and knows nothing of replication, disks or protocols.
  *
  * - Its state depends on the log alone: two replicas that applied the same entries are equal, down
- *   to the bytes of their snapshots. The only clock are the stamps of entries, and the only random
- *   numbers are those in commands.
+ *   to the bytes of their snapshots. The timestamps of entries are its only clock, and the only
+ *   random numbers are those in commands.
  * - The revision increases by one with every command that changes something, and with no other.
  * - Returned data never changes: it is a copy, or is copied before a change.
  * - An invalid command gets an answer. If only a newer build knows a command, the process ends with
@@ -67,17 +67,15 @@ import { bringsTimeAlone, leasesEndBy } from "./time-entry.ts";
 /** The newest feature level that this build supports (docs/design/kv.md). */
 export const FEATURE_LEVEL_MAX = 8;
 
-/** Half a millisecond if all of them are deletions. */
+/** How many old versions a tick removes: half a millisecond if all of them are deletions. */
 const TRIMMED_PER_TICK = 200;
 /**
- * After so much work (3-execution/operations/work.ts), the replica serves its peers before it
- * applies more.
+ * After this much work (3-execution/operations/work.ts), the replica serves its peers before it
+ * applies more entries.
  */
 const SLICE_WORK = 24_000;
 
-/**
- * All members need the same limits of sessions and commands, which affect the meaning of the log.
- */
+/** All members need the same limits on sessions and commands: they affect the log's meaning. */
 export interface MachineOptions {
   readonly sessionLimits?: SessionLimits | undefined;
   readonly commandLimits?: CommandLimits | undefined;
@@ -88,7 +86,7 @@ export interface MachineOptions {
 }
 
 export class KvStateMachine implements StateMachine<KvResult> {
-  /** How protocols look at the state. */
+  /** The protocols' read access to the state. */
   readonly reader: KvReader;
   /** Only affects `stateBytes`. */
   peers: { readonly hasUnpackedPeer: boolean } = { hasUnpackedPeer: false };
@@ -156,7 +154,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return this.#executor.collections.elements.savedBytes === undefined;
   }
 
-  /** Every member must hold the state. Below level 7, one may run a release that does not pack. */
+  /**
+   * The bytes that packing saves per element. They only count if every member packs, because every
+   * member must hold the state. Below level 7, a member may run a release that does not pack.
+   */
   #savedBytes(): number {
     if (this.featureLevel < LEVEL_7 || this.peers.hasUnpackedPeer) return 0;
     return this.#executor.collections.elements.savedBytes ?? 0;
@@ -175,7 +176,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     return growthOfCommand(keys, decodeCommand(command));
   }
 
-  /** Whether a command notes who works on the entries of a stream. */
+  /** Whether a command may add pending entries to a stream. */
   notesWork(command: Uint8Array): boolean {
     return notesWork(this.#executor, decodeCommand(command));
   }
@@ -243,14 +244,14 @@ export class KvStateMachine implements StateMachine<KvResult> {
     );
   }
 
-  /** Applies one entry, without the commands after the one that creates this revision. */
+  /** Applies one entry, but stops after the command that creates `revision`. */
   applyUpTo(entry: Entry, revision: number, answer: OnResult<KvResult>): void {
     this.#revisionMax = revision;
     this.apply([entry], answer);
     this.#revisionMax = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns its work. */
+  /** Returns the work of the entry. */
   #applyEntry(entry: Entry, answer: OnResult<KvResult>, isLong: boolean): number {
     this.#state.clusterTime = entry.time;
     this.#state.wallTimeMs = Math.max(this.#state.wallTimeMs, wallClockOf(entry));
@@ -273,7 +274,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
       case "noop":
         if (hasBudget(this.#state)) dropStaged(this.#executor.collections);
         break;
-      // Only the stamp of these entries matters here. The rest concerns raft/.
+      // Only the timestamp of these entries matters here. The rest concerns raft/.
       case "conf-change":
       case "time":
         break;
@@ -288,7 +289,7 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#window.see(this.#state.clusterTime, this.revision, this.#system.setting(HISTORY_MS));
   }
 
-  /** Returns what a leader should propose to limit the history and make room for sessions. */
+  /** Returns the commands that a leader should propose to limit history and free sessions. */
   wanted(now: ClusterTime): readonly Uint8Array[] {
     if (!this.#keepsHistory) return [];
     const historyMs = this.#system.setting(HISTORY_MS);
@@ -334,8 +335,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
   }
 
   /**
-   * Continues after every revision that the cluster may have reached since this state was saved,
-   * and removes the history, so that no new revision equals one that a client already knows.
+   * Jumps past every revision that the cluster may have reached since this state was saved, and
+   * removes the history, so that no new revision equals one that a client already knows.
    */
   leap(revision: number): void {
     const { records } = this.#executor;

@@ -1,9 +1,9 @@
 /**
- * Carries a call to the leader: something that it executes itself, so that the log only gets the
- * effects (server/replica/requests/calls.ts).
+ * Carries a call to the leader. A call is a request, such as a script, that the leader executes
+ * itself, so that the log only gets the effects (server/replica/requests/calls.ts).
  *
- * A call looks like a command whose condition never holds. A leader of a release without calls
- * appends it, nothing changes, and the answer shows that. So calls need no feature level.
+ * A call is encoded as a command whose condition never holds. A leader of a release without calls
+ * appends that command, nothing changes, and the answer shows that. So calls need no feature level.
  */
 
 import { textOf } from "../../1-store/bytes/byte-range.ts";
@@ -34,10 +34,10 @@ export function encodeCall(payload: ByteString): Buffer {
   );
 }
 
-/** What all calls without an author begin with. */
+/** The common prefix of all calls without an author. */
 const BEGINNING = encodeCall("").subarray(0, encodeCall("").indexOf(KEY) + KEY.length);
 
-/** Runs for every write, so it looks at the first differing bytes first. */
+/** Runs for every write, so it first compares the bytes that are most likely to differ. */
 export function isCall(command: Uint8Array): boolean {
   if (command[1] !== BEGINNING[1] || command[0] !== BEGINNING[0]) return false;
   const flags = command[FLAGS_AT];
@@ -67,7 +67,7 @@ export function decodeCall(command: Uint8Array): DecodedCall | undefined {
 const NUMBERS = { revision: 0, createRevision: 0, version: 0, lease: 0 } as const;
 const UNWRITTEN = { ...NUMBERS, expiresAt: 0, time: 0, principal: 0, type: "binary" } as const;
 
-/** The answer to a call: texts that only its sender understands. */
+/** Wraps the answer to a call: texts that only the sender of the call interprets. */
 export function answerToCall(texts: readonly ByteString[]): KvResult {
   const results = texts.map(
     (value) => ({ kind: "record", record: { value, ...UNWRITTEN } }) as const,
@@ -75,7 +75,7 @@ export function answerToCall(texts: readonly ByteString[]): KvResult {
   return { kind: "run", results };
 }
 
-/** Undefined if the leader does not know calls. */
+/** Returns undefined if the leader's release does not support calls. */
 export function textsOfAnswer(result: KvResult): readonly ByteString[] | undefined {
   if (result.kind !== "run") return undefined;
   const texts: ByteString[] = [];

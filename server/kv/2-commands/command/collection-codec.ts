@@ -1,4 +1,4 @@
-/** The formats of the parts that operations on collections have. */
+/** The formats of the fields of operations on collections. */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import {

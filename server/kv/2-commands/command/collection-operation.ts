@@ -1,16 +1,16 @@
 /**
- * The operations on collections: hashes, sets, sorted sets and lists. Types only; their rows are in
- * operations/collections.ts.
+ * The operations on collections: hashes, sets, sorted sets and lists. Types only: their codes and
+ * formats are in operation-encodings.ts, and their rows in 3-execution/operations/collections.ts.
  *
- * An absent key is an empty collection of every kind. `of` says which kind is expected: a key with
- * anything else refuses the operation.
+ * An absent key is an empty collection of every kind. `of` says which kind is expected: the
+ * operation is refused if the key holds anything else.
  */
 import type { CollectionKind } from "../../1-store/records/record.ts";
 
-/** The feature level from which on the log may contain these operations. */
+/** The first feature level at which the log may contain these operations. */
 export const COLLECTIONS_LEVEL = 5;
 
-/** A part of a collection. What its kind does not have is empty or 0. */
+/** An element of a collection. The fields that its kind does not use are empty or 0. */
 export interface ElementOf<Text> {
   /** The field of a hash, or the member of a set. */
   readonly name: Text;
@@ -20,7 +20,7 @@ export interface ElementOf<Text> {
   readonly score: number;
 }
 
-/** Elements in the order of their ranks, beginning behind `offset` of them. */
+/** Elements in the order of their ranks, after skipping `offset` of them. */
 interface Slice {
   readonly reverse: boolean;
   readonly offset: number;
@@ -29,7 +29,7 @@ interface Slice {
 
 /** Which elements an operation concerns. */
 export type ElementPick<Text> =
-  /** Absent ones are undefined in the answer. */
+  /** A name without an element is undefined in the answer. */
   | { readonly by: "name"; readonly names: readonly Text[] }
   /** The ranks from `first` to `last`, both inclusive; negative ones count from the end. */
   | {
@@ -38,9 +38,9 @@ export type ElementPick<Text> =
       readonly last: number;
       readonly reverse: boolean;
     }
-  /** A page in the order of names; undefined for the first. */
+  /** A page in the order of names. `name` is undefined for the first page. */
   | { readonly by: "after"; readonly name: Text | undefined; readonly limit: number }
-  /** Any elements; equal seeds pick equal ones. `isDistinct`: none twice. */
+  /** Random elements, determined by `seed`. With `isDistinct`, no element is picked twice. */
   | {
       readonly by: "random";
       readonly seed: number;
@@ -63,7 +63,7 @@ export type ElementPick<Text> =
       readonly isMaxOpen: boolean;
     } & Slice);
 
-/** What an answer contains of the elements. */
+/** Which parts of the elements the answer contains. */
 export type Shown = "all" | "names" | "count";
 
 export interface OnCollection<Text> {
@@ -80,29 +80,29 @@ export interface ElementsOperation<Text> {
   readonly shows: Shown;
 }
 
-/** How many elements come before this one. */
+/** Returns the rank of an element: the number of elements before it. */
 export interface RankOperation<Text> extends OnCollection<Text> {
   readonly kind: "rank";
   readonly name: Text;
   readonly reverse: boolean;
 }
 
-/** What a key has, without its value or its elements. */
+/** Returns the metadata of a key, without its value or its elements. */
 export interface DescribeOperation<Text> {
   readonly kind: "describe";
   readonly key: Text;
 }
 
-/** Whether an element is written, depending on the existing one. */
+/** The conditions for writing an element, which depend on the existing element. */
 export interface Permission {
   readonly when: "always" | "absent" | "present";
-  /** Only for scores: an existing one must become greater, or less. */
+  /** Only for scores: the new score must be greater, or less, than the existing score. */
   readonly than: "any" | "greater" | "less";
 }
 
 export interface SetElementsOperation<Text> extends OnCollection<Text>, Permission {
   readonly kind: "set-elements";
-  /** The elements replace whatever the key has. Without any, nothing remains. */
+  /** The elements replace the key's contents. With no elements, the key is deleted. */
   readonly replaces?: boolean | undefined;
   readonly elements: readonly ElementOf<Text>[];
 }
@@ -114,17 +114,17 @@ export type Amount<Text> =
   | { readonly kind: "decimal"; readonly amount: Text }
   | { readonly kind: "score"; readonly amount: number };
 
-/** Adds to the value of a field, or to a score; an absent one counts as 0. */
+/** Adds to the value of a field, or to a score. An absent element counts as 0. */
 export interface AddToElementOperation<Text> extends OnCollection<Text>, Permission {
   readonly kind: "add-to-element";
   readonly name: Text;
   readonly by: Amount<Text>;
 }
 
-/** Removes the picked elements, and says which or how many. */
+/** Removes the picked elements, and returns them or their number. */
 export interface TakeOperation<Text> extends OnCollection<Text> {
   readonly kind: "take";
-  /** Refused if the limits of one command do not allow all of them at once. */
+  /** Refuses the operation if the limits of one command do not allow taking all picked elements. */
   readonly isWhole?: boolean | undefined;
   readonly pick: ElementPick<Text>;
   readonly shows: Shown;

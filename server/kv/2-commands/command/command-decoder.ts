@@ -1,8 +1,8 @@
 /**
- * Decodes commands. Every input gives a command or "malformed", the same on every replica. Only a
- * version, kind or flag of another build throws, and stops the node.
+ * Decodes commands. Every input decodes to a command or to "malformed", the same on every replica.
+ * Only an unknown version, kind or flag throws, which stops the node.
  *
- * Keys and values stay in the entry; code that keeps them must copy them.
+ * Keys and values are views of the entry; code that keeps them must copy them.
  */
 
 import { LIMITS } from "../../../../clients/contract.ts";
@@ -234,7 +234,10 @@ function decodeCloseSession(command: Buffer, bodyAt: number, caller: Caller): Co
 
 const NOBODY: Caller = { principal: "", author: 0 };
 
-/** Four bytes are the number of a token, whose sessions anybody may use (`author.ts`). */
+/**
+ * A principal of four bytes is the number of a token (author.ts). Such a command has no principal,
+ * so its session is open to every author.
+ */
 function callerIn(command: Buffer, from: number, to: number): Caller {
   if (from === to) return NOBODY;
   return to - from === AUTHOR_BYTES
@@ -273,7 +276,7 @@ function isKeyLength(length: number): boolean {
   return length >= 1 && length <= LIMITS.keyBytesMax;
 }
 
-/** Whether the value is a safe whole number from 1. */
+/** Whether the value is a positive safe integer. */
 function isCount(value: number): boolean {
   return value >= 1 && Number.isSafeInteger(value);
 }

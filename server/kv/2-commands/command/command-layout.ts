@@ -1,6 +1,6 @@
 /**
- * The layout of a command: what a protocol hands to the replica, what stands in the log, what
- * `apply` executes. Owns the offsets and codes; knows nothing of what a command does.
+ * The layout of a command: the bytes that a protocol hands to the replica, that the log stores, and
+ * that `apply` executes. This file has the offsets and codes, but not the meaning of commands.
  *
  * Header, little-endian, the same for every kind:
  *
@@ -21,7 +21,7 @@
  *     close-session  session id length 1, session id
  *
  * A layout never changes under its version, and a new kind, flag or code comes with a new feature
- * level: a build that ignored what it does not know would drift apart from one that obeys it.
+ * level: a build that ignored what it does not know would diverge from a newer build.
  */
 import { crc32 } from "node:zlib";
 
@@ -69,7 +69,7 @@ export function fingerprintOf(body: Uint8Array, kind: number): number {
   return (body.length % FINGERPRINT_LENGTHS) * 4294967296 + crc32(body, kind);
 }
 
-/** The process that waits for the answer. */
+/** The process that is waiting for the command's answer. */
 export interface Origin {
   readonly nodeId: number;
   readonly incarnation: number;

@@ -20,7 +20,7 @@ function decoded(data: Uint8Array): object {
   return command.kind === "delete" ? { ...command, key: textOf(command.key) } : command;
 }
 
-test("a put comes back with every field", () => {
+test("a put round-trips with every field", () => {
   const data = encodePut({
     key: "\x00key\xff",
     value: new Uint8Array([0, 1, 255]),
@@ -48,7 +48,7 @@ test("a put comes back with every field", () => {
   });
 });
 
-test("a delete, an opened and a closed session come back", () => {
+test("delete, open-session and close-session round-trip", () => {
   assert.deepEqual(decoded(encodeDelete({ key: bytes("k"), condition: { kind: "exists" } })), {
     kind: "delete",
     key: "k",
@@ -83,7 +83,7 @@ test("a delete, an opened and a closed session come back", () => {
   });
 });
 
-test("the fingerprint tells bodies apart and ignores who asks and waits", () => {
+test("the fingerprint depends on the body, but not on the origin, the request id or flags", () => {
   const fingerprintOf = (data: Uint8Array): number => {
     const command = decodeCommand(data);
     assert(command.kind === "put" || command.kind === "delete");
@@ -102,7 +102,7 @@ test("the fingerprint tells bodies apart and ignores who asks and waits", () => 
   assert.notEqual(fingerprintOf(conditions), base);
 });
 
-test("every cut and every appended byte makes a command malformed", () => {
+test("a truncated command is malformed, and so is one with an extra byte", () => {
   const commands = [
     encodePut({ key: "key", value: bytes("value"), type: "text", session: SESSION }),
     encodeDelete({ key: "key", principal: "ann" }),
@@ -118,7 +118,7 @@ test("every cut and every appended byte makes a command malformed", () => {
   }
 });
 
-test("limits of keys and numbers hold inside the log too", () => {
+test("the decoder enforces the limits on keys and numbers", () => {
   const value = bytes("v");
   assert.deepEqual(decodeCommand(encodePut({ key: "", value, type: "text" })), MALFORMED);
   const long = "k".repeat(1025);
@@ -131,7 +131,7 @@ test("limits of keys and numbers hold inside the log too", () => {
   assert.deepEqual(decodeCommand(zero), MALFORMED);
 });
 
-test("a version, kind or flag of another build stops the node", () => {
+test("an unknown version, kind or flag stops the node", () => {
   const known = encodeDelete({ key: "k" });
   assert.ok(isSupportedCommand(known, 0));
   for (const [offset, value] of [
@@ -148,7 +148,7 @@ test("a version, kind or flag of another build stops the node", () => {
   }
 });
 
-test("the log takes a wide command once all members know it", () => {
+test("a wide command is only supported from its feature level on", () => {
   const wide = encodeOperation({ kind: "get", key: "k" }, { session: SESSION });
   assert.ok(!isSupportedCommand(wide, 2));
   assert.ok(isSupportedCommand(wide, 3));
@@ -162,7 +162,7 @@ test("the log takes a wide command once all members know it", () => {
   assert.deepEqual([isSupportedCommand(tried, 5), isSupportedCommand(tried, 6)], [false, true]);
 });
 
-test("damaged commands decode to something or stop the node, and never do anything else", () => {
+test("a damaged command either decodes or throws UnsupportedCommandError", () => {
   const seed = 5;
   const random = new SeededRandom(seed);
   const original = encodePut({ key: "key", value: bytes("value"), type: "text", session: SESSION });
@@ -179,7 +179,7 @@ test("damaged commands decode to something or stop the node, and never do anythi
   }
 });
 
-test("commands in any view of memory decode alike", () => {
+test("a command decodes the same at any offset of a buffer", () => {
   const command = encodePut({ key: "key", value: bytes("value"), type: "text" });
   const larger = new Uint8Array(command.length + 9);
   larger.set(command, 4);

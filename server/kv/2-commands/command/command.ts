@@ -1,6 +1,6 @@
 /**
  * Encodes commands, with one allocation for each; the layout is in command-layout.ts. Protocols
- * must check limits and value types before.
+ * must check limits and value types first.
  */
 
 import { assert } from "../../../../raft/index.ts";
@@ -34,7 +34,7 @@ import { encodeOperation } from "./wide-command.ts";
 /** The conditions that a plain write can have. */
 export type PlainCondition = Exclude<Condition, { kind: "value" }>;
 
-/** Makes the retries of a command safe (thesis 6.3); see sessions.ts. */
+/** Makes the retries of a command safe (thesis 6.3); see 3-execution/sessions/sessions.ts. */
 export interface SessionStamp {
   readonly id: string;
   /** Numbers the session's commands from 1. */
@@ -76,9 +76,7 @@ export interface OpenSessionRequest extends CommandContext {
    * random numbers.
    */
   readonly random: Uint8Array;
-  /**
-   * Identifies the address of the client as a safe number: each one has a share of the sessions.
-   */
+  /** A safe integer for the client's address. Each address has a share of the sessions. */
   readonly source?: number | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The requests for leases and locks. Each can be repeated safely: a lease that was created twice
- * expires unused, and the same owner gets the same lock again.
+ * The requests for leases and locks. Each can be retried safely: a duplicate lease expires unused,
+ * and the same owner gets the same lock again.
  */
 
 import { type Format, openUnion, UINT } from "../../1-store/bytes/format.ts";
@@ -14,12 +14,12 @@ export type Coordination =
   /** Also deletes the keys of the lease. */
   | { readonly kind: "lease-revoke"; readonly lease: number }
   | LockAcquire
-  /** Claims a lock that a waiting client got, before the client is told. */
+  /** Also confirms a lock that was granted to a waiting client, before the client is told. */
   | {
       readonly kind: "lock-renew";
       readonly name: ByteString;
       readonly token: number;
-      /** 0 keeps the previous time. */
+      /** 0 keeps the previous ttl. */
       readonly ttlMs: number;
     }
   | { readonly kind: "lock-release"; readonly name: ByteString; readonly token: number }

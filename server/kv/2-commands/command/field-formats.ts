@@ -23,7 +23,7 @@ export const U16: Format<number> = {
 
 const LARGE_COUNT = 0xffff;
 
-/** Two bytes. In a command of feature level 6, the highest number says that four bytes follow. */
+/** Two bytes. In a command of feature level 6 or later, 0xffff means that four bytes follow. */
 export const COUNT: Format<number> = {
   write(writer, count) {
     writer.u16(Math.min(count, LARGE_COUNT));
@@ -66,7 +66,7 @@ export const VALUE_TYPE: Format<ValueType> = {
   },
 };
 
-/** The length in four bytes, then the bytes, which stay in the buffer when they are read. */
+/** The length in four bytes, then the bytes. Reading returns a view, not a copy. */
 export const VALUE: Format<ByteRange> = {
   write(writer, value) {
     writer.u32(lengthOf(value));
@@ -75,10 +75,10 @@ export const VALUE: Format<ByteRange> = {
   read: (reader) => reader.range(reader.u32()),
 };
 
-/** From feature level 6 on, the two bytes of a key's length also have its database. */
+/** From feature level 6 on, the high bits of a key's two-byte length hold its database. */
 const DATABASE_SHIFT = 11;
 
-/** An end of a range: like a key, but it may be empty, and behind the last database. */
+/** A bound of a range: like a key, but it may be empty, or lie past the last database. */
 export const BOUND: Format<ByteRange> = {
   write(writer, key) {
     const database = databaseIn(key);

@@ -1,8 +1,8 @@
 /**
- * The bytes of the commands of each feature level, what they are decoded to, and how damaged ones
- * are refused. Logs with them exist, so `bytes` may never change; a new feature level gets samples
- * and digests of its own. `damaged` may only change because a code or a flag that was unknown has
- * got a meaning.
+ * Pins the bytes of the commands of each feature level, their decoded form, and how damaged
+ * commands are refused. Existing logs contain such commands, so `bytes` may never change; a new
+ * feature level gets its own samples and digests. `damaged` may only change when a code or a flag
+ * that was unknown gets a meaning.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -40,7 +40,7 @@ for (const [level, digests] of DIGESTS) {
   });
 }
 
-test("a pending entry that is set keeps its format, and has the flag of feature level 6", () => {
+test("set-pending keeps its format, and has the flag of feature level 6", () => {
   const given = { group: "g", consumer: "c", id: "0123456789abcdef", idleMs: 5, deliveries: 7 };
   const change = { does: "set-pending", ...given } as const;
   const operation = { kind: "change-stream", key: "k", change } as const;

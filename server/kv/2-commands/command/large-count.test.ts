@@ -6,7 +6,7 @@ import { LEVEL_FLAGS } from "./operation-encodings.ts";
 import { encodeRun } from "./wide-command.ts";
 
 const STEP = { kind: "operation", operation: { kind: "get", key: "k" } } as const;
-/** Behind the header, the count of the run, the code of a block, and its count of conditions. */
+/** After the header, the run's count, the block's code, and the block's count of conditions. */
 const STEPS_AT = 8;
 
 function blockOf(count: number): Buffer {
@@ -26,7 +26,7 @@ test("a block of more steps than two bytes can count is a command of level 6", (
   assert.deepEqual(stepsIn(command), [LEVEL_6, 70_000]);
 });
 
-test("below level 6, the highest count in two bytes is a count like any other", () => {
+test("below level 6, a count of 0xffff is an ordinary count", () => {
   const command = blockOf(65_535);
   assert.deepEqual(stepsIn(command), [LEVEL_6, 65_535]);
   const old = Buffer.concat([command.subarray(0, STEPS_AT + 2), command.subarray(STEPS_AT + 6)]);

@@ -1,15 +1,15 @@
 /**
  * The requests for leases from feature level 4 on, which use a revision only if keys are deleted.
- * Below it, and for locks, there is coordination.ts.
+ * The requests of lower levels, and those for locks, are in coordination.ts.
  */
 import type { Int64 } from "../../../../storage/index.ts";
 import { type Format, INT, UINT, union } from "../../1-store/bytes/format.ts";
 
-/** The feature level from which on leases use no revisions. */
+/** The first feature level at which leases use no revisions. */
 export const QUIET_LEASES_LEVEL = 4;
 
 export type LeaseRequest =
-  /** Whoever grants a lease chooses its id, from 1 to 2^63 - 1, which no other lease may have. */
+  /** The sender chooses the id, from 1 to 2^63 - 1. No other lease may have that id. */
   | { readonly kind: "grant"; readonly lease: Int64; readonly ttlMs: number }
   | { readonly kind: "renew"; readonly lease: Int64 }
   /** Also deletes the keys of the lease. */

@@ -1,6 +1,7 @@
 /**
- * The operations on lists that other collections do not have. Types only; their rows are in
- * operations/lists.ts. An absent key is an empty list.
+ * The operations that only lists have. Types only: their codes and formats are in
+ * operation-encodings.ts, and their rows in 3-execution/operations/lists.ts. An absent key is an
+ * empty list.
  */
 
 /** The first item of a list is on its left. */
@@ -16,7 +17,7 @@ export interface PushOperation<Text> {
   readonly onlyExisting: boolean;
 }
 
-/** Moves the outermost item of an end of a list to an end of another one, or of the same. */
+/** Pops an item from one end of a list, and pushes it onto another list or the same list. */
 export interface MoveItemOperation<Text> {
   readonly kind: "move-item";
   readonly key: Text;

@@ -1,8 +1,9 @@
 /**
- * Transactions that may contain others, from feature level 4 on. They answer completely or are
- * refused as a whole: a range never ends early, and a missing key or lease changes nothing.
+ * Transactions that may contain other transactions, from feature level 4 on. They are answered
+ * completely or refused as a whole: a range is never truncated, and a transaction that needs a
+ * missing key or lease changes nothing.
  *
- * All conditions, also those of inner transactions, are checked before the first change.
+ * All conditions, including those of inner transactions, are checked before the first change.
  */
 import type { Int64 } from "../../../../storage/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
@@ -23,7 +24,7 @@ import type { ValueType } from "../../1-store/records/record.ts";
 import { BOUND, KEY, U16, VALUE, VALUE_TYPE } from "./field-formats.ts";
 import type { Range } from "./operation.ts";
 
-/** The feature level from which on the log may contain such transactions. */
+/** The first feature level at which the log may contain nested transactions. */
 export const NESTED_LEVEL = 4;
 
 /** A single key, or a range. */
@@ -66,9 +67,9 @@ export interface NestedDelete<Text = ByteRange> {
 export interface NestedRead<Text = ByteRange> {
   readonly kind: "read";
   readonly keys: Keys<Text>;
-  /** 0 for the newest one, in which earlier operations of the transaction are seen. */
+  /** 0 for the newest revision, which includes the transaction's earlier operations. */
   readonly revision: number;
-  /** The maximum number of records in the answer, which counts all; 0 for no maximum. */
+  /** The maximum number of records in the answer, 0 for none. The count includes all records. */
   readonly limit: number;
   /** `keys`: without values. */
   readonly wants: "records" | "keys" | "count";
@@ -99,7 +100,7 @@ const SINGLE = 0;
 const OPEN_RANGE = 1;
 const RANGE = 2;
 
-/** Every other first byte means an open range, too. */
+/** An unknown first byte is read as an open range. */
 const KEYS: Format<Keys> = {
   write(writer, keys) {
     if ("key" in keys) {
@@ -132,7 +133,7 @@ const WANT_PREVIOUS = 1;
 const KEEP_VALUE = 2;
 const KEEP_LEASE = 4;
 
-/** Flags say whether lease and value are kept, and then they are left out. */
+/** Flags say whether the lease and the value are kept. A kept field is not encoded. */
 const PUT: Format<NestedPut> = {
   write(writer, { key, value, type, lease, wantPrevious }) {
     const keeps = (value === undefined ? KEEP_VALUE : 0) | (lease === "keep" ? KEEP_LEASE : 0);
@@ -179,9 +180,9 @@ const BRANCHES: Format<NestedTransaction> = struct({
   otherwise: list(U16, OPERATION),
 });
 
-/** Each level takes frames of the stack. */
+/** Each level of nesting uses stack frames. */
 const DEPTH_MAX = 128;
-/** The number of transactions that are being read. */
+/** The current depth of nesting while a transaction is read. */
 let depth = 0;
 
 export const NESTED_TRANSACTION: Format<NestedTransaction> = {

@@ -44,7 +44,7 @@ export const OPERATION: Format<Operation> = {
     const found = KINDS.byCode[code];
     if (found === undefined) throw unsupportedCommand("operation", code);
     const flags = reader.u8();
-    // Level 3 ignores unknown flags. Later ones may mean more than this release would read.
+    // Level 3 ignores unknown flags. In later operations, a flag may announce unknown fields.
     if (flags !== 0 && found.level >= COLLECTIONS_LEVEL) throw unsupportedCommand("flags", flags);
     return found.read(reader, flags);
   },

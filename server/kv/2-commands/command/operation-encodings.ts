@@ -1,4 +1,4 @@
-/** How each operation stands in the log. No entry of this table changes after a release. */
+/** The code, feature level and format of each operation. No entry changes after its release. */
 
 import {
   choice,
@@ -34,14 +34,14 @@ import {
 
 /**
  * The flag that a command has in its header if it contains an operation of this feature level. So a
- * leader sees without decoding it whether all members can read it.
+ * leader sees whether all members can read a command without decoding the command.
  */
 export const LEVEL_FLAGS = { 3: 0, 5: 32, 6: 64, 7: 0x8000, 8: 0x4000 } as const;
 
 interface Encoding<One> {
   /** The first byte of the operation. */
   readonly code: number;
-  /** The feature level from which on the log may contain the operation. */
+  /** The first feature level at which the log may contain the operation. */
   readonly level: keyof typeof LEVEL_FLAGS;
   readonly format: Fields<Omit<One, "kind">> | Format<One> | FlaggedFormat<One>;
 }

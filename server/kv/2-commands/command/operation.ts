@@ -1,6 +1,7 @@
 /**
  * The operations of the store, from which writes, transactions and all protocols are built. Types
- * only; each has a row in operations/.
+ * only: their codes and formats are in operation-encodings.ts, and each has a row in
+ * 3-execution/operations/.
  *
  * `Text` is the type of keys and values: strings or bytes when encoding, positions in a log entry
  * when executing.
@@ -32,8 +33,8 @@ export type Expiry =
   /** Keeps the expiry of the current record, if there is one. */
   | { readonly kind: "keep" }
   /**
-   * `deadline` is the cluster time that the sender means, from feature level 6 on. It counts only
-   * if it is near the end of the ttl, since the sender's reading of that time may be an old one.
+   * `deadline` is the cluster time that the sender intends, from feature level 6 on. It is only
+   * used if it is near the end of the ttl, because the sender's cluster time may be stale.
    */
   | { readonly kind: "ttl"; readonly ttlMs: number; readonly deadline?: number }
   /** Expires with the lease, which must exist. */
@@ -66,7 +67,7 @@ export interface DeleteRangeOperation<Text> extends Range<Text> {
   readonly kind: "delete-range";
   /** Deletes at most this many keys, and says whether there are more. */
   readonly limit: number;
-  /** Also deletes collections, which lists do not show. From feature level 5 on. */
+  /** Also deletes collections, which range reads do not show. From feature level 5 on. */
   readonly withCollections?: boolean | undefined;
 }
 
@@ -109,8 +110,7 @@ export interface SetRangeOperation<Text> {
 }
 
 /**
- * Sets a bit of a value, counting from the highest one of the first byte. Missing bytes become
- * zeros.
+ * Sets a bit of a value. Bit 0 is the highest bit of the first byte. Missing bytes become zeros.
  */
 export interface SetBitOperation<Text> {
   readonly kind: "set-bit";
@@ -119,14 +119,14 @@ export interface SetBitOperation<Text> {
   readonly bit: 0 | 1;
 }
 
-/** Changes only the expiry of a record. A ttl of 0 deletes it. */
+/** Changes only the expiry of a record. A ttl of 0 deletes the record. */
 export interface SetExpiryOperation<Text> {
   readonly kind: "set-expiry";
   readonly key: Text;
   readonly expiry: Expiry;
   /**
-   * `unset` and `set` apply only to records without or with an expiry; a missing one counts as
-   * latest.
+   * `unset` applies only to records without an expiry, and `set` only to records with one. In
+   * comparisons, no expiry counts as the latest.
    */
   readonly when: "always" | "unset" | "set" | "later" | "earlier" | "set-earlier";
 }
@@ -189,23 +189,20 @@ export interface Transaction<Text = ByteRange> {
   readonly otherwise: readonly Operation<Text>[];
 }
 
-/** One command of a connection, which is a separate transaction. */
+/** One Redis command in the log. Outside a block, each step is a transaction of its own. */
 export type Step<Text = ByteRange> =
   | { readonly kind: "operation"; readonly operation: Operation<Text> }
   | { readonly kind: "transaction"; readonly transaction: Transaction<Text> };
 
-/**
- * Several commands as one revision. Commands that cannot be executed return an error; the others
- * are executed.
- */
+/** Several steps as one revision. A step that fails returns an error; the others are executed. */
 export interface Block<Text = ByteRange> {
   readonly kind: "block";
-  /** Nothing is executed unless all of them hold. */
+  /** No step is executed unless all of these conditions hold. */
   readonly compares: readonly Compare<Text>[];
   readonly steps: readonly Step<Text>[];
 }
 
-/** The commands that arrived together over one connection, in order. */
+/** The Redis commands that arrived together over one connection, in order. */
 export type Run<Text = ByteRange> = readonly (Step<Text> | Block<Text>)[];
 
 /** `If-Lock`: nothing is executed unless this lock is held under this token. */

@@ -1,4 +1,4 @@
-/** The formats of the parts that the operation on queues has. */
+/** The formats of the fields of the operation on queues. */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import {

@@ -1,4 +1,7 @@
-/** The operation on queues, from feature level 7 on. Its row is in operations/queues.ts. */
+/**
+ * The operation on queues, from feature level 7 on. Its code and format are in
+ * operation-encodings.ts, and its row is in 3-execution/operations/queues.ts.
+ */
 import type { EntryId } from "./stream-operation.ts";
 
 /** Identifies one delivery of a job. */
@@ -19,9 +22,9 @@ export type QueueChange<Text> =
   | {
       readonly does: "claim";
       readonly limit: number;
-      /** The size of the entries for which the node of the worker has room. */
+      /** The total size of entries for which the worker's node has room. */
       readonly bytesMax: number;
-      /** Also how long a job that was claimed without a deadline must have been idle. */
+      /** Also how long a job that was claimed without a deadline must be idle to be reclaimed. */
       readonly visibilityMs: number;
       /** Whether the jobs get a deadline and a receipt. */
       readonly hasReceipts: boolean;

@@ -6,7 +6,7 @@ import { SortedPuts } from "./sorted-puts.ts";
 
 const PUT = { kind: "put", value: undefined, type: "text", wantPrevious: false } as const;
 
-test("the weight of every key and range is that of the puts in it", () => {
+test("the weight of a key or range is the sum of the weights of its puts", () => {
   const keys = ["d", "b", "b\0", "bb", "f", "b", "\xff"];
   // Each put has a bit of its own as its weight.
   const puts = keys.map((key, at): NestedPut => ({ ...PUT, key: rangeOf(key), lease: 2 ** at }));

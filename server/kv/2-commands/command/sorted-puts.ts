@@ -1,6 +1,6 @@
 /**
- * The puts of a nested transaction in the order of their keys. There may be thousands of puts and
- * of reads, too many to compare each with each.
+ * The puts of a nested transaction, sorted by key. There may be thousands of puts and of reads, too
+ * many to compare pairwise.
  */
 import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
 import type { Keys, NestedPut } from "./nested-transaction.ts";

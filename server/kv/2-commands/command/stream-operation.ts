@@ -1,43 +1,43 @@
 /**
- * The operations on streams that other collections do not have. Types only; their rows are in
- * operations/streams.ts. Entries are read like the elements of other collections: their names are
- * their ids.
+ * The operations that only streams have. Types only: their codes and formats are in
+ * operation-encodings.ts, and their rows in 3-execution/operations/streams.ts. Entries are read
+ * like the elements of other collections, with their ids as names.
  */
 import type { ByteString } from "../../1-store/records/record.ts";
 
-/** Milliseconds and a number, in 16 bytes whose order is that of the stream. */
+/** Milliseconds and a sequence number, in 16 bytes that sort in the order of the stream. */
 export type EntryId = ByteString;
 
-/** The id of a new entry. It must be higher than all before it. */
+/** The id of a new entry, which must be higher than all earlier ids. */
 export type NewId =
-  /** From the time of the log. */
+  /** Generated from the time of the log. */
   | { readonly kind: "now" }
-  /** The next one with these milliseconds. */
+  /** The next id with the milliseconds of `id`. */
   | { readonly kind: "next"; readonly id: EntryId }
   | { readonly kind: "exact"; readonly id: EntryId };
 
 /** Which of the oldest entries are removed. */
 export type Trim =
   | { readonly by: "length"; readonly length: number; readonly limit: number }
-  /** All before this id. */
+  /** All entries before this id. */
   | { readonly by: "id"; readonly id: EntryId; readonly limit: number };
 
-/** Entries that were delivered to another consumer get a new owner. */
+/** A claim transfers pending entries to another consumer. */
 interface Claiming<Text> {
   readonly group: Text;
   readonly consumer: Text;
-  /** Only those that nobody has asked for since so many milliseconds. */
+  /** Only claims entries that have been idle for at least this long. */
   readonly minIdleMs: number;
-  /** The answer has no values, and this is not counted as a delivery. */
+  /** The answer has no values, and the claim does not count as a delivery. */
   readonly onlyIds: boolean;
 }
 
-/** What a group has read. */
+/** The position up to which a group has read. */
 interface GroupPlace<Text> {
   readonly group: Text;
   /** The last entry that counts as delivered; undefined for the newest. */
   readonly after: EntryId | undefined;
-  /** How many entries there were up to it; undefined if unknown. */
+  /** How many entries the group has read up to `after`; undefined if unknown. */
   readonly read: number | undefined;
 }
 
@@ -60,23 +60,23 @@ export type StreamChange<Text> =
     }
   | ({
       readonly does: "create-group";
-      /** Creates the stream, too. */
+      /** Also creates the stream if it does not exist. */
       readonly makesStream: boolean;
     } & GroupPlace<Text>)
   | ({ readonly does: "set-group" } & GroupPlace<Text>)
   | { readonly does: "delete-group"; readonly group: Text }
   | { readonly does: "create-consumer"; readonly group: Text; readonly consumer: Text }
   | { readonly does: "delete-consumer"; readonly group: Text; readonly consumer: Text }
-  /** Delivers entries that no consumer of the group got. */
+  /** Delivers entries that were never delivered to the group. */
   | {
       readonly does: "deliver";
       readonly group: Text;
       readonly consumer: Text;
       readonly limit: number;
-      /** They need no acknowledgement. */
+      /** The entries do not become pending, and need no acknowledgement (`NOACK`). */
       readonly isForgotten: boolean;
     }
-  /** Delivers again what the consumer has not acknowledged. */
+  /** Delivers the consumer's pending entries again. */
   | {
       readonly does: "deliver-again";
       readonly group: Text;
@@ -88,13 +88,13 @@ export type StreamChange<Text> =
   | ({
       readonly does: "claim";
       readonly ids: readonly EntryId[];
-      /** Since when they count as delivered. */
+      /** The idle time that the claimed entries get. */
       readonly idleMs: number;
-      /** How often they count as delivered; undefined for once more. */
+      /** The delivery count that the claimed entries get; undefined to increment it. */
       readonly deliveries: number | undefined;
-      /** Also takes entries that nobody has. */
+      /** Also claims entries that are not pending (`FORCE`). */
       readonly isForced: boolean;
-      /** The group has read up to here, at least. */
+      /** Advances the group's last delivered id to at least this id (`LASTID`). */
       readonly last: EntryId | undefined;
     } & Claiming<Text>)
   /** Makes an entry pending even if it was deleted, as in a copied stream. Since level 6. */
@@ -106,7 +106,7 @@ export type StreamChange<Text> =
       readonly idleMs: number;
       readonly deliveries: number;
     }
-  /** The same for a claimed or delayed job of a queue. Since level 7. */
+  /** Like `set-pending`, for a claimed or delayed job of a queue. Since level 7. */
   | {
       readonly does: "set-deadline";
       readonly group: Text;
@@ -124,7 +124,7 @@ export type StreamChange<Text> =
 export interface ChangeStreamOperation<Text> {
   readonly kind: "change-stream";
   readonly key: Text;
-  /** What a script saw. Otherwise it is the time of the log. */
+  /** The time that a script used on the leader; undefined for the time of the log. */
   readonly at?: StreamTime | undefined;
   readonly change: StreamChange<Text>;
 }
@@ -135,7 +135,10 @@ export interface StreamTime {
   readonly wallMs: number;
 }
 
-/** The parts of a stream that are no entries. An answer has them as stream-records.ts says. */
+/**
+ * The parts of a stream other than its entries. 3-execution/streams/stream-records.ts defines their
+ * form in an answer.
+ */
 export type StreamPart<Text> =
   | { readonly part: "state" }
   | { readonly part: "groups" }
@@ -144,13 +147,13 @@ export type StreamPart<Text> =
   | {
       readonly part: "pending";
       readonly group: Text;
-      /** Undefined for all. */
+      /** Undefined for all consumers. */
       readonly consumer: Text | undefined;
       readonly first: EntryId;
       readonly last: EntryId;
       readonly reverse: boolean;
       readonly limit: number;
-      /** Only those that were delivered until then, in cluster time. */
+      /** Only entries whose last delivery was at or before this cluster time. */
       readonly until: number;
     };
 

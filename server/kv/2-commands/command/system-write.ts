@@ -20,9 +20,9 @@ export interface SystemCompare {
 
 export interface SystemChange {
   readonly name: ByteString;
-  /** Undefined to delete it. */
+  /** Undefined to delete the record. */
   readonly value: ByteString | undefined;
-  /** How long it lives, in cluster time; 0 for forever. */
+  /** The record's time to live, in cluster time; 0 for no expiry. */
   readonly ttlMs: number;
 }
 

@@ -34,7 +34,7 @@ const EXPIRY_SHIFT = 3;
 const EXPIRY_MASK = 0b11;
 const WANT_PREVIOUS = 0b10_0000;
 const WITH_DEADLINE = 0b100_0000;
-/** Of a `delete-range`. */
+/** The only flag of a `delete-range`. */
 const WITH_COLLECTIONS = 1;
 
 export const PUT: FlaggedFormat<PutOperation<ByteRange>> = {

@@ -120,7 +120,7 @@ function asText(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, asText(field)]));
 }
 
-test("operations and compares come back with every field", () => {
+test("operations and compares round-trip with every field", () => {
   const transaction = {
     compares: COMPARES,
     whenMet: OPERATIONS,
@@ -136,7 +136,7 @@ test("operations and compares come back with every field", () => {
   }
 });
 
-test("so does all that stands around them, or nothing", () => {
+test("header fields round-trip, whether present or absent", () => {
   const command = encodeOperation({ kind: "get", key: "k" }, CONTEXT);
   const decoded = decodeWideCommand(command);
   assert.deepEqual(decoded?.session, CONTEXT.session);
@@ -147,7 +147,7 @@ test("so does all that stands around them, or nothing", () => {
   assert.deepEqual([plain?.session, plain?.author, plain?.lock], [undefined, 0, undefined]);
 });
 
-test("the same body has the same fingerprint, another body another one", () => {
+test("equal bodies have equal fingerprints, and different bodies have different ones", () => {
   const fingerprintOf = (key: string, sequence: number): number | undefined => {
     const session = { id: "s", sequence, lowestUnanswered: 1 };
     return decodeWideCommand(encodeOperation({ kind: "get", key }, { session }))?.fingerprint;
@@ -156,17 +156,17 @@ test("the same body has the same fingerprint, another body another one", () => {
   assert.notEqual(fingerprintOf("k", 1), fingerprintOf("l", 1));
 });
 
-test("a node stops at flags of an operation on collections that only a later release sets", () => {
+test("an unknown flag of an operation on collections stops the node", () => {
   for (const operation of ON_COLLECTIONS) {
     const command = encodeOperation(operation, {});
-    // Behind the version, the kind, the flags of the command, and the code of the operation.
+    // After the version, the kind, the flags of the command, and the code of the operation.
     assert.equal(command[4], 0, operation.kind);
     command[4] = 1;
     assert.throws(() => decodeWideCommand(command), UnsupportedCommandError, operation.kind);
   }
 });
 
-test("what is cut off or too long is malformed, never an accident", () => {
+test("a truncated or overlong command is malformed, and does not throw", () => {
   const whole: Transaction<Bytes> = {
     compares: COMPARES,
     whenMet: OPERATIONS.slice(0, 6),
@@ -179,7 +179,7 @@ test("what is cut off or too long is malformed, never an accident", () => {
   assert.equal(decodeWideCommand(Buffer.concat([command, Buffer.alloc(1)])), undefined);
 });
 
-test("a damaged command gives a command, nothing, or the error that stops a node", () => {
+test("a damaged command decodes, is malformed, or throws UnsupportedCommandError", () => {
   const random = new SeededRandom(7);
   const transaction = { compares: COMPARES, whenMet: OPERATIONS.slice(0, 9), otherwise: [] };
   const command = encodeTransaction(transaction, CONTEXT);

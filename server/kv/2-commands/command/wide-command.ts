@@ -1,6 +1,6 @@
 /**
- * Commands that say more than a plain write of one key: with a deadline, a lock or several
- * operations. From feature level 3 on; below it nobody could read them.
+ * Commands that carry more than a plain write of one key: with a deadline, a lock or several
+ * operations. From feature level 3 on; members at lower levels could not read them.
  *
  *     0  version 3 (1) | kind (1) | flags (1)
  *        then what the flags name, in this order:
@@ -21,7 +21,7 @@
  *        32  behind the body, from level 8 on: the fingerprint of the request 8
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
- * the level rises must send the same body, or its session would take it for another write.
+ * the level rises must send the same body, or its session would take the retry for another write.
  */
 
 import { assert } from "../../../../raft/index.ts";
@@ -60,10 +60,10 @@ import {
 } from "./transaction-codec.ts";
 
 export const WIDE_VERSION = 3;
-/** The feature level from which on the log may contain most of these commands. */
+/** The first feature level at which the log may contain most of these commands. */
 const WIDE_LEVEL = 3;
 
-/** The feature level from which on clients may compact the history. */
+/** The first feature level at which clients may compact the history. */
 export const COMPACTION_LEVEL = 4;
 
 const HAS_REQUEST_ID = 1;
@@ -89,8 +89,8 @@ const NUMBER_BYTES = 8;
 const COUNT_BYTES = 2;
 
 /**
- * The Idempotency-Key of a write, with which repetitions are safe without a session; see
- * answers/keyed-answers.ts.
+ * The Idempotency-Key of a write, which makes retries safe without a session; see
+ * 3-execution/sessions/keyed-answers.ts.
  */
 export interface RequestKey {
   /** 1 to 255 bytes. */
@@ -128,7 +128,9 @@ interface Decoded {
   isTried?: true;
 }
 
-/** A piece of a long command, whose length and checksum it names (../../5-machine/staging.ts). */
+/**
+ * A piece of a long command, with the whole command's length and checksum (5-machine/staging.ts).
+ */
 export interface Part<Text = ByteRange> {
   readonly length: number;
   readonly checksum: number;
@@ -146,7 +148,7 @@ type Body =
   | { readonly kind: "lease"; readonly request: LeaseRequest }
   | { readonly kind: "settle" }
   | { readonly kind: "system"; readonly write: SystemWrite }
-  /** Nobody reads what was there before `revision` any more; `compact-before` is from a client. */
+  /** Removes the history before `revision`. `compact-before` is a client's request. */
   | { readonly kind: "compact" | "compact-before"; readonly revision: number };
 
 export type WideCommand = Decoded & Body;
@@ -154,7 +156,7 @@ export type WideCommand = Decoded & Body;
 const BODIES: {
   readonly [Kind in Body["kind"]]: {
     readonly code: number;
-    /** The feature level from which on the log may contain it. */
+    /** The first feature level at which the log may contain this kind of command. */
     readonly level: number;
     readonly fields: Fields<Omit<CaseOf<Body, "kind", Kind>, "kind">>;
   };
@@ -239,7 +241,7 @@ export function decodePart(command: Uint8Array): Part | undefined {
   return decoded?.kind === "part" ? decoded : undefined;
 }
 
-/** Whether it is a command of a Redis or an etcd client, which has the budget at level 6. */
+/** Whether a command is from a Redis or an etcd client, so that the budget applies from level 6. */
 export function isBudgeted(command: Uint8Array): boolean {
   const code = codeOf(command);
   return code === BODIES.run.code || code === BODIES.nested.code;
@@ -277,7 +279,7 @@ export function encodeCoordination(request: Coordination, context: WideContext =
   return encode({ kind: "coordination", request }, context);
 }
 
-/** Encodes the command that settles the outcome of a key. */
+/** Encodes the command that settles the outcome of the write with this Idempotency-Key. */
 export function encodeSettle(requestKey: RequestKey, context: WideContext = {}): Buffer {
   return encode({ kind: "settle" }, { ...context, requestKey });
 }
@@ -305,7 +307,7 @@ function encode(body: Writable<Body>, context: WideContext, levelFlags = 0): Buf
   return end(writer);
 }
 
-/** Returns the writer with the header of a command. */
+/** Writes the header of a command, and returns the writer. */
 function begin(
   code: number,
   { requestId, session, principal, lock, requestKey }: WideContext,
@@ -432,13 +434,13 @@ export function isSystemWrite(command: Uint8Array): boolean {
   return codeOf(command) === BODIES.system.code;
 }
 
-/** Whether it is a transaction with operations of the levels that have streams. */
+/** Whether a command is a transaction with operations of the levels that added streams. */
 export function mayChangeStreamInSteps(command: Uint8Array): boolean {
   if (codeOf(command) !== BODIES.transaction.code) return false;
   return ((command[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
 }
 
-/** Whether it is a run whose first step is a block. Runs have no session and no lock. */
+/** Whether a command is a run that begins with a block. Runs have no session and no lock. */
 export function beginsWithBlock(command: Uint8Array): boolean {
   if (codeOf(command) !== BODIES.run.code) return false;
   const flags = command[2] ?? 0;
@@ -447,7 +449,7 @@ export function beginsWithBlock(command: Uint8Array): boolean {
   return command[HEADER_BYTES + idBytes + authorBytes + COUNT_BYTES] === BLOCK_CODE;
 }
 
-/** Returns where the number of the author belongs in a command without one. */
+/** Returns the offset at which the author is inserted into a command that has none. */
 export function authorAt(command: Uint8Array): number {
   const flags = command[2] ?? 0;
   assert((flags & HAS_PRINCIPAL) === 0, "a command has one author");

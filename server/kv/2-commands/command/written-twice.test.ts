@@ -25,7 +25,7 @@ function isTwice(...whenMet: NestedOperation[]): boolean {
   return first;
 }
 
-test("a key is put once, and not deleted, too", () => {
+test("a key may be put only once, and may not also be deleted", () => {
   assert.ok(!isTwice(put("a"), put("b")));
   assert.ok(isTwice(put("a"), put("a")));
   assert.ok(isTwice(put("b"), remove("a", "c")));
@@ -44,7 +44,7 @@ test("branches exclude each other, and inner transactions count for the outer on
   assert.ok(isTwice(inner([put("a"), put("a")])));
 });
 
-test("many deletions cover the keys that each of them covers", () => {
+test("several range deletions cover exactly the union of their ranges", () => {
   const random = new SeededRandom(3);
   for (let run = 0; run < 300; run += 1) {
     const spans = Array.from({ length: 1 + random.below(6) }, () => {

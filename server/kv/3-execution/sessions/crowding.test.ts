@@ -40,7 +40,7 @@ class Leader {
   }
 }
 
-test("clients that never close their sessions keep nobody out, and take none of others", () => {
+test("clients that never close their sessions neither block nor evict other sources", () => {
   const leader = new Leader();
   const neighbour = leader.arrive(2);
   assert.ok(neighbour !== undefined);
@@ -63,7 +63,7 @@ test("a session that is in use stays, however many others there are", () => {
   }
 });
 
-test("without a crowd a session has its hour", () => {
+test("without crowding, an idle session lasts its full hour", () => {
   const leader = new Leader();
   const quiet = leader.arrive(1);
   assert.ok(quiet !== undefined);
@@ -73,7 +73,7 @@ test("without a crowd a session has its hour", () => {
   assert.equal(leader.write(quiet, 2), "put");
 });
 
-test("a leader that has loaded a snapshot finds those that were idle for longest", () => {
+test("a leader that has loaded a snapshot can close the longest idle sessions", () => {
   const before = new Leader();
   while (before.machine.sessionCount < SESSIONS_MAX / 2) {
     before.arrive(1);

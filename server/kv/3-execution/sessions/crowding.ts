@@ -1,8 +1,8 @@
 /**
  * Clients that open sessions and never close them use up the share of their source, and would block
- * everybody else behind the same address for an hour. So before the share is used up, a leader
- * closes the longest idle ones, with the same commands as clients. A client that is still running
- * opens another session with its next write.
+ * other clients behind the same address for an hour. So before the share is used up, a leader
+ * closes the longest idle sessions, with the same commands as clients. A client that is still
+ * running opens another session with its next write.
  */
 import type { ClusterTime } from "../../../../raft/index.ts";
 import { withAuthor } from "../../2-commands/command/author.ts";
@@ -11,7 +11,7 @@ import { NODE_AUTHOR } from "../system/system-space.ts";
 import type { Session } from "./session.ts";
 import type { SessionIndex } from "./session-index.ts";
 
-/** A part of the share. */
+/** The fraction of a share beyond which the leader closes idle sessions. */
 const NEAR = 7 / 8;
 const LOOK_MS = 250;
 const CLOSED_AT_ONCE = 500;
@@ -22,7 +22,7 @@ export interface Crowd {
   readonly index: SessionIndex;
   readonly size: number;
   readonly sessionsMax: number;
-  /** Longer than the time after which an unanswered write is repeated. */
+  /** Longer than the time after which a client retries an unanswered write. */
   readonly idleMsMax: number;
 }
 
@@ -35,7 +35,7 @@ export class Crowding {
     this.#source = source;
   }
 
-  /** Returns commands that close sessions, for the leader to propose. */
+  /** Returns the sessions that the leader should close now. */
   due(crowd: Crowd, now: ClusterTime): readonly Session[] {
     const { index, size, sessionsMax, idleMsMax } = crowd;
     const isFull = size > NEAR * sessionsMax;

@@ -1,12 +1,12 @@
 /**
  * Executes commands exactly once, for any state machine: a command with a session and a sequence
- * number is executed when it first arrives, and answered from memory when it is repeated (thesis
+ * number is executed when it first arrives, and answered from memory when it is retried (thesis
  * 6.3).
  *
- * - A sequence number is executed at most once: its answer is remembered until the client has it,
- *   and lower numbers are refused.
- * - Every answer is remembered, including failed conditions, because a repetition must not find
- *   them fulfilled. The only exception is a write for which there was no room; its repetition may
+ * - A sequence number is executed at most once: its answer is remembered until the client has that
+ *   answer, and lower numbers are refused.
+ * - Every answer is remembered, including failed conditions, because the condition might hold at a
+ *   retry. The only exception is a write whose answer there was no room to remember; its retry may
  *   be executed.
  */
 import type { ClusterTime } from "../../../../raft/index.ts";
@@ -24,7 +24,7 @@ export interface Repeatable extends Fingerprints {
 export interface Executor<Command, Result> {
   execute(command: Command): Result;
   remembered(result: Result): Remembered;
-  /** Returns the answer to a repetition of `command`. */
+  /** Returns the answer to a retry of `command`. */
   recall(remembered: Remembered, command: Command): Result;
 }
 

@@ -1,9 +1,9 @@
 /** Tells a retry from another write with the same sequence number or Idempotency-Key. */
 
 export interface Fingerprints {
-  /** Of the command's body. */
+  /** The fingerprint of the command's body. */
   readonly fingerprint: number;
-  /** Of the client's request, from feature level 8 on; 0 or absent if the command has none. */
+  /** The fingerprint of the client's request, from level 8 on; 0 or absent if there is none. */
   readonly requestFingerprint?: number;
 }
 

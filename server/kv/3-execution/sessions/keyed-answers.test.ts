@@ -45,7 +45,7 @@ function restored(machine: KvStateMachine, log: LogWriter) {
   return { machine: copy, log: new LogWriter(copy, log.time, log.index) };
 }
 
-test("a write with a key happens once, and every repeat gets its answer", () => {
+test("a write with an Idempotency-Key is executed once, and every retry gets its answer", () => {
   const { machine, log } = start();
   const first = log.apply(add(5n, named("k")));
   assert(first.kind === "keyed" && first.leftMs >= KEEP_MS);
@@ -58,7 +58,7 @@ test("a write with a key happens once, and every repeat gets its answer", () => 
   assert.equal(copy.machine.reader.get("n")?.value, "6");
 });
 
-test("a replica that was restored writes the snapshot that it was restored from", () => {
+test("a restored replica writes the same snapshot that it was restored from", () => {
   const { machine, log } = start();
   log.apply(add(5n, named("k")));
   log.apply(add(5n, named("other")));
@@ -66,7 +66,7 @@ test("a replica that was restored writes the snapshot that it was restored from"
   assert.deepEqual(captureChunks(copy.machine), captureChunks(machine));
 });
 
-test("a refused condition is remembered, too: a repeat does not find it fulfilled", () => {
+test("a failed condition is remembered, even if the condition holds at the retry", () => {
   const { machine, log } = start();
   log.apply(create("a", "x", named("first")));
   const refused = log.apply(create("a", "y", named("second")));
@@ -83,7 +83,7 @@ test("the same key with another body is a conflict, and is not executed", () => 
   assert.equal(machine.reader.get("n")?.value, "5");
 });
 
-test("what is settled is never executed, and what was executed stays so", () => {
+test("a settled key is never executed, and settling an executed key returns its answer", () => {
   const { machine, log } = start();
   const done = log.apply(add(1n, named("done")));
   assert.deepEqual(log.apply(encodeSettle(named("done"))), done);
@@ -95,7 +95,7 @@ test("what is settled is never executed, and what was executed stays so", () => 
   assert.equal(machine.reader.get("n")?.value, "1");
 });
 
-test("an answer is remembered for its time in the log, to the millisecond, and then removed", () => {
+test("an answer is remembered until its deadline in cluster time, and then removed", () => {
   const { machine, log } = start();
   log.apply(add(1n, named("k")));
   const deadline = machine.nextDeadline();
@@ -113,7 +113,7 @@ test("an answer is remembered for its time in the log, to the millisecond, and t
   assert.equal(machine.reader.fateOf("k"), undefined);
 });
 
-test("old answers go as fast as new ones come, and nothing of them is left in the hash", () => {
+test("expired answers are removed as new ones arrive, and leave no trace in the hash", () => {
   const { machine, log } = start();
   for (let n = 0; n < 1_200; n += 1) log.apply(add(1n, named(`k${n}`)));
   log.wait(2 * KEEP_MS);
@@ -126,7 +126,7 @@ test("old answers go as fast as new ones come, and nothing of them is left in th
   assert.deepEqual(copy.machine.nextDeadline(), machine.nextDeadline());
 });
 
-test("a source that fills its share is refused before the write, and keeps nobody else out", () => {
+test("a source that fills its share is refused before the write, and blocks no others", () => {
   const { machine, log } = start();
   const value = "v".repeat(15 * KIB);
   // The answer to a failed condition includes the record that caused it.

@@ -25,19 +25,22 @@ import { KeyedIndex } from "./keyed-index.ts";
 import { withoutRecords } from "./remembered-result.ts";
 import { ANSWER_BYTES_MAX, decodeAnswer, encodeAnswer } from "./whole-answer.ts";
 
-/** The same on all members. */
+/** Must be the same on all members. */
 const KEYED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Deadlines are whole seconds, so that an idle cluster removes expired answers once per second. */
 const DEADLINE_STEP_MS = 1_000;
 /**
- * Each new answer removes two expired ones, so their number never grows; a time entry removes many.
+ * Each new answer removes two expired answers, so expired answers never pile up. A time entry
+ * removes many.
  */
 const REMOVED_PER_ANSWER = 2;
 const REMOVED_PER_TIME_ENTRY = 500;
 const TRIMMED_PER_WRITE = 4;
 
-/** Added to the fingerprint of a command, which is lower, if that of its request follows. */
+/**
+ * Added to the command's fingerprint, which is below 2^52, if the request's fingerprint follows.
+ */
 const REQUEST_FOLLOWS = 2 ** 52;
 const reader = new ByteReader();
 const writer = new ByteWriter(4_096);
@@ -57,7 +60,7 @@ export interface KeyedState {
   readonly index: KeyedIndex;
 }
 
-/** Returns a state without answers. `sum` covers them together with other items. */
+/** Returns a state without answers. `sum` hashes the answers together with other items. */
 export function noKeyedAnswers(sum: HashSum): KeyedState {
   const index = new KeyedIndex();
   return { store: new MemoryStore(sum, { ends: index }), index };
@@ -107,7 +110,7 @@ export class KeyedAnswers {
     return { kind: "keyed", answer, keys, leftMs: expiresAt - place.time };
   }
 
-  /** Settles the outcome of a write with this key: it was applied, or never will be. */
+  /** Makes the outcome of the write with this key final: it was applied, or never will be. */
   settle(key: RequestKey, place: Place): KvResult {
     const known = this.#find(key.name, place.time);
     if (known !== undefined) return fate(known, place.time);
@@ -128,8 +131,8 @@ export class KeyedAnswers {
   }
 
   /**
-   * Each source may use half of what the others leave, so that none can fill the table. An answer
-   * may exceed this by its own length, which is unknown before the write is executed.
+   * Each source may use half of what the others leave, so that no source can fill the table. An
+   * answer may exceed the share by its own length, which is unknown before the write is executed.
    */
   #hasRoomFor(source: number): boolean {
     const held = this.#index.heldBy(source);
@@ -197,7 +200,7 @@ function fate(known: StoredRecord, now: number): RequestFate {
   return { kind: "keyed", answer, keys, leftMs };
 }
 
-/** Keeps a place for the numbers of principals, so that their keys never collide. */
+/** Reserves four bytes for a principal's number, so that keys of principals can never collide. */
 function storeKey(name: ByteString): ByteRange {
   return rangeOf(`\0\0\0\0${name}`);
 }

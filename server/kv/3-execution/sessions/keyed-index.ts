@@ -1,6 +1,6 @@
 /**
- * Data derived from the keyed answers, which is not in snapshots: which one expires next, and how
- * much each source uses.
+ * Data derived from the keyed answers, which is not in snapshots: which answer expires next, and
+ * how many bytes each source uses.
  */
 
 import type { EndingRecords, StoredRecord } from "../../1-store/records/record-store.ts";
@@ -25,7 +25,7 @@ export class KeyedIndex implements EndingRecords {
     this.#hold(answer, -1);
   }
 
-  /** These records have the source in the field of the author. */
+  /** The records of answers store their source in the field `principal`. */
   #hold({ principal: source, key, valueBytes }: StoredRecord, sign: 1 | -1): void {
     const bytes = recordBytes(key.to - key.from, valueBytes.to - valueBytes.from);
     const held = this.heldBy(source) + sign * bytes;

@@ -16,7 +16,7 @@ function allOf(order: LastUseOrder<Item>): Item[] {
   return items;
 }
 
-test("the first is the one that was not used for longest, whatever came and went", () => {
+test("items stay in the order of their last use through random appends and deletes", () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const random = new SeededRandom(seed);
     const order = new LastUseOrder<Item>();
@@ -37,7 +37,7 @@ test("the first is the one that was not used for longest, whatever came and went
   }
 });
 
-test("restored items come first, by the moment of their last use, whatever their order", () => {
+test("restored items come first, sorted by last use, whatever order they were restored in", () => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const random = new SeededRandom(seed);
     const order = new LastUseOrder<Item>();
@@ -64,7 +64,7 @@ test("restored items come first, by the moment of their last use, whatever their
   }
 });
 
-test("time that runs back is a broken invariant", () => {
+test("appending an item with an earlier time violates an invariant", () => {
   const order = new LastUseOrder<Item>();
   const first = new Item();
   const second = new Item();

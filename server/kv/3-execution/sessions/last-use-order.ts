@@ -1,10 +1,10 @@
 /**
- * Items in the order of their last use. All live equally long after it, so the first one expires
- * first. Finding it, moving an item to the end and removing one are O(1).
+ * Items in the order of their last use (an LRU list). All items have the same ttl, so the first
+ * item expires first. Finding it, moving an item to the end and removing an item are O(1).
  *
- * The links are in the items, so that no look-up is needed. Items of a snapshot come in another
- * order: they are grouped by moment while it is read, and the moments are sorted when the first
- * item is first requested, because sorting and linking everything at once would block the loop.
+ * The links are in the items, so that no look-up is needed. The items of a snapshot come in another
+ * order. They are grouped by their time of last use while the snapshot is read, and the times are
+ * sorted on the first access, because sorting and linking everything at once would block the loop.
  */
 import { assert } from "../../../../raft/index.ts";
 
@@ -12,7 +12,7 @@ export interface Linked<Item> {
   readonly lastUse: number;
   before: Item | undefined;
   after: Item | undefined;
-  /** It has not been used since it was restored. */
+  /** Whether the item has not been used since it was restored. */
   isRestored: boolean;
 }
 
@@ -21,12 +21,12 @@ export class LastUseOrder<Item extends Linked<Item>> {
   #first: Item | undefined;
   #last: Item | undefined;
 
-  /** The longest unused item, or one of several. */
+  /** The least recently used item; any of them in a tie. */
   get first(): Item | undefined {
     return this.#restored.first ?? this.#first;
   }
 
-  /** All items, longest unused first. They must not change meanwhile. */
+  /** All items, least recently used first. They must not change during the iteration. */
   *items(): Generator<Item, void, undefined> {
     yield* this.#restored.items();
     for (let item = this.#first; item !== undefined; item = item.after) yield item;
@@ -48,7 +48,6 @@ export class LastUseOrder<Item extends Linked<Item>> {
     this.#last = item;
   }
 
-  /** Removes an item. */
   delete(item: Item): void {
     if (item.isRestored) {
       this.#restored.delete(item);
@@ -62,10 +61,10 @@ export class LastUseOrder<Item extends Linked<Item>> {
   }
 }
 
-/** A list of items that were last used at the same moment. */
+/** The restored items, in one linked list for each time of last use. */
 class RestoredItems<Item extends Linked<Item>> {
   readonly #usedAt = new Map<number, Item>();
-  /** Ascending; undefined until they are needed. */
+  /** The times of last use, ascending; undefined until they are needed. */
   #moments: Float64Array | undefined;
   #next = 0;
 

@@ -25,7 +25,7 @@ export function remember(result: WriteResult): Remembered {
   return { result: toNumbers(result), whole };
 }
 
-/** Adds the records if they are still the ones of that answer. */
+/** Rebuilds a remembered result, with the current record if that record is still unchanged. */
 export function recall(
   remembered: Remembered,
   command: ExecutableCommand,

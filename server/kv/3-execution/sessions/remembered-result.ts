@@ -34,7 +34,7 @@ export function withoutRecords(result: WriteResult): WriteResult {
   return rest;
 }
 
-/** What they show is more than a record. */
+/** Results that contain more than a single record. */
 const HAVE_OTHERS: ReadonlySet<WriteResult["kind"]> = new Set(["range", "described", "elements"]);
 const OMITTED_RECORD: WriteResult = { kind: "record", record: "omitted" };
 

@@ -1,4 +1,4 @@
-/** Tests that a repeated pop under a session has the same answer, and pops nothing else. */
+/** Tests that a retried pop in a session has the same answer, and pops nothing else. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Operation } from "../../2-commands/command/operation.ts";
@@ -29,7 +29,7 @@ test("a repeated pop returns the same item, also after a restart", () => {
   for (const again of [log, new LogWriter(restored, log.time, log.index)]) {
     assert.deepEqual(write(again, 2, POP), popped[0]);
     assert.deepEqual(write(again, 3, POP), popped[1]);
-    // Nobody keeps long answers.
+    // A long answer is not remembered.
     assert.deepEqual(write(again, 4, POP), { kind: "record", record: "omitted" });
     assert.equal(again.machine.reader.withCollections.get("q")?.collection?.length, 1);
   }

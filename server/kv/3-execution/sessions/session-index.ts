@@ -1,7 +1,7 @@
 /**
- * Data about all sessions together: the longest unused one, the number of sessions per source, the
- * number of remembered answers. It follows from the sessions, so it is not in snapshots, and is
- * rebuilt while one is read.
+ * Data about all sessions together: the least recently used session, the number of sessions per
+ * source, and the number of remembered answers. This data is derived from the sessions, so it is
+ * not in snapshots, and is rebuilt while a snapshot is read.
  */
 import { LastUseOrder } from "./last-use-order.ts";
 import type { Session } from "./session.ts";
@@ -24,7 +24,7 @@ export class SessionIndex {
     return this.#wholeBytes;
   }
 
-  /** The longest unused session, or one of several. */
+  /** The least recently used session; any of them in a tie. */
   get leastRecent(): Session | undefined {
     const written = this.written.first;
     const unwritten = this.unwritten.first;

@@ -1,8 +1,8 @@
 /**
- * A session in the format of 0.1.0, which contained the whole record that refused a condition in
- * each answer, so that a snapshot could be as large as values times answers. Such a snapshot is
- * read once, at the first start of a newer build: the records are checked against the hash that
- * includes them, and dropped.
+ * A session in the format of 0.1.0, in which each answer to a failed condition contained the whole
+ * record, so that a snapshot could be as large as the size of a value times the number of answers.
+ * Such a snapshot is read once, at the first start of a newer build: the records are checked
+ * against the hash that includes them, and dropped.
  *
  * Id length 1 and id, principal length 1 and principal, birth 8, last use 8, lowest unanswered 8,
  * number of answers 2, then each answer: sequence 8, fingerprint 8, kind 1 and

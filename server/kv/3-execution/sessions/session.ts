@@ -14,7 +14,7 @@ import type { Pinnable } from "../../1-store/records/pinnable-map.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { Fingerprints } from "./fingerprints.ts";
 
-/** What is remembered of a result. */
+/** The part of a result that a session remembers. */
 export interface Remembered {
   /**
    * At most RESULT_NUMBERS, and never a value, because each of 100,000 sessions may keep a thousand
@@ -41,9 +41,9 @@ export const REQUEST_FINGERPRINT_AT = ANSWER_NUMBERS - 1;
 /** A complete session, as in a snapshot. */
 export interface SessionState {
   readonly id: string;
-  /** The principal that opened it. No other may use it. */
+  /** The principal that opened the session. No other principal may use it. */
   readonly principal: ByteString;
-  /** A number for the address from which it was opened; 0 if unknown. */
+  /** A number for the address from which the session was opened; 0 if unknown. */
   readonly source: number;
   readonly birth: ClusterTime;
   readonly lastUse: ClusterTime;
@@ -77,7 +77,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
   after: Session | undefined = undefined;
   isRestored = false;
   readonly #numbers: number[];
-  /** Undefined until there is one, because most sessions never have any. */
+  /** Created on demand, because most sessions never remember a complete answer. */
   #whole: Map<number, ByteString> | undefined;
   #wholeBytes = 0;
 
@@ -128,7 +128,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
     return this.#wholeBytes;
   }
 
-  /** A write was executed in this session. */
+  /** Whether a write was executed in this session. */
   get hasWritten(): boolean {
     return this.answerCount > 0 || this.lowestUnanswered > 1;
   }
@@ -154,7 +154,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
     return undefined;
   }
 
-  /** Returns how many answers the client has if it has all below `lowest`. */
+  /** Returns the number of remembered answers with a sequence number below `lowest`. */
   answersBelow(lowest: number): number {
     const count = this.answerCount;
     let below = 0;
@@ -210,7 +210,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
     if (whole !== undefined) sum.latin1(whole);
   }
 
-  /** Adds all items of the session. */
+  /** Adds the session and each of its answers to the hash sum. */
   addTo(sum: HashSum): void {
     this.hash(sum);
     sum.add();

@@ -32,7 +32,7 @@ function put(id: string, sequence: number, lowestUnanswered: number, value = "v"
   return encodePut({ key: "k", value: bytes(value), type: "text", session });
 }
 
-test("an id carries its birth, its log index and the proposer's random bits", () => {
+test("a session id has its creation time, its log index and the proposer's random bits", () => {
   const log = new LogWriter(new KvStateMachine(), 36 ** 3, 35);
   const random = new Uint8Array([0xde, 0xad, 0xbe, 0xef, 0, 1, 2, 3]);
   assert.deepEqual(log.apply(encodeOpenSession({ random })), {
@@ -42,7 +42,7 @@ test("an id carries its birth, its log index and the proposer's random bits", ()
   });
 });
 
-test("a repeat gives the same answer and changes nothing", () => {
+test("a retry gets the same answer and changes nothing", () => {
   const { machine, log, id } = start();
   const first = log.apply(put(id, 1, 1));
   log.apply(encodePut({ key: "k", value: bytes("other"), type: "text" }));
@@ -51,7 +51,7 @@ test("a repeat gives the same answer and changes nothing", () => {
   assert.equal(machine.reader.get("k")?.value, "other");
 });
 
-test("the answer to a repeat says that the previous record is omitted", () => {
+test("the answer to a retry marks the previous record as omitted", () => {
   const { log, id } = start();
   log.apply(encodePut({ key: "k", value: bytes("old"), type: "text" }));
   const session = { id, sequence: 1, lowestUnanswered: 1 };
@@ -63,7 +63,7 @@ test("the answer to a repeat says that the previous record is omitted", () => {
   assert.deepEqual(log.apply(command), repeated);
 });
 
-test("a repeat knows that there was no previous record", () => {
+test("the answer to a retry still shows that there was no previous record", () => {
   const { log, id } = start();
   const session = { id, sequence: 1, lowestUnanswered: 1 };
   const put = { key: "k", value: bytes("1"), type: "text", wantPrevious: true, session } as const;
@@ -72,7 +72,7 @@ test("a repeat knows that there was no previous record", () => {
   assert.deepEqual(log.apply(encodePut(put)), first);
 });
 
-test("a refused condition shows the record that refused it as long as the key holds it", () => {
+test("a retried failed condition shows its record only while the record is unchanged", () => {
   const { machine, log, id } = start();
   log.apply(encodePut({ key: "k", value: bytes("old"), type: "text" }));
   const current = machine.reader.get("k");
@@ -88,7 +88,7 @@ test("a refused condition shows the record that refused it as long as the key ho
   assert.deepEqual(log.apply(command), { ...refused, current: "omitted" });
 });
 
-test("a refused copy shows, again too, the record that it would have replaced", () => {
+test("a refused copy shows the record that it would have replaced, also on a retry", () => {
   const { log, id } = start();
   // Both keys have the same revision.
   const put = (key: string) => ({ kind: "put", key, value: bytes(key), type: "text" }) as const;
@@ -108,7 +108,7 @@ test("a refused copy shows, again too, the record that it would have replaced", 
   assert.deepEqual(log.apply(command), refused);
 });
 
-test("refused conditions leave no values behind, however large the record is", () => {
+test("answers to failed conditions store no values, however large the record is", () => {
   const { machine, log, id } = start();
   const bytesOf = () => captureChunks(machine).reduce((sum, { length }) => sum + length, 0);
   log.apply(encodePut({ key: "big", value: Buffer.alloc(1_000_000, "v"), type: "text" }));
@@ -162,7 +162,7 @@ test("a client cannot run further ahead than the window", () => {
   assert.equal(machine.revision, 3);
 });
 
-test("an unknown session and another principal's are never executed", () => {
+test("a command in an unknown session, or in another principal's, is never executed", () => {
   const { machine, log, id } = start();
   assert.deepEqual(log.apply(put(`${id}0`, 1, 1)), EXPIRED);
   const session = { id, sequence: 1, lowestUnanswered: 1 };
@@ -258,7 +258,7 @@ function openFrom(log: LogWriter, source: number): string | undefined {
   return result.kind === "session-opened" ? result.id : undefined;
 }
 
-test("an expired session is gone at once and removed a few at a time, the same everywhere", () => {
+test("an expired session is unusable at once, and all replicas remove it at the same entry", () => {
   const { machine, log } = startLevel2();
   const ids: string[] = [];
   for (let n = 0; n < 1_000; n += 1) {
@@ -308,7 +308,7 @@ test("a source that closes a session may open another one, also after a restart"
   assert.notEqual(openFrom(restoredLog, 7), undefined);
 });
 
-test("a full table lets go of the sessions that never wrote, the oldest first", () => {
+test("a full table evicts the sessions that never wrote, oldest first", () => {
   const { machine, log } = startLevel2({ sessionsMax: 4 });
   const writer = log.openSession();
   log.wait(1);
@@ -331,7 +331,7 @@ test("a full table lets go of the sessions that never wrote, the oldest first", 
   assert.equal(machine.sessionCount, 4);
 });
 
-test("a source that fills its share with unused sessions does not keep out its neighbours", () => {
+test("unused sessions that fill a source's share do not block a new session of that source", () => {
   const { log } = startLevel2({ sessionsMax: 8 });
   const first = openFrom(log, 7);
   assert(first !== undefined);
@@ -342,7 +342,7 @@ test("a source that fills its share with unused sessions does not keep out its n
   assert.equal(log.apply(put(first, 2, 2)).kind, "put");
 });
 
-test("a source above its share takes no unused session of its neighbours", () => {
+test("a source above its share does not evict further unused sessions of other sources", () => {
   const { machine, log } = startLevel2({ sessionsMax: 16 });
   const neighbours = [1, 2, 3, 4].map((source) => {
     log.wait(1);
@@ -355,7 +355,7 @@ test("a source above its share takes no unused session of its neighbours", () =>
   assert.equal(machine.sessionCount, neighbours.length - 1 + opened);
 });
 
-test("answers that clients do not fetch are bounded in all, and stop nobody else", () => {
+test("unacknowledged answers are bounded in total, and do not block other sessions", () => {
   const { machine, log } = startLevel2({ ownAnswersMax: 2, answersMax: 10 });
   const greedy = log.openSession();
   const modest = log.openSession();

@@ -9,8 +9,8 @@
  * - Commands of unknown sessions are never executed. Ids are generated here, so an expired one
  *   cannot be confused with a new one.
  * - Only cluster time, which is part of the log, ends a session that has written.
- * - Everything here depends only on the log, including the time of each removal: the state's hash
- *   and the snapshots of all replicas contain it.
+ * - Everything here depends only on the log, including the time of each removal: removals affect
+ *   the hash and the snapshots of all replicas.
  */
 import type { ClusterTime, LogIndex } from "../../../../raft/index.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
@@ -51,11 +51,11 @@ export const SESSION_LIMITS: SessionLimits = {
   wholeBytesMax: 32 * 1024 * 1024,
 };
 
-/** A session without a write since this time makes room for a new one. */
+/** A session that never wrote and was idle for this long can be evicted for a new session. */
 const UNUSED_MS_MAX = 10_000;
 /**
- * About how many expired sessions an entry removes. A time entry, which the leader proposes as long
- * as there are any, has nothing else to do.
+ * About how many expired sessions an entry removes. A time entry has nothing else to do, and the
+ * leader proposes time entries as long as expired sessions remain.
  */
 const REMOVED_PER_ENTRY = 8;
 const REMOVED_PER_TIME_ENTRY = 128;
@@ -70,7 +70,7 @@ export type SessionMap = PinnableMap<SessionState, Session>;
 
 export class Sessions {
   readonly limits: SessionLimits;
-  /** Covers the items in `#sessions`, together with other items. */
+  /** The hash sum, which covers `#sessions` together with other items. */
   readonly #sum: HashSum;
   readonly #sessions: SessionMap;
   readonly #index: SessionIndex;
@@ -101,7 +101,7 @@ export class Sessions {
     return this.#crowding.due(this.#crowd(sessionsMax), now).map(closingOf);
   }
 
-  /** The highest share that any source has used. */
+  /** The largest used fraction of any source's share, or of the whole table. */
   crowdedness(sessionsMax = this.limits.sessionsMax): number {
     const crowd = this.#crowd(sessionsMax);
     let most = this.size / sessionsMax;
@@ -116,7 +116,7 @@ export class Sessions {
     return { index: this.#index, size: this.size, sessionsMax, idleMsMax };
   }
 
-  /** The group has reached this feature level. */
+  /** Called when the cluster has reached this feature level. */
   atLevel(level: number): void {
     this.#isBounded = level >= BOUNDED_FROM_LEVEL;
   }
@@ -140,8 +140,8 @@ export class Sessions {
   }
 
   /**
-   * Every entry begins with this. Sessions with the same time of last use are removed together,
-   * because their order is not part of the state.
+   * Called at the start of every entry. Sessions with the same time of last use are removed
+   * together, because their order is not part of the state.
    */
   removeExpired(now: ClusterTime, isTimeEntry: boolean): void {
     let left = isTimeEntry ? REMOVED_PER_TIME_ENTRY : REMOVED_PER_ENTRY;
@@ -176,10 +176,10 @@ export class Sessions {
   }
 
   /**
-   * Whether this source may open another session. Each may use half of what the others leave, so
-   * that none can fill the table. Without room, the oldest sessions without a write are removed;
-   * their clients lose nothing. They are only removed if a single place is enough, so a refusal
-   * changes nothing.
+   * Whether this source may open another session. Each source may use half of what the others
+   * leave, so that no source can fill the table. Without room, the oldest sessions that never wrote
+   * are removed; their clients lose nothing. They are only removed if one free place is enough, so
+   * a refusal changes nothing.
    */
   makeRoomFor(source: number, now: ClusterTime, sessionsMax = this.limits.sessionsMax): boolean {
     this.#crowding.opened(source);
@@ -196,8 +196,8 @@ export class Sessions {
   }
 
   /**
-   * A session of another principal gets the same answer as an unknown one, so that probing reveals
-   * nothing. The same applies to an expired one that was not removed yet.
+   * A session of another principal gets the same answer as an unknown session, so that probing
+   * reveals nothing. So does an expired session that was not removed yet.
    */
   find(id: string, principal: ByteString, now: ClusterTime): Session | undefined {
     const session = this.#sessions.find(id);
@@ -213,7 +213,7 @@ export class Sessions {
     this.#subtractAnswers(session, session.answerCount);
   }
 
-  /** Whether the answer to another sequence number can be remembered. The lowest one always can. */
+  /** Whether the answer to a new sequence number can be remembered. That of `lowest` always can. */
   canRemember(session: Session, sequence: number, lowest: number): boolean {
     const { ownAnswersMax, answersMax } = this.limits;
     if (!this.#isBounded || this.#index.answers < answersMax || sequence === lowest) return true;
@@ -221,8 +221,8 @@ export class Sessions {
   }
 
   /**
-   * A command was answered in this session: renews it, removes the answers below `lowest`, and
-   * keeps a new one if the command was executed.
+   * Records that a command was answered: renews the session, removes the answers below `lowest`,
+   * and remembers `answer` if the command was executed.
    */
   use(session: Session, now: ClusterTime, lowest: number, answer: Answer | undefined): void {
     const sum = this.#sum;
@@ -242,7 +242,7 @@ export class Sessions {
     this.#index.used(session);
   }
 
-  /** While a session is used, the index counts only the others. */
+  /** Drops a complete answer beyond the session's share. The index now counts only the others. */
   #withinShare(session: Session, answer: Answer): Answer {
     if (answer.whole === undefined) return answer;
     const left = this.limits.wholeBytesMax - this.#index.wholeBytes;

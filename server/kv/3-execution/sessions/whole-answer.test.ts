@@ -34,7 +34,7 @@ function resultsOf(result: KvResult) {
   return result.results;
 }
 
-test("the repeat of a transaction is told all that the first one was, also after a restart", () => {
+test("a retried transaction gets the complete first answer, also after a restart", () => {
   const { machine, log } = start();
   const id = log.openSession();
   log.apply(batch(id, 1, [put("a", 10), add(5n)]));
@@ -52,7 +52,7 @@ test("the repeat of a transaction is told all that the first one was, also after
   assert.deepEqual(restored.hash, machine.hash);
 });
 
-test("a repeat shows no record from before a write, and says that there was one", () => {
+test("the answer to a retry omits previous records, but shows whether they existed", () => {
   const { log } = start();
   const id = log.openSession();
   const command = batch(id, 1, [put("a", 1, true), put("a", 2, true)]);
@@ -63,7 +63,7 @@ test("a repeat shows no record from before a write, and says that there was one"
   assert.deepEqual(again[1], { ...first[1], previous: "omitted" });
 });
 
-test("an answer that read too much is remembered without what it read", () => {
+test("an answer that is too large is remembered without its results", () => {
   const { log } = start();
   const id = log.openSession();
   log.apply(batch(id, 1, [put("a", ANSWER_BYTES_MAX)]));
@@ -73,7 +73,7 @@ test("an answer that read too much is remembered without what it read", () => {
   assert.deepEqual(log.apply(command), { ...first, results: "omitted" });
 });
 
-test("whole answers are bounded in all, and each session has half of what the others leave", () => {
+test("complete answers are bounded in total, and a session gets half of what others leave", () => {
   const { machine, log } = start({ wholeBytesMax: 1_000 });
   const greedy = log.openSession();
   const modest = log.openSession();

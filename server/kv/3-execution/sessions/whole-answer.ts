@@ -1,7 +1,7 @@
 /**
  * An answer that is remembered completely, in the format of result-codec.ts. Previous records are
- * always omitted, and beyond ANSWER_BYTES_MAX everything but numbers, so that the remembered size
- * does not depend on the data that a command read. Omitted parts are marked.
+ * always omitted. An answer beyond ANSWER_BYTES_MAX keeps only its numbers, so that the remembered
+ * size does not depend on the data that a command read. Omitted parts are marked.
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
@@ -26,7 +26,7 @@ export const ANSWER_BYTES_MAX = 16 * 1024;
 const reader = new ByteReader();
 const writer = new ByteWriter(2 * ANSWER_BYTES_MAX);
 
-/** Returns undefined if it is too long. */
+/** Returns undefined if the encoded result would exceed ANSWER_BYTES_MAX. */
 export function encodeWhole(result: WriteResult): Buffer | undefined {
   const kept = withoutPrevious(result);
   // An answer may have 4 MiB, so its size is checked before it is encoded.

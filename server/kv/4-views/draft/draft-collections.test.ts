@@ -35,7 +35,7 @@ function opened(): LogWriter {
   return log;
 }
 
-test("the log repeats a draft's changes to a collection only if the collection is unchanged", () => {
+test("the log repeats the changes of a draft only if their collection is unchanged", () => {
   const log = opened();
   const { reader } = log.machine;
   const { hash } = log.machine;
@@ -185,7 +185,7 @@ test("a draft logs deletions only for existing keys, and conditions for absent k
   assert.equal(log.machine.reader.withCollections.keyCount, 0);
 });
 
-test("effects that are next in the log check expiring and expired keys, but not absent keys", () => {
+test("effects that are next in the log check expiring and expired keys, not absent keys", () => {
   const log = new LogWriter(new KvStateMachine());
   log.raiseLevel(6);
   const expiry = { kind: "ttl", ttlMs: 100 } as const;

@@ -130,7 +130,7 @@ const DIGESTS = {
 };
 
 for (const [store, open] of Object.entries(STORES)) {
-  test(`every operation keeps its metered calls, its work and its result (${store}, seed 1)`, (t) => {
+  test(`every operation keeps its metered calls, work and result (${store}, seed 1)`, (t) => {
     const digests = digestsOf(new Recorder(t, open), 1);
     assert.deepEqual(digests, DIGESTS);
     const released = Object.entries(ENCODINGS).filter(([, { level }]) => level <= LEVEL_6);

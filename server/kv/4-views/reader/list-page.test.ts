@@ -115,7 +115,7 @@ test("a group costs the same however many keys are in it", () => {
   assert.equal(visited, 6);
 });
 
-test("a page of an old revision ends after skipping many newer keys, and the next continues", () => {
+test("a page of an old revision ends after many newer keys, and can be continued", () => {
   const later = Array.from({ length: 12_000 }, (_, at) => `k${at + 10_000}`);
   const store = storeOf(["a", "z", ...later]);
   const past = store.at(2);

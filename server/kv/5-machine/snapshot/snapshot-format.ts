@@ -32,7 +32,7 @@ const SUMMARY_BYTES = 41;
 export const STATE_HEADER_BYTES = 5 + SUMMARY_BYTES + 1;
 export const SECTION_HEADER_BYTES = 10;
 
-/** The size of the pieces for the storage: about six hundred small records. */
+/** The size of the chunks for the storage: about six hundred small records. */
 export const CHUNK_BYTES = 64 * 1024;
 
 export const SECTION_KEYS = 1;
@@ -40,11 +40,11 @@ export const SECTION_HISTORY = 2;
 export const SECTION_SESSIONS = 3;
 export const SECTION_LEASES = 4;
 export const SECTION_LOCKS = 5;
-/** Keyed answers. Only snapshots of feature level 3 have this section. */
+/** Keyed answers. This section exists from feature level 3 on. */
 export const SECTION_KEYED_ANSWERS = 6;
-/** The system space. It exists from the same level on. */
+/** The system space, also from level 3 on. */
 export const SECTION_SYSTEM = 7;
-/** Collections: their heads with the history of those, and their elements. From level 5 on. */
+/** The heads of collections, the history of the heads, and the elements. From level 5 on. */
 export const SECTION_HEADS = 8;
 export const SECTION_HEAD_HISTORY = 9;
 export const SECTION_ELEMENTS = 10;
@@ -56,7 +56,7 @@ export const SECTION_ELEMENTS = 10;
 const SECTION_DATABASES = 11;
 const OF_A_DATABASE = [SECTION_KEYS, SECTION_HISTORY, SECTION_HEADS, SECTION_HEAD_HISTORY];
 
-/** Returns the section of a database that is `like` one of database 0. */
+/** Returns the section of a database that corresponds to the section `like` of database 0. */
 export function sectionIn(database: number, like: number): number {
   if (database === 0) return like;
   return SECTION_DATABASES + (database - 1) * OF_A_DATABASE.length + OF_A_DATABASE.indexOf(like);
@@ -79,16 +79,16 @@ export function sectionCountAt(featureLevel: number, lastDatabase = DATABASE_COU
   return featureLevel < COLLECTIONS_LEVEL ? SECTION_SYSTEM : SECTION_ELEMENTS;
 }
 
-/** Whether a section has records of some revision, or the changes since. */
+/** Whether a section has the keys or heads of a database, or their history. */
 export function isOfRevisions(section: number): boolean {
   return OF_A_DATABASE.includes(partsOfSection(section).like);
 }
 
 export const SECTION_VERSION = 1;
 /**
- * From feature level 3 on, the section has the keys of the compacted revision, and the history has
- * the changes since, in order. Their number is not known in advance, so it is 0, and an empty item
- * ends the section.
+ * From feature level 3 on, a section of keys has the compacted revision, and its history section
+ * has the later changes, in order. The number of items is not known in advance, so it is written as
+ * 0, and an empty item ends the section.
  */
 export const HISTORY_VERSION = 2;
 /**
@@ -168,7 +168,7 @@ interface KeyItem {
   readonly value: ByteRange;
 }
 
-/** Its bytes belong to the reader. */
+/** The key and the value are views of the reader's buffer. */
 export function readKeyItem(reader: ByteReader): KeyItem {
   const key = reader.range(reader.u16());
   const numbers = readNumbers(reader);

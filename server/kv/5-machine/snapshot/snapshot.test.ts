@@ -136,7 +136,7 @@ test("a pinned state does not see later writes", () => {
   assert.deepEqual(pieces, expected);
 });
 
-test("a snapshot is written in steps of at most 200 records, and read in steps of about 1,000", () => {
+test("a snapshot step writes at most 200 records, or reads about a thousand", () => {
   const machine = new KvStateMachine();
   const log = new LogWriter(machine);
   for (let n = 0; n < 5_000; n += 1) log.apply(put(String.fromCharCode(n >> 6, n & 63), bytes("")));
@@ -218,7 +218,7 @@ test("a snapshot of a newer feature level is refused", () => {
   assert.throws(() => restoreFrom(machine, [state]), UnsupportedFeatureLevelError);
 });
 
-test("a state from a newer release is refused for its feature level, before any other check", () => {
+test("a state from a newer release is refused for its feature level, before other checks", () => {
   const state = smallState();
   // The positions follow from the header: a magic number, two versions, two revisions, and the
   // number of sections at the end.
