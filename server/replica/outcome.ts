@@ -10,6 +10,8 @@ export type Refusal =
   | "no-leader"
   | "not-leader"
   | "overloaded"
+  /** The connection to the leader has no room for the write. Never sent between members. */
+  | "link-full"
   | "disk-full"
   | "stopping"
   | "starting"

@@ -73,7 +73,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const checkpoints =
     keeper && new Checkpoints({ keeper, node, log, now, everyCommands: policy.everyEntries });
   const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
-  const requests = buildRequests(options, { node, restored, longWork }, askTurn);
+  const requests = buildRequests(options, { node, restored, longWork, linked }, askTurn);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
     requests.writes.submit(command, false, done);
@@ -188,10 +188,11 @@ function buildLongWork<Result>(
 
 function buildRequests<Result>(
   options: ReplicaOptions<Result>,
-  { node, restored, longWork }: Pick<Parts<Result>, "node" | "restored" | "longWork">,
+  parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked">,
   askTurn: () => void,
 ): Requests<Result> {
   const { storage, machine, clock, wallClock, timing } = options;
+  const { node, restored, longWork, linked } = parts;
   return new Requests({
     node,
     storage,
@@ -209,6 +210,7 @@ function buildRequests<Result>(
     trials: options.trials,
     longRules: options.longRules,
     longWork,
+    isLinked: (id) => linked.has(id),
     askTurn,
   });
 }

@@ -197,6 +197,7 @@ const REFUSALS: Readonly<Record<Refusal | ReadRefusal, Status>> = {
   "no-leader": WITHOUT_LEADER,
   "not-leader": WITHOUT_LEADER,
   overloaded: TOO_MANY_REQUESTS,
+  "link-full": TOO_MANY_REQUESTS,
   "disk-full": NO_SPACE,
   stopping: STOPPING,
   starting: NOT_CAPABLE,

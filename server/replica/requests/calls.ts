@@ -213,6 +213,13 @@ export class Calls<Result> {
     }
   }
 
+  /** Removes and returns the waiting calls that are long work. */
+  takeLong(): readonly Waiting<Result>[] {
+    const long = this.#waiting.filter(({ isLong }) => isLong === true);
+    if (long.length > 0) this.#waiting = this.#waiting.filter(({ isLong }) => isLong !== true);
+    return long;
+  }
+
   /** Returns the calls that did nothing yet, because another node leads or they waited too long. */
   take(nowMs = Number.POSITIVE_INFINITY): readonly Waiting<Result>[] {
     const late = this.#waiting.filter(({ patientUntilMs }) => patientUntilMs <= nowMs);

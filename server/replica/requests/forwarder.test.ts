@@ -105,6 +105,31 @@ test("a write that cannot be sent to a leader that is known does not wait foreve
   assert.equal(origin.size, 0);
 });
 
+test("A write that found no room on the link to its leader is refused for that reason", () => {
+  const { origin, queue, log } = setUp();
+  for (const [linkedLeader, reason] of [
+    [1, "link-full"],
+    [0, "no-leader"],
+    [3, "no-leader"],
+  ] as const) {
+    queue("a", 100, 40);
+    origin.flush(1, 4, () => false);
+    origin.tick(40, linkedLeader);
+    assert.deepEqual(log.splice(0), [`a: not-applied ${reason}`]);
+  }
+});
+
+test("A link that has room again is not blamed for a leader that refuses", () => {
+  const { origin, queue, send, answer, log } = setUp();
+  queue("a", 100, 40);
+  origin.flush(1, 4, () => false);
+  origin.tick(10, 1);
+  origin.flush(1, 4, send);
+  answer(NOT_TAKEN, [2], 20);
+  origin.tick(40, 1);
+  assert.deepEqual(log, ["a: not-applied no-leader"]);
+});
+
 test("what could not be sent waits at its place for the next tick", () => {
   const { origin, queue, send, writesSent, log } = setUp();
   queue("a");

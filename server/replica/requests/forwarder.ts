@@ -72,6 +72,8 @@ export class ForwardOrigin<Result> {
   #newestDone = 0;
   /** The leader of this term refuses writes at the moment; it is asked again after a tick. */
   #refusingTerm: Term = 0;
+  /** The leader to which the last message could not be sent; 0 if the message has left. */
+  #unsentTo: NodeId = 0;
   #isStopping = false;
 
   constructor(
@@ -135,6 +137,7 @@ export class ForwardOrigin<Result> {
         sequence: this.#nextSequence++,
         requests,
       });
+      this.#unsentTo = sent ? 0 : leaderId;
       if (!sent) break;
       this.#sent(requests, leaderId, leaderTerm);
       leaving = leaving.slice(count);
@@ -234,7 +237,8 @@ export class ForwardOrigin<Result> {
     });
   }
 
-  tick(nowMs: MonotonicMs): void {
+  /** `linkedLeader` is the leader if there is a connection to it, and otherwise 0. */
+  tick(nowMs: MonotonicMs, linkedLeader: NodeId = 0): void {
     this.#refusingTerm = 0;
     this.#giveUpCutOff((write) => !this.#isPatient(write, nowMs));
     let { oldest } = this.#outstanding;
@@ -242,16 +246,17 @@ export class ForwardOrigin<Result> {
       this.#settle(oldest.key, TIMEOUT);
       oldest = this.#outstanding.oldest;
     }
-    this.#expireWaiting(nowMs);
+    const isLinkFull = linkedLeader !== 0 && linkedLeader === this.#unsentTo;
+    this.#expireWaiting(nowMs, isLinkFull ? LINK_FULL : NO_LEADER);
   }
 
   /**
    * Refuses writes whose time limit has passed, even if there is a leader that cannot be reached.
    */
-  #expireWaiting(nowMs: MonotonicMs): void {
+  #expireWaiting(nowMs: MonotonicMs, refusal: WriteOutcome<Result>): void {
     let late = 0;
     while ((this.#waiting[late]?.patientUntilMs ?? Number.POSITIVE_INFINITY) <= nowMs) late++;
-    if (late > 0) this.#refuse(this.#waiting.splice(0, late), NO_LEADER);
+    if (late > 0) this.#refuse(this.#waiting.splice(0, late), refusal);
   }
 
   /** Sends nothing more. Sent writes may still be answered. */
@@ -340,6 +345,7 @@ const LINK_LOST = { kind: "unknown", reason: "link-lost" } as const;
 const LEADER_LOST = { kind: "unknown", reason: "leadership-lost" } as const;
 const TIMEOUT = { kind: "unknown", reason: "timeout" } as const;
 const NO_LEADER = { kind: "not-applied", reason: "no-leader", leader: undefined } as const;
+const LINK_FULL = { kind: "not-applied", reason: "link-full", leader: undefined } as const;
 
 /** More starts of one node than occur within a term. */
 export const PROCESSES_MAX = 64;

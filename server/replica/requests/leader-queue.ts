@@ -119,6 +119,13 @@ export class LeaderQueue<Result> {
     if (this.long.size > 0) askTurn();
   }
 
+  /** Removes the commands that are known to be long work, and have done nothing yet. */
+  takeLong(): readonly Unproposed<Result>[] {
+    const calls = this.#calls.takeLong();
+    if (calls.length > 0) this.#goOn();
+    return [...calls, ...this.long.take()];
+  }
+
   /** Removes all commands that have done nothing yet, also the proposer's, the oldest first. */
   take(): readonly Unproposed<Result>[] {
     const batch = this.#parts.proposer.take();

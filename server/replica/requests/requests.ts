@@ -35,6 +35,8 @@ interface Deps<Result> {
   readonly trials: TrialRunner | undefined;
   readonly longRules: LongRules<Result> | undefined;
   readonly longWork: LongWork;
+  /** Whether there is a connection to the member now. */
+  readonly isLinked: (id: number) => boolean;
   /** Asks the loop for a turn. */
   readonly askTurn: () => void;
 }
@@ -98,7 +100,7 @@ export class Requests<Result> {
     this.reads.applied(index);
   }
 
-  /** Refuses new writes, and finishes the current ones. */
+  /** Refuses every write that is neither proposed nor forwarded. */
   stop(): void {
     this.service.stop();
     this.writes.stop();

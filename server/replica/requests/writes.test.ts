@@ -63,6 +63,7 @@ function setUp(featureLevel = 3, longRules?: LongRules<string>, calls?: CallRunn
     calls,
     trials: { mayChangeQuotas: () => false, isNeeded: () => false, begin: () => assert.fail() },
     askTurn: () => {},
+    isLinked: () => true,
   });
   const submit = (name: number) =>
     writes.submit(Uint8Array.of(name), true, ({ kind }) => log.push(`${name}: ${kind}`));
@@ -296,4 +297,56 @@ test("A result has room only where a client waits, and no client gets one with b
   const data = encodeCommands([Uint8Array.of(1)], 0);
   writes.commandApplied({ type: "command", group: 0, term: 4, index: 1, time: 0, data }, 0, "");
   assert.deepEqual([log, writes.longRoomBytes], [["1: unknown"], 0]);
+});
+
+const STOPPING = { kind: "not-applied", reason: "stopping", leader: undefined } as const;
+
+function stop({ service, writes }: ReturnType<typeof setUp>): void {
+  service.stop();
+  writes.stop();
+}
+
+test("A stop refuses the writes that wait for a change of the leader, and forwards nothing", () => {
+  const parts = setUp();
+  const { node, writes, proposed, sent, turn } = parts;
+  const outcomes: unknown[] = [];
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  writes.submit(Uint8Array.of(1), true, (outcome) => outcomes.push(outcome));
+  node.isLeaderChanging = true;
+  writes.submit(Uint8Array.of(4), false, (outcome) => outcomes.push(outcome));
+  stop(parts);
+  assert.deepEqual([outcomes, writes.size], [[STOPPING, STOPPING], 0]);
+  Object.assign(node, { role: "follower", term: 5, leaderId: 3, isLeaderChanging: false });
+  turn();
+  assert.deepEqual([proposed, sent], [[], []]);
+});
+
+test("A stop refuses waiting scripts, and a script whose effects met a conflict", () => {
+  const parts = setUp(5, undefined, {
+    isCall: () => true,
+    run: () => ({ ran: [0], command: Uint8Array.of(9), answers: () => undefined }),
+  });
+  const { node, writes, proposed, log, submit, turn } = parts;
+  Object.assign(node, { role: "leader", leaderId: 2 });
+  submit(1);
+  submit(4);
+  turn();
+  stop(parts);
+  assert.deepEqual(log, ["4: not-applied"]);
+  const data = Uint8Array.of(9);
+  writes.commandApplied({ type: "command", group: 0, term: 4, index: 1, time: 0, data }, 0, "");
+  turn();
+  assert.deepEqual([log, proposed], [["4: not-applied", "1: not-applied"], [[9]]]);
+});
+
+test("A stop refuses a command whose last part is not proposed yet", () => {
+  const parts = withLittleRoom({ partsOf: () => [Uint8Array.of(8), Uint8Array.of(9)] });
+  const { writes, proposed, log, submit, turn } = parts;
+  submit(1);
+  turn();
+  stop(parts);
+  const data = Uint8Array.of(8);
+  writes.commandApplied({ type: "command", group: 0, term: 4, index: 1, time: 0, data }, 0, "");
+  turn();
+  assert.deepEqual([log, proposed, writes.size], [["1: not-applied"], [[8]], 0]);
 });

@@ -16,6 +16,7 @@ import {
   forEachCommand,
   type LogIndex,
   type MonotonicMs,
+  type NodeId,
   type RaftNode,
 } from "../../../raft/index.ts";
 import type { Milestones, WriteOutcome } from "../outcome.ts";
@@ -34,6 +35,8 @@ interface OwnDeps {
   readonly appliedIndex: LogIndex;
   readonly accepts: (command: Uint8Array, featureLevel: number) => boolean;
   readonly trials?: TrialRunner | undefined;
+  /** Whether there is a connection to the member now. */
+  readonly isLinked: (id: NodeId) => boolean;
 }
 
 type Deps<Result> = OwnDeps & ProposerDeps & LeaderQueueDeps<Result>;
@@ -122,12 +125,10 @@ export class Writes<Result> {
     else this.#queue(command, done);
   }
 
-  /**
-   * A leader that is transferring leadership appends nothing more; new writes are for the next one.
-   */
+  /** A leader that stops, or is transferring leadership, appends nothing more. */
   get #mayPropose(): boolean {
-    const { node } = this.#deps;
-    return node.role === "leader" && !node.isLeaderChanging;
+    const { node, service } = this.#deps;
+    return node.role === "leader" && !node.isLeaderChanging && !service.isStopping;
   }
 
   /**
@@ -196,8 +197,8 @@ export class Writes<Result> {
   tick(nowMs: MonotonicMs): void {
     this.#proposals.expire(nowMs);
     this.explained.forgetBefore(this.#deps.clock.now() - this.#deps.requestTimeoutMs);
-    this.#origin.tick(nowMs);
-    const { node, service, askTurn } = this.#deps;
+    const { node, service, isLinked, askTurn } = this.#deps;
+    this.#origin.tick(nowMs, isLinked(node.leaderId) ? node.leaderId : 0);
     for (const { done } of this.#held.expire(nowMs)) done(service.writeRefusal("no-leader"));
     this.#accepted.tick(nowMs);
     if (this.#mayPropose && this.#proposer.batch.size === 0) this.#accepted.long.dropLeftovers();
@@ -235,7 +236,9 @@ export class Writes<Result> {
     if (waiter === undefined) return;
     forEachCommand(entry.data, (command, at) => {
       if (at !== ordinal) return;
-      if (!this.#mayPropose || this.#deps.node.term !== entry.term) this.#return(command, waiter);
+      const { node, service } = this.#deps;
+      if (deferral === "long" && service.isLeaving) this.#turnAway(waiter);
+      else if (!this.#mayPropose || node.term !== entry.term) this.#return(command, waiter);
       else if (deferral === "long") this.#accepted.addLong(command, waiter);
       else this.#accepted.add(command, waiter);
     });
@@ -264,9 +267,11 @@ export class Writes<Result> {
     this.#origin.snapshotInstalled(index);
   }
 
-  /** Refuses new writes, and finishes the current ones. */
+  /** Refuses every write that is neither proposed nor forwarded. The others are still answered. */
   stop(): void {
     this.#origin.stop(this.#deps.service.writeRefusal("stopping"));
+    this.#giveBack();
+    for (const { done } of this.#held.take()) done(this.#stoppingRefusal(false));
   }
 
   abandon(): void {
@@ -309,6 +314,7 @@ export class Writes<Result> {
 
   /** Returns commands that were accepted in another term to the front of the queue for a leader. */
   #giveBackStale(): void {
+    if (this.#deps.service.isLeaving) this.#refuseLong();
     const { batch } = this.#proposer;
     const mayPropose = this.#mayPropose;
     const isStale =
@@ -324,10 +330,23 @@ export class Writes<Result> {
 
   /** This node does not propose a command that it had accepted. */
   #return(command: Uint8Array, waiter: Waiter<Result>): void {
-    if (waiter.kind === "forwarded") {
-      this.#answer(waiter, this.#deps.service.writeRefusal("no-leader"));
-    } else if (waiter.forward) this.#queue(command, waiter.done);
+    if (waiter.kind === "forwarded" || this.#deps.service.isStopping) this.#turnAway(waiter);
+    else if (waiter.forward) this.#queue(command, waiter.done);
     else this.#holdOrRefuse(command, waiter.done, waiter.milestones);
+  }
+
+  /**
+   * A leader that is about to stop passes small writes on to its successor. Long commands would
+   * hold the stop for as long as the successor works on them.
+   */
+  #refuseLong(): void {
+    for (const { waiter } of this.#accepted.takeLong()) this.#turnAway(waiter);
+  }
+
+  /** A follower sends its write to the next leader. A client of this node asks another node. */
+  #turnAway(waiter: Waiter<Result>): void {
+    if (waiter.kind === "local") waiter.done(this.#stoppingRefusal(waiter.forward));
+    else this.#answer(waiter, this.#deps.service.writeRefusal("no-leader"));
   }
 
   #answer(waiter: Waiter<Result>, outcome: WriteOutcome<Result>): void {

@@ -345,6 +345,37 @@ for (const [generation, level, buildLevel] of GENERATIONS) {
   });
 }
 
+const STOPPING = "-TRYAGAIN this node is stopping; nothing was done";
+
+for (const [work, words] of [
+  ["scripts", LONG_SCRIPT],
+  ["long commands", PUSH_MANY],
+] as const) {
+  for (const hasSuccessor of [true, false]) {
+    const who = hasSuccessor ? "A leader" : "A leader without a successor";
+    test(`${who} refuses the waiting ${work} when it stops`, () => {
+      const cluster = open();
+      const { leader } = cluster;
+      cluster.ask(leader, LONG_SCRIPT);
+      cluster.run(2 * WORK_MS);
+      const before = leader.machine.revision;
+      if (!hasSuccessor) {
+        cluster.network.conduct = (message) =>
+          message.kind === "raft" && message.envelope.message.kind === "timeout-now"
+            ? { isLost: true, delayMs: 0 }
+            : undefined;
+      }
+      const replies = Array.from({ length: 12 }, () => cluster.send(leader, [words]));
+      cluster.run(1_000);
+      const tookMs = msUntilStopped(cluster, leader);
+      assert.ok(tookMs < WORK_MS + 2 * GRACE_MS, `${tookMs}`);
+      const refused = replies.flat().filter((reply) => reply === STOPPING);
+      assert.equal(refused.length, 11, `${replies}`);
+      assert.equal(cluster.leader.machine.revision, before + 1, "only one command was executed");
+    });
+  }
+}
+
 test("a queue of long commands delays a stop by about twenty seconds at most", () => {
   const cluster = open();
   const { follower } = cluster;

@@ -93,6 +93,11 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
       return ["NOT_LEADER", "This node is not the leader. Send the request to the leader."];
     case "overloaded":
       return ["OVERLOADED", "Too many requests are waiting. Try again more slowly."];
+    case "link-full":
+      return [
+        "OVERLOADED",
+        "The connection from this node to the leader is full. Try again more slowly, or at the leader.",
+      ];
     case "disk-full":
       return ["DISK_FULL", "The disk is full; writes resume once there is space again."];
     case "stopping":

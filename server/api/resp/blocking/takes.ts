@@ -29,7 +29,13 @@ import type { Waiter } from "./waiting.ts";
 const AGAIN_MS = 200;
 const AGAIN_TIMES_MAX = 25;
 const PASSING: ReadonlySet<string> = new Set([
-  ...["no-leader", "not-leader", "overloaded", "timeout", "behind", "beyond"],
+  "no-leader",
+  "not-leader",
+  "overloaded",
+  "link-full",
+  "timeout",
+  "behind",
+  "beyond",
 ]);
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 

@@ -100,7 +100,7 @@ export class PatientStore implements Store {
     untilMs: MonotonicMs | undefined,
   ): void {
     this.hasty.submit(command, forward && !this.#outage.isLong, (outcome) => {
-      const isOver = outcome.kind !== "not-applied" || !isLeaderless(outcome.reason);
+      const isOver = outcome.kind !== "not-applied" || !isLeaderOutOfReach(outcome.reason);
       const again = (nextUntilMs: MonotonicMs): void =>
         this.#submit(command, forward, done, nextUntilMs);
       if (isOver) done(outcome);
@@ -115,7 +115,7 @@ export class PatientStore implements Store {
   ): void {
     const asked = this.#outage.isLong ? { ...request, forward: false } : request;
     this.hasty.read(asked, (outcome) => {
-      const isOver = outcome.kind !== "refused" || !isLeaderless(outcome.reason);
+      const isOver = outcome.kind !== "refused" || !isLeaderOutOfReach(outcome.reason);
       const again = (nextUntilMs: MonotonicMs): void => this.#read(request, done, nextUntilMs);
       if (isOver) done(outcome);
       else this.#wait(again, () => done(outcome), untilMs);
@@ -139,6 +139,6 @@ export class PatientStore implements Store {
   }
 }
 
-function isLeaderless(reason: string): boolean {
-  return reason === "no-leader" || reason === "not-leader";
+function isLeaderOutOfReach(reason: string): boolean {
+  return reason === "no-leader" || reason === "not-leader" || reason === "link-full";
 }

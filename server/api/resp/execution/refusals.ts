@@ -12,6 +12,7 @@ const REFUSALS: Readonly<Record<Refusal, string>> = {
   "no-leader": DOWN,
   "not-leader": DOWN,
   overloaded: "TRYAGAIN overloaded; nothing was done",
+  "link-full": "TRYAGAIN overloaded: the connection to the leader is full; nothing was done",
   "disk-full": "MISCONF the disk is full; nothing was done",
   stopping: "TRYAGAIN this node is stopping; nothing was done",
   starting: "LOADING this node is starting",
