@@ -266,6 +266,19 @@ export class RaftLog {
     if (this.#bytes > this.#tailBytesMax) this.#shorten();
   }
 
+  /** Whether this entry is committed and durable here, and not applied yet. */
+  awaitsApplying({ index, term }: EntryId): boolean {
+    const through = Math.min(this.#commitIndex, this.#stableIndex);
+    return index > this.#appliedIndex && index <= through && this.matches(index, term);
+  }
+
+  /** The state machine has got the state after this entry from a snapshot. The log stays. */
+  skipTo(id: EntryId): void {
+    assert(this.awaitsApplying(id), "only entries that could be applied are skipped");
+    this.#emittedIndex = Math.max(this.#emittedIndex, id.index);
+    this.appliedTo(id.index);
+  }
+
   /** Returns the entries that were not yet handed out to be persisted. */
   takeUnpersisted(): readonly Entry[] {
     const start = this.#persistingIndex - this.#base.index;

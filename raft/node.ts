@@ -47,6 +47,7 @@ import type {
   ClusterTime,
   Configuration,
   Entry,
+  EntryId,
   LogIndex,
   MonotonicMs,
   NodeId,
@@ -306,6 +307,19 @@ export class RaftNode {
   /** The state machine has applied everything up to `index`. */
   applied(index: LogIndex): void {
     this.#state.log.appliedTo(index);
+  }
+
+  /**
+   * Whether the host may restore a snapshot that ends with this entry instead of applying the
+   * entries up to it. The log and all promises stay as they are.
+   */
+  maySkipTo(id: EntryId): boolean {
+    return this.#state.install === undefined && this.#state.log.awaitsApplying(id);
+  }
+
+  /** The host has restored that snapshot, and has dropped the emitted entries up to it. */
+  skippedTo(id: EntryId): void {
+    this.#state.log.skipTo(id);
   }
 
   /**

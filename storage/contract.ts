@@ -124,6 +124,16 @@ export interface Storage {
     done: (error: Error | undefined) => void,
   ): void;
 
+  /**
+   * The same for a snapshot whose last entry is committed and durable in this log. The log is not
+   * touched, and may be written meanwhile: on the disk, this is like saving an own snapshot.
+   */
+  adoptSnapshot(
+    received: ReceivedSnapshot,
+    onChunk: (bytes: Uint8Array) => void,
+    done: (error: Error | undefined) => void,
+  ): void;
+
   /** Removes a received snapshot that is not needed. */
   discardSnapshot(received: ReceivedSnapshot): void;
 

@@ -269,24 +269,43 @@ export class DurableStorage implements Storage {
     done: (error: Error | undefined) => void,
   ): void {
     if (this.#failed || this.#isClosing) return;
+    const readState = this.#beginInstalling(received, onChunk, done);
+    const barrier = this.#restartBehind(received.description);
+    barrier.done = readState;
+    this.#wal.append(barrier);
+    this.#snapshots.publish(received, () => {
+      barrier.state = "open";
+      this.#wal.flush();
+    });
+  }
+
+  adoptSnapshot(
+    received: ReceivedSnapshot,
+    onChunk: (bytes: Uint8Array) => void,
+    done: (error: Error | undefined) => void,
+  ): void {
+    if (this.#failed || this.#isClosing) return;
+    this.#snapshots.publish(received, this.#beginInstalling(received, onChunk, done));
+  }
+
+  /** Returns the last step, which reads the state once the file has its name. */
+  #beginInstalling(
+    received: ReceivedSnapshot,
+    onChunk: (bytes: Uint8Array) => void,
+    done: (error: Error | undefined) => void,
+  ): () => void {
     assert(!this.#installing, "one snapshot is installed at a time");
     const newest = this.snapshot?.metadata.index ?? 0;
     assert(received.description.metadata.index > newest, "an installed snapshot is the newest");
     this.#installing = true;
-    const barrier = this.#restartBehind(received.description);
-    barrier.done = () => {
-      // The file has its name, and the next start reads the state.
+    return () => {
+      // The next start reads the state.
       if (this.#isClosing) return;
       this.#snapshots.read(onChunk, (error) => {
         this.#installing = false;
         if (!this.#failed && !this.#isClosing) done(error);
       });
     };
-    this.#wal.append(barrier);
-    this.#snapshots.publish(received, () => {
-      barrier.state = "open";
-      this.#wal.flush();
-    });
   }
 
   /** Removes a received file that will not be installed. */

@@ -41,6 +41,8 @@ const reportFields = {
   electionTimeoutMs: amount,
   /** The members to which it can send. */
   reaches: listOf(amount),
+  /** How far it is behind the others, only while that makes it unready. */
+  lagMs: optional(amount),
   keys: optional(amount),
   stateBytes: optional(amount),
   stateBytesMax: optional(amount),

@@ -31,11 +31,17 @@ groups:
         annotations:
           summary: "The leader does not hear from node {{ $labels.peer }}."
       - alert: RaftKvNotReady
-        expr: raft_kv_ready == 0
+        expr: raft_kv_ready == 0 unless raft_kv_lagging == 1
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} takes no writes."
+      - alert: RaftKvNodeLags
+        expr: raft_kv_lagging == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} lags behind the others: its reads fail."
       - alert: RaftKvNeedsAttention
         expr: raft_kv_state{state!="running"} == 1
         for: 1m

@@ -102,6 +102,10 @@ export interface ReplicaStatus {
   readonly uptimeMs: number;
   /** True once this node has caught up with a leader after its start. */
   readonly caughtUp: boolean;
+  /** How long a linearizable read would wait for this node to apply what is committed. */
+  readonly lagMs?: number | undefined;
+  /** Whether the lag makes the node unready. That lasts until it has kept up for a while. */
+  readonly isLagging?: boolean | undefined;
   readonly stopping: boolean;
 }
 

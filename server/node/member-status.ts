@@ -56,6 +56,8 @@ export function memberStatus(member: Member): ReplicaStatus {
     storage: { ...statistics, logLimitHits: replica.logLimitHits },
     uptimeMs: replica.uptimeMs,
     caughtUp: replica.isCaughtUp,
+    lagMs: Math.round(replica.lagMs),
+    isLagging: replica.isLagging,
     // While a disk is assigned, its replica has ended, but the node goes on.
     stopping: replica.isStopping && waiting === undefined,
   };

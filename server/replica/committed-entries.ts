@@ -2,7 +2,7 @@
  * The committed entries that are not applied yet. A turn applies a few milliseconds of them. A long
  * entry waits until the followers know that it is committed (long-work/), and is applied alone.
  */
-import type { Entry } from "../../raft/index.ts";
+import type { Entry, LogIndex } from "../../raft/index.ts";
 import { cutAtPoints } from "./health/state-guard.ts";
 import type { LongWork } from "./long-work/long-work.ts";
 
@@ -18,6 +18,8 @@ export class CommittedEntries {
   readonly #askTurn: () => void;
   /** Each piece ends where the hash of the state is due, at the latest. */
   #pieces: (readonly Entry[])[] = [];
+  /** While a snapshot up to this index replaces the state, nothing is applied. */
+  #skippedThrough: LogIndex | undefined;
 
   constructor(applier: Applier, longWork: LongWork, askTurn: () => void) {
     this.#applier = applier;
@@ -26,7 +28,9 @@ export class CommittedEntries {
   }
 
   add(entries: readonly Entry[]): void {
-    if (entries.length > 0) this.#pieces.push(...cutAtPoints(entries));
+    const through = this.#skippedThrough;
+    const due = through === undefined ? entries : entries.filter(({ index }) => index > through);
+    if (due.length > 0) this.#pieces.push(...cutAtPoints(due));
   }
 
   /** A snapshot replaces them. */
@@ -34,7 +38,18 @@ export class CommittedEntries {
     this.#pieces = [];
   }
 
+  /** Drops the entries up to `index`, and keeps the later ones until `resume`. */
+  skipThrough(index: LogIndex): void {
+    this.#skippedThrough = index;
+    this.add(this.#pieces.splice(0).flat());
+  }
+
+  resume(): void {
+    this.#skippedThrough = undefined;
+  }
+
   applySome(): void {
+    if (this.#skippedThrough !== undefined) return;
     const [piece] = this.#pieces;
     const [first] = piece ?? [];
     if (piece === undefined || first === undefined) return;

@@ -7,7 +7,14 @@ import type { ReceivedSnapshot } from "../../storage/index.ts";
 import type { Loop } from "./loop.ts";
 import type { ReplicaOptions, ReplicaTiming } from "./options.ts";
 import type { Parts } from "./parts.ts";
-import type { Claim, PeerInfo, PeerMessage, TransportEvents, Vouch } from "./peer/index.ts";
+import type {
+  Claim,
+  LeaderQuestion,
+  PeerInfo,
+  PeerMessage,
+  TransportEvents,
+  Vouch,
+} from "./peer/index.ts";
 import { LENT_TERM } from "./repair/lender.ts";
 import type { TickedReplica } from "./ticker.ts";
 
@@ -41,6 +48,8 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     longWork.tick(nowMs);
     const requestMs = longWork.requestClock.now();
     requests.tick(requestMs);
+    this.#parts.lag.tick(nowMs, requestMs);
+    this.#parts.shortcuts.requests.tick(nowMs, appliedIndex);
     changes.tick(nowMs);
     members.tick(nowMs);
     bootstrap.tick(nowMs);
@@ -150,7 +159,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         if (!isGuest) stateGuard.judged(message, this.#clock.now());
         return;
       case "leader-question":
-        if (!isGuest) members.questions.asked(message, this.#clock.now());
+        if (!isGuest) this.#asked(message);
         return;
       case "leader-answer":
         members.questions.answered(message, this.#clock.now());
@@ -167,6 +176,14 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
       default:
         unreachable(message);
     }
+  }
+
+  /** A question is about the members or about a snapshot. Each part ignores the other kind. */
+  #asked(question: LeaderQuestion): void {
+    const { members, shortcuts } = this.#parts;
+    const nowMs = this.#clock.now();
+    members.questions.asked(question, nowMs);
+    if (shortcuts.offers.asked(question, nowMs)) this.#loop.sendShortcut(question.from);
   }
 
   /**
@@ -206,14 +223,16 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
   snapshotReceived(envelope: Envelope, received: ReceivedSnapshot): void {
     const { node, snapshotter } = this.#parts;
     snapshotter.received(received);
-    if (envelope.term !== LENT_TERM) {
+    if (envelope.term !== LENT_TERM && !snapshotter.isInstalling) {
       node.step(envelope, this.#clock.now());
       this.#loop.turn();
+      this.#loop.adoptIfUseful(received.description);
     }
     snapshotter.discardReceived();
   }
 
   snapshotSent(to: number, ok: boolean): void {
+    this.#parts.shortcuts.offers.ended(to, this.#clock.now());
     if (this.#parts.lender.snapshotSent(to)) return;
     this.#parts.node.reportSnapshot(to, ok);
     this.#loop.askTurn();

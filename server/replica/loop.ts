@@ -19,11 +19,17 @@ import {
   type LogIndex,
   type LogRead,
   type MonotonicMs,
+  type NodeId,
   type OnResult,
   type Ready,
+  type SnapshotMetadata,
   type Timer,
 } from "../../raft/index.ts";
-import { entryChecksum, type ReceivedSnapshot } from "../../storage/index.ts";
+import {
+  entryChecksum,
+  type ReceivedSnapshot,
+  type SnapshotDescription,
+} from "../../storage/index.ts";
 import { CommittedEntries } from "./committed-entries.ts";
 import { Inbox } from "./inbox.ts";
 import { MemberLog } from "./members/member-log.ts";
@@ -201,6 +207,7 @@ export class Loop<Result> {
     this.#committed.add(ready.committedEntries);
     this.#applySome();
     for (const read of ready.logReads) this.#readBack(read);
+    this.#parts.lag.ready(ready);
     requests.reads.ready(ready);
     if (ready.becameWhole) this.#becomeWhole();
     if (ready.overruledAt !== undefined) this.#parts.stateGuard.overruled(ready.overruledAt);
@@ -229,12 +236,25 @@ export class Loop<Result> {
     for (const envelope of messages.filter(isSnapshot)) this.#sendSnapshot(envelope);
   }
 
+  /** Sends the newest snapshot beside the entries, to a follower that has asked for it. */
+  sendShortcut(to: NodeId): void {
+    const { node } = this.#parts;
+    const { snapshot, identity } = this.#options.storage;
+    assert(snapshot !== undefined, "only an existing snapshot is offered");
+    const { metadata } = snapshot;
+    const { term, isRecovering } = node;
+    const message = { kind: "install-snapshot", metadata } as const;
+    const from = identity.nodeId;
+    this.#sendSnapshot({ group: metadata.group, from, to, term, isRecovering, message });
+  }
+
   #sendSnapshot(envelope: Envelope): void {
-    const { node, stateGuard } = this.#parts;
+    const { node, stateGuard, shortcuts } = this.#parts;
     // If the state is wrong, a second replica with it could give it a majority.
     const source = stateGuard.trustsState ? this.#options.storage.openSnapshot() : undefined;
     if (source === undefined) {
       node.reportSnapshot(envelope.to, false);
+      shortcuts.offers.ended(envelope.to, this.#now());
       return;
     }
     // The newest file may be newer than the snapshot that the core named, so its own metadata is
@@ -279,24 +299,47 @@ export class Loop<Result> {
    * Replaces the log and the state with a received snapshot. No other write runs at the same time.
    */
   #install(index: LogIndex): void {
-    const { node, snapshotter, requests, changes, stateGuard } = this.#parts;
+    const { node, snapshotter, shortcuts } = this.#parts;
     const received: ReceivedSnapshot = snapshotter.claim(index);
     const { metadata } = received.description;
+    shortcuts.requests.installing(this.#now());
     this.#chain.restart(metadata);
     this.#committed.clear();
     this.#persists.push({
       start: (done) => snapshotter.install(received, done),
       barrier: true,
       finish: () => {
-        this.#appliedIndex = metadata.index;
-        this.#appliedChecksum = metadata.entryChecksum;
         node.snapshotInstalled(metadata);
-        requests.snapshotInstalled(metadata.index);
-        changes.snapshotInstalled(metadata.index);
-        stateGuard.restored();
-        this.askTurn();
+        this.#restored(metadata);
       },
     });
+  }
+
+  /**
+   * Replaces only the state with a received snapshot, if this node lags and has the snapshot's
+   * entries in its log. The node goes on storing and acknowledging entries meanwhile.
+   */
+  adoptIfUseful({ metadata }: SnapshotDescription): void {
+    const { node, snapshotter, shortcuts, lag } = this.#parts;
+    if (this.#isClosed || !lag.isLagging || !node.maySkipTo(metadata)) return;
+    shortcuts.requests.installing(this.#now());
+    this.#committed.skipThrough(metadata.index);
+    snapshotter.adopt(snapshotter.claim(metadata.index), () => {
+      this.#committed.resume();
+      this.#restored(metadata);
+    });
+  }
+
+  #restored({ index, entryChecksum: checksum }: SnapshotMetadata): void {
+    const { requests, changes, stateGuard, shortcuts, lag } = this.#parts;
+    this.#appliedIndex = index;
+    this.#appliedChecksum = checksum;
+    lag.applied(index);
+    requests.snapshotInstalled(index);
+    changes.snapshotInstalled(index);
+    stateGuard.restored();
+    shortcuts.requests.installed(this.#now());
+    this.askTurn();
   }
 
   /**
@@ -339,6 +382,8 @@ export class Loop<Result> {
     const commandCount = snapshotter.applied(entries, writes);
     checkpoints?.applied(commandCount + longWrites);
     this.#isBusy = commandCount >= BUSY_COMMANDS;
+    this.#parts.lag.applied(last.index);
+    this.#parts.shortcuts.requests.applied(entries);
     requests.entriesApplied(entries, last.index);
     changes.applied(entries);
     this.#memberLog.applied(entries, requests.reads.isCaughtUp);

@@ -2,6 +2,7 @@
 import { type MonotonicMs, type NodeId, RaftNode, type RestoredState } from "../../raft/index.ts";
 import { foundingIndexOf } from "../../storage/index.ts";
 import { CommitWatch } from "./health/commit-watch.ts";
+import { LagWatch } from "./health/lag-watch.ts";
 import { LeaderDuties } from "./health/leader-duties.ts";
 import { type Divergence, StateGuard } from "./health/state-guard.ts";
 import { LongWork } from "./long-work/long-work.ts";
@@ -18,6 +19,7 @@ import { Lender } from "./repair/lender.ts";
 import { Requests } from "./requests/requests.ts";
 import type { Service } from "./requests/service.ts";
 import { Checkpoints } from "./snapshots/checkpoints.ts";
+import { ShortcutOffers, ShortcutRequests } from "./snapshots/shortcut.ts";
 import { restoreMachine, Snapshotter } from "./snapshots/snapshotter.ts";
 
 /** How long an outvoted leader looks for a successor. */
@@ -38,6 +40,8 @@ export interface Parts<Result> {
   readonly lender: Lender<Result>;
   readonly stateGuard: StateGuard;
   readonly commits: CommitWatch;
+  readonly lag: LagWatch;
+  readonly shortcuts: { readonly requests: ShortcutRequests; readonly offers: ShortcutOffers };
   readonly checkpoints: Checkpoints | undefined;
   /** The state with which this process starts. */
   readonly restored: RestoredState;
@@ -99,11 +103,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     node,
     requests,
     longWork,
-    snapshotter: new Snapshotter({
-      ...{ node, storage, machine, policy, log, now, askTurn },
-      electionTimeoutMs: options.timing.electionTimeoutMs,
-      isKept: keeper !== undefined,
-    }),
+    ...buildCatchingUp(options, owner, { node, requests, longWork, restored }),
     leaderDuties,
     featureLevels,
     ...buildStart(options, owner, start),
@@ -117,6 +117,35 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
     restored,
     linked,
   };
+}
+
+/** Builds the snapshots, and the parts with which a lagging follower gets one. */
+function buildCatchingUp<Result>(
+  { storage, machine, keeper, log, clock, timing, snapshots: policy }: ReplicaOptions<Result>,
+  { askTurn, tell }: Owner,
+  parts: Pick<Parts<Result>, "node" | "requests" | "longWork" | "restored">,
+): Pick<Parts<Result>, "snapshotter" | "lag" | "shortcuts"> {
+  const { node, longWork, restored } = parts;
+  const { electionTimeoutMs, requestTimeoutMs } = timing;
+  const snapshotter = new Snapshotter({
+    node,
+    storage,
+    machine,
+    policy,
+    log,
+    now: () => clock.now(),
+    askTurn,
+    electionTimeoutMs,
+    isKept: keeper !== undefined,
+  });
+  const hasServed = (): boolean => parts.requests.reads.isCaughtUp;
+  const appliedIndex = restored.snapshot?.index ?? 0;
+  const lag = new LagWatch({ node, longWork, timing, log, hasServed }, appliedIndex);
+  const self = storage.identity.nodeId;
+  const wantSnapshot = (): void => snapshotter.want();
+  const requests = new ShortcutRequests({ node, self, lag, requestTimeoutMs, tell });
+  const offers = new ShortcutOffers({ node, storage, requestTimeoutMs, wantSnapshot });
+  return { snapshotter, lag, shortcuts: { requests, offers } };
 }
 
 /** Builds the checks for a node whose disk is empty, or was empty at its start. */

@@ -150,7 +150,7 @@ export class Replica<Result> implements MembershipView {
     return this.#ending.pausedMs;
   }
 
-  /** Refuses new writes, transfers leadership, finishes pending requests and closes everything. */
+  /** Refuses waiting writes, transfers leadership, finishes pending requests and closes everything. */
   close(graceMs: number, done: () => void): void {
     this.#ending.close(graceMs, done);
   }
@@ -205,6 +205,16 @@ export class Replica<Result> implements MembershipView {
     return this.#parts.requests.reads.isCaughtUp;
   }
 
+  /** How long a linearizable read would wait for this node to apply what is committed. */
+  get lagMs(): number {
+    return this.#parts.lag.lagMs;
+  }
+
+  /** Whether reads fail here because of the lag, or did so recently. */
+  get isLagging(): boolean {
+    return this.#parts.lag.isLagging;
+  }
+
   get isStopping(): boolean {
     return this.#ending.hasBegun;
   }
@@ -235,9 +245,9 @@ export class Replica<Result> implements MembershipView {
     return this.members.some(({ id, role }) => id === nodeId && role === "learner");
   }
 
-  /** Whether a write can be expected to commit now. */
+  /** Whether a write can be expected to commit now, and a read to be answered in time. */
   get isReady(): boolean {
-    const { node, stateGuard, commits, featureLevels } = this.#parts;
+    const { node, stateGuard, commits, featureLevels, lag } = this.#parts;
     if (this.isStopping || !this.isCaughtUp || node.leaderId === 0) return false;
     // Supervisors stop the next node once this one is ready, so it must count in the majority.
     if (this.#options.discovers === true && this.#isLearner) return false;
@@ -245,6 +255,7 @@ export class Replica<Result> implements MembershipView {
     // Most commands are refused without a feature level.
     if (featureLevels.isRising) return false;
     if (node.role === "leader") return this.#options.storage.hasRoom(0);
+    if (lag.isLagging || lag.isInDoubt) return false;
     // A node that hears the leader may still be unable to reach it. A leader receives answers.
     return this.#loop.transport.reaches(node.leaderId);
   }

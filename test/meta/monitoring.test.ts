@@ -91,6 +91,7 @@ const CASES: Readonly<Record<string, readonly (readonly [string, string, string]
   RaftKvNodeDown: [[`up{${AT}}`, "1x60", "0x60"]],
   RaftKvMemberMissing: [[`raft_kv_peer_heard{${AT},peer="2"}`, "1x60", "0x60"]],
   RaftKvNotReady: [[`raft_kv_ready{${AT}}`, "1x60", "0x60"]],
+  RaftKvNodeLags: [[`raft_kv_lagging{${AT}}`, "0x60", "1x60"]],
   RaftKvNeedsAttention: [[`raft_kv_state{${AT},state="fenced"}`, "0x60", "1x60"]],
   RaftKvManyElections: [[`raft_kv_term{${AT}}`, "7x60", "7+1x60"]],
   RaftKvSlowDisk: [

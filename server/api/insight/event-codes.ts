@@ -63,6 +63,8 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["installed a snapshot", "snapshot-installed"],
   ["skipped a damaged snapshot", "snapshot-damaged"],
   ["a follower is too far behind", "follower-behind"],
+  ["this node lags behind the others", "lagging"],
+  ["this node no longer lags", "lag-ended"],
   ["removed a batch that a crash cut short", "log-cut"],
   ["repaired a copy of the hard state", "hard-state-repaired"],
   ["removed a leftover", "leftover-removed"],

@@ -121,7 +121,7 @@ const CONSENSUS: readonly Figure[] = [
   {
     name: "raft_kv_ready",
     type: "gauge",
-    help: "1 while the node can commit writes.",
+    help: "1 while the node can commit writes, and does not lag.",
     read: ({ gateway }) => Number(gateway.isReady()),
   },
   {
@@ -165,6 +165,18 @@ const CONSENSUS: readonly Figure[] = [
     type: "gauge",
     help: "The last log entry applied on this node.",
     read: (_sources, { lastApplied }) => lastApplied,
+  },
+  {
+    name: "raft_kv_lag_seconds",
+    type: "gauge",
+    help: "How long a linearizable read would wait for this node to catch up; 0 on the leader.",
+    read: (_sources, { lagMs = 0 }) => lagMs / 1000,
+  },
+  {
+    name: "raft_kv_lagging",
+    type: "gauge",
+    help: "1 while the node is not ready because it lags behind the others.",
+    read: (_sources, { isLagging = false }) => Number(isLagging),
   },
   {
     name: "raft_kv_peer_lag_entries",

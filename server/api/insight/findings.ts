@@ -40,6 +40,14 @@ const RULES: readonly Rule[] = [
       text: `The disk of node ${id} needs ${flushP99Ms} ms to make a write durable; after ${electionTimeoutMs} ms without a leader, elections begin.`,
       advice: `raft-kv server … --election-timeout-ms ${roundUp(4 * flushP99Ms)}`,
     },
+  ({ id }, { lagMs }) =>
+    lagMs !== undefined && {
+      level: "warning",
+      code: "lagging",
+      text: `Node ${id} is not ready: it ${lagText(lagMs)}.`,
+      advice:
+        "Check its CPU, its disk and the network to it, or write less. It still votes. Do not restart the other nodes meanwhile.",
+    },
   ({ id, behind }) =>
     behind !== null &&
     behind > BEHIND && {
@@ -149,6 +157,13 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
   ];
   const all = [...common, ...ofNodes, ...linksOf(members), ...backups];
   return all.sort((one, other) => Number(other.level === "error") - Number(one.level === "error"));
+}
+
+/** Completes a sentence about a lagging node. */
+export function lagText(lagMs: number): string {
+  return lagMs < 1_000
+    ? "has lagged behind the others, and must keep up for a while"
+    : `lags ${Math.round(lagMs / 1_000)} s behind the others`;
 }
 
 /** A node that has not started completely knows nothing useful about the others. */

@@ -232,6 +232,7 @@ export class Insight {
       time: wallTimeMs(),
       flushP99Ms: Math.max(0, ...flushes),
       reaches: others.map(({ id }) => id).filter((id) => this.#transport?.reaches(id) === true),
+      lagMs: status.isLagging === true ? status.lagMs : undefined,
       keys: holdings?.keys,
       stateBytes: holdings?.stateBytes,
       stateBytesMax: holdings?.stateBytesMax,

@@ -78,6 +78,7 @@ export class LongWork {
   readonly #queued: (() => void)[] = [];
   #beginning: Beginning = { kind: "none" };
   #skippedMs = 0;
+  #heldMs = 0;
   #tickedMs: MonotonicMs = 0;
   #restsUntilMs: MonotonicMs = 0;
   #checkpointWait: CheckpointWait | undefined;
@@ -96,6 +97,7 @@ export class LongWork {
       boundMs: () => deps.busyMs() || BOUND_MS,
       held: (durationMs) => {
         this.#skippedMs += durationMs;
+        this.#heldMs += durationMs;
         this.#tickedMs += durationMs;
         this.#updateGrace();
       },
@@ -109,6 +111,11 @@ export class LongWork {
   /** How long the clock of requests has stood still in total. */
   get skippedMs(): number {
     return this.#skippedMs;
+  }
+
+  /** The part of `skippedMs` in which this node did long work itself. */
+  get heldMs(): number {
+    return this.#heldMs;
   }
 
   get isAtRest(): boolean {

@@ -27,6 +27,8 @@ export interface Growth {
    * (checkpoints.ts).
    */
   readonly isKept: boolean;
+  /** Whether a lagging follower waits for a snapshot. */
+  readonly isWanted?: boolean;
 }
 
 type Writes = Pick<Growth, "commands" | "entryBytes">;
@@ -97,6 +99,7 @@ const RULES: readonly Rule[] = [
  */
 export function snapshotReason(growth: Growth, policy: SnapshotPolicy): string | undefined {
   const { isKept, entryBytes, logBytes, snapshotBytes } = growth;
+  if (growth.isWanted === true && isSeldom(growth)) return "a lagging follower";
   const isLarge = isKept && snapshotBytes >= policy.everyBytes;
   if (isLarge && entryBytes < snapshotBytes && logBytes < 4 * snapshotBytes) return undefined;
   return RULES.find(

@@ -49,6 +49,11 @@ interface Since {
   readonly logBytesBefore: number;
 }
 
+interface Restoring {
+  readonly onChunk: (bytes: Uint8Array) => void;
+  readonly ended: (error: Error | undefined) => void;
+}
+
 export class Snapshotter<Result> {
   /** Every write to the log goes through it. */
   readonly pace: WritePace;
@@ -63,6 +68,7 @@ export class Snapshotter<Result> {
   /** The newest snapshot, while more than the tail of the log is kept after it. */
   #held: { readonly metadata: SnapshotMetadata; readonly entriesBefore: number } | undefined;
   #limitHits = 0;
+  #isWanted = false;
   #isTaking = false;
   #isInstalling = false;
   #received: ReceivedSnapshot | undefined;
@@ -112,6 +118,11 @@ export class Snapshotter<Result> {
     return commands;
   }
 
+  /** A lagging follower needs a newer snapshot (shortcut.ts). It asks again if necessary. */
+  want(): void {
+    this.#isWanted = !this.#isTaking;
+  }
+
   /** Returns why a snapshot is due now, or undefined. */
   reasonNow(isCaughtUp: boolean): string | undefined {
     const { policy, storage, now, isKept } = this.#deps;
@@ -134,6 +145,7 @@ export class Snapshotter<Result> {
       elapsedMs: now() - this.#lastBeganMs,
       savingMs: this.#lastTookMs,
       isKept,
+      isWanted: this.#isWanted,
     };
     return snapshotReason(growth, policy);
   }
@@ -145,6 +157,7 @@ export class Snapshotter<Result> {
     const capture = machine.capture();
     const before = this.#since;
     this.#isTaking = true;
+    this.#isWanted = false;
     this.#beginAnew();
     this.#lastBeganMs = now();
     storage.saveSnapshot({ metadata, summary: capture.summary }, capture.chunks(), (error) => {
@@ -177,7 +190,7 @@ export class Snapshotter<Result> {
     this.#received = undefined;
   }
 
-  /** Returns the received file, because the core has accepted it. */
+  /** Returns the received file, which is to be installed or adopted. */
   claim(index: LogIndex): ReceivedSnapshot {
     const received = this.#received;
     const isIt = received?.description.metadata.index === index;
@@ -190,22 +203,38 @@ export class Snapshotter<Result> {
 
   /** Installs the file. `done` is called when both the state and the disk have it. */
   install(received: ReceivedSnapshot, done: () => void): void {
-    const { storage, machine, log } = this.#deps;
+    const { onChunk, ended } = this.#beginRestore(received, done);
+    this.#deps.storage.installSnapshot(received, onChunk, ended);
+  }
+
+  /** The same for a file that replaces only the state, because the log has its last entry. */
+  adopt(received: ReceivedSnapshot, done: () => void): void {
+    const { node, storage, policy } = this.#deps;
     const { metadata } = received.description;
+    const { onChunk, ended } = this.#beginRestore(received, () => {
+      node.skippedTo(metadata);
+      this.#compact(metadata, policy.retainedEntries);
+      done();
+    });
+    storage.adoptSnapshot(received, onChunk, ended);
+  }
+
+  #beginRestore(received: ReceivedSnapshot, done: () => void): Restoring {
+    const { machine, log } = this.#deps;
+    const { index, term } = received.description.metadata;
     const restore = machine.beginRestore();
-    storage.installSnapshot(
-      received,
-      (bytes) => restore.chunk(bytes),
-      (error) => {
+    return {
+      onChunk: (bytes) => restore.chunk(bytes),
+      ended: (error) => {
         // A partly replaced state cannot be served, so the process ends.
         if (error !== undefined) throw error;
         restore.end();
         this.#isInstalling = false;
         this.#beginAnew();
-        log.info({ index: metadata.index, term: metadata.term }, "installed a snapshot");
+        log.info({ index, term }, "installed a snapshot");
         done();
       },
-    );
+    };
   }
 
   #isBehind(): boolean {

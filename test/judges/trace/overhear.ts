@@ -35,7 +35,7 @@ type Getter =
   | ("uncommittedBytes" | "isRecovering" | "isInStep" | "neededFrom" | "configuration")
   | ("configurationIndex" | "isCommitUntold" | "awaitsCommit")
   | ("committedConfiguration" | "entry" | "confChangeRefusal" | "hasReady" | "clusterTime")
-  | ("lastTime" | "snapshotMetadata" | "status");
+  | ("lastTime" | "snapshotMetadata" | "status" | "maySkipTo");
 type InputOf = (args: readonly unknown[], result: unknown) => Input;
 
 const other = (name: string): InputOf => {
@@ -69,6 +69,7 @@ const INPUTS: Readonly<Record<Method, InputOf>> = {
   worked: other("has worked"),
   excuse: other("excuses a busy member"),
   applied: other("has applied"),
+  skippedTo: other("has skipped entries"),
   tellCommit: other("tells what is committed"),
   startRound: other("starts a round"),
   entriesRead: other("has read entries"),

@@ -75,6 +75,8 @@ test("a clock that differs, and a link that is cut", async (context) => {
     await writeEntries(cluster, from, ENTRIES);
     await complains(endpoints, "behind");
     await alerts(cluster, calm, "RaftKvFollowerBehind");
+    await complains(endpoints, "lagging");
+    await alerts(cluster, calm, "RaftKvNodeLags");
     network.heal();
     await cluster.end(to, "SIGTERM");
     cluster.install(to, buildWithClock(directory, 2_000));

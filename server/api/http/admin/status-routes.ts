@@ -6,6 +6,7 @@ import type { StatusResponse } from "../../../../clients/contract.ts";
 import { NO_NODE } from "../../../../raft/index.ts";
 import type { WaitingUpgrade } from "../../../replica/outcome.ts";
 import type { Gateway, RepairStatus } from "../../gateway.ts";
+import { lagText } from "../../insight/findings.ts";
 import type { Deps } from "../deps.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, UNSERVED } from "../openapi/call.ts";
@@ -44,7 +45,7 @@ statusRoutes.add(
     method: "GET",
     path: "/readyz",
     id: "getReady",
-    summary: "Whether the node can commit a write",
+    summary: "Whether the node can commit a write, and does not lag",
     right: "public",
     answers: [json(schemas.ready, "It would.")],
     errors: [...UNSERVED, "STATE_DISPUTED"],
@@ -97,9 +98,9 @@ function upgradeBody(upgrade: WaitingUpgrade | undefined): Pick<StatusResponse, 
   return upgrade === undefined ? {} : { upgrade };
 }
 
-/** Says why this node cannot commit writes. */
+/** Says why this node is not ready. */
 function notReady(gateway: Gateway): Answer {
-  const { state, stopping, caughtUp, startDoubt } = gateway.status();
+  const { state, stopping, caughtUp, startDoubt, isLagging, lagMs = 0 } = gateway.status();
   const leader = gateway.leader();
   if (state !== "running" && state !== "recovering") {
     return readRefusedResponse({ kind: "refused", reason: state, leader });
@@ -111,6 +112,9 @@ function notReady(gateway: Gateway): Answer {
   }
   if (leader === undefined) {
     return readRefusedResponse({ kind: "refused", reason: "no-leader", leader });
+  }
+  if (isLagging === true) {
+    return errorResponse("OVERLOADED", `This node ${lagText(lagMs)}. Use another node.`);
   }
   if (!caughtUp) return readRefusedResponse({ kind: "refused", reason: "starting", leader });
   return errorResponse("OVERLOADED", "This node cannot commit a write now.");

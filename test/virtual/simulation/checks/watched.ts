@@ -278,6 +278,7 @@ export interface StorageEyes {
   readonly onReadBack: () => void;
   readonly onSaved: (index: number) => void;
   readonly onInstalling: (metadata: SnapshotMetadata) => void;
+  readonly onAdopting: (index: number) => void;
   readonly onInstalled: (index: number) => void;
 }
 
@@ -400,6 +401,22 @@ export class WatchedStorage implements Storage {
       }
       done(error);
       if (error === undefined) this.#eyes.onInstalled(metadata.index);
+    });
+  }
+
+  adoptSnapshot(
+    received: ReceivedSnapshot,
+    onChunk: (bytes: Uint8Array) => void,
+    done: (error: Error | undefined) => void,
+  ): void {
+    const { index } = received.description.metadata;
+    this.#storage.adoptSnapshot(received, onChunk, (error) => {
+      if (error === undefined) {
+        this.#eyes.log.snapshotDurable(index);
+        this.#eyes.onAdopting(index);
+      }
+      done(error);
+      if (error === undefined) this.#eyes.onInstalled(index);
     });
   }
 

@@ -381,6 +381,7 @@ export class SimulatedNode {
         machine.restoring(metadata.index);
         this.#watch.configurations.installed(metadata);
       },
+      onAdopting: (index) => machine.restoring(index),
       onInstalled: (index) => this.#watch.snapshot("installed", index),
     });
   }
