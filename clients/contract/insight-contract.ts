@@ -58,6 +58,8 @@ const reportFields = {
   etcdUrl: optional(text),
   /** It has refused a write for want of room, and has no more room since. */
   isFull: optional(flag),
+  /** The last checkpoint of its disk engine has failed. */
+  checkpointsFail: optional(flag),
   /** For each port that has turned a client away in the last minutes, the last reason. */
   refusals: optional(listOf(object({ protocol: text, reason: text }))),
   /** At its etcd port, a certificate with the name of an admin's token has that token's rights. */

@@ -113,6 +113,10 @@ export class KeptState implements StateKeeper {
     return this.#engines.unkeptBytes;
   }
 
+  get unkeptMemoryBytes(): number {
+    return this.#engines.unkeptMemoryBytes;
+  }
+
   get steps(): number {
     return this.#engines.steps;
   }

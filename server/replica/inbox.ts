@@ -2,7 +2,13 @@
  * Receives the messages of other members and the ticks of the timer. Each input only changes the
  * node or its pending requests, and asks the loop for a turn.
  */
-import { type Clock, type Envelope, type MonotonicMs, unreachable } from "../../raft/index.ts";
+import {
+  type Clock,
+  commandCount,
+  type Envelope,
+  type MonotonicMs,
+  unreachable,
+} from "../../raft/index.ts";
 import type { ReceivedSnapshot } from "../../storage/index.ts";
 import type { Loop } from "./loop.ts";
 import type { ReplicaOptions, ReplicaTiming } from "./options.ts";
@@ -58,7 +64,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     stateGuard.tick(nowMs, appliedIndex);
     commits.tick(requestMs, node.commitIndex, node.lastIndex);
     snapshotter.tick();
-    if (node.hasReady()) this.#begin(isResting);
+    if (node.hasReady() || this.#parts.checkpoints?.isRetryDue === true) this.#begin(isResting);
   }
 
   /**
@@ -141,6 +147,8 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         // stopping members would pass it around.
         if (requests.service.isLeaving && message.envelope.message.kind === "timeout-now") return;
         if (this.#hasForgotten(message.envelope)) return;
+        // To the leader this is a lost message, which it repeats until there is room.
+        if (this.#parts.checkpoints?.isOverfull === true && hasCommands(message.envelope)) return;
         this.#step(message.envelope);
         return;
       case "forward":
@@ -272,4 +280,9 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     node.reportUnreachable(id);
     this.#loop.askTurn();
   }
+}
+
+function hasCommands({ message }: Envelope): boolean {
+  if (message.kind !== "append-entries") return false;
+  return message.entries.some((entry) => entry.type === "command" && commandCount(entry.data) > 0);
 }

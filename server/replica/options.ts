@@ -57,8 +57,9 @@ export interface ReplicatedMachine<Result> extends StateMachine<Result> {
 export interface StateKeeper {
   /** The state that an earlier process saved, if any. */
   readonly found: SnapshotMetadata | undefined;
-  /** The size of the writes since the state was last saved. Much of it is in memory. */
+  /** The size of the writes since the state was last saved, and the part that is in memory. */
   readonly unkeptBytes: number;
+  readonly unkeptMemoryBytes: number;
   /** Grows as long as the saving of a state makes progress. */
   readonly steps: number;
   /** Continues with the saved state. */

@@ -13,6 +13,8 @@ export type Refusal =
   /** The connection to the leader has no room for the write. Never sent between members. */
   | "link-full"
   | "disk-full"
+  /** The checkpoints of the disk engine fail. Other members are told "disk-full". */
+  | "unsaved"
   | "stopping"
   | "starting"
   | "repairing"

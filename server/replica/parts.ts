@@ -77,7 +77,11 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const checkpoints =
     keeper && new Checkpoints({ keeper, node, log, now, everyCommands: policy.everyEntries });
   const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
-  const requests = buildRequests(options, { node, restored, longWork, linked }, askTurn);
+  const requests = buildRequests(
+    options,
+    { node, restored, longWork, linked, checkpoints },
+    askTurn,
+  );
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
     requests.writes.submit(command, false, done);
@@ -88,7 +92,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const isCaughtUp = (): boolean => requests.reads.isCaughtUp;
   const isServing = (): boolean => isCaughtUp() && trustsState();
   const forDuties = { node, storage, machine, wallClock, grace, isServing, isLinked, submit };
-  const leaderDuties = new LeaderDuties(forDuties);
+  const leaderDuties = new LeaderDuties({ ...forDuties, checkpoints });
   const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
   const featureLevels = new FeatureLevels({
@@ -217,11 +221,11 @@ function buildLongWork<Result>(
 
 function buildRequests<Result>(
   options: ReplicaOptions<Result>,
-  parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked">,
+  parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked" | "checkpoints">,
   askTurn: () => void,
 ): Requests<Result> {
   const { storage, machine, clock, wallClock, timing } = options;
-  const { node, restored, longWork, linked } = parts;
+  const { node, restored, longWork, linked, checkpoints } = parts;
   return new Requests({
     node,
     storage,
@@ -239,6 +243,7 @@ function buildRequests<Result>(
     trials: options.trials,
     longRules: options.longRules,
     longWork,
+    checkpoints,
     isLinked: (id) => linked.has(id),
     askTurn,
   });

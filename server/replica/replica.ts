@@ -215,6 +215,13 @@ export class Replica<Result> implements MembershipView {
     return this.#parts.lag.isLagging;
   }
 
+  /** Set while the engine's checkpoints fail. "full": the node takes no more writes. */
+  get checkpointTrouble(): "failing" | "full" | undefined {
+    const { checkpoints } = this.#parts;
+    if (checkpoints?.isFailing !== true) return undefined;
+    return checkpoints.isFull ? "full" : "failing";
+  }
+
   get isStopping(): boolean {
     return this.#ending.hasBegun;
   }
@@ -254,6 +261,7 @@ export class Replica<Result> implements MembershipView {
     if (!stateGuard.trustsState || commits.isStandingStill) return false;
     // Most commands are refused without a feature level.
     if (featureLevels.isRising) return false;
+    if (this.checkpointTrouble === "full") return false;
     if (node.role === "leader") return this.#options.storage.hasRoom(0);
     if (lag.isLagging || lag.isInDoubt) return false;
     // A node that hears the leader may still be unable to reach it. A leader receives answers.

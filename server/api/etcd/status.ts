@@ -199,6 +199,7 @@ const REFUSALS: Readonly<Record<Refusal | ReadRefusal, Status>> = {
   overloaded: TOO_MANY_REQUESTS,
   "link-full": TOO_MANY_REQUESTS,
   "disk-full": NO_SPACE,
+  unsaved: NO_SPACE,
   stopping: STOPPING,
   starting: NOT_CAPABLE,
   repairing: NOT_CAPABLE,

@@ -76,6 +76,13 @@ const RULES: readonly Rule[] = [
       text: `The disk of node ${id} has ${percent(diskFreeBytes / diskBytes)} left.`,
       advice: "Free some space. On a full disk, writes get 507 and nothing is lost.",
     },
+  ({ id }, { checkpointsFail }) =>
+    checkpointsFail === true && {
+      level: "warning",
+      code: "disk",
+      text: `The disk engine of node ${id} cannot save its checkpoints. If that lasts, the node takes no more writes.`,
+      advice: 'Look for "could not save the state" in its log, which names the error.',
+    },
   ({ id }, { diskLeftMs = Number.POSITIVE_INFINITY }) =>
     diskLeftMs < RUNWAY_DAYS * DAY_MS && {
       ...{ level: "warning", code: "disk-runway" },

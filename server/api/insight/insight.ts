@@ -242,6 +242,7 @@ export class Insight {
       certificateEndsAt: certificateEndsAt(),
       etcdUrl: etcdUrl(),
       isFull: holdings?.isFull,
+      checkpointsFail: status.checkpointTrouble !== undefined,
       refusals: this.refusals.recent,
       admitsAdminsByName: admitsAdminsByName(),
     };

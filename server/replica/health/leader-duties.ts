@@ -1,7 +1,7 @@
 /**
- * The tasks of a leader on each tick, besides those of Raft: transfer leadership if its disk is
- * full, stop the cluster time while it refuses writes, log that time while something can expire,
- * and propose the commands that the state machine requests.
+ * The tasks of a leader on each tick, besides those of Raft: transfer leadership if its disk or
+ * its engine is full, stop the cluster time while it refuses writes, log that time while something
+ * can expire, and propose the commands that the state machine requests.
  */
 import {
   type ClusterTime,
@@ -17,6 +17,7 @@ import type { Storage } from "../../../storage/index.ts";
 import type { LeaseGrace } from "../long-work/lease-grace.ts";
 import type { ReplicatedMachine } from "../options.ts";
 import { LIST_LEVEL } from "../requests/command-batch.ts";
+import type { Checkpoints } from "../snapshots/checkpoints.ts";
 
 /**
  * The cluster time may be this far ahead of the log, or a part of the time until the next deadline
@@ -33,6 +34,7 @@ type Leader = Pick<RaftNode, "role" | "term" | "lastIndex" | "propose" | "transf
 interface Deps<Result> {
   readonly node: Leader;
   readonly storage: Pick<Storage, "hasRoom">;
+  readonly checkpoints?: Pick<Checkpoints, "isFull"> | undefined;
   readonly machine: Pick<
     ReplicatedMachine<Result>,
     "nextDeadline" | "nextPassiveDeadline" | "featureLevel" | "wanted"
@@ -61,8 +63,8 @@ export class LeaderDuties<Result> {
   }
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { node, storage, isServing } = this.#deps;
-    const hasRoom = storage.hasRoom(0);
+    const { node, storage, checkpoints, isServing } = this.#deps;
+    const hasRoom = storage.hasRoom(0) && checkpoints?.isFull !== true;
     if (hasRoom) this.#gaveWayIn = 0;
     if (node.role !== "leader") return;
     if (!hasRoom || !isServing()) node.stopTime(nowMs);

@@ -395,7 +395,12 @@ export class ForwardIntake<Result> {
       answers = { to, incarnation, results: [] };
       this.#answers.push(answers);
     }
-    answers.results.push({ id, outcome });
+    // Older releases cannot decode this reason.
+    const isUnsaved = outcome.kind === "not-applied" && outcome.reason === "unsaved";
+    answers.results.push({
+      id,
+      outcome: isUnsaved ? { ...outcome, reason: "disk-full" } : outcome,
+    });
   }
 
   flush(send: (message: ForwardResults<Result>) => void): void {

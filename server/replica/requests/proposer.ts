@@ -14,6 +14,7 @@ import { COMMAND_BYTES_MAX } from "../../platform/limits.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
+import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import { CommandBatch, LIST_LEVEL } from "./command-batch.ts";
 import type { ExplainedWrites } from "./explained-writes.ts";
 import type { PendingProposals, Waiter } from "./pending-proposals.ts";
@@ -23,6 +24,7 @@ import type { Trials } from "./trials.ts";
 export interface ProposerDeps {
   readonly node: Pick<RaftNode, "term" | "uncommittedBytes" | "propose">;
   readonly storage: Pick<Storage, "hasRoom">;
+  readonly checkpoints?: Pick<Checkpoints, "isFull"> | undefined;
   readonly machine: Pick<ReplicatedMachine<unknown>, "featureLevel">;
   readonly clock: Pick<Clock, "now">;
   /** For timeouts (../long-work/). */
@@ -77,9 +79,10 @@ export class Proposer<Result> {
 
   /** Why the leader must not append the command. */
   refusalOf(command: Uint8Array, bytesMax = COMMAND_BYTES_MAX): Refusal | undefined {
-    const { node, storage, quota } = this.#deps;
+    const { node, storage, checkpoints, quota } = this.#deps;
     if (command.length > bytesMax) return "too-large";
     if (!storage.hasRoom(this.#bytesOfTurn + command.length)) return "disk-full";
+    if (checkpoints?.isFull === true) return "unsaved";
     return quota?.admits(command, node.uncommittedBytes + this.#batch.bytes) === false
       ? "over-quota"
       : undefined;

@@ -9,6 +9,7 @@ import type { Trust } from "../health/state-guard.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Transport } from "../peer/index.ts";
+import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import type { CallRunner } from "./calls.ts";
 import type { LongRules } from "./long-commands.ts";
 import { Reads } from "./reads.ts";
@@ -35,6 +36,7 @@ interface Deps<Result> {
   readonly trials: TrialRunner | undefined;
   readonly longRules: LongRules<Result> | undefined;
   readonly longWork: LongWork;
+  readonly checkpoints: Checkpoints | undefined;
   /** Whether there is a connection to the member now. */
   readonly isLinked: (id: number) => boolean;
   /** Asks the loop for a turn. */

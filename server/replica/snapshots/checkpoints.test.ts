@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { SnapshotMetadata } from "../../../raft/index.ts";
 import { FileSystemError } from "../../../storage/index.ts";
+import { UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
 import type { StateKeeper } from "../options.ts";
 import { Checkpoints } from "./checkpoints.ts";
 
@@ -13,6 +14,7 @@ class Keeper implements StateKeeper {
   readonly found = undefined;
   readonly steps = 0;
   unkeptBytes = 0;
+  unkeptMemoryBytes = 0;
   end: (error: Error | undefined) => void = () => {};
 
   resume(): void {}
@@ -99,6 +101,25 @@ test("nobody waits for a checkpoint that will not come", () => {
   checkpoints.applied(1);
   keeper.end(new FileSystemError("write", "state", "ENOSPC"));
   assert.equal(checkpoints.isBehind, false);
+});
+
+test("While checkpoints fail, the unsaved changes are limited, and more strictly in memory", () => {
+  const keeper = new Keeper();
+  const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
+  const checkpoints = new Checkpoints({ keeper, node, log: LOG, everyCommands: 1, now: () => 0 });
+  const limitsAt = (bytes: number, memoryBytes: number): readonly boolean[] => {
+    keeper.unkeptBytes = bytes;
+    keeper.unkeptMemoryBytes = memoryBytes;
+    return [checkpoints.isFull, checkpoints.isOverfull];
+  };
+  checkpoints.applied(1);
+  checkpoints.takeIfDue(1, 0);
+  assert.deepEqual(limitsAt(2 ** 40, 2 ** 40), [false, false]);
+  keeper.end(new Error("EIO"));
+  assert.deepEqual(limitsAt(2 ** 30, UNSAVED_BYTES_MAX), [false, false]);
+  assert.deepEqual(limitsAt(2 ** 30 + 1, 0), [true, false]);
+  assert.deepEqual(limitsAt(2 ** 31, 0), [true, true]);
+  assert.deepEqual(limitsAt(0, 2.5 * UNSAVED_BYTES_MAX), [true, false]);
 });
 
 test("what could not be kept is tried again a second later, and less often on a full disk", () => {

@@ -4,8 +4,10 @@
  *
  * - A checkpoint is never required: the snapshot and the log contain the same data, and a start
  *   uses those if in doubt (storage/recovery.ts). So the log is only removed after snapshots.
+ * - Unsaved changes pile up while checkpoints fail. Beyond a limit, the node takes no more writes.
  */
 import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
+import { UNSAVED_BYTES_MAX } from "../../platform/memory.ts";
 import type { ReplicaLog, StateKeeper } from "../options.ts";
 import { RetryPause } from "./retry-pause.ts";
 
@@ -13,6 +15,11 @@ import { RetryPause } from "./retry-pause.ts";
 const BYTES_MAX = 8 * 1024 * 1024;
 /** Above this size, the disk is too slow for the incoming data. */
 const HURRY_BYTES = 32 * 1024 * 1024;
+/** The limits while checkpoints fail. Memory is reached only if nothing can be spilled either. */
+const FAILING_BYTES_MAX = 1024 * 1024 * 1024;
+const FAILING_MEMORY_BYTES_MAX = 2 * UNSAVED_BYTES_MAX;
+/** If all nodes fail alike, followers still take what their leader has accepted. */
+const FOLLOWER_SHARE = 1.5;
 const PAUSE_MS_MAX = 30_000;
 /** A full disk stays full for a while; see retry-pause.ts. */
 const PAUSE_AFTER_FAILURE_MS = 1_000;
@@ -34,6 +41,7 @@ export class Checkpoints {
   #hasApplied = false;
   #isKeeping = false;
   #isWanted = false;
+  #isFailing = false;
   #lastBeganMs: MonotonicMs;
   #lastTookMs = 0;
   #notBeforeMs = 0;
@@ -47,6 +55,31 @@ export class Checkpoints {
   /** Whether too much data waits in memory for a checkpoint that is running or due. */
   get isBehind(): boolean {
     return this.#deps.keeper.unkeptBytes > HURRY_BYTES && (this.#isKeeping || this.#isDue());
+  }
+
+  /** Whether the last checkpoint has failed. */
+  get isFailing(): boolean {
+    return this.#isFailing;
+  }
+
+  /** Whether so much is unsaved that a leader refuses writes, and any node is unready. */
+  get isFull(): boolean {
+    return this.#isFailing && this.#usedShare > 1;
+  }
+
+  /** Whether so much is unsaved that a follower takes no more commands from its leader. */
+  get isOverfull(): boolean {
+    return this.#isFailing && this.#usedShare > FOLLOWER_SHARE;
+  }
+
+  /** A node without writes has no turns in which it would try again. */
+  get isRetryDue(): boolean {
+    return this.#isFailing && this.#isDue();
+  }
+
+  get #usedShare(): number {
+    const { unkeptBytes, unkeptMemoryBytes } = this.#deps.keeper;
+    return Math.max(unkeptBytes / FAILING_BYTES_MAX, unkeptMemoryBytes / FAILING_MEMORY_BYTES_MAX);
   }
 
   get steps(): number {
@@ -81,7 +114,10 @@ export class Checkpoints {
       this.#isKeeping = false;
       this.#lastTookMs = now() - this.#lastBeganMs;
       this.#notBeforeMs = now() + this.#pause.after(error);
+      this.#isFailing = error !== undefined;
       if (error === undefined) return;
+      this.#isWanted = true;
+      this.#notBeforeMs = Math.max(this.#notBeforeMs, now() + this.#lastTookMs);
       log.warn({ index, error: error.message }, "could not save the state");
     });
   }

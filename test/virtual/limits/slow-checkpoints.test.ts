@@ -14,6 +14,7 @@ const COMMANDS = 4;
 class SlowKeeper implements StateKeeper {
   readonly found = undefined;
   unkeptBytes = 0;
+  readonly unkeptMemoryBytes = 0;
   peakBytes = 0;
   /** Longer than the timeout of a request. */
   msPerEntry = 6_000;

@@ -42,6 +42,8 @@ test("a node is live as long as it answers, and ready only when writes can commi
   assert.equal(errorCode(await request(port, "GET /readyz")), "FENCED");
   gateway.statusOverrides = { state: "disputed" };
   assert.equal(errorCode(await request(port, "GET /readyz")), "STATE_DISPUTED");
+  gateway.statusOverrides = { checkpointTrouble: "full" };
+  assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*checkpoints/u);
   gateway.statusOverrides = { isLagging: true, lagMs: 61_200 };
   assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*lags 61 s behind/u);
   gateway.statusOverrides = {};

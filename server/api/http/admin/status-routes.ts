@@ -11,7 +11,7 @@ import type { Deps } from "../deps.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, UNSERVED } from "../openapi/call.ts";
 import { type Answer, respondJson, toResponse } from "../response/answer.ts";
-import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
+import { errorResponse, readRefusedResponse, UNSAVED } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
 
 export const statusRoutes = new Resource("Nodes");
@@ -100,7 +100,8 @@ function upgradeBody(upgrade: WaitingUpgrade | undefined): Pick<StatusResponse, 
 
 /** Says why this node is not ready. */
 function notReady(gateway: Gateway): Answer {
-  const { state, stopping, caughtUp, startDoubt, isLagging, lagMs = 0 } = gateway.status();
+  const status = gateway.status();
+  const { state, stopping, caughtUp, startDoubt, isLagging, lagMs = 0 } = status;
   const leader = gateway.leader();
   if (state !== "running" && state !== "recovering") {
     return readRefusedResponse({ kind: "refused", reason: state, leader });
@@ -113,6 +114,7 @@ function notReady(gateway: Gateway): Answer {
   if (leader === undefined) {
     return readRefusedResponse({ kind: "refused", reason: "no-leader", leader });
   }
+  if (status.checkpointTrouble === "full") return errorResponse("OVERLOADED", UNSAVED);
   if (isLagging === true) {
     return errorResponse("OVERLOADED", `This node ${lagText(lagMs)}. Use another node.`);
   }

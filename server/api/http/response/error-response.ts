@@ -80,6 +80,10 @@ export const NEEDS_TOKEN =
   "RAFT_KV_TOKEN or --token-file, in the TypeScript client the option token. " +
   "raft-kv token create makes one.";
 
+export const UNSAVED =
+  "The disk engine of this node cannot save its checkpoints; its log says why. " +
+  "Writes resume after the next checkpoint.";
+
 /** Explains why a node cannot serve a request now, and what the client can do. */
 function explain(reason: RefusalReason): readonly [ErrorCode, string] {
   switch (reason) {
@@ -100,6 +104,8 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
       ];
     case "disk-full":
       return ["DISK_FULL", "The disk is full; writes resume once there is space again."];
+    case "unsaved":
+      return ["DISK_FULL", UNSAVED];
     case "stopping":
       return ["STOPPING", "This node is stopping. Send the request to another node."];
     case "starting":

@@ -14,6 +14,7 @@ const REFUSALS: Readonly<Record<Refusal, string>> = {
   overloaded: "TRYAGAIN overloaded; nothing was done",
   "link-full": "TRYAGAIN overloaded: the connection to the leader is full; nothing was done",
   "disk-full": "MISCONF the disk is full; nothing was done",
+  unsaved: "MISCONF the disk engine cannot save its checkpoints; nothing was done",
   stopping: "TRYAGAIN this node is stopping; nothing was done",
   starting: "LOADING this node is starting",
   repairing: "LOADING this node is repairing its log",

@@ -51,7 +51,10 @@ class BusyEngine extends LastingEngine {
     if (this.#isAbsorbing || this.#random.below(40) !== 0) return;
     const closed = this.beginKeeping();
     // Changes that were not written become part of the next attempt.
-    if (this.#random.below(4) === 0) return;
+    if (this.#random.below(4) === 0) {
+      if (this.#random.below(2) === 0) this.reopen(closed);
+      return;
+    }
     this.#isAbsorbing = true;
     this.absorb(
       closed,

@@ -28,7 +28,7 @@ import {
   textOf,
   textRange,
 } from "./layer.ts";
-import type { SpilledLayer } from "./spilled-layer.ts";
+import { SpilledLayer } from "./spilled-layer.ts";
 
 const LOADED_BYTES = 1024 * 1024;
 /** A scan that passes over this many deleted keys before its first one has found a gap. */
@@ -48,7 +48,7 @@ export class LastingEngine implements Engine {
   /** Sorted from the newest, which receives writes. */
   #layers: readonly [Layer, ...ReadableLayer[]] = [new Layer()];
   readonly #spilling: Spilling | undefined;
-  /** The second layer, if it was spilled since the last save began. */
+  /** The second layer, if it is spilled and no save is reading it. */
   #spilled: SpilledLayer | undefined;
   /** The size of the newest layer when spilling it failed. */
   #unspilledBytes = 0;
@@ -68,6 +68,12 @@ export class LastingEngine implements Engine {
   /** The size of the writes that were not saved yet. */
   get unkeptBytes(): number {
     return this.#layers.reduce((sum, { byteCount }) => sum + byteCount, this.#loadedBytes);
+  }
+
+  /** The part of `unkeptBytes` that is in memory. */
+  get unkeptMemoryBytes(): number {
+    const inMemory = this.#layers.filter((layer) => layer instanceof Layer);
+    return inMemory.reduce((sum, { byteCount }) => sum + byteCount, 0);
   }
 
   get(key: PassingBytes): Uint8Array | undefined {
@@ -143,6 +149,21 @@ export class LastingEngine implements Engine {
     this.#unspilledBytes = 0;
     this.#layers = [new Layer(), ...closed];
     return closed;
+  }
+
+  /**
+   * The save has failed: the last closed layer gets the writes again. Otherwise each attempt would
+   * leave another layer in memory, which is too small to be spilled.
+   */
+  reopen(closed: readonly ReadableLayer[]): void {
+    const [newest, second] = this.#layers;
+    const [last, ...older] = closed;
+    // A layer that was spilled meanwhile lies between the two.
+    if (second !== last || !(last instanceof Layer)) return;
+    for (const [key, value] of newest.changes()) last.set(key, value);
+    this.#layers = [last, ...older];
+    this.#spilled = older[0] instanceof SpilledLayer ? older[0] : undefined;
+    if (this.#spilling !== undefined) this.#spillIfDue(last, this.#spilling);
   }
 
   /** For the first save: makes the contents of the file durable. */

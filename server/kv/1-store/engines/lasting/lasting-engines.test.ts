@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../../raft/index.ts";
+import { FileSystemError } from "../../../../../storage/index.ts";
 import type { CrashKeeps } from "../../../../../storage/testing/simulated-disk.ts";
 import { SimulatedFileSystem } from "../../../../../storage/testing/simulated-file-system.ts";
 import type { Engine } from "../engine.ts";
@@ -296,4 +297,47 @@ test("a start removes the temporary files of a process that was killed", () => {
   assert.equal(starts.disk.held.size, 2);
   assert.equal(contentOf(starts.next().resume().engine), "key 0000=value 0");
   assert.equal(starts.disk.held.size, 1);
+});
+
+test("A clean stop removes the temporary files, and keeps the saved state", () => {
+  const starts = new Starts();
+  starts.keep(1);
+  const engines = starts.next();
+  const { engine } = engines.resume();
+  engine.put(keyOf(1), Buffer.alloc(SPILLING.layerBytesMax));
+  assert.equal(starts.disk.held.size, 2);
+  engines.close(() => {});
+  assert.equal(starts.disk.held.size, 1);
+  assert.equal(contentOf(starts.next().resume().engine), "key 0000=value 0");
+});
+
+test("The changes of failed checkpoints leave the memory, and a later checkpoint has them", (context) => {
+  const starts = new Starts();
+  const engines = starts.next();
+  const engine = engines.open();
+  const errors: unknown[] = [];
+  const keep = (index: number): void => {
+    engines.keep(describe(index), [].values(), (error) => errors.push(error?.message));
+    engine.put(keyOf(index), bytesOf("during the checkpoint"));
+    starts.fileSystem.run();
+  };
+  keep(1);
+  const failing = context.mock.method(
+    starts.fileSystem,
+    "open",
+    (path: string, _: unknown, done: (error: Error) => void) =>
+      done(new FileSystemError("open", path, "EIO")),
+  );
+  for (let index = 2; index <= 100; index += 1) {
+    keep(index);
+    assert.ok(engines.unkeptMemoryBytes <= 2 * SPILLING.layerBytesMax, `attempt ${index}`);
+  }
+  assert.equal(errors.filter(Boolean).length, 99);
+  assert.equal(starts.disk.held.size, 2, "all attempts share one temporary file");
+  failing.mock.restore();
+  const content = contentOf(engine);
+  keep(101);
+  assert.deepEqual([errors.at(-1), starts.disk.held.size], [undefined, 1]);
+  assert.equal(contentOf(starts.next().resume().engine), content);
+  assert.equal(content.split(" key").length, 100);
 });

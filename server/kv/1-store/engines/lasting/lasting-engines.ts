@@ -80,6 +80,8 @@ export class LastingEngines {
   #kept: Found | undefined;
   #newest = 0;
   #current: Current | undefined;
+  /** The numbers of the temporary files. */
+  readonly #temporaries = new Set<number>();
   /** The number of the engine on trial. */
   #onTrial: number | undefined;
   /** The whole file was verified, but this is not recorded yet. */
@@ -122,6 +124,11 @@ export class LastingEngines {
   /** The size of the writes that were not saved yet. */
   get unkeptBytes(): number {
     return this.#current?.engine.unkeptBytes ?? 0;
+  }
+
+  /** The part of them that is in memory. */
+  get unkeptMemoryBytes(): number {
+    return this.#current?.engine.unkeptMemoryBytes ?? 0;
   }
 
   /** Counts the steps of all saves. */
@@ -173,14 +180,16 @@ export class LastingEngines {
       return;
     }
     this.#isKeeping = true;
+    const { engine, mark, number } = current;
+    const closed = engine.beginKeeping();
     const done = (error: Error | undefined): void => {
       this.#isKeeping = false;
+      const isInUse = this.#current === current && !this.#isClosing;
+      if (error !== undefined && isInUse) engine.reopen(closed);
       if (this.#isProven) this.#endTrial();
       tell(error);
       this.#onRest();
     };
-    const { engine, mark, number } = current;
-    const closed = engine.beginKeeping();
     // Asked before each step.
     const isCancelled = (): boolean => {
       this.#steps += 1;
@@ -235,6 +244,8 @@ export class LastingEngines {
     this.#kept?.file.close();
     const rest = (): void => {
       this.#endTrial();
+      // The files stay open, since the last answers may still read them.
+      for (const number of this.#temporaries) this.#removeTemporary(number);
       done();
     };
     if (this.#isKeeping) this.#onRest = rest;
@@ -279,7 +290,8 @@ export class LastingEngines {
     this.#newest += 1;
     const number = this.#newest;
     const { files } = this.#options;
-    const remove = (): void => files.remove(number);
+    const remove = (): void => this.#removeTemporary(number);
+    this.#temporaries.add(number);
     let map: DiskMap | undefined;
     try {
       map = files.open(number);
@@ -289,6 +301,10 @@ export class LastingEngines {
       remove();
       throw error;
     }
+  }
+
+  #removeTemporary(number: number): void {
+    if (this.#temporaries.delete(number)) this.#options.files.remove(number);
   }
 
   #fileOf(number: number, map: DiskMap = this.#options.files.open(number)): BlockFile {
