@@ -89,3 +89,16 @@ test("an address that belongs to another cluster is named", async () => {
     /^http:\/\/n1:8001 belongs to cluster anew, not to cluster old of http:\/\/n2:8002\..*\n {4}.*\nraft-kv 1\.2\.3 runs on node 2\.\n$/u;
   assert.match(output, expected);
 });
+
+test("After a lost disk, the first advice is to replace the member", async () => {
+  const { run, cluster } = commandLine({ env: { RAFT_KV_ENDPOINTS: "n3:8003,n1:8001" } });
+  const advice = "raft-kv member replace 3 3=n3:9003/n3:8003";
+  const lost = { ...FINDING, code: "not-heard", text: "Node 3 has another disk.", advice };
+  for (const third of ["refused", failure("STARTING")] as const) {
+    cluster.fault = ({ endpoint }) =>
+      endpoint.endsWith("n1:8001") ? said(1, [FINDING, lost]) : third;
+    const [, output] = await run("doctor");
+    assert.equal(output.split("\n")[1]?.trim(), advice);
+    assert.equal(output.includes("check the network"), third === "refused", output);
+  }
+});

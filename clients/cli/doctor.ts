@@ -11,6 +11,7 @@ import { diagnose, withoutAttempt } from "./diagnosis.ts";
 import { jsonLine } from "./format.ts";
 import { findOtherClusters, mainCluster, type Place } from "./other-clusters.ts";
 import { write } from "./output.ts";
+import { whyUnready } from "./reading.ts";
 import { shownInLines } from "./text.ts";
 
 const TIMEOUT_MS = 2_000;
@@ -39,7 +40,7 @@ export async function doctor(context: Context): Promise<number> {
     ...findOtherClusters(nodes),
     ...unreachable.flatMap(({ findings }) => findings),
     ...(best?.findings ?? []),
-  ];
+  ].toSorted((one, other) => Number(isLostDisk(other)) - Number(isLostDisk(one)));
   const builds = buildsOf(heard);
   const text = isJson ? `${jsonLine({ findings: found, builds })}\n` : textOf(found, builds);
   await write(io.stdout, text);
@@ -59,12 +60,7 @@ async function ask(
     return { node: { id, version, endpoint, clusterId, members: members.length }, findings };
   } catch (error) {
     if (!(error instanceof KvClientError)) throw error;
-    const finding = isRefusal(error)
-      ? refused(endpoint, error)
-      : unreachable(
-          endpoint,
-          (await diagnose([endpoint], ports))[0] ?? withoutAttempt(error.message),
-        );
+    const finding = await explain(endpoint, error, ports);
     return { node: undefined, findings: [{ level: "warning", nodeId: null, ...finding }] };
   } finally {
     await client.close();
@@ -72,6 +68,28 @@ async function ask(
 }
 
 type Told = Pick<Finding, "code" | "text" | "advice">;
+
+/** A lost disk explains the other findings about its node, so its advice comes first. */
+function isLostDisk({ advice }: Finding): boolean {
+  return advice.includes("raft-kv member replace");
+}
+
+async function explain(
+  endpoint: string,
+  error: KvClientError,
+  ports: Context["ports"],
+): Promise<Told> {
+  if (isRefusal(error)) return refused(endpoint, error);
+  // A node without its data cannot check tokens, but tells everybody why it is not ready.
+  const [unready, diagnoses] = await Promise.all([
+    whyUnready({ ports }, endpoint),
+    diagnose([endpoint], ports),
+  ]);
+  if (unready === undefined) {
+    return unreachable(endpoint, diagnoses[0] ?? withoutAttempt(error.message));
+  }
+  return { code: "unreachable", text: `${endpoint} runs, but is not ready.`, advice: unready };
+}
 
 /** The node works, but not for this caller. */
 function isRefusal({ code }: KvClientError): boolean {

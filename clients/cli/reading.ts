@@ -180,7 +180,10 @@ export async function status(context: Context) {
 }
 
 /** A node without a leader knows why, for example that its disk was lost. */
-async function whyUnready({ ports }: Context, endpoint: string): Promise<string | undefined> {
+export async function whyUnready(
+  { ports }: Pick<Context, "ports">,
+  endpoint: string,
+): Promise<string | undefined> {
   const controller = new AbortController();
   const cancel = ports.clock.after(STATUS_TIMEOUT_MS, () => controller.abort());
   const init = { method: "GET", headers: {}, body: null, redirect: "manual" } as const;
@@ -189,7 +192,7 @@ async function whyUnready({ ports }: Context, endpoint: string): Promise<string 
     const body: unknown = JSON.parse(await answer.text());
     return errorBodySchema.accepts(body) ? body.error.message : undefined;
   } catch {
-    // The table already shows that there is no leader.
+    // The caller already shows that the node does not serve.
     return undefined;
   } finally {
     cancel();

@@ -103,6 +103,22 @@ test("after the loss of most disks, the advice is to recover, and not to start o
   assert.match(adviceFor(OTHER_DISK, null), /^raft-kv member replace 2 2=/u);
 });
 
+test("A node that has lost its disk does not blame the network for the others' silence", () => {
+  const silent = { isHeard: false, reason: "403 WRONG_INCARNATION" };
+  const members = [member(1), member(2, silent), member(3, silent)];
+  const cluster = { nodeId: 1, clusterId: "c", term: 0, leaderId: null, needed: 2, voters: 3 };
+  const known = { backups: [], quotasWarned: 0, sessionCrowdedness: 0, historyFullness: 0 };
+  const startDoubt = { text: "this disk is empty", advice: "Run: raft-kv member replace 1 1=…" };
+  const found = findingsOf(
+    { ...cluster, votersHeard: 1, members, upgrade: null },
+    { ...known, wallMs: 1e12, startDoubt },
+  );
+  assert.deepEqual(
+    found.map(({ advice }) => advice),
+    [startDoubt.advice],
+  );
+});
+
 test("a backup that failed or never came is a finding, which says neither where nor why", () => {
   const hour = 3_600_000;
   const keptAgo = (hours: number, more: Partial<BackupNote> = {}): string[] => {

@@ -142,6 +142,8 @@ export function findingsOf(cluster: Judged, known: Known): readonly Finding[] {
   const ofNodes = members.flatMap((member): Finding[] => {
     const { id, isHeard, reason, report } = member;
     if (!isHeard) {
+      // The others refuse a node that has lost its disk, which is no fault of theirs.
+      if (known.startDoubt?.advice.includes("member replace") === true) return [];
       const text = `Node ${id} does not answer: ${reason}.`;
       const advice = adviceForSilent(member, isLost);
       return [{ level: "warning", code: "not-heard", nodeId: id, text, advice }];
