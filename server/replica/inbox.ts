@@ -211,9 +211,14 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
     const { node } = this.#parts;
     const nowMs = this.#clock.now();
     const isFromLeader = envelope.from === node.leaderId;
-    if (isFromLeader && this.#loop.isResting) this.rested();
-    if (isFromLeader || node.role === "leader") this.#heardAtMs = nowMs;
+    if (isFromLeader || node.role === "leader") {
+      // The ticks of a rest come first, or they would count as silence after this message.
+      if (this.#loop.isResting) this.rested();
+      this.#heardAtMs = nowMs;
+    }
     this.#parts.longWork.heard(envelope.from, nowMs);
+    const { message } = envelope;
+    if (isFromLeader && message.kind === "heartbeat") this.#parts.lag.heartbeat(message);
     node.step(envelope, nowMs);
   }
 

@@ -111,6 +111,7 @@ const SLOW = [
   "test/virtual/discovery/discovery.test.ts",
   "test/virtual/divergence.test.ts",
   "test/virtual/failover.test.ts",
+  "test/virtual/lagging.test.ts",
   "test/virtual/limits/long-work-expiry.test.ts",
   "test/virtual/limits/long-work.test.ts",
   "test/virtual/limits/snapshots.test.ts",

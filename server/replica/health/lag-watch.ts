@@ -7,7 +7,7 @@
  * Time that all nodes lose alike is no lag: the wait for the long work of peers, and one hold by
  * the follower's own work, which the leader has had, too.
  */
-import type { LogIndex, MonotonicMs, RaftNode, Ready } from "../../../raft/index.ts";
+import type { Heartbeat, LogIndex, MonotonicMs, RaftNode, Ready } from "../../../raft/index.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { ReplicaLog, ReplicaTiming } from "../options.ts";
 
@@ -24,7 +24,7 @@ const CLOSE_FOR_TIMEOUTS = 2;
 const MERGED_PART = 0.02;
 
 interface Deps {
-  readonly node: Pick<RaftNode, "role" | "leaderId" | "readIndex">;
+  readonly node: Pick<RaftNode, "role" | "commitIndex" | "readIndex">;
   readonly longWork: Pick<LongWork, "requestClock" | "heldMs">;
   readonly timing: Pick<ReplicaTiming, "requestTimeoutMs" | "electionTimeoutMs">;
   /** Whether the node has caught up once since its start. */
@@ -90,6 +90,14 @@ export class LagWatch {
       if (this.#deps.node.role !== "leader") this.#add(index);
     }
     if (this.#isAsking && abortedReads.includes(OWN_CONTEXT)) this.#isAsking = false;
+  }
+
+  /**
+   * Called before the node takes a heartbeat of its leader. A heartbeat that needs no answer and
+   * brings no news says that all members have everything, so an idle follower never has to ask.
+   */
+  heartbeat({ readRound, commitIndex }: Pick<Heartbeat, "readRound" | "commitIndex">): void {
+    if (readRound === 0 && commitIndex === this.#deps.node.commitIndex) this.#add(commitIndex);
   }
 
   applied(index: LogIndex): void {
