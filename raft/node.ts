@@ -228,9 +228,9 @@ export class RaftNode {
 
   /**
    * Requests a linearizable read on any node (thesis 6.4). `context` identifies the read to the
-   * caller.
+   * caller. `isBackground`: no client waits for this read, so it must delay no other.
    */
-  readIndex(context: number, now: MonotonicMs): ReadRequested {
+  readIndex(context: number, now: MonotonicMs, isBackground = false): ReadRequested {
     const state = this.#observe(now);
     const { role } = state;
     if (role.kind === "leader") {
@@ -239,7 +239,7 @@ export class RaftNode {
       return PENDING;
     }
     if (leaderIdOf(state) === 0) return NO_LEADER;
-    state.reads.register(context);
+    state.reads.register(context, isBackground);
     return PENDING;
   }
 

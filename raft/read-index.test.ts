@@ -125,3 +125,14 @@ test("an answer from before a change of leader settles nothing", () => {
   assert.deepEqual(reads.answered(request + 1), [], "never asked");
   assert.deepEqual(reads.answered(request), [2]);
 });
+
+test("A read does not wait for a background read's request, whose answer does not settle it", () => {
+  const reads = new FollowerReads(1);
+  reads.register(0, true);
+  const first = reads.startRequest();
+  assert.equal(reads.isRequestDue, false);
+  reads.register(7);
+  assert.equal(reads.isRequestDue, true);
+  const second = reads.startRequest();
+  assert.deepEqual([reads.answered(first), reads.answered(second)], [[0], [7]]);
+});

@@ -126,6 +126,7 @@ interface FollowerRead {
   readonly context: number;
   /** The first request that covers this read. */
   readonly coveredBy: number;
+  readonly isBackground: boolean;
 }
 
 export class FollowerReads {
@@ -151,8 +152,12 @@ export class FollowerReads {
     return this.#reads.length > 0 && this.#answeredThrough === this.#nextRequest - 1;
   }
 
-  register(context: number): void {
-    this.#reads.push({ context, coveredBy: this.#nextRequest });
+  /** No read waits for the request of a background read, although a late answer still counts. */
+  register(context: number, isBackground = false): void {
+    if (this.#reads.length === 1 && this.#reads[0]?.isBackground === true) {
+      this.#answeredThrough = this.#nextRequest - 1;
+    }
+    this.#reads.push({ context, coveredBy: this.#nextRequest, isBackground });
   }
 
   /** Starts a request for all registered reads and returns its id. */

@@ -124,7 +124,7 @@ export class LagWatch {
 
   #ask(nowMs: MonotonicMs): void {
     if (this.#isAsking) return;
-    this.#isAsking = this.#deps.node.readIndex(OWN_CONTEXT, nowMs).kind === "pending";
+    this.#isAsking = this.#deps.node.readIndex(OWN_CONTEXT, nowMs, true).kind === "pending";
   }
 
   #add(index: LogIndex): void {
