@@ -171,6 +171,7 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
         return;
       case "leader-answer":
         members.questions.answered(message, this.#clock.now());
+        if (!isGuest) this.#parts.shortcuts.requests.answered(message, this.#clock.now());
         return;
       case "busy":
         if (!isGuest) this.#parts.longWork.announcements.announced(message);

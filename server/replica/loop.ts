@@ -215,6 +215,7 @@ export class Loop<Result> {
 
   /** A small command may have a large result, so a leader applies no faster than it can answer. */
   #applySome(): void {
+    if (this.#parts.shortcuts.requests.isAwaiting) return;
     if (this.transport.isBehindWithResults?.() !== true) this.#committed.applySome();
     else if (!this.#isAwaitingRoom) {
       this.#isAwaitingRoom = true;

@@ -147,8 +147,8 @@ function buildCatchingUp<Result>(
   const lag = new LagWatch({ node, longWork, timing, log, hasServed }, appliedIndex);
   const self = storage.identity.nodeId;
   const wantSnapshot = (): void => snapshotter.want();
-  const requests = new ShortcutRequests({ node, self, lag, requestTimeoutMs, tell });
-  const offers = new ShortcutOffers({ node, storage, requestTimeoutMs, wantSnapshot });
+  const requests = new ShortcutRequests({ node, self, lag, requestTimeoutMs, tell, askTurn });
+  const offers = new ShortcutOffers({ node, storage, requestTimeoutMs, wantSnapshot, tell });
   return { snapshotter, lag, shortcuts: { requests, offers } };
 }
 

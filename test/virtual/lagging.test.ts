@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodePut, LEVEL_7 } from "../../server/kv/index.ts";
-import { GuardedCluster, type GuardedNode } from "./divergence/guarded-cluster.ts";
+import type { GuardedCluster, GuardedNode } from "./divergence/guarded-cluster.ts";
 import { GENERATIONS, LONG_SCRIPT, PUSH_MANY } from "./limits/long-work.ts";
 import { RedisCluster } from "./limits/redis-cluster.ts";
 
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 1_000;
 const LOOK_MS = 20;
 
 /** Takes no snapshots of its own accord, so the leader has every entry that a follower needs. */
-class LongLogCluster extends GuardedCluster {
+class LongLogCluster extends RedisCluster {
   override get logSizes(): GuardedCluster["logSizes"] {
     return { snapshotEntries: 1e9, segmentBytes: 1024 * 1024 };
   }
@@ -28,7 +28,7 @@ class Scene {
   answered = 0;
   #written = 0;
 
-  constructor(cluster: GuardedCluster = new LongLogCluster(1)) {
+  constructor(cluster: GuardedCluster = new LongLogCluster(1, LEVEL_7)) {
     const [slow, healthy] = cluster.followers;
     assert(slow !== undefined && healthy !== undefined);
     this.cluster = cluster;
@@ -60,12 +60,14 @@ class Scene {
     }
   }
 
-  /** Writes 50 values a second, to this many different keys. */
+  /** Writes 50 values a second, to this many different keys. With 0, only the log grows. */
   write(durationMs: number, keys: number, valueBytes = 10): void {
     this.run(durationMs, () => {
       this.#written += 1;
       const value = Buffer.alloc(valueBytes, `${this.#written} `);
-      const command = encodePut({ key: `key ${this.#written % keys}`, value, type: "text" });
+      const key = `key ${this.#written % keys}`;
+      const condition = { kind: keys === 0 ? "exists" : "none" } as const;
+      const command = encodePut({ key, value, type: "text", condition });
       this.leader.clock.deliver(() =>
         this.leader.replica.submit(command, true, ({ kind }) => {
           assert.equal(kind, "applied");
@@ -188,11 +190,9 @@ test("A follower that has skipped its backlog starts again with its whole log", 
 });
 
 test("A follower behind a slow link gets a snapshot that is smaller than its backlog", () => {
-  const sizes = { bytesMax: 10_000, revisionsMax: 5 };
-  const history = { ...sizes, ageMsMax: 100, endless: sizes };
-  const scene = new Scene(new LongLogCluster(1, 3, undefined, undefined, history));
+  const scene = new Scene();
   scene.narrowLink(10);
-  scene.write(6_000, 1, 1_000);
+  scene.write(4_000, 0, 1_000);
   assert.equal(scene.snapshots, 1);
   scene.assertReadiness([true, false]);
   scene.cluster.network.conduct = () => undefined;
@@ -217,16 +217,17 @@ for (const [generation, level, buildLevel] of GENERATIONS) {
   });
 }
 
-test("A follower that needs much longer for each long command lags", () => {
-  const cluster = new RedisCluster(1, LEVEL_7);
+test("A follower that needs much longer for each long command lags, and gets a snapshot", () => {
+  const cluster = new LongLogCluster(1, LEVEL_7);
   const scene = new Scene(cluster);
   cluster.longWorkMs = 100;
-  scene.slow.machine.onLongWork = () => scene.slow.clock.workLong(1_000);
+  scene.slow.machine.onLongWork = () => scene.slow.clock.workLong(1_500);
   let steps = 0;
-  scene.run(4_000, () => {
+  scene.run(10_000, () => {
     steps += 1;
-    if (steps % 15 === 0) cluster.send(scene.leader, [["DEL", "list"], PUSH_MANY]);
+    if (steps % 25 === 0) cluster.send(scene.leader, [["DEL", "list"], PUSH_MANY]);
   });
   assert.ok(scene.slow.replica.isLagging);
+  assert.ok(scene.snapshots > 0);
   assert.deepEqual(scene.readiness.get(scene.leader), [true]);
 });

@@ -4,19 +4,22 @@
  * that would pay. The leader takes a snapshot if its newest is too old, and sends it beside the
  * entries, so that the follower goes on acknowledging.
  *
- * The request is a question to the leader without an answer, which older releases ignore.
+ * The request is a question to the leader, which older releases ignore. The leader answers only if
+ * it sends a snapshot. The follower then applies nothing for a while, since a transfer needs many
+ * passes of the event loop, and each might be held by a long entry that the snapshot replaces.
  */
 import * as z from "zod";
 import type { Entry, LogIndex, MonotonicMs, NodeId, RaftNode } from "../../../raft/index.ts";
 import { EntryWeight, type Storage } from "../../../storage/index.ts";
 import { parseJson } from "../../platform/json.ts";
 import type { LagWatch } from "../health/lag-watch.ts";
-import type { LeaderQuestion } from "../peer/index.ts";
+import type { LeaderAnswer, LeaderQuestion } from "../peer/index.ts";
 
 const requestSchema = z.object({
   /** The snapshot must include the entry `index`, and have at most `bytesMax` bytes. */
   snapshot: z.object({ index: z.int().min(1), bytesMax: z.number() }),
 });
+const answerSchema = z.object({ snapshotBytes: z.number() });
 
 /** A slow node restores at least this much of a snapshot in a millisecond. */
 const RESTORED_BYTES_PER_MS = 5_000;
@@ -34,6 +37,7 @@ interface RequestDeps {
   readonly lag: Pick<LagWatch, "isLagging" | "knownIndex">;
   readonly requestTimeoutMs: number;
   readonly tell: (message: LeaderQuestion) => void;
+  readonly askTurn: () => void;
 }
 
 /** What a lagging follower has applied since it began to lag, or since its last snapshot. */
@@ -49,10 +53,22 @@ export class ShortcutRequests {
   readonly #deps: RequestDeps;
   #backlog: Backlog | undefined;
   #notBeforeMs: MonotonicMs = 0;
+  #awaitsUntilMs: MonotonicMs | undefined;
   #installsSinceMs: MonotonicMs | undefined;
 
   constructor(deps: RequestDeps) {
     this.#deps = deps;
+  }
+
+  /** Whether a snapshot is on its way, so that no entry is to be applied. */
+  get isAwaiting(): boolean {
+    return this.#awaitsUntilMs !== undefined;
+  }
+
+  answered({ text }: LeaderAnswer, nowMs: MonotonicMs): void {
+    const bytes = answerSchema.safeParse(parseJson(text)).data?.snapshotBytes;
+    if (bytes === undefined || this.#backlog === undefined) return;
+    this.#awaitsUntilMs = nowMs + this.#deps.requestTimeoutMs + bytes / RESTORED_BYTES_PER_MS;
   }
 
   applied(entries: readonly Entry[]): void {
@@ -62,6 +78,7 @@ export class ShortcutRequests {
 
   installing(nowMs: MonotonicMs): void {
     this.#installsSinceMs = nowMs;
+    this.#awaitsUntilMs = undefined;
     this.#backlog = undefined;
   }
 
@@ -71,7 +88,11 @@ export class ShortcutRequests {
   }
 
   tick(nowMs: MonotonicMs, appliedIndex: LogIndex): void {
-    const { lag, requestTimeoutMs } = this.#deps;
+    const { lag, requestTimeoutMs, askTurn } = this.#deps;
+    if (this.#awaitsUntilMs !== undefined && (nowMs >= this.#awaitsUntilMs || !lag.isLagging)) {
+      this.#awaitsUntilMs = undefined;
+      askTurn();
+    }
     if (!lag.isLagging || lag.knownIndex <= appliedIndex || this.#installsSinceMs !== undefined) {
       this.#backlog = undefined;
       return;
@@ -103,6 +124,7 @@ interface OfferDeps {
   readonly requestTimeoutMs: number;
   /** Asks for a new snapshot of this node's state. */
   readonly wantSnapshot: () => void;
+  readonly tell: (message: LeaderAnswer) => void;
 }
 
 /** The leader's side. */
@@ -116,19 +138,23 @@ export class ShortcutOffers {
   }
 
   /** Returns true if the newest snapshot is to be sent now. `ended` must follow. */
-  asked({ from, text }: LeaderQuestion, nowMs: MonotonicMs): boolean {
-    const { node, storage, wantSnapshot } = this.#deps;
+  asked({ from, to, id, text }: LeaderQuestion, nowMs: MonotonicMs): boolean {
+    const { node, storage, wantSnapshot, tell } = this.#deps;
     const wanted = requestSchema.safeParse(parseJson(text)).data?.snapshot;
     if (wanted === undefined || storage.statistics.snapshotBytes > wanted.bytesMax) return false;
     if (this.#sendingSinceMs.has(from) || nowMs < (this.#notBeforeMs.get(from) ?? 0)) return false;
     const { progress, appliedIndex } = node.status();
     // In the other states, Raft may be sending a snapshot itself.
-    if (!progress.some(({ id, state }) => id === from && state === "replicate")) return false;
+    if (!progress.some((peer) => peer.id === from && peer.state === "replicate")) return false;
     if ((storage.snapshot?.metadata.index ?? 0) < wanted.index) {
       if (appliedIndex >= wanted.index) wantSnapshot();
       return false;
     }
     this.#sendingSinceMs.set(from, nowMs);
+    const answer: z.input<typeof answerSchema> = {
+      snapshotBytes: storage.statistics.snapshotBytes,
+    };
+    tell({ kind: "leader-answer", from: to, to: from, id, text: JSON.stringify(answer) });
     return true;
   }
 
