@@ -66,7 +66,7 @@ export class Ending<Result> {
     });
   }
 
-  /** Refuses new writes, transfers leadership, finishes pending requests and closes everything. */
+  /** Refuses waiting writes, transfers leadership, answers the rest and closes everything. */
   close(graceMs: number, done: () => void): void {
     if (this.#waiting === undefined) done();
     else this.#waiting.push(done);

@@ -150,7 +150,7 @@ export class Replica<Result> implements MembershipView {
     return this.#ending.pausedMs;
   }
 
-  /** Refuses waiting writes, transfers leadership, finishes pending requests and closes everything. */
+  /** Refuses waiting writes, transfers leadership, answers the rest and closes everything. */
   close(graceMs: number, done: () => void): void {
     this.#ending.close(graceMs, done);
   }

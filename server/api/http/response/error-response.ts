@@ -80,6 +80,8 @@ export const NEEDS_TOKEN =
   "RAFT_KV_TOKEN or --token-file, in the TypeScript client the option token. " +
   "raft-kv token create makes one.";
 
+const NOT_REPLICABLE = "The members of this cluster cannot replicate a value of this size.";
+
 export const UNSAVED =
   "The disk engine of this node cannot save its checkpoints; its log says why. " +
   "Writes resume after the next checkpoint.";
@@ -98,10 +100,7 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
     case "overloaded":
       return ["OVERLOADED", "Too many requests are waiting. Try again more slowly."];
     case "link-full":
-      return [
-        "OVERLOADED",
-        "The connection from this node to the leader is full. Try again more slowly, or at the leader.",
-      ];
+      return ["OVERLOADED", "The connection to the leader is full. Try again more slowly."];
     case "disk-full":
       return ["DISK_FULL", "The disk is full; writes resume once there is space again."];
     case "unsaved":
@@ -120,10 +119,7 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
     case "fenced":
       return ["FENCED", "The state of this node differs from the majority's. Try another node."];
     case "too-large":
-      return [
-        "BODY_TOO_LARGE",
-        "The members of this cluster cannot replicate a value of this size.",
-      ];
+      return ["BODY_TOO_LARGE", NOT_REPLICABLE];
     case "over-quota":
       return [
         "QUOTA_EXCEEDED",
