@@ -5,6 +5,7 @@
 
 import type { ExportedLines } from "../calls/export-lines.ts";
 import { CompactedError, InvalidArgumentError, KvClientError } from "../errors.ts";
+import type { Line } from "../import/batch.ts";
 import { type ImportProgress, noProgress } from "../import/import-lines.ts";
 import { readImport } from "../import/read-import.ts";
 import {
@@ -12,6 +13,7 @@ import {
   type ImportedRecord,
   KeyExistsError,
   OWN_FORM,
+  type ReadItem,
   type SnapshotSelection,
   STRINGS_ALONE,
   UNSUPPORTED,
@@ -21,6 +23,8 @@ import { checkedInput } from "./checked-input.ts";
 import { otherDatabases } from "./collections.ts";
 import { type ClientIo, type Context, complain, EXIT, say } from "./context.ts";
 import { jsonKey, jsonLine } from "./format.ts";
+import { ClusterCheck } from "./import-checks/cluster-check.ts";
+import { FileCheck, type ImportTarget } from "./import-checks/file-check.ts";
 import { OutputError, write } from "./output.ts";
 import { Progress } from "./progress.ts";
 import { shown, shownJson, typedKey, typedPrefix } from "./text.ts";
@@ -106,7 +110,8 @@ export async function importKeys(
   if (existing === undefined)
     throw new UsageError(`--existing must be one of ${EXISTING.join(", ")}`);
   const fromLine = wholeNumber("from", values.from) ?? 1;
-  if (values["dry-run"]) return await showImport(context, fromLine, values);
+  const target = { existing, db: wholeNumber("db", values.db) ?? 0 };
+  if (values["dry-run"]) return await showImport(context, fromLine, target, values);
   const lock = lockOf(values, io.env);
   const options = { existing, fromLine, fast: values.fast, ...selectionOf(values), lock, signal };
   const progress = new Progress(context);
@@ -118,7 +123,7 @@ export async function importKeys(
     return `${counted(written)} written up to ${unit} ${line}${others}${leftOut(done)}${as}`;
   };
   try {
-    const input = checkedInput(io, (all) => checkInput(all, progress, fromLine, options));
+    const input = checkedInput(io, (all) => checkInput(all, progress, { ...options, ...target }));
     for await (done of client.importLines(input, { ...options, checked: true })) {
       if (done.leftOut === undefined) await progress.tell(told());
       else await progress.end(`left out: ${shown(done.leftOut)}`, { leftOut: done.leftOut });
@@ -159,9 +164,9 @@ function selectionOf(values: Values): SnapshotSelection {
   };
 }
 
-function leftOut(
-  counts: Pick<ImportProgress, "leased" | "others" | "expired" | "unsupported">,
-): string {
+type LeftOutCounts = Pick<ImportProgress, "leased" | "others" | "expired" | "unsupported">;
+
+function leftOut(counts: LeftOutCounts): string {
   const { leased, others = 0, expired = 0, unsupported = 0 } = counts;
   const told = (count: number, which: string) => (count > 0 ? `, ${count} ${which} left out` : "");
   return (
@@ -176,12 +181,20 @@ function leftOut(
 async function checkInput(
   input: ClientIo["stdin"],
   progress: Progress,
-  fromLine: number,
-  selection: SnapshotSelection,
+  options: SnapshotSelection & ImportTarget & { readonly fromLine: number },
 ): Promise<void> {
-  for await (const { place } of readImport(input, fromLine, { ...selection, checked: true })) {
-    await progress.tell(`checked up to ${place.name}`);
+  const file = new FileCheck(options);
+  for await (const item of readImport(input, options.fromLine, { ...options, checked: true })) {
+    const line = lineOf(item, options);
+    if (line !== undefined) file.take(line);
+    await progress.tell(`checked up to ${item.place.name}`);
   }
+}
+
+/** Returns undefined if the import writes nothing for this item. */
+function lineOf({ record }: ReadItem, { stringsOnly }: SnapshotSelection): Line | undefined {
+  if (typeof record !== "object") return undefined;
+  return stringsOnly && "elements" in record ? undefined : record;
 }
 
 async function refuseFile(context: Context, error: InvalidArgumentError) {
@@ -199,44 +212,48 @@ async function refuseFile(context: Context, error: InvalidArgumentError) {
 /** So many records tell whether keys and values are what they should be. */
 const SHOWN_RECORDS = 3;
 
-/** Reads all of a file, and shows what would be written first. */
-async function showImport(context: Context, fromLine: number, values: Values): Promise<number> {
-  const { io, isJson } = context;
+/** Checks the file and the cluster for what would stop the import, and shows the first records. */
+async function showImport(
+  context: Context,
+  fromLine: number,
+  target: ImportTarget,
+  values: Values,
+): Promise<number> {
+  const { client, io, isJson, signal } = context;
   const progress = new Progress(context);
-  let [form, keys, leased, others, expired, unsupported] = ["", 0, 0, 0, 0, 0];
+  const selection = { ...selectionOf(values), checked: true };
+  const file = new FileCheck(target);
+  const cluster = new ClusterCheck(client, target, { lock: lockOf(values, io.env), signal });
+  const left: { -readonly [Count in keyof LeftOutCounts]: LeftOutCounts[Count] } = { leased: 0 };
+  let form = "";
+  let keys = 0;
   try {
-    for await (const item of readImport(io.stdin, fromLine, {
-      ...selectionOf(values),
-      checked: true,
-    })) {
+    for await (const item of readImport(io.stdin, fromLine, selection)) {
       ({ form } = item);
-      if (item.record === "leased") leased += 1;
-      if (item.record === "other") others += 1;
-      if (item.record === "expired") expired += 1;
       if (item.unsupported !== undefined) {
-        unsupported += 1;
         await progress.end(`left out: ${shown(item.unsupported)}`, { leftOut: item.unsupported });
       }
       await progress.tell(`checked up to ${item.place.name}`);
-      if (item.record === undefined || typeof item.record === "string") continue;
-      if ("elements" in item.record && item.record.more) continue;
-      if ("elements" in item.record && values["strings-only"]) others += 1;
-      else if (++keys <= SHOWN_RECORDS)
-        await write(io.stdout, `${recordLine(item.record, isJson)}\n`);
+      const line = lineOf(item, selection);
+      if (line !== undefined) await cluster.take(file.take(line));
+      const { record } = item;
+      if (record === undefined || (typeof record === "object" && "more" in record && record.more))
+        continue;
+      if (line === undefined) {
+        const count = typeof record === "object" || record === "other" ? "others" : record;
+        left[count] = (left[count] ?? 0) + 1;
+      } else if (++keys <= SHOWN_RECORDS) await write(io.stdout, `${recordLine(line, isJson)}\n`);
     }
+    await cluster.flush();
   } catch (error) {
     if (error instanceof InvalidArgumentError) return await refuseFile(context, error);
     throw error;
   }
-  const left = {
-    leased,
-    ...(others > 0 ? { others } : {}),
-    ...(expired > 0 ? { expired } : {}),
-    ...(unsupported > 0 ? { unsupported } : {}),
-  };
+  const { skippedBecause: unchecked } = cluster;
   const found = isEmpty(form) ? NO_KEYS : `${form}: ${counted(keys)}${leftOut(left)}`;
-  const text = `${found}; nothing was written`;
-  await progress.end(text, { form, keys, ...left });
+  const caveat =
+    unchecked === undefined ? "" : `\nonly the file was checked, not the cluster: ${unchecked}`;
+  await progress.end(`${found}; nothing was written${caveat}`, { form, keys, ...left, unchecked });
   return EXIT.ok;
 }
 

@@ -180,7 +180,7 @@ export const COMMANDS = {
       "skip-unsupported":
         "leave out the keys of a Redis snapshot that cannot be stored, and name them",
       from: "begin with line N, or with record N of an array",
-      "dry-run": "write nothing: check all records, and show the first three",
+      "dry-run": "write nothing: report what would stop the import, and show three records",
       ...GUARD,
       ...DATABASE,
     },

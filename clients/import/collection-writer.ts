@@ -16,7 +16,7 @@ import type {
   GuardedOptions,
 } from "../options.ts";
 import type { CollectionPiece } from "./piece.ts";
-import { badPlace, type ImportedPiece } from "./record.ts";
+import { badPlace, type ImportedPiece, NO_SUCH_REVISION } from "./record.ts";
 import { both } from "./text.ts";
 
 export interface CollectionPorts {
@@ -63,8 +63,7 @@ export class CollectionWriter {
     try {
       return await this.#write(piece);
     } catch (error) {
-      const isAboutData = error instanceof RefusedError && ABOUT_DATA.has(error.code);
-      throw isAboutData ? badPlace(piece.place, error.message) : error;
+      throw placed(error, piece);
     }
   }
 
@@ -122,6 +121,29 @@ export class CollectionWriter {
   ): Promise<boolean> {
     return (await this.#ports.changeElements(key, change, { ...this.#options, ...options })).ok;
   }
+}
+
+/** Has a node check the calls for a piece, under a condition that never holds. */
+export async function tryPiece(
+  client: Pick<CollectionPorts, "changeElements">,
+  piece: ImportedPiece,
+  options: GuardedOptions,
+): Promise<void> {
+  const never = { ...options, ttlMs: piece.ttlMs, ifRevision: NO_SUCH_REVISION };
+  const changes = changesOf(piece);
+  try {
+    for (const change of changes.length > 0 ? changes : [EMPTY_STREAM]) {
+      await client.changeElements(piece.key, change, never);
+    }
+  } catch (error) {
+    throw placed(error, piece);
+  }
+}
+
+/** Adds the place in the file to a refusal of the piece's data. */
+function placed(error: unknown, { place }: ImportedPiece): unknown {
+  const isAboutData = error instanceof RefusedError && ABOUT_DATA.has(error.code);
+  return isAboutData ? badPlace(place, error.message) : error;
 }
 
 /** It begins like the key, so that the same rights and quotas apply. */

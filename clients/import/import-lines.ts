@@ -7,18 +7,20 @@
  * long as the batch took.
  */
 
-import type { KeyCalls } from "../calls/update.ts";
-import { anything, listOf, object } from "../contract/schema.ts";
-import { LIMITS, transactionResponseSchema } from "../contract.ts";
-import { decode } from "../encoding/decode.ts";
-import { afterKey } from "../encoding/key.ts";
-import { rangeMembers } from "../encoding/request-json.ts";
-import { RefusedError } from "../errors.ts";
 import type { CallOptions, GuardedOptions, ImportOptions } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
+import {
+  absentOf,
+  Batch,
+  type BatchClient,
+  type Existing,
+  keyExists,
+  type Line,
+  writeBatch,
+} from "./batch.ts";
 import { type CollectionPorts, CollectionWriter } from "./collection-writer.ts";
 import { readImport } from "./read-import.ts";
-import { badPlace, type ImportedPiece, type ImportedRecord, KeyExistsError } from "./record.ts";
+import type { ImportedPiece } from "./record.ts";
 
 /** Reported after each batch. */
 export interface ImportProgress {
@@ -45,18 +47,13 @@ export interface ImportProgress {
 }
 
 /** The functions of the client that an import needs. */
-export interface ImportPorts extends CollectionPorts, Pick<KeyCalls, "put"> {
+export interface ImportPorts extends CollectionPorts, BatchClient {
   now(): number;
   database(db: number): ImportPorts;
   pause(delayMs: number, options: CallOptions): Promise<void>;
-  transact(
-    json: string,
-    options: GuardedOptions,
-  ): Promise<ReturnType<typeof transactionResponseSchema.parse>>;
 }
 
-interface Client extends Pick<ImportPorts, "changeElements" | "delete" | "put"> {
-  txnJson(json: string, options: GuardedOptions): Promise<string>;
+interface Client extends Pick<ImportPorts, "changeElements" | "delete" | "put" | "txnJson"> {
   database(db: number): Client;
 }
 
@@ -66,25 +63,14 @@ export function portsOf(kv: Client, caller: ClusterCaller, random: () => number)
     database: (db) => portsOf(kv.database(db), caller, random),
     now: () => caller.clock.now(),
     pause: caller.pause.bind(caller),
-    transact: async (json, options) =>
-      decode(transactionResponseSchema, JSON.parse(await kv.txnJson(json, options)), "unknown"),
+    txnJson: kv.txnJson.bind(kv),
     put: kv.put.bind(kv),
     delete: kv.delete.bind(kv),
     changeElements: kv.changeElements.bind(kv),
   };
 }
 
-type Existing = NonNullable<ImportOptions["existing"]>;
-type Line = ImportedRecord | ImportedPiece;
 type Progress = AsyncGenerator<ImportProgress, void, undefined>;
-
-/** A small batch, so that others do not wait long. */
-const BATCH_LINES = 100;
-/** As many as a transaction takes. The collections of a batch share their flushes of the log. */
-const FAST_BATCH_LINES = 1_000;
-const BATCH_CHARACTERS = 256 * 1024;
-/** A longer record is written by a separate call, because it may not fit into a transaction. */
-const ALONE_CHARACTERS = 1024 * 1024;
 
 /** The progress of an import that begins at this line. */
 export function noProgress(fromLine: number): ImportProgress {
@@ -176,8 +162,7 @@ class Import {
       this.#ports = line.db === undefined ? this.#ownPorts : this.#ownPorts.database(line.db);
     }
     if ("members" in line || (line.more !== true && this.#large === undefined)) {
-      const linesMax = this.#isFast ? FAST_BATCH_LINES : BATCH_LINES;
-      if (!this.#batch.hasRoomFor(line, linesMax)) yield* this.flush(number - 1);
+      if (!this.#batch.hasRoomFor(line, this.#isFast)) yield* this.flush(number - 1);
       this.#batch.add(line);
       return;
     }
@@ -255,141 +240,4 @@ class Import {
     this.done.skipped += keys - written;
     return { ...this.done };
   }
-}
-
-class Batch {
-  readonly lines: Line[] = [];
-  readonly #keys = new Set<string>();
-  #characters = 0;
-
-  /** A transaction can write each key only once. */
-  hasRoomFor(line: Line, linesMax: number): boolean {
-    if (this.lines.length === 0) return true;
-    const isFull =
-      this.lines.length === linesMax || this.#characters + sizeOf(line) > BATCH_CHARACTERS;
-    return !isFull && !this.#keys.has(line.order);
-  }
-
-  add(line: Line): void {
-    this.lines.push(line);
-    this.#keys.add(line.order);
-    this.#characters += sizeOf(line);
-  }
-}
-
-/** An element takes about as long to write as a value of so many characters. */
-const ELEMENT_CHARACTERS = 256;
-
-function sizeOf(line: Line): number {
-  return "elements" in line ? line.elements.length * ELEMENT_CHARACTERS : line.members.length;
-}
-
-/** Returns the lines whose keys do not exist, or refuses the first other one. */
-async function absentOf<One extends Line>(
-  ports: ImportPorts,
-  lines: readonly One[],
-  existing: Existing,
-  options: GuardedOptions,
-): Promise<readonly One[]> {
-  const there = await existingOf(ports, lines, options);
-  const first = lines.find((line) => there.has(line));
-  if (existing === "refuse" && first !== undefined) throw keyExists(first);
-  return lines.filter((line) => !there.has(line));
-}
-
-function keyExists({ key, order, place }: Line): KeyExistsError {
-  return new KeyExistsError(
-    `${place.name}: its key exists already: ${typeof key === "string" ? key : order}`,
-  );
-}
-
-/** Returns how many records were written; the others existed before. */
-async function writeBatch(
-  ports: ImportPorts,
-  lines: readonly ImportedRecord[],
-  existing: Existing,
-  options: GuardedOptions,
-): Promise<number> {
-  // If other clients write the same keys meanwhile, the existing keys are read again.
-  for (let left = lines; left.length > 0; ) {
-    if (await wasWritten(ports, left, existing === "overwrite", options)) return left.length;
-    left = await absentOf(ports, left, existing, options);
-  }
-  return 0;
-}
-
-/** Returns false if one of the keys exists and none may. */
-async function wasWritten(
-  ports: ImportPorts,
-  lines: readonly ImportedRecord[],
-  mayExist: boolean,
-  options: GuardedOptions,
-): Promise<boolean> {
-  const [first] = lines;
-  try {
-    if (first !== undefined && lines.length === 1 && first.members.length > ALONE_CHARACTERS) {
-      const { key, value, type, ttlMs } = first;
-      const condition = mayExist ? {} : ({ ifAbsent: true } as const);
-      return (await ports.put(key, value, { ...options, type, ttlMs, ...condition })).ok;
-    }
-    const operations = lines.map(({ members }) => `{"op":"put",${members}}`).join();
-    const compares = mayExist ? "" : lines.map(absence).join();
-    const json = `{"compare":[${compares}],"then":[${operations}]}`;
-    return (await ports.transact(json, options)).succeeded;
-  } catch (error) {
-    throw named(error, lines);
-  }
-}
-
-function absence({ keyJson }: Line): string {
-  return `{${keyJson},"target":"exists","value":false}`;
-}
-
-/** A node numbers operations; the error must contain the number of the line. */
-function named(error: unknown, lines: readonly ImportedRecord[]): unknown {
-  if (!(error instanceof RefusedError)) return error;
-  const [, place = "", why = ""] = /^then\[(\d+)\]: (.*)$/su.exec(error.message) ?? [];
-  const line = lines[Number(place)];
-  if (line === undefined) return error;
-  if (place !== "") return badPlace(line.place, why);
-  return lines.length === 1 && ABOUT_VALUE.has(error.code)
-    ? badPlace(line.place, error.message)
-    : error;
-}
-
-const ABOUT_VALUE: ReadonlySet<string> = new Set(["BODY_TOO_LARGE", "BAD_JSON", "BAD_REQUEST"]);
-
-const RANGE_RESULT = object({ items: listOf(anything) });
-
-/**
- * Returns the lines whose keys exist. It names each key, because the keys of a snapshot have no
- * order, so a range from the first to the last would contain nearly all keys of the store.
- */
-async function existingOf<One extends Line>(
-  ports: ImportPorts,
-  lines: readonly One[],
-  { signal, timeoutMs, timeout }: GuardedOptions,
-): Promise<ReadonlySet<One>> {
-  const options = { signal, timeoutMs, timeout };
-  const areAbsent = (some: readonly One[], reads = "") =>
-    ports.transact(`{"compare":[${some.map(absence).join()}],"else":[${reads}]}`, options);
-  if ((await areAbsent(lines)).succeeded) return new Set();
-  // A `get` would be refused if its key has a collection.
-  const reads = lines.map(({ key, order }) => {
-    // No key is longer than the longest, and neither may the end of a range be.
-    const isLongest = order.length === LIMITS.keyBytesMax;
-    const range = isLongest ? { prefix: key } : { start: key, end: afterKey(key) };
-    return `{"op":"range",${rangeMembers(range)}}`;
-  });
-  const { results = [] } = await areAbsent(lines, reads.join());
-  const hasValue = (result: unknown) =>
-    decode(RANGE_RESULT, result, "not_applied").items.length > 0;
-  const found = new Set(lines.filter((_, at) => at < results.length && hasValue(results[at])));
-  // Only a condition sees a key with a collection, and the answer does not say which one failed.
-  const others = lines.filter((line) => !found.has(line));
-  if (others.length > 0 && !(await areAbsent(others)).succeeded) {
-    const ask = async (line: One) => (await areAbsent([line])).succeeded || found.add(line);
-    await Promise.all(others.map(ask));
-  }
-  return found;
 }

@@ -72,6 +72,9 @@ export const FORMS =
   "import takes what `raft-kv export`, `consul kv export`, `etcdctl get --prefix -w json` and " +
   "`redis-dump` print, a snapshot of Redis, and CSV with the columns key and value";
 
+/** No setting of a cluster allows a longer value. */
+export const VALUE_BYTES_CEILING = 4 * LIMITS.valueBytesMax;
+
 /** No record is longer: each byte of a value takes six characters at most. */
 export const RECORD_CHARACTERS_MAX = 6 * 4 * 1024 * 1024 + 16 * 1024;
 
@@ -83,6 +86,9 @@ export function badPlace({ name }: Place, why: string): InvalidArgumentError {
 
 /** The key of a record exists, and the import may not replace it. */
 export class KeyExistsError extends InvalidArgumentError {}
+
+/** No key has this revision. A write under this condition is checked, but changes nothing. */
+export const NO_SUCH_REVISION = Number.MAX_SAFE_INTEGER;
 
 export const STRINGS_ALONE = "but only strings can be imported";
 export const TAKE_SNAPSHOT = "take a snapshot of the server: redis-cli --rdb FILE";

@@ -25,6 +25,7 @@ import {
   toRecord,
   typedValue,
   UNSUPPORTED,
+  VALUE_BYTES_CEILING,
 } from "./record.ts";
 import { Piece } from "./redis-pieces.ts";
 import type { Bytes } from "./text.ts";
@@ -32,8 +33,6 @@ import type { Bytes } from "./text.ts";
 const FORM = "a snapshot of Redis";
 /** Redis has no longer string. */
 const STRING_BYTES_MAX = 512 * 1024 * 1024;
-/** No setting of a cluster allows a longer value. */
-const VALUE_BYTES_CEILING = 4 * LIMITS.valueBytesMax;
 const DATABASE_COUNT = 16;
 const NAMED_MAX = 10;
 const SHOWN_KEY_BYTES = 100;

@@ -60,6 +60,6 @@ function beyond(amount: number, most: number, what: string, unit: string): strin
 }
 
 /** An entry has the length before each of its texts, seven bits in a byte. */
-function lengthBytes(length: number): number {
+export function lengthBytes(length: number): number {
   return length < 2 ** 7 ? 1 : length < 2 ** 14 ? 2 : length < 2 ** 21 ? 3 : 4;
 }

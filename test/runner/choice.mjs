@@ -112,6 +112,7 @@ const SLOW = [
   "test/virtual/divergence.test.ts",
   "test/virtual/failover.test.ts",
   "test/virtual/lagging.test.ts",
+  "test/virtual/import-dry-run.test.ts",
   "test/virtual/limits/long-work-expiry.test.ts",
   "test/virtual/limits/long-work.test.ts",
   "test/virtual/limits/snapshots.test.ts",

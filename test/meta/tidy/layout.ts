@@ -89,7 +89,15 @@ function extraFor(path: string): Extra {
   }
   // The client library runs in browsers, but its command line does not.
   const node = isClientCommandLine(path)
-    ? ["node:util", "node:readline", "node:fs", "node:fs/promises", "node:os", "node:path"]
+    ? [
+        "node:crypto",
+        "node:util",
+        "node:readline",
+        "node:fs",
+        "node:fs/promises",
+        "node:os",
+        "node:path",
+      ]
     : [];
   return { doors, node };
 }

@@ -1,0 +1,200 @@
+/** A batch of an import: which lines fit into it, which of its keys exist, and its write. */
+import type { KeyCalls } from "../calls/update.ts";
+import { anything, listOf, object } from "../contract/schema.ts";
+import { LIMITS, transactionResponseSchema } from "../contract.ts";
+import { decode } from "../encoding/decode.ts";
+import { afterKey } from "../encoding/key.ts";
+import { rangeMembers } from "../encoding/request-json.ts";
+import { RefusedError } from "../errors.ts";
+import type { GuardedOptions, ImportOptions } from "../options.ts";
+import {
+  badPlace,
+  type ImportedPiece,
+  type ImportedRecord,
+  KeyExistsError,
+  NO_SUCH_REVISION,
+} from "./record.ts";
+
+export interface BatchClient extends Pick<KeyCalls, "put"> {
+  txnJson(json: string, options: GuardedOptions): Promise<string>;
+}
+
+export type Existing = NonNullable<ImportOptions["existing"]>;
+export type Line = ImportedRecord | ImportedPiece;
+
+/** A small batch, so that others do not wait long. */
+const BATCH_LINES = 100;
+/** As many as a transaction takes. The collections of a batch share their flushes of the log. */
+const FAST_BATCH_LINES = 1_000;
+const BATCH_CHARACTERS = 256 * 1024;
+/** A longer record is written by a separate call, because it may not fit into a transaction. */
+const ALONE_CHARACTERS = 1024 * 1024;
+
+export class Batch {
+  readonly lines: Line[] = [];
+  readonly #keys = new Set<string>();
+  #characters = 0;
+
+  /** A transaction can write each key only once. */
+  hasRoomFor(line: Line, isFast: boolean): boolean {
+    if (this.lines.length === 0) return true;
+    const linesMax = isFast ? FAST_BATCH_LINES : BATCH_LINES;
+    const isFull =
+      this.lines.length === linesMax || this.#characters + sizeOf(line) > BATCH_CHARACTERS;
+    return !isFull && !this.#keys.has(line.order);
+  }
+
+  add(line: Line): void {
+    this.lines.push(line);
+    this.#keys.add(line.order);
+    this.#characters += sizeOf(line);
+  }
+}
+
+/** An element takes about as long to write as a value of so many characters. */
+const ELEMENT_CHARACTERS = 256;
+
+function sizeOf(line: Line): number {
+  return "elements" in line ? line.elements.length * ELEMENT_CHARACTERS : line.members.length;
+}
+
+/** Returns the lines whose keys do not exist, or refuses the first other one. */
+export async function absentOf<One extends Line>(
+  client: BatchClient,
+  lines: readonly One[],
+  existing: Existing,
+  options: GuardedOptions,
+): Promise<readonly One[]> {
+  const there = await existingOf(client, lines, options);
+  const first = lines.find((line) => there.has(line));
+  if (existing === "refuse" && first !== undefined) throw keyExists(first);
+  return lines.filter((line) => !there.has(line));
+}
+
+export function keyExists({ key, order, place }: Line): KeyExistsError {
+  return new KeyExistsError(
+    `${place.name}: its key exists already: ${typeof key === "string" ? key : order}`,
+  );
+}
+
+/** Returns how many records were written; the others existed before. */
+export async function writeBatch(
+  client: BatchClient,
+  lines: readonly ImportedRecord[],
+  existing: Existing,
+  options: GuardedOptions,
+): Promise<number> {
+  // If other clients write the same keys meanwhile, the existing keys are read again.
+  const when = existing === "overwrite" ? "always" : "absent";
+  for (let left = lines; left.length > 0; ) {
+    if (await wasWritten(client, left, when, options)) return left.length;
+    left = await absentOf(client, left, existing, options);
+  }
+  return 0;
+}
+
+/** Has a node check the write of a batch, under a condition that never holds. */
+export async function tryBatch(
+  client: BatchClient,
+  lines: readonly ImportedRecord[],
+  options: GuardedOptions,
+): Promise<void> {
+  if (lines.length > 0) await wasWritten(client, lines, "never", options);
+}
+
+/** The conditions of a write, as the options of `put` and as the comparisons of a transaction. */
+const CONDITIONS = {
+  always: { put: {}, compares: () => "" },
+  absent: {
+    put: { ifAbsent: true },
+    compares: (lines: readonly Line[]) => lines.map(absence).join(),
+  },
+  never: {
+    put: { ifRevision: NO_SUCH_REVISION },
+    compares: ([first]: readonly Line[]) =>
+      `{${first?.keyJson},"target":"revision","value":${NO_SUCH_REVISION}}`,
+  },
+} as const;
+
+/** Returns false if the condition does not hold. */
+async function wasWritten(
+  client: BatchClient,
+  lines: readonly ImportedRecord[],
+  when: keyof typeof CONDITIONS,
+  options: GuardedOptions,
+): Promise<boolean> {
+  const [first] = lines;
+  const condition = CONDITIONS[when];
+  try {
+    if (first !== undefined && lines.length === 1 && first.members.length > ALONE_CHARACTERS) {
+      const { key, value, type, ttlMs } = first;
+      return (await client.put(key, value, { ...options, type, ttlMs, ...condition.put })).ok;
+    }
+    const operations = lines.map(({ members }) => `{"op":"put",${members}}`).join();
+    const json = `{"compare":[${condition.compares(lines)}],"then":[${operations}]}`;
+    return (await transact(client, json, options)).succeeded;
+  } catch (error) {
+    throw named(error, lines);
+  }
+}
+
+async function transact(client: BatchClient, json: string, options: GuardedOptions) {
+  return decode(
+    transactionResponseSchema,
+    JSON.parse(await client.txnJson(json, options)),
+    "unknown",
+  );
+}
+
+function absence({ keyJson }: Line): string {
+  return `{${keyJson},"target":"exists","value":false}`;
+}
+
+/** A node numbers operations; the error must contain the number of the line. */
+function named(error: unknown, lines: readonly ImportedRecord[]): unknown {
+  if (!(error instanceof RefusedError)) return error;
+  const [, place = "", why = ""] = /^then\[(\d+)\]: (.*)$/su.exec(error.message) ?? [];
+  const line = lines[Number(place)];
+  if (line === undefined) return error;
+  if (place !== "") return badPlace(line.place, why);
+  return lines.length === 1 && ABOUT_VALUE.has(error.code)
+    ? badPlace(line.place, error.message)
+    : error;
+}
+
+const ABOUT_VALUE: ReadonlySet<string> = new Set(["BODY_TOO_LARGE", "BAD_JSON", "BAD_REQUEST"]);
+
+const RANGE_RESULT = object({ items: listOf(anything) });
+
+/**
+ * Returns the lines whose keys exist. It names each key, because the keys of a snapshot have no
+ * order, so a range from the first to the last would contain nearly all keys of the store.
+ */
+export async function existingOf<One extends Line>(
+  client: BatchClient,
+  lines: readonly One[],
+  { signal, timeoutMs, timeout }: GuardedOptions,
+): Promise<ReadonlySet<One>> {
+  const options = { signal, timeoutMs, timeout };
+  const areAbsent = (some: readonly One[], reads = "") =>
+    transact(client, `{"compare":[${some.map(absence).join()}],"else":[${reads}]}`, options);
+  if ((await areAbsent(lines)).succeeded) return new Set();
+  // A `get` would be refused if its key has a collection.
+  const reads = lines.map(({ key, order }) => {
+    // No key is longer than the longest, and neither may the end of a range be.
+    const isLongest = order.length === LIMITS.keyBytesMax;
+    const range = isLongest ? { prefix: key } : { start: key, end: afterKey(key) };
+    return `{"op":"range",${rangeMembers(range)}}`;
+  });
+  const { results = [] } = await areAbsent(lines, reads.join());
+  const hasValue = (result: unknown) =>
+    decode(RANGE_RESULT, result, "not_applied").items.length > 0;
+  const found = new Set(lines.filter((_, at) => at < results.length && hasValue(results[at])));
+  // Only a condition sees a key with a collection, and the answer does not say which one failed.
+  const others = lines.filter((line) => !found.has(line));
+  if (others.length > 0 && !(await areAbsent(others)).succeeded) {
+    const ask = async (line: One) => (await areAbsent([line])).succeeded || found.add(line);
+    await Promise.all(others.map(ask));
+  }
+  return found;
+}
