@@ -199,6 +199,9 @@ function keyOf({ key, keyEncoding }: Fields): Key {
 
 function valueIn(record: Fields, json: string): Pick<Given, "value" | "type"> {
   const { value, text, type = typeof value === "string" ? "text" : "json" } = record;
+  if (value === undefined && "elements" in record) {
+    return invalid(`it has elements, but its type is not one of ${COLLECTION_TYPES.join(", ")}`);
+  }
   if (value === undefined) return invalid("it has no value");
   if (type === "json") {
     return {

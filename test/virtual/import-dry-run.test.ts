@@ -137,6 +137,7 @@ const CASES: Readonly<Record<string, Case>> = {
     file: lines(set("a", { elements: [{ name: "\ud800" }] })),
     fault: /surrogate/u,
   },
+  "a misspelled type": { file: lines(set("a", { type: "Set" })), fault: /type is not one of/u },
   "a set with groups": { file: lines(set("a", { groups: [GROUP] })), fault: /Only a stream/u },
   "pieces of two types": {
     file: lines(set("s", FIRST), stream(["1-0"], { piece: 2 })),
