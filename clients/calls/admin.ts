@@ -23,7 +23,6 @@ import {
 } from "../contract/access-contract.ts";
 import { clientsResponseSchema, type NodeClients } from "../contract/client-contract.ts";
 import type { Duration } from "../contract/duration.ts";
-import { listOf, nullable, object, optional, whole } from "../contract/schema.ts";
 import { API_PREFIX } from "../contract.ts";
 import { CALL } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
@@ -38,9 +37,6 @@ const ROLES = `${API_PREFIX}/roles`;
 const QUOTAS = `${API_PREFIX}/quotas`;
 const BACKUPS = `${API_PREFIX}/backups`;
 const SETTINGS = `${API_PREFIX}/cluster/settings`;
-
-const stateSchema = object({ stateBytes: optional(whole), stateBytesMax: optional(whole) });
-const statesSchema = object({ members: listOf(object({ report: nullable(stateSchema) })) });
 
 export interface TokenWanted extends TokenGrant {
   /** How long the token is valid; forever by default. */
@@ -116,11 +112,7 @@ export class Admin {
   /** Returns how many more bytes fit into the fullest member, by its `--state-bytes-max`. */
   async freeBytes(options: CallOptions = {}): Promise<number> {
     CALL.check(options);
-    const answer = await this.#caller.readNode({ path: `${API_PREFIX}/cluster` }, options);
-    const free = decode(statesSchema, answer?.body).members.map(
-      ({ report }) => (report?.stateBytesMax ?? Infinity) - (report?.stateBytes ?? 0),
-    );
-    return Math.max(0, Math.min(...free));
+    return (await import("./free-bytes.ts")).freeBytes(this.#caller, options);
   }
 
   /** Limits the size of all keys with this prefix. Without `limits`, the quota is removed. */
