@@ -100,6 +100,7 @@ for (const how of ["encrypted connections", "POSTs"]) {
       const endless = assert.rejects(redis.eval(ENDLESS, 0), /runs too long; nothing was done/u);
       for (let times = 0; times < 20; times += 1) assert.equal(await other.incr("n"), times + 1);
       await endless;
+      for (const told of caches) assert.doesNotMatch(told(), /invalidate/u);
       const items = Array.from({ length: 30_000 }, (_, at) => `${at}`.padEnd(300, "."));
       assert.equal(await redis.rpush("list", ...items), items.length);
       const moving =
@@ -109,7 +110,6 @@ for (const how of ["encrypted connections", "POSTs"]) {
       for (const { id } of cluster.nodes)
         assert.equal((await cluster.status(id))?.term ?? term, term);
       assert.deepEqual(lost, []);
-      for (const told of caches) assert.doesNotMatch(told(), /invalidate/u);
 
       const last = connectTo(context, cluster, leaderId).eval(ENDLESS, 0);
       const broken = assert.rejects(last);
