@@ -1,7 +1,7 @@
 /**
  * The claim that all ways to get jobs share. The jobs of a claim whose answer nobody reads stay
  * hidden, and count a delivery. So a claim never waits, and is not given up lightly; the wait for a
- * job is a request of its own, which changes nothing. Loaded on demand.
+ * job is a request of its own, which changes nothing.
  */
 import { jobReadySchema } from "../contract/queue-contract.ts";
 import { API_PREFIX, jobsSchema } from "../contract.ts";

@@ -1,31 +1,23 @@
-/** The calls of a queue for claims, receipts, counts and dead letters. Loaded on demand. */
+/** The calls of a queue with receipts, its counts and its dead letters. Loaded on demand. */
 import {
   type QueueCounts,
   queueCountsSchema,
   receiptsUsedSchema,
 } from "../contract/queue-contract.ts";
 import { jobsCountedSchema, LIMITS } from "../contract.ts";
-import { ADD, CALL, CLAIM, RECEIVE, RENEW } from "../encoding/arguments.ts";
+import { ADD, CALL, RECEIVE, RENEW } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
 import { OutcomeUnknownError, RefusedError } from "../errors.ts";
-import type { CallOptions, ClaimOptions, ReceiveOptions } from "../options.ts";
+import type { CallOptions, ReceiveOptions } from "../options.ts";
 import { claimOrWait, deadLetterParameters, jobsPath } from "./claims.ts";
-import type { ClaimedJob, Job, QueueTarget } from "./jobs.ts";
+import type { ClaimedJob, QueueTarget } from "./jobs.ts";
 
 export type ReceiptUse =
   | { readonly action: "ack" }
   | { readonly action: "renew"; readonly visibilityMs: number | undefined }
   | { readonly action: "release"; readonly delayMs: number | undefined };
-
-export async function claim<Value>(
-  queue: QueueTarget,
-  options: ClaimOptions,
-): Promise<Job<Value> | undefined> {
-  CLAIM.check(options);
-  return (await claimOrWait<Value>(queue, { hasReceipts: false }, options))[0];
-}
 
 export async function receive<Value>(
   queue: QueueTarget,

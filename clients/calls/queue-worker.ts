@@ -5,7 +5,12 @@
 import { VISIBILITY_MS_DEFAULT } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
 import { WORK } from "../encoding/arguments.ts";
-import { AbortedError, ClientClosedError, InvalidArgumentError } from "../errors.ts";
+import {
+  AbortedError,
+  ClientClosedError,
+  InvalidArgumentError,
+  OutcomeUnknownError,
+} from "../errors.ts";
 import { onAbort } from "../transport/aborts.ts";
 import { claimNow, waitForJob } from "./claims.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
@@ -131,7 +136,10 @@ class Worker<Value> {
 
   /** Returns whether there were jobs. A stop does not abort a claim, whose jobs must still run. */
   async #claim(): Promise<boolean> {
-    const onDoubt = (error: unknown): void => this.#report(error);
+    const onDoubt = (cause: Error): void => {
+      const message = `a claim without an answer may have hidden jobs until their visibility timeout: ${cause.message}`;
+      this.#report(new OutcomeUnknownError(message, { cause }));
+    };
     const claim = { hasReceipts: true, limit: this.#room, onDoubt };
     const jobs = await claimNow<Value>(this.#queue, claim);
     for (const { receipt = "", ...job } of jobs) void this.#process(job, receipt);

@@ -6,7 +6,7 @@
  *     const worker = await mails.work((job) => send(job.value), { concurrency: 10 });
  */
 import { API_PREFIX, jobAddedSchema, jobsCountedSchema, type QueueCounts } from "../contract.ts";
-import { ADD, QUEUE } from "../encoding/arguments.ts";
+import { ADD, CLAIM, QUEUE } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { wellFormed, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
@@ -19,6 +19,7 @@ import type {
   ReceiveOptions,
 } from "../options.ts";
 import type { ClusterCaller } from "../transport/caller.ts";
+import { claimOrWait } from "./claims.ts";
 import type { ClaimedJob, Job, QueueTarget } from "./jobs.ts";
 import type { JobHandler, QueueWorker, WorkOptions } from "./queue-worker.ts";
 
@@ -68,7 +69,8 @@ export class Queue<Value = unknown> {
 
   /** Returns the next job without a receipt, or undefined if none comes within the waiting time. */
   async claim(options: ClaimOptions = {}): Promise<Job<Value> | undefined> {
-    return (await import("./queue-calls.ts")).claim(this.#queue, options);
+    CLAIM.check(options);
+    return (await claimOrWait<Value>(this.#queue, { hasReceipts: false }, options))[0];
   }
 
   /** Deletes a job, whoever has it. It can be repeated. */

@@ -15,7 +15,7 @@ import { inMs } from "../encoding/request-options.ts";
 import {
   ClientClosedError,
   InvalidArgumentError,
-  OutcomeUnknownError,
+  type KvClientError,
   TimeoutError,
 } from "../errors.ts";
 import type { CallOptions, GuardedOptions, KvClientOptions, ReadOptions } from "../options.ts";
@@ -59,7 +59,7 @@ export interface Write {
 export interface Call
   extends Pick<Request, "method" | "path" | "body" | "waitMs" | "patienceMs" | "needsAnswer"> {
   /** Called if the call succeeds, but an earlier attempt may have had an effect, too. */
-  readonly onDoubt?: ((error: OutcomeUnknownError) => void) | undefined;
+  readonly onDoubt?: ((lastFailure: KvClientError) => void) | undefined;
 }
 
 function guard(write: Write, { lock }: GuardedOptions): Write {
@@ -243,11 +243,8 @@ export class ClusterCaller {
       this.#requester.send(request, this.#leader, operation),
     );
     if (result.kind === "refusal") throw refusalError(result, operation);
-    const cause = operation.lastFailure;
-    if (operation.isInDoubt && cause !== undefined) {
-      const message = `an earlier try of ${call.path} may have been applied: ${cause.message}`;
-      call.onDoubt?.(new OutcomeUnknownError(message, { cause }));
-    }
+    const { isInDoubt, lastFailure } = operation;
+    if (isInDoubt && lastFailure !== undefined) call.onDoubt?.(lastFailure);
     return result.body;
   }
 

@@ -140,6 +140,16 @@ test("one job wakes one of many idle workers", async (context) => {
   assert.equal(link.paths.filter((path) => path.endsWith("/claim")).length, 2);
 });
 
+test("the wait of a claim begins with the call", async (context) => {
+  const kv = openKv(":memory:");
+  context.after(() => kv.close());
+  const queue = kv.queue("q");
+  const claimed = queue.claim({ wait: "5s" });
+  await kv.advance(5_000);
+  await queue.add("late");
+  assert.equal(await claimed, undefined);
+});
+
 test("a job is bytes if the value is, and other typed arrays are JSON", async (context) => {
   const { near } = connect(context);
   const bytes = Uint8Array.of(1, 2);
