@@ -4,30 +4,16 @@
  * one.
  */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { createCluster } from "../../loadtest/cluster.ts";
-import {
-  type ClusterNode,
-  everybodyReady,
-  ROOT,
-  serverScript,
-  withCluster,
-} from "../real/support/cluster-process.ts";
+import { type ClusterNode, everybodyReady, withCluster } from "../real/support/cluster-process.ts";
 import { commandProblems } from "./commands.ts";
 import { Programs } from "./programs.ts";
 import { etcdProblems, redisProblems } from "./protocols.ts";
 import { requestProblems } from "./requests.ts";
 import { settingProblems } from "./settings.ts";
-
-const HERE = join(ROOT, "test", "releases");
-const RELEASES = readdirSync(HERE, { withFileTypes: true })
-  .filter((entry) => entry.isDirectory())
-  .map(({ name }) => name);
-/** The token and the peer address name a stored cluster. Its node listens at free ports. */
-const STORED_NAME = { flags: ["--token", "stored"], standBefore: async () => "127.0.0.1:11711" };
+import { RELEASES, RELEASES_FOLDER, storedCluster, unpack } from "./stored-node.ts";
 
 test("what worked with a release goes on working", async (context) => {
   const programs = new Programs();
@@ -40,7 +26,9 @@ test("what worked with a release goes on working", async (context) => {
     const env = { RAFT_KV_ENDPOINTS: endpoints.join() };
     for (const release of RELEASES) {
       await holds(context, release, "settings.txt", async (text) => {
-        return settingProblems(text, (path) => readFileSync(join(HERE, release, path), "utf8"));
+        return settingProblems(text, (path) =>
+          readFileSync(join(RELEASES_FOLDER, release, path), "utf8"),
+        );
       });
       await holds(context, release, "commands.txt", (text) => commandProblems(text, env));
       await holds(context, release, "requests.txt", (text) => {
@@ -71,25 +59,15 @@ test("the calls of Redis clients and of etcd's clients have the same replies", a
 });
 
 for (const stored of RELEASES.map((release) => `${release}/stored`)) {
-  if (!existsSync(join(HERE, stored))) continue;
+  if (!existsSync(join(RELEASES_FOLDER, stored))) continue;
   for (const source of ["data directory", "upgraded data directory", "backup"] as const) {
     test(`the ${source} in ${stored} opens with all its data`, async (context) => {
-      const cluster = await createCluster({
-        script: serverScript(),
-        nodes: 1,
-        etcd: true,
-        ...STORED_NAME,
-      });
-      context.after(async () => {
-        await cluster.endAll("SIGKILL");
-        cluster.dispose();
-      });
+      const cluster = await storedCluster(context);
       const node = cluster.node(1);
       if (source === "backup") {
-        cluster.start(1, ["--restore", join(HERE, stored, "store.backup")]);
+        cluster.start(1, ["--restore", join(RELEASES_FOLDER, stored, "store.backup")]);
       } else {
-        const archive = join(HERE, stored, "node1.tar.gz");
-        execFileSync("tar", ["-xzf", archive, "--no-same-owner", "-C", dirname(node.directory)]);
+        unpack(cluster, stored);
         cluster.start(1);
       }
       await everybodyReady(cluster);
@@ -115,7 +93,7 @@ async function holds(
   name: string,
   problemsOf: (text: string) => Promise<readonly string[]>,
 ): Promise<void> {
-  const path = join(HERE, release, name);
+  const path = join(RELEASES_FOLDER, release, name);
   if (!existsSync(path)) return;
   await context.test(`${release}/${name}`, async () => {
     const problems = await problemsOf(readFileSync(path, "utf8"));
@@ -124,7 +102,7 @@ async function holds(
 }
 
 function programsOf(release: string): readonly string[] {
-  return readdirSync(join(HERE, release))
+  return readdirSync(join(RELEASES_FOLDER, release))
     .filter((name) => name.endsWith(".mts"))
     .map((name) => `${release}/${name}`);
 }

@@ -42,4 +42,16 @@ export const ANSWER_BUGS: readonly PlantedBug[] = [
     ],
     finders: [testFile("server/kv/3-execution/sessions/whole-answer.test.ts")],
   },
+  {
+    number: 196,
+    title: "ours: a retry is called not applied, because another release compiled it differently",
+    edits: [
+      {
+        file: "server/kv/3-execution/sessions/fingerprints.ts",
+        find: "return requestFingerprint !== 0 && requestFingerprint === again.requestFingerprint;",
+        replace: "return requestFingerprint < 0;",
+      },
+    ],
+    finders: [testFile("server/kv/3-execution/sessions/fingerprints.test.ts")],
+  },
 ];

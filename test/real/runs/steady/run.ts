@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { createCluster } from "../../../../loadtest/cluster.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
+import { hasLevel7 } from "../../../releases/retries.ts";
 import { ask, type Cluster, clientOf, serverScript, until } from "../../support/cluster-process.ts";
 import { between, PeerNetwork } from "../../support/proxy/peer-network.ts";
 import { type LOADS, Load } from "./load.ts";
@@ -96,11 +97,14 @@ async function loseLeader(
 
 /** Replaces the nodes one by one. Returns how many of them had to hand their leadership over. */
 async function upgrade(cluster: Cluster, load: Load, wins: Wins): Promise<number> {
+  // A new cluster has the level of its release. Both 0.3.0 and 0.4.0 report the version 0.3.0.
+  const isFrom030 = !(await hasLevel7(cluster.urlOf(1)));
   let handOvers = 0;
   for (const { id } of cluster.nodes) {
     await answers(load, 18);
     if (wins.at(-1)?.id === id) handOvers += 1;
-    await stopOld(cluster, load, id);
+    if (isFrom030) await stop030(cluster, load, id);
+    else await cluster.end(id, "SIGTERM");
     cluster.install(id, undefined);
     cluster.start(id);
     await everybodyReady(cluster, REPLAY_MS);
@@ -119,7 +123,7 @@ async function upgrade(cluster: Cluster, load: Load, wins: Wins): Promise<number
  * A node of 0.3.0 gives up its client's command four seconds after the signal, even during long
  * work. No later build can prevent that unknown outcome, so it is printed instead of counted.
  */
-async function stopOld(cluster: Cluster, load: Load, id: number): Promise<void> {
+async function stop030(cluster: Cluster, load: Load, id: number): Promise<void> {
   const earlier = new Set(load.errors.keys());
   await cluster.end(id, "SIGTERM");
   // The clients report the last reply of that node before these answers.
@@ -129,7 +133,7 @@ async function stopOld(cluster: Cluster, load: Load, id: number): Promise<void> 
   );
   if (givenUp === undefined || load.errors.get(givenUp) !== 1) return;
   load.errors.delete(givenUp);
-  console.log(`  the old release gave up a command when it stopped: ${givenUp}`);
+  console.log(`  release 0.3.0 gave up a command when it stopped: ${givenUp}`);
 }
 
 async function answers(load: Load, count: number): Promise<void> {

@@ -1,0 +1,158 @@
+/**
+ * Every kind of write that a client can retry with a session or an Idempotency-Key, in an order in
+ * which each finds what it needs. retries.e2e.test.ts checks that no route or parameter is missing.
+ *
+ * `<at>` is a prefix of the keys, `<lease>` a lease, `<lock>` a held lock with its token, and
+ * `<receipt>` the receipt of a newly claimed job of the queue `<at>jobs`.
+ */
+
+export interface Write {
+  /** The method and the target. */
+  readonly line: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | undefined;
+  /** 200 by default. */
+  readonly status?: number;
+}
+
+const KEYS: readonly Write[] = [
+  { line: "PUT /v1/kv/<at>text", body: "a text" },
+  { line: "PUT /v1/kv/<at>empty", body: "" },
+  { line: "PUT /v1/kv/<at>json", headers: { "Content-Type": "application/json" }, body: "[1, 2]" },
+  {
+    line: "PUT /v1/kv/<at>raw",
+    headers: { "Content-Type": "application/octet-stream" },
+    body: "a",
+  },
+  { line: "PUT /v1/kv/<at>text?prev", headers: { "If-Match": "*" }, body: "another text" },
+  { line: "PUT /v1/kv/<at>new", headers: { "If-None-Match": "*" }, body: "1" },
+  { line: "PUT /v1/kv/<at>none", headers: { "If-Match": '"1"' }, body: "1", status: 412 },
+  { line: "PUT /v1/kv/<at>locked", headers: { "If-Lock": "<lock>" }, body: "1" },
+  { line: "PUT /v1/kv/<at>apart?db=1", body: "1" },
+  { line: "PUT /v1/kv/<at>hour?ttl=1h", body: "1" },
+  { line: "PUT /v1/kv/<at>hours?ttlMs=7200000", body: "1" },
+  { line: "PUT /v1/kv/<at>leased?lease=<lease>", body: "1" },
+  { line: "PUT /v1/kv?key=<at>a/../b&db=2&prev&ttl=1h", body: "1" },
+  { line: "PUT /v1/kv?key=<at>a/../c&ttlMs=7200000", body: "1" },
+  { line: "PUT /v1/kv?key=<at>a/../d&lease=<lease>", body: "1" },
+  { line: "DELETE /v1/kv/<at>new" },
+  { line: "DELETE /v1/kv/<at>raw?prev", headers: { "If-Match": "*" } },
+  { line: "DELETE /v1/kv/<at>apart?db=1" },
+  { line: "DELETE /v1/kv?key=<at>a/../c" },
+  { line: "DELETE /v1/kv?prefix=<at>hour&limit=1" },
+  { line: "DELETE /v1/kv?start=<at>hour&end=<at>i&collections" },
+  { line: "DELETE /v1/kv?all&db=2" },
+];
+
+function transaction(body: string, query = ""): Write {
+  return { line: `POST /v1/txn${query}`, body };
+}
+
+const TRANSACTIONS: readonly Write[] = [
+  transaction(`{"then":[
+    {"op":"put","key":"<at>t/text","value":"a"},
+    {"op":"put","key":"<at>t/json","value":{"b":1,"a":2},"ttlMs":3600000},
+    {"op":"put","key":"<at>t/bytes","value":"/w==","type":"binary"},
+    {"op":"put","key":"<at>t/leased","value":"a","lease":<lease>},
+    {"op":"add","key":"<at>t/count","by":5},
+    {"op":"append","key":"<at>t/log","value":"a"}]}`),
+  transaction(`{"compare":[
+    {"key":"<at>t/text","target":"revision","op":">","value":0},
+    {"key":"<at>t/text","target":"createRevision","op":"!=","value":0},
+    {"key":"<at>t/text","target":"version","value":1},
+    {"key":"<at>t/text","target":"value","value":"a"},
+    {"key":"<at>t/none","target":"exists","value":false}],"then":[
+    {"op":"get","key":"<at>t/count"},
+    {"op":"range","prefix":"<at>t/l","limit":1},
+    {"op":"range","start":"<at>t/a","end":"<at>t/c"},
+    {"op":"delete","key":"<at>t/text"},
+    {"op":"delete","prefix":"<at>t/j"},
+    {"op":"delete","start":"<at>t/x","end":"<at>t/y"}]}`),
+  transaction(`{"compare":[{"prefix":"<at>t/","target":"changed","value":1}],
+    "else":[{"op":"add","key":"<at>t/count","by":-1}]}`),
+  transaction('{"then":[{"op":"put","key":"/w==","keyEncoding":"base64","value":"a"}]}', "?db=3"),
+];
+
+function change(key: string, body: string): Write {
+  return { line: `POST /v1/collections/<at>${key}`, body };
+}
+
+/** Adds, replaces, adds again what it removes, and removes. */
+function changesOf(type: string, element: (name: string) => string, naming: string): Write[] {
+  const removal = (name: string): string => `{"${naming}":"${name}"}`;
+  return [
+    `"add":[${element("a")},${element("b")},${element("c")}]`,
+    `"remove":[${removal("a")},${removal("x")},${removal("a")}],"add":[${element("d")}]`,
+    `"remove":[${removal("b")}],"add":[${element("b")}]`,
+    `"remove":[${removal("c")}]`,
+  ].map((fields) => change(type, `{"type":"${type}",${fields}}`));
+}
+
+const COLLECTIONS: readonly Write[] = [
+  ...changesOf("list", (name) => `{"value":"${name}"}`, "value"),
+  ...changesOf("hash", (name) => `{"name":"${name}","value":{"base64":"/w=="}}`, "name"),
+  ...changesOf("set", (name) => `{"name":"${name}"}`, "name"),
+  ...changesOf("sorted-set", (name) => `{"name":"${name}","score":1.5}`, "name"),
+  change("moved", '{"type":"set","moveFrom":"<at>set"}'),
+  change("moved?ttl=1h", '{"type":"set"}'),
+  change("set?db=1&ttlMs=3600000", '{"type":"set","add":[{"name":"a"}]}'),
+  { ...change("hash", '{"type":"set","add":[{"name":"a"}]}'), status: 409 },
+  { ...change("hash", '{"type":"hash"}'), headers: { "If-None-Match": "*" }, status: 412 },
+  {
+    ...change("hash", '{"type":"hash","remove":[{"name":"d"}]}'),
+    headers: { "If-Match": "*", "If-Lock": "<lock>" },
+  },
+  change("stream", '{"type":"stream","add":[{"id":"1-0","fields":[["a","1"]]}]}'),
+  change("stream", '{"type":"stream","stream":{"lastId":"5-0","deletedId":"0-0","added":5}}'),
+  change("stream", '{"type":"stream","groups":[{"name":"g","lastId":"1-0","read":1}]}'),
+  change("stream", '{"type":"stream","consumers":[{"group":"g","name":"c"}]}'),
+  change(
+    "stream",
+    `{"type":"stream","pending":[{"group":"g","consumer":"c","id":"1-0","idleMs":5,"deliveries":2}]}`,
+  ),
+  change(
+    "stream",
+    '{"type":"stream","remove":[{"id":"1-0"}],"add":[{"fields":[["a","2"]]}],"maxLength":9}',
+  ),
+];
+
+const JOBS: readonly Write[] = [
+  { line: "POST /v1/queues/<at>mails", body: "to ann" },
+  {
+    line: "POST /v1/queues/<at>mails?db=1",
+    headers: { "Content-Type": "application/json" },
+    body: '{"to":"bob"}',
+  },
+];
+
+/** The writes of release 0.3.0. */
+export const WRITES_OF_LEVEL_6: readonly Write[] = [
+  ...KEYS,
+  ...TRANSACTIONS,
+  ...COLLECTIONS,
+  ...JOBS,
+];
+
+/** The writes that release 0.4.0 added. */
+export const WRITES_OF_LEVEL_7: readonly Write[] = [
+  { line: "POST /v1/queues/<at>later?delay=1h", body: "a" },
+  { line: "POST /v1/queues/<at>later?delayMs=3600000", body: "b" },
+  { line: "POST /v1/queues/<at>jobs/ack?receipt=<receipt>&db=0" },
+  { line: "POST /v1/queues/<at>jobs/ack?receipt=1-0.1", status: 412 },
+  { line: "POST /v1/queues/<at>jobs/renew?receipt=<receipt>&visibility=2h&db=0" },
+  { line: "POST /v1/queues/<at>jobs/renew?receipt=<receipt>&visibilityMs=7200000" },
+  { line: "POST /v1/jobs/<at>jobs/release?receipt=<receipt>&delay=1h&db=0" },
+  { line: "POST /v1/jobs/<at>jobs/release?receipt=<receipt>&delayMs=3600000" },
+  { line: "POST /v1/jobs/<at>jobs/release?receipt=<receipt>&maxDeliveries=1&deadLetter=<at>dead" },
+  change(
+    "timed",
+    `{"type":"stream","add":[{"id":"1-0","fields":[["value","a"]]}],
+    "groups":[{"name":"workers","lastId":"1-0"}]}`,
+  ),
+  change(
+    "timed",
+    `{"type":"stream","pending":[
+    {"group":"workers","consumer":"http:claimed","id":"1-0","idleMs":0,
+    "dueInMs":3600000,"deliveries":1}]}`,
+  ),
+];

@@ -1,0 +1,89 @@
+/**
+ * A write that a release has applied gets its first answer from this build, before and after the
+ * upgrade is finished. Otherwise its client would believe that it may write again.
+ */
+import assert from "node:assert/strict";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { PATHS, ROUTES } from "../../server/api/http/app.ts";
+import { shapeOf, unwrapped } from "../../server/api/http/routing/schemas.ts";
+import { type Cluster, everybodyReady } from "../real/support/cluster-process.ts";
+import { WRITES_OF_LEVEL_6, WRITES_OF_LEVEL_7 } from "./every-write.ts";
+import {
+  conflictProblems,
+  type Exchange,
+  exchangeSchema,
+  retryProblems,
+  send,
+  sendEveryWrite,
+} from "./retries.ts";
+import { RELEASES, RELEASES_FOLDER, storedCluster, unpack } from "./stored-node.ts";
+
+/** The releases before 0.3.0, from which no rolling upgrade leads to this build. */
+const OLD_RELEASES = ["754346d", "8e742f3", "f29f15f"];
+
+/** The routes that change something, but remember no answer. */
+const WITHOUT_RETRIES = [
+  ["grantLease", "revokeLease", "renewLease", "acquireLock", "renewLock", "releaseLock"],
+  ["settleRequest", "openSession", "closeSession", "claimJobs", "redriveJobs"],
+  ["redisCommand", "redisPipeline", "redisTransaction"],
+  ["createToken", "limitToken", "revokeToken", "createTicket", "setRole", "deleteRole"],
+  ["setQuota", "deleteQuota", "putBackupNote", "deleteBackupNote", "changeSettings"],
+  ["addMember", "promoteMember", "moveMember", "removeMember"],
+  ["transferLeadership", "finishUpgrade"],
+].flat();
+
+/** These do not reach a command, and a call with the `id` of a job refuses both retry headers. */
+const OTHER_PARAMETERS = ["forward", "explain", "consistency", "minRevision", "id"];
+
+test("the writes cover every route that remembers answers, with all its parameters", () => {
+  const covered = new Set<string>();
+  for (const { line } of [...WRITES_OF_LEVEL_6, ...WRITES_OF_LEVEL_7]) {
+    const [method, target = ""] = line.split(" ");
+    const [path, query] = target.split("?");
+    // A key in the query has a route of its own in the API document.
+    const routes = [...PATHS.routesOf(target), ...ROUTES.filter((route) => route.path === path)];
+    for (const { id } of routes.filter((route) => route.method === method)) {
+      covered.add(`${id}`);
+      for (const name of new URLSearchParams(query).keys()) covered.add(`${id}?${name}`);
+    }
+  }
+  const missing = ROUTES.flatMap(({ id = "", method, header, query }) => {
+    const takesKey = shapeOf(header).some(([name, schema]) => {
+      return name === "Idempotency-Key" && unwrapped(schema)._zod.def.type !== "never";
+    });
+    if (!takesKey && (method === "GET" || WITHOUT_RETRIES.includes(id))) return [];
+    const names = shapeOf(query).flatMap(([name]) => (OTHER_PARAMETERS.includes(name) ? [] : name));
+    return [id, ...names.map((name) => `${id}?${name}`)].filter((each) => !covered.has(each));
+  });
+  assert.deepEqual(missing, [], "add these to every-write.ts, or to WITHOUT_RETRIES");
+});
+
+async function assertRemembered(cluster: Cluster, exchanges: readonly Exchange[]): Promise<void> {
+  const { revision } = await cluster.leader();
+  assert.deepEqual(await retryProblems(cluster.urlOf(1), exchanges), []);
+  assert.deepEqual(await conflictProblems(cluster.urlOf(1), exchanges), []);
+  assert.equal((await cluster.leader()).revision, revision, "nothing was written again");
+}
+
+for (const release of RELEASES.filter((name) => !OLD_RELEASES.includes(name))) {
+  test(`each write of ${release} gets its first answer, and another write a conflict`, async (context) => {
+    const path = join(RELEASES_FOLDER, release, "retries", "writes.jsonl");
+    assert.ok(existsSync(path), `record-retries.ts writes ${path}`);
+    const lines = readFileSync(path, "utf8").trimEnd().split("\n");
+    const ofRelease = lines.map((line) => exchangeSchema.parse(JSON.parse(line)));
+    const cluster = await storedCluster(context);
+    const url = cluster.urlOf(1);
+    unpack(cluster, `${release}/retries`);
+    cluster.start(1);
+    await everybodyReady(cluster);
+    const unfinished = await sendEveryWrite(url, "unfinished");
+    await assertRemembered(cluster, [...ofRelease, ...unfinished]);
+
+    assert.equal((await send(url, { line: "POST /v1/cluster/upgrade" })).status, 200);
+    assert.equal((await cluster.leader()).upgrade, undefined);
+    const finished = await sendEveryWrite(url, "finished");
+    await assertRemembered(cluster, [...ofRelease, ...unfinished, ...finished]);
+  });
+}
