@@ -1,7 +1,7 @@
 /** Prints the limits that depend on this process's memory, by their names in docs/limits.md. */
 import { ETCD_LIMITS } from "../../server/api/etcd/limits.ts";
 import { RESP_LIMITS } from "../../server/api/resp/limits.ts";
-import { MEMORY_BYTES_MAX } from "../../server/api/resp/scripts/lua/budget.ts";
+import { MEMORY_BYTES_MAX } from "../../server/api/resp/scripts/lua/step-counter.ts";
 import { commandRoomOf, RESULT_BYTES_MAX } from "../../server/platform/memory.ts";
 
 process.stdout.write(

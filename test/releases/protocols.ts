@@ -13,7 +13,7 @@ import { on } from "node:events";
 import { connect } from "node:net";
 import { encode } from "../../server/api/resp/testing/talker.ts";
 import { PATIENCE_MS } from "../real/support/cluster-process.ts";
-import { type Answer, EtcdClient, type Form } from "../real/support/etcd/client.ts";
+import { type EtcdOutcome, EtcdClient, type Form } from "../real/support/etcd/client.ts";
 import { METHODS, type MethodName } from "../real/support/etcd/messages.ts";
 import { isMessage, listOf, type Message } from "../real/support/etcd/wire.ts";
 import { firstReply } from "../real/support/redis/reply.ts";
@@ -77,7 +77,7 @@ function isMethod(name: string): name is MethodName {
   return Object.hasOwn(METHODS, name);
 }
 
-function firstEvents(client: EtcdClient, request: Message): Promise<Answer> {
+function firstEvents(client: EtcdClient, request: Message): Promise<EtcdOutcome> {
   return new Promise((resolve, reject) => {
     const stream = client.watch((answer) => {
       if (listOf(answer["events"]).length > 0 || answer["canceled"] === true) resolve({ answer });
@@ -88,7 +88,7 @@ function firstEvents(client: EtcdClient, request: Message): Promise<Answer> {
 }
 
 /** Both forms give the same text. */
-function textOf(answered: Answer): string {
+function textOf(answered: EtcdOutcome): string {
   if ("error" in answered) {
     const { code, text, message } = answered.error;
     return `error ${code} ${text ?? message}`;

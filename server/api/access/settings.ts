@@ -3,13 +3,7 @@
  * node uses its own option.
  */
 import { type ClusterSettings, LIMITS, type SettingsChange } from "../../../clients/contract.ts";
-import {
-  BUDGET_RECORDS,
-  HISTORY_MS,
-  type KvReader,
-  SESSIONS_MAX,
-  type SystemReader,
-} from "../../kv/index.ts";
+import { BUDGET_RECORDS, HISTORY_MS, type KvReader, SESSIONS_MAX, type SystemReader, LEVEL_6 } from "../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
 import type { Decide } from "./system-change.ts";
 import { requireTokens, type TokenRefusal } from "./tokens.ts";
@@ -44,12 +38,12 @@ export function settingOr(
 
 /** Without a setting or an option, values have 4 MiB once all nodes take them. */
 export function valueLimit(
-  gateway: { readonly reader: Pick<KvReader, "system" | "budget"> },
+  gateway: { readonly reader: Pick<KvReader, "system" | "featureLevel"> },
   own: number | undefined,
 ): () => number {
   return () => {
-    const { system, budget } = gateway.reader;
-    const byDefault = budget === undefined ? LIMITS.valueBytesMax : VALUE_BYTES_CEILING;
+    const { system, featureLevel } = gateway.reader;
+    const byDefault = featureLevel >= LEVEL_6 ? VALUE_BYTES_CEILING : LIMITS.valueBytesMax;
     return system.setting(RECORDS.valueBytesMax) ?? own ?? byDefault;
   };
 }

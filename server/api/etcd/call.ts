@@ -78,7 +78,7 @@ const DEADLINE_EXCEEDED = new Status(CODES.deadlineExceeded, "context deadline e
 const NO_TIMEOUT = new Status(CODES.internal, "malformed grpc-timeout");
 const NO_MESSAGE = new Status(CODES.internal, "raft-kv: the request has no message");
 
-export class Call implements Caller {
+export class EtcdCall implements Caller {
   readonly #parts: CallParts;
   readonly #responder: Responder;
   #needsLeader = false;

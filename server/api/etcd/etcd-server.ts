@@ -31,12 +31,12 @@ import { ETCD_LIMITS } from "./limits.ts";
 import { Methods } from "./methods.ts";
 import { Opening } from "./opening.ts";
 import type { RestParts } from "./rest/json-request.ts";
-import { Pages } from "./rest/pages.ts";
+import { StatusPages } from "./rest/pages.ts";
 import { serveHttp1, turnedAway } from "./rest/transports.ts";
 import type { EtcdMember } from "./services/cluster.ts";
 import { Turns } from "./services/turns.ts";
 import { type CertificateTokens, Visitors } from "./visitors.ts";
-import { WatchHub } from "./watch/watch-hub.ts";
+import { EtcdWatchHub } from "./watch/watch-hub.ts";
 
 export interface EtcdServerOptions extends SiteOptions, PortLimits {
   readonly gateway: NodeGateway;
@@ -80,7 +80,7 @@ export class EtcdServer {
   readonly #server: Server | SecureServer;
   readonly #visitors: Visitors;
   readonly #callParts: Omit<RestParts, "client" | "sender">;
-  readonly #hub: WatchHub;
+  readonly #hub: EtcdWatchHub;
   readonly #opening: Opening;
   readonly #entrance: Entrance;
   readonly #memory: HeldMemory;
@@ -100,7 +100,7 @@ export class EtcdServer {
     const keyring = options.keyring ?? new Keyring(gateway);
     const identity = new Identity(gateway, clock);
     const work = new SlicedWork(clock);
-    const hub = new WatchHub({ gateway, clock, work });
+    const hub = new EtcdWatchHub({ gateway, clock, work });
     this.#hub = hub;
     this.#opening = new Opening(gateway, clock);
     this.#entrance = new Entrance(gateway, clock);
@@ -133,7 +133,7 @@ export class EtcdServer {
       clock,
       activity,
       leadership: new LeaderWatch(gateway, clock),
-      pages: new Pages({ gateway, metrics, visitors: this.#visitors, sites }),
+      pages: new StatusPages({ gateway, metrics, visitors: this.#visitors, sites }),
       released: () => {},
     };
     this.#server = this.#createServer();

@@ -65,7 +65,7 @@ export interface StreamMethod {
 
 export type Method = UnaryMethod | StreamMethod;
 
-export type Answer<Response> = (answer: Given<Response> | Status) => void;
+export type Respond<Response> = (answer: Given<Response> | Status) => void;
 
 /** For an answer that is read and encoded in steps. */
 export interface LongAnswer {
@@ -79,7 +79,7 @@ export interface LongAnswer {
 export function unary<Request, Response>(
   request: MessageType<Request>,
   response: MessageType<Response>,
-  run: (visitor: Visitor, asked: Request, answer: Answer<Response>, long: LongAnswer) => void,
+  run: (visitor: Visitor, asked: Request, answer: Respond<Response>, long: LongAnswer) => void,
 ): UnaryMethod {
   return {
     kind: "unary",
@@ -96,7 +96,7 @@ export function unary<Request, Response>(
       const asked = read(form, request, body);
       if (asked instanceof Status) done(asked);
       else {
-        const answer: Answer<Response> = (answered) => {
+        const answer: Respond<Response> = (answered) => {
           done(answered instanceof Status ? answered : form.encode(response, answered));
         };
         run(visitor, asked, answer, { form, caller, give: done });

@@ -41,9 +41,9 @@ export type Action =
       readonly isLast?: boolean;
       /** Must be completed before the answer, unless the command is part of a transaction. */
       readonly prepare?: (done: () => void) => void;
-      /** The records here have to be up to date first, as for a read, if that can be had. */
+      /** Tries a linearizable read first, and answers even if that fails. */
       readonly isCurrent?: boolean;
-      /** There is no such command: a transaction ends by it. */
+      /** An unknown command aborts MULTI. */
       readonly isUnknown?: boolean;
       /** Redis has no such limit, so a transaction or a script that meets it does nothing. */
       readonly isBeyondLimit?: boolean;
@@ -84,9 +84,9 @@ export type Action =
       readonly answer: (result: StepResult, reply: Reply) => void;
       /** Special replies for some refusals. The default ones are in execution/refusals.ts. */
       readonly refusals?: Refusals;
-      /** It may take several commands of the log. */
+      /** Set if the write may take several commands of the log. */
       readonly parts?: Parts;
-      /** The names of the keys that it writes with a time in the past. They live for 1 ms. */
+      /** The names of the keys that get an expiry in the past. They live for 1 ms. */
       readonly expiredNames?: readonly ByteString[];
       /** The size of the texts in `step`, if they were packed in the command. */
       readonly unpackedBytes?: number;
@@ -94,8 +94,8 @@ export type Action =
   /** EXEC: executes everything atomically, unless a watched key has changed. */
   | Exec
   /** A script, or something about scripts, which the leader executes. */
-  | Call
-  /** EXEC with such commands. */
+  | LeaderCall
+  /** EXEC with commands that only the leader can execute. */
   | CallTransaction
   /** Takes longer than one turn of the event loop, so it runs alone. */
   | { readonly kind: "long"; readonly start: StartLong; readonly keysLike?: ByteString };
@@ -129,8 +129,8 @@ export interface Derived {
    * for keys that many clients write at once, and for writes that depend on very many keys.
    */
   readonly isAtLeader?: boolean;
-  /** From feature level 6 on, this takes the place of a second attempt. */
-  readonly call?: Call;
+  /** If set, a write whose conditions fail is not derived again, but sent as this call. */
+  readonly call?: LeaderCall;
   /** Returns the write, or the reply if there is nothing to write. */
   readonly then: (
     results: readonly ReadResult[],
@@ -157,7 +157,7 @@ export interface Take {
   readonly keys: readonly ByteString[];
   readonly operation: (key: ByteString) => Operation<Bytes>;
   readonly answer: (key: ByteString, taken: Elements, reply: Reply) => void;
-  /** Undoes it for a client that has gone before its reply. */
+  /** Puts the elements back if the client has gone before its reply. */
   readonly giveBack?: (key: ByteString, taken: Elements) => Operation<Bytes>;
   readonly answerNone: (reply: Reply) => void;
   /** The reply in a transaction or a script, if it differs from that after a wait. */
@@ -184,7 +184,7 @@ export interface Follow {
     others: number,
     evaluate: (operation: Operation<ByteString>) => ReadResult | undefined,
   ) => boolean;
-  /** All who wait for the same entries: a group of the stream. */
+  /** The consumer group, whose waiting clients compete for the same entries. */
   readonly group?: ByteString | undefined;
   readonly answerNone: (reply: Reply) => void;
   /** As in `Take`. */
@@ -207,7 +207,7 @@ export interface Exec {
   readonly watched: ReadonlyMap<ByteString, number>;
 }
 
-export interface Call {
+export interface LeaderCall {
   readonly kind: "call";
   readonly database: number;
   /** The scripts that clients of this node have sent. */
@@ -222,13 +222,13 @@ export interface Call {
 
 export interface CallTransaction {
   readonly kind: "call-transaction";
-  /** The database in which it begins. */
+  /** The database in which the transaction begins. */
   readonly database: number;
-  /** It leaves the connection in another database, so later commands wait for `onExecuted`. */
+  /** Set if the transaction selects another database, so later commands wait for `onExecuted`. */
   readonly isLast?: boolean;
   readonly onExecuted?: () => void;
   readonly texts: ScriptTexts | undefined;
-  readonly sent: Call["sent"];
+  readonly sent: LeaderCall["sent"];
   readonly commands: readonly (readonly ByteString[])[];
   /** By position: the commands about this node or connection, which the leader cannot answer. */
   readonly local: ReadonlyMap<number, Now>;

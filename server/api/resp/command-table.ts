@@ -1,11 +1,11 @@
 /** All commands by name in lower case, and the checks that apply to each. */
 
-import { type ByteString, COLLECTIONS_LEVEL, FEATURE_LEVEL_MAX, LEVEL_6 } from "../../kv/index.ts";
-import { type Action, beyondLimit, fail } from "./action.ts";
+import { type ByteString, COLLECTIONS_LEVEL } from "../../kv/index.ts";
+import { type Action, fail } from "./action.ts";
 import { BITFIELD_COMMANDS } from "./commands/bitfields.ts";
 import { BIT_COMMANDS } from "./commands/bits.ts";
 import { COLLECTION_COMMANDS } from "./commands/collections.ts";
-import { type Command, type Commands, lastKeyOf, refusalOfKey } from "./commands/command.ts";
+import type { Command, Commands } from "./commands/command.ts";
 import { CONNECTION_COMMANDS } from "./commands/connection.ts";
 import { COUNTER_COMMANDS } from "./commands/counters.ts";
 import { DATABASE_COMMANDS } from "./commands/databases.ts";
@@ -22,8 +22,8 @@ import { STRING_COMMANDS } from "./commands/strings.ts";
 import { SUBSCRIPTION_COMMANDS } from "./commands/subscriptions.ts";
 import { transactionCommands } from "./commands/transactions.ts";
 import { STARTING } from "./execution/refusals.ts";
-import { LEVEL_5_REQUESTS } from "./limits.ts";
 import { ScriptTexts } from "./scripts/script-texts.ts";
+import { rulesAt } from "./level-rules.ts";
 
 const SHOWN_WORDS_BYTES_MAX = 128;
 const NO_SAVE = "(every write is on disk already; for a copy, run 'raft-kv backup')";
@@ -53,14 +53,11 @@ export class CommandTable {
   /** By the names in lower and in upper case, which nearly all clients use. */
   readonly #known = new Map<string, Known>();
   readonly #featureLevel: () => number;
-  readonly #levelMax: number;
   /** The scripts that clients have sent. */
   readonly scripts = new ScriptTexts();
 
-  /** `levelMax` is the highest level that the cluster can reach with this release. */
-  constructor(featureLevel: () => number, levelMax: number = FEATURE_LEVEL_MAX) {
+  constructor(featureLevel: () => number) {
     this.#featureLevel = featureLevel;
-    this.#levelMax = levelMax;
     this.#commands = {
       ...STRING_COMMANDS,
       ...COUNTER_COMMANDS,
@@ -78,11 +75,12 @@ export class CommandTable {
       ...SLOWLOG_COMMANDS,
       ...COLLECTION_COMMANDS,
       ...scriptCommands(this.scripts),
-      ...serverCommands(() => this.#present),
+      ...serverCommands(() => this.#commands),
     };
     for (const [name, command] of Object.entries(this.#commands)) {
       const help = helpOf(name, command);
-      const known = { name, command, isOfCollections: isOfCollections(name), help };
+      const isOfCollections = Object.hasOwn(COLLECTION_COMMANDS, name);
+      const known = { name, command, isOfCollections, help };
       for (const spelled of [name, name.toUpperCase()]) this.#known.set(spelled, known);
     }
   }
@@ -91,20 +89,8 @@ export class CommandTable {
     return this.#featureLevel();
   }
 
-  /** A release that cannot reach their level does not have the commands for collections. */
-  #hasCollections(): boolean {
-    return Math.max(this.#levelMax, this.featureLevel) >= COLLECTIONS_LEVEL;
-  }
-
-  get #present(): Commands {
-    if (this.#hasCollections()) return this.#commands;
-    const present = Object.entries(this.#commands).filter(([name]) => !isOfCollections(name));
-    return Object.fromEntries(present);
-  }
-
   #find(name: string): Known | undefined {
-    const known = this.#known.get(name) ?? this.#known.get(name.toLowerCase());
-    return known?.isOfCollections === true && !this.#hasCollections() ? undefined : known;
+    return this.#known.get(name) ?? this.#known.get(name.toLowerCase());
   }
 
   /** Undefined if there is no such command. */
@@ -112,7 +98,7 @@ export class CommandTable {
     return this.#find(name)?.command;
   }
 
-  /** Returns why a command cannot be executed yet, although this version has it. */
+  /** Returns the error for a command that needs a higher feature level. */
   earlyText(name: string): string | undefined {
     const level = this.featureLevel;
     if (level >= COLLECTIONS_LEVEL || this.#find(name)?.isOfCollections !== true) return undefined;
@@ -134,7 +120,7 @@ export class CommandTable {
     if (known === undefined) return unknownCommand(words);
     const { name, command, help } = known;
     if (help !== undefined && words[1]?.toUpperCase() === "HELP") return help;
-    const early = this.earlyText(name);
+    const early = known.isOfCollections ? this.earlyText(name) : undefined;
     if (early !== undefined) return fail(early);
     if (!hasCount(words, command)) return wrongCount(name);
     if (help !== undefined) {
@@ -142,7 +128,7 @@ export class CommandTable {
       const arity = SUBCOMMAND_ARITIES[subcommand];
       if (arity !== undefined && !hasCount(words, { arity })) return wrongCount(subcommand);
     }
-    return badKeyOf(words, command, this.featureLevel) ?? command;
+    return rulesAt(this.featureLevel).refusalOfWords(words, command) ?? command;
   }
 }
 
@@ -150,9 +136,6 @@ function wrongCount(name: string): Action {
   return fail(`ERR wrong number of arguments for '${name}' command`);
 }
 
-function isOfCollections(name: string): boolean {
-  return Object.hasOwn(COLLECTION_COMMANDS, name);
-}
 
 /** Whether a command can have this number of words. */
 export function hasCount(
@@ -162,37 +145,8 @@ export function hasCount(
   return arity >= 0 ? length === arity : length >= -arity;
 }
 
-export function badKeyOf(
-  words: readonly ByteString[],
-  command: Command,
-  featureLevel: number,
-): Action | undefined {
-  const isLimited = featureLevel < LEVEL_6 && !command.flags.includes("readonly");
-  const { argumentsMax, keysMax } = LEVEL_5_REQUESTS;
-  if (isLimited && words.length > argumentsMax) {
-    return beyondLimit(`ERR a command can have at most ${argumentsMax} arguments`);
-  }
-  const [first, , step] = command.keys;
-  const stored = command.storesAt === undefined ? undefined : (words[command.storesAt] ?? "");
-  if (stored !== undefined) {
-    const refusal = refusalOfKey(stored);
-    if (refusal !== undefined) return refusal;
-  }
-  if (first === 0) return undefined;
-  const end = lastKeyOf(words, command);
-  if (isLimited && (end - first) / step >= keysMax) {
-    return beyondLimit(`ERR a command can have at most ${keysMax} keys`);
-  }
-  // A script need not use its KEYS as keys. Those that it uses are checked then.
-  if (command.group === "scripting") return undefined;
-  for (let at = first; at <= end; at += step) {
-    const refusal = refusalOfKey(words[at] ?? "");
-    if (refusal !== undefined) return refusal;
-  }
-  return undefined;
-}
 
-/** Uses the text of Redis, for which libraries search. */
+/** Client libraries match the wording of Redis. */
 function unknownCommand([name = "", ...rest]: readonly ByteString[]): Action {
   let shown = "";
   for (const word of rest) {
@@ -200,8 +154,6 @@ function unknownCommand([name = "", ...rest]: readonly ByteString[]): Action {
     shown += `'${word.slice(0, SHOWN_WORDS_BYTES_MAX - shown.length)}' `;
   }
   const what = name.slice(0, SHOWN_WORDS_BYTES_MAX);
-  const isOfOther = isOfCollections(name.toLowerCase());
-  const instead = /^(?:bg)?save$/iu.test(name) ? NO_SAVE : "";
-  const why = isOfOther ? "(collections need a newer release: docs/upgrading.md)" : instead;
-  return fail(`ERR unknown command '${what}', with args beginning with: ${shown}${why}`);
+  const advice = /^(?:bg)?save$/iu.test(name) ? NO_SAVE : "";
+  return fail(`ERR unknown command '${what}', with args beginning with: ${shown}${advice}`);
 }

@@ -1,18 +1,10 @@
 /** The limits of one connection, and of all together. Some depend on the memory of the node. */
 
-import { FIXED_LIMITS } from "../../kv/index.ts";
-import { FRAME_BYTES_MAX, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import { FRAME_BYTES_MAX } from "../../platform/limits.ts";
 import { commandRoomOf, pooled, RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
-
-/** Below feature level 6, these hold for a command that writes, and for a transaction with one. */
-export const LEVEL_5_REQUESTS = {
-  argumentsMax: 64 * KIB,
-  keysMax: FIXED_LIMITS.keysMax,
-  bytesMax: VALUE_BYTES_CEILING,
-} as const;
 
 export const RESP_LIMITS = {
   /** The number of commands that are executed together. */
@@ -67,11 +59,34 @@ export const RESP_LIMITS = {
   keptBytesMax: scaled(256 * MIB),
   /** The same for the values of one command of a script, and for a script's messages. */
   scriptKeptBytesMax: RESULT_BYTES_MAX,
-  /** The same for the keys that SORT and the like look up in a script below level 6. */
-  draftReadBytesMax: 16 * MIB,
   /** How long a read may hold its state, and the size of the changes that are kept for that. */
   heldMsMax: 60_000,
   heldBytesMax: scaled(256 * MIB),
   /** The size of the replies of scripts that another node has sent, which get one frame. */
   forwardedReplyBytesMax: FRAME_BYTES_MAX - KIB,
 } as const;
+
+/**
+ * The limits that are passed as a value, so that tests can exceed them with little data. The others
+ * are read from `RESP_LIMITS` directly.
+ */
+export type RespLimits = Readonly<Record<PassedLimit, number>>;
+
+type PassedLimit =
+  | "longWorkArguments"
+  | "commandBytesMax"
+  | "requestBytesMax"
+  | "allRequestBytesMax"
+  | "replyBytesMax"
+  | "allReplyBytesMax"
+  | "waitingReadBytesMax"
+  | "trackedBytesMax"
+  | "trackedAtOnceMax"
+  | "pageBytes"
+  | "sliceStepsMax"
+  | "cursorPageBytes"
+  | "keptBytesMax"
+  | "scriptKeptBytesMax"
+  | "heldMsMax"
+  | "heldBytesMax"
+  | "forwardedReplyBytesMax";

@@ -5,16 +5,15 @@ import { Cell } from "../../kv/1-store/packed/cell.ts";
 import { LEVEL_6 } from "../../kv/index.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
-import { RESP_LIMITS } from "./limits.ts";
+import { RESP_LIMITS, type RespLimits } from "./limits.ts";
 import { decodeCallText, encodeCallText } from "./scripts/call-text.ts";
-import { useRespLimits } from "./testing/limits.ts";
 import { encode, Talker } from "./testing/talker.ts";
 import { PIECE_BYTES, Reply } from "./wire/reply.ts";
 
 const MIB = 1024 * 1024;
 
-function client(): Talker {
-  const talker = new Talker();
+function client(limits: Partial<RespLimits> = {}): Talker {
+  const talker = Talker.withLimits(limits);
   talker.gateway.raiseLevel(LEVEL_6);
   return talker;
 }
@@ -30,9 +29,8 @@ function packed(pieces: number): string {
   return `\xc3${length(bytes.length)}${length(1 + 264 * pieces)}${bytes}`;
 }
 
-test("A script whose messages need too much memory does nothing", async (context) => {
-  useRespLimits(context, { scriptKeptBytesMax: 100_000 });
-  const talker = client();
+test("A script whose messages need too much memory does nothing", async () => {
+  const talker = client({ scriptKeptBytesMax: 100_000 });
   const publishing = (count: number, bytes: number): Promise<string> =>
     talker.command(
       "EVAL",
@@ -45,9 +43,8 @@ test("A script whose messages need too much memory does nothing", async (context
   assert.equal(await talker.command("GET", "k"), "$1\r\n1\r\n");
 });
 
-test("A script cannot read one value more often than its memory allows", async (context) => {
-  useRespLimits(context, { scriptKeptBytesMax: 2_500 });
-  const talker = client();
+test("A script cannot read one value more often than its memory allows", async () => {
+  const talker = client({ scriptKeptBytesMax: 2_500 });
   await talker.command("SET", "k", "v".repeat(1_000));
   const counting = (call: string) => talker.command("EVAL", `return redis.call(${call})`, "0");
   assert.match(await counting("'mget','k','k'"), /^\*2/u);
@@ -77,9 +74,8 @@ test("A transaction counts what its RESTOREs unpack", async () => {
   );
 });
 
-test("A transaction that needs more memory than the node has is refused", async (context) => {
-  useRespLimits(context, { requestBytesMax: 1_000 });
-  const replies = await client().say("MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n");
+test("A transaction that needs more memory than the node has is refused", async () => {
+  const replies = await client({ requestBytesMax: 1_000 }).say("MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n");
   assert.match(
     replies,
     /^\+OK\r\n\+QUEUED\r\n-ERR the transaction needs too much memory.*\r\n-EXECABORT/u,
@@ -133,9 +129,8 @@ test("RESTORE shows progress while it unpacks, so that peers wait", async (conte
   assert.ok(signs >= 1_000, `${signs} signs of progress`);
 });
 
-test("BITOP counts the values that it reads", async (context) => {
-  useRespLimits(context, { keptBytesMax: 4 * MIB });
-  const talker = client();
+test("BITOP counts the values that it reads", async () => {
+  const talker = client({ keptBytesMax: 4 * MIB });
   await talker.command("SET", "k", "v".repeat(MIB / 32));
   const combining = (count: number): Promise<string> =>
     talker.command("BITOP", "AND", "d", ...Array<string>(count).fill("k"));
@@ -143,9 +138,8 @@ test("BITOP counts the values that it reads", async (context) => {
   assert.match(await combining(600), /^-ERR the command needs more than 4 MiB of memory/u);
 });
 
-test("A small node refuses a large command or transaction, and names its memory", async (context) => {
-  useRespLimits(context, { commandBytesMax: MIB });
-  const [talker, value] = [client(), "v".repeat(MIB / 2)];
+test("A small node refuses a large command or transaction, and names its memory", async () => {
+  const [talker, value] = [client({ commandBytesMax: MIB }), "v".repeat(MIB / 2)];
   const refusal = /-ERR the command is too large for the memory.*give the nodes more memory/u;
   assert.match(await talker.command("MSET", "a", value, "b", value), refusal);
   const writes = encode(["SET", "a", value]).repeat(2);
@@ -203,16 +197,14 @@ for (const [fill, read] of [
   });
 }
 
-test("A small node refuses to store a large result before it encodes the write", async (context) => {
-  useRespLimits(context, { commandBytesMax: MIB });
-  const talker = client();
+test("A small node refuses to store a large result before it encodes the write", async () => {
+  const talker = client({ commandBytesMax: MIB });
   for (const letter of "abc") await talker.command("SADD", "k", letter.repeat(MIB / 2));
   assert.match(await talker.command("SUNIONSTORE", "d", "k"), /too large for the memory/u);
 });
 
-test("A large read is refused while other reads that wait fill their memory", async (context) => {
-  useRespLimits(context, { waitingReadBytesMax: MIB });
-  const first = client();
+test("A large read is refused while other reads that wait fill their memory", async () => {
+  const first = client({ waitingReadBytesMax: MIB });
   await first.command("SET", "k", "v".repeat(MIB));
   // The oldest read then waits, too.
   first.allOutput.bytes += MIB;
@@ -250,11 +242,11 @@ test("While other commands fill the memory, a large RESTORE is not unpacked", as
   assert.match(await talker.command("RESTORE", "k", "0", payload, "REPLACE"), /^-TRYAGAIN/u);
 });
 
-test("Each entry of a restored stream counts as an operation", async (context) => {
+test("Each entry of a restored stream counts as an operation", async () => {
   const talker = client();
   await talker.command("EVAL", "for i = 1, 1000 do redis.call('xadd', 'k', i, 'f', 'v') end", "0");
   const payload = (await talker.command("DUMP", "k")).replace(/^.*\r\n/u, "").slice(0, -2);
-  useRespLimits(context, { requestBytesMax: 300_000 });
-  await talker.command("MULTI");
-  assert.match(await talker.command("RESTORE", "d", "0", payload), /needs too much memory/u);
+  const small = client({ requestBytesMax: 300_000 });
+  await small.command("MULTI");
+  assert.match(await small.command("RESTORE", "d", "0", payload), /needs too much memory/u);
 });

@@ -19,13 +19,14 @@ import { infoText, runIdOf, type ServerFacts } from "./commands/info.ts";
 import { Accounts } from "./connection/accounts.ts";
 import { Connection } from "./connection/connection.ts";
 import { CommandMeters, Observer } from "./connection/observer.ts";
-import { Opening } from "./connection/opening.ts";
+import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
 import { keepRequestsWithinMemory } from "./connection/request-size.ts";
 import type { ClientInfo, NodeView } from "./connection/session.ts";
-import { ClockOffset } from "./keys/expiry.ts";
 import { RESP_LIMITS } from "./limits.ts";
 import { REDIS_VERSION } from "./version.ts";
+import { ClockOffset } from "./keys/clock-offset.ts";
+import { budgetOf } from "./level-rules.ts";
 
 export interface RespServiceOptions extends PortLimits {
   readonly gateway: NodeGateway;
@@ -59,7 +60,7 @@ export class RespService {
   readonly #meters: CommandMeters;
   readonly #accounts: Accounts;
   readonly #notifications: Notifications;
-  readonly #opening: Opening;
+  readonly #opening: FirstLevelWait;
   readonly #allUnread = { bytes: 0 };
   readonly #connections = new Map<Connection, Transport>();
   readonly #node: NodeView;
@@ -83,10 +84,11 @@ export class RespService {
     this.#accounts = new Accounts({
       ...{ gateway, clock, workClock, keyring, longCalls, waiting, watches, work },
       allOutput: { bytes: 0 },
+      limits: RESP_LIMITS,
       written: this.#meters.written,
     });
     this.#notifications = new Notifications(gateway, work);
-    this.#opening = new Opening(gateway, clock);
+    this.#opening = new FirstLevelWait(gateway, clock);
     const clients = (): readonly ClientInfo[] =>
       [...this.#connections.values()].map(({ client }) => client);
     this.#node = {
@@ -109,8 +111,9 @@ export class RespService {
       },
       commandLimits: gateway.reader.limits,
       get budget() {
-        return gateway.reader.budget;
+        return budgetOf(gateway.reader);
       },
+      limits: RESP_LIMITS,
       get valueBytesMax() {
         return options.valueBytesMax();
       },
@@ -176,7 +179,7 @@ export class RespService {
     connection.receive(chunk);
     if (connection.pendingBytes > RESP_LIMITS.runBytesMax) this.#keepWithinMemory();
     if (connection.requests.refusableBytes <= RESP_LIMITS.runBytesMax) return;
-    keepRequestsWithinMemory([...this.#connections.keys()].map(({ requests }) => requests));
+    keepRequestsWithinMemory([...this.#connections.keys()].map(({ requests }) => requests), RESP_LIMITS.allRequestBytesMax);
   }
 
   closed(connection: Connection): void {

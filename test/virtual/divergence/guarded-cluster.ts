@@ -33,6 +33,7 @@ import { type Port, SimulatedNetwork } from "../simulation/environment/simulated
 import { SimulatedTransport } from "../simulation/environment/simulated-transport.ts";
 import { Wire } from "../simulation/environment/wire.ts";
 import { Tally } from "../simulation/tally.ts";
+import { type RespLimits, RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 
 const DIRECTORY = "/data";
 const HEARTBEAT_MS = 30;
@@ -255,6 +256,7 @@ export class GuardedNode {
       channels: new Channels(clock),
       clocks: this.clocks,
       workClock: { now: () => 0, cpuMs: () => 0 },
+      limits: this.#cluster.respLimits,
       log: (text) => this.#note(text),
     });
     const loading = (): void => {
@@ -301,6 +303,7 @@ export class GuardedCluster {
   /** The level that the nodes name in their handshakes, which is higher during an upgrade. */
   readonly buildLevel: number;
   readonly machineOptions: MachineOptions;
+  readonly respLimits: RespLimits;
   readonly members: readonly Member[];
   readonly nodes: readonly GuardedNode[];
   readonly #random: SeededRandom;
@@ -314,7 +317,9 @@ export class GuardedCluster {
     featureLevel = FEATURE_LEVEL_MAX,
     buildLevel = featureLevel,
     machineOptions: MachineOptions = {},
+    respLimits: RespLimits = RESP_LIMITS,
   ) {
+    this.respLimits = respLimits;
     this.machineOptions = machineOptions;
     this.featureLevel = featureLevel;
     this.buildLevel = buildLevel;

@@ -15,7 +15,6 @@ import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { UNKNOWN } from "../../../server/api/resp/execution/refusals.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
-import { type RespLimits, setRespLimits } from "../../../server/api/resp/testing/limits.ts";
 import {
   COLLECTIONS_LEVEL,
   type CommandLimits,
@@ -30,6 +29,7 @@ import { firstReply, type Parsed } from "../../real/support/redis/reply.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { ALL_KEYS, commandsOf, RandomClient, type Unit } from "./random-units.ts";
 import { RedisCluster } from "./redis-cluster.ts";
+import { type RespLimits, RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 
 /** A server without limits. */
 export interface Reference {
@@ -50,7 +50,7 @@ const REFUSAL =
 
 interface Limits {
   readonly command: Partial<CommandLimits>;
-  readonly resp: RespLimits;
+  readonly resp: Partial<RespLimits>;
 }
 
 function drawLimits(random: SeededRandom): Limits {
@@ -81,7 +81,7 @@ export async function compareAtLimits(
   const random = new SeededRandom(seed);
   const family = [...FAMILIES, undefined][seed % (FAMILIES.length + 1)];
   const limits = drawLimits(random);
-  const cluster = new RedisCluster(seed, level, level, limits.command);
+  const cluster = new RedisCluster(seed, level, level, limits.command, limits.resp);
   if (level >= LEVEL_6) {
     cluster.setBudget({
       elementsMax: pick(random, [3, 6, 15]),
@@ -102,7 +102,6 @@ export async function compareAtLimits(
     const answered = play(
       cluster,
       random,
-      limits,
       losesLeader ? [[first]] : pipelines,
       losesLeader,
     );
@@ -133,16 +132,12 @@ function countOf(answered: readonly Answered[]): number {
   return answered.reduce((sum, { unit }) => sum + unit.commands.length, 0);
 }
 
-/** The cluster only runs in here, so it never sees the limits of production. */
 function play(
   cluster: RedisCluster,
   random: SeededRandom,
-  limits: Limits,
   pipelines: readonly (readonly Unit[])[],
   losesLeader: boolean,
 ): readonly Answered[] {
-  setRespLimits(limits.resp);
-  try {
     if (random.below(15) === 0) {
       const quotas = [{ keysMax: 1 }, { keysMax: 4 }, { bytesMax: 2_500 }, { bytesMax: 12_000 }];
       const quota = random.below(3) > 0 ? undefined : pick(random, quotas);
@@ -162,9 +157,6 @@ function play(
     });
     const replies = sent.flatMap((one) => one.replies);
     return withReplies(pipelines.flat(), replies);
-  } finally {
-    setRespLimits();
-  }
 }
 
 function withReplies(units: readonly Unit[], replies: readonly Parsed[]): readonly Answered[] {
@@ -255,7 +247,7 @@ async function differenceInData(
   restoreFrom(copy, captureChunks(machine));
   const draft = copy.reader.draft(clocks.clusterTime, 0, clocks.wallTimeMs, true);
   const outbox = new Outbox(new Channels(clock));
-  const dispatcher = new Dispatcher({ table: TABLE, draft, caller: EVERYBODY, clocks, outbox });
+  const dispatcher = new Dispatcher({ table: TABLE, draft, caller: EVERYBODY, clocks, outbox, limits: RESP_LIMITS });
   const read = (words: Words): Parsed => {
     const text = dispatcher.carryOut(words, { protocol: 2, isReadOnly: true, isScript: false });
     return firstReply(text)?.reply ?? "";

@@ -9,7 +9,7 @@ import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { ChosenDatabase } from "../../../server/api/resp/connection/chosen-database.ts";
 import { scriptSession } from "../../../server/api/resp/scripts/script-session.ts";
-import { COLLECTIONS_LEVEL, FIXED_LIMITS } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, FIXED_LIMITS, DEFAULT_BUDGET } from "../../../server/kv/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { CollectionFamily } from "../../real/support/redis/random-collections.ts";
 import {
@@ -18,6 +18,7 @@ import {
   KEYS,
   type Words,
 } from "../../real/support/redis/random-commands.ts";
+import { RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 
 /** What is done completely or not at all. */
 export interface Unit {
@@ -49,10 +50,10 @@ return replies`;
 const TABLE = new CommandTable(() => COLLECTIONS_LEVEL);
 const SESSION = scriptSession(
   { clusterTime: 0, wallTimeMs: 0 },
-  COLLECTIONS_LEVEL,
+  { featureLevel: COLLECTIONS_LEVEL, budget: DEFAULT_BUDGET, limits: RESP_LIMITS },
   new Outbox(new Channels(new ManualClock())),
   new ChosenDatabase({}, () => true),
-  { limits: FIXED_LIMITS, budget: undefined },
+  FIXED_LIMITS,
 );
 
 /** The commands that a client sends for a unit. The last reply is that of the unit. */

@@ -16,6 +16,8 @@ import type { Words } from "../../real/support/redis/random-commands.ts";
 import { firstReply, type Parsed } from "../../real/support/redis/reply.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
 import { connectWith, partsOf } from "../simulation/node/redis-front.ts";
+import type { RespLimits } from "../../../server/api/resp/limits.ts";
+import { respLimitsWith } from "../../../server/api/resp/testing/limits.ts";
 
 /** Long enough for a former leader to catch up. */
 const SETTLE_MS = 300;
@@ -27,7 +29,7 @@ export interface VirtualConnection {
 
 export class RedisCluster extends GuardedCluster {
   readonly #ports = new Map(
-    this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock)] as const),
+    this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock, 0, this.respLimits)] as const),
   );
 
   constructor(
@@ -35,8 +37,9 @@ export class RedisCluster extends GuardedCluster {
     featureLevel = COLLECTIONS_LEVEL,
     buildLevel = featureLevel,
     limits: Partial<CommandLimits> = {},
+    respLimits: Partial<RespLimits> = {},
   ) {
-    super(seed, 3, featureLevel, buildLevel, { commandLimits: commandLimitsWith(limits) });
+    super(seed, 3, featureLevel, buildLevel, { commandLimits: commandLimitsWith(limits) }, respLimitsWith(respLimits));
     this.until("all nodes have the feature level", () =>
       this.nodes.every(({ machine }) => machine.featureLevel === featureLevel),
     );

@@ -10,8 +10,8 @@ const MS_PER_UNIT: Readonly<Record<string, number>> = {
 };
 const FORM = /^(\d{1,8})([HMSmun])$/u;
 /**
- * The client's own time must be up first. One in Go repeats a call that this side has ended before
- * that, even a write.
+ * The client must time out first: clientv3 retries a call that the server ends before its deadline,
+ * even a write.
  */
 const LATER_MS = 100;
 /** Timers of Node.js can be no longer. */

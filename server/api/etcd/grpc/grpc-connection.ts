@@ -1,6 +1,6 @@
 /** A connection of HTTP/2. Its requests are calls of gRPC, or the same as over HTTP/1.1. */
 import { RequestHead } from "../call.ts";
-import { Connection, type Port } from "../http2/connection.ts";
+import { Http2Connection, type Port } from "../http2/connection.ts";
 import type { Input, Receiver, Stream } from "../http2/stream.ts";
 import { JsonRequest, type RestParts } from "../rest/json-request.ts";
 import { answerOnStream } from "../rest/transports.ts";
@@ -16,12 +16,12 @@ export interface GrpcConnectionParts extends Omit<RestParts, "released"> {
 const CALLS_MAX = 4_096;
 
 export class GrpcConnection {
-  readonly #connection: Connection;
+  readonly #connection: Http2Connection;
 
   constructor({ port, held, ...parts }: GrpcConnectionParts) {
     const released = (): void => this.#connection.released();
     const shared = { ...parts, released };
-    this.#connection = new Connection({
+    this.#connection = new Http2Connection({
       port,
       held,
       streamsMax: CALLS_MAX,

@@ -1,5 +1,5 @@
 /** A call as gRPC: its messages are framed, and its status follows them as headers. */
-import { Call, type CallParts, type RequestHead, type Responder } from "../call.ts";
+import { EtcdCall, type CallParts, type RequestHead, type Responder } from "../call.ts";
 import type { Input, Stream } from "../http2/stream.ts";
 import type { Encoded } from "../method.ts";
 import { OK, REPEAT, type Status } from "../status.ts";
@@ -10,13 +10,13 @@ import { MessageReader } from "./message-reader.ts";
 export class GrpcRequest implements Input, Responder {
   readonly form = PROTOBUF;
   readonly #stream: Stream;
-  readonly #call: Call;
+  readonly #call: EtcdCall;
   readonly #messages = new MessageReader();
   #hasHead = false;
 
   constructor(parts: CallParts, head: RequestHead, stream: Stream) {
     this.#stream = stream;
-    this.#call = new Call(parts, this);
+    this.#call = new EtcdCall(parts, this);
     this.#call.start(head);
   }
 

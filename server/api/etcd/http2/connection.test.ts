@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Connection, STREAM_BYTES } from "./connection.ts";
-import { FrameReader } from "./frame-reader.ts";
+import { Http2Connection, STREAM_BYTES } from "./connection.ts";
+import { Http2FrameReader } from "./frame-reader.ts";
 import {
   FLAGS,
   type Frame,
@@ -22,7 +22,7 @@ const STREAMS_MAX = 3;
 
 /** A client that sees every frame of the server, and calls that never answer by themselves. */
 class Peer {
-  readonly connection: Connection;
+  readonly connection: Http2Connection;
   readonly streams: Stream[] = [];
   readonly received: string[] = [];
   cancelled = 0;
@@ -30,10 +30,10 @@ class Peer {
   isTaking = true;
   isEnded = false;
   readonly #frames: Frame[] = [];
-  readonly #reader = new FrameReader();
+  readonly #reader = new Http2FrameReader();
 
   constructor() {
-    this.connection = new Connection({
+    this.connection = new Http2Connection({
       port: {
         write: (bytes) => {
           this.#reader.read(bytes, (next) => this.#frames.push(next) > 0);

@@ -7,7 +7,7 @@
  * not read. A client that does not read is not read from.
  */
 import { ConnectionError, REASONS, type Reason } from "./errors.ts";
-import { FrameReader } from "./frame-reader.ts";
+import { Http2FrameReader } from "./frame-reader.ts";
 import {
   FLAGS,
   type Frame,
@@ -76,12 +76,12 @@ interface Headers {
   heldBytes: number;
 }
 
-export class Connection implements Carrier {
+export class Http2Connection implements Carrier {
   sendWindow = WINDOW_BYTES;
   streamWindow = WINDOW_BYTES;
   payloadBytesMax = PAYLOAD_BYTES_MAX;
   readonly #parts: ConnectionParts;
-  readonly #reader = new FrameReader();
+  readonly #reader = new Http2FrameReader();
   readonly #headers = new HeaderDecoder();
   readonly #streams = new Map<number, Stream>();
   /** Streams that wait for the window of the connection, or until the client reads. */

@@ -2,7 +2,7 @@
 import { ConnectionError, REASONS } from "./errors.ts";
 import { type Frame, HEAD_BYTES, PAYLOAD_BYTES_MAX, PREFACE } from "./frames.ts";
 
-export class FrameReader {
+export class Http2FrameReader {
   #rest: Buffer | undefined;
   #hasPreface = false;
 

@@ -2,17 +2,17 @@
  * etcd's JSON: each method has a path, and its message is the body. The answers of a stream come as
  * lines; its request may have several messages, one after the other.
  */
-import { Call, type CallParts, type RequestHead, type Responder } from "../call.ts";
+import { EtcdCall, type CallParts, type RequestHead, type Responder } from "../call.ts";
 import type { Input } from "../http2/stream.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import type { Encoded } from "../method.ts";
 import { CODES, OK, REQUEST_TOO_LARGE, Status } from "../status.ts";
 import { JSON_FORM } from "../wire/form.ts";
 import { type HttpAnswer, JSON_TYPE, lastLine, send, sendStatus } from "./answers.ts";
-import type { Pages } from "./pages.ts";
+import type { StatusPages } from "./pages.ts";
 
 export interface RestParts extends CallParts {
-  readonly pages: Pick<Pages, "answer">;
+  readonly pages: Pick<StatusPages, "answer">;
 }
 
 /** Base64 is longer by a third, and names and braces are around it. */
@@ -29,7 +29,7 @@ export class JsonRequest implements Input, Responder {
   /** The body so far, with room for more, since it may come byte by byte. */
   #body = Buffer.alloc(0);
   #bytes = 0;
-  #call: Call | undefined;
+  #call: EtcdCall | undefined;
   #isFinished = false;
   #hasLines = false;
 
@@ -67,7 +67,7 @@ export class JsonRequest implements Input, Responder {
     head.path = head.path.replace(/\?.*/su, "").replace(/^\/v3beta\//u, "/v3/");
     const { method } = methods.find(head.path);
     if (method !== undefined && head.method === "POST") {
-      this.#call = new Call(
+      this.#call = new EtcdCall(
         this.#parts,
         this,
         method.kind === "stream" ? messagesIn(body) : [body],

@@ -22,7 +22,7 @@ interface PageParts {
   readonly metrics: () => Promise<string | undefined>;
 }
 
-export class Pages {
+export class StatusPages {
   readonly #parts: PageParts;
 
   constructor(parts: PageParts) {

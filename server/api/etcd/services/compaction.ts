@@ -1,7 +1,7 @@
 /** Compact: makes what was overwritten before a revision unreadable, on all nodes. */
 import { encodeCompactBefore } from "../../../kv/index.ts";
 import type { Identity } from "../identity.ts";
-import type { Answer } from "../method.ts";
+import type { Respond } from "../method.ts";
 import { COMPACTED, Status } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type { CompactionRequest, HeaderOnly } from "../wire/kv-messages.ts";
@@ -11,7 +11,7 @@ export function compact(
   identity: Identity,
   { gateway }: Visitor,
   { revision }: CompactionRequest,
-  answer: Answer<HeaderOnly>,
+  answer: Respond<HeaderOnly>,
 ): void {
   // Everything before the first revision is compacted from the beginning.
   if (revision <= 0) {

@@ -7,7 +7,7 @@ import {
   rangeOf,
 } from "../../../kv/index.ts";
 import {
-  type Answer,
+  type Respond,
   type Caller,
   type Inlet,
   type Method,
@@ -109,7 +109,7 @@ function change(
   { identity }: WatchParts,
   { gateway }: Visitor,
   { key, only, write }: Change,
-  answer: Answer<HeaderOnly>,
+  answer: Respond<HeaderOnly>,
 ): void {
   const refusal = refusalOfKey({ key });
   if (refusal !== undefined) {

@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import { databaseOf, encodeLease, type Int64, type KvReader } from "../../../kv/index.ts";
 import type { Identity } from "../identity.ts";
-import { type Answer, type Inlet, type Method, type Outlet, read, unary } from "../method.ts";
+import { type Respond, type Inlet, type Method, type Outlet, read, unary } from "../method.ts";
 import {
   LEASE_EXISTS,
   LEASE_NOT_FOUND,
@@ -72,7 +72,7 @@ export function grant(
   identity: Identity,
   { gateway }: Pick<Visitor, "gateway">,
   { TTL: seconds, ID: lease }: GrantRequest,
-  answer: Answer<GrantResponse>,
+  answer: Respond<GrantResponse>,
 ): void {
   if (seconds > TTL_MAX) {
     answer(TTL_TOO_LARGE);
@@ -93,7 +93,7 @@ function timeToLive(
   identity: Identity,
   { gateway }: Visitor,
   { ID, keys: wantsKeys }: TimeToLiveRequest,
-  answer: Answer<TimeToLiveResponse>,
+  answer: Respond<TimeToLiveResponse>,
 ): void {
   gateway.read(PRESENT, (outcome) => {
     if (outcome.kind === "refused") return answer(statusOfRefusal(outcome.reason));

@@ -1,7 +1,7 @@
 /** How a node is doing, and what an administrator asks of it. */
 import type { MemberAnswer } from "../../../replica/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Answer, type Method, refused, unary } from "../method.ts";
+import { type Respond, type Method, refused, unary } from "../method.ts";
 import {
   BAD_TRANSFEREE,
   NO_LEADER,
@@ -89,7 +89,7 @@ function hash(
   { identity, work }: MaintenanceParts,
   { gateway }: Visitor,
   { revision }: HashKvRequest,
-  answer: Answer<HashKvResponse>,
+  answer: Respond<HashKvResponse>,
 ): void {
   const missing = gateway.guard?.missing({ right: "read", start: "", end: undefined });
   if (missing !== undefined) {

@@ -8,7 +8,7 @@ import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
-import type { Answer, LongAnswer } from "../method.ts";
+import type { Respond, LongAnswer } from "../method.ts";
 import {
   COMPACTED,
   FUTURE_REVISION,
@@ -39,7 +39,7 @@ export function range(
   parts: RangeParts,
   { gateway }: Visitor,
   request: RangeRequest,
-  answer: Answer<RangeResponse>,
+  answer: Respond<RangeResponse>,
   long: LongAnswer,
 ): void {
   const refusal = refusalOfRange(request);

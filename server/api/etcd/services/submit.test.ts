@@ -2,14 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeNested, encodePut, LEVEL_6 } from "../../../kv/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
-import { ETCD_LIMITS } from "../limits.ts";
 import { submit, submitInTurn } from "./submit.ts";
 import { Turns } from "./turns.ts";
 
-test("On a small node, only a write with a long result waits for room", async (context) => {
-  const before = { ...ETCD_LIMITS };
-  context.after(() => Object.assign(ETCD_LIMITS, before));
-  Object.assign(ETCD_LIMITS, { unpacedResultBytesMax: 500 });
+test("On a small node, only a write with a long result waits for room", async () => {
   const gateway = new FakeGateway();
   gateway.raiseLevel(LEVEL_6);
   const put = encodePut({ key: "long", value: "v".repeat(1_000), type: "text" });
@@ -20,7 +16,7 @@ test("On a small node, only a write with a long result waits for room", async (c
     const keys = { start, end: `${start}~` };
     const whenMet = [{ kind: "delete", keys, wantPrevious: true }] as const;
     const command = encodeNested({ compares: [], whenMet, otherwise: [] });
-    return new Promise((done) => submitInTurn(turns, gateway, command, done));
+    return new Promise((done) => submitInTurn(turns, gateway, command, done, 500));
   };
   const long = take("long");
   await take("short");

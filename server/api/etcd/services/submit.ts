@@ -39,9 +39,9 @@ export function submitInTurn(
   gateway: Gateway,
   command: Buffer,
   done: Parameters<typeof submit>[2],
+  unpacedBytesMax: number = ETCD_LIMITS.unpacedResultBytesMax,
 ): void {
-  const { unpacedResultBytesMax: most } = ETCD_LIMITS;
-  if (most === Infinity || gateway.reader.refusalByMemory(command, most) === undefined) {
+  if (unpacedBytesMax === Infinity || gateway.reader.refusalByMemory(command, unpacedBytesMax) === undefined) {
     submit(gateway, command, done);
     return;
   }

@@ -1,19 +1,11 @@
 /** Txn: comparisons, and the operations of one of two branches as one revision. */
 
-import {
-  encodeNested,
-  isBeyondLimits,
-  type NestedDone,
-  type NestedTransaction,
-  type Refused,
-  readsOnly,
-  writesTwice,
-} from "../../../kv/index.ts";
+import { encodeNested, isBeyondLimits, type NestedDone, type NestedTransaction, type Refused, readsOnly, writesTwice, LEVEL_6 } from "../../../kv/index.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import { missingForNested } from "../../access/needs.ts";
 import type { Gateway } from "../../gateway.ts";
 import { ETCD_LIMITS } from "../limits.ts";
-import type { Answer } from "../method.ts";
+import type { Respond } from "../method.ts";
 import {
   DUPLICATE_KEY,
   PERMISSION_DENIED,
@@ -33,7 +25,7 @@ export function transact(
   { identity, longReads }: RangeParts,
   { gateway }: Visitor,
   request: TransactionRequest,
-  answer: Answer<TransactionResponse>,
+  answer: Respond<TransactionResponse>,
 ): void {
   const transaction = refusalOf(request, ETCD_LIMITS.operationsMax) ?? transactionOf(request);
   if (transaction instanceof Status) {
@@ -71,7 +63,7 @@ export function transact(
     answer(PERMISSION_DENIED);
     return;
   }
-  // Also a stale read has what this node has answered.
+  // Even a stale read sees every revision that this node has reported.
   const consistency = isSerializable(request) ? "stale" : "linearizable";
   const minRevision = consistency === "stale" ? identity.revision : 0;
   gateway.read({ consistency, minRevision, forward: true }, (outcome) => {
@@ -80,7 +72,7 @@ export function transact(
   });
 }
 
-/** A transaction that reads much is long work. By then, the state is only newer. */
+/** A large read is repeated as long work, which needs level 6. A newer state is no less valid. */
 function evaluate(
   gateway: Gateway,
   longReads: RangeParts["longReads"],
@@ -88,7 +80,7 @@ function evaluate(
   done: (result: NestedDone | Refused) => void,
 ): void {
   const result = gateway.reader.evaluateNested(transaction);
-  if (!isBeyondLimits(result) || gateway.reader.budget === undefined) {
+  if (!isBeyondLimits(result) || gateway.reader.featureLevel < LEVEL_6) {
     done(result);
     return;
   }

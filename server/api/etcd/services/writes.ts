@@ -9,7 +9,7 @@ import {
 } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
-import type { Answer } from "../method.ts";
+import type { Respond } from "../method.ts";
 import { KEY_NOT_FOUND, LEASE_NOT_FOUND, Status } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type {
@@ -27,7 +27,7 @@ export function put(
   identity: Identity,
   { gateway }: Visitor,
   request: PutRequest,
-  answer: Answer<PutResponse>,
+  answer: Respond<PutResponse>,
 ): void {
   const refusal = refusalOfPut(request);
   if (refusal !== undefined) {
@@ -65,7 +65,7 @@ export function deleteRange(
   identity: Identity,
   { gateway }: Visitor,
   request: DeleteRequest,
-  answer: Answer<DeleteResponse>,
+  answer: Respond<DeleteResponse>,
 ): void {
   const refusal = refusalOfKey(request);
   if (refusal !== undefined) {

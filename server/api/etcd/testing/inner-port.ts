@@ -14,7 +14,7 @@ import { LeaderWatch } from "../leadership.ts";
 import { Methods } from "../methods.ts";
 import { Turns } from "../services/turns.ts";
 import { Visitors } from "../visitors.ts";
-import { WatchHub } from "../watch/watch-hub.ts";
+import { EtcdWatchHub } from "../watch/watch-hub.ts";
 
 const LEVEL = 4;
 
@@ -24,7 +24,7 @@ export function openInnerPort(gateway = new FakeGateway()) {
   const opening = { isOpen: true, open: () => {} };
   const visitors = new Visitors({ gateway, keyring: new Keyring(gateway), clock, opening });
   const work = new SlicedWork(clock);
-  const hub = new WatchHub({ gateway, clock, work });
+  const hub = new EtcdWatchHub({ gateway, clock, work });
   const identity = new Identity(gateway, clock);
   const parts = {
     gateway,

@@ -33,7 +33,7 @@ const RETRY_MS = 250;
 /** How many watches read the history in one step. */
 const READING_PER_STEP = 4;
 
-export class WatchHub {
+export class EtcdWatchHub {
   readonly messages = new SharedMessage();
   readonly #parts: WatchHubParts;
   /** Watches that know all changes up to `#place`. */

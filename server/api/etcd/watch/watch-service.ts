@@ -2,12 +2,12 @@
 import type { Places } from "../../../platform/places.ts";
 import type { Identity } from "../identity.ts";
 import type { Method } from "../method.ts";
-import type { WatchHub } from "./watch-hub.ts";
+import type { EtcdWatchHub } from "./watch-hub.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 export interface WatchParts {
   readonly identity: Identity;
-  readonly hub: WatchHub;
+  readonly hub: EtcdWatchHub;
   readonly watches: Places;
 }
 

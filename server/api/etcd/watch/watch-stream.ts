@@ -12,10 +12,10 @@ import type { Event } from "./event.ts";
 import { interestIn } from "./interest.ts";
 import type { Response } from "./shared-message.ts";
 import { Watch } from "./watch.ts";
-import type { WatchHub } from "./watch-hub.ts";
+import type { EtcdWatchHub } from "./watch-hub.ts";
 
 export interface WatchStreamParts {
-  readonly hub: WatchHub;
+  readonly hub: EtcdWatchHub;
   readonly watches: Places;
   readonly identity: Identity;
   readonly visitor: Visitor;

@@ -10,6 +10,7 @@ import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/ou
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../gateway.ts";
 import { Channels } from "../../resp/channels/channels.ts";
 import { ScriptHost } from "../../resp/scripts/script-host.ts";
+import type { RespLimits } from "../../resp/limits.ts";
 
 export const LEADER: Member = {
   id: 2,
@@ -70,7 +71,7 @@ export class FakeGateway implements NodeGateway {
   readonly #listeners: (() => void)[] = [];
   #index = 0;
 
-  constructor(machine = new KvStateMachine()) {
+  constructor(machine = new KvStateMachine(), scriptLimits?: RespLimits) {
     this.machine = machine;
     this.reader = machine.reader;
     this.#calls = new ScriptHost({
@@ -78,6 +79,7 @@ export class FakeGateway implements NodeGateway {
       workClock: this.workClock,
       reader: this.reader,
       clocks: clocksOf(this),
+      limits: scriptLimits,
       log: (text) => this.logged.push(text),
     });
   }

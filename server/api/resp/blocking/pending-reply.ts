@@ -7,7 +7,7 @@ import type { Rest } from "../execution/steps.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Waiter, Waiting } from "./waiting.ts";
 
-export type Answer = (reply: Reply) => Rest;
+export type WriteReply = (reply: Reply) => Rest;
 
 export interface PendingParts {
   readonly clock: Pick<Clock, "after">;
@@ -17,13 +17,13 @@ export interface PendingParts {
 /** When the command gives up, and its reply then. */
 interface Patience {
   readonly waitMs: number | undefined;
-  readonly answerNone: Answer;
+  readonly answerNone: WriteReply;
 }
 
 export class PendingReply {
   readonly #parts: PendingParts;
   readonly #patience: Patience;
-  readonly #done: (answer: Answer) => void;
+  readonly #done: (answer: WriteReply) => void;
   #timer: Timer | undefined;
   /** Leaves the places at all keys. */
   #leave: (() => void) | undefined;
@@ -31,7 +31,7 @@ export class PendingReply {
   #isLate = false;
   #isOver = false;
 
-  constructor(parts: PendingParts, patience: Patience, done: (answer: Answer) => void) {
+  constructor(parts: PendingParts, patience: Patience, done: (answer: WriteReply) => void) {
     this.#parts = parts;
     this.#patience = patience;
     this.#done = done;
@@ -70,7 +70,7 @@ export class PendingReply {
     else this.#leave ??= this.#parts.waiting.join(waiter);
   }
 
-  answer(answer: Answer): void {
+  answer(answer: WriteReply): void {
     if (this.#isOver) return;
     this.#end();
     this.#done(answer);

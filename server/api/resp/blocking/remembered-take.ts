@@ -6,44 +6,37 @@
  * The outcome stays unknown if no leader answers in time, or if the log did not remember the
  * elements, because they were too large or too many.
  */
-import {
-  encodeRun,
-  encodeSettle,
-  encodeTransaction,
-  type KvResult,
-  type RequestKey,
-  type Transaction,
-} from "../../../kv/index.ts";
+import { encodeRun, encodeSettle, encodeTransaction, type KvResult, type RequestKey, type Transaction, LEVEL_6 } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import type { Bytes } from "../action.ts";
 import type { TakeParts } from "./takes.ts";
 
 /** An answer that comes later proves nothing, since the log may have forgotten the name. */
 const CERTAIN_MS = 10_000;
-/** With room for a leader whose clock is faster. */
+/** How long the log keeps the name, with a margin for a leader whose clock is faster. */
 const KEPT_MS = 12_000;
 const AGAIN_MS = 200;
 /**
- * Above those of addresses and tokens (http/request/client-source.ts), so pops have their own
+ * Above the sources of addresses and tokens (http/request/client-source.ts), so pops have their own
  * share.
  */
 const SOURCE = 2 ** 25 + 1;
 /** While that share is used up, pops have no names, since each would need a second attempt. */
 const FULL_MS = 1_000;
 
-/** "undone": it was lost on its way, and can be tried again. */
+/** "undone": the pop was lost on its way, and can be tried again. */
 export type TakeOutcome = WriteOutcome | { readonly kind: "undone" };
-/** `isLarge`: it took more than a command with a name can. */
+/** `isLarge`: the pop took more elements than a named command can. */
 type Done = (outcome: TakeOutcome, isLarge?: boolean) => void;
 
-/** A command with a name has the limits of level 5, so a larger pop is sent again without one. */
+/** A named command has `FIXED_LIMITS`. A larger pop is sent again unnamed, which needs level 6. */
 export function submitTake(parts: TakeParts, transaction: Transaction<Bytes>, done: Done): void {
   const { store } = parts;
   submitNamed(parts, transaction, (named) => {
     const reason =
       named.kind === "applied" && named.result.kind === "refused" && named.result.reason;
     const isLarge = reason === "too-many-keys" || reason === "too-large";
-    if (!isLarge || store.reader.budget === undefined) return done(named);
+    if (!isLarge || store.reader.featureLevel < LEVEL_6) return done(named);
     store.submit(encodeRun([{ kind: "transaction", transaction }], {}), true, (outcome) => {
       if (outcome.kind !== "applied" || outcome.result.kind !== "run") return done(outcome);
       const [result] = outcome.result.results;

@@ -21,7 +21,7 @@ import {
   WRONG_TYPE,
 } from "../execution/refusals.ts";
 import { giveBack } from "./giving-back.ts";
-import { type Answer, type PendingParts, PendingReply } from "./pending-reply.ts";
+import { type WriteReply, type PendingParts, PendingReply } from "./pending-reply.ts";
 import { submitTake } from "./remembered-take.ts";
 import type { Waiter } from "./waiting.ts";
 
@@ -51,7 +51,7 @@ export class TakeCall {
   readonly #waiter: Waiter;
   #refusals = 0;
 
-  constructor(parts: TakeParts, action: Take, done: (answer: Answer) => void) {
+  constructor(parts: TakeParts, action: Take, done: (answer: WriteReply) => void) {
     this.#parts = parts;
     this.#action = action;
     this.#pending = new PendingReply(parts, action, done);

@@ -3,12 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
-import { CommandTable } from "../command-table.ts";
-import { useRespLimits } from "../testing/limits.ts";
 import { Talker } from "../testing/talker.ts";
+import type { RespLimits } from "../limits.ts";
 
-function newTalker(): Talker {
-  const talker = new Talker();
+function newTalker(limits: Partial<RespLimits> = {}): Talker {
+  const talker = Talker.withLimits(limits);
   talker.gateway.raiseLevel(COLLECTIONS_LEVEL);
   return talker;
 }
@@ -32,9 +31,8 @@ test("in a transaction, writes that depend on reads see the commands before them
 
 const TOO_LONG = /^-ERR the reply has more than 2 MiB; [^\r]*\r\n$/u;
 
-test("a transaction that only reads collections has a reply of limited length", async (context) => {
-  useRespLimits(context, { replyBytesMax: 2 * 1024 * 1024 });
-  const talker = newTalker();
+test("a transaction that only reads collections has a reply of limited length", async () => {
+  const talker = newTalker({ replyBytesMax: 2 * 1024 * 1024 });
   for (const field of ["a", "b", "c"]) {
     await talker.command("HSET", "long", field, field.repeat(100_000));
   }
@@ -43,9 +41,8 @@ test("a transaction that only reads collections has a reply of limited length", 
   assert.match(await inMulti(talker, ...reads.slice(15), "HLEN long"), /^\*6\r\n.*:3\r\n$/su);
 });
 
-test("a transaction about many clients has a reply of limited length", async (context) => {
-  useRespLimits(context, { replyBytesMax: 2 * 1024 * 1024 });
-  const talker = newTalker();
+test("a transaction about many clients has a reply of limited length", async () => {
+  const talker = newTalker({ replyBytesMax: 2 * 1024 * 1024 });
   const client = { id: 1, address: "127.0.0.1:1", localAddress: "127.0.0.1:2", sinceMs: 0 };
   const named = { ...client, name: "x".repeat(1_000), library: "", libraryVersion: "" };
   talker.clients.push(...Array.from({ length: 100 }, () => named));
@@ -144,15 +141,6 @@ test("no command removes a part silently", async () => {
   await fill(talker, "m", 12_000);
   assert.equal(await talker.command("LREM", "m", "0", "x"), ":12000\r\n");
   assert.equal(await talker.command("EXISTS", "m"), ":0\r\n");
-});
-
-test("a release that cannot reach the feature level does not have the commands", () => {
-  const [below, level] = [COLLECTIONS_LEVEL - 1, COLLECTIONS_LEVEL];
-  for (const now of [0, below]) {
-    assert.equal(new CommandTable(() => now, below).named("hset"), undefined);
-    assert.equal(new CommandTable(() => now, below).needsLevel(["hset"]), false);
-    assert.notEqual(new CommandTable(() => now, level).named("hset"), undefined);
-  }
 });
 
 test("MEMORY USAGE counts the elements of a collection", async () => {

@@ -1,22 +1,12 @@
 /** Commands for whole databases, and for keys that change their database. */
 
-import {
-  ALL_DATABASES,
-  type ByteString,
-  COLLECTIONS_LEVEL,
-  DATABASES,
-  databaseOf,
-  keyIn,
-  LEVEL_6,
-  nameOf,
-} from "../../../kv/index.ts";
-import { BUDGET_CEILING } from "../../../platform/limits.ts";
+import { ALL_DATABASES, type ByteString, DATABASES, databaseOf, keyIn, LEVEL_6, nameOf } from "../../../kv/index.ts";
 import { type Action, fail, now, SYNTAX_ERROR } from "../action.ts";
 import { databaseFrom } from "../connection/chosen-database.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
-import { inParts } from "../parts/in-parts.ts";
-import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
+import type { FlushedKeys } from "../parts/flush.ts";
+import { rulesAt } from "../level-rules.ts";
 
 function select([word]: readonly ByteString[], { database, node, transaction }: Session): Action {
   const number = databaseFrom(word, node.featureLevel);
@@ -39,23 +29,11 @@ function countKeys(_words: readonly ByteString[], session: Session): Action {
 function flush(
   [mode = "sync", ...rest]: readonly ByteString[],
   { node }: Session,
-  keys: { readonly start: ByteString; readonly end: ByteString | undefined },
+  keys: FlushedKeys,
 ): Action {
   if (rest.length > 0 || !/^(?:async|sync)$/iu.test(mode)) return SYNTAX_ERROR;
-  const isWhole = node.featureLevel >= COLLECTIONS_LEVEL;
-  const withCollections = isWhole ? { withCollections: true } : undefined;
-  const part = {
-    kind: "delete-range",
-    ...keys,
-    limit: node.commandLimits.keysMax,
-    ...withCollections,
-  } as const;
-  // With a budget, the log deletes all keys or refuses.
-  const hasBudget = node.featureLevel >= LEVEL_6;
-  const operation = hasBudget ? { ...part, limit: BUDGET_CEILING.elementsMax + 1 } : part;
-  const answer = (_result: unknown, reply: Reply): void => reply.ok();
-  const write = { kind: "write", step: { kind: "operation", operation }, answer } as const;
-  return inParts(write, { rest: () => part, stopsRun: hasBudget });
+  const { featureLevel, commandLimits } = node;
+  return rulesAt(featureLevel).flush(keys, commandLimits.keysMax, featureLevel);
 }
 
 function flushOne(words: readonly ByteString[], session: Session): Action {

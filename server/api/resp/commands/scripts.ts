@@ -1,7 +1,7 @@
 /** EVAL and similar commands. The leader executes them (scripts/script-host.ts). */
 
 import type { ByteString } from "../../../kv/index.ts";
-import { type Action, type Call, fail, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
+import { type Action, type LeaderCall, fail, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
 import type { ScriptTexts } from "../scripts/script-texts.ts";
 import { safeInteger } from "../wire/numbers.ts";
@@ -27,7 +27,7 @@ function evaluate(texts: ScriptTexts, name: "evalsha" | "evalsha_ro", isText: bo
 function script(texts: ScriptTexts, [what = "", ...rest]: readonly ByteString[]): Action {
   const name = what.toLowerCase();
   const wrong = fail(`ERR wrong number of arguments for 'script|${name}' command`);
-  const call = (...words: ByteString[]): Call => ({
+  const call = (...words: ByteString[]): LeaderCall => ({
     kind: "call",
     database: 0,
     texts,

@@ -5,7 +5,8 @@ import type { Session } from "../connection/session.ts";
 import { matches } from "../keys/glob.ts";
 import { integer, safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
-import { type Command, type Commands, keysAmong } from "./command.ts";
+import type { Command, Commands } from "./command.ts";
+import { keysAmong } from "./description.ts";
 
 /** Settings that tools read before they measure or connect. The values are always correct. */
 const SETTINGS: Readonly<Record<string, string>> = {

@@ -16,12 +16,14 @@ import {
 } from "../action.ts";
 import { WRONG_TYPE } from "../execution/refusals.ts";
 import { eachOf, keepSome, sorted } from "../execution/steps.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import type { RespLimits } from "../limits.ts";
 import { double } from "../wire/doubles.ts";
 import { placeIn } from "../wire/numbers.ts";
-import { type Commands, refusalOfKey, storedKeyFrom } from "./command.ts";
+import type { Commands } from "./command.ts";
 import { deletionOf, toStore, valuesIn, writeIf } from "./derived.ts";
 import { ALL, named, type Picked } from "./elements.ts";
+import { storedKeyFrom, refusalOfKey } from "./description.ts";
+import type { Session } from "../connection/session.ts";
 
 /** Names a key, or a field of a hash, with an element in place of the `*`: `user:*->name`. */
 interface Pattern {
@@ -137,7 +139,7 @@ function compare<Value extends number | string>(one: Value, other: Value): numbe
   return one < other ? -1 : one > other ? 1 : 0;
 }
 
-/** Undefined if a weight is no number. */
+/** Undefined if a weight is not a number. */
 function* inOrder(
   elements: readonly ByteString[],
   { by, isAlpha, isDescending }: Options,
@@ -165,7 +167,7 @@ function* inOrder(
   return ordered.map(({ element }) => element);
 }
 
-/** Returns the elements within the LIMIT, in their order. Undefined if a weight is no number. */
+/** Returns the elements within the LIMIT, in their order. Undefined if a weight is not a number. */
 function* pageOf(
   key: ByteString,
   { kind, length }: { readonly kind: CollectionKind; readonly length: number },
@@ -189,6 +191,7 @@ function* resultOf(
   page: readonly ByteString[],
   gets: readonly Source[],
   read: ReadMore,
+  limits: RespLimits,
 ): Steps<readonly (ByteString | undefined)[] | undefined> {
   if (gets.length === 0) return page;
   const result: (ByteString | undefined)[] = [];
@@ -197,7 +200,7 @@ function* resultOf(
     for (const source of gets) {
       const found = yield* lookUp(source, element, read);
       bytes += PART_BYTES + (found?.length ?? 0);
-      if (bytes > Math.min(RESP_LIMITS.replyBytesMax, RESP_LIMITS.keptBytesMax)) return undefined;
+      if (bytes > Math.min(limits.replyBytesMax, limits.keptBytesMax)) return undefined;
       result.push(found);
       yield PART_BYTES;
     }
@@ -227,7 +230,7 @@ function finish(
 }
 
 function sort(mayStore: boolean) {
-  return ([key = "", ...words]: readonly ByteString[]): Action => {
+  return ([key = "", ...words]: readonly ByteString[], { node }: Session): Action => {
     const options = optionsOf(words, mayStore, databaseOf(key));
     if ("kind" in options) return options;
     const { by, gets, to } = options;
@@ -250,7 +253,7 @@ function sort(mayStore: boolean) {
         }
         const page = yield* pageOf(key, collection, options, read);
         if (page === undefined) return (reply) => reply.error(NO_NUMBER);
-        const result = yield* resultOf(page, gets, read);
+        const result = yield* resultOf(page, gets, read, node.limits);
         return result === undefined ? (reply) => reply.error(TOO_MUCH_TO_READ) : finish(result, to);
       },
     };

@@ -24,7 +24,6 @@ import type { Gateway, NodeGateway } from "../../gateway.ts";
 import { type Action, type Bytes, fail, type Write } from "../action.ts";
 import type { Waiting } from "../blocking/waiting.ts";
 import { channelNeeds, SUBSCRIBING } from "../channels/rights.ts";
-import { type Command, isKeyAt, lastKeyOf } from "../commands/command.ts";
 import { type LargeReadParts, LargeReads } from "../execution/large-reads.ts";
 import { Outage, PatientStore } from "../execution/patience.ts";
 import { Runs } from "../execution/runs.ts";
@@ -33,6 +32,7 @@ import type { WrittenKeys } from "../scripts/call-leader.ts";
 import type { WorkClock } from "../scripts/work-limit.ts";
 import { TrackingTable } from "../tracking/tracking-table.ts";
 import { ExecutedRequests } from "./request-size.ts";
+import { lastKeyOf, isKeyAt, type CommandDescription } from "../commands/description.ts";
 
 const NO_AUTH = fail("NOAUTH Authentication required.");
 export const NO_KEYS_TEXT =
@@ -48,12 +48,12 @@ const NO_CONFIG = fail("NOPERM this user has no permissions to run the 'config|s
 const EVERYTHING: Need = { right: "read", start: "", end: undefined };
 /** Commands that identify the caller, or reset the connection. */
 const BEFORE_ALL: ReadonlySet<string> = new Set(["auth", "hello", "quit", "reset"]);
-/** Their work was already counted, or there is none. */
+/** Commands that do not count towards the rate limit of a token. */
 const FREE: ReadonlySet<string> = new Set([...BEFORE_ALL, "exec", "discard"]);
 const TOO_MUCH = fail("TRYAGAIN this token has reached its limit at this node");
 const TOO_MANY_GUESSES = fail("TRYAGAIN too many wrong passwords came from this address");
 const TOO_MANY_WATCHES = fail("ERR this token has the maximum number of subscribed connections");
-/** They show and close the connections of other clients. */
+/** The subcommands of CLIENT that show and close the connections of other clients. */
 const ABOUT_OTHERS: ReadonlySet<string> = new Set(["list", "kill"]);
 
 export interface AccountParts extends LargeReadParts {
@@ -73,7 +73,7 @@ export class Accounts {
   readonly parts: AccountParts;
   /** How many keys that were read existed, and how many did not. */
   readonly lookups = { hits: 0, misses: 0 };
-  readonly executed = new ExecutedRequests();
+  readonly executed: ExecutedRequests;
   readonly tracked: TrackingTable;
   readonly #outage: Outage;
   readonly #largeReads: LargeReads;
@@ -83,6 +83,7 @@ export class Accounts {
   constructor(parts: AccountParts) {
     this.parts = parts;
     const { gateway, keyring, clock } = parts;
+    this.executed = new ExecutedRequests(parts.limits.allRequestBytesMax);
     this.tracked = new TrackingTable(parts);
     this.#outage = new Outage(gateway, clock);
     this.#largeReads = new LargeReads(parts);
@@ -91,7 +92,7 @@ export class Accounts {
 
   /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
   runsOf(caller: Caller | undefined, hasGone: () => boolean): Runs {
-    const { clock, workClock, waiting, written } = this.parts;
+    const { clock, workClock, waiting, written, limits } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
     return new Runs({
       store,
@@ -99,6 +100,7 @@ export class Accounts {
       workClock,
       waiting,
       written,
+      limits,
       largeReads: this.#largeReads,
       executed: this.executed,
       hasGone,
@@ -278,7 +280,7 @@ export class Account {
    * Returns the refusal of a command that the caller may not send. Must be called before the
    * command is compiled, which may already change the connection.
    */
-  refusalOf(words: readonly ByteString[], command: Command): Action | undefined {
+  refusalOf(words: readonly ByteString[], command: CommandDescription): Action | undefined {
     const caller = this.#caller;
     if (caller === EVERYBODY || caller?.isAdmin === true) return undefined;
     const name = words[0]?.toLowerCase() ?? "";
@@ -308,7 +310,7 @@ export class Account {
   refusalOfAction(
     action: Action,
     words: readonly ByteString[],
-    command: Command,
+    command: CommandDescription,
   ): Action | undefined {
     const caller = this.#caller;
     if (caller === EVERYBODY || caller === undefined || caller.isAdmin) return undefined;
@@ -332,7 +334,7 @@ export function mayDo(
   caller: Principal,
   action: Action,
   words: readonly ByteString[],
-  command: Command,
+  command: CommandDescription,
 ): boolean {
   switch (action.kind) {
     // Queued commands were checked when they arrived.
@@ -378,7 +380,7 @@ function areReadable(caller: Principal, operations: readonly Operation<Bytes>[])
   });
 }
 
-function mayReadKeys(caller: Principal, words: readonly ByteString[], command: Command): boolean {
+function mayReadKeys(caller: Principal, words: readonly ByteString[], command: CommandDescription): boolean {
   const last = lastKeyOf(words, command);
   return words.every(
     (key, at) => !isKeyAt(at, last, command) || may(caller, { right: "read", key }),

@@ -1,10 +1,10 @@
 /** Turns the words of a command into its action, or into its refusal, for one connection. */
-import type { ByteString } from "../../../kv/index.ts";
+import { type ByteString, LEVEL_6 } from "../../../kv/index.ts";
 import { type Action, fail } from "../action.ts";
 import type { CommandTable } from "../command-table.ts";
-import { withKeysIn } from "../commands/command.ts";
-import { type Budget, refusalOfStep } from "./request-size.ts";
 import { databaseOfSession, type Session } from "./session.ts";
+import { withKeysIn } from "../commands/description.ts";
+import { rulesAt } from "../level-rules.ts";
 
 /** Commands that are executed within a transaction instead of being queued. */
 const NOT_QUEUED: ReadonlySet<string> = new Set([
@@ -32,9 +32,8 @@ export function compile(
   { words, bytes }: { readonly words: readonly ByteString[]; readonly bytes: number },
   session: Session,
   table: CommandTable,
-  budget: () => Budget,
 ): Action {
-  const { transaction, database, account } = session;
+  const { transaction, database, account, node } = session;
   const command = table.find(words);
   if ("kind" in command) return transaction.refuse(command);
   const name = (words[0] ?? "").toLowerCase();
@@ -46,7 +45,7 @@ export function compile(
   const action = command.compile(keyed.slice(1), session);
   const denial = account.refusalOfAction(action, keyed, command);
   if (denial !== undefined) return transaction.refuse(denial);
-  const excess = action.kind === "write" ? refusalOfStep(action.step, budget) : undefined;
+  const excess = action.kind === "write" ? rulesAt(node.featureLevel).refusalOfStep(action.step, node) : undefined;
   if (excess !== undefined) return transaction.refuse(excess);
   if (action.kind === "now" && (action.isUnknown === true || action.isBeyondLimit === true)) {
     return transaction.refuse(action);
@@ -56,5 +55,6 @@ export function compile(
   const { scripts: texts } = table;
   const call = { kind: "call", database: database.number, texts, sent: [], words } as const;
   if (action.isAtLeader === true) return call;
-  return budget() === undefined ? action : { ...action, call };
+  // A retry at the leader may be long work, which needs level 6.
+  return node.featureLevel >= LEVEL_6 ? { ...action, call } : action;
 }

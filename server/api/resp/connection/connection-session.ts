@@ -5,7 +5,6 @@ import type { CommandTable } from "../command-table.ts";
 import { Tracking } from "../tracking/tracking.ts";
 import type { Accounts } from "./accounts.ts";
 import { ChosenDatabase } from "./chosen-database.ts";
-import type { Budget } from "./request-size.ts";
 import type { ClientInfo, NodeView, Session } from "./session.ts";
 import { TransactionState } from "./transaction.ts";
 
@@ -17,7 +16,6 @@ export interface SessionParts extends SubscriptionSources {
 }
 
 interface OfConnection extends Pick<Session, "account" | "quit" | "reply" | "setReplies"> {
-  readonly budget: () => Budget;
   /** Queues a message, which is sent at the end of the callback, or by `sendTold`. */
   readonly tell: (text: ByteString) => void;
   readonly sendTold: () => void;
@@ -40,7 +38,7 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
     reply,
     setReplies,
     quit,
-    transaction: new TransactionState(connection.budget),
+    transaction: new TransactionState(node),
     subscriptions: new Subscriptions(parts, account, reply, tell, connection.isSilent),
     database: new ChosenDatabase(client, (number) => account.sees(number)),
     tracking: undefined,
@@ -48,7 +46,8 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
       if (mode === session.tracking?.mode) return;
       session.tracking?.close();
       const table = accounts.tracked;
-      session.tracking = mode && new Tracking(mode, { table, commands, account, send });
+      const describe = (name: string) => commands.named(name);
+      session.tracking = mode && new Tracking(mode, { table, describe, account, send, limits: node.limits });
     },
     reset: () => {
       session.transaction.reset();

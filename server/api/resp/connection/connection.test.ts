@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cursorOf } from "../keys/scan-cursors.ts";
-import { LEVEL_5_REQUESTS } from "../limits.ts";
-import { useRespLimits } from "../testing/limits.ts";
+import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
+import { GUARANTEED_REQUEST } from "./request-size.ts";
 
-function start(): Talker {
-  const talker = new Talker();
+function start(limits: Partial<RespLimits> = {}): Talker {
+  const talker = Talker.withLimits(limits);
   talker.gateway.raiseLevel(3);
   return talker;
 }
@@ -206,7 +206,7 @@ test("EXEC does nothing behind a refused WATCH of a key that never was", async (
 
 test("a transaction has a bounded number of keys, and does nothing beyond it", async () => {
   const talker = start();
-  const { keysMax } = LEVEL_5_REQUESTS;
+  const { keysMax } = GUARANTEED_REQUEST;
   const inMulti = async (count: number): Promise<string> => {
     const queued = await talker.say(encode(["MULTI"]) + encode(["INCR", "n"]).repeat(count));
     assert.equal(queued.match(/QUEUED/gu)?.length, Math.min(count, keysMax));
@@ -227,9 +227,8 @@ test("a transaction that could not tell all that it deletes is not done", async 
   assert.equal(await talker.command("EXISTS", ...keys), ":6\r\n");
 });
 
-test("more values than one reply may hold are refused, and counting keys reads none", async (context) => {
-  useRespLimits(context, { keptBytesMax: 4 * 1024 * 1024 });
-  const talker = start();
+test("more values than one reply may hold are refused, and counting keys reads none", async () => {
+  const talker = start({ keptBytesMax: 4 * 1024 * 1024 });
   await talker.command("SET", "a", "x".repeat(1024 * 1024));
   const many = Array.from({ length: 600 }, () => "a");
   assert.match(await talker.command("MGET", ...many), /^-ERR the command needs more than 4 MiB/u);

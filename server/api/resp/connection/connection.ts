@@ -16,26 +16,18 @@ import { isBlocking, isShort, isSlow, type Short, type Slow } from "../execution
 import { RESP_LIMITS } from "../limits.ts";
 import { CommandParser, memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
 import { Reply } from "../wire/reply.ts";
-import { Account, type Accounts } from "./accounts.ts";
+import { Account } from "./accounts.ts";
 import { compile } from "./compile.ts";
 import { connectionSession, type SessionParts } from "./connection-session.ts";
 import type { Observer, Sent } from "./observer.ts";
-import type { Opening } from "./opening.ts";
+import type { FirstLevelWait } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
-import {
-  type Budget,
-  isLongToCompile,
-  NO_MEMORY,
-  parserLimits,
-  type Requests,
-  refusalOfDropped,
-  unpackedMemoryOf,
-} from "./request-size.ts";
+import { isLongToCompile, NO_MEMORY, parserLimits, type Requests, refusalOfDropped, unpackedMemoryOf } from "./request-size.ts";
 import { databaseOfSession, type ReplyMode, type Session } from "./session.ts";
 
 interface Waiting extends Sent {
   readonly bytes: number;
-  /** The memory that it uses, for an EXEC with its transaction. */
+  /** The memory of the command; for EXEC, of the whole transaction. */
   readonly heldBytes: number;
 }
 
@@ -44,8 +36,8 @@ type Understood = Extract<Parsed, { kind: "command" }>;
 export interface ConnectionParts extends SessionParts {
   readonly port: Port;
   readonly observer?: Observer | undefined;
-  /** These are shared by all connections of a port. */
-  readonly opening: Pick<Opening, "wait">;
+  /** All connections of a port share this field and the following ones. */
+  readonly opening: Pick<FirstLevelWait, "wait">;
   readonly allUnread: AllUnread;
   readonly valueBytesMax: () => number;
 }
@@ -59,7 +51,7 @@ export class Connection {
   /** Parsed commands that were not executed yet, in their order. */
   #waiting: Waiting[] = [];
   #heldBytes = 0;
-  /** This one is too early: the cluster has just started, or long work is not announced yet. */
+  /** The command that waits for the first feature level, or until long work is announced. */
   #early: Understood | undefined;
   #isAnnounced = false;
   #isBusy = false;
@@ -76,7 +68,6 @@ export class Connection {
   readonly #continue = (): void => this.#advance();
   readonly #commandAt = (position: number): Waiting | undefined =>
     this.#waiting[position] ?? this.#understandNext();
-  readonly #budget = (): Budget => this.#gateway().reader.budget;
   #hasToldSome = false;
   /** The mode of CLIENT REPLY. Unwanted replies are created but not sent. */
   #replies: ReplyMode = "on";
@@ -99,13 +90,12 @@ export class Connection {
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
     const { clock, allOutput: all } = parts.accounts.parts;
     const retry = (): void => this.#useRoom();
-    this.#output = new Output({ port, clock, all, retry });
+    this.#output = new Output({ port, clock, all, retry, limits: parts.node.limits });
     this.#unread = new Unread(parts.allUnread, this.#output, (text) => this.#send(text));
     this.#account = new Account(parts.accounts, address, () => this.stop(), client.principal);
     this.#session = connectionSession(parts, {
       account: this.#account,
       reply: this.#reply,
-      budget: this.#budget,
       tell: (text) => this.#tell(text),
       sendTold: () => this.#sendTold(),
       isSilent: () => this.#replies !== "on",
@@ -130,12 +120,8 @@ export class Connection {
     return { bytes: this.#heldBytes + refusableBytes, refusableBytes, refuse };
   }
 
-  #gateway(): Accounts["parts"]["gateway"] {
-    return this.#parts.accounts.parts.gateway;
-  }
-
   #parserLimits(): ParserLimits {
-    return parserLimits(this.#budget(), this.#parts.valueBytesMax());
+    return parserLimits(this.#parts.node, this.#parts.valueBytesMax());
   }
 
   receive(chunk: Buffer): void {
@@ -365,7 +351,7 @@ export class Connection {
         }
         case "dropped": {
           this.#account.spend(parsed.bytes);
-          const refusal = refusalOfDropped(parsed, this.#parserLimits());
+          const refusal = refusalOfDropped(parsed, this.#parserLimits(), this.#parts.node.limits);
           return this.#keep(this.#session.transaction.refuse(refusal), 0, []);
         }
         case "command":
@@ -376,12 +362,12 @@ export class Connection {
     }
   }
 
-  /** Whether it has to wait for a feature level, or for an announcement. */
+  /** Whether the command must wait for a feature level, or until long work is announced. */
   #isEarly(command: Understood): boolean {
-    const { table, opening } = this.#parts;
+    const { table, opening, node } = this.#parts;
     const isLong =
       !this.#isAnnounced &&
-      isLongToCompile(command, this.#session.transaction.heldBytes) &&
+      isLongToCompile(command, this.#session.transaction.heldBytes, node.limits) &&
       this.#account.isKnown;
     this.#isAnnounced = false;
     const isEarly = isLong || (table.needsLevel(command.words) && opening.wait(this.#continue));
@@ -393,7 +379,7 @@ export class Connection {
   #announce(): void {
     this.#isBusy = true;
     this.#parts.accounts.parts.work(() => {
-      this.#gateway().doLongWork(() => {
+      this.#parts.accounts.parts.gateway.doLongWork(() => {
         [this.#isAnnounced, this.#usedMs] = [true, 0];
         this.#done(0);
         this.#isAnnounced = false;
@@ -404,15 +390,15 @@ export class Connection {
 
   #understood(command: Understood): Waiting {
     const { words, bytes } = command;
-    const { transaction } = this.#session;
+    const { transaction, database } = this.#session;
     this.#account.spend(bytes);
     const queuedBytes = transaction.heldBytes;
     const { executed } = this.#parts.accounts;
     if (!executed.hasRoomToUnpack(words)) {
       return this.#keep(transaction.refuse(fail(NO_MEMORY)), 0, words.slice(0, 1));
     }
-    const action = compile(command, this.#session, this.#parts.table, this.#budget);
-    this.#session.tracking?.compiled(action, words, this.#session);
+    const action = compile(command, this.#session, this.#parts.table);
+    this.#session.tracking?.compiled(action, words, database.number, transaction.isOpen);
     const released = queuedBytes - transaction.heldBytes;
     const ownBytes = memoryOf(words.length, bytes) + unpackedMemoryOf(action);
     const heldBytes = released < 0 ? 0 : released + ownBytes;
@@ -462,7 +448,7 @@ export class Connection {
     if (this.#isOver) return;
     this.#sendReplies();
     this.#isOver = true;
-    // Nothing that it would get now could be sent.
+    // An element that a blocked command took now could not be sent.
     this.#leaveQueue?.(false);
     this.#output.end();
   }

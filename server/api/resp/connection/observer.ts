@@ -7,10 +7,11 @@ import { type ByteString, type Keys, keyIn } from "../../../kv/index.ts";
 import type { Activity, Client, Failure, Finished, Meter } from "../../insight/index.ts";
 import type { Action } from "../action.ts";
 import type { CommandTable } from "../command-table.ts";
-import { type Command, keysAmong } from "../commands/command.ts";
+import type { Command } from "../commands/command.ts";
 import type { WrittenKeys } from "../scripts/call-leader.ts";
 import { skipReplies } from "../wire/skip-replies.ts";
 import { writtenKeys } from "./accounts.ts";
+import { keysAmong } from "../commands/description.ts";
 
 /** A command as it was sent, and what it was compiled to. */
 export interface Sent {

@@ -8,7 +8,7 @@ import type { NodeGateway } from "../../gateway.ts";
 
 const PATIENCE_MS = 3_000;
 
-export class Opening {
+export class FirstLevelWait {
   readonly #gateway: Pick<NodeGateway, "onAdvance" | "reader">;
   readonly #clock: Pick<Clock, "after">;
   readonly #waiting = new Set<() => void>();

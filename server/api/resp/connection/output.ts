@@ -6,7 +6,7 @@
 
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { PIECE_BYTES } from "../wire/reply.ts";
 
 /** The socket of a connection. */
@@ -30,6 +30,7 @@ export interface OutputParts {
   readonly port: Port;
   readonly clock: Pick<Clock, "after">;
   readonly all: AllOutput;
+  readonly limits: RespLimits;
   /** Called when other connections may have made room. */
   readonly retry: () => void;
 }
@@ -61,7 +62,7 @@ export class Output {
   /** Whether more replies may be created. */
   get hasRoom(): boolean {
     if (!this.#isFull) return true;
-    const { replyBytesMax, allReplyBytesMax } = RESP_LIMITS;
+    const { replyBytesMax, allReplyBytesMax } = this.#parts.limits;
     return this.#bytes < replyBytesMax && this.#parts.all.bytes < allReplyBytesMax;
   }
 
@@ -73,11 +74,11 @@ export class Output {
     }
   }
 
-  /** The same for large replies, which are not copied. Returns false if the client was cut off. */
+  /** Writes a large reply without copying it. Returns false if the client was cut off. */
   writePieces(pieces: readonly Buffer[]): boolean {
     const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
     // Reads wait for room, but the size of a write's reply is known only when it is there.
-    if (bytes > LONG_BYTES && this.#parts.all.bytes >= 2 * RESP_LIMITS.allReplyBytesMax) {
+    if (bytes > LONG_BYTES && this.#parts.all.bytes >= 2 * this.#parts.limits.allReplyBytesMax) {
       this.#parts.port.cutOff(this.#bytes + bytes);
       return false;
     }

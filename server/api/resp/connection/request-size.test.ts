@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
-import { useRespLimits } from "../testing/limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { keepRequestsWithinMemory } from "./request-size.ts";
+import type { RespLimits } from "../limits.ts";
 
-function talkerAt(level: number): Talker {
-  const talker = new Talker();
+function talkerAt(level: number, limits: Partial<RespLimits> = {}): Talker {
+  const talker = Talker.withLimits(limits);
   talker.gateway.raiseLevel(level);
   return talker;
 }
@@ -50,8 +50,7 @@ test("a command beyond the budget is refused with its size, and the connection g
 });
 
 test("a large command is compiled as long work, behind the commands before it", async (context) => {
-  useRespLimits(context, { longWorkArguments: 100 });
-  const talker = talkerAt(LEVEL_6);
+  const talker = talkerAt(LEVEL_6, { longWorkArguments: 100 });
   const { mock } = context.mock.method(talker.gateway, "doLongWork");
   const commands = [
     ["RPUSH", "k", "a"],
@@ -63,8 +62,7 @@ test("a large command is compiled as long work, behind the commands before it", 
   assert.equal(talker.connection.requests.bytes, 0);
 });
 
-test("when requests fill the memory, the largest ones are refused and do nothing", async (context) => {
-  useRespLimits(context, { allRequestBytesMax: 80_000 });
+test("when requests fill the memory, the largest ones are refused and do nothing", async () => {
   const command = talkerAt(LEVEL_6);
   const [transaction, last] = [new Talker(command.gateway), new Talker(command.gateway)];
   const push = (key: string, count: number): string =>
@@ -73,7 +71,7 @@ test("when requests fill the memory, the largest ones are refused and do nothing
   await transaction.say(encode(["MULTI"]) + push("b", 200));
   await last.say(push("c", 100).slice(0, -10));
   for (let times = 0; times < 5; times += 1) {
-    keepRequestsWithinMemory([command, transaction, last].map((one) => one.connection.requests));
+    keepRequestsWithinMemory([command, transaction, last].map((one) => one.connection.requests), 80_000);
   }
   assert.match(await command.say(push("a", 300).slice(-10)), /^-TRYAGAIN other large commands/u);
   assert.equal(await transaction.command("RPUSH", "b", "x"), "+QUEUED\r\n");

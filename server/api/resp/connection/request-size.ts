@@ -1,32 +1,33 @@
-/**
- * How large a command or a transaction may be before the log sees it. From feature level 6 on, this
- * follows the budget of the cluster. Below it, writes have lower limits (`LEVEL_5_REQUESTS`).
- */
+/** How large a command or a transaction may be before the log sees it. */
 
-import {
-  type ByteString,
-  budgetText,
-  type CommandBudget,
-  DEFAULT_BUDGET,
-  type Excess,
-  namedIn,
-  type Step,
-} from "../../../kv/index.ts";
+import { type ByteString, budgetText, type CommandBudget, type Excess, namedIn, type Step, FIXED_LIMITS } from "../../../kv/index.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
-import { LEVEL_5_REQUESTS, RESP_LIMITS } from "../limits.ts";
+import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 
-/** Undefined below level 6. */
-export type Budget = CommandBudget | undefined;
+/** The limits that hold on this node at the moment. */
+export interface NodeLimits {
+  readonly featureLevel: number;
+  readonly budget: CommandBudget;
+  readonly limits: RespLimits;
+}
 
-/** GEOADD has three for each element. */
+/** A request of this size is parsed however low the budget is, since it may be a long script. */
+export const GUARANTEED_REQUEST = {
+  argumentsMax: 64 * 1024,
+  keysMax: FIXED_LIMITS.keysMax,
+  bytesMax: VALUE_BYTES_CEILING,
+} as const;
+
+/** GEOADD has the most. */
 const ARGUMENTS_PER_ELEMENT = 3;
-/** The objects of an operation need the memory of so many arguments. */
+/** The memory of one operation, counted in arguments. */
 const ARGUMENTS_PER_OPERATION = 3;
 /** The name of a command, its key and its options. */
 const OTHER_ARGUMENTS = 16;
-/** Long values take so many times less time than their size in short arguments. */
+/** Per byte, long values are compiled this many times faster than short arguments. */
 const LONG_VALUES = 4;
 
 export const NO_MEMORY =
@@ -35,19 +36,19 @@ export const NO_MEMORY =
 export const TOO_LARGE_FOR_NODE =
   "ERR the transaction needs too much memory; nothing was done. Split it, or give the nodes more memory";
 
-/** A lower budget does not refuse here what level 5 accepts, such as a long script. */
-export function requestBudget(budget: Budget): CommandBudget {
-  const { elementsMax, bytesMax } = budget ?? DEFAULT_BUDGET;
+/** The budget for a request that is still parsed or queued. */
+export function requestBudget({ budget, limits }: NodeLimits): CommandBudget {
+  const { elementsMax, bytesMax } = budget;
   return {
-    elementsMax: Math.max(elementsMax, LEVEL_5_REQUESTS.keysMax),
-    bytesMax: Math.min(Math.max(bytesMax, LEVEL_5_REQUESTS.bytesMax), RESP_LIMITS.commandBytesMax),
+    elementsMax: Math.max(elementsMax, GUARANTEED_REQUEST.keysMax),
+    bytesMax: Math.min(Math.max(bytesMax, GUARANTEED_REQUEST.bytesMax), limits.commandBytesMax),
   };
 }
 
-export function parserLimits(budget: Budget, bulkBytesMax: number): ParserLimits {
-  const { elementsMax, bytesMax } = requestBudget(budget);
+export function parserLimits(node: NodeLimits, bulkBytesMax: number): ParserLimits {
+  const { elementsMax, bytesMax } = requestBudget(node);
   const count = ARGUMENTS_PER_ELEMENT * elementsMax + OTHER_ARGUMENTS;
-  const argumentsMax = Math.max(count, LEVEL_5_REQUESTS.argumentsMax);
+  const argumentsMax = Math.max(count, GUARANTEED_REQUEST.argumentsMax);
   return { argumentsMax, bulkBytesMax, commandBytesMax: bytesMax };
 }
 
@@ -58,6 +59,7 @@ export function overBudget(excess: Excess): Now {
 export function refusalOfDropped(
   { count, bytes }: Extract<Parsed, { kind: "dropped" }>,
   { argumentsMax, commandBytesMax }: ParserLimits,
+  limits: RespLimits,
 ): Action {
   if (count > argumentsMax) {
     const beyond = `the command has ${count} arguments, and the limit is ${argumentsMax}`;
@@ -65,48 +67,50 @@ export function refusalOfDropped(
     return beyondLimit(`ERR ${beyond}; nothing was done. ${advice}`);
   }
   if (bytes <= commandBytesMax) return beyondLimit(NO_MEMORY);
-  return refusalOfSize(bytes, commandBytesMax);
+  return refusalOfSize(bytes, commandBytesMax, limits);
 }
 
 /** `most` is the size in `requestBudget`. A higher budget does not help a small node. */
-export function refusalOfSize(amount: number, most: number): Now {
-  const limit = most === RESP_LIMITS.commandBytesMax ? "memory" : "bytes";
+export function refusalOfSize(amount: number, most: number, limits: RespLimits): Now {
+  const limit = most === limits.commandBytesMax ? "memory" : "bytes";
   return overBudget({ limit, amount, most });
 }
 
 /** Refuses a step that names too many keys or elements, which the log would first have to try. */
-export function refusalOfStep(step: Step<Bytes>, budgetOf: () => Budget): Now | undefined {
+export function refusalOfStep(step: Step<Bytes>, node: Pick<NodeLimits, "budget">): Now | undefined {
   const amount = namedIn(step);
-  const budget = amount > 1 ? budgetOf() : undefined;
-  if (budget === undefined || amount <= budget.elementsMax) return undefined;
-  return overBudget({ limit: "elements", amount, most: budget.elementsMax });
+  // Most steps name one key, and are spared looking up the budget.
+  if (amount <= 1) return undefined;
+  const most = node.budget.elementsMax;
+  return amount > most ? overBudget({ limit: "elements", amount, most }) : undefined;
 }
 
 /** Refuses a derived write that a small node lacks the memory to encode. */
-export function refusalToStore(step: Step<Bytes>): Now | undefined {
+export function refusalToStore(step: Step<Bytes>, limits: RespLimits): Now | undefined {
   let bytes = 0;
   for (const operation of step.kind === "transaction" ? step.transaction.whenMet : []) {
     if (operation.kind !== "set-elements") continue;
     for (const { name } of operation.elements) bytes += name.length;
   }
-  const most = RESP_LIMITS.commandBytesMax;
-  return bytes > most ? refusalOfSize(bytes, most) : undefined;
+  const most = limits.commandBytesMax;
+  return bytes > most ? refusalOfSize(bytes, most, limits) : undefined;
 }
 
-/** Whether to compile and encode a command takes so long that the other nodes must know. */
+/** Whether compiling and encoding the command is long work, which peers must be told of. */
 export function isLongToCompile(
   { words, bytes }: Extract<Parsed, { kind: "command" }>,
   transactionBytes: number,
+  limits: RespLimits,
 ): boolean {
   const isExec = words.length === 1 && words[0]?.toLowerCase() === "exec";
   const count = words.length + packedElementsMax(words);
   const size = isExec ? transactionBytes : memoryOf(count, bytes / LONG_VALUES);
-  return size > memoryOf(RESP_LIMITS.longWorkArguments, 0);
+  return size > memoryOf(limits.longWorkArguments, 0);
 }
 
-/** Whether to encode the step takes so long that the other nodes must know. */
-export function isLongToEncode(step: Step<Bytes>): boolean {
-  return namedIn(step) > RESP_LIMITS.longWorkArguments;
+/** Whether encoding the step is long work. */
+export function isLongToEncode(step: Step<Bytes>, limits: RespLimits): boolean {
+  return namedIn(step) > limits.longWorkArguments;
 }
 
 /** About how much memory the keys and elements of a step use, besides their bytes. */
@@ -124,11 +128,15 @@ export function unpackedMemoryOf(action: Action): number {
 /** The memory of the commands of all connections that have arrived and are not answered. */
 export class ExecutedRequests {
   bytes = 0;
+  readonly #bytesMax: number;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
 
   /** Small commands always fit, and so does one large command alone. */
   hasRoomFor(bytes: number): boolean {
-    const { runBytesMax, allRequestBytesMax } = RESP_LIMITS;
-    return bytes <= 4 * runBytesMax || this.bytes < allRequestBytesMax;
+    return bytes <= 4 * RESP_LIMITS.runBytesMax || this.bytes < this.#bytesMax;
   }
 
   /** Whether the command may be compiled, which unpacks the payload of a RESTORE. */
@@ -140,7 +148,7 @@ export class ExecutedRequests {
 /** The memory of the commands that a connection has received and not answered. */
 export interface Requests {
   readonly bytes: number;
-  /** The part of that in an unfinished command, a transaction, and watched keys. */
+  /** The bytes that `refuse` frees: an unfinished command, a transaction, and watched keys. */
   readonly refusableBytes: number;
   refuse(): void;
 }
@@ -149,7 +157,7 @@ export interface Requests {
  * If the requests of all connections use too much memory, refuses the largest one that is not being
  * executed. One request alone always fits.
  */
-export function keepRequestsWithinMemory(connections: Iterable<Requests>): void {
+export function keepRequestsWithinMemory(connections: Iterable<Requests>, bytesMax: number): void {
   let all = 0;
   let most: Requests | undefined;
   for (const requests of connections) {
@@ -158,5 +166,5 @@ export function keepRequestsWithinMemory(connections: Iterable<Requests>): void 
       most = requests;
     }
   }
-  if (most !== undefined && all - most.bytes > RESP_LIMITS.allRequestBytesMax) most.refuse();
+  if (most !== undefined && all - most.bytes > bytesMax) most.refuse();
 }

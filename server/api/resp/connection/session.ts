@@ -1,16 +1,17 @@
 /** The state of a connection, apart from its commands. */
-import type { Clocks, CommandBudget, CommandLimits } from "../../../kv/index.ts";
+import type { Clocks, CommandLimits } from "../../../kv/index.ts";
 import type { HostPort } from "../../../platform/address.ts";
 import type { Principal } from "../../access/principal.ts";
 import type { Activity } from "../../insight/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { Subscriptions } from "../channels/subscriptions.ts";
-import type { ClockOffset } from "../keys/expiry.ts";
 import type { Tracking, TrackingMode } from "../tracking/tracking.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Account } from "./accounts.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
 import type { TransactionState } from "./transaction.ts";
+import type { ClockOffset } from "../keys/clock-offset.ts";
+import type { NodeLimits } from "./request-size.ts";
 
 export interface ClientInfo {
   readonly id: number;
@@ -30,8 +31,8 @@ export interface ClientInfo {
 
 export type ReplyMode = "on" | "off" | "skip";
 
-/** The access of commands to the node. */
-export interface NodeView {
+/** What commands can see of the node. */
+export interface NodeView extends NodeLimits {
   readonly clocks: Clocks;
   readonly clockOffset: ClockOffset;
   /** Returns the text of `INFO` for these sections. */
@@ -42,22 +43,17 @@ export interface NodeView {
   /** The number of followers that have everything that is applied here. */
   readonly replicas: number;
   readonly version: string;
-  /** The feature level of the log. */
-  readonly featureLevel: number;
   /** The limits of commands that have no budget, such as the parts of a large removal. */
   readonly commandLimits: CommandLimits;
-  /** Undefined below feature level 6. */
-  readonly budget?: CommandBudget | undefined;
   /** The limit for a value that a client sends. */
   readonly valueBytesMax: number;
-  /** Without one it can carry out nothing. */
   readonly hasLeader: boolean;
   /** 40 characters, which stay the same while the node is a member. */
   readonly runId: string;
-  /** These two are undefined in a script. */
+  /** `activity` and `stateBytesMax` are undefined in a script. */
   readonly activity?: Pick<Activity, "slow" | "forgetSlow"> | undefined;
   readonly stateBytesMax?: number | undefined;
-  /** Returns where clients find this node. By default, that is where one has reached it. */
+  /** Returns where clients find this node. The default is the address that was reached. */
   readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
 }
 

@@ -4,7 +4,7 @@ import { type ByteString, namedIn, namedMaxOf } from "../../../kv/index.ts";
 import {
   type Action,
   beyondLimit,
-  type Call,
+  type LeaderCall,
   fail,
   type Now,
   now,
@@ -13,21 +13,13 @@ import {
   UNSEEN,
   weightOf,
 } from "../action.ts";
-import { LEVEL_5_REQUESTS, RESP_LIMITS } from "../limits.ts";
 import { isRepeatedAlone } from "../parts/sending.ts";
 import type { ScriptTexts } from "../scripts/script-texts.ts";
-import { nowOf } from "../streams/reading.ts";
 import { memoryOf } from "../wire/parser.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
-import {
-  type Budget,
-  NO_MEMORY,
-  overBudget,
-  refusalOfSize,
-  requestBudget,
-  TOO_LARGE_FOR_NODE,
-  unpackedMemoryOf,
-} from "./request-size.ts";
+import { NO_MEMORY, overBudget, refusalOfSize, requestBudget, TOO_LARGE_FOR_NODE, unpackedMemoryOf, type NodeLimits } from "./request-size.ts";
+import { withoutWaiting } from "../streams/without-waiting.ts";
+import { rulesAt } from "../level-rules.ts";
 
 const QUEUED = now((reply) => reply.simple("QUEUED"));
 const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
@@ -35,7 +27,7 @@ const READING: ReadonlySet<Action["kind"]> = new Set(["now", "read", "ask", "loo
 /** These commands concern the node or the connection, and no keys. */
 const LOCAL = /^(?:acl|client|command|config|module|role|sentinel|slowlog)$/iu;
 const DROPPED = fail(`EXECABORT Transaction discarded: ${NO_MEMORY.replace("TRYAGAIN ", "")}`);
-/** What a queued command uses besides its arguments, as a number of them. */
+/** The memory of a queued command besides its arguments, counted in arguments. */
 const COMMAND_ARGUMENTS = 4;
 /** Limits the memory of a transaction whose arguments are many and short. */
 const ARGUMENTS_PER_ELEMENT = 16;
@@ -47,7 +39,7 @@ export class TransactionState {
   /** The words of the queued commands. */
   #commands: (readonly ByteString[])[] = [];
   #local = new Map<number, Now>();
-  /** Set if it has scripts. */
+  /** Set if the transaction has scripts. */
   #scripts: ScriptTexts | undefined;
   #sent: ByteString[] = [];
   /** The reply to EXEC if one of its commands was refused when it arrived, or all were dropped. */
@@ -55,7 +47,7 @@ export class TransactionState {
   #hasWrites = false;
   #queuedBytes = 0;
   #watchedBytes = 0;
-  readonly #budget: () => Budget;
+  readonly #node: NodeLimits;
   #bytes = 0;
   #keys = 0;
   #arguments = 0;
@@ -63,8 +55,8 @@ export class TransactionState {
   #named = 0;
   #watched = new Map<ByteString, number>();
 
-  constructor(budget: () => Budget) {
-    this.#budget = budget;
+  constructor(node: NodeLimits) {
+    this.#node = node;
   }
 
   /** About how much memory the queued commands and the watched keys use. */
@@ -72,7 +64,7 @@ export class TransactionState {
     return this.#queuedBytes + this.#watchedBytes;
   }
 
-  /** Frees that memory. The next EXEC does nothing. */
+  /** Frees `heldBytes`. The next EXEC does nothing. */
   drop(): void {
     const [{ isOpen }, [watchedKey]] = [this, this.#watched.keys()];
     this.reset();
@@ -116,7 +108,7 @@ export class TransactionState {
     return now((reply) => reply.ok());
   }
 
-  /** The command is valid. EXEC returns its reply. */
+  /** Queues a valid command, whose reply EXEC returns. */
   queue(action: Action, bytes: number, words: readonly ByteString[]): Action {
     const unpackedBytes = action.kind === "write" ? action.unpackedBytes : undefined;
     this.#bytes += Math.max(bytes, unpackedBytes ?? 0);
@@ -128,7 +120,7 @@ export class TransactionState {
     if (excess !== undefined) return this.refuse(excess);
     if (this.#abortion === DROPPED) return QUEUED;
     const memory = memoryOf(words.length + COMMAND_ARGUMENTS, bytes) + unpackedMemoryOf(action);
-    if (this.heldBytes + memory > RESP_LIMITS.requestBytesMax)
+    if (this.heldBytes + memory > this.#node.limits.requestBytesMax)
       return this.refuse(beyondLimit(TOO_LARGE_FOR_NODE));
     this.#queuedBytes += memory;
     if (action.kind === "call") {
@@ -150,14 +142,13 @@ export class TransactionState {
   }
 
   #excess(): Action | undefined {
-    const [budget, keys, bytes] = [this.#budget(), this.#keys, this.#bytes];
-    if (budget === undefined && this.#hasWrites) {
-      const { keysMax, bytesMax } = LEVEL_5_REQUESTS;
-      if (bytes > bytesMax) return fail("ERR the transaction is too large");
-      if (keys > keysMax) return fail(`ERR a transaction can have at most ${keysMax} keys`);
-    }
-    const { elementsMax, bytesMax } = requestBudget(budget);
-    if (bytes > bytesMax) return refusalOfSize(bytes, bytesMax);
+    const node = this.#node;
+    const keys = this.#keys;
+    const bytes = this.#bytes;
+    const refusal = this.#hasWrites ? rulesAt(node.featureLevel).refusalOfTransaction(keys, bytes) : undefined;
+    if (refusal !== undefined) return refusal;
+    const { elementsMax, bytesMax } = requestBudget(node);
+    if (bytes > bytesMax) return refusalOfSize(bytes, bytesMax, node.limits);
     if (this.#arguments > ARGUMENTS_PER_ELEMENT * elementsMax) {
       return overBudget({ limit: "elements", most: elementsMax });
     }
@@ -167,7 +158,7 @@ export class TransactionState {
     return overBudget({ limit: "elements", amount: keys, most: elementsMax });
   }
 
-  /** An unknown command cancels the whole transaction. */
+  /** A command that is refused instead of being queued aborts the transaction. */
   refuse(refusal: Action): Action {
     if (this.isOpen) this.#abortion ??= ABORTED;
     return refusal;
@@ -205,15 +196,11 @@ export class TransactionState {
   watch(keys: readonly ByteString[]): Action {
     if (this.isOpen) return fail("ERR WATCH inside MULTI is not allowed");
     const watched = this.#watched;
-    const [budget, amount] = [this.#budget(), watched.size + keys.length];
-    const most =
-      budget === undefined ? LEVEL_5_REQUESTS.keysMax : requestBudget(budget).elementsMax;
-    if (amount > most) {
-      if (budget !== undefined) return overBudget({ limit: "elements", amount, most });
-      return fail(`ERR a connection can watch at most ${most} keys`);
-    }
+    const rules = rulesAt(this.#node.featureLevel);
+    const refusal = rules.refusalOfWatch(watched.size + keys.length, this.#node);
+    if (refusal !== undefined) return refusal;
     const bytes = keys.reduce((sum, key) => sum + memoryOf(1, key.length), this.#watchedBytes);
-    if (bytes > RESP_LIMITS.requestBytesMax) return beyondLimit(TOO_LARGE_FOR_NODE);
+    if (bytes > this.#node.limits.requestBytesMax) return beyondLimit(TOO_LARGE_FOR_NODE);
     for (const key of keys) {
       if (watched.has(key)) continue;
       watched.set(key, UNSEEN);
@@ -242,7 +229,7 @@ function namesOf(action: Action, words: readonly ByteString[]): number {
 }
 
 /** `at-leader`: its writes depend on what the commands before it have done. */
-function queueableOf(action: Exclude<Action, Call>): Queueable | "at-leader" | "never" {
+function queueableOf(action: Exclude<Action, LeaderCall>): Queueable | "at-leader" | "never" {
   switch (action.kind) {
     case "long":
     case "exec":
@@ -253,7 +240,7 @@ function queueableOf(action: Exclude<Action, Call>): Queueable | "at-leader" | "
     case "take":
       return action.keys.length === 1 ? takeNow(action) : "at-leader";
     case "follow":
-      return nowOf(action);
+      return withoutWaiting(action);
     case "write":
       return isRepeatedAlone(action) ? "never" : action;
     default:

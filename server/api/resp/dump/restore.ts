@@ -132,7 +132,7 @@ interface Value {
 function valueIn({ type, value, version }: Payload, node: NodeView): Value | Action {
   const encoding = encodingOf(type, version);
   if (encoding === undefined) return BAD_FORMAT;
-  const { elementsMax, bytesMax } = requestBudget(node.budget);
+  const { elementsMax, bytesMax } = requestBudget(node);
   let bytes = 0;
   const source = new Source(bytesMax);
   source.add(value);

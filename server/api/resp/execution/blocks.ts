@@ -24,6 +24,7 @@ import type { Reply } from "../wire/reply.ts";
 import { answerAsked, answerNow } from "./found.ts";
 import { failureText } from "./refusals.ts";
 import { finish } from "./steps.ts";
+import type { RespLimits } from "../limits.ts";
 
 type Reading = Extract<Action, { kind: "read" }>;
 
@@ -71,6 +72,7 @@ export function answerBlock(
   result: RunDone["results"][number],
   reply: Reply,
   clocks: Gateway["clocks"],
+  limits: RespLimits,
 ): void {
   if (result.kind === "refused") {
     const hasOwnText = result.reason === "over-budget" || result.reason === "over-quota";
@@ -92,7 +94,7 @@ export function answerBlock(
   for (const action of actions) {
     switch (action.kind) {
       case "now":
-        answerNow(action, reply);
+        answerNow(action, reply, limits);
         break;
       case "look":
         throw new Error("the leader executes a transaction that reads all keys and writes");

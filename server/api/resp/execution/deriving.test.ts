@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
 import { TOO_MUCH_TO_READ } from "../action.ts";
-import { useRespLimits } from "../testing/limits.ts";
 import { Talker } from "../testing/talker.ts";
+import type { RespLimits } from "../limits.ts";
 
-function talker(): Talker {
-  const made = new Talker();
+function talker(limits: Partial<RespLimits> = {}): Talker {
+  const made = Talker.withLimits(limits);
   made.gateway.raiseLevel(COLLECTIONS_LEVEL);
   return made;
 }
@@ -18,9 +18,8 @@ test("pipelined additions to a HyperLogLog are one revision", async () => {
   assert.equal(client.gateway.reader.revision, before + 1);
 });
 
-test("a SORT whose patterns read too much is refused, and stores nothing", async (context) => {
-  useRespLimits(context, { keptBytesMax: 16_000_000 });
-  const client = talker();
+test("a SORT whose patterns read too much is refused, and stores nothing", async () => {
+  const client = talker({ keptBytesMax: 16_000_000 });
   await client.command("SET", "large:1", "1".repeat(1_000_000));
   await client.command("RPUSH", "ids", ...Array.from({ length: 100 }, () => "1"));
   for (const option of ["BY", "GET"]) {

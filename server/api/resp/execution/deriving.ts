@@ -13,34 +13,28 @@ import {
   TOO_MUCH_TO_READ,
   type Write,
 } from "../action.ts";
-import {
-  type ExecutedRequests,
-  isLongToEncode,
-  memoryOfStep,
-  NO_MEMORY,
-  refusalOfStep,
-  refusalToStore,
-} from "../connection/request-size.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import { type ExecutedRequests, isLongToEncode, memoryOfStep, NO_MEMORY, refusalToStore } from "../connection/request-size.ts";
+import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import type { WorkClock } from "../scripts/work-limit.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerWrite } from "./blocks.ts";
-import { evaluate, pausable } from "./found.ts";
+import { evaluate } from "./found.ts";
 import type { LargeReads } from "./large-reads.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
-import { type Rest, stepsOf } from "./steps.ts";
+import { stepsOf } from "./steps.ts";
+import { rulesAt, budgetOf } from "../level-rules.ts";
+import type { WriteReply } from "../blocking/pending-reply.ts";
 
 /** How often a write is derived again because something that it depends on has changed. */
 const TIMES_MAX = 100;
 const CONTENDED = "TRYAGAIN other clients kept changing the same keys; nothing was done";
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
-type Answer = (reply: Reply) => Rest;
-
 export interface DerivingParts {
   readonly store: Store;
   readonly workClock: WorkClock;
+  readonly limits: RespLimits;
   readonly largeReads: LargeReads;
   readonly executed: ExecutedRequests;
   readonly hasGone: () => boolean;
@@ -77,7 +71,7 @@ export function* nextOf(
   return room < 0 ? "too-much" : next;
 }
 
-/** Without further pages. */
+/** Counts only the first page of the result. */
 function bytesOf(result: ReadResult | undefined): number {
   let bytes = ITEM_BYTES;
   if (result?.kind === "record" && typeof result.record === "object") {
@@ -94,10 +88,10 @@ export function derive(
   parts: DerivingParts,
   action: Derived,
   reply: Reply,
-  done: (answer: Answer | undefined) => void,
+  done: (answer: WriteReply | undefined) => void,
   timesLeft = TIMES_MAX,
 ): void {
-  const { store, executed } = parts;
+  const { store, executed, limits } = parts;
   const fail = (text: string): void => done(errorOf(text));
   const submit = (write: Write, heldBytes: number): void => {
     const command = encodeRun([write.step], {});
@@ -120,13 +114,13 @@ export function derive(
   };
   read(parts, action, reply, (next) => {
     if (typeof next === "function") return done(next);
-    const refusal =
-      refusalOfStep(next.step, () => store.reader.budget) ?? refusalToStore(next.step);
+    const rules = rulesAt(store.reader.featureLevel);
+    const refusal = rules.refusalOfStep(next.step, { budget: budgetOf(store.reader) }) ?? refusalToStore(next.step, limits);
     if (refusal !== undefined) return done(refusal.answer);
     const heldBytes = memoryOfStep(next.step);
     if (!executed.hasRoomFor(heldBytes)) return fail(NO_MEMORY);
     executed.bytes += heldBytes;
-    if (isLongToEncode(next.step)) store.doLongWork(() => submit(next, heldBytes));
+    if (isLongToEncode(next.step, limits)) store.doLongWork(() => submit(next, heldBytes));
     else submit(next, heldBytes);
   });
 }
@@ -141,14 +135,14 @@ function read(
   reply: Reply,
   done: (next: Derivation) => void,
 ): void {
-  const { store, workClock, largeReads, hasGone } = parts;
+  const { store, workClock, largeReads, hasGone, limits } = parts;
   store.read(READ, (outcome) => {
     if (outcome.kind === "refused") return done(errorOf(refusalText(outcome.reason)));
-    const reader = pausable(store.reader);
+    const reader = store.reader.withCollections.pausable(limits);
     let next: Derivation = () => {};
     function* steps(): Steps {
       const ask: Asking = (operations) => evaluate(reader, operations);
-      const derived = yield* nextOf(action, ask, reader.revision, RESP_LIMITS.keptBytesMax);
+      const derived = yield* nextOf(action, ask, reader.revision, limits.keptBytesMax);
       if (derived === "too-much") reply.error(TOO_MUCH_TO_READ);
       else if (typeof derived === "function") yield* derived(reply) ?? [];
       else next = derived;
@@ -159,6 +153,6 @@ function read(
   });
 }
 
-function errorOf(text: string): Answer {
+function errorOf(text: string): WriteReply {
   return (reply) => reply.error(text);
 }

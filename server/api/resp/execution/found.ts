@@ -13,7 +13,7 @@ import {
 } from "../../../kv/index.ts";
 import { type Action, type Ask, type Found, TOO_MUCH_TO_READ, UNSEEN } from "../action.ts";
 import { rangeOfOne } from "../commands/derived.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import type { RespLimits } from "../limits.ts";
 import type { Reply } from "../wire/reply.ts";
 import { inRanges } from "./ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "./refusals.ts";
@@ -31,18 +31,15 @@ export function shownOf(
   return collections === "absent" ? undefined : "wrong-type";
 }
 
-export function pausable({ withCollections }: KvReader): PausableReader {
-  return withCollections.pausable(RESP_LIMITS);
-}
 
 type Keys = Pick<PausableReader, "get" | "list">;
 
 /** Returns the records, or the error if they cannot be the reply. */
-export function* find(reader: Keys, action: Reading): Steps<Found | string> {
+export function* find(reader: Keys, action: Reading, limits: RespLimits): Steps<Found | string> {
   const found: (KvRecord | undefined)[] = [];
   let bytes = 0;
   for (const key of action.keys) {
-    if (bytes >= RESP_LIMITS.pageBytes) {
+    if (bytes >= limits.pageBytes) {
       yield bytes;
       bytes = 0;
     }
@@ -84,8 +81,8 @@ function* allInRanges(operations: Ask["operations"]): Iterable<Operation> {
 }
 
 /** Answers a command of a transaction at once, unless the whole reply is too long already. */
-export function answerNow({ answer }: Extract<Action, { kind: "now" }>, reply: Reply): void {
-  if (reply.length > RESP_LIMITS.replyBytesMax) reply.error(TOO_MUCH_TO_READ);
+export function answerNow({ answer }: Extract<Action, { kind: "now" }>, reply: Reply, limits: RespLimits): void {
+  if (reply.length > limits.replyBytesMax) reply.error(TOO_MUCH_TO_READ);
   else answer(reply);
 }
 
@@ -97,13 +94,13 @@ export function answerAsked(ask: Ask, result: TransactionDone | Refused, reply: 
 }
 
 /** Answers a read of one named element, or of a count, and returns false for any other. */
-export function answerShort(reader: KvReader, ask: Ask, reply: Reply): boolean {
+export function answerShort(reader: KvReader, ask: Ask, reply: Reply, limits: RespLimits): boolean {
   const [operation] = ask.operations;
   if (operation?.kind !== "elements" || ask.operations.length > 1) return false;
   const { pick, shows } = operation;
   if (pick.by === "name" ? pick.names.length > 1 : shows !== "count") return false;
   const read = inRanges(operation);
-  const found = pausable(reader).readOne(read);
+  const found = reader.withCollections.pausable(limits).readOne(read);
   if (found !== undefined) finish(ask.answer([found], reply));
   else answerAsked(ask, reader.evaluate({ compares: [], whenMet: [read], otherwise: [] }), reply);
   return true;

@@ -1,6 +1,6 @@
 /** Reads that take many turns, with pages of one or a few elements. */
 import assert from "node:assert/strict";
-import { afterEach, test } from "node:test";
+import { test } from "node:test";
 import { SkipListEngine } from "../../../kv/1-store/engines/skip-list.ts";
 import { Leaf } from "../../../kv/1-store/packed/leaf.ts";
 import {
@@ -11,11 +11,10 @@ import {
   openMemoryStore,
 } from "../../../kv/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
-import { setRespLimits } from "../testing/limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
+import type { RespLimits } from "../limits.ts";
 
 const TINY = { pageBytes: 3_000, sliceStepsMax: 1 };
-afterEach(() => setRespLimits());
 
 const STORES: Readonly<Record<string, OpenStore>> = {
   memory: openMemoryStore,
@@ -64,11 +63,17 @@ const SHORT_READS = [
   ...["XINFO STREAM x", "XINFO GROUPS x", "HSCAN h 0", "GET h", "LLEN k1", "XPENDING x none"],
 ];
 
-async function filled(open: OpenStore = openMemoryStore): Promise<readonly [Talker, Talker]> {
+async function filled(open: OpenStore = openMemoryStore): Promise<Talker> {
   const gateway = new FakeGateway(new KvStateMachine({ openStore: open }));
   gateway.raiseLevel(COLLECTIONS_LEVEL);
   const talker = new Talker(gateway);
   assert.doesNotMatch(await talker.say(lines(FILL)), /^-/mu);
+  return talker;
+}
+
+/** Two clients of another port of the same node, whose reads have tiny pages. */
+function paged({ gateway }: Talker, limits: Partial<RespLimits> = {}): readonly [Talker, Talker] {
+  const talker = Talker.withLimits({ ...TINY, ...limits }, gateway);
   return [talker, new Talker(gateway, talker.accounts)];
 }
 
@@ -95,12 +100,12 @@ async function repliesOfLog(talker: Talker, reads: readonly string[]): Promise<r
 
 for (const [name, open] of Object.entries(STORES)) {
   test(`reads in ${name} take many turns, and show the state of their first one`, async () => {
-    const [talker, writer] = await filled(open);
+    const plain = await filled(open);
     const all = [...READS, ...SHORT_READS];
-    const expected = await repliesOfLog(talker, all);
-    const pipelined = await repliesTo(talker, all);
+    const expected = await repliesOfLog(plain, all);
+    const pipelined = await repliesTo(plain, all);
     assert.equal(pipelined, expected.join(""));
-    setRespLimits(TINY);
+const [talker, writer] = paged(plain);
     const readers = READS.map(() => new Talker(talker.gateway, talker.accounts));
     const replies = readers.map((reader, at) => repliesTo(reader, ["ECHO a", READS[at] ?? ""]));
     const together = repliesTo(talker, ["MULTI", ...all, "EXEC"]);
@@ -115,8 +120,7 @@ for (const [name, open] of Object.entries(STORES)) {
   });
 
   test(`random members of a set in ${name} are those of one state`, async () => {
-    const [talker, writer] = await filled(open);
-    setRespLimits(TINY);
+    const [talker, writer] = paged(await filled(open));
     const draws = ["SRANDMEMBER t -2000", "SRANDMEMBER t 300", "SRANDMEMBER t 3"];
     const reply = repliesTo(talker, ["MULTI", ...draws, "EXEC"]);
     await new Promise(setImmediate);
@@ -135,8 +139,7 @@ for (const [name, open] of Object.entries(STORES)) {
 }
 
 test("a write that is derived from a large read is done once the read has ended", async () => {
-  const [talker] = await filled();
-  setRespLimits(TINY);
+  const [talker] = paged(await filled());
   const stores = ["SUNIONSTORE a s t", "ZINTERSTORE b 2 z t", "ZRANGESTORE c z 100 -1"];
   assert.equal(await repliesTo(talker, stores), ":900\r\n:300\r\n:500\r\n");
   assert.equal(
@@ -154,8 +157,7 @@ const BEYOND = [
 
 for (const [limits, text] of BEYOND) {
   test(`a read beyond ${Object.keys(limits)} gets one error, and releases its state`, async () => {
-    const [talker, writer] = await filled();
-    setRespLimits({ ...TINY, ...limits });
+    const [talker, writer] = paged(await filled(), limits);
     const reply = repliesTo(talker, ["GET k1", "SUNION s t", "GET k3"]);
     await new Promise(setImmediate);
     await repliesTo(writer, ["SADD s more"]);
@@ -168,9 +170,9 @@ for (const [limits, text] of BEYOND) {
 }
 
 /** Without a held state, the store keeps no earlier version of an element. */
-async function assertNothingIsHeld(writer: Talker): Promise<void> {
-  setRespLimits();
-  const { machine } = writer.gateway;
+async function assertNothingIsHeld({ gateway }: Talker): Promise<void> {
+  const writer = new Talker(gateway);
+  const { machine } = gateway;
   machine.tidy();
   const before = machine.memoryBytes;
   await repliesTo(writer, Array<string>(100).fill(`HSET h big ${"x".repeat(100_000)}`));
@@ -178,8 +180,7 @@ async function assertNothingIsHeld(writer: Talker): Promise<void> {
 }
 
 test("the state of a read is released when its client goes", async () => {
-  const [talker, writer] = await filled();
-  setRespLimits({ ...TINY, pageBytes: 1 });
+  const [talker, writer] = paged(await filled(), { pageBytes: 1 });
   assert.equal(await talker.command("HGETALL", "h"), "");
   talker.connection.closed();
   await new Promise(setImmediate);
@@ -187,9 +188,9 @@ test("the state of a read is released when its client goes", async () => {
 });
 
 test("large reads wait while unread replies fill the memory, and small ones do not", async () => {
-  const [talker, slow] = await filled();
-  const expected = await repliesTo(talker, ["HGETALL h"]);
-  setRespLimits({ ...TINY, allReplyBytesMax: 1_000 });
+  const plain = await filled();
+  const expected = await repliesTo(plain, ["HGETALL h"]);
+const [talker, slow] = paged(plain, { allReplyBytesMax: 1_000 });
   slow.isTaking = false;
   await slow.command("LRANGE", "l", "0", "-1");
   await slow.say("");
@@ -206,9 +207,9 @@ test("large reads wait while unread replies fill the memory, and small ones do n
 
 for (const read of ["SORT_RO l ALPHA", "XINFO STREAM x FULL COUNT 0", "GEORADIUS z 0 0 30000 km"]) {
   test(`${read} is answered before the next read collects its elements`, async (context) => {
-    const [talker, other] = await filled();
-    const expected = await repliesTo(talker, [read]);
-    setRespLimits({ ...TINY, allReplyBytesMax: 10_000 });
+    const plain = await filled();
+    const expected = await repliesTo(plain, [read]);
+const [talker, other] = paged(plain, { allReplyBytesMax: 10_000 });
     const visits = context.mock.method(Leaf.prototype, "at").mock;
     const [first, second] = [repliesTo(talker, [read]), repliesTo(other, [read])];
     assert.equal(await first, expected);

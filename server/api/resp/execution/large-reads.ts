@@ -9,7 +9,7 @@ import type { Clock } from "../../../../raft/index.ts";
 import type { PausableReader, Steps } from "../../../kv/index.ts";
 import type { Step } from "../../../platform/sliced-work.ts";
 import type { AllOutput } from "../connection/output.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import type { RespLimits } from "../limits.ts";
 import { PIECE_BYTES, type Reply } from "../wire/reply.ts";
 
 export interface LargeReadParts {
@@ -17,6 +17,7 @@ export interface LargeReadParts {
   readonly workClock: Pick<Clock, "now">;
   readonly work: (step: Step) => void;
   readonly allOutput: AllOutput;
+  readonly limits: RespLimits;
 }
 
 export interface Read {
@@ -47,7 +48,7 @@ export class LargeReads {
   readonly #parts: LargeReadParts;
   /** The oldest first. */
   readonly #paused = new Set<Paused>();
-  /** The memory that they use. */
+  /** The memory of the paused reads. */
   #bytes = 0;
 
   constructor(parts: LargeReadParts) {
@@ -84,7 +85,7 @@ export class LargeReads {
       reply.addPieces(error === undefined ? pieces : [Buffer.concat(pieces, earlierLength)]);
       done(error);
     };
-    const deadlineMs = this.#parts.clock.now() + RESP_LIMITS.heldMsMax;
+    const deadlineMs = this.#parts.clock.now() + this.#parts.limits.heldMsMax;
     const paused: Paused = { ...read, pieces, deadlineMs, end, replyBytes, keptBytes };
     this.#paused.add(paused);
     this.#bytes += replyBytes + keptBytes;
@@ -94,8 +95,8 @@ export class LargeReads {
 
   /** Whether the memory has no room even for the beginning of another large reply. */
   get isFull(): boolean {
-    if (this.#waitingBytes >= RESP_LIMITS.waitingReadBytesMax) return true;
-    return this.#parts.allOutput.bytes + this.#waitingBytes >= 2 * RESP_LIMITS.allReplyBytesMax;
+    if (this.#waitingBytes >= this.#parts.limits.waitingReadBytesMax) return true;
+    return this.#parts.allOutput.bytes + this.#waitingBytes >= 2 * this.#parts.limits.allReplyBytesMax;
   }
 
   /** The oldest read has limits of its own. */
@@ -113,7 +114,7 @@ export class LargeReads {
     keptMax = Number.POSITIVE_INFINITY,
   ): number | undefined {
     let kept = keptBytes;
-    for (let left = RESP_LIMITS.sliceStepsMax; left > 0; left -= 1) {
+    for (let left = this.#parts.limits.sliceStepsMax; left > 0; left -= 1) {
       const step = steps.next();
       if (step.done === true) return undefined;
       kept = Math.max(0, kept + step.value);
@@ -151,11 +152,11 @@ export class LargeReads {
     const [oldest] = this.#paused;
     // The other reads share half of the memory, since the oldest one may still grow.
     const used = this.#parts.allOutput.bytes + (read === oldest ? 0 : 2 * this.#bytes);
-    return used < Math.min(RESP_LIMITS.allReplyBytesMax, RESP_LIMITS.waitingReadBytesMax);
+    return used < Math.min(this.#parts.limits.allReplyBytesMax, this.#parts.limits.waitingReadBytesMax);
   }
 
   #errorOf({ reader, replyBytes, keptBytes, deadlineMs, hasGone }: Paused): string | undefined {
-    const { replyBytesMax, keptBytesMax, heldMsMax } = RESP_LIMITS;
+    const { replyBytesMax, keptBytesMax, heldMsMax } = this.#parts.limits;
     if (replyBytes > replyBytesMax) {
       return `ERR the reply has more than ${replyBytesMax / MIB} MiB; ${IN_PARTS}`;
     }

@@ -35,7 +35,6 @@ import {
   find,
   findOne,
   isUnchanged,
-  pausable,
 } from "./found.ts";
 import { NO_ROOM } from "./large-reads.ts";
 import type { PatientStore } from "./patience.ts";
@@ -68,7 +67,7 @@ const REPLY_BYTES_MAX = 1024 * 1024;
  */
 const DUE_AGAIN_MS = 10;
 const DUE_TIMES_MAX = 10;
-/** A command with more keys is taken to read one that has expired, if there is any. */
+/** For a command with more keys, any expired key counts as one of its own, to save the lookups. */
 const DUE_KEYS_MAX = 2_000;
 /** After this time, the keys that were written with a time in the past are gone. */
 const EXPIRED_MS = 2;
@@ -91,7 +90,7 @@ function writesExpired(action: Action): boolean {
   return action.kind === "write" && action.expiredNames !== undefined;
 }
 
-/** Without a look at the records. */
+/** Whether the reply does not depend on the records. */
 function isKnown(action: Action): boolean {
   return action.kind === "now" && action.isCurrent !== true;
 }
@@ -121,7 +120,7 @@ export class Runs {
     } else if (run.some(isWriting)) {
       begin?.();
       const doneLater: Done = (answered) => this.#clock.after(EXPIRED_MS, () => done(answered));
-      writeRun(this.#store, run, reply, run.some(writesExpired) ? doneLater : done);
+      writeRun(this.#parts, run, reply, run.some(writesExpired) ? doneLater : done);
     } else if (run.every(isKnown)) this.#answerAll(run, reply, done);
     else this.#read(run, reply, done, DUE_TIMES_MAX, begin);
   }
@@ -151,7 +150,7 @@ export class Runs {
    * returns false for a command that is about to have its reply.
    */
   slow(action: Slow, reply: Reply, done: Done): (isThere: boolean) => boolean {
-    const reader = pausable(this.#store.reader);
+    const reader = this.#store.reader.withCollections.pausable(this.#parts.limits);
     const end = (answer: (to: Reply) => Rest): void => {
       const steps = answer(reply);
       const untilMs = this.#parts.workClock.now() + RESP_LIMITS.sliceMs;
@@ -226,7 +225,7 @@ export class Runs {
       if (answered > 0 && (reply.length > REPLY_BYTES_MAX || workClock.now() > untilMs)) break;
       answered += 1;
       if (isCalling(action) || this.#answerAtOnce(action, reply)) continue;
-      reader ??= pausable(this.#store.reader);
+      reader ??= this.#store.reader.withCollections.pausable(this.#parts.limits);
       const steps =
         action.kind === "exec"
           ? this.#readTogether(reader, action, reply)
@@ -253,7 +252,7 @@ export class Runs {
 
   /** The most frequent commands have one key, one element or none, and are spared the steps. */
   #answerAtOnce(action: Queueable | Exec, reply: Reply): boolean {
-    if (action.kind === "ask") return answerShort(this.#store.reader, action, reply);
+    if (action.kind === "ask") return answerShort(this.#store.reader, action, reply, this.#parts.limits);
     if (action.kind === "now") action.answer(reply);
     if (action.kind !== "read" || action.keys.length !== 1) return action.kind === "now";
     const { reader, clocks } = this.#store;
@@ -280,7 +279,7 @@ export class Runs {
         action.answer(reply);
         return;
       case "read": {
-        const found = yield* find(reader, action);
+        const found = yield* find(reader, action, this.#parts.limits);
         if (typeof found === "string") return reply.error(found);
         for (const record of found) this.#count(record);
         yield* action.answer(found, reply, this.#store.clocks) ?? [];

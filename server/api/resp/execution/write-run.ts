@@ -2,22 +2,29 @@
 
 import { encodePut, encodeRun, type Run, type RunDone } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
-import type { Gateway } from "../../gateway.ts";
 import { type Bytes, TOO_MUCH_IN_ONE } from "../action.ts";
-import { goesOn, sendingOf } from "../parts/sending.ts";
+import { goesOn } from "../parts/sending.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerBlock, answerFailure, answerWrite, blockOf } from "./blocks.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import type { Done, Short } from "./runs.ts";
+import type { RespLimits } from "../limits.ts";
+import { rulesAt } from "../level-rules.ts";
 
 /**
- * The leader refuses a whole command for one of its blocks, and does not say which. Each of them
- * is then sent alone.
+ * The leader refuses a whole command for one of its blocks, and does not say which. Each of these
+ * transactions is then sent alone.
  */
 const suspects = new WeakSet<Short>();
 
-export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, done: Done): void {
+interface WriteParts {
+  readonly store: Store;
+  readonly limits: RespLimits;
+}
+
+export function writeRun(parts: WriteParts, waiting: readonly Short[], reply: Reply, done: Done): void {
+  const { store } = parts;
   const firstAt = waiting.findIndex(({ kind }) => kind !== "now");
   const first = waiting[firstAt];
   // The leader looks for blocks only in a command that begins with one
@@ -25,19 +32,19 @@ export function writeRun(store: Store, waiting: readonly Short[], reply: Reply, 
   const blockAt = first?.kind === "exec" ? -1 : waiting.findIndex(({ kind }) => kind === "exec");
   const end = first?.kind === "exec" && suspects.has(first) ? firstAt + 1 : blockAt;
   const run = end === -1 ? waiting : waiting.slice(0, end);
-  const steps = stepsOf(run, store.reader.featureLevel);
-  const hasBudget = store.reader.budget !== undefined;
-  const sending = first?.kind === "write" ? sendingOf(first, steps, hasBudget) : undefined;
+  const { featureLevel } = store.reader;
+  const steps = stepsOf(run, featureLevel);
+  const sending = first?.kind === "write" ? rulesAt(featureLevel).sendingOf(first, steps) : undefined;
   store.submit(sending?.command ?? encodeSteps(steps), true, (outcome) => {
     const results = resultsOf(outcome);
     if (typeof results !== "string") {
-      done(answerWrites(run, sending?.ofSteps(results) ?? results, reply, store));
+      done(answerWrites(run, sending?.ofSteps(results) ?? results, reply, parts));
       return;
     }
     const refusal = first?.kind === "exec" ? refusalByTrial(outcome) : undefined;
     if (refusal !== undefined && steps.length > 1) {
       for (const action of run) suspects.add(action);
-      writeRun(store, run, reply, done);
+      writeRun(parts, run, reply, done);
       return;
     }
     for (const action of run) {
@@ -105,7 +112,7 @@ function answerWrites(
   run: readonly Short[],
   results: RunDone["results"],
   reply: Reply,
-  { clocks }: Pick<Gateway, "clocks">,
+  { store, limits }: WriteParts,
 ): number {
   let answered = 0;
   let at = 0;
@@ -116,7 +123,7 @@ function answerWrites(
       // The log stopped at this step, so the rest is sent again.
       if (result === undefined) return answered;
       at += 1;
-      if (action.kind === "exec") answerBlock(action, result, reply, clocks);
+      if (action.kind === "exec") answerBlock(action, result, reply, store.clocks, limits);
       else if (action.kind === "write" && result.kind !== "block") {
         // The next run repeats the action, until nothing is left to do.
         if (goesOn(action, result)) return answered;

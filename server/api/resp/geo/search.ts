@@ -9,7 +9,6 @@ import {
   type ReadMore,
   SYNTAX_ERROR,
 } from "../action.ts";
-import { refusalOfKey } from "../commands/command.ts";
 import { store, toStore } from "../commands/derived.ts";
 import { named } from "../commands/elements.ts";
 import { EVERYTHING } from "../commands/score-ranges.ts";
@@ -26,6 +25,7 @@ import {
   type Shape,
 } from "./geohash.ts";
 import { answerDistance, answerPosition, positionFrom, unitFrom } from "./words.ts";
+import { refusalOfKey } from "../commands/description.ts";
 
 const of = "sorted-set";
 /** In the order of the reply. */

@@ -69,20 +69,4 @@ export function expiryFrom(
   return { ...expiryIn(ms), deadline: Math.max(0, deadline) };
 }
 
-/** An offset that is too low makes keys expire late, which does less harm than the opposite. */
-const [LOWER_MS_MAX, HIGHER_MS_MAX] = [20, 200];
 
-/**
- * How far the wall clock is ahead of the cluster time. Each reading differs a little, so one is
- * kept until a clock has jumped or paused, and PEXPIRETIME returns what PEXPIREAT has set.
- */
-export class ClockOffset {
-  #ms = Number.NaN;
-
-  between({ wallTimeMs, clusterTime }: Clocks): number {
-    const ms = Math.round(wallTimeMs - clusterTime);
-    const isNear = ms >= this.#ms - LOWER_MS_MAX && ms <= this.#ms + HIGHER_MS_MAX;
-    if (!isNear) this.#ms = ms;
-    return this.#ms;
-  }
-}

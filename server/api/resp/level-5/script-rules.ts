@@ -1,20 +1,22 @@
 /** Below feature level 6 there is no long work, so a script that does too much fails. */
-import { RESP_LIMITS } from "../limits.ts";
-import { STEPS_MAX } from "../scripts/lua/budget.ts";
+import type { RespLimits } from "../limits.ts";
+import { STEPS_MAX } from "../scripts/lua/step-counter.ts";
 import type { ScriptRules } from "../scripts/script-rules.ts";
 import { TOO_MUCH } from "../scripts/unit-run.ts";
 
 const TOO_LONG_REPLY =
   "-ERR the reply is too large to be passed on: read less, or ask the leader; nothing was done\r\n";
 
-export const LEVEL_5_RULES: ScriptRules = {
-  // Followers wait for 250 ms. BullMQ needs that long on a slow machine.
+export function level5ScriptRules(limits: RespLimits): ScriptRules {
+return {
+  // Followers start an election after 250 ms, and BullMQ needs nearly that on a slow machine.
   time: { mostMs: 200, farMs: 300 },
   stepsMax: STEPS_MAX,
   replyBytesMax: (roomBytes, isForwarded) =>
-    isForwarded ? RESP_LIMITS.forwardedReplyBytesMax : roomBytes,
+    isForwarded ? limits.forwardedReplyBytesMax : roomBytes,
   problemOf(draft, _reply, exceededBytes) {
     if (draft.isFull) return `-${TOO_MUCH}\r\n`;
     return exceededBytes === undefined ? undefined : TOO_LONG_REPLY;
   },
 };
+}

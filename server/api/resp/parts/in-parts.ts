@@ -1,9 +1,9 @@
 /**
  * Commands that are cut into parts, between which other clients can write: FLUSHALL, XTRIM,
- * ZREMRANGEBY… and others. Below feature level 6 that happens beyond a few thousand elements. From
- * then on it happens only beyond the budget, where these commands worked before it, too.
+ * ZREMRANGEBY… and others. A command is cut only if it exceeds the budget; below feature level 6,
+ * if it has more than a few thousand elements.
  *
- * Once a part is done, no reply says that nothing was.
+ * Once a part is done, no error reply claims that nothing was done.
  */
 import type { Operation, Refused, StepResult } from "../../../kv/index.ts";
 import type { Bytes, Write } from "../action.ts";
@@ -11,16 +11,16 @@ import { UNKNOWN } from "../execution/refusals.ts";
 import type { Reply } from "../wire/reply.ts";
 
 export interface Parts {
-  /** Whether later commands may share its run: the log stops behind a part that leaves some. */
+  /** Whether later commands may share its run: the log stops after an incomplete part. */
   readonly stopsRun: boolean;
-  /** The budget has refused the whole. So each part is a command with the limits of level 5. */
+  /** The whole command exceeded the budget, so each part is sent alone, within `FIXED_LIMITS`. */
   readonly isCut: boolean;
   cut(refusal: Refused): void;
-  /** Returns false if the step of the action, which may be another one now, must be sent again. */
+  /** Returns false if another part follows. The step of the action is then that part. */
   isOver(result: StepResult): boolean;
-  /** Answers instead of this error, which is untrue if a part was done. */
+  /** Replies with the error, corrected if earlier parts were done. */
   failed(text: string, reply: Reply): void;
-  /** Is called instead of the step if that may compare more items than a command of level 5 can. */
+  /** Only for level-5/level-rules.ts: called if the log skips the step for comparing too much. */
   readonly whenTooLong?: (() => void) | undefined;
 }
 
@@ -97,7 +97,7 @@ export function takeInParts(write: Write, operation: Taking): Write {
   return inParts(write, { rest });
 }
 
-/** XADD gets the id of its entry even if its trim is interrupted: the next one goes on. */
+/** XADD gets the id of its entry even if its trim is interrupted: the next XADD trims the rest. */
 export function trimmingAfter(add: Write, trim: Write): Write {
   let added: StepResult | undefined;
   const parts = {

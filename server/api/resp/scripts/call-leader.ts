@@ -1,7 +1,7 @@
 /** Sends scripts, and transactions with scripts, to the leader, and answers with its replies. */
 import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
-import type { Action, Call, CallTransaction } from "../action.ts";
+import type { Action, LeaderCall, CallTransaction } from "../action.ts";
 import { answerNow } from "../execution/found.ts";
 import type { Store } from "../execution/patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
@@ -10,6 +10,7 @@ import type { Reply } from "../wire/reply.ts";
 import { skipReplies } from "../wire/skip-replies.ts";
 import { encodeCallText, NEEDS_SCRIPTS, partsOfAnswer, type Unit } from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
+import type { RespLimits } from "../limits.ts";
 
 const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
 /** The reply to EXEC is a list only if its commands were executed. */
@@ -18,20 +19,24 @@ const EXECUTED = /^\*\d/u;
 /** For the audit log: what the leader has written for each call, which only it knows. */
 export type WrittenKeys = WeakMap<Action, readonly Keys<ByteString>[]>;
 
-export function isCalling(action: Action): action is Call | CallTransaction {
+export function isCalling(action: Action): action is LeaderCall | CallTransaction {
   return action.kind === "call" || action.kind === "call-transaction";
 }
 
-/** `run` has only such actions, and some with an immediate reply. */
+interface CallParts {
+  readonly store: Pick<Store, "submit">;
+  readonly written: WrittenKeys | undefined;
+  readonly limits: RespLimits;
+}
+
+/** `run` has only calls, and actions with an immediate reply. */
 export function callLeader(
-  {
-    store,
-    written,
-  }: { readonly store: Pick<Store, "submit">; readonly written: WrittenKeys | undefined },
+  parts: CallParts,
   run: readonly Short[],
   reply: Reply,
   done: Done,
 ): void {
+  const { store, written } = parts;
   const calls = run.filter(isCalling);
   const units = calls.map(unitOf);
   // A transaction without scripts has no texts.
@@ -49,13 +54,13 @@ export function callLeader(
     store.submit(encodeCall(text), true, (outcome) => {
       const answers = answersOf(outcome);
       if (typeof answers !== "string" && answers[0] === NEEDS_SCRIPTS && !isLastTry) ask(true);
-      else done(answerAll(run, answers, reply, written));
+      else done(answerAll(run, answers, reply, parts));
     });
   };
   ask(false);
 }
 
-function unitOf(action: Call | CallTransaction): Unit {
+function unitOf(action: LeaderCall | CallTransaction): Unit {
   const { database } = action;
   return action.kind === "call"
     ? { database, commands: [action.words], watched: undefined }
@@ -64,7 +69,7 @@ function unitOf(action: Call | CallTransaction): Unit {
 
 /** The scripts that the units name, as far as this node knows them. */
 function textsFor(
-  calls: readonly (Call | CallTransaction)[],
+  calls: readonly (LeaderCall | CallTransaction)[],
   units: readonly Unit[],
   texts: ScriptTexts | undefined,
 ): readonly ByteString[] {
@@ -75,8 +80,8 @@ function textsFor(
   return [...new Set([...calls.flatMap(({ sent }) => sent), ...known])];
 }
 
-/** Whether it has a SCRIPT LOAD, whose text the leader always needs. */
-function isLoading(call: Call | CallTransaction): boolean {
+/** Whether the call has a SCRIPT LOAD, whose text the leader always needs. */
+function isLoading(call: LeaderCall | CallTransaction): boolean {
   return unitOf(call).commands.some(([name, what]) => name === "script" && what === "load");
 }
 
@@ -101,6 +106,7 @@ function answerExecuted(
   { local, onExecuted }: CallTransaction,
   text: ByteString,
   reply: Reply,
+  limits: RespLimits,
 ): void {
   onExecuted?.();
   let [at, next] = [text.indexOf("\n") + 1, 0];
@@ -108,7 +114,7 @@ function answerExecuted(
   for (const [position, action] of local) {
     const { end } = skipReplies(text, at, position - next);
     reply.whole(text.slice(at, end));
-    answerNow(action, reply);
+    answerNow(action, reply, limits);
     [at, next] = [skipReplies(text, end, 1).end, position + 1];
   }
   reply.whole(text.slice(at));
@@ -119,7 +125,7 @@ function answerAll(
   run: readonly Short[],
   answers: readonly ByteString[] | ByteString,
   reply: Reply,
-  written: WrittenKeys | undefined,
+  { written, limits }: CallParts,
 ): number {
   let [answered, at] = [0, 0];
   for (const action of run) {
@@ -130,7 +136,7 @@ function answerAll(
       const { keys, text } = partsOfAnswer(answer);
       written?.set(action, keys);
       if (action.kind === "call-transaction" && EXECUTED.test(text))
-        answerExecuted(action, text, reply);
+        answerExecuted(action, text, reply, limits);
       else reply.whole(text);
       at += 1;
     }

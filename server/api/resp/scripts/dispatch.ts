@@ -5,19 +5,7 @@
  */
 
 import { unreachable } from "../../../../raft/index.ts";
-import {
-  type ByteString,
-  type Clocks,
-  type Draft,
-  ITEM_BYTES,
-  type Keys,
-  type KvRecord,
-  LEVEL_6,
-  limitMetBy,
-  type Refused,
-  type StepResult,
-  type TransactionDone,
-} from "../../../kv/index.ts";
+import { type ByteString, type Clocks, type Draft, ITEM_BYTES, type Keys, type KvRecord, limitMetBy, type Refused, type StepResult, type TransactionDone } from "../../../kv/index.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
 import {
@@ -31,8 +19,8 @@ import {
 } from "../action.ts";
 import type { Outbox } from "../channels/outbox.ts";
 import { channelNeeds } from "../channels/rights.ts";
-import { badKeyOf, type CommandTable, hasCount } from "../command-table.ts";
-import { type Command, withKeysIn } from "../commands/command.ts";
+import { type CommandTable, hasCount } from "../command-table.ts";
+import type { Command } from "../commands/command.ts";
 import {
   mayDo,
   mayWrite,
@@ -50,17 +38,19 @@ import { answerAsked, shownOf } from "../execution/found.ts";
 import { inRanges } from "../execution/ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "../execution/refusals.ts";
 import { finish } from "../execution/steps.ts";
-import { RESP_LIMITS } from "../limits.ts";
-import { nowOf } from "../streams/reading.ts";
+import type { RespLimits } from "../limits.ts";
 import { type Protocol, Reply } from "../wire/reply.ts";
 import { isCachedGroup, type ReplyCache } from "./reply-cache.ts";
 import { scriptSession } from "./script-session.ts";
+import { withKeysIn } from "../commands/description.ts";
+import { withoutWaiting } from "../streams/without-waiting.ts";
+import { rulesAt, type LevelRules, budgetOf } from "../level-rules.ts";
 
 /** The exceptions to `isOutsideGroup`. */
 const INSIDE: ReadonlySet<string> = new Set([
   ...["ping", "echo", "select", "time", "info", "memory", "dbsize", "flushall", "flushdb"],
 ]);
-/** They change something, although no key. */
+/** Read-only scripts may not call these commands, although they change no key. */
 const PUBLISHING: ReadonlySet<string> = new Set(["publish", "spublish"]);
 /** How often a command may continue that does its work in parts, such as FLUSHALL. */
 const REPEATS_MAX = 20;
@@ -86,6 +76,7 @@ export interface DispatcherParts {
   readonly caller: Caller;
   readonly clocks: Clocks;
   readonly outbox: Outbox;
+  readonly limits: RespLimits;
   /** Gets the keys of all writes. */
   readonly written?: Keys<ByteString>[] | undefined;
   readonly replies?: ReplyCache | undefined;
@@ -105,10 +96,11 @@ export class Dispatcher {
   readonly #caller: Caller;
   readonly #clocks: Clocks;
   readonly #session: Session;
+  readonly #rules: LevelRules;
   readonly #written: DispatcherParts["written"];
   readonly #replies: ReplyCache | undefined;
 
-  constructor({ table, draft, caller, clocks, outbox, written, replies }: DispatcherParts) {
+  constructor({ table, draft, caller, clocks, outbox, limits, written, replies }: DispatcherParts) {
     this.#replies = replies;
     this.#written = written;
     this.#table = table;
@@ -116,7 +108,10 @@ export class Dispatcher {
     this.#caller = caller;
     this.#clocks = clocks;
     const database = new ChosenDatabase({}, (number) => sees(caller, number));
-    this.#session = scriptSession(clocks, table.featureLevel, outbox, database, draft);
+    const { featureLevel } = table;
+    const nodeLimits = { featureLevel, budget: budgetOf(draft), limits };
+    this.#rules = rulesAt(featureLevel);
+    this.#session = scriptSession(clocks, nodeLimits, outbox, database, draft.limits);
   }
 
   /** A SELECT within `work` has no effect afterwards. */
@@ -141,7 +136,7 @@ export class Dispatcher {
     this.wasInstant = true;
     if (cached !== undefined) return cached;
     const action =
-      badKeyOf(words, command, this.#table.featureLevel) ?? this.#compile(words, keyed, command);
+      this.#rules.refusalOfWords(words, command) ?? this.#compile(words, keyed, command);
     const mayWait = options.isIgnored === true && this.#written === undefined;
     if (mayWait && action.kind === "write" && this.#draft.postpone(action.step)) return OK;
     this.wasInstant = false;
@@ -194,7 +189,7 @@ export class Dispatcher {
         this.#take(action, reply);
         return;
       case "follow":
-        this.#act(nowOf(action), reply);
+        this.#act(withoutWaiting(action), reply);
         return;
       case "look":
         finish(action.look(this.#draft, reply));
@@ -226,7 +221,7 @@ export class Dispatcher {
         return;
       }
       bytes += shown?.value.length ?? 0;
-      if (bytes > RESP_LIMITS.scriptKeptBytesMax) {
+      if (bytes > this.#session.node.limits.scriptKeptBytesMax) {
         this.limitsMet += 1;
         reply.error(TOO_MUCH_TO_READ);
         return;
@@ -246,7 +241,7 @@ export class Dispatcher {
     return result;
   }
 
-  /** A script would take a part of the results for all of them. */
+  /** Omits results that a limit has cut, since a script would take them for complete. */
   #ask(operations: Ask["operations"]): TransactionDone | Refused {
     const { limitsMet } = this;
     const { revision } = this.#draft;
@@ -281,8 +276,7 @@ export class Dispatcher {
           ? TOO_MUCH
           : found.results;
     };
-    const { keptBytesMax, draftReadBytesMax } = RESP_LIMITS;
-    const bytesMax = this.#table.featureLevel < LEVEL_6 ? draftReadBytesMax : keptBytesMax;
+    const bytesMax = this.#rules.scriptLookupBytesMax(this.#session.node.limits);
     const next = finish(nextOf(action, ask, this.#draft.revision, bytesMax));
     if (next === "too-much") {
       this.limitsMet += 1;
@@ -306,7 +300,7 @@ export class Dispatcher {
     if (clearing !== undefined && this.limitsMet > limitsMet) this.isHalfDone = true;
   }
 
-  /** Nothing waits here. */
+  /** Blocking commands do not wait in a script. */
   #take({ keys, of, operation, answer, answerNone, answerNoneAtOnce }: Take, reply: Reply): void {
     for (const key of keys) {
       const record = this.#draft.get(key);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Interpreter } from "./interpreter.ts";
-import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
+import { STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
 
 const interpreter = new Interpreter();
 /** More than the few instructions around the work of a script can cause. */

@@ -5,7 +5,7 @@
 import type { ByteString } from "../../../kv/index.ts";
 import type { Protocol } from "../wire/reply.ts";
 import { BIT_LIBRARY } from "./lua/bits.ts";
-import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
+import { STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
 import { pushCjson } from "./lua/cjson.ts";
 import { FORMAT_FUNCTIONS } from "./lua/format.ts";
 import { DEFAULT_SETTINGS, type JsonSettings } from "./lua/json-settings.ts";
@@ -103,7 +103,7 @@ export class Interpreter {
 
   /** Ends the running script at its present command. */
   end(reason: string): void {
-    this.#loaded?.lua.budget.end(reason);
+    this.#loaded?.lua.counter.end(reason);
   }
 
   /** An exception here means that the state of Lua may be damaged. */
@@ -123,9 +123,9 @@ export class Interpreter {
       return result;
     } catch {
       this.#loaded = undefined;
-      return broken(loaded.lua.budget.excess ?? BROKEN);
+      return broken(loaded.lua.counter.excess ?? BROKEN);
     } finally {
-      this.steps = loaded.lua.budget.used;
+      this.steps = loaded.lua.counter.used;
     }
   }
 }
@@ -218,7 +218,7 @@ function call(
   lua.pushKept(explain);
   lua.pushKept(compiled);
   const isDone = lua.tryCall(0, 1, 1);
-  const { excess } = lua.budget;
+  const { excess } = lua.counter;
   if (excess !== undefined) return { kind: "excess", text: `-${excess}\r\n` };
   const text = isDone
     ? new ResultWriter(lua, invocation.protocol, redis.protocol).take()

@@ -23,8 +23,8 @@ import type { Channels } from "../channels/channels.ts";
 import { Outbox } from "../channels/outbox.ts";
 import { CommandTable } from "../command-table.ts";
 import { TOO_LARGE_FOR_NODE } from "../connection/request-size.ts";
-import { LEVEL_5_RULES } from "../level-5/script-rules.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import { level5ScriptRules } from "../level-5/script-rules.ts";
+import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { memoryOf } from "../wire/parser.ts";
 import {
   type CallText,
@@ -47,6 +47,8 @@ export interface ScriptHostParts {
   readonly workClock: WorkClock;
   /** Where the messages of scripts go. */
   readonly channels: Channels;
+  /** `RESP_LIMITS` by default. */
+  readonly limits?: RespLimits | undefined;
   /** Gets what scripts log. */
   readonly log: (text: ByteString) => void;
 }
@@ -58,7 +60,7 @@ const HALF_DONE =
 /** More than a reply needs besides its text in a message between nodes. */
 const REPLY_HEAD_BYTES = 80;
 const UNAUTHORIZED = { text: "-NOAUTH Authentication required.\r\n", isUndone: false, keys: "" };
-/** The effects of the scripts that came together are no long work. */
+/** Keeps the effects of one batch of scripts below the size of long work. */
 const WORK_TOGETHER_MAX = 24_000;
 
 /** What one unit of a call did. */
@@ -78,21 +80,23 @@ interface Batch {
 
 export class ScriptHost implements CallRunner<KvResult> {
   readonly #parts: ScriptHostParts;
+  readonly #limits: RespLimits;
   readonly #keyring: Keyring;
   readonly #table: CommandTable;
   readonly #interpreter = new Interpreter();
   readonly #scripts = new ScriptTexts();
   readonly #limit: WorkLimit;
   readonly #limitTogether: WorkLimit;
-  /** How much was done since the last turn. */
+  /** The steps of Lua in this turn. */
   #steps = 0;
-  /** The same as the meter of the draft counts it. */
+  /** The work of this turn, as the meter of the draft counts it. */
   #work = 0;
   /** In microseconds: every script gets a later time than the one before. */
   #lastTimeUs = 0;
 
   constructor(parts: ScriptHostParts) {
     this.#parts = parts;
+    this.#limits = parts.limits ?? RESP_LIMITS;
     this.#keyring = new Keyring(parts);
     this.#limit = new WorkLimit(parts.workClock);
     this.#limitTogether = new WorkLimit(parts.workClock);
@@ -129,7 +133,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
     const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong, roomBytes);
-    const rules = draft instanceof Level5Draft ? LEVEL_5_RULES : isLong ? LONG_RULES : SHORT_RULES;
+    const rules = draft instanceof Level5Draft ? level5ScriptRules(this.#limits) : isLong ? LONG_RULES : SHORT_RULES;
     const batch: Batch = { draft, rules, replies: new ReplyCache(draft) };
     const [ran, answers]: [number[], (readonly Answered[])[]] = [[], []];
     this.#steps = 0;
@@ -143,7 +147,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       const room = rules.replyBytesMax(roomBytes, calls[at]?.isForwarded === true);
       // A node with more memory may have accepted the call.
       const answered =
-        memoryOf(wordCountOf(payload), payload.length) > RESP_LIMITS.requestBytesMax
+        memoryOf(wordCountOf(payload), payload.length) > this.#limits.requestBytesMax
           ? [{ text: `-${TOO_LARGE_FOR_NODE}\r\n`, end: draft.stepCount, outbox: undefined }]
           : this.#answer(decodeCallText(payload), batch, caller, ran.length === 0, room);
       if (draft.needsAlone && !isAlone) return "alone";
@@ -162,7 +166,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     };
   }
 
-  /** Undefined if it is long, or does not fit to the other calls. Replies have `room` bytes. */
+  /** Undefined if the call is long work, or does not fit in the batch. `room` limits the replies. */
   #answer(
     call: CallText,
     batch: Batch,
@@ -240,6 +244,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       protocol,
       outbox,
       limit,
+      limits: this.#limits,
       log,
       reader,
       table: this.#table,

@@ -3,7 +3,7 @@
  * exceeds them, its changes are undone, and it runs again as long work, by the long rules.
  */
 import { type ByteString, budgetText, type Draft, type Excess } from "../../../kv/index.ts";
-import { STEPS_MAX, TOO_LONG } from "./lua/budget.ts";
+import { STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
 import { LONG_TIME, SHORT_TIME, type TimeLimit } from "./work-limit.ts";
 
 export interface ScriptRules {

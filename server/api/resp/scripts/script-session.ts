@@ -1,15 +1,16 @@
 /** What commands find instead of a connection when a script calls them. */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type { Clocks, Draft } from "../../../kv/index.ts";
+import type { Clocks, CommandLimits } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { Subscriptions } from "../channels/subscriptions.ts";
 import { scriptInfoText } from "../commands/info.ts";
 import type { ChosenDatabase } from "../connection/chosen-database.ts";
 import type { Session } from "../connection/session.ts";
 import { TransactionState } from "../connection/transaction.ts";
-import { ClockOffset } from "../keys/expiry.ts";
 import { REDIS_VERSION } from "../version.ts";
 import { Reply } from "../wire/reply.ts";
+import { ClockOffset } from "../keys/clock-offset.ts";
+import type { NodeLimits } from "../connection/request-size.ts";
 
 /** Commands that need more than this are not allowed in scripts. */
 function absent(): never {
@@ -20,14 +21,14 @@ function absent(): never {
 const ABSENT = new Proxy({}, { get: absent, set: absent }) as never;
 
 /** Scripts cannot call MULTI or WATCH, so it never changes. */
-const NO_TRANSACTION = new TransactionState(absent);
+const NO_TRANSACTION = new TransactionState(ABSENT);
 
 export function scriptSession(
   clocks: Clocks,
-  featureLevel: number,
+  { featureLevel, budget, limits }: NodeLimits,
   channels: PublishChannels,
   database: ChosenDatabase,
-  { limits, budget }: Pick<Draft, "budget" | "limits">,
+  commandLimits: CommandLimits,
 ): Session {
   return {
     reply: new Reply(),
@@ -39,7 +40,8 @@ export function scriptSession(
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
       featureLevel,
-      commandLimits: limits,
+      commandLimits,
+      limits,
       budget,
       valueBytesMax: LIMITS.valueBytesMax,
       clients: [],
@@ -52,7 +54,7 @@ export function scriptSession(
     client: ABSENT,
     account: ABSENT,
     channels,
-    // PING asks how many there are.
+    // PING reads the number of subscriptions.
     subscriptions: { size: 0 } as unknown as Subscriptions,
     setTracking: absent,
     setReplies: absent,

@@ -69,7 +69,7 @@ test("a script that runs too long has done nothing", async () => {
   assert.equal(await client.command("EVAL", "return 'well'", "0"), "$4\r\nwell\r\n");
 });
 
-test("a number that is none does not lift the limit of a script", async () => {
+test("NaN does not lift the limit of a script", async () => {
   const client = talker();
   for (const text of ["string.rep('x', 0/0)", "string.rep('', 1/0)"]) {
     const script = `local text = ${text} for n = 1, 9000000 do end return text`;
@@ -287,7 +287,7 @@ test("a script is known by its hash once it was sent", async () => {
   assert.match(await client.command("EVALSHA", sha, "0"), /^-NOSCRIPT /u);
 });
 
-test("a script can call the commands that wait, and they do not", async () => {
+test("blocking commands return immediately in a script", async () => {
   const client = new Talker();
   client.gateway.raiseLevel(COLLECTIONS_LEVEL);
   const call = (words: string): Promise<string> =>

@@ -5,18 +5,17 @@ import type { Caller } from "../../access/keyring.ts";
 import type { Outbox } from "../channels/outbox.ts";
 import type { CommandTable } from "../command-table.ts";
 import { isUnchanged } from "../execution/found.ts";
-import { RESP_LIMITS } from "../limits.ts";
 import { type Protocol, Reply } from "../wire/reply.ts";
 
 import type { Unit } from "./call-text.ts";
 import { Dispatcher, type DispatcherParts, type DispatchOptions } from "./dispatch.ts";
 import type { Interpreter } from "./interpreter.ts";
-import { STEPS_PER_CALL, TOO_LARGE, TOO_LONG } from "./lua/budget.ts";
+import { STEPS_PER_CALL, TOO_LARGE, TOO_LONG } from "./lua/step-counter.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 import { shebangOf } from "./shebang.ts";
 import type { WorkLimit } from "./work-limit.ts";
 
-interface UnitRunParts extends Pick<DispatcherParts, "replies" | "written"> {
+interface UnitRunParts extends Pick<DispatcherParts, "limits" | "replies" | "written"> {
   readonly draft: Draft;
   readonly caller: Caller;
   readonly protocol: Protocol;
@@ -52,9 +51,9 @@ export class UnitRun {
 
   constructor(parts: UnitRunParts) {
     this.#parts = parts;
-    const { table, draft, caller, outbox, written, replies, clusterTime, timeUs } = parts;
+    const { table, draft, caller, outbox, limits, written, replies, clusterTime, timeUs } = parts;
     const clocks: Clocks = { clusterTime, wallTimeMs: Math.floor(timeUs / 1_000) };
-    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox, written, replies });
+    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox, limits, written, replies });
   }
 
   /** Returns its complete reply, which is the error of `excess` if the unit must be undone. */
@@ -126,7 +125,7 @@ export class UnitRun {
     const isMuch = draft.isFull || this.#dispatcher.isHalfDone;
     const isLarge =
       draft.hasSeenTooMuch ||
-      outbox.bytes + this.#dispatcher.writtenBytes > RESP_LIMITS.scriptKeptBytesMax;
+      outbox.bytes + this.#dispatcher.writtenBytes > this.#parts.limits.scriptKeptBytesMax;
     // Reading the clock costs as much as such a command. Lua checks the time of many of them.
     const isLate = !this.#dispatcher.wasInstant && limit.isOver;
     const excess = isMuch ? TOO_MUCH : isLarge ? TOO_LARGE : isLate ? TOO_LONG : undefined;

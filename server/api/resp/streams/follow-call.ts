@@ -4,7 +4,7 @@
  */
 import { encodeRun, type PausableReader } from "../../../kv/index.ts";
 import type { Follow } from "../action.ts";
-import { type Answer, PendingReply } from "../blocking/pending-reply.ts";
+import { type WriteReply, PendingReply } from "../blocking/pending-reply.ts";
 import type { TakeParts } from "../blocking/takes.ts";
 import type { Waiter } from "../blocking/waiting.ts";
 import { evaluate } from "../execution/found.ts";
@@ -29,7 +29,7 @@ export class FollowCall {
     parts: TakeParts,
     reader: PausableReader,
     action: Follow,
-    done: (answer: Answer) => void,
+    done: (answer: WriteReply) => void,
   ) {
     this.#parts = parts;
     this.#reader = reader;

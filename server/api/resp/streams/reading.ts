@@ -10,21 +10,16 @@ import {
   rangeOf,
   type Steps,
 } from "../../../kv/index.ts";
-import {
-  type Action,
-  type Follow,
-  fail,
-  NOT_AN_INTEGER,
-  type Queueable,
-  SYNTAX_ERROR,
-} from "../action.ts";
-import { type Commands, refusalOfKey } from "../commands/command.ts";
+import { type Action, type Follow, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
+import type { Commands } from "../commands/command.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
-import { finish, type Items, type Rest, sizeOf } from "../execution/steps.ts";
+import { type Items, type Rest, sizeOf } from "../execution/steps.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
 import { INVALID_ID, idFrom, LAST_ID, ZERO_ID } from "./ids.ts";
+import { refusalOfKey } from "../commands/description.ts";
+import { withoutWaiting } from "./without-waiting.ts";
 
 const of = "stream";
 /** Timers cannot be longer, and more than three weeks are as good as no limit. */
@@ -124,32 +119,9 @@ function entriesBehind(key: ByteString, id: ByteString, limit: number): Operatio
   return { kind: "elements", of, key, pick, shows: "all" };
 }
 
-/** Answers at once, and never waits. */
-export function nowOf({ attempt, answerNone }: Follow): Queueable {
-  const { operations, isWriting, understand, refusal } = attempt();
-  const answer = (results: readonly ReadResult[], reply: Reply): Rest =>
-    (understand(results) ?? answerNone)(reply);
-  if (!isWriting) return { kind: "ask", operations, answer };
-  return {
-    kind: "write",
-    step: {
-      kind: "transaction",
-      transaction: { compares: [], whenMet: operations, otherwise: [] },
-    },
-    refusals: {
-      "no-such-group": (reply, at) => reply.error(refusal(at)),
-      "no-such-key": (reply, at) => reply.error(refusal(at)),
-    },
-    answer: (result, reply) => {
-      if (result.kind === "transaction" && result.results !== "omitted") {
-        finish(answer(result.results, reply));
-      }
-    },
-  };
-}
 
 function actionOf(follow: Follow): Action {
-  return follow.waitMs === undefined ? nowOf(follow) : follow;
+  return follow.waitMs === undefined ? withoutWaiting(follow) : follow;
 }
 
 function answerNone(reply: Reply): void {

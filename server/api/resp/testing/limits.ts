@@ -1,18 +1,6 @@
-/** Makes the limits of the port a parameter of tests, so that a few elements exceed them. */
-import type { TestContext } from "node:test";
-import { RESP_LIMITS } from "../limits.ts";
+/** Lower limits for tests, so that a few elements exceed them. */
+import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 
-export type RespLimits = Partial<Record<keyof typeof RESP_LIMITS, number>>;
-
-const PRODUCTION_LIMITS = { ...RESP_LIMITS };
-
-/** Without an argument, the limits of production return. */
-export function setRespLimits(limits: RespLimits = {}): void {
-  Object.assign(RESP_LIMITS, PRODUCTION_LIMITS, limits);
-}
-
-/** The limits hold until the end of the test. */
-export function useRespLimits(context: TestContext, limits: RespLimits): void {
-  setRespLimits(limits);
-  context.after(() => setRespLimits());
+export function respLimitsWith(limits: Partial<RespLimits>): RespLimits {
+  return { ...RESP_LIMITS, ...limits };
 }

@@ -13,9 +13,12 @@ import type { AllUnread } from "../channels/unread.ts";
 import { CommandTable } from "../command-table.ts";
 import { Accounts } from "../connection/accounts.ts";
 import { Connection } from "../connection/connection.ts";
-import { Opening } from "../connection/opening.ts";
+import { FirstLevelWait } from "../connection/opening.ts";
 import type { ClientInfo } from "../connection/session.ts";
-import { ClockOffset } from "../keys/expiry.ts";
+import { ClockOffset } from "../keys/clock-offset.ts";
+import { type RespLimits, RESP_LIMITS } from "../limits.ts";
+import { respLimitsWith } from "./limits.ts";
+import { budgetOf } from "../level-rules.ts";
 
 export class Talker {
   readonly gateway: FakeGateway;
@@ -42,6 +45,13 @@ export class Talker {
   readonly accounts: Accounts;
   readonly channels: Channels;
 
+  /** A client of a new port with these limits. They hold for scripts only in a new gateway. */
+  static withLimits(lower: Partial<RespLimits>, gateway?: FakeGateway): Talker {
+    const limits = respLimitsWith(lower);
+    const node = gateway ?? new FakeGateway(undefined, limits);
+    return new Talker(node, accountsOf(node, node.channels, limits));
+  }
+
   /** `accounts` and `channels` are those of a port that several clients share. */
   constructor(
     gateway = new FakeGateway(),
@@ -54,24 +64,11 @@ export class Talker {
     const { clock } = gateway;
     this.clock = clock;
     this.channels = channels ?? gateway.channels;
-    const work = (step: () => boolean): void => {
-      setImmediate(() => {
-        if (!step()) work(step);
-      });
-    };
-    const keyring = new Keyring(gateway);
-    const longCalls = new LongCalls(keyring, clock);
-    this.accounts =
-      accounts ??
-      new Accounts({
-        ...{ gateway, clock, keyring, longCalls, work, workClock: gateway.workClock },
-        allOutput: { bytes: 0 },
-        waiting: new Waiting({ gateway, clock, others: this.channels.others }),
-      });
+    this.accounts = accounts ?? accountsOf(gateway, this.channels, RESP_LIMITS);
     const table = new CommandTable(() => gateway.reader.featureLevel);
     this.channels.others.onScriptFlush(() => table.scripts.clear());
     this.allOutput = this.accounts.parts.allOutput;
-    const opening = new Opening(gateway, clock);
+    const opening = new FirstLevelWait(gateway, clock);
     this.connection = new Connection({
       port: {
         write: (text) => {
@@ -108,8 +105,9 @@ export class Talker {
         },
         commandLimits: gateway.reader.limits,
         get budget() {
-          return gateway.reader.budget;
+          return budgetOf(gateway.reader);
         },
+        limits: this.accounts.parts.limits,
         get hasLeader() {
           return gateway.leader() !== undefined;
         },
@@ -146,6 +144,23 @@ export class Talker {
     await this.say("");
     return this.sent.slice(before);
   }
+}
+
+function work(step: () => boolean): void {
+  setImmediate(() => {
+    if (!step()) work(step);
+  });
+}
+
+function accountsOf(gateway: FakeGateway, { others }: Channels, limits: RespLimits): Accounts {
+  const { clock, workClock } = gateway;
+  const keyring = new Keyring(gateway);
+  return new Accounts({
+    gateway, clock, workClock, keyring, work, limits,
+    longCalls: new LongCalls(keyring, clock),
+    allOutput: { bytes: 0 },
+    waiting: new Waiting({ gateway, clock, others }),
+  });
 }
 
 export function encode(words: readonly string[]): string {

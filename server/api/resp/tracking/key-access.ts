@@ -1,7 +1,9 @@
 /** Finds the keys that commands read and write by their arguments, as Redis does for tracking. */
 import { type ByteString, keyIn } from "../../../kv/index.ts";
-import type { CommandTable } from "../command-table.ts";
-import { keysAmong } from "../commands/command.ts";
+import { keysAmong, type CommandDescription } from "../commands/description.ts";
+
+/** Returns undefined for an unknown command. */
+export type Describe = (name: string) => CommandDescription | undefined;
 
 export interface KeyAccess {
   readonly reads: readonly ByteString[];
@@ -12,13 +14,13 @@ export interface KeyAccess {
 export function keyAccessOf(
   commands: readonly (readonly ByteString[])[],
   database: number,
-  table: Pick<CommandTable, "named">,
+  describe: Describe,
 ): KeyAccess {
   const [reads, writes]: [ByteString[], ByteString[]] = [[], []];
   let [selected, isFlush] = [database, false];
   for (const words of commands) {
     const name = words[0]?.toLowerCase() ?? "";
-    const command = table.named(name);
+    const command = describe(name);
     if (command === undefined) continue;
     if (name === "select") selected = Number(words[1]);
     isFlush ||= name === "flushdb" || name === "flushall";

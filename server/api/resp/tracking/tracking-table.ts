@@ -20,7 +20,7 @@ import {
 import type { Step } from "../../../platform/sliced-work.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { rangeOfOne } from "../commands/derived.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import type { RespLimits } from "../limits.ts";
 
 export interface ClientCache {
   invalidate(keys: readonly ByteString[]): void;
@@ -42,6 +42,7 @@ interface TableParts {
   readonly gateway: Pick<NodeGateway, "longWorkMs" | "onAdvance" | "read" | "reader">;
   readonly clock: Pick<Clock, "after" | "now">;
   readonly work: (step: Step) => void;
+  readonly limits: RespLimits;
 }
 
 /** The revision after which a key may have changed, or `unknown` if history cannot tell. */
@@ -91,7 +92,7 @@ export class TrackingTable {
       tracked.caches.add(cache);
       this.#bytes += ENTRY_BYTES + key.length;
     }
-    if (this.#bytes > RESP_LIMITS.trackedBytesMax) this.#invalidate(this.#oldest());
+    if (this.#bytes > this.#parts.limits.trackedBytesMax) this.#invalidate(this.#oldest());
   }
 
   /** Returns whether the key was tracked for this cache. */
@@ -122,7 +123,7 @@ export class TrackingTable {
 
   *#oldest(): Iterable<TrackedKey> {
     for (const tracked of this.#keys.values()) {
-      if (this.#bytes <= KEPT_SHARE * RESP_LIMITS.trackedBytesMax) return;
+      if (this.#bytes <= KEPT_SHARE * this.#parts.limits.trackedBytesMax) return;
       yield tracked;
     }
   }
@@ -170,7 +171,7 @@ export class TrackingTable {
 
   /** Returns undefined if there are too many changes for one turn. */
   #changed(from: Position, { reader, keyCount }: Position): TrackedKey[] | undefined {
-    let left: number = RESP_LIMITS.trackedAtOnceMax;
+    let left = this.#parts.limits.trackedAtOnceMax;
     // The changed collections of a revision are all copied before the first one is visited.
     const isLargeFlush = from.keyCount - keyCount > left;
     if (isLargeFlush) return undefined;

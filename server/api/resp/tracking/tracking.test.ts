@@ -1,20 +1,22 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { LEVEL_6 } from "../../../kv/index.ts";
-import { useRespLimits } from "../testing/limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
+import type { RespLimits } from "../limits.ts";
 
 const PUSH = ">2\r\n$10\r\ninvalidate\r\n";
 const ALL = `${PUSH}_\r\n`;
 let client: Talker;
 let writer: Talker;
 
-beforeEach(async () => {
-  client = new Talker();
+beforeEach(() => connect());
+
+async function connect(limits: Partial<RespLimits> = {}): Promise<void> {
+  client = Talker.withLimits(limits);
   client.gateway.raiseLevel(LEVEL_6);
   writer = new Talker(client.gateway, client.accounts);
   await send("HELLO 3;CLIENT TRACKING ON");
-});
+}
 
 function invalidation(...keys: readonly string[]): string {
   return PUSH + encode(keys);
@@ -76,8 +78,8 @@ test("a client's own write invalidates before its reply", async () => {
   assert.equal(await send("EXISTS k;FLUSHDB"), `:1\r\n${ALL}+OK\r\n${invalidation("k")}`);
 });
 
-test("a change during a large read is invalidated behind its reply", async (context) => {
-  useRespLimits(context, { sliceStepsMax: 1, pageBytes: 1 });
+test("a change during a large read is invalidated behind its reply", async () => {
+  await connect({ sliceStepsMax: 1, pageBytes: 1 });
   await write("RPUSH k a b c");
   await Promise.all([send("LRANGE k 0 -1"), send("DEL k", writer)]);
   assert.equal(client.sent, invalidation("k") + encode(["a", "b", "c"]) + invalidation("k"));
@@ -88,15 +90,15 @@ test("a blocked client gets its invalidations", async () => {
   assert.equal(await write("SET k 1"), invalidation("k"));
 });
 
-test("a full table invalidates its oldest keys", async (context) => {
-  useRespLimits(context, { trackedBytesMax: 1_000 });
+test("a full table invalidates its oldest keys", async () => {
+  await connect({ trackedBytesMax: 1_000 });
   await send("GET a;GET b;GET c;GET c");
   assert.equal(await send("GET d"), `${invalidation("a")}_\r\n`);
   assert.ok((await send("MGET e f g h")).endsWith(`_\r\n${invalidation("e")}`));
 });
 
-test("the keys of a read that is too large to track are invalidated by name", async (context) => {
-  useRespLimits(context, { trackedAtOnceMax: 2 });
+test("the keys of a read that is too large to track are invalidated by name", async () => {
+  await connect({ trackedAtOnceMax: 2 });
   assert.equal(await send("EXISTS a b c"), `:0\r\n${invalidation("a", "b", "c")}`);
 });
 
@@ -108,8 +110,8 @@ for (const [change, keys] of [
   ["SELECT 3;MSET x 1 y 1 text 2 other 1", ["other"]],
   ["FLUSHDB", ["text", "hash"]],
 ] as const) {
-  test(`many changes by ${change} invalidate only the changed keys`, async (context) => {
-    useRespLimits(context, { trackedAtOnceMax: 2 });
+  test(`many changes by ${change} invalidate only the changed keys`, async () => {
+    await connect({ trackedAtOnceMax: 2 });
     await write("MSET a 1 b 1 c 1 text 1;HSET hash f 1");
     for (const read of ["GET text", "HLEN hash", "GET absent", "SELECT 3;GET other"]) {
       await send(read);
@@ -118,10 +120,11 @@ for (const [change, keys] of [
   });
 }
 
-test("many changes are found among more tracked keys than one step checks", async (context) => {
+test("many changes are found among more tracked keys than one step checks", async () => {
+  await connect({ trackedAtOnceMax: 2 });
   const keys = Array.from({ length: 1_200 }, (_, at) => `k${at}`);
-  await client.command("EXISTS", ...keys);
-  useRespLimits(context, { trackedAtOnceMax: 2 });
+  // The limit also holds for the keys of one run.
+  for (const key of keys) await client.command("EXISTS", key);
   assert.equal(await write("MSET k0 1 x 1 k1199 1"), invalidation("k0") + invalidation("k1199"));
   assert.equal(await write("SET k700 1"), invalidation("k700"));
 });

@@ -7,19 +7,18 @@
  */
 import { type ByteString, nameOf } from "../../../kv/index.ts";
 import type { Action } from "../action.ts";
-import type { CommandTable } from "../command-table.ts";
 import type { Account } from "../connection/accounts.ts";
-import type { Session } from "../connection/session.ts";
-import { RESP_LIMITS } from "../limits.ts";
+import type { RespLimits } from "../limits.ts";
 import { Reply } from "../wire/reply.ts";
-import { type KeyAccess, keyAccessOf } from "./key-access.ts";
+import { type KeyAccess, keyAccessOf, type Describe } from "./key-access.ts";
 import type { ClientCache, TrackingTable } from "./tracking-table.ts";
 
 export type TrackingMode = "all" | "optin";
 
 interface TrackingParts {
   readonly table: TrackingTable;
-  readonly commands: Pick<CommandTable, "named">;
+  readonly describe: Describe;
+  readonly limits: RespLimits;
   readonly account: Pick<Account, "mayRead">;
   readonly send: (text: ByteString) => void;
 }
@@ -40,12 +39,12 @@ export class Tracking implements ClientCache {
   }
 
   /** Must be called for every command when it is compiled. */
-  compiled(action: Action, words: readonly ByteString[], { database, transaction }: Session): void {
+  compiled(action: Action, words: readonly ByteString[], database: number, isInTransaction: boolean): void {
     const isCached = this.mode === "all" || this.isCaching;
-    if (!transaction.isOpen && words[0]?.toLowerCase() !== "client") this.isCaching = false;
+    if (!isInTransaction && words[0]?.toLowerCase() !== "client") this.isCaching = false;
     if (action.kind === "now") return;
     const commands = "commands" in action ? action.commands : [words];
-    const { reads, writes } = keyAccessOf(commands, database.number, this.#parts.commands);
+    const { reads, writes } = keyAccessOf(commands, database, this.#parts.describe);
     // A script may name keys that its caller must not observe.
     const cached = isCached ? reads.filter((key) => this.#parts.account.mayRead(key)) : [];
     this.#accesses.set(action, { reads: cached, writes });
@@ -56,7 +55,7 @@ export class Tracking implements ClientCache {
     const accesses = run.flatMap((action) => this.#accesses.get(action) ?? []);
     for (const { writes } of accesses) this.#invalidateOwn(writes);
     const keys = accesses.flatMap(({ reads }) => reads);
-    if (keys.length > RESP_LIMITS.trackedAtOnceMax) this.#outdated = keys;
+    if (keys.length > this.#parts.limits.trackedAtOnceMax) this.#outdated = keys;
     else if (keys.length > 0) {
       this.#reading = new Set(keys);
       this.#parts.table.add(this, keys);

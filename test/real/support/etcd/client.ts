@@ -9,7 +9,7 @@ import { fromBytes, fromJson, type Message, toBytes, toJson, type Value } from "
 export type Form = "grpc" | "json";
 
 /** An error has `code` and `text`, and over JSON also the HTTP status and all that was sent. */
-export type Answer = { readonly answer: Message } | { readonly error: Message };
+export type EtcdOutcome = { readonly answer: Message } | { readonly error: Message };
 
 const PREFIX_BYTES = 5;
 const LIMIT_MS = 20_000;
@@ -25,14 +25,14 @@ export class EtcdClient {
     this.#session.on("error", () => {});
   }
 
-  async call(name: MethodName, request: Message, form: Form): Promise<Answer> {
+  async call(name: MethodName, request: Message, form: Form): Promise<EtcdOutcome> {
     const method = METHODS[name];
     return form === "json"
       ? await this.#callJson(method, request)
       : await this.#callGrpc(method, request);
   }
 
-  async #callGrpc(method: Method, request: Message): Promise<Answer> {
+  async #callGrpc(method: Method, request: Message): Promise<EtcdOutcome> {
     let answer: Message = {};
     const stream = new GrpcStream(this.#session, method, (message) => {
       answer = message;
@@ -43,7 +43,7 @@ export class EtcdClient {
     return error === undefined ? { answer } : { error };
   }
 
-  async #callJson(method: Method, request: Message): Promise<Answer> {
+  async #callJson(method: Method, request: Message): Promise<EtcdOutcome> {
     const response = await fetch(`http://${this.#address}${method.json}`, {
       method: "POST",
       body: JSON.stringify(toJson(method.request, request)),

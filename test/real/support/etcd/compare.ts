@@ -3,7 +3,7 @@
  * events. When there is a difference, it looks for the fewest calls that still lead to it.
  */
 import { isDeepStrictEqual } from "node:util";
-import { type Call, randomCalls } from "./random-calls.ts";
+import { type RandomCall, randomCalls } from "./random-calls.ts";
 import type { Side } from "./side.ts";
 import { isMessage, type Message, type Value } from "./wire.ts";
 
@@ -14,7 +14,7 @@ const APART_SECONDS = 2;
 
 export interface Difference {
   /** The calls that lead to it, from an empty store. */
-  readonly calls: readonly Call[];
+  readonly calls: readonly RandomCall[];
   readonly answers: readonly [Value, Value];
 }
 
@@ -30,7 +30,7 @@ export async function compare(
   return found === undefined ? undefined : await reduced(sides, found);
 }
 
-async function differenceIn(sides: Sides, calls: readonly Call[]): Promise<Difference | undefined> {
+async function differenceIn(sides: Sides, calls: readonly RandomCall[]): Promise<Difference | undefined> {
   await both(sides, (side) => side.begin());
   let unsettled = 0;
   for (const [at, call] of calls.entries()) {
@@ -76,7 +76,7 @@ function withTimeOf(one: Value, other: Value): Value {
 /** Leaves out calls, and then fields of calls, as long as there is a difference. */
 async function reduced(sides: Sides, found: Difference): Promise<Difference> {
   let best = found;
-  const isStill = async (calls: readonly Call[]): Promise<boolean> => {
+  const isStill = async (calls: readonly RandomCall[]): Promise<boolean> => {
     const difference = await differenceIn(sides, calls);
     if (difference !== undefined) best = difference;
     return difference !== undefined;

@@ -12,7 +12,7 @@ import { hidesWrites } from "./hidden-writes.ts";
 import type { MethodName } from "./messages.ts";
 import type { Message, Value } from "./wire.ts";
 
-export type Call =
+export type RandomCall =
   | {
       readonly kind: "call";
       readonly method: Exclude<MethodName, "Watch">;
@@ -35,7 +35,7 @@ const TIMES = ["100", "600", "60", "9000000000"];
 
 type Draw = () => Message;
 
-export function randomCalls(seed: number, count: number): readonly Call[] {
+export function randomCalls(seed: number, count: number): readonly RandomCall[] {
   const drawing = new Drawing(new SeededRandom(seed));
   return Array.from({ length: count }, () => drawing.call());
 }
@@ -47,7 +47,7 @@ class Drawing {
     this.#random = random;
   }
 
-  call(): Call {
+  call(): RandomCall {
     if (this.#is(0.12)) return this.#watch();
     const method = this.#one(METHODS);
     // Over JSON, an unknown name of an enum is an error of the gateway, whose text has no meaning.
@@ -77,7 +77,7 @@ class Drawing {
     return draws[method]();
   }
 
-  #watch(): Call {
+  #watch(): RandomCall {
     const stream = this.#random.below(STREAMS);
     const id = this.#one(["0", "1", "2", "3", "17"]);
     if (this.#is(0.25)) {

@@ -2,9 +2,9 @@
  * One of the two servers of a comparison: sends calls to it, and returns what it answers in a form
  * that is equal for equal servers. Revisions are counted from the beginning of the run.
  */
-import { type Answer, EtcdClient, type GrpcStream } from "./client.ts";
+import { type EtcdOutcome, EtcdClient, type GrpcStream } from "./client.ts";
 import type { MethodName } from "./messages.ts";
-import { type Call, STREAMS } from "./random-calls.ts";
+import { type RandomCall, STREAMS } from "./random-calls.ts";
 import { WatchLog } from "./watch-log.ts";
 import { isMessage, listOf, type Message, type Value } from "./wire.ts";
 
@@ -86,7 +86,7 @@ export class Side {
   }
 
   /** Sends a call, and returns what is to be compared. */
-  async ask(call: Call): Promise<Value> {
+  async ask(call: RandomCall): Promise<Value> {
     const request = this.#resolved(call.request);
     if (call.kind === "watch") {
       await this.#watch(call.stream, request);
@@ -99,7 +99,7 @@ export class Side {
   }
 
   /** Revokes leases that would end during the run, or whose id no other call could name. */
-  async #granted(request: Message, answer: Answer): Promise<Value> {
+  async #granted(request: Message, answer: EtcdOutcome): Promise<Value> {
     if (!("answer" in answer)) return this.#comparable(answer);
     const { ID = "0", TTL } = answer.answer;
     const isChosen = Number(request["ID"] ?? 0) === 0;
@@ -199,7 +199,7 @@ function revisionIn(header: Value | undefined): number {
 }
 
 /** Leases are listed by the time that they have left, and their keys in any order. */
-function inOrder(answer: Answer): Answer {
+function inOrder(answer: EtcdOutcome): EtcdOutcome {
   if (!("answer" in answer)) return answer;
   const lists = ["leases", "keys"].flatMap((name) => {
     const list = answer.answer[name];

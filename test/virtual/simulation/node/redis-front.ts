@@ -13,13 +13,15 @@ import { Notifications } from "../../../../server/api/resp/channels/notification
 import { CommandTable } from "../../../../server/api/resp/command-table.ts";
 import { Accounts } from "../../../../server/api/resp/connection/accounts.ts";
 import { Connection } from "../../../../server/api/resp/connection/connection.ts";
-import { Opening } from "../../../../server/api/resp/connection/opening.ts";
+import { FirstLevelWait } from "../../../../server/api/resp/connection/opening.ts";
 import type { Port } from "../../../../server/api/resp/connection/output.ts";
-import { ClockOffset } from "../../../../server/api/resp/keys/expiry.ts";
 import type { Cluster } from "../cluster.ts";
 import { fork } from "../environment/chance.ts";
 import type { Process } from "./node-parts.ts";
 import { ProcessGateway } from "./process-gateway.ts";
+import { ClockOffset } from "../../../../server/api/resp/keys/clock-offset.ts";
+import { type RespLimits, RESP_LIMITS } from "../../../../server/api/resp/limits.ts";
+import { budgetOf } from "../../../../server/api/resp/level-rules.ts";
 
 const VALUE_BYTES_MAX = 4_096;
 
@@ -54,7 +56,7 @@ export function connectWith(parts: Parts, port: Port): Connection {
 }
 
 /** `sinceMs` is the true time, which tells the processes of a node apart. */
-export function partsOf(gateway: NodeGateway, clock: Clock, sinceMs = 0): Parts {
+export function partsOf(gateway: NodeGateway, clock: Clock, sinceMs = 0, limits: RespLimits = RESP_LIMITS): Parts {
   const origin = `${gateway.status().nodeId}-${sinceMs}`;
   const work = (step: () => boolean): void => {
     clock.soon(() => {
@@ -68,6 +70,7 @@ export function partsOf(gateway: NodeGateway, clock: Clock, sinceMs = 0): Parts 
     table: new CommandTable(() => gateway.reader.featureLevel),
     accounts: new Accounts({
       ...{ gateway, clock, keyring, longCalls, work },
+      limits,
       allOutput: { bytes: 0 },
       workClock: { now: () => clock.now(), cpuMs: () => 0 },
       waiting: new Waiting({ gateway, clock, others: channels.others, origin }),
@@ -84,13 +87,17 @@ export function partsOf(gateway: NodeGateway, clock: Clock, sinceMs = 0): Parts 
       get featureLevel() {
         return gateway.reader.featureLevel;
       },
+      get budget() {
+        return budgetOf(gateway.reader);
+      },
+      limits,
       hasLeader: true,
       runId: "",
       info: () => "",
     },
     channels,
     notifications: new Notifications(gateway, work),
-    opening: new Opening(gateway, clock),
+    opening: new FirstLevelWait(gateway, clock),
     allUnread: { bytes: 0 },
     valueBytesMax: () => VALUE_BYTES_MAX,
   };

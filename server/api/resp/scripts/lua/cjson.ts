@@ -103,7 +103,7 @@ function list(lua: Lua, settings: JsonSettings, length: number, depth: number): 
     text += encoded(lua, settings, depth);
     lua.cut(-2);
   }
-  lua.budget.spendBytes(text.length);
+  lua.counter.spendBytes(text.length);
   return `${text}]`;
 }
 
@@ -119,7 +119,7 @@ function object(lua: Lua, settings: JsonSettings, depth: number): ByteString {
     text += encoded(lua, settings, depth);
     lua.cut(-2);
   }
-  lua.budget.spendBytes(text.length);
+  lua.counter.spendBytes(text.length);
   return `${text}}`;
 }
 

@@ -17,7 +17,7 @@ export class JoinedText {
   /** Ends the script if the text needs too much memory. */
   add(piece: ByteString): void {
     this.length += piece.length;
-    this.#lua.budget.hold(this.length);
+    this.#lua.counter.hold(this.length);
     this.#lua.spend(0);
     if (this.#pieces.push(piece) < PIECES_PER_PART) return;
     this.#text += this.#pieces.join("");

@@ -61,13 +61,13 @@ export interface LuaApi {
 
 /** What the module calls. */
 export interface LuaHost {
-  /** Copies bytes. Longer copies than these Lua makes itself. */
+  /** Reports a `memcpy`. */
   copied(bytes: number): void;
-  /** Returns how large the memory may become, which needs this many bytes. Less is a refusal. */
+  /** Returns the new size of the heap. If it is below `bytes`, the allocation fails. */
   sizeFor(bytes: number): number;
   /** The memory was replaced by a larger one. */
   grown(): void;
-  /** Its loops have done much work. An exception ends it, and leaves the state unusable. */
+  /** Called periodically. Throwing aborts the script, and leaves the Lua state unusable. */
   looped(): void;
 }
 

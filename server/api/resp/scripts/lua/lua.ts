@@ -3,7 +3,7 @@
  * function as exceptions of the C code, so nothing here may catch them.
  */
 import { type ByteString, writeBytes } from "../../../../kv/index.ts";
-import { Budget } from "./budget.ts";
+import { StepCounter } from "./step-counter.ts";
 import { type LuaApi, loadLua } from "./lua-api.ts";
 import { LuaTexts, STRING } from "./lua-texts.ts";
 import { callable } from "./web-assembly.ts";
@@ -54,7 +54,7 @@ export class LuaError extends Error {
 
 const SCRATCH_BYTES = 16 * 1024;
 const HOOK_COUNT = 8;
-/** Between two looks at the budget. */
+/** The steps between two checks of the counter. */
 const STEPS_PER_LOOK = 500;
 /** What it costs to write out one value. */
 const STEPS_PER_VALUE = 20;
@@ -64,7 +64,7 @@ const SLOTS = 40;
 
 export class Lua {
   readonly api: LuaApi;
-  readonly budget = new Budget();
+  readonly counter = new StepCounter();
   readonly #functions: HostFunction[] = [];
   /** How many of them, at the end, are forgotten with the running script. */
   #oneTime = 0;
@@ -82,18 +82,18 @@ export class Lua {
   readonly #main: number;
 
   constructor() {
-    const { budget } = this;
+    const { counter } = this;
     this.api = loadLua({
       copied: (bytes) => {
-        if (!budget.spendBytes(bytes)) this.#watch(1);
+        if (!counter.spendBytes(bytes)) this.#watch(1);
       },
       sizeFor: (bytes) => {
-        const size = budget.memoryFor(bytes);
+        const size = counter.memoryFor(bytes);
         if (size === 0) this.#watch(1);
         return size;
       },
       looped: () => {
-        if (!budget.look(0)) throw new Error("the script was interrupted");
+        if (!counter.look(0)) throw new Error("the script was interrupted");
       },
       grown: () => {
         this.#memory = Buffer.from(this.api.memory.buffer);
@@ -131,28 +131,28 @@ export class Lua {
     if (this.#oneTime > 0) this.#functions.length -= this.#oneTime;
     this.#oneTime = 0;
     this.#heldBytes = 0;
-    this.budget.restart(steps, isLate);
+    this.counter.restart(steps, isLate);
     this.#state = this.#main;
     this.#watch(STEPS_PER_LOOK);
   }
 
   #looked(state: number): undefined {
-    if (this.budget.look(STEPS_PER_LOOK)) return;
+    if (this.counter.look(STEPS_PER_LOOK)) return;
     // From now on every step fails, so that the script cannot go on by catching the error.
     this.api.lua_sethook(state, this.#hook, HOOK_COUNT, 1);
     this.#state = state;
-    this.pushText(this.budget.excess ?? "");
+    this.pushText(this.counter.excess ?? "");
     this.api.lua_error(state);
   }
 
   /** Ends the script if it has done too much. Every loop of a function here must count its work. */
   spend(steps: number): void {
-    if (!this.budget.spend(steps)) throw new LuaError(this.budget.excess ?? "");
+    if (!this.counter.spend(steps)) throw new LuaError(this.counter.excess ?? "");
   }
 
   /** Ends the script if it has handled too many bytes. */
   spendBytes(bytes: number): void {
-    if (!this.budget.spendBytes(bytes)) throw new LuaError(this.budget.excess ?? "");
+    if (!this.counter.spendBytes(bytes)) throw new LuaError(this.counter.excess ?? "");
   }
 
   /**
@@ -166,7 +166,7 @@ export class Lua {
 
   #hold(bytes: number): void {
     this.#heldBytes += bytes;
-    this.budget.hold(this.#heldBytes);
+    this.counter.hold(this.#heldBytes);
   }
 
   #called(state: number): number {

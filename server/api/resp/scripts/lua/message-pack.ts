@@ -103,7 +103,7 @@ function packedTable(lua: Lua, depth: number): ByteString {
       lua.cut(-2);
     }
   }
-  lua.budget.spendBytes(text.length);
+  lua.counter.spendBytes(text.length);
   return sized(isList ? LISTS : MAPS, count) + text;
 }
 

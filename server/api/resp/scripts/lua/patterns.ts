@@ -3,7 +3,7 @@
  * them, so these count their steps.
  */
 import type { ByteString } from "../../../../kv/index.ts";
-import type { Budget } from "./budget.ts";
+import type { StepCounter } from "./step-counter.ts";
 import { LuaError } from "./lua.ts";
 
 const CAPTURES_MAX = 32;
@@ -47,15 +47,15 @@ const CLASSES = Uint16Array.from({ length: 256 }, (_, code) => {
 export class Pattern {
   readonly #text: ByteString;
   readonly #pattern: ByteString;
-  readonly #budget: Budget;
+  readonly #counter: StepCounter;
   #starts: number[] = [];
   #lengths: number[] = [];
   #depth = 0;
 
-  constructor(text: ByteString, pattern: ByteString, budget: Budget) {
+  constructor(text: ByteString, pattern: ByteString, counter: StepCounter) {
     this.#text = text;
     this.#pattern = pattern;
-    this.#budget = budget;
+    this.#counter = counter;
   }
 
   /** Returns the first match that begins at `from` or, unless it is anchored, after it. */
@@ -144,13 +144,13 @@ export class Pattern {
   }
 
   #look(): void {
-    if (!this.#budget.spend(STEPS_PER_LOOK)) throw new LuaError(this.#budget.excess ?? "");
+    if (!this.#counter.spend(STEPS_PER_LOOK)) throw new LuaError(this.#counter.excess ?? "");
   }
 
   /** A step may compare a whole class or capture. */
   #lookAtLong(length: number): void {
-    if (length <= LONG_BYTES || this.#budget.spendBytes(length * 16)) return;
-    throw new LuaError(this.#budget.excess ?? "");
+    if (length <= LONG_BYTES || this.#counter.spendBytes(length * 16)) return;
+    throw new LuaError(this.#counter.excess ?? "");
   }
 
   #open(at: number, next: number, length: number): number {

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import type { ByteString } from "../../../../kv/index.ts";
 import { REDIS_VERSION } from "../../version.ts";
 import type { Protocol } from "../../wire/reply.ts";
-import { STEPS_PER_CALL } from "./budget.ts";
+import { STEPS_PER_CALL } from "./step-counter.ts";
 import { type HostFunction, type Lua, TYPE } from "./lua.ts";
 import { numberText } from "./number-text.ts";
 import { failure, pushFailure, ReplyReader } from "./reply-values.ts";
@@ -127,7 +127,7 @@ export class RedisLibrary {
     const parts: ByteString[] = [];
     for (let at = 2; at <= lua.top; at += 1) parts.push(lua.textAt(at));
     if (level !== LOG_LEVELS.LOG_WARNING) return 0;
-    if (!lua.budget.spend(STEPS_PER_LINE)) throw failure(lua.budget.excess ?? "");
+    if (!lua.counter.spend(STEPS_PER_LINE)) throw failure(lua.counter.excess ?? "");
     this.#surroundings?.log(parts.join(" ").slice(0, LINE_BYTES_MAX));
     return 0;
   }
@@ -141,8 +141,8 @@ export class RedisLibrary {
       typeof words === "string"
         ? `-${words}\r\n`
         : surroundings.call(words, this.protocol, isIgnored);
-    if (!lua.budget.spend(STEPS_PER_CALL) || !lua.budget.spendBytes(reply.length)) {
-      throw failure(lua.budget.excess ?? "");
+    if (!lua.counter.spend(STEPS_PER_CALL) || !lua.counter.spendBytes(reply.length)) {
+      throw failure(lua.counter.excess ?? "");
     }
     if (isRaising && reply.startsWith("-")) throw failure(reply.slice(1, -2));
     if (isIgnored) return 0;

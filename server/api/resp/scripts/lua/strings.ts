@@ -46,7 +46,7 @@ function find(lua: Lua): number {
   const pattern = textArgument(lua, 2, "find");
   const start = startOf(lua, "find", text.length);
   if (lua.booleanAt(4) || !SPECIAL.test(pattern)) {
-    lua.budget.spendBytes(text.length);
+    lua.counter.spendBytes(text.length);
     const at = indexOf(text, pattern, start, lua);
     if (at === -1) {
       lua.pushNil();
@@ -56,7 +56,7 @@ function find(lua: Lua): number {
     lua.pushNumber(at + pattern.length);
     return 2;
   }
-  const match = new Pattern(text, pattern, lua.budget).find(start);
+  const match = new Pattern(text, pattern, lua.counter).find(start);
   if (match === undefined) {
     lua.pushNil();
     return 1;
@@ -91,7 +91,7 @@ function indexOf(text: ByteString, wanted: ByteString, start: number, lua: Lua):
 function matchFirst(lua: Lua): number {
   const text = textArgument(lua, 1, "match");
   const pattern = textArgument(lua, 2, "match");
-  const match = new Pattern(text, pattern, lua.budget).find(startOf(lua, "match", text.length));
+  const match = new Pattern(text, pattern, lua.counter).find(startOf(lua, "match", text.length));
   if (match !== undefined) return pushCaptures(lua, text, match, true);
   lua.pushNil();
   return 1;
@@ -100,7 +100,7 @@ function matchFirst(lua: Lua): number {
 /** In an iteration, `^` has no special meaning. */
 function matchAll(lua: Lua): number {
   const text = textArgument(lua, 1, "gmatch");
-  const pattern = new Pattern(text, textArgument(lua, 2, "gmatch"), lua.budget);
+  const pattern = new Pattern(text, textArgument(lua, 2, "gmatch"), lua.counter);
   let at = 0;
   lua.pushOneTimeFunction(() => {
     for (; at <= text.length; at += 1) {
@@ -124,7 +124,7 @@ function replaceAll(lua: Lua): number {
   if (!isReplacement) argumentAt(3, "gsub", "string/function/table expected");
   const countMax = lua.typeAt(4) <= TYPE.nil ? text.length + 1 : numberArgument(lua, 4, "gsub");
   const isAnchored = pattern.startsWith("^");
-  const matcher = new Pattern(text, pattern, lua.budget);
+  const matcher = new Pattern(text, pattern, lua.counter);
   const result = new JoinedText(lua);
   let [at, count] = [0, 0];
   while (count < countMax) {
@@ -183,7 +183,7 @@ function repeat(lua: Lua): number {
   const wanted = numberArgument(lua, 2, "rep");
   const count = text === "" || Number.isNaN(wanted) ? 0 : Math.max(0, Math.trunc(wanted));
   const length = text.length * count;
-  lua.budget.hold(length);
+  lua.counter.hold(length);
   lua.spendBytes(length);
   lua.pushText(length === 0 ? "" : text.repeat(count));
   return 1;

@@ -7,7 +7,7 @@ import { MEMORY_BYTES } from "../../../../platform/memory.ts";
 
 /** About a tenth of a second. Meanwhile the node does nothing else. */
 export const STEPS_MAX = 5_000_000;
-/** What a command costs, besides what it does. */
+/** The fixed cost of calling a command. */
 export const STEPS_PER_CALL = 600;
 const BYTES_PER_STEP = 32;
 /** A function that counts its work checks the time after so many steps. */
@@ -25,12 +25,12 @@ const COPIED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
 export const TOO_LONG = "ERR the script runs too long; nothing was done";
 export const TOO_LARGE = "ERR the script needs too much memory; nothing was done";
 
-export class Budget {
+export class StepCounter {
   #most = STEPS_MAX;
   #left = STEPS_MAX;
   #untimed = 0;
   #isLate: () => boolean = () => false;
-  /** Why the script has to end, although it may still catch errors. */
+  /** The error with which the script must end. It stays set even if the script catches it. */
   excess: string | undefined;
 
   /** `isLate` says whether the script has taken too long, whatever its steps were. */
@@ -55,7 +55,7 @@ export class Budget {
   /** Returns false if the script must end. */
   spend(steps: number): boolean {
     this.#left -= steps;
-    // What is no number must not become a budget without an end.
+    // Written so that NaN also ends the script.
     if (!(this.#left >= 0)) this.excess ??= TOO_LONG;
     this.#untimed += steps;
     if (this.#untimed > STEPS_UNTIMED_MAX) this.#checkTime();
