@@ -13,7 +13,7 @@ import { on } from "node:events";
 import { connect } from "node:net";
 import { encode } from "../../server/api/resp/testing/talker.ts";
 import { PATIENCE_MS } from "../real/support/cluster-process.ts";
-import { type EtcdOutcome, EtcdClient, type Form } from "../real/support/etcd/client.ts";
+import { EtcdClient, type EtcdOutcome, type Form } from "../real/support/etcd/client.ts";
 import { METHODS, type MethodName } from "../real/support/etcd/messages.ts";
 import { isMessage, listOf, type Message } from "../real/support/etcd/wire.ts";
 import { firstReply } from "../real/support/redis/reply.ts";

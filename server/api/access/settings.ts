@@ -3,7 +3,14 @@
  * node uses its own option.
  */
 import { type ClusterSettings, LIMITS, type SettingsChange } from "../../../clients/contract.ts";
-import { BUDGET_RECORDS, HISTORY_MS, type KvReader, SESSIONS_MAX, type SystemReader, LEVEL_6 } from "../../kv/index.ts";
+import {
+  BUDGET_RECORDS,
+  HISTORY_MS,
+  type KvReader,
+  LEVEL_6,
+  SESSIONS_MAX,
+  type SystemReader,
+} from "../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
 import type { Decide } from "./system-change.ts";
 import { requireTokens, type TokenRefusal } from "./tokens.ts";

@@ -60,7 +60,7 @@ export class RequestHead {
 /** How the answers of a call are sent. Nothing follows `answer`, `refuse` or `end`. */
 export interface Responder {
   readonly form: Form;
-  /** These two end a unary call. */
+  /** `answer` and `refuse` end a unary call. */
   answer(message: Encoded): void;
   refuse(status: Status): void;
   /** Returns false if the client must read before it gets more. */

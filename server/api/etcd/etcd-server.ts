@@ -68,11 +68,11 @@ const SILENCE_MS = 60_000;
 const HANDSHAKE_MS = 5_000;
 /** How often a closed port looks for connections of HTTP/1.1 without a request. */
 const IDLE_LOOK_MS = 20;
-/** What is read from a client before the others have their turn. */
+/** The bytes that are read from one client before the others have their turn. */
 const TURN_BYTES = 64 * 1024;
 /** No method of HTTP/1.1 begins with these two bytes, and HTTP/2 always does. */
 const HTTP_2 = Buffer.from("PR");
-/** What a client may send before it is greeted. */
+/** The bytes that a client may send before it is greeted. */
 const WAITING_BYTES_MAX = 256 * 1024;
 
 export class EtcdServer {
@@ -87,7 +87,7 @@ export class EtcdServer {
   readonly #sockets = new Map<Socket, GrpcConnection | undefined>();
   /** Sockets that have not shown their protocol yet, or wait for their greeting. */
   readonly #arriving = new Set<Socket>();
-  /** Their clients also offered HTTP/1.1: probes, which must be answered while the node starts. */
+  /** Sockets that also offered HTTP/1.1: probes, which must be answered while the node starts. */
   readonly #offeredBoth = new WeakSet<object>();
   /** Sockets whose timeout came within a request, where `serveHttp1` decides. */
   readonly #answering = new WeakSet<Socket>();
@@ -240,7 +240,7 @@ export class EtcdServer {
       const chunk: Buffer | null = socket.read();
       if (chunk === null) return;
       first = Buffer.concat([first, chunk]);
-      // What went back into the socket now would arrive again at once, without an end.
+      // Waits for more bytes: putting these back would deliver them again in an endless loop.
       if (first.length < HTTP_2.length && first[0] === HTTP_2[0]) return;
       if (first.subarray(0, HTTP_2.length).equals(HTTP_2)) {
         // Until the client may enter, its socket is read, so that its end is noticed.

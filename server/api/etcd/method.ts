@@ -30,7 +30,7 @@ export interface Caller {
 
 export interface UnaryMethod {
   readonly kind: "unary";
-  /** Whether a caller without a token may use it. */
+  /** Whether a caller without a token may use the method. */
   readonly isForStrangers?: true;
   /** Reads a request again, for the keys that it names. */
   keysIn?(form: Form, body: Buffer): readonly Keys[];

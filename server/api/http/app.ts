@@ -41,7 +41,8 @@ import { listRoutes } from "./keys/list-route.ts";
 import { watchRoutes } from "./keys/watch-route.ts";
 import type { HttpLogger } from "./logger.ts";
 import { memberRoutes } from "./members/routes.ts";
-import { Pages, pageRoutes, type ReadPage } from "./pages.ts";
+import { pageRoutes } from "./page-routes.ts";
+import { type ReadPage, StaticPages } from "./pages.ts";
 import { queueRoutes } from "./queues/queue-routes.ts";
 import { QueueWaits } from "./queues/queue-waits.ts";
 import { redisRoutes } from "./redis/routes.ts";
@@ -61,11 +62,32 @@ import { sessionRoutes } from "./sessions/session-routes.ts";
 import { transactionRoutes } from "./transactions/route.ts";
 
 const RESOURCES: readonly Resource[] = [
-  ...[listRoutes, keyRoutes, rangeRoutes, transactionRoutes, watchRoutes],
-  ...[leaseRoutes, lockRoutes, requestRoutes, sessionRoutes],
-  ...[tokenRoutes, ticketRoutes, roleRoutes, quotaRoutes, backupNoteRoutes, settingRoutes],
-  ...[collectionRoutes, changeRoutes, exportRoutes, queueRoutes, redisRoutes, memberRoutes],
-  ...[backupRoutes, journalRoutes, statusRoutes, insightRoutes, pageRoutes],
+  listRoutes,
+  keyRoutes,
+  rangeRoutes,
+  transactionRoutes,
+  watchRoutes,
+  leaseRoutes,
+  lockRoutes,
+  requestRoutes,
+  sessionRoutes,
+  tokenRoutes,
+  ticketRoutes,
+  roleRoutes,
+  quotaRoutes,
+  backupNoteRoutes,
+  settingRoutes,
+  collectionRoutes,
+  changeRoutes,
+  exportRoutes,
+  queueRoutes,
+  redisRoutes,
+  memberRoutes,
+  backupRoutes,
+  journalRoutes,
+  statusRoutes,
+  insightRoutes,
+  pageRoutes,
 ];
 
 export const ROUTES: readonly AddedRoute[] = RESOURCES.flatMap(({ routes }) => routes);
@@ -111,11 +133,11 @@ export interface AppOptions {
   /** How long the answer to a write with an Idempotency-Key is remembered. */
   readonly answersKeptMs?: number | undefined;
   readonly largeAnswers?: LargeAnswerLimits | undefined;
-  /** Without it there are no pages. */
+  /** If absent, the node serves no pages. */
   readonly readPage?: ReadPage | undefined;
-  /** Without it there are no metrics. */
+  /** If absent, the node serves no metrics. */
   readonly insight?: Insight | undefined;
-  /** Without it there are no Redis commands. */
+  /** If absent, the node serves no Redis commands over HTTP. */
   readonly redis?: RespService | undefined;
   /** Whether the accelerator answers the frequent routes; on by default. */
   readonly fastPath?: "on" | "off" | undefined;
@@ -139,7 +161,10 @@ function createDoor(options: AppOptions): Door {
     options;
   const work = new SlicedWork(clock);
   const shared = {
-    ...{ clock, work, insight, version },
+    clock,
+    work,
+    insight,
+    version,
     valueBytesMax: valueLimit(gateway, options.valueBytesMax),
     redis: options.redis,
     isReady: () => gateway.isReady(),
@@ -150,7 +175,7 @@ function createDoor(options: AppOptions): Door {
     longCalls: new LongCalls(keyring, clock),
     tickets: new Tickets(gateway, clock),
     allowances: keyring.allowances,
-    pages: new Pages(options.readPage ?? (() => undefined)),
+    pages: new StaticPages(options.readPage ?? (() => undefined)),
   };
   insight?.setWatches(() => shared.hub.size);
   const answersKeptMs = settingOr(gateway, "answersKeptMs", keptMs);

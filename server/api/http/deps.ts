@@ -13,7 +13,7 @@ import type { Insight } from "../insight/index.ts";
 import type { RespService } from "../resp/index.ts";
 import type { WatchHub } from "../watch/index.ts";
 import type { LockWaits } from "./coordination/lock-waits.ts";
-import type { Pages } from "./pages.ts";
+import type { StaticPages } from "./pages.ts";
 import type { QueueWaits } from "./queues/queue-waits.ts";
 import type { LargeAnswers } from "./response/large-answers.ts";
 import type { RepeatOptions } from "./sessions/repeats.ts";
@@ -37,7 +37,7 @@ export interface Deps {
   readonly allowances: Allowances;
   readonly insight: Insight | undefined;
   readonly redis: RespService | undefined;
-  readonly pages: Pages;
+  readonly pages: StaticPages;
   /** The version of this software. */
   readonly version: string;
 }

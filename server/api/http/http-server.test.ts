@@ -141,7 +141,7 @@ test("bodies that arrive slowly are bounded in all, and give their room back", a
   });
 });
 
-test("a large body counts until it is answered: what waits for a commit is bounded, too", async () => {
+test("a large body counts until it is answered, also while it waits for a commit", async () => {
   await withFixture({ arrivingBytesMax: 1_000_000 }, async ({ port, gateway }) => {
     const value = "x".repeat(600_000);
     gateway.isHolding = true;
@@ -157,7 +157,7 @@ test("a large body counts until it is answered: what waits for a commit is bound
   });
 });
 
-test("nothing runs behind a refusal that closes the connection", async () => {
+test("no request runs after a refusal that closes the connection", async () => {
   await withFixture({ valueBytesMax: 10 }, async ({ port, gateway }) => {
     const responses = parseResponses(
       await exchange(port, put("a", "x".repeat(11)) + put("b", "x")),
@@ -272,7 +272,7 @@ test("who stopped sending a request gives way, and who does not take an answer",
   });
 });
 
-test("silent connections keep nobody out", async () => {
+test("silent connections do not lock other clients out", async () => {
   const clock = new ShiftedClock();
   await withFixture({ connectionsMax: 16, clock }, async ({ port }) => {
     for (let round = 0; round < 5; round += 1) {
@@ -329,7 +329,7 @@ test("a name that is configured is answered to", async () => {
   });
 });
 
-test("a drain answers what is in flight, closes what is idle, and takes nothing new", async () => {
+test("a drain answers requests in flight, closes idle connections, and accepts no new ones", async () => {
   const fixture = await startFixture();
   const { gateway, port } = fixture;
   const silent = await openSocket(port);
@@ -353,11 +353,12 @@ test("a drain answers what is in flight, closes what is idle, and takes nothing 
   await done;
 });
 
-test("who is sent away is answered first, and told that it was the last answer here", async () => {
+test("a client that is sent away first gets its answer, marked as the last one", async () => {
   const fixture = await startFixture();
   const { gateway, port } = fixture;
   gateway.isHolding = true;
-  const [busy, late] = [await openSocket(port), await openSocket(port)];
+  const busy = await openSocket(port);
+  const late = await openSocket(port);
   busy.write(put("a", "x"));
   await submitted(fixture, 1);
   const dismissed = new Promise<void>((resolve) => fixture.server.dismiss(resolve));
@@ -373,7 +374,7 @@ test("who is sent away is answered first, and told that it was the last answer h
   await drained(fixture, 60_000);
 });
 
-test("a drain cuts off at its deadline what is still not answered", async () => {
+test("a drain cuts off unanswered requests at its deadline", async () => {
   const fixture = await startFixture();
   fixture.gateway.isHolding = true;
   const busy = await openSocket(fixture.port);

@@ -58,7 +58,7 @@ import {
   requestTimeout,
   urlTooLong,
 } from "./response/refusal.ts";
-import { pathOf } from "./routing/paths.ts";
+import { pathOf } from "./routing/path-pattern.ts";
 
 export interface HttpServerOptions extends SiteOptions, Partial<PortLimits> {
   readonly app: App;
@@ -315,8 +315,13 @@ export class HttpServer {
       for (const listener of listeners) listener.call(server, socket);
     };
     const parts = {
-      ...{ clock, node, limits, handOver },
-      ...{ connections: this.#connections, gate: this.#gate, origins: this.#origins },
+      clock,
+      node,
+      limits,
+      handOver,
+      connections: this.#connections,
+      gate: this.#gate,
+      origins: this.#origins,
       heads: new AnswerHeads(clock, limits.keepAliveMs),
       requests: this.#requests,
       isClosing: () => this.#isDraining,

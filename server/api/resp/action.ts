@@ -25,7 +25,7 @@ import type { Reply } from "./wire/reply.ts";
 
 export type Bytes = ByteString | Uint8Array;
 
-/** What can be read of all records at once. */
+/** The reads over all records that a `look` may use. */
 export interface Looked extends Pick<KvReader, "revision"> {
   readonly withCollections: Pick<KvReader["withCollections"], "countKeys" | "list">;
 }

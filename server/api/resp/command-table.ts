@@ -22,8 +22,8 @@ import { STRING_COMMANDS } from "./commands/strings.ts";
 import { SUBSCRIPTION_COMMANDS } from "./commands/subscriptions.ts";
 import { transactionCommands } from "./commands/transactions.ts";
 import { STARTING } from "./execution/refusals.ts";
-import { ScriptTexts } from "./scripts/script-texts.ts";
 import { rulesAt } from "./level-rules.ts";
+import { ScriptTexts } from "./scripts/script-texts.ts";
 
 const SHOWN_WORDS_BYTES_MAX = 128;
 const NO_SAVE = "(every write is on disk already; for a copy, run 'raft-kv backup')";
@@ -33,11 +33,26 @@ const UPGRADING =
 
 /** The arities of the subcommands that do not count their arguments themselves. */
 const SUBCOMMAND_ARITIES: Readonly<Record<string, number>> = {
-  ...{ "client|id": 2, "client|getname": 2, "client|setname": 3, "client|setinfo": 4 },
-  ...{ "client|info": 2, "client|no-evict": 3, "client|no-touch": 3, "client|caching": 3 },
-  ...{ "client|tracking": -3, "client|trackinginfo": 2, "acl|whoami": 2, "command|count": 2 },
-  ...{ "config|get": -3, "config|resetstat": 2, "module|list": 2, "script|debug": 3 },
-  ...{ "object|encoding": 3, "object|freq": 3, "object|idletime": 3, "object|refcount": 3 },
+  "client|id": 2,
+  "client|getname": 2,
+  "client|setname": 3,
+  "client|setinfo": 4,
+  "client|info": 2,
+  "client|no-evict": 3,
+  "client|no-touch": 3,
+  "client|caching": 3,
+  "client|tracking": -3,
+  "client|trackinginfo": 2,
+  "acl|whoami": 2,
+  "command|count": 2,
+  "config|get": -3,
+  "config|resetstat": 2,
+  "module|list": 2,
+  "script|debug": 3,
+  "object|encoding": 3,
+  "object|freq": 3,
+  "object|idletime": 3,
+  "object|refcount": 3,
 };
 
 interface Known {
@@ -136,7 +151,6 @@ function wrongCount(name: string): Action {
   return fail(`ERR wrong number of arguments for '${name}' command`);
 }
 
-
 /** Whether a command can have this number of words. */
 export function hasCount(
   { length }: readonly ByteString[],
@@ -144,7 +158,6 @@ export function hasCount(
 ): boolean {
   return arity >= 0 ? length === arity : length >= -arity;
 }
-
 
 /** Client libraries match the wording of Redis. */
 function unknownCommand([name = "", ...rest]: readonly ByteString[]): Action {

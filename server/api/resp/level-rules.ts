@@ -2,10 +2,23 @@
  * What the port does differently in a cluster of an older feature level. This file has the rules of
  * today, and level-5/ those below level 6.
  */
-import { type ByteString, type CommandBudget, DEFAULT_BUDGET, type KvReader, LEVEL_6, type Run, type Step } from "../../kv/index.ts";
+import {
+  type ByteString,
+  type CommandBudget,
+  DEFAULT_BUDGET,
+  type KvReader,
+  LEVEL_6,
+  type Run,
+  type Step,
+} from "../../kv/index.ts";
 import type { Action, Bytes, Now, Write } from "./action.ts";
 import { type CommandDescription, refusalOfKeys } from "./commands/description.ts";
-import { type NodeLimits, overBudget, refusalOfStep, requestBudget } from "./connection/request-size.ts";
+import {
+  type NodeLimits,
+  overBudget,
+  refusalOfStep,
+  requestBudget,
+} from "./connection/request-size.ts";
 import { LEVEL_5_RULES } from "./level-5/level-rules.ts";
 import type { RespLimits } from "./limits.ts";
 import { type FlushedKeys, flushWhole } from "./parts/flush.ts";

@@ -11,7 +11,7 @@ export const RESP_LIMITS = {
   runCommandsMax: 1_024,
   runBytesMax: 64 * KIB,
   runKeysMax: 2_000,
-  /** To compile and encode more arguments than these may take more than 50 ms. */
+  /** Compiling and encoding more arguments may take over 50 ms. */
   longWorkArguments: 40_000,
   /** The size of one command or transaction, whatever the budget allows. */
   commandBytesMax: commandRoomOf(RESULT_BYTES_MAX).argumentBytes,
@@ -28,7 +28,7 @@ export const RESP_LIMITS = {
   allReplyBytesMax: scaled(256 * MIB),
   /** The memory of the large reads behind the oldest one. Further ones are refused. */
   waitingReadBytesMax: pooled(256 * MIB),
-  /** Beyond these, a client that reads nothing for so long is disconnected. */
+  /** Once replies have no more room, a client that reads nothing for this long is disconnected. */
   stalledMs: 10_000,
   /** How long the commands of one connection may keep the node from other work. */
   sliceMs: 10,
@@ -48,7 +48,7 @@ export const RESP_LIMITS = {
   trackedAtOnceMax: 20_000,
   /** The size of all subscriptions to channels. Each other node keeps a copy of their names. */
   channelBytesMax: 4 * MIB,
-  /** The same for patterns, with which each message is compared. */
+  /** The size of all subscriptions to patterns, with which each message is compared. */
   patternBytesMax: 256 * KIB,
   /** The size of the elements that one step of a read copies, and the steps of one slice. */
   pageBytes: 64 * KIB,
@@ -57,7 +57,7 @@ export const RESP_LIMITS = {
   cursorPageBytes: 4 * MIB,
   /** The size of what one read keeps besides its reply, such as the members of a union. */
   keptBytesMax: scaled(256 * MIB),
-  /** The same for the values of one command of a script, and for a script's messages. */
+  /** The size of the values that one command of a script reads, and of a script's messages. */
   scriptKeptBytesMax: RESULT_BYTES_MAX,
   /** How long a read may hold its state, and the size of the changes that are kept for that. */
   heldMsMax: 60_000,

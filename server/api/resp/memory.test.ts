@@ -75,7 +75,9 @@ test("A transaction counts what its RESTOREs unpack", async () => {
 });
 
 test("A transaction that needs more memory than the node has is refused", async () => {
-  const replies = await client({ requestBytesMax: 1_000 }).say("MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n");
+  const replies = await client({ requestBytesMax: 1_000 }).say(
+    "MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n",
+  );
   assert.match(
     replies,
     /^\+OK\r\n\+QUEUED\r\n-ERR the transaction needs too much memory.*\r\n-EXECABORT/u,
@@ -106,7 +108,8 @@ test("A long reply is kept outside the heap", () => {
   const values = [...Array<string>(100_000).fill("v"), "w".repeat(MIB), "v"];
   reply.bulks(values);
   const { length: bytes } = reply;
-  const [pieces, rest] = [reply.takePieces(), reply.take()];
+  const pieces = reply.takePieces();
+  const rest = reply.take();
   assert.ok(rest.length < PIECE_BYTES && pieces.every(({ length }) => length <= PIECE_BYTES));
   const text = Buffer.concat(pieces).toString("latin1") + rest;
   assert.ok(text === encode(values) && bytes === text.length);
@@ -139,7 +142,8 @@ test("BITOP counts the values that it reads", async () => {
 });
 
 test("A small node refuses a large command or transaction, and names its memory", async () => {
-  const [talker, value] = [client({ commandBytesMax: MIB }), "v".repeat(MIB / 2)];
+  const talker = client({ commandBytesMax: MIB });
+  const value = "v".repeat(MIB / 2);
   const refusal = /-ERR the command is too large for the memory.*give the nodes more memory/u;
   assert.match(await talker.command("MSET", "a", value, "b", value), refusal);
   const writes = encode(["SET", "a", value]).repeat(2);

@@ -23,10 +23,10 @@ import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
 import { keepRequestsWithinMemory } from "./connection/request-size.ts";
 import type { ClientInfo, NodeView } from "./connection/session.ts";
-import { RESP_LIMITS } from "./limits.ts";
-import { REDIS_VERSION } from "./version.ts";
 import { ClockOffset } from "./keys/clock-offset.ts";
 import { budgetOf } from "./level-rules.ts";
+import { RESP_LIMITS } from "./limits.ts";
+import { REDIS_VERSION } from "./version.ts";
 
 export interface RespServiceOptions extends PortLimits {
   readonly gateway: NodeGateway;
@@ -82,16 +82,29 @@ export class RespService {
     const slices = new SlicedWork(clock);
     const work = (step: Step): void => slices.add(step);
     this.#accounts = new Accounts({
-      ...{ gateway, clock, workClock, keyring, longCalls, waiting, watches, work },
+      gateway,
+      clock,
+      workClock,
+      keyring,
+      longCalls,
+      waiting,
+      watches,
+      work,
       allOutput: { bytes: 0 },
       limits: RESP_LIMITS,
       written: this.#meters.written,
     });
     this.#notifications = new Notifications(gateway, work);
     this.#opening = new FirstLevelWait(gateway, clock);
+    this.#node = this.#nodeView();
+  }
+
+  #nodeView(): NodeView {
+    const options = this.#options;
+    const { gateway } = options;
     const clients = (): readonly ClientInfo[] =>
       [...this.#connections.values()].map(({ client }) => client);
-    this.#node = {
+    return {
       clocks: gateway.clocks,
       clockOffset: new ClockOffset(),
       version: REDIS_VERSION,
@@ -150,7 +163,8 @@ export class RespService {
 
   newClient(address: string, localAddress: string): ClientInfo {
     this.#lastId += 1;
-    const [id, sinceMs] = [this.#lastId, this.#options.gateway.clocks.wallTimeMs];
+    const id = this.#lastId;
+    const sinceMs = this.#options.gateway.clocks.wallTimeMs;
     return { id, address, localAddress, sinceMs, name: "", library: "", libraryVersion: "" };
   }
 
@@ -179,7 +193,10 @@ export class RespService {
     connection.receive(chunk);
     if (connection.pendingBytes > RESP_LIMITS.runBytesMax) this.#keepWithinMemory();
     if (connection.requests.refusableBytes <= RESP_LIMITS.runBytesMax) return;
-    keepRequestsWithinMemory([...this.#connections.keys()].map(({ requests }) => requests), RESP_LIMITS.allRequestBytesMax);
+    keepRequestsWithinMemory(
+      [...this.#connections.keys()].map(({ requests }) => requests),
+      RESP_LIMITS.allRequestBytesMax,
+    );
   }
 
   closed(connection: Connection): void {

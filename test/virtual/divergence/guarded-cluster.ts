@@ -4,6 +4,7 @@
  */
 import { type Entry, type Member, type OnResult, SeededRandom } from "../../../raft/index.ts";
 import { Channels } from "../../../server/api/resp/channels/channels.ts";
+import { RESP_LIMITS, type RespLimits } from "../../../server/api/resp/limits.ts";
 import { ScriptHost } from "../../../server/api/resp/scripts/script-host.ts";
 import type { MachineOptions } from "../../../server/kv/5-machine/kv-state-machine.ts";
 import {
@@ -33,7 +34,6 @@ import { type Port, SimulatedNetwork } from "../simulation/environment/simulated
 import { SimulatedTransport } from "../simulation/environment/simulated-transport.ts";
 import { Wire } from "../simulation/environment/wire.ts";
 import { Tally } from "../simulation/tally.ts";
-import { type RespLimits, RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 
 const DIRECTORY = "/data";
 const HEARTBEAT_MS = 30;

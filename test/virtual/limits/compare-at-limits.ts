@@ -14,6 +14,7 @@ import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { UNKNOWN } from "../../../server/api/resp/execution/refusals.ts";
+import { RESP_LIMITS, type RespLimits } from "../../../server/api/resp/limits.ts";
 import { Dispatcher } from "../../../server/api/resp/scripts/dispatch.ts";
 import {
   COLLECTIONS_LEVEL,
@@ -29,7 +30,6 @@ import { firstReply, type Parsed } from "../../real/support/redis/reply.ts";
 import type { GuardedNode } from "../divergence/guarded-cluster.ts";
 import { ALL_KEYS, commandsOf, RandomClient, type Unit } from "./random-units.ts";
 import { RedisCluster } from "./redis-cluster.ts";
-import { type RespLimits, RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 
 /** A server without limits. */
 export interface Reference {
@@ -99,12 +99,7 @@ export async function compareAtLimits(
     const [first] = pipelines.flat();
     // A single command may be done in parts, between which a leader can fail.
     const losesLeader = first !== undefined && first.kind !== "command" && random.below(20) === 0;
-    const answered = play(
-      cluster,
-      random,
-      losesLeader ? [[first]] : pipelines,
-      losesLeader,
-    );
+    const answered = play(cluster, random, losesLeader ? [[first]] : pipelines, losesLeader);
     const done = answered.filter(({ reply }) => !REFUSAL.test(String(reply)));
     commands += countOf(answered);
     refused += countOf(answered) - countOf(done);
@@ -138,25 +133,25 @@ function play(
   pipelines: readonly (readonly Unit[])[],
   losesLeader: boolean,
 ): readonly Answered[] {
-    if (random.below(15) === 0) {
-      const quotas = [{ keysMax: 1 }, { keysMax: 4 }, { bytesMax: 2_500 }, { bytesMax: 12_000 }];
-      const quota = random.below(3) > 0 ? undefined : pick(random, quotas);
-      cluster.setQuota(pick(random, ["", "a"]), quota);
-    }
-    const sent = pipelines.map((units) => {
-      const commands = units.flatMap(commandsOf);
-      return { commands, replies: cluster.send(pick(random, cluster.nodes), commands) };
-    });
-    if (losesLeader) {
-      cluster.run(random.next() * 4);
-      cluster.replaceLeader();
-    }
-    cluster.until("all commands are answered and applied", () => {
-      const isAnswered = sent.every(({ commands, replies }) => replies.length >= commands.length);
-      return isAnswered && cluster.areEqual();
-    });
-    const replies = sent.flatMap((one) => one.replies);
-    return withReplies(pipelines.flat(), replies);
+  if (random.below(15) === 0) {
+    const quotas = [{ keysMax: 1 }, { keysMax: 4 }, { bytesMax: 2_500 }, { bytesMax: 12_000 }];
+    const quota = random.below(3) > 0 ? undefined : pick(random, quotas);
+    cluster.setQuota(pick(random, ["", "a"]), quota);
+  }
+  const sent = pipelines.map((units) => {
+    const commands = units.flatMap(commandsOf);
+    return { commands, replies: cluster.send(pick(random, cluster.nodes), commands) };
+  });
+  if (losesLeader) {
+    cluster.run(random.next() * 4);
+    cluster.replaceLeader();
+  }
+  cluster.until("all commands are answered and applied", () => {
+    const isAnswered = sent.every(({ commands, replies }) => replies.length >= commands.length);
+    return isAnswered && cluster.areEqual();
+  });
+  const replies = sent.flatMap((one) => one.replies);
+  return withReplies(pipelines.flat(), replies);
 }
 
 function withReplies(units: readonly Unit[], replies: readonly Parsed[]): readonly Answered[] {
@@ -247,7 +242,14 @@ async function differenceInData(
   restoreFrom(copy, captureChunks(machine));
   const draft = copy.reader.draft(clocks.clusterTime, 0, clocks.wallTimeMs, true);
   const outbox = new Outbox(new Channels(clock));
-  const dispatcher = new Dispatcher({ table: TABLE, draft, caller: EVERYBODY, clocks, outbox, limits: RESP_LIMITS });
+  const dispatcher = new Dispatcher({
+    table: TABLE,
+    draft,
+    caller: EVERYBODY,
+    clocks,
+    outbox,
+    limits: RESP_LIMITS,
+  });
   const read = (words: Words): Parsed => {
     const text = dispatcher.carryOut(words, { protocol: 2, isReadOnly: true, isScript: false });
     return firstReply(text)?.reply ?? "";

@@ -8,8 +8,9 @@ import { Channels } from "../../../server/api/resp/channels/channels.ts";
 import { Outbox } from "../../../server/api/resp/channels/outbox.ts";
 import { CommandTable } from "../../../server/api/resp/command-table.ts";
 import { ChosenDatabase } from "../../../server/api/resp/connection/chosen-database.ts";
+import { RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 import { scriptSession } from "../../../server/api/resp/scripts/script-session.ts";
-import { COLLECTIONS_LEVEL, FIXED_LIMITS, DEFAULT_BUDGET } from "../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, DEFAULT_BUDGET, FIXED_LIMITS } from "../../../server/kv/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { CollectionFamily } from "../../real/support/redis/random-collections.ts";
 import {
@@ -18,7 +19,6 @@ import {
   KEYS,
   type Words,
 } from "../../real/support/redis/random-commands.ts";
-import { RESP_LIMITS } from "../../../server/api/resp/limits.ts";
 
 /** What is done completely or not at all. */
 export interface Unit {

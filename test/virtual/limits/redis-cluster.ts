@@ -1,5 +1,7 @@
 /** Three production replicas in virtual time, with Redis connections to each of them. */
 import type { NodeGateway } from "../../../server/api/gateway.ts";
+import type { RespLimits } from "../../../server/api/resp/limits.ts";
+import { respLimitsWith } from "../../../server/api/resp/testing/limits.ts";
 import { encode } from "../../../server/api/resp/testing/talker.ts";
 import {
   BUDGET_RECORDS,
@@ -16,8 +18,6 @@ import type { Words } from "../../real/support/redis/random-commands.ts";
 import { firstReply, type Parsed } from "../../real/support/redis/reply.ts";
 import { GuardedCluster, type GuardedNode } from "../divergence/guarded-cluster.ts";
 import { connectWith, partsOf } from "../simulation/node/redis-front.ts";
-import type { RespLimits } from "../../../server/api/resp/limits.ts";
-import { respLimitsWith } from "../../../server/api/resp/testing/limits.ts";
 
 /** Long enough for a former leader to catch up. */
 const SETTLE_MS = 300;
@@ -29,7 +29,9 @@ export interface VirtualConnection {
 
 export class RedisCluster extends GuardedCluster {
   readonly #ports = new Map(
-    this.nodes.map((node) => [node, partsOf(gatewayOf(node), node.clock, 0, this.respLimits)] as const),
+    this.nodes.map(
+      (node) => [node, partsOf(gatewayOf(node), node.clock, 0, this.respLimits)] as const,
+    ),
   );
 
   constructor(
@@ -39,7 +41,14 @@ export class RedisCluster extends GuardedCluster {
     limits: Partial<CommandLimits> = {},
     respLimits: Partial<RespLimits> = {},
   ) {
-    super(seed, 3, featureLevel, buildLevel, { commandLimits: commandLimitsWith(limits) }, respLimitsWith(respLimits));
+    super(
+      seed,
+      3,
+      featureLevel,
+      buildLevel,
+      { commandLimits: commandLimitsWith(limits) },
+      respLimitsWith(respLimits),
+    );
     this.until("all nodes have the feature level", () =>
       this.nodes.every(({ machine }) => machine.featureLevel === featureLevel),
     );

@@ -1,5 +1,5 @@
 /** A call as gRPC: its messages are framed, and its status follows them as headers. */
-import { EtcdCall, type CallParts, type RequestHead, type Responder } from "../call.ts";
+import { type CallParts, EtcdCall, type RequestHead, type Responder } from "../call.ts";
 import type { Input, Stream } from "../http2/stream.ts";
 import type { Encoded } from "../method.ts";
 import { OK, REPEAT, type Status } from "../status.ts";

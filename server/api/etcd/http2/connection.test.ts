@@ -193,7 +193,7 @@ test("a node that stops completes its calls, and accepts no others", async () =>
   assert.equal(peer.isEnded, true);
 });
 
-test("a broken stream ends alone, and its call is told", async () => {
+test("a broken stream ends alone, and its call is notified", async () => {
   const open = frame(TYPES.headers, FLAGS.endHeaders, 1, HEADERS);
   const over = frame(TYPES.headers, END, 1, HEADERS);
   const data = frame(TYPES.data, FLAGS.none, 1, NOTHING);
@@ -216,7 +216,7 @@ test("a broken stream ends alone, and its call is told", async () => {
   }
 });
 
-test("requests that are none are refused", async () => {
+test("malformed requests are refused", async () => {
   const textOf = (text: string): string =>
     Buffer.from(String.fromCharCode(text.length) + text).toString("hex");
   const field = (name: string, value: string): string => `00${textOf(name)}${textOf(value)}`;

@@ -45,11 +45,11 @@ export interface ConnectionParts {
   readonly held?: ((bytes: number) => void) | undefined;
 }
 
-/** What all streams of a connection may send before this side has read it. */
+/** The bytes that all streams of a connection may send before the server has read them. */
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 /** A stream's own objects, so that thousands without data count, too. */
 export const STREAM_BYTES = 1_024;
-/** What is passed on to the socket at once. The rest waits, where it is counted. */
+/** The bytes that the socket gets at once. The rest waits here, where its memory is counted. */
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 /** Headers up to this size are read even if their request is refused, so that the others go on. */
 const BLOCK_BYTES_MAX = 1024 * 1024;

@@ -2,7 +2,7 @@
  * etcd's JSON: each method has a path, and its message is the body. The answers of a stream come as
  * lines; its request may have several messages, one after the other.
  */
-import { EtcdCall, type CallParts, type RequestHead, type Responder } from "../call.ts";
+import { type CallParts, EtcdCall, type RequestHead, type Responder } from "../call.ts";
 import type { Input } from "../http2/stream.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import type { Encoded } from "../method.ts";

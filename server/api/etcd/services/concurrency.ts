@@ -7,11 +7,11 @@ import {
   rangeOf,
 } from "../../../kv/index.ts";
 import {
-  type Respond,
   type Caller,
   type Inlet,
   type Method,
   type Outlet,
+  type Respond,
   read,
   unary,
 } from "../method.ts";
@@ -101,7 +101,7 @@ export function electionMethods(parts: WatchParts): Record<string, Method> {
 interface Change {
   readonly key: ByteString;
   readonly only?: readonly [target: "revision" | "create-revision", operand: number];
-  /** Without it, the key is deleted. */
+  /** By default, the key is deleted. */
   readonly write?: NestedOperation;
 }
 

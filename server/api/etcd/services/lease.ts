@@ -2,7 +2,7 @@
 import { randomInt } from "node:crypto";
 import { databaseOf, encodeLease, type Int64, type KvReader } from "../../../kv/index.ts";
 import type { Identity } from "../identity.ts";
-import { type Respond, type Inlet, type Method, type Outlet, read, unary } from "../method.ts";
+import { type Inlet, type Method, type Outlet, type Respond, read, unary } from "../method.ts";
 import {
   LEASE_EXISTS,
   LEASE_NOT_FOUND,
@@ -32,7 +32,7 @@ import { submit, unexpected } from "./submit.ts";
 
 const PRESENT = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 const SECOND_MS = 1_000;
-/** As etcd with its default timeouts; a shorter one is raised to it. */
+/** The minimum of etcd with its default timeouts. A shorter TTL is raised to this one. */
 const TTL_MIN = 2;
 const TTL_MAX = 9_000_000_000;
 const LEASES_PER_PAGE = 10_000;

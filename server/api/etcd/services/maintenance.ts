@@ -1,7 +1,7 @@
 /** How a node is doing, and what an administrator asks of it. */
 import type { MemberAnswer } from "../../../replica/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import { type Respond, type Method, refused, unary } from "../method.ts";
+import { type Method, type Respond, refused, unary } from "../method.ts";
 import {
   BAD_TRANSFEREE,
   NO_LEADER,

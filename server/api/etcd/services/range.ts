@@ -8,7 +8,7 @@ import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Identity } from "../identity.ts";
-import type { Respond, LongAnswer } from "../method.ts";
+import type { LongAnswer, Respond } from "../method.ts";
 import {
   COMPACTED,
   FUTURE_REVISION,
@@ -75,7 +75,7 @@ export function range(
   });
 }
 
-/** Also a stale read has what this node has answered. */
+/** Even a stale read sees every revision that this node has reported. */
 function readAt(
   { identity }: RangeParts,
   gateway: Gateway,

@@ -41,7 +41,10 @@ export function submitInTurn(
   done: Parameters<typeof submit>[2],
   unpacedBytesMax: number = ETCD_LIMITS.unpacedResultBytesMax,
 ): void {
-  if (unpacedBytesMax === Infinity || gateway.reader.refusalByMemory(command, unpacedBytesMax) === undefined) {
+  if (
+    unpacedBytesMax === Infinity ||
+    gateway.reader.refusalByMemory(command, unpacedBytesMax) === undefined
+  ) {
     submit(gateway, command, done);
     return;
   }

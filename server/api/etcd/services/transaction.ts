@@ -1,6 +1,15 @@
 /** Txn: comparisons, and the operations of one of two branches as one revision. */
 
-import { encodeNested, isBeyondLimits, type NestedDone, type NestedTransaction, type Refused, readsOnly, writesTwice, LEVEL_6 } from "../../../kv/index.ts";
+import {
+  encodeNested,
+  isBeyondLimits,
+  LEVEL_6,
+  type NestedDone,
+  type NestedTransaction,
+  type Refused,
+  readsOnly,
+  writesTwice,
+} from "../../../kv/index.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import { missingForNested } from "../../access/needs.ts";
 import type { Gateway } from "../../gateway.ts";

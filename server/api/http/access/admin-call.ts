@@ -7,8 +7,8 @@ import { readOf, runRead } from "../keys/read.ts";
 import type { ForwardedCall } from "../keys/write.ts";
 import type { ReadQuery } from "../request/parameters.ts";
 import {
-  type Answer,
   jsonAnswer,
+  type PlainResponse,
   readHeaders,
   respond,
   respondJson,
@@ -20,10 +20,10 @@ import {
   readRefusedResponse,
   writeFailedResponse,
 } from "../response/error-response.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 
 export function readSystem(
-  { gateway, query }: Call<{ readonly query: ReadQuery }>,
+  { gateway, query }: RouteCall<{ readonly query: ReadQuery }>,
   show: (reader: KvReader) => object,
 ): Promise<Response> {
   return respond(
@@ -80,7 +80,9 @@ const REFUSALS = {
 
 type AdminRefusal = TokenRefusal | "no-such-role" | "no-quota" | "no-backups";
 
-function failed(changed: Exclude<Changed<AdminRefusal>, { readonly kind: "changed" }>): Answer {
+function failed(
+  changed: Exclude<Changed<AdminRefusal>, { readonly kind: "changed" }>,
+): PlainResponse {
   if (changed.kind !== "decided-not-to") return changeFailed(changed);
   const [code, message] = REFUSALS[changed.refusal];
   return errorResponse(code, message);
@@ -89,7 +91,7 @@ function failed(changed: Exclude<Changed<AdminRefusal>, { readonly kind: "change
 /** Answers a change that failed for a reason outside the decision. */
 export function changeFailed(
   changed: Exclude<Changed<never>, { readonly kind: "changed" | "decided-not-to" }>,
-): Answer {
+): PlainResponse {
   switch (changed.kind) {
     case "no-room":
       return errorResponse("NO_ROOM", "There is no room for more tokens and settings.");

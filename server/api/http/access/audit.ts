@@ -8,7 +8,7 @@ import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import type { HttpLogger } from "../logger.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { traceOf } from "../request/trace.ts";
-import { pathOf } from "../routing/paths.ts";
+import { pathOf } from "../routing/path-pattern.ts";
 import type { Route } from "../routing/route.ts";
 
 const HOUR_MS = 60 * 60 * 1_000;
@@ -27,7 +27,8 @@ export class Audit {
   note({ id, audit }: Route, caller: Caller, request: RequestView, status: number): void {
     const who = caller === EVERYBODY ? {} : { principal: caller.name, token: caller.number };
     if (audit === "hourly" && status < 300) {
-      const [name, now] = [`${id} ${who.token}`, this.#clock.now()];
+      const name = `${id} ${who.token}`;
+      const now = this.#clock.now();
       if (now - (this.#loggedMs.get(name) ?? Number.NEGATIVE_INFINITY) < HOUR_MS) return;
       this.#loggedMs.set(name, now);
     }

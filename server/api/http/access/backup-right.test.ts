@@ -55,10 +55,8 @@ test("every other change of the system space needs an admin", () => {
     const write = { compares: [], changes: changes.map((each) => ({ ...each, ttlMs: 0 })) };
     return unmetNeed(decodeCommand(encodeSystemWrite(write)), () => false);
   };
-  const [note, role] = [
-    { name: "backup/a", value: "{}" },
-    { name: "role/a", value: "[]" },
-  ];
+  const note = { name: "backup/a", value: "{}" };
+  const role = { name: "role/a", value: "[]" };
   assert.equal(needOf(note), "backup");
   assert.equal(needOf(role), "admin");
   assert.equal(needOf(note, role), "admin");

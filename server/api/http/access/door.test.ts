@@ -103,7 +103,8 @@ test("every call of the document wants a token, and one that allows it", async (
     const body = BODIES[id] ?? "";
     const stranger = await ask(line, "", body);
     const idler = await ask(line, "idler", body);
-    const [open, allowed] = [OPEN.has(id), OPEN.has(id) || FOR_ALL.has(id)];
+    const open = OPEN.has(id);
+    const allowed = OPEN.has(id) || FOR_ALL.has(id);
     assert.equal(stranger.status === 401, !open, `${line}: ${stranger.body}`);
     if (protocol === "redis") {
       assert.match(idler.body, /^\[?\{"error":"NOPERM /u, line);
@@ -114,7 +115,7 @@ test("every call of the document wants a token, and one that allows it", async (
   }
 });
 
-test("a wrong token, another scheme and half of a token are nobody's", async () => {
+test("a wrong token, another scheme and half of a token identify no caller", async () => {
   const token = tokens.get("root") ?? "";
   for (const given of ["Bearer x", `Basic ${token}`, `Bearer ${token.slice(0, -1)}`, "Bearer "]) {
     const answer = await ask("GET /v1/kv/shop/a", "", "", [`Authorization: ${given}`]);
@@ -165,7 +166,7 @@ const CASES: readonly (readonly [who: string, line: string, status: number, body
   ["root", "GET /v1/cluster/settings", 200],
 ];
 
-test("a token allows what its roles say, and nothing beside it", async () => {
+test("a token has the rights of its roles, and no others", async () => {
   for (const [who, line, status, body = ""] of CASES) {
     const answer = await ask(line, who, body);
     assert.equal(answer.status, status, `${who}: ${line} ${body}\n${answer.body}`);
@@ -180,7 +181,7 @@ test("a condition that fails shows a record, so that it takes the right to read"
   assert.equal((await ask("PUT /v1/kv/shop/a", "shop", "1", condition)).status, 412);
 });
 
-test("a lease ends by who may write all its keys, and hides those of others", async () => {
+test("ending a lease needs the right to write all its keys, and unreadable keys are hidden", async () => {
   const lease = JSON.parse((await ask("POST /v1/leases", "shop", '{"ttlMs":90000}')).body).id;
   await ask(`PUT /v1/kv/shop/leased?lease=${lease}`, "shop", "1");
   await ask(`PUT /v1/kv/bank/leased?lease=${lease}`, "root", "1");
@@ -190,7 +191,7 @@ test("a lease ends by who may write all its keys, and hides those of others", as
   assert.equal((await ask(`DELETE /v1/leases/${lease}`, "root")).status, 200);
 });
 
-test("what a write was answered is told to who may read its keys", async () => {
+test("the answer to a write is shown only to callers that may read its keys", async () => {
   await ask("PUT /v1/kv/bank/b?prev=true", "root", "1", ["Idempotency-Key: k1"]);
   assert.equal((await ask("GET /v1/requests/k1", "shop")).status, 403);
   assert.equal((await ask("GET /v1/requests/k1", "reader")).status, 200);
@@ -238,7 +239,7 @@ test("a token is good for its time, which is the cluster's", async () => {
   assert.ok(listed.every((each: { token?: string }) => each.token === undefined));
 });
 
-test("a quota refuses what grows, says how much there is, and deletes pass", async () => {
+test("a quota refuses writes that grow, reports the usage, and allows deletes", async () => {
   const target = "/v1/quotas?prefix=%C3%A9/";
   assert.equal((await ask(`PUT ${target}`, "shop", '{"keysMax":1}')).status, 403);
   assert.equal((await ask(`PUT ${target}`, "root", "{}")).status, 400);
@@ -279,7 +280,7 @@ test("a ticket opens one watch, lives as long as its stream, and ends with its t
   assert.equal((await poll("prefix=shop/a")).status, 401);
 });
 
-test("calls of admins are told to the log, without a token, a key or a value", async () => {
+test("calls of admins are logged, without a token, a key or a value", async () => {
   fixture.audit.length = 0;
   await create("told", { roles: [{ prefix: "secret/", may: ["read"] }] }, "root");
   const trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
@@ -332,7 +333,7 @@ test("a token that asks for too much gets a 429 that says when to come back", as
   assert.equal((await ask(path, "root", '{"limits":{"watches":0}}')).status, 400);
 });
 
-test("a change of a role reaches all tokens that have it, and what they have open", async () => {
+test("a change of a role reaches all its tokens, and their open calls", async () => {
   const role = (prefix: string) => `{"roles":[{"prefix":"${prefix}","may":["read","write"]}]}`;
   assert.equal((await ask("PUT /v1/roles?name=staff", "root", role("shop/"))).status, 200);
   const own = { roles: [{ prefix: "own/", may: ["write"] }] };

@@ -13,11 +13,11 @@ import type { Gateway } from "../../gateway.ts";
 import type { Deps } from "../deps.ts";
 import { DEFAULT_READ } from "../keys/read.ts";
 import type { RequestView } from "../request/request-view.ts";
-import type { Answer } from "../response/answer.ts";
+import type { PlainResponse } from "../response/answer.ts";
 import { NEEDS_TOKEN, readRefusedResponse, refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import type { Awaitable } from "../routing/awaitable.ts";
-import { pathOf } from "../routing/paths.ts";
+import { pathOf } from "../routing/path-pattern.ts";
 import { tooManyGuesses } from "./limited.ts";
 
 type Bind = (gateway: Gateway, caller: Caller, ticket?: string) => Deps;
@@ -61,7 +61,7 @@ export class Door {
   }
 
   /** Returns the objects for the caller, or the answer to a request without a valid token. */
-  identify(request: RequestView): Awaitable<Deps | Answer> {
+  identify(request: RequestView): Awaitable<Deps | PlainResponse> {
     if (request.record !== undefined && request.header("x-forwarded-for") !== undefined) {
       request.record.forwardedFor = this.#addressOf(request);
     }
@@ -92,7 +92,7 @@ export class Door {
    * Another node may have created the token just now, so this node checks again once it is up to
    * date.
    */
-  #lookAgain(request: RequestView): Awaitable<Deps | Answer> {
+  #lookAgain(request: RequestView): Awaitable<Deps | PlainResponse> {
     const refusal = refusalFor(request);
     const token = tokenIn(request);
     const isTicket = ticketIn(request) !== undefined;

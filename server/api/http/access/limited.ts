@@ -7,7 +7,7 @@ import { LATE_MS } from "../../access/allowances.ts";
 import type { Strangers } from "../../access/strangers.ts";
 import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
-import type { Answer } from "../response/answer.ts";
+import type { PlainResponse } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
 import { closesConnection, RequestRefusal } from "../response/refusal.ts";
 
@@ -19,7 +19,7 @@ const TOO_MANY_WATCHES = "This token has the maximum number of open watches at t
 export function tooMuch(
   { allowances, caller, clock }: Deps,
   request: RequestView,
-): Promise<Answer> | undefined {
+): Promise<PlainResponse> | undefined {
   const allowance = allowances.of(caller);
   if (allowance === undefined) return undefined;
   const waitMs = allowance.take(clock.now());
@@ -36,7 +36,7 @@ export function tooManyGuesses(
   address: string | undefined,
   request: RequestView,
   clock: Pick<Clock, "now" | "after">,
-): Promise<Answer> | undefined {
+): Promise<PlainResponse> | undefined {
   const waitMs = address === undefined ? 0 : strangers.take(address, clock.now());
   return waitMs > 0 ? late(request, TOO_MANY_GUESSES, waitMs, clock) : undefined;
 }
@@ -46,17 +46,17 @@ function late(
   message: string,
   waitMs: number,
   clock: Pick<Clock, "after">,
-): Promise<Answer> {
+): Promise<PlainResponse> {
   const answer = limitReached(request, message, Math.ceil(waitMs / 1_000));
   return new Promise((resolve) => clock.after(LATE_MS, () => resolve(answer)));
 }
 
 /** It is unknown when one of the open watches will end. */
-export function tooManyWatches(request: RequestView): Answer {
+export function tooManyWatches(request: RequestView): PlainResponse {
   return limitReached(request, TOO_MANY_WATCHES, 1);
 }
 
-function limitReached(request: RequestView, message: string, retryAfter: number): Answer {
+function limitReached(request: RequestView, message: string, retryAfter: number): PlainResponse {
   const refusal = new RequestRefusal("LIMIT_REACHED", message);
   const close = closesConnection(refusal, request.awaitsContinue);
   return errorResponse(refusal.code, message, { retryAfter, close });

@@ -103,7 +103,7 @@ test("writers come first: a backup pauses after each piece while others write", 
   assert.ok((await timeFor(true)) > quietMs + 5, `${quietMs} ms where nobody writes`);
 });
 
-test("who does not read for an hour gets no more, and is told why", async () => {
+test("a download that is not read for an hour ends with an explanation", async () => {
   const reader = (await ask()).body?.getReader();
   assert.ok(reader !== undefined);
   const parser = new ArchiveParser("answer");
@@ -115,9 +115,10 @@ test("who does not read for an hour gets no more, and is told why", async () => 
   assert.equal((await ask("HEAD")).status, 200);
 });
 
-test("two at a time; who leaves makes room, and HEAD takes none", async () => {
+test("two downloads run at a time; a client that leaves frees its place, and HEAD needs no place", async () => {
   for (let round = 0; round < 5; round += 1) assert.equal((await ask("HEAD")).status, 200);
-  const [one, two] = [await ask(), await ask()];
+  const one = await ask();
+  const two = await ask();
   const refused = await ask();
   assert.equal(refused.status, 503);
   const { error } = errorBodySchema.parse(await refused.json());

@@ -4,11 +4,11 @@ import { type Backup, beginBackup } from "../../backup.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import { READING } from "../openapi/call.ts";
 import { readQuery } from "../request/parameters.ts";
-import { type Answer, readHeaders, respond, type Used } from "../response/answer.ts";
+import { type PlainResponse, readHeaders, respond, type Used } from "../response/answer.ts";
 import { refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 
 export const backupRoutes = new Resource("Nodes");
 
@@ -36,7 +36,7 @@ backupRoutes.add(
   },
 );
 
-function answer({ deps, request }: Call, reader: KvReader, used: Used): Answer {
+function answer({ deps, request }: RouteCall, reader: KvReader, used: Used): PlainResponse {
   let begun: Backup | undefined;
   const place = deps.answers.begin(request, "backup", 0, {
     ended: () => begun?.release(),

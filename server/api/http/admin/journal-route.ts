@@ -8,7 +8,7 @@ import type { Gateway } from "../../gateway.ts";
 import { DEFAULT_READ, runRead } from "../keys/read.ts";
 import { UNSERVED } from "../openapi/call.ts";
 import { forwardQuery, integer } from "../request/parameters.ts";
-import { type Answer, plainHeaders, respond } from "../response/answer.ts";
+import { type PlainResponse, plainHeaders, respond } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
 
@@ -50,7 +50,7 @@ journalRoutes.add(
   },
 );
 
-async function entriesAfter({ readLog }: Gateway, after: number): Promise<Answer> {
+async function entriesAfter({ readLog }: Gateway, after: number): Promise<PlainResponse> {
   if (readLog === undefined) return errorResponse("BAD_REQUEST", NO_LOG);
   const entries = await new Promise<AppliedEntries>((resolve) => readLog(after + 1, resolve));
   if (entries === "compacted") return errorResponse("COMPACTED", GONE);

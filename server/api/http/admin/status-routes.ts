@@ -10,7 +10,7 @@ import { lagText } from "../../insight/findings.ts";
 import type { Deps } from "../deps.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, UNSERVED } from "../openapi/call.ts";
-import { type Answer, respondJson, toResponse } from "../response/answer.ts";
+import { type PlainResponse, respondJson, toResponse } from "../response/answer.ts";
 import { errorResponse, readRefusedResponse, UNSAVED } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
 
@@ -99,7 +99,7 @@ function upgradeBody(upgrade: WaitingUpgrade | undefined): Pick<StatusResponse, 
 }
 
 /** Says why this node is not ready. */
-function notReady(gateway: Gateway): Answer {
+function notReady(gateway: Gateway): PlainResponse {
   const status = gateway.status();
   const { state, stopping, caughtUp, startDoubt, isLagging, lagMs = 0 } = status;
   const leader = gateway.leader();
@@ -137,7 +137,7 @@ const ROUTES = [
   "GET    /docs, /openapi.json   all calls, as a page and as OpenAPI 3.1",
 ] as const;
 
-export function welcome(version: string): Answer {
+export function welcome(version: string): PlainResponse {
   const body = `raft-kv ${version}, a replicated key-value store\n\n${ROUTES.join("\n")}\n`;
   return {
     status: 200,

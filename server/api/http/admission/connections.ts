@@ -35,9 +35,9 @@ export class Connections {
   readonly #clock: Clock;
   /** Connections with a place, and their addresses. */
   readonly #placed = new Map<Socket, string>();
-  /** Those without a request in progress, and since when; longest idle first. */
+  /** The sockets without a request in progress, and since when; longest idle first. */
   readonly #resting = new Map<Socket, number>();
-  /** Those on which only a part of a request has arrived. */
+  /** The sockets on which only a part of a request has arrived. */
   readonly #unfinished = new Set<Socket>();
   /** Connections without a place, and since when; oldest first. */
   readonly #spare = new Map<Socket, number>();
@@ -166,7 +166,8 @@ export class Connections {
    */
   #thinOut(nowMs: number): void {
     const spare = [...this.#spare];
-    const [oldest, newest] = [spare[0], spare.at(-1)];
+    const oldest = spare[0];
+    const newest = spare.at(-1);
     const one = oldest !== undefined && nowMs - oldest[1] >= REST_MS ? oldest : newest;
     if (one !== undefined) this.#drop(one[0]);
   }

@@ -24,8 +24,13 @@ test("a page of an allowed origin may ask, write and read all that an answer say
   );
   const sent = asked.headers.get("access-control-allow-headers")?.toLowerCase().split(", ");
   for (const name of [
-    ...["session", "idempotency-key", "if-match", "if-none-match", "authorization"],
-    ...["last-event-id", "traceparent"],
+    "session",
+    "idempotency-key",
+    "if-match",
+    "if-none-match",
+    "authorization",
+    "last-event-id",
+    "traceparent",
   ]) {
     assert(sent?.includes(name), name);
   }

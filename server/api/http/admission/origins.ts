@@ -12,18 +12,35 @@ import {
 } from "../../../../clients/contract.ts";
 
 const EXPOSED_HEADERS = [
-  ...["ETag", "Retry-After", "Server-Timing", "X-Raft-Kv-Consistency"],
-  ...[CLUSTER_HEADER, NODE_HEADER, REVISION_HEADER, ANSWER_KEPT_HEADER],
+  "ETag",
+  "Retry-After",
+  "Server-Timing",
+  "X-Raft-Kv-Consistency",
+  CLUSTER_HEADER,
+  NODE_HEADER,
+  REVISION_HEADER,
+  ANSWER_KEPT_HEADER,
 ].join(", ");
 
 /** The headers that a browser may send after a preflight. */
 const PREFLIGHT_HEADERS = {
   "Access-Control-Allow-Methods": "GET, HEAD, PUT, POST, PATCH, DELETE",
   "Access-Control-Allow-Headers": [
-    ...["Authorization", "Content-Type", "Idempotency-Key", "If-Lock", "If-Match"],
-    ...["If-None-Match", "Last-Event-ID", SESSION_HEADER, "Traceparent"],
-    ...["Upstash-Encoding", "Upstash-Sync-Token", "Upstash-Telemetry-Platform"],
-    ...["Upstash-Telemetry-Retry", "Upstash-Telemetry-Runtime", "Upstash-Telemetry-Sdk"],
+    "Authorization",
+    "Content-Type",
+    "Idempotency-Key",
+    "If-Lock",
+    "If-Match",
+    "If-None-Match",
+    "Last-Event-ID",
+    SESSION_HEADER,
+    "Traceparent",
+    "Upstash-Encoding",
+    "Upstash-Sync-Token",
+    "Upstash-Telemetry-Platform",
+    "Upstash-Telemetry-Retry",
+    "Upstash-Telemetry-Runtime",
+    "Upstash-Telemetry-Sdk",
   ].join(", "),
   "Access-Control-Max-Age": "600",
   "Cache-Control": "no-store",

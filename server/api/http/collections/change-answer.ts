@@ -12,7 +12,7 @@ import {
 import { COMMAND_BYTES_MAX } from "../../../platform/limits.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { receiptsAnswer } from "../queues/jobs.ts";
-import { type Answer, jsonAnswer, writeHeaders } from "../response/answer.ts";
+import { jsonAnswer, type PlainResponse, writeHeaders } from "../response/answer.ts";
 import {
   commandRefusedResponse,
   errorHeaders,
@@ -30,7 +30,7 @@ const FORGOTTEN = "The call was executed, but which receipts were valid is no lo
 const PARTLY_CHANGED = "The stream reached a limit during the change, of which a part was made.";
 
 /** The leader refuses a change that would meet a limit of its stream half-way. */
-export function trialAnswer(outcome: WriteOutcome, command: Uint8Array): Answer | undefined {
+export function trialAnswer(outcome: WriteOutcome, command: Uint8Array): PlainResponse | undefined {
   if (outcome.kind !== "not-applied" || outcome.reason !== "too-large") return undefined;
   // Nodes of release 0.3.0 know no other reason, so the size tells the two apart.
   if (command.length > COMMAND_BYTES_MAX) return undefined;
@@ -40,11 +40,11 @@ export function trialAnswer(outcome: WriteOutcome, command: Uint8Array): Answer 
   );
 }
 
-/** Returns undefined for a result that is answered like those of values. */
+/** Returns undefined if the result is not that of a collection. */
 export function changeAnswer(
   result: KvResult,
   changes: "collection" | "queue" | "receipts" | undefined,
-): Answer | undefined {
+): PlainResponse | undefined {
   switch (result.kind) {
     case "transaction": {
       const { results } = result;
@@ -66,7 +66,7 @@ export function changeAnswer(
   }
 }
 
-function changedAnswer({ succeeded, revision, results }: TransactionDone): Answer {
+function changedAnswer({ succeeded, revision, results }: TransactionDone): PlainResponse {
   const [, source] = results === "omitted" ? [] : results;
   if (!succeeded && source?.kind === "described" && source.record === undefined) {
     return errorResponse("NOT_FOUND", "The key in moveFrom does not exist. Nothing changed.");
@@ -84,7 +84,8 @@ function changedAnswer({ succeeded, revision, results }: TransactionDone): Answe
   if (results === "omitted")
     return jsonAnswer(`{"revision":${revision},"omitted":"results"}`, headers);
   // The placeholder of a list, which a description precedes, is added and removed (change-body.ts).
-  let [length, changed] = [0, results.length > 1 && results[0]?.kind === "described" ? -2 : 0];
+  let length = 0;
+  let changed = results.length > 1 && results[0]?.kind === "described" ? -2 : 0;
   for (const result of results) {
     // A leader of release 0.3.0 does not try a change first.
     if (result.kind === "refused") return errorResponse("OUTCOME_UNKNOWN", PARTLY_CHANGED);
@@ -104,7 +105,7 @@ function idsIn(result: OperationResult): readonly string[] {
   return result.items.flatMap((item) => (item === undefined ? [] : [textOfId(item.name)]));
 }
 
-export function collectionRefusedResponse(refused: Refused): Answer {
+export function collectionRefusedResponse(refused: Refused): PlainResponse {
   switch (refused.reason) {
     case "wrong-type":
       return errorResponse(

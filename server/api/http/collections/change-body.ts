@@ -200,7 +200,8 @@ class Converter {
       });
     }
     if (stream !== undefined) {
-      const [id, deleted] = [this.#id(stream.lastId), this.#id(stream.deletedId)];
+      const id = this.#id(stream.lastId);
+      const deleted = this.#id(stream.deletedId);
       changes.push({ does: "set-last", id, added: this.#count(stream.added), deleted });
     }
     return changes;
@@ -227,7 +228,9 @@ class Converter {
       ),
       ...pending.map(
         ({ group, consumer, id, idleMs, dueInMs, deliveries }): StreamChange<ByteString> => ({
-          ...{ group: this.#bytes(group), consumer: this.#bytes(consumer), id: this.#id(id) },
+          group: this.#bytes(group),
+          consumer: this.#bytes(consumer),
+          id: this.#id(id),
           ...(dueInMs === undefined
             ? { does: "set-pending", idleMs: this.#count(idleMs) }
             : { does: "set-deadline", dueInMs: this.#count(dueInMs) }),

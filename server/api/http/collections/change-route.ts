@@ -37,8 +37,15 @@ changeRoutes.add(
     body: jsonText(change),
     answers: [json(changed, "The change is durable on a majority.")],
     errors: [
-      ...(["BAD_KEY", "BAD_JSON", "NOT_FOUND", "WRONG_TYPE", "CONDITION_FAILED"] as const),
-      ...(["WRITE_TOO_LARGE", "TOO_MANY_KEYS", "NO_ROOM", ...GUARDED] as const),
+      "BAD_KEY",
+      "BAD_JSON",
+      "NOT_FOUND",
+      "WRONG_TYPE",
+      "CONDITION_FAILED",
+      "WRITE_TOO_LARGE",
+      "TOO_MANY_KEYS",
+      "NO_ROOM",
+      ...GUARDED,
     ],
   },
   (c) => {

@@ -22,8 +22,8 @@ import { json, READING } from "../openapi/call.ts";
 import { collectionPage, keyPage } from "../openapi/collection-answers.ts";
 import { keyInPath, limitOf, QUERY, readQuery } from "../request/parameters.ts";
 import {
-  type Answer,
   jsonAnswer,
+  type PlainResponse,
   readHeaders,
   recordHeaders,
   toResponse,
@@ -32,7 +32,7 @@ import { errorResponse, refuse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { refusing } from "../routing/schemas.ts";
 import {
   descriptionToJson,
@@ -213,7 +213,11 @@ function parseCursor(cursor: string | undefined): ByteString | RequestRefusal | 
 }
 
 /** A long answer counts against the memory for answers until its client has read it. */
-function sized({ deps, request }: Call, json: string, headers: Record<string, string>): Answer {
+function sized(
+  { deps, request }: RouteCall,
+  json: string,
+  headers: Record<string, string>,
+): PlainResponse {
   if (json.length <= LARGE_BYTES) return jsonAnswer(json, headers);
   const answer = deps.answers.begin(request, "value", json.length);
   if (answer instanceof RequestRefusal) return refuse(request, answer);

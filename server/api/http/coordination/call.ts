@@ -5,14 +5,14 @@ import type { Gateway } from "../../gateway.ts";
 import { readOf, runRead } from "../keys/read.ts";
 import { type ForwardedCall, submit } from "../keys/write.ts";
 import { limitOf, readQuery } from "../request/parameters.ts";
-import { type Answer, type Answering, jsonAnswer, readHeaders } from "../response/answer.ts";
+import { type Answering, jsonAnswer, type PlainResponse, readHeaders } from "../response/answer.ts";
 import {
   commandRefusedResponse,
   errorResponse,
   internalErrorResponse,
   writeFailedResponse,
 } from "../response/error-response.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 
 type ResultOf<Kind> = Extract<KvResult, { readonly kind: Kind }>;
 
@@ -21,7 +21,7 @@ export async function coordinate<Kind extends KvResult["kind"]>(
   { gateway, query }: Pick<ForwardedCall, "gateway" | "query">,
   command: Uint8Array,
   kind: Kind,
-): Promise<ResultOf<Kind> | Answer> {
+): Promise<ResultOf<Kind> | PlainResponse> {
   const outcome = await submit(gateway, command, query.forward);
   if (outcome.kind !== "applied") return writeFailedResponse(outcome);
   const { result } = outcome;
@@ -39,7 +39,7 @@ export const heldQuery = readQuery.extend({ limit: limitOf("results", 100, 1_000
 
 /** Requests one more than is shown, to find out whether there are more. */
 export function listHeld(
-  { gateway, query }: Call<{ readonly query: z.output<typeof heldQuery> }>,
+  { gateway, query }: RouteCall<{ readonly query: z.output<typeof heldQuery> }>,
   name: string,
   find: (reader: KvReader, limit: number) => readonly object[],
 ): Answering {

@@ -25,7 +25,7 @@ import {
 } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { leaseWanted, nothing } from "./bodies.ts";
 import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 
@@ -152,7 +152,7 @@ leaseRoutes.addAccelerated(
 );
 
 /** Requests for leases use no revisions once all nodes support that. */
-function commandOf({ gateway }: Call, request: LeaseRequest): Uint8Array {
+function commandOf({ gateway }: RouteCall, request: LeaseRequest): Uint8Array {
   const isSupported = gateway.reader.featureLevel >= QUIET_LEASES_LEVEL;
   return isSupported ? encodeLease(request) : encodeCoordination(countedOf(request));
 }

@@ -18,9 +18,9 @@ import { json, READING, WRITING } from "../openapi/call.ts";
 import { jsonFields } from "../request/json-fields.ts";
 import { forwardQuery, integer, keyInPath, keyPart, readQuery } from "../request/parameters.ts";
 import {
-  type Answer,
   isAnswer,
   jsonAnswer,
+  type PlainResponse,
   readHeaders,
   respondJson,
   toResponse,
@@ -29,7 +29,7 @@ import {
 import { errorResponse, respondError, writeFailedResponse } from "../response/error-response.ts";
 import { badKey } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { lockHeld, lockWanted } from "./bodies.ts";
 import { coordinate, heldQuery, leftMs, listHeld } from "./call.ts";
 
@@ -176,10 +176,10 @@ lockRoutes.add(
 );
 
 function waitInQueue(
-  { deps: { waits }, gateway, request }: Call,
+  { deps: { waits }, gateway, request }: RouteCall,
   { name, owner, ttlMs, waitMs }: Acquire,
   { token: place, revision }: LockResult,
-): Promise<LockResult | Answer> {
+): Promise<LockResult | PlainResponse> {
   return new Promise((resolve) => {
     const claim = (token: number): void => {
       const command = encodeCoordination({ kind: "lock-renew", name, token, ttlMs });

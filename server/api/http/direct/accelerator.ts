@@ -6,7 +6,7 @@ import { assert } from "../../../../raft/index.ts";
 import { tooMuch } from "../access/limited.ts";
 import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, type Answering, isAnswer } from "../response/answer.ts";
+import { type Answering, isAnswer, type PlainResponse } from "../response/answer.ts";
 import { andThen } from "../routing/awaitable.ts";
 import { handlerFailed } from "../routing/middleware.ts";
 import type { Paths } from "../routing/paths.ts";
@@ -14,10 +14,10 @@ import type { AddedRoute } from "../routing/resource.ts";
 import type { Services } from "../routing/route.ts";
 
 export class Accelerator {
-  readonly #paths: Paths;
+  readonly #paths: Paths<AddedRoute>;
   readonly #services: Services;
 
-  constructor(paths: Paths, services: Services) {
+  constructor(paths: Paths<AddedRoute>, services: Services) {
     this.#paths = paths;
     this.#services = services;
   }
@@ -30,7 +30,7 @@ export class Accelerator {
   }
 
   answer(route: AddedRoute, request: RequestView): Answering {
-    const failed = (error: unknown): Answer => handlerFailed(error, this.#services, request);
+    const failed = (error: unknown): PlainResponse => handlerFailed(error, this.#services, request);
     try {
       const answer = andThen(this.#services.door.identify(request), (deps) =>
         isAnswer(deps) ? deps : (tooMuch(deps, request) ?? this.#serve(route, deps, request)),

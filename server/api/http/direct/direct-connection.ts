@@ -13,7 +13,7 @@ import type { Connections } from "../admission/connections.ts";
 import type { Origins } from "../admission/origins.ts";
 import type { RequestGate } from "../admission/request-gate.ts";
 import { RequestRecord, type RequestRecords } from "../request/request-record.ts";
-import type { Answer } from "../response/answer.ts";
+import type { PlainResponse } from "../response/answer.ts";
 import type { NodeHeaders } from "../response/node-headers.ts";
 import { notHttp, type RequestRefusal, requestTimeout } from "../response/refusal.ts";
 import type { AddedRoute } from "../routing/resource.ts";
@@ -67,7 +67,7 @@ export class DirectConnection {
   /** The client will send nothing more. */
   #hasEnded = false;
   #hasServed = false;
-  /** Since when it waits for a request, or answers one. */
+  /** When the connection began to wait for a request, or to answer one. */
   #sinceMs: number;
 
   constructor(socket: Socket, parts: DirectParts) {
@@ -143,7 +143,7 @@ export class DirectConnection {
     else this.#answer(answer);
   }
 
-  readonly #answer = ({ status, headers, body }: Answer): void => {
+  readonly #answer = ({ status, headers, body }: PlainResponse): void => {
     const socket = this.#socket;
     const request = this.#request;
     const { heads, node, origins, isClosing, limits } = this.#parts;

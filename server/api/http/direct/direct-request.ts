@@ -27,7 +27,12 @@ const FIELD = /^([\w!#$%&'*+.^`|~-]+):[\t ]*((?:[!-~](?:[\t -~]*[!-~])?)?)[\t ]*
 const WITH_BODY: ReadonlySet<string> = new Set(["PUT", "POST"]);
 /** These headers change how a request is read. */
 const SPECIAL: ReadonlySet<string> = new Set([
-  ...["expect", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade"],
+  "expect",
+  "proxy-connection",
+  "te",
+  "trailer",
+  "transfer-encoding",
+  "upgrade",
 ]);
 
 /** The headers of a request. Most requests of a connection have the same ones. */

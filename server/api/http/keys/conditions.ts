@@ -7,7 +7,7 @@ import { keyFromUrl, type LockGuard, type PlainCondition, rangeOf } from "../../
 import { atMostOne, unsupported } from "../request/parameters.ts";
 import { parseDigits } from "../request/query.ts";
 import { badRequest, type RequestRefusal } from "../response/refusal.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { refusing } from "../routing/schemas.ts";
 import {
   parseIdempotencyKey,
@@ -76,7 +76,7 @@ export function conditionOf(header: ConditionalHeaders): PlainCondition {
   return header["If-Match"] ?? (header["If-None-Match"] === undefined ? UNCONDITIONAL : ABSENT);
 }
 
-export type GuardedCall = Call<{ readonly header: z.output<typeof guardHeaders> }>;
+export type GuardedCall = RouteCall<{ readonly header: z.output<typeof guardHeaders> }>;
 
 /** Returns the fields for a command. */
 export function guardsOf({ header, request, deps }: GuardedCall) {

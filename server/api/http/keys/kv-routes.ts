@@ -45,7 +45,7 @@ import { errorResponse, refuse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { badKey, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call, Input } from "../routing/route.ts";
+import type { Input, RouteCall } from "../routing/route.ts";
 import { refusing } from "../routing/schemas.ts";
 import {
   type ConditionalHeaders,
@@ -96,8 +96,13 @@ const PUT = {
   body: VALUE,
   answers: [json(schemas.written, "The key is written, and durable on a majority.")],
   errors: [
-    ...(["BAD_KEY", "BAD_JSON", "CONDITION_FAILED", "LENGTH_REQUIRED", "NO_SUCH_LEASE"] as const),
-    ...["LEASE_FULL" as const, ...GUARDED],
+    "BAD_KEY",
+    "BAD_JSON",
+    "CONDITION_FAILED",
+    "LENGTH_REQUIRED",
+    "NO_SUCH_LEASE",
+    "LEASE_FULL",
+    ...GUARDED,
   ],
 } as const;
 
@@ -179,7 +184,7 @@ keyRoutes.addAccelerated(
 type Get = Input<ByteString, z.output<typeof getQuery>, z.output<typeof getHeaders>>;
 type Put = Input<unknown, z.output<typeof putQuery>, ConditionalHeaders, SentValue>;
 
-function getKey({ deps, request, param, query, header }: Call<Get>): Answering {
+function getKey({ deps, request, param, query, header }: RouteCall<Get>): Answering {
   const { db, revision: at = 0, raw: isRaw = false, limit: versionsMax = VERSIONS_DEFAULT } = query;
   const key = keyIn(db, param);
   const read = readOf(query);
@@ -234,7 +239,7 @@ function acceptsOctets(accept: string): boolean {
   return /(?:^|[\s,])application\/octet-stream(?:$|[\s,;])/i.test(accept);
 }
 
-function putKey(call: Call<Put>, name: ByteString): Answering {
+function putKey(call: RouteCall<Put>, name: ByteString): Answering {
   const { db, prev: wantPrevious } = call.query;
   const { value, type } = call.body;
   const key = keyIn(db, name);

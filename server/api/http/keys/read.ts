@@ -7,7 +7,7 @@ import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Need } from "../../access/principal.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { ReadQuery } from "../request/parameters.ts";
-import type { Answer, Answering, Used } from "../response/answer.ts";
+import type { Answering, PlainResponse, Used } from "../response/answer.ts";
 import { compactedResponse, readRefusedResponse } from "../response/error-response.ts";
 import { readTiming, withTiming } from "../response/server-timing.ts";
 import type { Input } from "../routing/route.ts";
@@ -67,7 +67,7 @@ export function runReadAt(
   request: ReadRequest,
   revision: number,
   answer: (reader: RevisionReader, used: Used) => Answering,
-  compacted: (oldest: number) => Answer = compactedResponse,
+  compacted: (oldest: number) => PlainResponse = compactedResponse,
 ): Answering {
   if (revision === 0) return runRead(gateway, request, answer);
   return runRead(gateway, readOfPast(request, revision), (present, used) => {

@@ -35,7 +35,13 @@ import {
 } from "../request/parameters.ts";
 import { parseDigits } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, jsonAnswer, respond, toResponse, writeHeaders } from "../response/answer.ts";
+import {
+  jsonAnswer,
+  type PlainResponse,
+  respond,
+  toResponse,
+  writeHeaders,
+} from "../response/answer.ts";
 import {
   compactedResponse,
   errorResponse,
@@ -228,11 +234,11 @@ function poll(
   request: RequestView,
   asked: WatchRequest,
   leave: () => void,
-): Promise<Answer> {
+): Promise<PlainResponse> {
   const { interest, types, previous, start, waitMs } = asked;
   return new Promise((resolve) => {
     let large: LargeAnswer | undefined;
-    const finish = (answer: Answer): void => {
+    const finish = (answer: PlainResponse): void => {
       large?.end();
       timer.cancel();
       forget();
@@ -261,11 +267,12 @@ function poll(
   });
 }
 
-function polledResponse(polled: Polled, large: LargeAnswer | undefined): Answer {
+function polledResponse(polled: Polled, large: LargeAnswer | undefined): PlainResponse {
   switch (polled.kind) {
     case "events": {
       const { events, revision } = polled;
-      const [head, tail] = ['{"events":[', `],"revision":${revision}}`];
+      const head = '{"events":[';
+      const tail = `],"revision":${revision}}`;
       const headers = writeHeaders(revision);
       if (large === undefined) return jsonAnswer(head + events.join("") + tail, headers);
       return large.send(headers, [Buffer.from(head), ...events, Buffer.from(`${tail}\n`)].values());
@@ -280,7 +287,7 @@ function polledResponse(polled: Polled, large: LargeAnswer | undefined): Answer 
   }
 }
 
-/** Without any of them, the watch covers all keys. */
+/** Without a key, a prefix or a range, the watch covers all keys. */
 function interestOf({ key: keys, prefix: prefixes, start, end }: WatchQuery): Interest {
   const spans = (start ?? end) === undefined ? [] : [{ start: start ?? "", end }];
   const isAll = spans.length + keys.length + prefixes.length === 0;

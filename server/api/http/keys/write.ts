@@ -18,7 +18,7 @@ import type { Gateway } from "../../gateway.ts";
 import { changeAnswer, trialAnswer } from "../collections/change-answer.ts";
 import type { SentValue } from "../request/body.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, jsonAnswer, plainHeaders, writeHeaders } from "../response/answer.ts";
+import { jsonAnswer, type PlainResponse, plainHeaders, writeHeaders } from "../response/answer.ts";
 import {
   commandRefusedResponse,
   errorHeaders,
@@ -29,7 +29,7 @@ import {
 } from "../response/error-response.ts";
 import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 import { writeTiming } from "../response/server-timing.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { requestFingerprintOf, submitRepeatable } from "../sessions/retries.ts";
 import { type ShownKeys, transactionAnswer } from "../transactions/answer.ts";
 
@@ -48,7 +48,7 @@ interface Writer {
 const NO_KEYS: ShownKeys = { whenMet: [], otherwise: [] };
 
 /** A call that a follower may pass on to the leader. */
-export type ForwardedCall = Call<{
+export type ForwardedCall = RouteCall<{
   readonly query: { readonly forward: boolean; readonly explain?: boolean };
 }>;
 
@@ -76,7 +76,7 @@ export function runWrite(
   { gateway, deps, request, query, header, body }: WriteCall,
   command: Uint8Array,
   { key, shownKeys, changes, earlierCommand }: WriteOptions = { key: "" },
-): Promise<Answer> {
+): Promise<PlainResponse> {
   const writer = { request, answers: deps.answers, key, shownKeys, changes };
   const milestones: Milestones | undefined = query.explain === true ? { takenMs: 0 } : undefined;
   const { forward } = query;
@@ -105,11 +105,11 @@ function bytesOf(body: WriteCall["body"]): Buffer | undefined {
   return Buffer.isBuffer(body) ? body : body?.value;
 }
 
-export function resultAnswer(result: KvResult, writer: Writer): Answer {
+export function resultAnswer(result: KvResult, writer: Writer): PlainResponse {
   return changeAnswer(result, writer.changes) ?? valueAnswer(result, writer);
 }
 
-function valueAnswer(result: KvResult, writer: Writer): Answer {
+function valueAnswer(result: KvResult, writer: Writer): PlainResponse {
   switch (result.kind) {
     case "put": {
       const { revision, createRevision, version } = result;
@@ -183,7 +183,7 @@ function previousAnswer(
   before: string,
   result: Extract<KvResult, { kind: "put" | "deleted" }>,
   writer: Writer,
-): Answer {
+): PlainResponse {
   const headers = writeHeaders(result.revision);
   if (!("previous" in result)) return jsonAnswer(`${before}}`, headers);
   return recordAnswer(writer, {
@@ -210,7 +210,7 @@ interface ShownRecord {
  * A record may be missing from an answer, which then says so: a repetition came too late for it, or
  * too many large values are being sent.
  */
-function recordAnswer({ request, answers, key }: Writer, shown: ShownRecord): Answer {
+function recordAnswer({ request, answers, key }: Writer, shown: ShownRecord): PlainResponse {
   const { status, headers, before, name, record, after } = shown;
   const isLarge = typeof record === "object" && record.value.length > LARGE_BYTES;
   const large = isLarge ? answers.begin(request, "value", record.value.length) : undefined;

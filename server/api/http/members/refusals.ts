@@ -3,14 +3,14 @@
 import type { ErrorCode } from "../../../../clients/contract.ts";
 import { type Member, unreachable } from "../../../../raft/index.ts";
 import type { MemberRefusal, MemberWish } from "../../../replica/index.ts";
-import type { Answer } from "../response/answer.ts";
+import type { PlainResponse } from "../response/answer.ts";
 import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
 
 export function memberRefusal(
   reason: MemberRefusal,
   wish: MemberWish,
   leader: Member | undefined,
-): Answer {
+): PlainResponse {
   if (isGeneral(reason)) return readRefusedResponse({ kind: "refused", reason, leader });
   const [code, message] = explain(reason, wish);
   return errorResponse(code, message);
@@ -20,10 +20,19 @@ type General = (typeof GENERAL)[number];
 
 /** These reasons apply to all writes, not only to membership changes. */
 const GENERAL = [
-  ...(["no-leader", "not-leader", "overloaded", "disk-full", "stopping", "starting"] as const),
-  ...(["repairing", "disputed", "fenced", "upgrading", "survivor"] as const),
-  "forbidden" as const,
-];
+  "no-leader",
+  "not-leader",
+  "overloaded",
+  "disk-full",
+  "stopping",
+  "starting",
+  "repairing",
+  "disputed",
+  "fenced",
+  "upgrading",
+  "survivor",
+  "forbidden",
+] as const;
 
 function isGeneral(reason: MemberRefusal): reason is General {
   return GENERAL.some((general) => general === reason);

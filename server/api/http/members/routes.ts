@@ -12,15 +12,20 @@ import { flag, forwardQuery, idOf } from "../request/parameters.ts";
 import { respondJson, toResponse } from "../response/answer.ts";
 import { respondError } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { leaderWanted, memberMoved, memberWanted } from "./bodies.ts";
 import { memberRefusal } from "./refusals.ts";
 
 /** Errors of all calls that change members or leadership. */
 const CHANGING: readonly ErrorCode[] = [
   ...UNSERVED,
-  ...(["BAD_JSON", "FORBIDDEN", "STATE_DISPUTED", "OUTCOME_UNKNOWN", "DISK_FULL"] as const),
-  ...(["CHANGE_PENDING", "UNSAFE_CHANGE"] as const),
+  "BAD_JSON",
+  "FORBIDDEN",
+  "STATE_DISPUTED",
+  "OUTCOME_UNKNOWN",
+  "DISK_FULL",
+  "CHANGE_PENDING",
+  "UNSAFE_CHANGE",
 ];
 
 const memberId = idOf("member");
@@ -139,7 +144,7 @@ memberRoutes.add(
   (c) => carryOut(c.var, { kind: "finish-upgrade" }),
 );
 
-type MemberCall = Call<{
+type MemberCall = RouteCall<{
   readonly query: { readonly forward: boolean; readonly dryRun?: boolean };
 }>;
 

@@ -74,7 +74,10 @@ const type =
   "How the value is stored. In an answer, JSON is itself, text a string, and binary base64.";
 
 export const record = described(recordSchema, "A key with its value.", {
-  ...{ ...KEY, type, ...VERSIONS, ...ORIGIN },
+  ...KEY,
+  type,
+  ...VERSIONS,
+  ...ORIGIN,
   lease: "The lease with which the key is deleted.",
   leaseId: "The same for an id beyond 2^53, which clients of etcd may choose.",
   ttlMs: "The remaining time until the key is deleted.",
@@ -87,7 +90,9 @@ const BEFORE = {
 };
 
 export const written = described(putResponseSchema, "The written key.", {
-  ...{ ...KEY, ...VERSIONS, ...BEFORE },
+  ...KEY,
+  ...VERSIONS,
+  ...BEFORE,
 });
 
 export const deleted = described(deleteResponseSchema, "The result of a deletion.", {
@@ -124,7 +129,9 @@ export const count = z
   .describe("The number of items.");
 
 described(deletionSchema, "A deletion of the key.", {
-  ...{ ...KEY, revision, ...ORIGIN },
+  ...KEY,
+  revision,
+  ...ORIGIN,
 });
 
 export const history = described(historyResponseSchema, "The versions of a key.", {

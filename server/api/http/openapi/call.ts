@@ -10,8 +10,18 @@ export interface DocumentedAnswer {
 }
 
 export const GROUPS = [
-  ...(["Keys", "Transactions", "Watching", "Leases", "Locks", "Repeats", "Access"] as const),
-  ...(["Collections", "Queues", "Redis", "Members", "Nodes"] as const),
+  "Keys",
+  "Transactions",
+  "Watching",
+  "Leases",
+  "Locks",
+  "Repeats",
+  "Access",
+  "Collections",
+  "Queues",
+  "Redis",
+  "Members",
+  "Nodes",
 ];
 
 export type Group = (typeof GROUPS)[number];
@@ -22,20 +32,37 @@ export const UNCHANGED: DocumentedAnswer = {
 };
 
 export const UNSERVED: readonly ErrorCode[] = [
-  ...(["NO_LEADER", "NOT_LEADER", "STARTING", "STOPPING", "UPGRADING", "FENCED"] as const),
+  "NO_LEADER",
+  "NOT_LEADER",
+  "STARTING",
+  "STOPPING",
+  "UPGRADING",
+  "FENCED",
 ];
 export const READING: readonly ErrorCode[] = [
-  ...[...UNSERVED, "READ_TIMEOUT" as const, "UNKNOWN_REVISION" as const, "FORBIDDEN" as const],
+  ...UNSERVED,
+  "READ_TIMEOUT",
+  "UNKNOWN_REVISION",
+  "FORBIDDEN",
 ];
 export const WRITING: readonly ErrorCode[] = [
   ...UNSERVED,
-  ...(["FORBIDDEN", "STATE_DISPUTED", "OUTCOME_UNKNOWN", "DISK_FULL", "QUOTA_EXCEEDED"] as const),
+  "FORBIDDEN",
+  "STATE_DISPUTED",
+  "OUTCOME_UNKNOWN",
+  "DISK_FULL",
+  "QUOTA_EXCEEDED",
 ];
 /** Errors of writes with a session, an Idempotency-Key or a lock. */
 export const GUARDED: readonly ErrorCode[] = [
   ...WRITING,
-  ...(["LOCK_LOST", "SESSION_CONFLICT", "SESSION_EXPIRED", "SESSIONS_FULL"] as const),
-  ...(["REQUEST_CONFLICT", "REQUEST_SETTLED", "REQUESTS_FULL"] as const),
+  "LOCK_LOST",
+  "SESSION_CONFLICT",
+  "SESSION_EXPIRED",
+  "SESSIONS_FULL",
+  "REQUEST_CONFLICT",
+  "REQUEST_SETTLED",
+  "REQUESTS_FULL",
 ];
 
 export function json(schema: z.ZodType, says: string, status: 200 | 201 = 200): DocumentedAnswer {

@@ -12,7 +12,7 @@ import {
 } from "../../../../clients/contract.ts";
 import { ROUTES } from "../app.ts";
 import * as bodies from "../coordination/bodies.ts";
-import { PathPattern } from "../routing/paths.ts";
+import { PathPattern } from "../routing/path-pattern.ts";
 import type { AddedRoute } from "../routing/resource.ts";
 import type { Route } from "../routing/route.ts";
 import { shapeOf, unwrapped } from "../routing/schemas.ts";
@@ -117,10 +117,19 @@ function answerOf({ says, content }: DocumentedAnswer): Json {
 
 /** Errors that can occur before the path is examined, or in any call. */
 const ALWAYS: readonly ErrorCode[] = [
-  ...(["BAD_REQUEST", "REQUEST_TIMEOUT", "BODY_TOO_LARGE", "URL_TOO_LONG"] as const),
-  ...(["UNSUPPORTED_ENCODING", "UNKNOWN_HOST", "HEADERS_TOO_LARGE", "INTERNAL"] as const),
-  ...(["UNSUPPORTED_TRANSFER_CODING", "TOO_MANY_CONNECTIONS", "OVERLOADED"] as const),
-  ...(["UNAUTHENTICATED", "LIMIT_REACHED"] as const),
+  "BAD_REQUEST",
+  "REQUEST_TIMEOUT",
+  "BODY_TOO_LARGE",
+  "URL_TOO_LONG",
+  "UNSUPPORTED_ENCODING",
+  "UNKNOWN_HOST",
+  "HEADERS_TOO_LARGE",
+  "INTERNAL",
+  "UNSUPPORTED_TRANSFER_CODING",
+  "TOO_MANY_CONNECTIONS",
+  "OVERLOADED",
+  "UNAUTHENTICATED",
+  "LIMIT_REACHED",
 ];
 
 export function errorsOf(call: AddedRoute): readonly ErrorCode[] {
@@ -215,7 +224,8 @@ export function apiDocument(version: string): Json {
     components: {
       securitySchemes: {
         token: {
-          ...{ type: "http", scheme: "bearer" },
+          type: "http",
+          scheme: "bearer",
           description: "Of `raft-kv token create`, or the admin's.",
         },
       },

@@ -16,7 +16,7 @@ import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { submit } from "../keys/write.ts";
-import { type Answer, isAnswer } from "../response/answer.ts";
+import { isAnswer, type PlainResponse } from "../response/answer.ts";
 import {
   errorResponse,
   internalErrorResponse,
@@ -26,7 +26,7 @@ import {
 } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { RequestRefusal } from "../response/refusal.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { queueAt } from "./counts.ts";
 import { type Claim, jobsAnswer, receiptText } from "./jobs.ts";
 import { claimInStream } from "./stream-claim.ts";
@@ -35,9 +35,12 @@ import { claimInStream } from "./stream-claim.ts";
  * The log decides who gets a job. So a node that sees jobs saves the round trip of a linearizable
  * read, which only the answers "no job" and "wrong type" need.
  */
-export async function firstAttempt(call: Call, claim: Claim): Promise<Answer | undefined> {
+export async function firstAttempt(
+  call: RouteCall,
+  claim: Claim,
+): Promise<PlainResponse | undefined> {
   const { gateway } = call;
-  const early = await new Promise<Answer | undefined>((resolve) => {
+  const early = await new Promise<PlainResponse | undefined>((resolve) => {
     gateway.read({ consistency: "stale", minRevision: 0, forward: true }, ({ kind }) => {
       const isReady =
         kind === "granted" && claim.hasReceipts && gateway.reader.featureLevel >= LEVEL_7;
@@ -50,11 +53,11 @@ export async function firstAttempt(call: Call, claim: Claim): Promise<Answer | u
 
 /** Returns undefined if there is no job for the worker. */
 export async function tryClaim(
-  call: Call,
+  call: RouteCall,
   claim: Claim,
   consistency: ReadRequest["consistency"],
   isDue: boolean,
-): Promise<Answer | undefined> {
+): Promise<PlainResponse | undefined> {
   return new Promise((resolve) => {
     call.gateway.read({ consistency, minRevision: 0, forward: claim.forward }, (outcome) => {
       resolve(
@@ -67,7 +70,11 @@ export async function tryClaim(
 }
 
 /** The reader may only be used before the first pause. */
-async function lookAndClaim(call: Call, claim: Claim, isDue: boolean): Promise<Answer | undefined> {
+async function lookAndClaim(
+  call: RouteCall,
+  claim: Claim,
+  isDue: boolean,
+): Promise<PlainResponse | undefined> {
   const { gateway } = call;
   if (gateway.reader.featureLevel < LEVEL_7) {
     return claim.hasReceipts || claim.deadLetter !== undefined
@@ -87,7 +94,11 @@ function mayHaveDueJob(queue: QueueView, visibilityMs: number): boolean {
   return !queue.isOrdered || queue.due(visibilityMs).next().done !== true;
 }
 
-async function claimIn(queue: QueueView, call: Call, claim: Claim): Promise<Answer | undefined> {
+async function claimIn(
+  queue: QueueView,
+  call: RouteCall,
+  claim: Claim,
+): Promise<PlainResponse | undefined> {
   const hasDue = mayHaveDueJob(queue, claim.visibilityMs);
   if (!hasDue && queue.unread().next().done === true) return undefined;
   const bytes = queue.bytesOfNext(claim.limit, claim.visibilityMs, VALUE_BYTES_CEILING);
@@ -101,12 +112,13 @@ async function claimIn(queue: QueueView, call: Call, claim: Claim): Promise<Answ
 
 /** Reserves memory first, because a refused answer would cost its jobs a delivery. */
 async function claimJobs(
-  call: Call,
+  call: RouteCall,
   claim: Claim,
   bytesMax: number,
   onlyPending: boolean,
-): Promise<Answer | undefined> {
-  const [{ deps, gateway, request }, { key, forward, ...wanted }] = [call, claim];
+): Promise<PlainResponse | undefined> {
+  const { deps, gateway, request } = call;
+  const { key, forward, ...wanted } = claim;
   const room = bytesMax > LARGE_BYTES ? deps.answers.begin(request, "value", bytesMax) : undefined;
   if (room instanceof RequestRefusal) return refuse(request, room);
   const result = await takeJobs(

@@ -2,7 +2,13 @@
 import type { ByteString, QueueView } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
-import { type Answer, isAnswer, jsonAnswer, readHeaders, type Used } from "../response/answer.ts";
+import {
+  isAnswer,
+  jsonAnswer,
+  type PlainResponse,
+  readHeaders,
+  type Used,
+} from "../response/answer.ts";
 
 const EMPTY = { waiting: 0, delayed: 0, claimed: 0, oldestMs: 0 } as const;
 
@@ -10,7 +16,7 @@ const EMPTY = { waiting: 0, delayed: 0, claimed: 0, oldestMs: 0 } as const;
 export function queueAt(
   { reader, clocks }: Gateway,
   key: ByteString,
-): QueueView | Answer | undefined {
+): QueueView | PlainResponse | undefined {
   const now = { time: Math.floor(clocks.clusterTime), wallMs: Math.floor(clocks.wallTimeMs) };
   const queue = reader.withCollections.queue(key, now);
   return queue !== undefined || reader.withCollections.get(key) === undefined
@@ -23,7 +29,7 @@ export function countsAnswer(
   key: ByteString,
   deadKey: ByteString,
   used: Used,
-): Answer {
+): PlainResponse {
   const queue = queueAt(gateway, key);
   if (queue !== undefined && isAnswer(queue)) return queue;
   const { withCollections, revision } = gateway.reader;

@@ -21,7 +21,7 @@ import {
 import { bytesOf, textOf } from "../../../kv/utf8.ts";
 import { parseJson } from "../../../platform/json.ts";
 import { jsonBytes, pairsIn } from "../collections/collection-json.ts";
-import { type Answer, jsonAnswer, plainHeaders } from "../response/answer.ts";
+import { jsonAnswer, type PlainResponse, plainHeaders } from "../response/answer.ts";
 import { errorResponse } from "../response/error-response.ts";
 import { LARGE_BYTES, type LargeAnswer } from "../response/large-answers.ts";
 
@@ -50,7 +50,7 @@ export function receiptFrom(text: string): Receipt | undefined {
 }
 
 /** Returns undefined for the result of a call without receipts. */
-export function receiptsAnswer(items: readonly (Element | undefined)[]): Answer | undefined {
+export function receiptsAnswer(items: readonly (Element | undefined)[]): PlainResponse | undefined {
   const count = items.filter((item) => item?.value === "held").length;
   const lost = items.flatMap((item) =>
     item?.value === "lost" ? [receiptText(item.name, item.score)] : [],
@@ -70,7 +70,7 @@ export interface Job {
 }
 
 /** With reserved `room`, the answer is sent in pieces. */
-export function jobsAnswer(jobs: readonly Job[], room?: LargeAnswer): Answer {
+export function jobsAnswer(jobs: readonly Job[], room?: LargeAnswer): PlainResponse {
   if (room !== undefined) return room.send(plainHeaders(), piecesOf(jobs));
   const texts = jobs
     .map(partsOf)

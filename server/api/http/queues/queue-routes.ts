@@ -34,7 +34,7 @@ import { isAnswer, respond, respondJson, toResponse } from "../response/answer.t
 import { refuse, writeFailedResponse } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call, Input } from "../routing/route.ts";
+import type { Input, RouteCall } from "../routing/route.ts";
 import { takeJobs } from "./claim.ts";
 import { countsAnswer } from "./counts.ts";
 import { entryOf, WORKERS } from "./jobs.ts";
@@ -69,7 +69,7 @@ const JOB: BodyFormat<SentValue> = {
 
 const queueName = keyInPath.describe("The name of the queue, which is the key of its stream.");
 
-type JobsCall = Call<Input<ByteString, z.output<typeof ackQuery>, unknown, undefined>> &
+type JobsCall = RouteCall<Input<ByteString, z.output<typeof ackQuery>, unknown, undefined>> &
   GuardedCall;
 
 const OF_JOBS = {
@@ -133,7 +133,8 @@ queueRoutes.add(
     const { db, limit, receipts, forward, wait, waitMs = wait ?? 0 } = c.var.query;
     const deadLetter = deadLetterOf(c.var);
     if (deadLetter instanceof RequestRefusal) return toResponse(refuse(c.var.request, deadLetter));
-    const [key, visibilityMs] = [keyIn(db, c.var.param), visibilityOf(c.var.query)];
+    const key = keyIn(db, c.var.param);
+    const visibilityMs = visibilityOf(c.var.query);
     const claim = { key, limit, visibilityMs, hasReceipts: receipts, deadLetter, forward };
     return respond(claimOrWait(c.var, claim, waitMs));
   },
@@ -210,7 +211,8 @@ queueRoutes.add(
     const { query, request } = c.var;
     const deadLetter = deadLetterOf(c.var);
     if (deadLetter instanceof RequestRefusal) return toResponse(refuse(request, deadLetter));
-    const [receipts, delayMs] = [query.receipt, delayOf(query)];
+    const receipts = query.receipt;
+    const delayMs = delayOf(query);
     return useReceipts(c.var, { does: "release", receipts, delayMs, deadLetter });
   },
 );
@@ -260,7 +262,8 @@ queueRoutes.add(
   },
   (c) => {
     const { gateway, param, query } = c.var;
-    const [key, deadKey] = [keyIn(query.db, param), deadKeyOf(c.var)];
+    const key = keyIn(query.db, param);
+    const deadKey = deadKeyOf(c.var);
     return respond(
       runRead(gateway, readOf(query), (_, used) => countsAnswer(gateway, key, deadKey, used)),
     );

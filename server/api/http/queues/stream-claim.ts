@@ -17,7 +17,7 @@ import {
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { submit } from "../keys/write.ts";
-import { type Answer, isAnswer } from "../response/answer.ts";
+import { isAnswer, type PlainResponse } from "../response/answer.ts";
 import { internalErrorResponse, writeFailedResponse } from "../response/error-response.ts";
 import { type Claim, jobsAnswer, WORKERS } from "./jobs.ts";
 
@@ -44,7 +44,7 @@ export async function claimInStream(
   gateway: Gateway,
   claim: Claim,
   withOverdue: boolean,
-): Promise<Answer | undefined> {
+): Promise<PlainResponse | undefined> {
   const { limit, visibilityMs } = claim;
   const seen = look(
     gateway.reader,
@@ -79,7 +79,7 @@ export function ensureGroup(gateway: Gateway, key: ByteString, forward: boolean)
   void changeStream(gateway, { key, forward }, NEW_GROUP);
 }
 
-/** With `onlyIds`, it does not count as another delivery. */
+/** With `onlyIds`, the claim does not count as another delivery. */
 export function claimOf(
   ids: readonly ByteString[],
   minIdleMs: number,
@@ -90,7 +90,7 @@ export function claimOf(
 }
 
 /** Jobs that were delivered `until` this cluster time are overdue. */
-function look(reader: KvReader, { key, limit }: Claim, until: number): Seen | Answer {
+function look(reader: KvReader, { key, limit }: Claim, until: number): Seen | PlainResponse {
   const view = reader.withCollections.view();
   const record = view.get(key);
   if (record === undefined) return NOTHING;
@@ -124,7 +124,7 @@ async function changeStream(
   gateway: Gateway,
   { key, forward }: Pick<Claim, "key" | "forward">,
   change: StreamChange<ByteString>,
-): Promise<readonly Element[] | Answer> {
+): Promise<readonly Element[] | PlainResponse> {
   const command = encodeOperation({ kind: "change-stream", key, change }, {});
   const outcome = await submit(gateway, command, forward);
   if (outcome.kind !== "applied") return writeFailedResponse(outcome);

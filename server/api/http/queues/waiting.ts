@@ -3,9 +3,9 @@
  * just given up. A plain wait changes nothing, so the worker may give it up at any moment.
  */
 import { type ByteString, LEVEL_7 } from "../../../kv/index.ts";
-import { type Answer, isAnswer, jsonAnswer, plainHeaders } from "../response/answer.ts";
+import { isAnswer, jsonAnswer, type PlainResponse, plainHeaders } from "../response/answer.ts";
 import { errorResponse, readRefusedResponse } from "../response/error-response.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { firstAttempt, mayHaveJob, tryClaim } from "./claim.ts";
 import { queueAt } from "./counts.ts";
 import { type Claim, jobsAnswer } from "./jobs.ts";
@@ -15,14 +15,14 @@ interface Wait {
   readonly key: ByteString;
   readonly waitMs: number;
   readonly takesJobs: boolean;
-  readonly first: () => Promise<Answer | undefined>;
-  readonly again: (isDue: boolean) => Promise<Answer | undefined>;
-  readonly none: () => Answer;
+  readonly first: () => Promise<PlainResponse | undefined>;
+  readonly again: (isDue: boolean) => Promise<PlainResponse | undefined>;
+  readonly none: () => PlainResponse;
 }
 
 type Wanted = Pick<Claim, "forward" | "key" | "visibilityMs">;
 
-export function claimOrWait(call: Call, claim: Claim, waitMs: number): Promise<Answer> {
+export function claimOrWait(call: RouteCall, claim: Claim, waitMs: number): Promise<PlainResponse> {
   return answerOrWait(call, {
     key: claim.key,
     waitMs,
@@ -33,7 +33,11 @@ export function claimOrWait(call: Call, claim: Claim, waitMs: number): Promise<A
   });
 }
 
-export function waitForJob(call: Call, wanted: Wanted, waitMs: number): Promise<Answer> {
+export function waitForJob(
+  call: RouteCall,
+  wanted: Wanted,
+  waitMs: number,
+): Promise<PlainResponse> {
   return answerOrWait(call, {
     key: wanted.key,
     waitMs,
@@ -45,12 +49,12 @@ export function waitForJob(call: Call, wanted: Wanted, waitMs: number): Promise<
 }
 
 function lookForJob(
-  { gateway }: Call,
+  { gateway }: RouteCall,
   { key, visibilityMs, forward }: Wanted,
   consistency: "linearizable" | "stale",
   isDue: boolean,
-): Promise<Answer | undefined> {
-  const look = (): Answer | undefined => {
+): Promise<PlainResponse | undefined> {
+  const look = (): PlainResponse | undefined => {
     // Below this level only a claim finds out, so the worker tries one from time to time.
     if (gateway.reader.featureLevel < LEVEL_7) return isDue ? readyAnswer(true) : undefined;
     const queue = queueAt(gateway, key);
@@ -64,11 +68,11 @@ function lookForJob(
   });
 }
 
-function readyAnswer(ready: boolean): Answer {
+function readyAnswer(ready: boolean): PlainResponse {
   return jsonAnswer(JSON.stringify({ ready }), plainHeaders());
 }
 
-async function answerOrWait({ deps, request }: Call, wait: Wait): Promise<Answer> {
+async function answerOrWait({ deps, request }: RouteCall, wait: Wait): Promise<PlainResponse> {
   const { key, waitMs, takesJobs } = wait;
   let gone: "client" | "server" | undefined;
   let leave = (): void => {};
@@ -78,7 +82,7 @@ async function answerOrWait({ deps, request }: Call, wait: Wait): Promise<Answer
       leave();
     });
   }
-  const none = (): Answer =>
+  const none = (): PlainResponse =>
     gone === "server"
       ? errorResponse("STOPPING", "This node is stopping. Wait at another node.")
       : wait.none();

@@ -1,15 +1,15 @@
 /** Answers with the replies of a connection, and closes it. Long answers are sent in pieces. */
 import type { Timer } from "../../../../raft/index.ts";
 import { UNKNOWN } from "../../resp/index.ts";
-import { type Answer, jsonAnswer, plainHeaders } from "../response/answer.ts";
+import { jsonAnswer, type PlainResponse, plainHeaders } from "../response/answer.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
-import type { Call, Input } from "../routing/route.ts";
+import type { Input, RouteCall } from "../routing/route.ts";
 import type { Commands } from "./commands.ts";
 import { type Encoding, JsonReplies } from "./json-replies.ts";
 import type { RequestConnection } from "./request-connection.ts";
 import { errorText } from "./text-errors.ts";
 
-export type RedisCall = Call<Input<unknown, unknown, Encoding, Commands>>;
+export type RedisCall = RouteCall<Input<unknown, unknown, Encoding, Commands>>;
 
 interface Piece {
   readonly json: string;
@@ -19,14 +19,14 @@ interface Piece {
 /** The port's own timeout is off, since a command may block. */
 const UNREAD_MS_MAX = 60_000;
 
-export function errorAnswer(error: string): Answer {
+export function errorAnswer(error: string): PlainResponse {
   return jsonAnswer(JSON.stringify({ error }), plainHeaders(), 400);
 }
 
 export async function answerReplies(
   call: RedisCall,
   connection: RequestConnection,
-): Promise<Answer> {
+): Promise<PlainResponse> {
   const { isList, lengths, errors } = call.body;
   const replies = new JsonReplies(call.header, (position) => {
     const refusal = errors.get(position);

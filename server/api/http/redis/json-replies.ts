@@ -96,7 +96,8 @@ export class JsonReplies {
 
   /** Returns false if more input is needed. */
   #readString(string: OpenString): boolean {
-    const [input, { decoder }] = [this.#input, string];
+    const input = this.#input;
+    const { decoder } = string;
     const end = string.bytesLeft ?? input.indexOf("\r\n");
     const isComplete = end !== -1 && end + 2 <= input.length;
     // The last byte may be the first half of the line end.
@@ -111,7 +112,7 @@ export class JsonReplies {
     return true;
   }
 
-  /** Also ends the arrays, and the reply, whose last value this is. */
+  /** Appends a value, and closes the arrays and the reply that it completes. */
   #endValue(json: string): void {
     this.#json += json;
     let lacking = this.#arrays.pop();

@@ -8,7 +8,7 @@ import { SESSION_HEADER } from "../../../../clients/contract.ts";
 import { UNKNOWN } from "../../resp/index.ts";
 import { redisReplies, redisResult } from "../openapi/answers.ts";
 import { json } from "../openapi/call.ts";
-import { type Answer, respond } from "../response/answer.ts";
+import { type PlainResponse, respond } from "../response/answer.ts";
 import { Resource } from "../routing/resource.ts";
 import { answerReplies, errorAnswer, type RedisCall } from "./answer.ts";
 import { ONE_COMMAND, PIPELINE, respOf, TRANSACTION } from "./commands.ts";
@@ -74,14 +74,14 @@ redisRoutes.add(
   (c) => respond(executeAtomically(c.var)),
 );
 
-function execute(call: RedisCall): Promise<Answer> {
+function execute(call: RedisCall): Promise<PlainResponse> {
   const connection = new RequestConnection(call.deps, call.request);
   connection.sendAll(respOf(call.body));
   return answerReplies(call, connection);
 }
 
 /** Each step waits for its replies: after a refused MULTI, the commands would run one by one. */
-async function executeAtomically(call: RedisCall): Promise<Answer> {
+async function executeAtomically(call: RedisCall): Promise<PlainResponse> {
   const connection = new RequestConnection(call.deps, call.request);
   const steps = [
     { send: () => connection.send("MULTI\r\n"), lines: 1 },

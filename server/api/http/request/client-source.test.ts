@@ -36,7 +36,7 @@ test("one address is one source, written one way or another", () => {
 test("the number of a source says little about its address", () => {
   const numbers = ["192.0.2.1", "192.0.2.2", "::1"].map((address) => source(address));
   assert.ok(numbers.every((number) => number > 0 && number <= 2 ** 24));
-  const [trusted] = [parseNetworks([])];
+  const trusted = parseNetworks([]);
   assert(trusted !== undefined);
   assert.notEqual(
     sourceOf(requestFrom("192.0.2.1"), trusted, () => "another"),
@@ -45,7 +45,7 @@ test("the number of a source says little about its address", () => {
   assert.equal(source(undefined), 0);
 });
 
-test("only a trusted proxy says for whom it forwards, and only what it saw itself", () => {
+test("only a trusted proxy can name the client, and only the address that it saw itself", () => {
   const client = source("192.0.2.1");
   assert.equal(source("10.1.2.3", "192.0.2.1"), client);
   assert.equal(source("10.1.2.3", "198.51.100.9, 192.0.2.1"), client, "the client wrote the first");

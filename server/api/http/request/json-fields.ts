@@ -17,10 +17,10 @@ export function jsonFields<Fields>(schema: z.ZodType<Fields>): BodyFormat<Fields
   };
 }
 
-/** The API document shows no body for it. */
+/** An empty body, which the API document does not show. */
 export const NO_FIELDS: BodyFormat<unknown> = { ...jsonFields(nothing), schema: undefined };
 
-/** The same for a route that declares the headers of writes. */
+/** An empty body, for a route that declares the headers of writes. */
 export const NO_FIELDS_IN_WRITE: BodyFormat<undefined> = {
   ...NO_FIELDS,
   parse: (bytes) => {
@@ -30,8 +30,12 @@ export const NO_FIELDS_IN_WRITE: BodyFormat<undefined> = {
 };
 
 const HEADERS_OF_WRITES = [
-  ...["session", "idempotency-key", "if-lock"],
-  ...["if-match", "if-none-match", "if-unmodified-since"],
+  "session",
+  "idempotency-key",
+  "if-lock",
+  "if-match",
+  "if-none-match",
+  "if-unmodified-since",
 ];
 
 /** These calls can be repeated safely without a session or an Idempotency-Key. */

@@ -85,7 +85,8 @@ export class NodeRequest implements RequestView {
 
   whenCounted(run: (bytes: number) => void): void {
     const { socket, headers } = this.#incoming;
-    const [read, written] = [socket.bytesRead, socket.bytesWritten];
+    const read = socket.bytesRead;
+    const written = socket.bytesWritten;
     this.#outgoing.once("close", () => {
       // Everything that arrived with the headers was read before, so further data may be the next
       // request.

@@ -34,7 +34,7 @@ test("values are percent-decoded once, to bytes", () => {
   for (const [target, value] of cases) assert.equal(parsed(target).get("a"), value, target);
 });
 
-test("a target without parameters has none", () => {
+test("a target without parameters has an empty query", () => {
   for (const target of ["/x", "/x?", "/x?&&"]) assert.equal(parsed(target).size, 0, target);
 });
 
@@ -71,7 +71,7 @@ test("digits are exact numbers or nothing", () => {
   assert.equal(parseDigits("99999999999999999999"), undefined);
 });
 
-test("a time has a unit, or says in its name what it counts", () => {
+test("a time has a unit in its value or in the name of its parameter", () => {
   const schema = z
     .object({ ttl: duration("ttl", 1, 3_600_000), ttlMs: inMilliseconds(1, 3_600_000) })
     .check(atMostOne("ttl", "ttlMs"));
@@ -80,9 +80,10 @@ test("a time has a unit, or says in its name what it counts", () => {
     const query = outputOf(schema, given, "parameter");
     return query instanceof RequestRefusal ? query.message : (query.ttl ?? query.ttlMs ?? 0);
   };
-  assert.deepEqual(["/", "/?ttl=30s", "/?ttlMs=30", "/?ttl=1h"].map(timeOf), [
-    ...[0, 30_000, 30, 3_600_000],
-  ]);
+  assert.deepEqual(
+    ["/", "/?ttl=30s", "/?ttlMs=30", "/?ttl=1h"].map(timeOf),
+    [0, 30_000, 30, 3_600_000],
+  );
   assert.match(
     String(timeOf("/?ttl=30")),
     /ttl must be a time such as 30s, .* milliseconds, use ttlMs/u,

@@ -2,7 +2,8 @@
 import type { Socket } from "node:net";
 import { type ByteString, DATABASE_COUNT, type Keys, keyIn, prefixEnd } from "../../../kv/index.ts";
 import type { Activity, Client, Effect, Failure, Finished, Meter } from "../../insight/index.ts";
-import { type PathPattern, type Paths, pathOf } from "../routing/paths.ts";
+import { type PathPattern, pathOf } from "../routing/path-pattern.ts";
+import type { Paths } from "../routing/paths.ts";
 
 const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "PUT", "POST", "PATCH", "DELETE"]);
 const WRITING: ReadonlySet<string> = new Set(["PUT", "POST", "PATCH", "DELETE"]);
@@ -60,7 +61,7 @@ export class RequestRecord implements Finished {
   forwardedFor: string | undefined;
   failure: Failure | undefined;
   status = 0;
-  /** The keys in its body, up to `keysMax`. */
+  /** The keys in the body of the request, up to `keysMax`. */
   named: readonly Keys<ByteString>[] | undefined;
   readonly #activity: Activity;
   readonly #client: Client;
@@ -125,7 +126,8 @@ function keysIn(
       .split("&")
       .filter((part) => part.startsWith(`${name}=`))
       .map((part) => keyIn(database, decoded(part.slice(name.length + 1).replaceAll("+", " "))));
-  const [[start], [end]] = [all("start"), all("end")];
+  const [start] = all("start");
+  const [end] = all("end");
   return [
     ...all("key").map((key) => ({ key })),
     ...all("prefix").map((prefix) => ({ start: prefix, end: prefixEnd(prefix) })),

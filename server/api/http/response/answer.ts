@@ -9,7 +9,7 @@ import { REVISION_HEADER } from "../../../../clients/contract.ts";
 import type { KvRecord, ValueType } from "../../../kv/index.ts";
 import type { Awaitable } from "../routing/awaitable.ts";
 
-export interface Answer {
+export interface PlainResponse {
   readonly status: number;
   /** A new object for each answer: more headers are added before it is sent. */
   readonly headers: Record<string, string>;
@@ -17,10 +17,10 @@ export interface Answer {
   readonly body: string | Uint8Array | ReadableStream<Uint8Array> | null;
 }
 
-export type Answering = Awaitable<Answer>;
+export type Answering = Awaitable<PlainResponse>;
 
 /** Tells the answer to a failure from the result of a step. */
-export function isAnswer(result: object): result is Answer {
+export function isAnswer(result: object): result is PlainResponse {
   return "status" in result;
 }
 
@@ -32,7 +32,7 @@ export function respondJson(value: object, headers = plainHeaders(), status = 20
   return toResponse(jsonAnswer(JSON.stringify(value), headers, status));
 }
 
-export function toResponse({ status, headers, body }: Answer): Response {
+export function toResponse({ status, headers, body }: PlainResponse): Response {
   return new Response(body, { status, headers });
 }
 
@@ -47,13 +47,13 @@ export function jsonAnswer(
   json: string,
   headers: Record<string, string> = plainHeaders(),
   status = 200,
-): Answer {
+): PlainResponse {
   return { status, headers, body: `${json}\n` };
 }
 
 const LINE_END = Buffer.from("\n");
 
-/** The same for JSON in pieces. */
+/** Ends JSON that comes in pieces with a line break. */
 export function* jsonLine(pieces: Iterable<Buffer>): IterableIterator<Buffer> {
   yield* pieces;
   yield LINE_END;
@@ -139,7 +139,7 @@ export function rawHeaders(
 }
 
 /** `headers` are those of the omitted answer. */
-export function notModifiedAnswer(headers: Record<string, string>): Answer {
+export function notModifiedAnswer(headers: Record<string, string>): PlainResponse {
   const { "Content-Type": _type, ...rest } = headers;
   return { status: 304, headers: rest, body: null };
 }

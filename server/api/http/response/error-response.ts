@@ -8,7 +8,7 @@ import { unreachable } from "../../../../raft/index.ts";
 import type { Refused } from "../../../kv/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, jsonAnswer, plainHeaders, toResponse, type Used } from "./answer.ts";
+import { jsonAnswer, type PlainResponse, plainHeaders, toResponse, type Used } from "./answer.ts";
 import { closesConnection, type RequestRefusal } from "./refusal.ts";
 
 type ReadRefused = Extract<ReadOutcome, { kind: "refused" }>;
@@ -53,7 +53,7 @@ export function errorJson(code: ErrorCode, message: string, extras: ErrorExtras)
 
 const NO_EXTRAS: ErrorExtras = {};
 
-export function errorResponse(code: ErrorCode, message: string, extras = NO_EXTRAS): Answer {
+export function errorResponse(code: ErrorCode, message: string, extras = NO_EXTRAS): PlainResponse {
   const json = errorJson(code, message, extras);
   const headers = errorHeaders(code, extras);
   // RFC 9110 (11.6.1) requires this header.
@@ -68,7 +68,7 @@ export function respondError(code: ErrorCode, message: string, extras = NO_EXTRA
 export function refuse(
   request: Pick<RequestView, "awaitsContinue">,
   refusal: RequestRefusal,
-): Answer {
+): PlainResponse {
   const close = closesConnection(refusal, request.awaitsContinue);
   return errorResponse(refusal.code, refusal.message, { close });
 }
@@ -157,7 +157,7 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
 }
 
 /** Answers a read that was refused, and had no effect. */
-export function readRefusedResponse(outcome: ReadRefused): Answer {
+export function readRefusedResponse(outcome: ReadRefused): PlainResponse {
   return refusedResponse(outcome.reason, outcome.leader);
 }
 
@@ -165,7 +165,7 @@ export function readRefusedResponse(outcome: ReadRefused): Answer {
  * Answers a read of a revision that is no longer kept. `cursor` continues a listing at the current
  * revision.
  */
-export function compactedResponse(oldestRevision: number, cursor?: string): Answer {
+export function compactedResponse(oldestRevision: number, cursor?: string): PlainResponse {
   const json = compactedJson(oldestRevision, cursor);
   return jsonAnswer(json, errorHeaders("COMPACTED", NO_EXTRAS), ERRORS.COMPACTED.status);
 }
@@ -178,12 +178,12 @@ export function compactedJson(oldestRevision: number, cursor?: string): string {
 }
 
 /** `missing` is the text of a guard. */
-export function forbidden(missing: string): Answer {
+export function forbidden(missing: string): PlainResponse {
   return errorResponse("FORBIDDEN", missing);
 }
 
 /** Answers a write that was not applied, or whose outcome is unknown. */
-export function writeFailedResponse(outcome: WriteFailed): Answer {
+export function writeFailedResponse(outcome: WriteFailed): PlainResponse {
   switch (outcome.kind) {
     case "not-applied":
       return outcome.missing === undefined
@@ -196,7 +196,7 @@ export function writeFailedResponse(outcome: WriteFailed): Answer {
   }
 }
 
-function refusedResponse(reason: RefusalReason, leader: ReadRefused["leader"]): Answer {
+function refusedResponse(reason: RefusalReason, leader: ReadRefused["leader"]): PlainResponse {
   // Without a known leader, there is no address to send the client to.
   const isLeaderless = reason === "not-leader" && leader === undefined;
   const [code, message] = explain(isLeaderless ? "no-leader" : reason);
@@ -248,7 +248,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
 };
 
 /** Answers a command that could not be executed, and changed nothing. */
-export function commandRefusedResponse({ reason }: Refused): Answer {
+export function commandRefusedResponse({ reason }: Refused): PlainResponse {
   const [code, message] = REFUSALS[reason];
   return errorResponse(code, `${message} Nothing changed.`);
 }
@@ -282,7 +282,7 @@ const UNEXECUTED = {
 } as const satisfies Record<string, readonly [ErrorCode, string]>;
 
 /** Answers a command that was not executed because of its session or key. */
-export function unexecutedResponse(kind: keyof typeof UNEXECUTED): Answer {
+export function unexecutedResponse(kind: keyof typeof UNEXECUTED): PlainResponse {
   const [code, message] = UNEXECUTED[kind];
   return errorResponse(code, message);
 }
@@ -290,6 +290,6 @@ export function unexecutedResponse(kind: keyof typeof UNEXECUTED): Answer {
 /**
  * An internal error. The log has the details; the client only learns that the outcome is unknown.
  */
-export function internalErrorResponse(): Answer {
+export function internalErrorResponse(): PlainResponse {
   return errorResponse("INTERNAL", "This node failed to answer. Its log has details.");
 }

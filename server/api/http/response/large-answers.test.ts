@@ -77,7 +77,7 @@ test("a long list is one moment's, whatever is written while it is made and sent
   assert.equal(listResponseSchema.parse(last).items.length, 500);
 });
 
-test("a long count, and a long list in reverse with groups, are those of one moment", async () => {
+test("a long count, and a long list in reverse with groups, show the state of one moment", async () => {
   for (let key = 0; key < 3_000; key += 1)
     await put(`${key % 2}/${key % 3 === 0 ? "x/" : ""}${key}`, "x");
   const countUnderWrites = async (query: string): Promise<[unknown, number]> => {
@@ -105,7 +105,7 @@ test("a long count, and a long list in reverse with groups, are those of one mom
   );
 });
 
-test("keys without values: what is not sent is not counted", async () => {
+test("a list of keys does not count the values that it omits", async () => {
   for (let key = 0; key < 8; key += 1) await put(`big/${key}`, "x".repeat(1_000_000));
   const [body] = await play((await get("?prefix=big/&keys=true")).json());
   const { items, cursor } = listKeysResponseSchema.parse(body);
@@ -136,7 +136,8 @@ test("a page is bounded in the bytes that are sent", async () => {
 
 test("there are so many long lists at a time; who does not read gives way to others", async () => {
   for (let key = 0; key < 1_000; key += 1) await put(`k/${key}`, "x".repeat(200));
-  const [slow, quick] = [await get("?limit=1000"), await get("?limit=1000")];
+  const slow = await get("?limit=1000");
+  const quick = await get("?limit=1000");
   assert.deepEqual([slow.status, quick.status], [200, 200]);
   const refused = await get("?limit=1000");
   assert.equal(refused.status, 429);
@@ -183,7 +184,10 @@ test("the record that a write shows goes out in pieces, or is omitted for want o
   assert.equal(refused.status, 412);
   const done = await write({});
   assert.deepEqual(await done.json(), {
-    ...{ key: "a", revision: 2, createRevision: 1, version: 2 },
+    key: "a",
+    revision: 2,
+    createRevision: 1,
+    version: 2,
     omitted: "previous",
   });
   const [body] = await play(refused.json());

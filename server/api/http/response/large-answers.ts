@@ -17,7 +17,7 @@ import { MEMORY_BYTES } from "../../../platform/memory.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { BACKUPS_MAX } from "../../backup.ts";
 import type { RequestView } from "../request/request-view.ts";
-import type { Answer } from "./answer.ts";
+import type { PlainResponse } from "./answer.ts";
 import { RequestRefusal } from "./refusal.ts";
 
 /** Larger values and pages are sent in pieces. Escapes can make them six times as long. */
@@ -51,7 +51,7 @@ type Pieces = Iterator<Piece, Cut | undefined>;
 
 const NO_ROOM_PAUSE_MS = 20;
 
-/** Special behaviour of one answer. */
+/** The options of one answer. */
 interface Habits {
   /** Called when the answer was sent or abandoned. */
   readonly ended?: (() => void) | undefined;
@@ -183,7 +183,7 @@ export class LargeAnswer {
   readonly #habits: Habits;
   #isOver = false;
   #pauseMs = 0;
-  /** Since when it waits for its client to read the next piece. */
+  /** When the answer began to wait for its client to read the next piece. */
   #readySinceMs: number | undefined;
   #waitedMs = 0;
 
@@ -214,7 +214,7 @@ export class LargeAnswer {
     return sinceMs === undefined ? 0 : this.#clock.now() - sinceMs;
   }
 
-  send(headers: Record<string, string>, pieces: Pieces, status = 200): Answer {
+  send(headers: Record<string, string>, pieces: Pieces, status = 200): PlainResponse {
     if (this.#request.method === "HEAD") {
       this.end();
       return { status, headers, body: null };

@@ -4,7 +4,7 @@
  */
 
 import type { Milestones } from "../../../replica/outcome.ts";
-import type { Answer, Answering } from "./answer.ts";
+import type { Answering, PlainResponse } from "./answer.ts";
 
 /**
  * - `queue`: until the leader appended the write to its log.
@@ -35,7 +35,7 @@ export function readTiming(waitedMs: number): string {
 }
 
 /** Resolves with the same answer. */
-export async function withTiming(response: Answering, timing: string): Promise<Answer> {
+export async function withTiming(response: Answering, timing: string): Promise<PlainResponse> {
   const answered = await response;
   answered.headers["Server-Timing"] = timing;
   return answered;

@@ -7,7 +7,7 @@ import { createMiddleware } from "hono/factory";
 import { tooMuch } from "../access/limited.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { traceOf } from "../request/trace.ts";
-import { type Answer, isAnswer, respond, toResponse } from "../response/answer.ts";
+import { isAnswer, type PlainResponse, respond, toResponse } from "../response/answer.ts";
 import { internalErrorResponse } from "../response/error-response.ts";
 import type { Env, Route, Services } from "./route.ts";
 import type { Validator } from "./validator.ts";
@@ -48,7 +48,11 @@ export function validate(validator: Validator): MiddlewareHandler<Env> {
 }
 
 /** The stack is only written to the log, never sent to the client. */
-export function handlerFailed(error: unknown, { logger }: Services, request: RequestView): Answer {
+export function handlerFailed(
+  error: unknown,
+  { logger }: Services,
+  request: RequestView,
+): PlainResponse {
   const { message, stack } = error instanceof Error ? error : new Error(String(error));
   logger.error({ error: message, stack, ...traceOf(request) }, "A request handler failed.");
   return internalErrorResponse();

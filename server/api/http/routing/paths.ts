@@ -3,43 +3,21 @@
  * reads the target as the client sent it, because a key may contain `..`, `//` and `%2F`: in the
  * URL of a Request, `/v1/kv/../status` would be another route.
  */
-import { assert } from "../../../../raft/index.ts";
-import type { AddedRoute } from "./resource.ts";
+import { PathPattern, pathOf } from "./path-pattern.ts";
 
-export function pathOf(target: string): string {
-  const questionMark = target.indexOf("?");
-  return questionMark === -1 ? target : target.slice(0, questionMark);
-}
-
-export class PathPattern {
+interface DeclaredPath {
   readonly path: string;
-  /** The name of the parameter, if there is one. */
-  readonly name: string | undefined;
-  readonly before: string;
-  readonly after: string;
-
-  constructor(path: string) {
-    const [before = "", name, after = "", ...more] = path.split(/:(\w+)/u);
-    assert(more.length === 0, "a path has at most one parameter");
-    this.path = path;
-    this.name = name;
-    this.before = before;
-    this.after = after;
-  }
-
-  paramIn(target: string): string {
-    return target.slice(this.before.length, pathOf(target).length - this.after.length);
-  }
+  readonly keyInQueryAt?: string;
 }
 
-export class Paths {
+export class Paths<Declared extends DeclaredPath = DeclaredPath> {
   readonly #fixed = new Map<string, PathPattern>();
-  /** Those that end with an action come first. */
+  /** Paths with a suffix, such as `/renew`, come first. */
   readonly #withParam: PathPattern[] = [];
   readonly #withKeyInQuery = new Map<string, string>();
-  readonly #routes = new Map<string, readonly AddedRoute[]>();
+  readonly #routes = new Map<string, readonly Declared[]>();
 
-  constructor(routes: readonly AddedRoute[]) {
+  constructor(routes: readonly Declared[]) {
     for (const route of routes) {
       const { path, keyInQueryAt } = route;
       this.#routes.set(path, [...(this.#routes.get(path) ?? []), route]);
@@ -74,7 +52,7 @@ export class Paths {
   }
 
   /** Returns one route for each method that the target accepts. */
-  routesOf(target: string): readonly AddedRoute[] {
+  routesOf(target: string): readonly Declared[] {
     return this.#routes.get(this.resolve(target)) ?? [];
   }
 }

@@ -5,7 +5,7 @@ import { textErrors } from "../redis/text-errors.ts";
 import { type Answering, respond } from "../response/answer.ts";
 import type { Awaitable } from "./awaitable.ts";
 import { anonymous, audited, authenticate, rateLimit, validate } from "./middleware.ts";
-import type { Call, Env, Input, Route } from "./route.ts";
+import type { Env, Input, Route, RouteCall } from "./route.ts";
 import { Validator } from "./validator.ts";
 
 export interface AddedRoute extends Route {
@@ -13,10 +13,10 @@ export interface AddedRoute extends Route {
   readonly group: Group;
   readonly validator: Validator;
   /** The function with which the accelerator may answer. */
-  readonly shortCut: ((call: Call) => Answering) | undefined;
+  readonly shortCut: ((call: RouteCall) => Answering) | undefined;
 }
 
-type RouteHandler<Valid> = (c: Context<Env<Call<Valid>>>) => Awaitable<Response>;
+type RouteHandler<Valid> = (c: Context<Env<RouteCall<Valid>>>) => Awaitable<Response>;
 
 export class Resource {
   readonly routes: AddedRoute[] = [];
@@ -39,9 +39,9 @@ export class Resource {
   /** Adds a frequent route. Its Hono handler and the accelerator (direct/) both call `answer`. */
   addAccelerated<Param, Query, Header, Body>(
     route: Route<Param, Query, Header, Body> & { readonly middleware?: never },
-    answer: (call: Call<Input<Param, Query, Header, Body>>) => Answering,
+    answer: (call: RouteCall<Input<Param, Query, Header, Body>>) => Answering,
   ): void;
-  addAccelerated(route: Route, answer: (call: Call) => Answering): void {
+  addAccelerated(route: Route, answer: (call: RouteCall) => Answering): void {
     this.#add(route, (c) => respond(answer(c.var)), answer);
   }
 

@@ -26,7 +26,7 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
    * - `public`: needs no token.
    * - `token`: any valid token.
    * - `command`: the rights for what the command does, which the gateway checks.
-   * - Another word is checked before the body is read, and the result of a function afterwards.
+   * - A named right is checked before the body is read, and the result of a function afterwards.
    */
   readonly right:
     | "public"
@@ -39,7 +39,7 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
   /** The token's limits count each command instead of the request, and an error is a text. */
   readonly protocol?: "redis";
   /** Runs before the request is validated. */
-  readonly middleware?: MiddlewareHandler<Env<Pick<Call, "deps">>>;
+  readonly middleware?: MiddlewareHandler<Env<Pick<RouteCall, "deps">>>;
   /** Gets the parameter of the path as it was sent, with its `%` escapes. */
   readonly param?: z.ZodType<Param>;
   /** The path at which `?key=` replaces the parameter, for keys that a path cannot contain. */
@@ -48,7 +48,7 @@ export interface Route<Param = unknown, Query = unknown, Header = unknown, Body 
   readonly query?: z.ZodType<Query>;
   /** The part of the query whose faults are reported before those of the path, as released. */
   readonly queryFirst?: z.ZodType;
-  /** The same for headers, of which others are ignored. */
+  /** An object, or a transform of one. Other headers are ignored. */
   readonly header?: z.ZodType<Header>;
   /** By default, the body of a request other than GET must be empty or `{}`. */
   readonly body?: BodyFormat<Body>;
@@ -66,7 +66,7 @@ export interface Input<Param = unknown, Query = unknown, Header = unknown, Body 
 }
 
 /** A valid and permitted request: `c.var` in a handler. */
-export type Call<Valid = Input> = Valid & {
+export type RouteCall<Valid = Input> = Valid & {
   readonly deps: Deps;
   readonly gateway: Gateway;
   readonly request: RequestView;
@@ -79,7 +79,7 @@ export interface Services {
   readonly logger: HttpLogger;
 }
 
-export interface Env<Variables extends object = Call> {
+export interface Env<Variables extends object = RouteCall> {
   readonly Bindings: { readonly services: Services; readonly request: RequestView };
   readonly Variables: Variables;
 }

@@ -13,12 +13,12 @@ import { type BodyFormat, readBody } from "../request/body.ts";
 import { NO_FIELDS } from "../request/json-fields.ts";
 import { parseQuery } from "../request/query.ts";
 import type { RequestView } from "../request/request-view.ts";
-import type { Answer } from "../response/answer.ts";
+import type { PlainResponse } from "../response/answer.ts";
 import { forbidden, refuse } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { type Awaitable, andThen } from "./awaitable.ts";
-import { PathPattern, pathOf } from "./paths.ts";
-import type { Call, Route } from "./route.ts";
+import { PathPattern, pathOf } from "./path-pattern.ts";
+import type { Route, RouteCall } from "./route.ts";
 import { outputOf, shapeOf, unwrapped } from "./schemas.ts";
 
 const ANY = z.object({});
@@ -58,7 +58,7 @@ export class Validator {
   }
 
   /** Returns the answer if the request is refused. */
-  check(deps: Deps, request: RequestView): Awaitable<Call | Answer> {
+  check(deps: Deps, request: RequestView): Awaitable<RouteCall | PlainResponse> {
     const parsed = this.#query(request.target);
     if (parsed instanceof RequestRefusal) return refuse(request, parsed);
     const param = this.#param(request.target, parsed.key);
@@ -120,7 +120,7 @@ export class Validator {
 }
 
 /** Returns the answer to a caller who lacks one of these rights. */
-export function lacking({ guard }: Gateway, needs: readonly Need[]): Answer | undefined {
+export function lacking({ guard }: Gateway, needs: readonly Need[]): PlainResponse | undefined {
   for (const need of needs) {
     const missing = guard?.missing(need);
     if (missing !== undefined) return forbidden(missing);

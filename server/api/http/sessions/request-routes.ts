@@ -12,8 +12,8 @@ import { json, READING, WRITING } from "../openapi/call.ts";
 import { ignoredBody } from "../request/body.ts";
 import { forwardQuery } from "../request/parameters.ts";
 import {
-  type Answer,
   jsonAnswer,
+  type PlainResponse,
   readHeaders,
   respond,
   toResponse,
@@ -21,7 +21,7 @@ import {
 } from "../response/answer.ts";
 import { writeFailedResponse } from "../response/error-response.ts";
 import { Resource } from "../routing/resource.ts";
-import type { Call } from "../routing/route.ts";
+import type { RouteCall } from "../routing/route.ts";
 import { refusing } from "../routing/schemas.ts";
 import { lacking } from "../routing/validator.ts";
 import { parseRequestName, requestKeyOf } from "./repeats.ts";
@@ -85,10 +85,10 @@ requestRoutes.add(
 
 /** `answer` contains the answer to the write, together with its status. */
 async function fateAnswer(
-  { deps: { answers }, gateway, request }: Call,
+  { deps: { answers }, gateway, request }: RouteCall,
   fate: KvResult | undefined,
   headers: Record<string, string>,
-): Promise<Answer> {
+): Promise<PlainResponse> {
   if (fate === undefined) return jsonAnswer('{"outcome":"unknown"}', headers);
   if (fate.kind === "request-settled") {
     return jsonAnswer(`{"outcome":"not_applied","keptMs":${fate.leftMs}}`, headers);

@@ -9,8 +9,8 @@ import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../gateway.ts";
 import { Channels } from "../../resp/channels/channels.ts";
-import { ScriptHost } from "../../resp/scripts/script-host.ts";
 import type { RespLimits } from "../../resp/limits.ts";
+import { ScriptHost } from "../../resp/scripts/script-host.ts";
 
 export const LEADER: Member = {
   id: 2,
@@ -55,7 +55,7 @@ export class FakeGateway implements NodeGateway {
   statusOverrides: Partial<ReplicaStatus> = {};
   /** What scripts logged. */
   readonly logged: string[] = [];
-  /** How much CPU time scripts use between two looks at it. */
+  /** The CPU time that scripts use between two readings of the clock. */
   workMs = 0;
   #workedMs = 0;
   readonly #work = (): number => {
@@ -186,7 +186,7 @@ export class FakeGateway implements NodeGateway {
     this.#listeners.push(listener);
   }
 
-  /** As a leader does that has no other writes. */
+  /** Runs a script as a leader without other writes does. */
   #call(command: Uint8Array, done: (outcome: WriteOutcome) => void): void {
     const calls = [{ command, isForwarded: false }];
     const short = this.#calls.run(calls, true);

@@ -54,7 +54,11 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
     ...serverOptions
   } = options;
   const redis = new RespService({
-    ...{ gateway, clock, channels: gateway.channels, version: "0.0.0", connectionsMax: 0 },
+    gateway,
+    clock,
+    channels: gateway.channels,
+    version: "0.0.0",
+    connectionsMax: 0,
     valueBytesMax: valueLimit(gateway, valueBytesMax),
   });
   const app = createApp({

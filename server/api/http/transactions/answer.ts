@@ -15,7 +15,7 @@ import {
   type TransactionDone,
 } from "../../../kv/index.ts";
 import type { RequestView } from "../request/request-view.ts";
-import { type Answer, jsonAnswer, jsonLine } from "../response/answer.ts";
+import { jsonAnswer, jsonLine, type PlainResponse } from "../response/answer.ts";
 import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
 
 /** The keys of the operations that return a record, in both branches. */
@@ -41,7 +41,7 @@ export function transactionAnswer(
   keys: ShownKeys,
   headers: Record<string, string>,
   { request, answers, clocks }: Asker,
-): Answer {
+): PlainResponse {
   const before = `{"succeeded":${done.succeeded},"revision":${done.revision}`;
   if (done.results === "omitted") return jsonAnswer(`${before},"omitted":"results"}`, headers);
   const shown = done.succeeded ? keys.whenMet : keys.otherwise;

@@ -21,8 +21,20 @@ import { parseDigits } from "../request/query.ts";
 import { badKey, badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
 
 const NAMES = [
-  ...(["op", "key", "value", "type", "keyEncoding", "target"] as const),
-  ...(["prefix", "start", "end", "limit", "by", "ttl", "ttlMs", "lease"] as const),
+  "op",
+  "key",
+  "value",
+  "type",
+  "keyEncoding",
+  "target",
+  "prefix",
+  "start",
+  "end",
+  "limit",
+  "by",
+  "ttl",
+  "ttlMs",
+  "lease",
 ];
 export type FieldName = (typeof NAMES)[number];
 

@@ -5,13 +5,22 @@ import type { Compare, CompareOperator, Condition, Expiry, Operation } from "../
 import type { Fields, Words } from "./fields.ts";
 
 const TARGETS: Words<"revision" | "createRevision" | "version" | "value" | "exists" | "changed"> = [
-  ...(["revision", "createRevision", "version"] as const),
-  ...(["value", "exists", "changed"] as const),
+  "revision",
+  "createRevision",
+  "version",
+  "value",
+  "exists",
+  "changed",
 ];
 const OPERATORS: Words<CompareOperator> = ["=", "!=", "<", ">", "<=", ">="];
 const EQUALITY: Words<"=" | "!="> = ["=", "!="];
 const OPERATIONS: Words<"put" | "get" | "delete" | "range" | "add" | "append"> = [
-  ...(["put", "get", "delete", "range", "add", "append"] as const),
+  "put",
+  "get",
+  "delete",
+  "range",
+  "add",
+  "append",
 ];
 
 const UNCONDITIONAL: Condition = { kind: "none" };

@@ -41,7 +41,7 @@ export class PendingReply {
     return this.#isOver;
   }
 
-  /** Its time is up, but an attempt is still in progress. */
+  /** Whether the timeout has passed while an attempt is still in progress. */
   get isLate(): boolean {
     return this.#isLate;
   }
@@ -103,7 +103,7 @@ export class PendingReply {
 
   #timeIsUp(): void {
     this.#isLate = true;
-    // What it is about to get must not be lost.
+    // An attempt in progress may still take elements, which must not be lost.
     if (!this.#isTrying) this.answer(this.#patience.answerNone);
   }
 }

@@ -6,7 +6,15 @@
  * The outcome stays unknown if no leader answers in time, or if the log did not remember the
  * elements, because they were too large or too many.
  */
-import { encodeRun, encodeSettle, encodeTransaction, type KvResult, type RequestKey, type Transaction, LEVEL_6 } from "../../../kv/index.ts";
+import {
+  encodeRun,
+  encodeSettle,
+  encodeTransaction,
+  type KvResult,
+  LEVEL_6,
+  type RequestKey,
+  type Transaction,
+} from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import type { Bytes } from "../action.ts";
 import type { TakeParts } from "./takes.ts";

@@ -21,7 +21,7 @@ import {
   WRONG_TYPE,
 } from "../execution/refusals.ts";
 import { giveBack } from "./giving-back.ts";
-import { type WriteReply, type PendingParts, PendingReply } from "./pending-reply.ts";
+import { type PendingParts, PendingReply, type WriteReply } from "./pending-reply.ts";
 import { submitTake } from "./remembered-take.ts";
 import type { Waiter } from "./waiting.ts";
 
@@ -43,7 +43,7 @@ export interface TakeParts extends PendingParts {
   readonly store: Store;
 }
 
-/** One command until its reply. */
+/** Executes one command, with its attempts and waits, until it has a reply. */
 export class TakeCall {
   readonly #parts: TakeParts;
   readonly #action: Take;
@@ -57,7 +57,8 @@ export class TakeCall {
     this.#pending = new PendingReply(parts, action, done);
     const { of, keys } = action;
     this.#waiter = {
-      ...{ of, keys },
+      of,
+      keys,
       wake: (tried) => this.#try(tried),
       lost: (text) => this.#pending.lost(text),
     };
@@ -90,13 +91,13 @@ export class TakeCall {
       if (record === undefined) continue;
       if (record.collection?.kind === of) {
         if (this.#hasSome(key)) return at;
-        // Those who wait already ignore other types.
+        // A client that is already blocked ignores keys of other types.
       } else if (!this.#pending.hasPlaces) return "wrong-type";
     }
     return "nothing";
   }
 
-  /** Those who do not wait take what there is. The others respect who came before them. */
+  /** A blocking command leaves elements to earlier waiters. Other commands take any. */
   #hasSome(key: ByteString): boolean {
     const { of, waitMs } = this.#action;
     const { waiting, store } = this.#parts;

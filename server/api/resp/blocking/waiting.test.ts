@@ -19,7 +19,7 @@ function popped(key: string, value: string): string {
   return `*2\r\n$${key.length}\r\n${key}\r\n$${value.length}\r\n${value}\r\n`;
 }
 
-test("those who wait are served in the order in which they came", async () => {
+test("blocked clients are served in the order in which they came", async () => {
   const [first, second, third, pushing] = clients(4);
   assert(first && second && third && pushing);
   for (const talker of [first, second, third]) {
@@ -43,7 +43,7 @@ test("the first pop after a restart gets a new element, even if the clocks are t
   assert.equal(await after.command("BLPOP", "jobs", "0"), popped("jobs", "2"));
 });
 
-test("a wait ends when its time is up, and leaves what comes later", async () => {
+test("a wait ends at its timeout, and takes no later elements", async () => {
   const [waiting, pushing] = clients(2);
   assert(waiting && pushing);
   await waiting.command("BRPOP", "jobs", "0.5");
@@ -94,7 +94,7 @@ test("later commands of a connection wait, too", async () => {
   assert.equal(waiting.sent, "$1\r\n1\r\n:1\r\n");
 });
 
-test("a key that gets another type wakes nobody for good", async () => {
+test("a key that gets another type does not end a wait", async () => {
   const [waiting, pushing] = clients(2);
   assert(waiting && pushing);
   await waiting.command("BZPOPMIN", "jobs", "0");
@@ -105,7 +105,7 @@ test("a key that gets another type wakes nobody for good", async () => {
   assert.equal(waiting.sent, "*3\r\n$4\r\njobs\r\n$1\r\na\r\n$1\r\n2\r\n");
 });
 
-test("a renamed list wakes those who wait for its new name", async () => {
+test("a renamed list wakes the clients that wait for its new name", async () => {
   const [waiting, pushing] = clients(2);
   assert(waiting && pushing);
   await waiting.command("BLPOP", "jobs", "0");
@@ -144,7 +144,7 @@ test("clients at different nodes are served in the order in which they came", as
   assert.equal(two.sent, popped("jobs", "1"));
 });
 
-test("who does not take what is left to it is passed over", async () => {
+test("a waiter that does not take the element left to it is skipped", async () => {
   const [waiting, pushing] = clients(2);
   assert(waiting && pushing);
   const gone = { id: 1, of: "list", since: 0, keys: ["jobs"] } as const;
@@ -176,7 +176,7 @@ async function almostServed(...command: readonly string[]) {
   return { waiting, pushing, gateway };
 }
 
-test("what a client was about to get when it went is given back", async () => {
+test("an element that was popped for a client that has gone is given back", async () => {
   for (const [command, left] of [
     [
       ["BLPOP", "jobs", "0"],
@@ -206,7 +206,7 @@ test("what a client was about to get when it went is given back", async () => {
   }
 });
 
-test("what is given back arrives once, although the leader changes meanwhile", async () => {
+test("an element is given back once, although the leader changes meanwhile", async () => {
   for (const outcome of [
     { kind: "not-applied", reason: "no-leader", leader: undefined },
     { kind: "unknown", reason: "leadership-lost" },
@@ -354,7 +354,7 @@ function limit({ gateway }: Talker, bytesMax: number): void {
   gateway.submit(encodeSystemWrite({ compares: [], changes }), true, () => {});
 }
 
-test("what is given back waits until a quota has room for it", async () => {
+test("an element is given back only once its quota has room", async () => {
   const { waiting, pushing, gateway } = await almostServed("BLPOP", "jobs", "0");
   gateway.release();
   await waiting.say("");
@@ -380,7 +380,7 @@ test("what is given back waits until a quota has room for it", async () => {
   assert.equal(waiting.accounts.parts.waiting.homeless.bytes, 0);
 });
 
-test("what is given back expires when its list would have", async () => {
+test("an element that is given back keeps the expiry of its list", async () => {
   const [gone, pushing] = clients(2);
   assert(gone && pushing);
   await pushing.command("RPUSH", "jobs", "1");
@@ -421,7 +421,7 @@ test("an election does not end a wait", async () => {
   assert.equal(waiting.sent, popped("jobs", "1"));
 });
 
-test("who waits at a node that has lost the cluster is told to go elsewhere", async () => {
+test("a client that waits at a node that has lost the cluster is told to go elsewhere", async () => {
   for (const command of ["BLPOP jobs 0", "XREAD BLOCK 0 STREAMS events $"]) {
     const [waiting] = clients(1);
     assert(waiting);

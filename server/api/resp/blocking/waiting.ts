@@ -62,7 +62,7 @@ const CHECK_MS = 5_000;
 const TOLD_BYTES_MAX = 2 * 1024;
 
 export class Waiting {
-  /** What giving-back.ts could not give back yet. */
+  /** The size of the elements that giving-back.ts could not give back yet. */
   readonly homeless = { bytes: 0 };
   /** Up to this cluster time, remembered-take.ts gives no names to pops. */
   readonly unnamed = { untilMs: 0 };
@@ -72,7 +72,7 @@ export class Waiting {
   readonly #origin: string;
   readonly #places = new Map<ByteString, Set<Place>>();
   readonly #all = new Set<Place>();
-  /** Those in which somebody has waited. */
+  /** The databases in which a client has waited. */
   readonly #databases = new Set<number>();
   /** Keys whose elements are left to other nodes for a moment. */
   readonly #left = new Map<ByteString, Timer>();
@@ -83,7 +83,7 @@ export class Waiting {
   #lastId = 0;
   #lastSince = 0;
   #nodeId: number | undefined;
-  /** What the other nodes will be told at the end of this turn. */
+  /** The waits that began and ended in this turn. The other nodes are told at its end. */
   #begun: Place[] = [];
   #ended: number[] = [];
 
@@ -177,7 +177,7 @@ export class Waiting {
     }
     this.#ended.push(place.id);
     this.#tellSoon();
-    // What it did not take is for those behind it.
+    // Later waiters get the elements that this waiter did not take.
     queueMicrotask(() => this.#serveAll(keys));
   }
 
@@ -192,8 +192,10 @@ export class Waiting {
   #tellSoon(): void {
     if (this.#begun.length + this.#ended.length > 1) return;
     queueMicrotask(() => {
-      const [begun, ended] = [this.#begun, this.#ended];
-      [this.#begun, this.#ended] = [[], []];
+      const begun = this.#begun;
+      const ended = this.#ended;
+      this.#begun = [];
+      this.#ended = [];
       this.#others.tellWaits(begun.flatMap(waitOf), ended);
       // Elements that are left to others must not be forgotten.
       for (const { waiter } of begun) this.#serveAll(waiter.keys);
@@ -235,7 +237,7 @@ export class Waiting {
     });
   }
 
-  /** Wakes those for whom the key has elements. */
+  /** Wakes the waiters for which the key has elements. */
   #serve(key: ByteString): void {
     const isOver = new Set<string>();
     for (const place of this.#places.get(key) ?? []) {
@@ -244,7 +246,7 @@ export class Waiting {
       const alike = group === undefined ? of : `${of} ${group}`;
       if (isTrying || isOver.has(alike)) continue;
       if (!this.hasFree(key, of, waiter)) {
-        // Those behind it get nothing, either.
+        // Later waiters of the same kind get nothing, either.
         if (waiter.hasMore === undefined || group !== undefined) isOver.add(alike);
         if (waiter.hasMore === undefined) this.#leaveToOthers(key, waiter);
         continue;
@@ -252,7 +254,7 @@ export class Waiting {
       place.isTrying = true;
       waiter.wake(() => {
         place.isTrying = false;
-        // Something may have come while this one tried.
+        // Elements may have arrived during this waiter's attempt.
         if (this.#all.has(place)) this.#serveAll(keys);
       });
     }

@@ -45,7 +45,7 @@ test("a subscription is answered once the other nodes know of it", async () => {
   assert.ok(one.sent.endsWith(NEWS));
 });
 
-test("whoever is counted gets the message, after the answer to its subscription", async () => {
+test("each counted subscriber gets the message, after the answer to its subscription", async () => {
   const { one, two, wires } = cluster();
   assert.equal(await one.command("SUBSCRIBE", "more", "news"), "");
   const publisher = new Talker(one.gateway, one.accounts, one.channels);

@@ -9,7 +9,7 @@ export const NAME_KINDS: readonly NameKind[] = ["channel", "pattern", "shard"];
 /** The number of subscriptions by name. */
 export type Counts = ReadonlyMap<ByteString, number>;
 
-/** What one node subscribes to. */
+/** The channels and patterns to which one node subscribes. */
 export class Names {
   readonly #counts: Readonly<Record<NameKind, Map<ByteString, number>>> = {
     channel: new Map(),

@@ -61,7 +61,7 @@ interface Event {
   readonly revision: number;
 }
 
-/** What one revision has done to one key. */
+/** The events of one key in one revision. */
 interface KeyEvents extends Omit<Event, "name"> {
   readonly names: string[];
 }
@@ -89,7 +89,7 @@ export function prefixOfEvents(name: ByteString): ByteString {
 export class Notifications {
   readonly #gateway: Pick<NodeGateway, "reader" | "read" | "onAdvance">;
   readonly #work: (step: () => boolean) => void;
-  /** Each with the revision behind which it is told. */
+  /** Each subscriber gets the events after the revision that it is mapped to. */
   readonly #channels = new Map<ByteString, Map<EventSubscriber, number>>();
   readonly #patterns = new Map<ByteString, Map<EventSubscriber, number>>();
   /** Changes up to this revision were reported. */
@@ -98,7 +98,7 @@ export class Notifications {
   #isHooked = false;
   /** The letters of `notify-keyspace-events`, which choose the events of patterns such as `*`. */
   #letters: string | undefined;
-  /** The part of them that each token has chosen. */
+  /** The letters that each token has chosen. */
   readonly #choices = new Map<string | undefined, string>();
 
   constructor(
@@ -171,7 +171,8 @@ export class Notifications {
     const lastOfKey = new Map<ByteString, KeyEvents>();
     let last = reader.revision;
     for (const database of DATABASES) {
-      let [left, revision] = [SLICE_CHANGES, from];
+      let left = SLICE_CHANGES;
+      let revision = from;
       const visit: VisitChange = (change) => {
         if (left <= 0 && change.revision !== revision) last = revision;
         if (change.revision > last) return false;
@@ -198,7 +199,8 @@ export class Notifications {
   }
 
   #tell(event: Event): void {
-    const [database, key] = [databaseOf(event.key), nameOf(event.key)];
+    const database = databaseOf(event.key);
+    const key = nameOf(event.key);
     this.#publish(`${KEYSPACE[database]}${key}`, event.name, event);
     this.#publish(`${KEYEVENT[database]}${event.name}`, key, event);
   }

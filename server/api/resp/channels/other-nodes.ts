@@ -29,7 +29,7 @@ interface OtherNode {
   state: AsideState;
   /** Whether subscriptions wait for its answer. */
   isAwaited: boolean;
-  /** The last question that it asked, and that it answered. */
+  /** The last question that the peer asked, and the last one that the peer answered. */
   asked: number;
   answered: number;
 }
@@ -53,7 +53,7 @@ export class OtherNodes implements AsideListener {
   readonly #nodes = new Map<number, OtherNode>();
   /** The clients of other nodes that wait for elements. */
   readonly waits = new Waits();
-  /** Returns those of this node. */
+  /** Returns the waits of this node's clients. */
   ownWaits: () => readonly Wait[] = () => [];
   readonly #flushListeners: (() => void)[] = [];
   #talk: AsideTalk | undefined;
@@ -209,7 +209,8 @@ export class OtherNodes implements AsideListener {
   #tellWaits(id: number, begun: readonly Wait[], ended: readonly number[]): void {
     const count = Math.max(begun.length, ended.length);
     for (let at = 0; at < count; at += COUNTS_TOGETHER_MAX) {
-      const [from, to] = [at, at + COUNTS_TOGETHER_MAX];
+      const from = at;
+      const to = at + COUNTS_TOGETHER_MAX;
       const some = { begun: begun.slice(from, to), ended: ended.slice(from, to) };
       if (this.#send(id, encodeTalk({ kind: "waits", ...some }))) continue;
       this.#talk?.renew(id);

@@ -77,7 +77,7 @@ export class Subscriptions implements EventSubscriber {
     return {
       kind: "now",
       isLast: true,
-      // What was answered before is not told any more, whichever node answered.
+      // A write that any node acknowledged before the subscription must cause no event.
       isCurrent: kind !== "shard" && names.some((name) => mayHaveEvents(name, kind)),
       prepare: (done) => {
         const { channels } = this.#sources;

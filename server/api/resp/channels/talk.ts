@@ -63,7 +63,8 @@ const WAIT: TalkFormat<Wait> = {
   },
   read(reader) {
     const { of, database } = reader.choice(WAITED_IN);
-    const [id, since] = [reader.uint(), reader.uint()];
+    const id = reader.uint();
+    const since = reader.uint();
     return { id, of, since, keys: NAMES.read(reader).map((name) => keyIn(database, name)) };
   },
 };

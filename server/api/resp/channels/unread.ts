@@ -12,7 +12,7 @@ import { PIECE_BYTES } from "../wire/reply.ts";
 
 interface Message {
   readonly text: ByteString;
-  /** The number of clients for which it waits. */
+  /** The number of clients that have not read the message. */
   holders: number;
 }
 
@@ -32,7 +32,7 @@ export class Unread {
   readonly #send: (text: ByteString) => void;
   readonly #messages: Message[] = [];
   #bytes = 0;
-  /** So many of the first messages come before any further reply. */
+  /** The number of messages that must be sent before the next reply. */
   #due = 0;
 
   constructor(all: AllUnread, output: Pick<Output, "isFull">, send: (text: ByteString) => void) {
@@ -78,7 +78,8 @@ export class Unread {
   }
 
   #sendPiece(): void {
-    let [text, count] = ["", 0];
+    let text = "";
+    let count = 0;
     for (const message of this.#messages) {
       if (count === this.#due || text.length >= PIECE_BYTES) break;
       text += message.text;

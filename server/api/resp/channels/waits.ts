@@ -20,7 +20,7 @@ export interface Wait {
   /** Unique at its node. */
   readonly id: number;
   readonly of: WaitedKind;
-  /** The cluster time at which it began. */
+  /** The cluster time at which the wait began. */
   readonly since: number;
   readonly keys: readonly ByteString[];
 }

@@ -46,7 +46,8 @@ const READ_ONLY = fail("ERR BITFIELD_RO only supports the GET subcommand");
 
 function fieldOf(type: ByteString | undefined, place: ByteString | undefined): Field | Action {
   const [, sign, size] = /^([iu])(\d{1,2})$/u.exec(type ?? "") ?? [];
-  const [isSigned, bits] = [sign === "i", Number(size ?? 0)];
+  const isSigned = sign === "i";
+  const bits = Number(size ?? 0);
   if (bits < 1 || bits > (isSigned ? 64 : 63)) return BAD_TYPE;
   const isCounted = place?.startsWith("#") === true;
   const amount = safeInteger(isCounted ? place?.slice(1) : place);
@@ -100,7 +101,8 @@ function read(bytes: Buffer, { isSigned, bits, offset }: Field): bigint {
 function write(bytes: Buffer, { bits, offset }: Field, value: bigint): void {
   let rest = BigInt.asUintN(bits, value);
   for (let at = offset + bits - 1; at >= offset; at -= 1) {
-    const [byte, mask] = [at >> 3, 0x80 >> (at & 7)];
+    const byte = at >> 3;
+    const mask = 0x80 >> (at & 7);
     const before = bytes[byte] ?? 0;
     bytes[byte] = (rest & 1n) === 1n ? before | mask : before & ~mask;
     rest >>= 1n;
@@ -163,7 +165,8 @@ function bitfield(isReadOnly: boolean) {
     }
     const firstBit = writes.reduce((least, { offset }) => Math.min(least, offset), OFFSET_MAX);
     const endBit = writes.reduce((most, { offset, bits }) => Math.max(most, offset + bits), 0);
-    const [offset, end] = [Math.floor(firstBit / 8), Math.ceil(endBit / 8)];
+    const offset = Math.floor(firstBit / 8);
+    const end = Math.ceil(endBit / 8);
     if (end > VALUE_BYTES_CEILING) return beyondLimit(TOO_LONG);
     return {
       kind: "derived",

@@ -96,7 +96,7 @@ function findBit([key = "", wanted, ...range]: readonly ByteString[]): Action {
   if (bit === undefined) return NOT_AN_INTEGER;
   if (bit !== 0 && bit !== 1) return fail("ERR The bit argument must be 1 or 0.");
   const [first, , unit] = range;
-  // It looks at the end only behind the unit.
+  // Redis checks the unit before the end of the range.
   if (range.length > 3 || (placeIn(first) !== undefined && !isUnit(unit))) return SYNTAX_ERROR;
   const place = placeOf(range);
   if ("kind" in place) return place;

@@ -52,7 +52,8 @@ function filterOf(options: readonly ByteString[], nowMs: number): Filter | Actio
   const tests: ((client: ClientInfo) => boolean)[] = [];
   let isSkippingSelf = true;
   for (let at = 0; at < options.length; at += 2) {
-    const [name, value] = [options[at]?.toUpperCase(), options[at + 1]];
+    const name = options[at]?.toUpperCase();
+    const value = options[at + 1];
     if (value === undefined) return SYNTAX_ERROR;
     const number = safeInteger(value);
     if (name === "ID") {

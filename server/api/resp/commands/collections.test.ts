@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
-import { Talker } from "../testing/talker.ts";
 import type { RespLimits } from "../limits.ts";
+import { Talker } from "../testing/talker.ts";
 
 function newTalker(limits: Partial<RespLimits> = {}): Talker {
   const talker = Talker.withLimits(limits);
@@ -64,7 +64,7 @@ test("scripts use collections, and see what they wrote", async () => {
   assert.equal(await talker.command("LLEN", "jobs"), ":1\r\n");
 });
 
-test("a range with more elements than one command removes goes before what follows", async () => {
+test("a range that is removed in parts is gone before the next command runs", async () => {
   const talker = newTalker();
   for (let start = 0; start < 12_000; start += 2_000) {
     const pairs = Array.from({ length: 2_000 }, (_, at) => [String(start + at), `m${start + at}`]);

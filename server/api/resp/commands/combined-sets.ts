@@ -39,7 +39,8 @@ export function* combine(
     const earlier = scores;
     if (how === "inter") scores = new Map();
     yield* keepSome(set, ({ name, score }) => {
-      const [before, own] = [earlier.get(name), weighted(score, at)];
+      const before = earlier.get(name);
+      const own = weighted(score, at);
       if (how === "diff" && at > 0) scores.delete(name);
       else if (before !== undefined) scores.set(name, aggregate(before, own));
       else if (isAdded) scores.set(name, own);

@@ -42,7 +42,8 @@ function sourcesOf(
   const keys = words.slice(0, keyCount);
   const options = words.slice(keyCount);
   let weights = keys.map(() => 1);
-  let [aggregate, withScores]: [Aggregate, boolean] = [sum, false];
+  let aggregate: Aggregate = sum;
+  let withScores: boolean = false;
   for (let at = 0; at < options.length; at += 1) {
     const name = options[at]?.toUpperCase();
     if (name === "WITHSCORES" && !isStoring) withScores = true;

@@ -9,7 +9,7 @@ function start(): Talker {
   return talker;
 }
 
-test("replies that nobody wants are not sent, and what was asked for is done", async () => {
+test("commands are executed even if their replies are switched off", async () => {
   const talker = start();
   const lines = [
     "PING",
@@ -31,7 +31,7 @@ test("replies that nobody wants are not sent, and what was asked for is done", a
   assert.equal(await talker.command("RESET"), "+RESET\r\n");
 });
 
-test("CLIENT KILL ends those connections that are meant", async () => {
+test("CLIENT KILL ends the connections that match its filters", async () => {
   const talker = start();
   const rest = { localAddress: "", sinceMs: 0, name: "", library: "", libraryVersion: "" };
   talker.clients.push(
@@ -50,7 +50,8 @@ test("CLIENT KILL ends those connections that are meant", async () => {
 });
 
 test("CLIENT LIST and CLIENT KILL apply their filters", async () => {
-  const [talker, subscriber] = [start(), start()];
+  const talker = start();
+  const subscriber = start();
   talker.clients.push(talker.client, { ...subscriber.client, id: 8 });
   const ids = async (filter: string): Promise<unknown> =>
     (await talker.say(`CLIENT LIST ${filter}\r\n`)).match(/(?<=id=)\d+/gu)?.join();
@@ -70,10 +71,22 @@ test("invalid and surplus arguments are refused instead of ignored", async () =>
   const talker = start();
   await talker.command("SET", "k", "1");
   for (const line of [
-    ...["CLIENT LIST x", "CLIENT LIST ID", "CLIENT LIST ID x", "CLIENT LIST TYPE x"],
-    ...["CLIENT ID x", "CLIENT SETNAME", "CLIENT SETNAME a b", "CLIENT NO-EVICT x"],
-    ...["ACL WHOAMI x", "COMMAND LIST x", "COMMAND LIST FILTERBY x y", "CONFIG GET"],
-    ...["FLUSHDB SYNC 3", "SCRIPT DEBUG x", "MEMORY USAGE k SAMPLES x", "OBJECT ENCODING k x"],
+    "CLIENT LIST x",
+    "CLIENT LIST ID",
+    "CLIENT LIST ID x",
+    "CLIENT LIST TYPE x",
+    "CLIENT ID x",
+    "CLIENT SETNAME",
+    "CLIENT SETNAME a b",
+    "CLIENT NO-EVICT x",
+    "ACL WHOAMI x",
+    "COMMAND LIST x",
+    "COMMAND LIST FILTERBY x y",
+    "CONFIG GET",
+    "FLUSHDB SYNC 3",
+    "SCRIPT DEBUG x",
+    "MEMORY USAGE k SAMPLES x",
+    "OBJECT ENCODING k x",
   ]) {
     assert.match(await talker.say(`${line}\r\n`), /^-ERR/u, line);
   }

@@ -85,8 +85,10 @@ test("MOVE and COPY take a key with its expiry to another database", async () =>
 });
 
 test("a SELECT within MULTI counts for the connection only if it is executed", async () => {
-  const [gateway, queued] = [cluster(), "+OK +QUEUED +QUEUED"];
-  const [talker, other] = [new Talker(gateway), new Talker(gateway)];
+  const gateway = cluster();
+  const queued = "+OK +QUEUED +QUEUED";
+  const talker = new Talker(gateway);
+  const other = new Talker(gateway);
   assert.equal(await ask(talker, "MULTI; SELECT 1; SET a 1; EXEC; GET a"), `${queued} +OK +OK 1`);
   assert.equal(await ask(talker, "MULTI; SELECT 2; SET a 2; DISCARD; GET a"), `${queued} +OK 1`);
   await ask(talker, "WATCH a");
@@ -124,7 +126,9 @@ test("a script that flushes its database removes its own keys there", async () =
 
 test("a blocked command is woken only by its database", async () => {
   const gateway = cluster();
-  const [pusher, popper, reader] = [new Talker(gateway), new Talker(gateway), new Talker(gateway)];
+  const pusher = new Talker(gateway);
+  const popper = new Talker(gateway);
+  const reader = new Talker(gateway);
   await ask(popper, "SELECT 1; BLPOP a 0");
   await ask(reader, "SELECT 1; XREAD BLOCK 0 STREAMS s $");
   await ask(pusher, "RPUSH a zero; XADD s 1-1 f zero");
@@ -142,7 +146,8 @@ test("other nodes learn in which database a client waits", () => {
 
 test("events name their database, and come in the order of the writes", async () => {
   const gateway = cluster();
-  const [writer, listener] = [new Talker(gateway), new Talker(gateway)];
+  const writer = new Talker(gateway);
+  const listener = new Talker(gateway);
   await ask(listener, "PSUBSCRIBE __keyspace@*");
   const databases = Array.from({ length: 1_300 }, (_, at) => (at % 7 === 0 ? 0 : 11 - (at % 2)));
   await ask(writer, databases.map((database) => `SELECT ${database}; SET a 1`).join("; "));
@@ -158,7 +163,8 @@ test("a token without a database in its roles sees only database 0", async () =>
   const gateway = cluster();
   const admin = await loggedIn(gateway, { admin: true });
   const roles: Grant["roles"] = [{ prefix: "", may: ["read", "write"] }];
-  const [old, listener] = [await loggedIn(gateway, { roles }), await loggedIn(gateway, { roles })];
+  const old = await loggedIn(gateway, { roles });
+  const listener = await loggedIn(gateway, { roles });
   assert.equal(await ask(listener, "SUBSCRIBE __keyspace@1__:a"), "-NOPERM");
   await ask(listener, "PSUBSCRIBE __key*");
   await ask(admin, "SELECT 1; SET a 1; SELECT 0; SET a 0");
@@ -170,14 +176,19 @@ test("a token without a database in its roles sees only database 0", async () =>
   );
   await ask(old, "SELECT 1");
   for (const command of [
-    ...["GET a", "SET a 2", "KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY", "FLUSHDB", "WATCH a"],
-    ...[
-      "MOVE a 0",
-      "BLPOP a 0",
-      "XREAD STREAMS a 0",
-      "SORT a",
-      "EVAL return(redis.pcall('get','a')) 0",
-    ],
+    "GET a",
+    "SET a 2",
+    "KEYS *",
+    "SCAN 0",
+    "DBSIZE",
+    "RANDOMKEY",
+    "FLUSHDB",
+    "WATCH a",
+    "MOVE a 0",
+    "BLPOP a 0",
+    "XREAD STREAMS a 0",
+    "SORT a",
+    "EVAL return(redis.pcall('get','a')) 0",
   ]) {
     assert.equal(await ask(old, command), "-NOPERM", command);
   }

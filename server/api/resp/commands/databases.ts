@@ -1,12 +1,20 @@
 /** Commands for whole databases, and for keys that change their database. */
 
-import { ALL_DATABASES, type ByteString, DATABASES, databaseOf, keyIn, LEVEL_6, nameOf } from "../../../kv/index.ts";
+import {
+  ALL_DATABASES,
+  type ByteString,
+  DATABASES,
+  databaseOf,
+  keyIn,
+  LEVEL_6,
+  nameOf,
+} from "../../../kv/index.ts";
 import { type Action, fail, now, SYNTAX_ERROR } from "../action.ts";
 import { databaseFrom } from "../connection/chosen-database.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
-import type { Commands } from "./command.ts";
-import type { FlushedKeys } from "../parts/flush.ts";
 import { rulesAt } from "../level-rules.ts";
+import type { FlushedKeys } from "../parts/flush.ts";
+import type { Commands } from "./command.ts";
 
 function select([word]: readonly ByteString[], { database, node, transaction }: Session): Action {
   const number = databaseFrom(word, node.featureLevel);
@@ -48,7 +56,8 @@ function flushAll(words: readonly ByteString[], session: Session): Action {
 }
 
 function copy([key = "", to = "", ...options]: readonly ByteString[], { node }: Session): Action {
-  let [isReplacing, database] = [false, databaseOf(key)];
+  let isReplacing = false;
+  let database = databaseOf(key);
   for (let at = 0; at < options.length; at += 1) {
     const name = options[at]?.toUpperCase();
     if (name === "REPLACE") isReplacing = true;

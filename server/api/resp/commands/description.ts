@@ -46,7 +46,10 @@ export interface CommandDescription {
 }
 
 /** Returns the position of the last key among all words of a command. */
-export function lastKeyOf(words: readonly ByteString[], { keys, keyCountAt }: CommandDescription): number {
+export function lastKeyOf(
+  words: readonly ByteString[],
+  { keys, keyCountAt }: CommandDescription,
+): number {
   const [first, last, step] = keys;
   const end = last < 0 ? words.length + last : last;
   if (keyCountAt === undefined) return end;
@@ -61,12 +64,19 @@ export function storedKeyFrom(first: number): NonNullable<CommandDescription["mo
   };
 }
 
-export function isKeyAt(at: number, last: number, { keys: [first, , step] }: CommandDescription): boolean {
+export function isKeyAt(
+  at: number,
+  last: number,
+  { keys: [first, , step] }: CommandDescription,
+): boolean {
   return first > 0 && at >= first && at <= last && (at - first) % step === 0;
 }
 
 /** Returns all words that are keys. */
-export function keysAmong(words: readonly ByteString[], command: CommandDescription): readonly ByteString[] {
+export function keysAmong(
+  words: readonly ByteString[],
+  command: CommandDescription,
+): readonly ByteString[] {
   const last = lastKeyOf(words, command);
   const fixed = words.filter((_word, at) => at === command.storesAt || isKeyAt(at, last, command));
   return [...fixed, ...(command.movableKeys?.(words.slice(1)) ?? [])];
@@ -92,9 +102,11 @@ export function refusalOfKey(key: ByteString): Action | undefined {
   return beyondLimit(`ERR a key has at most ${LIMITS.keyBytesMax} bytes`);
 }
 
-
 /** Refuses a command with a key that is empty or too long. */
-export function refusalOfKeys(words: readonly ByteString[], command: CommandDescription): Action | undefined {
+export function refusalOfKeys(
+  words: readonly ByteString[],
+  command: CommandDescription,
+): Action | undefined {
   const ofStored = refusalOfStoredKey(words, command);
   const [first, , step] = command.keys;
   // A script need not use its KEYS as keys. The keys of its commands are checked when they run.
@@ -107,6 +119,9 @@ export function refusalOfKeys(words: readonly ByteString[], command: CommandDesc
   return undefined;
 }
 
-export function refusalOfStoredKey(words: readonly ByteString[], { storesAt }: CommandDescription): Action | undefined {
+export function refusalOfStoredKey(
+  words: readonly ByteString[],
+  { storesAt }: CommandDescription,
+): Action | undefined {
   return storesAt === undefined ? undefined : refusalOfKey(words[storesAt] ?? "");
 }

@@ -91,7 +91,7 @@ export function takeOrAdd(
   answer: (done: Elements, reply: Reply) => void,
   refusals: Refusals = {},
 ): Write {
-  // It can remove more than it names, and does not show what it removes.
+  // A removal by range can be cut into parts if its reply is only a count.
   const isEndless =
     operation.kind === "take" && operation.shows === "count" && operation.pick.by !== "name";
   const write: Write = {
@@ -117,7 +117,7 @@ export function answerCount({ count }: Elements, reply: Reply): void {
   reply.integer(count);
 }
 
-/** What exists of the picked elements, in a result without further pages. */
+/** Returns the picked elements that exist. The result must have no further pages. */
 export function presentIn({ items }: Elements): readonly Element[] {
   return items.filter((item) => item !== undefined);
 }

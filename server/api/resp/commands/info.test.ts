@@ -28,7 +28,7 @@ function tableOf(text: string): ReadonlyMap<string, string> {
   return new Map(fields);
 }
 
-test("tools find what they look for, whichever node they ask", async () => {
+test("INFO has the fields that tools expect, on every node", async () => {
   const gateway = new FakeGateway();
   const talker = new Talker(gateway);
   gateway.raiseLevel(3);

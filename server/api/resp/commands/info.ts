@@ -10,7 +10,7 @@ export interface ServerFacts {
   readonly version: string;
   readonly clients: number;
   readonly clientsMax: number;
-  /** Those that wait for elements or entries. */
+  /** The number of clients that wait for elements or entries. */
   readonly blocked: number;
   /** Since the node started. */
   readonly connections: number;

@@ -86,7 +86,8 @@ function setExpiry(key: ByteString, expiry: Expiry, when: ExpiryChange): Action 
   };
 }
 
-const [NO_KEY, NO_EXPIRY] = [-2, -1];
+const NO_KEY = -2;
+const NO_EXPIRY = -1;
 
 /**
  * Returns when a key expires, in units: as remaining time, or as a time on this node's wall clock.

@@ -26,7 +26,10 @@ interface Options {
 }
 
 function optionsOf(words: readonly ByteString[]): Options | Action {
-  let [isLength, isMatches, isWithLength, matchBytesMin] = [false, false, false, 0];
+  let isLength = false;
+  let isMatches = false;
+  let isWithLength = false;
+  let matchBytesMin = 0;
   for (let at = 0; at < words.length; at += 1) {
     const name = words[at]?.toUpperCase();
     if (name === "LEN") isLength = true;
@@ -77,10 +80,12 @@ class Comparison {
 
   /** Computes more rows. Returns true after the last one. */
   step(): boolean {
-    const [a, b] = [this.#a, this.#b];
+    const a = this.#a;
+    const b = this.#b;
     const end = Math.min(a.length, this.#rows + Math.ceil(STEP_PAIRS / (b.length + 1)));
     for (; this.#rows < end; this.#rows += 1) {
-      const [row, before] = [this.#before, this.#row];
+      const row = this.#before;
+      const before = this.#row;
       const code = a.charCodeAt(this.#rows);
       let left = 0;
       for (let at = 0; at < b.length; at += 1) {
@@ -93,7 +98,8 @@ class Comparison {
         }
         row[at + 1] = left;
       }
-      [this.#row, this.#before] = [row, before];
+      this.#row = row;
+      this.#before = before;
     }
     return this.#rows === a.length;
   }
@@ -101,14 +107,18 @@ class Comparison {
   /** From the last to the first, as in Redis. */
   matches(): Match[] {
     const matches: Match[] = [];
-    let [a, b, length] = [this.#a.length, this.#b.length, 0];
+    let a = this.#a.length;
+    let b = this.#b.length;
+    let length = 0;
     const close = (): void => {
       if (length > 0) matches.push({ a, b, length });
       length = 0;
     };
     while (a > 0 && b > 0) {
       if (this.#a.charCodeAt(a - 1) === this.#b.charCodeAt(b - 1)) {
-        [a, b, length] = [a - 1, b - 1, length + 1];
+        a = a - 1;
+        b = b - 1;
+        length = length + 1;
         continue;
       }
       close();

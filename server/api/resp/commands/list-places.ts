@@ -47,7 +47,8 @@ export function findPlaces([key = "", item = "", ...words]: readonly ByteString[
   const wanted = count === 0 ? Number.POSITIVE_INFINITY : (count ?? 1);
   return ask({ of: "list", key, pick }, function* answer(found, reply): Steps {
     const places: number[] = [];
-    let [at, matches] = [0, 0];
+    let at = 0;
+    let matches = 0;
     for (const page of pagesIn(found)) {
       const before = places.length;
       for (const one of page) {

@@ -121,7 +121,8 @@ function removeItems(
 
 function move(words: readonly ByteString[]): Action {
   const [key = "", to = "", fromWord, endWord] = words;
-  const [from, end] = [endOf(fromWord), endOf(endWord)];
+  const from = endOf(fromWord);
+  const end = endOf(endWord);
   return from === undefined || end === undefined ? SYNTAX_ERROR : moveItem(key, to, from, end);
 }
 

@@ -38,7 +38,7 @@ async function nodesWith(of: CollectionKind & keyof typeof ADDING) {
   };
   const scanFrom = (first: string, nodeOf: (call: number) => number): readonly string[] => {
     const seen: string[] = [];
-    for (let [cursor, call] = [first, 0]; call === 0 || cursor !== "0"; call += 1) {
+    for (let cursor = first, call = 0; call === 0 || cursor !== "0"; call += 1) {
       assert.ok(call < 200, "the scan ends");
       const { next, names } = scan(nodeOf(call), cursor);
       seen.push(...names);

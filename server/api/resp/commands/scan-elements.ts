@@ -24,9 +24,11 @@ interface Options {
 }
 
 function parse(words: readonly ByteString[]): Options | Action {
-  let [pattern, count] = ["*", COUNT_MIN];
+  let pattern = "*";
+  let count = COUNT_MIN;
   for (let at = 0; at < words.length; at += 2) {
-    const [name, value] = [words[at]?.toUpperCase(), words[at + 1]];
+    const name = words[at]?.toUpperCase();
+    const value = words[at + 1];
     if (value === undefined) return SYNTAX_ERROR;
     if (name === "MATCH") pattern = value;
     else if (name === "COUNT") {

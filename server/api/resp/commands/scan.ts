@@ -152,10 +152,12 @@ interface ScanOptions {
 }
 
 function parseScan(options: readonly ByteString[]): ScanOptions | Action {
-  let [pattern, count] = ["*", COUNT_DEFAULT];
+  let pattern = "*";
+  let count = COUNT_DEFAULT;
   let type: string | undefined;
   for (let at = 0; at < options.length; at += 2) {
-    const [name, value] = [options[at]?.toUpperCase(), options[at + 1]];
+    const name = options[at]?.toUpperCase();
+    const value = options[at + 1];
     if (value === undefined) return SYNTAX_ERROR;
     if (name === "MATCH") pattern = value;
     else if (name === "TYPE") type = value.toLowerCase();
@@ -207,7 +209,7 @@ class Scans {
         next = slice.next;
         if (found === undefined && next !== undefined) return false;
         const reply = newReply();
-        // Its key was deleted meanwhile. A scan may give keys twice, and must not leave any out.
+        // If the cursor's key was deleted, the scan restarts: it may repeat keys, but not skip any.
         this.#answer(names, found ?? "", options, reply);
         pinned.release();
         done([reply.take()].values());

@@ -11,7 +11,7 @@ const NO_LIMIT = fail(
   "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX",
 );
 const NO_SCORES = fail("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
-/** As many as there are. */
+/** A count that selects all elements. */
 export const EVERYTHING = 2 ** 32 - 1;
 
 export type Order = "rank" | "score" | "lex";
@@ -35,7 +35,7 @@ function scoreBound(word: ByteString | undefined): Bound<number> | undefined {
   if (word === undefined) return undefined;
   const isOpen = word.startsWith("(");
   const text = isOpen ? word.slice(1) : word;
-  // As in Redis, nothing is 0, and leading spaces do not matter.
+  // As in Redis, an empty text is 0, and leading spaces do not matter.
   const value = text === "" ? 0 : double(text.trimStart());
   return value === undefined ? undefined : { value, isOpen };
 }
@@ -63,12 +63,14 @@ export function pickBetween(
   const { reverse } = slice;
   const [low, high] = reverse ? [last, first] : [first, last];
   if (order === "rank") {
-    const [from, to] = [placeIn(first), placeIn(last)];
+    const from = placeIn(first);
+    const to = placeIn(last);
     if (from === undefined || to === undefined) return NOT_AN_INTEGER;
     return { by: "rank", first: from, last: to, reverse };
   }
   if (order === "score") {
-    const [min, max] = [scoreBound(low), scoreBound(high)];
+    const min = scoreBound(low);
+    const max = scoreBound(high);
     if (min === undefined || max === undefined) return NOT_A_FLOAT;
     const { offset, limit } = sliceOf(slice);
     return {
@@ -82,7 +84,8 @@ export function pickBetween(
       limit,
     };
   }
-  const [min, max] = [nameBound(low), nameBound(high)];
+  const min = nameBound(low);
+  const max = nameBound(high);
   if (min === undefined || max === undefined) return NOT_A_NAME;
   const isEmpty = min === "+" || max === "-";
   return {
@@ -100,7 +103,7 @@ export interface RangeOptions {
   readonly withScores: boolean;
 }
 
-/** What the name of a command says already. ZRANGE says it with options. */
+/** The options that the name of a command implies. ZRANGE takes them as arguments. */
 export interface Fixed {
   readonly order: Order;
   readonly reverse: boolean;
@@ -117,14 +120,16 @@ export function rangeOf(
   [first, last, ...words]: readonly ByteString[],
   { fixed, mayHaveScores }: Asked,
 ): RangeOptions | Action {
-  let [order, reverse] = [fixed?.order, fixed?.reverse ?? false];
+  let order = fixed?.order;
+  let reverse = fixed?.reverse ?? false;
   let limit: readonly [offset: number, count: number] | undefined;
   let withScores = false;
   for (let at = 0; at < words.length; at += 1) {
     const name = words[at]?.toUpperCase();
     if (name === "WITHSCORES" && mayHaveScores) withScores = true;
     else if (name === "LIMIT" && at + 2 < words.length) {
-      const [offset, count] = [placeIn(words[at + 1]), placeIn(words[at + 2])];
+      const offset = placeIn(words[at + 1]);
+      const count = placeIn(words[at + 2]);
       if (offset === undefined || count === undefined) return NOT_AN_INTEGER;
       limit = [offset, count];
       at += 2;

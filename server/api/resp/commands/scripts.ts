@@ -1,13 +1,13 @@
 /** EVAL and similar commands. The leader executes them (scripts/script-host.ts). */
 
 import type { ByteString } from "../../../kv/index.ts";
-import { type Action, type LeaderCall, fail, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
+import { type Action, fail, type LeaderCall, NOT_AN_INTEGER, now, unknownPart } from "../action.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
 import type { ScriptTexts } from "../scripts/script-texts.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 
-/** The same for a script by its text and by its hash. */
+/** Compiles EVAL, which has the text of a script, or EVALSHA, which has its hash. */
 function evaluate(texts: ScriptTexts, name: "evalsha" | "evalsha_ro", isText: boolean) {
   return (words: readonly ByteString[], session: Session): Action => {
     const [script = "", count] = words;

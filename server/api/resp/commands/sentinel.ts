@@ -9,7 +9,7 @@ import type { Session } from "../connection/session.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
 
-/** What examples for Sentinel call it. Clients that ask by another name are answered, too. */
+/** The master's name in the examples of Sentinel. Any other name is answered, too. */
 const NAME = "mymaster";
 const NO_LEADER = fail("CLUSTERDOWN this node has no leader: use another one");
 
@@ -25,13 +25,26 @@ function describe(name: ByteString, session: Session, reply: Reply): void {
   const { node } = session;
   const [ip, port] = addressOf(session);
   const fields = Object.entries({
-    ...{ name, ip, port, runid: node.runId },
+    name,
+    ip,
+    port,
+    runid: node.runId,
     flags: node.hasLeader ? "master" : "master,s_down",
-    ...{ "link-pending-commands": 0, "link-refcount": 1, "last-ping-sent": 0 },
-    ...{ "last-ok-ping-reply": 0, "last-ping-reply": 0, "down-after-milliseconds": 30_000 },
-    ...{ "info-refresh": 0, "role-reported": "master", "role-reported-time": 0 },
-    ...{ "config-epoch": 0, "num-slaves": 0, "num-other-sentinels": node.replicas },
-    ...{ quorum: 1, "failover-timeout": 180_000, "parallel-syncs": 1 },
+    "link-pending-commands": 0,
+    "link-refcount": 1,
+    "last-ping-sent": 0,
+    "last-ok-ping-reply": 0,
+    "last-ping-reply": 0,
+    "down-after-milliseconds": 30_000,
+    "info-refresh": 0,
+    "role-reported": "master",
+    "role-reported-time": 0,
+    "config-epoch": 0,
+    "num-slaves": 0,
+    "num-other-sentinels": node.replicas,
+    quorum: 1,
+    "failover-timeout": 180_000,
+    "parallel-syncs": 1,
   });
   reply.map(fields.length);
   for (const [field, value] of fields) {
@@ -60,7 +73,7 @@ function sentinel([what = "", name]: readonly ByteString[], session: Session): A
     case "REPLICAS":
     case "SLAVES":
     case "SENTINELS":
-      // Clients add them to those that they know.
+      // Clients would add the returned sentinels to their own list.
       return now((reply) => reply.list(0));
     case "CKQUORUM":
       return session.node.hasLeader ? now((reply) => reply.ok()) : NO_LEADER;

@@ -49,7 +49,8 @@ function config([what = "", ...rest]: readonly ByteString[], session: Session): 
 }
 
 function wait([count, timeout]: readonly ByteString[], { node }: Session): Action {
-  const [wanted, patience] = [safeInteger(count), safeInteger(timeout)];
+  const wanted = safeInteger(count);
+  const patience = safeInteger(timeout);
   if (wanted === undefined) return fail("ERR value is not an integer or out of range");
   if (patience === undefined) return fail("ERR timeout is not an integer or out of range");
   if (patience < 0) return fail("ERR timeout is negative");

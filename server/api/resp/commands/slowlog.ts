@@ -9,7 +9,8 @@ import type { Commands } from "./command.ts";
 const BAD_COUNT = fail("ERR count should be greater than or equal to -1");
 
 function slowlog([what = "", ...rest]: readonly ByteString[], { node }: Session): Action {
-  const [name, { activity }] = [what.toLowerCase(), node];
+  const name = what.toLowerCase();
+  const { activity } = node;
   if (!["get", "len", "reset"].includes(name)) return unknownPart("SLOWLOG", what);
   if (rest.length > (name === "get" ? 1 : 0)) {
     return fail(`ERR wrong number of arguments for 'slowlog|${name}' command`);
@@ -40,7 +41,10 @@ function slowlog([what = "", ...rest]: readonly ByteString[], { node }: Session)
 
 export const SLOWLOG_COMMANDS: Commands = {
   slowlog: {
-    ...{ group: "server", keys: [0, 0, 0], flags: ["noscript", "loading", "stale"], arity: -2 },
+    group: "server",
+    keys: [0, 0, 0],
+    flags: ["noscript", "loading", "stale"],
+    arity: -2,
     summary: "Returns the slow requests of this node.",
     compile: slowlog,
   },

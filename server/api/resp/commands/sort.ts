@@ -14,6 +14,7 @@ import {
   SYNTAX_ERROR,
   TOO_MUCH_TO_READ,
 } from "../action.ts";
+import type { Session } from "../connection/session.ts";
 import { WRONG_TYPE } from "../execution/refusals.ts";
 import { eachOf, keepSome, sorted } from "../execution/steps.ts";
 import type { RespLimits } from "../limits.ts";
@@ -21,9 +22,8 @@ import { double } from "../wire/doubles.ts";
 import { placeIn } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 import { deletionOf, toStore, valuesIn, writeIf } from "./derived.ts";
+import { refusalOfKey, storedKeyFrom } from "./description.ts";
 import { ALL, named, type Picked } from "./elements.ts";
-import { storedKeyFrom, refusalOfKey } from "./description.ts";
-import type { Session } from "../connection/session.ts";
 
 /** Names a key, or a field of a hash, with an element in place of the `*`: `user:*->name`. */
 interface Pattern {
@@ -36,7 +36,7 @@ interface Pattern {
 type Source = Pattern | "element" | "nothing";
 
 interface Options {
-  /** That of the sorted key, and so of all others. */
+  /** The database of the sorted key, in which patterns are also looked up. */
   readonly database: number;
   by: Source;
   readonly gets: Source[];
@@ -48,13 +48,14 @@ interface Options {
 }
 
 const NO_NUMBER = "ERR One or more scores can't be converted into double";
-/** What a part of the result counts besides its text. */
+/** The memory of one item of the result, besides its text. */
 const PART_BYTES = 16;
 
 function patternOf(text: ByteString, database: number): Pattern | "nothing" {
   const star = text.indexOf("*");
   if (star === -1) return "nothing";
-  const [prefix, rest] = [keyIn(database, text.slice(0, star)), text.slice(star + 1)];
+  const prefix = keyIn(database, text.slice(0, star));
+  const rest = text.slice(star + 1);
   const arrow = rest.indexOf("->");
   return arrow === -1 || arrow + 2 === rest.length
     ? { prefix, suffix: rest, field: undefined }
@@ -68,15 +69,22 @@ function optionsOf(
 ): Options | Action {
   const options: Options = {
     database,
-    ...{ by: "element", gets: [], isDescending: false, isAlpha: false },
-    ...{ offset: 0, count: Number.POSITIVE_INFINITY, to: undefined },
+    by: "element",
+    gets: [],
+    isDescending: false,
+    isAlpha: false,
+    offset: 0,
+    count: Number.POSITIVE_INFINITY,
+    to: undefined,
   };
   for (let at = 0; at < words.length; at += 1) {
-    const [name, next] = [words[at]?.toUpperCase(), words[at + 1]];
+    const name = words[at]?.toUpperCase();
+    const next = words[at + 1];
     if (name === "ASC" || name === "DESC") options.isDescending = name === "DESC";
     else if (name === "ALPHA") options.isAlpha = true;
     else if (name === "LIMIT" && at + 2 < words.length) {
-      const [offset, count] = [placeIn(next), placeIn(words[at + 2])];
+      const offset = placeIn(next);
+      const count = placeIn(words[at + 2]);
       if (offset === undefined || count === undefined) return NOT_AN_INTEGER;
       options.offset = Math.max(0, offset);
       options.count = count < 0 ? Number.POSITIVE_INFINITY : count;

@@ -36,8 +36,10 @@ interface Flags {
 }
 
 function flagsOf(names: ReadonlySet<string>): Flags | Action {
-  const [isNew, isOld] = [names.has("NX"), names.has("XX")];
-  const [isGreater, isLess] = [names.has("GT"), names.has("LT")];
+  const isNew = names.has("NX");
+  const isOld = names.has("XX");
+  const isGreater = names.has("GT");
+  const isLess = names.has("LT");
   if (isNew && isOld) {
     return fail("ERR XX and NX options at the same time are not compatible");
   }
@@ -74,7 +76,7 @@ export function addMembers([key = "", ...words]: readonly ByteString[]): Action 
     elements.push({ name: pairs[at + 1] ?? "", value: "", score });
   }
   const { when, than, isCounting, isAdding } = flags;
-  const [{ name, score }] = [elements[0] ?? { name: "", score: 0 }];
+  const { name, score } = elements[0] ?? { name: "", score: 0 };
   if (isAdding) return addScore(key, name, score, { when, than });
   return change(
     { kind: "set-elements", of, key, elements, when, than },

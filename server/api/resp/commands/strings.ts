@@ -60,7 +60,7 @@ export function put({ key, value, condition, expiry, wantPrevious }: Put) {
 
 type Overwrite = Extract<Operation<Bytes>, { kind: "put" | "delete" }>;
 
-/** What SET and its relatives do to a key. */
+/** Returns the put of SET and similar commands, or a delete for an expiry in the past. */
 export function overwrite(written: Put, { past }: Pick<SetOptions, "past">): Overwrite {
   const operation = put(written);
   if (past !== "deletes") return operation;
@@ -126,7 +126,7 @@ function setOptionsOf(
   session: Session,
 ): SetOptions | Action {
   const options: SetOptions = { condition: NO_CONDITION, expiry: NO_EXPIRY, wantPrevious: false };
-  /** Its option and its time, which is looked at behind all other words. */
+  /** The expiry option and its time, which is checked after all other words. */
   let deadline: readonly [name: string, time: ByteString] | undefined;
   for (let at = 0; at < words.length; at += 1) {
     const name = (words[at] ?? "").toUpperCase();
@@ -297,7 +297,8 @@ function getAndExpire(words: readonly ByteString[], session: Session): Action {
 }
 
 function getRange([key = "", first, last]: readonly ByteString[]): Action {
-  const [start, end] = [integer(first), integer(last)];
+  const start = integer(first);
+  const end = integer(last);
   if (start === undefined || end === undefined) {
     return fail("ERR value is not an integer or out of range");
   }

@@ -38,7 +38,7 @@ function publishing(to: "channel" | "shard", summary: string): Command {
     arity: 3,
     summary,
     compile: ([channel = "", text = ""], { channels }) => {
-      // It would be compared with all patterns.
+      // A long channel name would be slow to compare with all patterns.
       if (channel.length > LIMITS.keyBytesMax) return LONG_CHANNEL;
       return mayHaveEvents(channel, to)
         ? fail("ERR only the store publishes keyspace events")
@@ -69,7 +69,7 @@ function count(channels: PublishChannels, kind: NameKind, names: readonly ByteSt
   });
 }
 
-/** The answers are those for all nodes together. */
+/** PUBSUB answers for all nodes together. */
 function describe([what = "", ...rest]: readonly ByteString[], { channels }: Session): Action {
   const name = what.toUpperCase();
   if (name === "NUMSUB") return count(channels, "channel", rest);

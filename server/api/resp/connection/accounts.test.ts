@@ -57,7 +57,8 @@ test("redis.acl_check_cmd tells a script the rights of its caller", async () => 
 });
 
 test("a client tracks and lists only keys that its token may read", async () => {
-  const [client, writer] = [new Talker(gateway), new Talker(gateway)];
+  const client = new Talker(gateway);
+  const writer = new Talker(gateway);
   await client.say(`HELLO 3 AUTH default ${shop}\r\nCLIENT TRACKING ON\r\nGET bank:1\r\n`);
   await client.command("EVAL_RO", "return 1", "2", "bank:1", "shop:1");
   client.sent = "";
@@ -73,8 +74,12 @@ test("the patterns and targets of derived commands need rights, too", async () =
   await client.say("RPUSH shop:ids 1\r\nGEOADD shop:map 1 1 a\r\n");
   assert.equal(await client.say("SORT shop:ids GET shop:*\r\n"), "*1\r\n$-1\r\n");
   for (const command of [
-    ...["SORT shop:ids GET bank:*", "SORT shop:ids BY *->a", "SORT shop:ids STORE bank:1"],
-    ...["PFADD bank:1 a", "BITOP NOT bank:1 shop:1", "GEORADIUS shop:map 1 1 1 km STORE bank:1"],
+    "SORT shop:ids GET bank:*",
+    "SORT shop:ids BY *->a",
+    "SORT shop:ids STORE bank:1",
+    "PFADD bank:1 a",
+    "BITOP NOT bank:1 shop:1",
+    "GEORADIUS shop:map 1 1 1 km STORE bank:1",
   ]) {
     assert.match(await client.say(`${command}\r\n`), /^-NOPERM/u, command);
   }
@@ -96,15 +101,20 @@ test("a transaction is discarded if a command may not write its destination", as
   );
   const ofValues = ["BITOP NOT @ own:a"];
   const others = [
-    ...["BITFIELD @ SET u8 0 1", "PFADD @ a", "PFMERGE @", "SMOVE own:s @ 1", "SORT own:s STORE @"],
-    ...[
-      "SUNIONSTORE @ own:s",
-      "SINTERSTORE @ own:s",
-      "SDIFFSTORE @ own:s",
-      "ZRANGESTORE @ own:z 0 1",
-    ],
-    ...["ZUNIONSTORE @ 1 own:z", "ZINTERSTORE @ 1 own:z", "ZDIFFSTORE @ 1 own:z"],
-    ...["GEORADIUS own:z 1 1 9 km STORE @", "GEORADIUSBYMEMBER own:z m 9 km STOREDIST @"],
+    "BITFIELD @ SET u8 0 1",
+    "PFADD @ a",
+    "PFMERGE @",
+    "SMOVE own:s @ 1",
+    "SORT own:s STORE @",
+    "SUNIONSTORE @ own:s",
+    "SINTERSTORE @ own:s",
+    "SDIFFSTORE @ own:s",
+    "ZRANGESTORE @ own:z 0 1",
+    "ZUNIONSTORE @ 1 own:z",
+    "ZINTERSTORE @ 1 own:z",
+    "ZDIFFSTORE @ 1 own:z",
+    "GEORADIUS own:z 1 1 9 km STORE @",
+    "GEORADIUSBYMEMBER own:z m 9 km STOREDIST @",
     "GEOSEARCHSTORE @ own:z FROMLONLAT 1 1 BYRADIUS 9 km",
   ];
   for (const command of [...ofValues, ...others]) {
@@ -202,7 +212,7 @@ test("a SELECT that came too early counts as refused once it is known who it is"
   assert.equal(await talker.command("DBSIZE"), ":0\r\n");
 });
 
-test("what comes behind AUTH in the same packet is already allowed", async () => {
+test("commands after AUTH in the same packet are already allowed", async () => {
   const talker = new Talker(gateway);
   const command = (...words: string[]) =>
     `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
@@ -281,7 +291,7 @@ test("a token reaches the keys of its roles, and no others", async () => {
   assert.equal(gateway.reader.get("bank:a"), undefined);
 });
 
-test("what is stored from other keys is refused like any write, in scripts too", async () => {
+test("a write that is derived from other keys is refused like any write, in scripts too", async () => {
   gateway.raiseLevel(COLLECTIONS_LEVEL);
   const talker = new Talker(gateway);
   await talker.command("AUTH", shop);
@@ -303,7 +313,7 @@ test("what is stored from other keys is refused like any write, in scripts too",
   assert.equal(gateway.reader.withCollections.get("bank:a"), undefined);
 });
 
-test("what a client with a token was about to get is given back", async () => {
+test("an element that was popped for a client with a token is given back", async () => {
   gateway.raiseLevel(COLLECTIONS_LEVEL);
   const talker = new Talker(gateway);
   await talker.command("AUTH", shop);
@@ -332,11 +342,12 @@ test("a command that is not allowed ends its transaction", async () => {
   assert.equal(gateway.reader.get("shop:a"), undefined);
 });
 
-test("a token that asks for too much is told so, and late", async () => {
+test("a token beyond its rate limit gets a delayed refusal", async () => {
   const limits = { requestsPerSecond: 2, watches: 1 };
   await change(setLimits(shopNumber, limits, () => 0));
   const tooMuch = /^-TRYAGAIN this token has reached its limit/u;
-  const [talker, other] = [new Talker(gateway), new Talker(gateway)];
+  const talker = new Talker(gateway);
+  const other = new Talker(gateway);
   await talker.command("AUTH", shop);
   assert.equal(await talker.command("SET", "shop:a", "1"), "+OK\r\n");
   assert.equal(await talker.command("GET", "shop:a"), "$1\r\n1\r\n");
@@ -366,7 +377,8 @@ test("connections that have subscribed count as watches until they end", async (
   await change(setLimits(shopNumber, { watches: 1 }, () => 0));
   const channel = "__keyspace@0__:shop:a";
   const accounts = new Talker(gateway).accounts;
-  const [one, other] = [new Talker(gateway, accounts), new Talker(gateway, accounts)];
+  const one = new Talker(gateway, accounts);
+  const other = new Talker(gateway, accounts);
   for (const talker of [one, other]) await talker.command("AUTH", shop);
   assert.match(await one.command("SUBSCRIBE", channel), /subscribe/u);
   assert.match(

@@ -24,6 +24,7 @@ import type { Gateway, NodeGateway } from "../../gateway.ts";
 import { type Action, type Bytes, fail, type Write } from "../action.ts";
 import type { Waiting } from "../blocking/waiting.ts";
 import { channelNeeds, SUBSCRIBING } from "../channels/rights.ts";
+import { type CommandDescription, isKeyAt, lastKeyOf } from "../commands/description.ts";
 import { type LargeReadParts, LargeReads } from "../execution/large-reads.ts";
 import { Outage, PatientStore } from "../execution/patience.ts";
 import { Runs } from "../execution/runs.ts";
@@ -32,7 +33,6 @@ import type { WrittenKeys } from "../scripts/call-leader.ts";
 import type { WorkClock } from "../scripts/work-limit.ts";
 import { TrackingTable } from "../tracking/tracking-table.ts";
 import { ExecutedRequests } from "./request-size.ts";
-import { lastKeyOf, isKeyAt, type CommandDescription } from "../commands/description.ts";
 
 const NO_AUTH = fail("NOAUTH Authentication required.");
 export const NO_KEYS_TEXT =
@@ -193,7 +193,7 @@ export class Account {
     return this.#runs.runs;
   }
 
-  /** Whether it looks like a token, but is unknown to this node. */
+  /** Whether the password looks like a token, but is unknown to this node. */
   mayBeNew(token: ByteString): boolean {
     const { keyring } = this.#accounts.parts;
     return !keyring.isOpen && isToken(token) && keyring.find(token) === undefined;
@@ -380,7 +380,11 @@ function areReadable(caller: Principal, operations: readonly Operation<Bytes>[])
   });
 }
 
-function mayReadKeys(caller: Principal, words: readonly ByteString[], command: CommandDescription): boolean {
+function mayReadKeys(
+  caller: Principal,
+  words: readonly ByteString[],
+  command: CommandDescription,
+): boolean {
   const last = lastKeyOf(words, command);
   return words.every(
     (key, at) => !isKeyAt(at, last, command) || may(caller, { right: "read", key }),

@@ -22,7 +22,13 @@ const REFUSED = fail("ERR nothing is executed after a refused SELECT; select a d
  * would otherwise reconnect again and again.
  */
 const ANSWERED: ReadonlySet<string> = new Set([
-  ...["select", "auth", "hello", "client", "info", "reset", "quit"],
+  "select",
+  "auth",
+  "hello",
+  "client",
+  "info",
+  "reset",
+  "quit",
 ]);
 /** Commands that end a transaction. */
 const ENDS: ReadonlySet<string> = new Set(["exec", "discard", "reset", "quit"]);

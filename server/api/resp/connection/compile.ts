@@ -2,18 +2,30 @@
 import { type ByteString, LEVEL_6 } from "../../../kv/index.ts";
 import { type Action, fail } from "../action.ts";
 import type { CommandTable } from "../command-table.ts";
-import { databaseOfSession, type Session } from "./session.ts";
 import { withKeysIn } from "../commands/description.ts";
 import { rulesAt } from "../level-rules.ts";
+import { databaseOfSession, type Session } from "./session.ts";
 
 /** Commands that are executed within a transaction instead of being queued. */
 const NOT_QUEUED: ReadonlySet<string> = new Set([
-  ...["multi", "exec", "discard", "watch", "quit", "reset"],
+  "multi",
+  "exec",
+  "discard",
+  "watch",
+  "quit",
+  "reset",
 ]);
 
 const WHILE_LISTENING: ReadonlySet<string> = new Set([
-  ...["subscribe", "psubscribe", "ssubscribe", "ping", "quit", "reset"],
-  ...["unsubscribe", "punsubscribe", "sunsubscribe"],
+  "subscribe",
+  "psubscribe",
+  "ssubscribe",
+  "ping",
+  "quit",
+  "reset",
+  "unsubscribe",
+  "punsubscribe",
+  "sunsubscribe",
 ]);
 
 function listeningText(name: string): string {
@@ -45,7 +57,10 @@ export function compile(
   const action = command.compile(keyed.slice(1), session);
   const denial = account.refusalOfAction(action, keyed, command);
   if (denial !== undefined) return transaction.refuse(denial);
-  const excess = action.kind === "write" ? rulesAt(node.featureLevel).refusalOfStep(action.step, node) : undefined;
+  const excess =
+    action.kind === "write"
+      ? rulesAt(node.featureLevel).refusalOfStep(action.step, node)
+      : undefined;
   if (excess !== undefined) return transaction.refuse(excess);
   if (action.kind === "now" && (action.isUnknown === true || action.isBeyondLimit === true)) {
     return transaction.refuse(action);

@@ -47,7 +47,8 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
       session.tracking?.close();
       const table = accounts.tracked;
       const describe = (name: string) => commands.named(name);
-      session.tracking = mode && new Tracking(mode, { table, describe, account, send, limits: node.limits });
+      session.tracking =
+        mode && new Tracking(mode, { table, describe, account, send, limits: node.limits });
     },
     reset: () => {
       session.transaction.reset();

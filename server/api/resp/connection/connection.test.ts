@@ -26,7 +26,7 @@ test("writes that come together are one command of the log", async () => {
   assert.equal(talker.gateway.reader.revision, 100);
 });
 
-test("what comes while a run is under way waits, and makes the next one", async () => {
+test("commands that arrive during a run wait, and form the next run", async () => {
   const talker = start();
   talker.gateway.isHolding = true;
   await talker.command("SET", "a", "1");
@@ -69,7 +69,7 @@ test("a transaction is one revision, and none at all when a watched key changed"
   assert.equal(await talker.command("GET", "a"), "$1\r\n2\r\n");
 });
 
-test("nobody is told that nothing happened when it may have", async () => {
+test("no error claims that nothing was done if the outcome is unknown", async () => {
   const talker = start();
   talker.gateway.writeOutcome = { kind: "unknown", reason: "timeout" };
   assert.match(await talker.command("INCR", "a"), /^-ERR outcome unknown/u);
@@ -108,7 +108,7 @@ test("KEYS, SCAN and FLUSHALL come to the end of many keys, a slice at a time", 
   assert.equal(talker.gateway.reader.keyCount, 0);
 });
 
-test("whoever listens is told of changes, and only whole connections listen in RESP2", async () => {
+test("a subscriber is notified of changes, and in RESP2 its connection only listens", async () => {
   const talker = start();
   const listener = new Talker(talker.gateway);
   const asked = await listener.command("SUBSCRIBE", "__keyspace@0__:a");
@@ -121,10 +121,20 @@ test("whoever listens is told of changes, and only whole connections listen in R
   const told = listener.sent.slice(before).match(/\$\d+\r\n[^\r]*/gu) ?? [];
   const words = told.map((bulk) => bulk.split("\r\n")[1]);
   assert.deepEqual(words, [
-    ...["message", "__keyspace@0__:a", "set"],
-    ...["message", "__keyspace@0__:a", "del"],
-    ...["pmessage", "__keyevent@0__:d*", "__keyevent@0__:del", "a"],
-    ...["pmessage", "__keyevent@0__:d*", "__keyevent@0__:del", "b"],
+    "message",
+    "__keyspace@0__:a",
+    "set",
+    "message",
+    "__keyspace@0__:a",
+    "del",
+    "pmessage",
+    "__keyevent@0__:d*",
+    "__keyevent@0__:del",
+    "a",
+    "pmessage",
+    "__keyevent@0__:d*",
+    "__keyevent@0__:del",
+    "b",
   ]);
   assert.match(await listener.command("GET", "a"), /^-ERR Can't execute 'get'/u);
   assert.equal(await listener.command("PING"), "*2\r\n$4\r\npong\r\n$0\r\n\r\n");
@@ -133,7 +143,7 @@ test("whoever listens is told of changes, and only whole connections listen in R
   assert.equal(await listener.command("GET", "a"), "$-1\r\n");
 });
 
-test("a subscription tells nothing of what was answered before it", async () => {
+test("a subscription reports no write that was acknowledged before it", async () => {
   const talker = start();
   const listener = new Talker(talker.gateway);
   await listener.command("SUBSCRIBE", "__keyspace@0__:other");
@@ -146,7 +156,7 @@ test("a subscription tells nothing of what was answered before it", async () => 
   assert.match(listener.sent.slice(before), /message/u);
 });
 
-test("a subscription works while nobody leads", async () => {
+test("a subscription works without a leader", async () => {
   const talker = start();
   talker.gateway.readOutcome = { kind: "refused", reason: "no-leader", leader: undefined };
   assert.match(await talker.command("SUBSCRIBE", "__keyspace@0__:a"), /subscribe/u);
@@ -192,7 +202,7 @@ test("EXEC minds watched keys of any length, and a WATCH that was refused", asyn
   assert.equal(await talker.command("EXEC"), "*-1\r\n");
 });
 
-test("EXEC does nothing behind a refused WATCH of a key that never was", async () => {
+test("EXEC does nothing after a refused WATCH of a key that never existed", async () => {
   for (const command of ["INCR", "GET"]) {
     const talker = start();
     talker.gateway.readOutcome = { kind: "refused", reason: "no-leader", leader: undefined };
@@ -236,7 +246,7 @@ test("more values than one reply may hold are refused, and counting keys reads n
   assert.match(await talker.command("MGET", "a", "a"), /^\*2\r\n\$1048576\r\n/u);
 });
 
-test("what is told comes behind a long reply, not between its parts", async () => {
+test("a message comes after a long reply, not between its parts", async () => {
   const talker = start();
   const other = new Talker(talker.gateway);
   const keys = Array.from({ length: 1_500 }, (_, n) => `key ${n}`);
@@ -254,7 +264,7 @@ test("what is told comes behind a long reply, not between its parts", async () =
   assert.equal(rest[0]?.match(/\$\d+\r\nkey/gu)?.length, keys.length);
 });
 
-test("a client that leaves during KEYS lets go of what was held for it", async (context) => {
+test("the state that KEYS holds is released when its client leaves", async (context) => {
   const talker = start();
   await talker.command("SET", "a", "1");
   const reader = talker.gateway.reader.withCollections;
@@ -267,7 +277,7 @@ test("a client that leaves during KEYS lets go of what was held for it", async (
   assert.equal(release.mock.callCount(), 1);
 });
 
-test("a node that stops ends a connection behind KEYS, too", async () => {
+test("a node that stops ends a connection after its KEYS, too", async () => {
   const talker = start();
   talker.connection.receive(Buffer.from(encode(["KEYS", "*"])));
   talker.connection.stop();

@@ -22,7 +22,14 @@ import { connectionSession, type SessionParts } from "./connection-session.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { FirstLevelWait } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
-import { isLongToCompile, NO_MEMORY, parserLimits, type Requests, refusalOfDropped, unpackedMemoryOf } from "./request-size.ts";
+import {
+  isLongToCompile,
+  NO_MEMORY,
+  parserLimits,
+  type Requests,
+  refusalOfDropped,
+  unpackedMemoryOf,
+} from "./request-size.ts";
 import { databaseOfSession, type ReplyMode, type Session } from "./session.ts";
 
 interface Waiting extends Sent {
@@ -380,7 +387,8 @@ export class Connection {
     this.#isBusy = true;
     this.#parts.accounts.parts.work(() => {
       this.#parts.accounts.parts.gateway.doLongWork(() => {
-        [this.#isAnnounced, this.#usedMs] = [true, 0];
+        this.#isAnnounced = true;
+        this.#usedMs = 0;
         this.#done(0);
         this.#isAnnounced = false;
       });

@@ -8,10 +8,10 @@ import type { Activity, Client, Failure, Finished, Meter } from "../../insight/i
 import type { Action } from "../action.ts";
 import type { CommandTable } from "../command-table.ts";
 import type { Command } from "../commands/command.ts";
+import { keysAmong } from "../commands/description.ts";
 import type { WrittenKeys } from "../scripts/call-leader.ts";
 import { skipReplies } from "../wire/skip-replies.ts";
 import { writtenKeys } from "./accounts.ts";
-import { keysAmong } from "../commands/description.ts";
 
 /** A command as it was sent, and what it was compiled to. */
 export interface Sent {
@@ -107,7 +107,8 @@ export class Observer implements Finished {
   /** The first `count` commands were answered. */
   finished(commands: readonly Sent[], count: number, token: string | undefined): void {
     const { activity } = this.#meters;
-    const [text, startedMs] = [this.#replies, this.startedMs];
+    const text = this.#replies;
+    const startedMs = this.startedMs;
     const replies = text.startsWith("-") || text.includes("\n-") ? new Replies(text) : undefined;
     const nowMs = activity.clock.now();
     this.#replies = "";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
+import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 import { keepRequestsWithinMemory } from "./request-size.ts";
-import type { RespLimits } from "../limits.ts";
 
 function talkerAt(level: number, limits: Partial<RespLimits> = {}): Talker {
   const talker = Talker.withLimits(limits);
@@ -49,7 +49,7 @@ test("a command beyond the budget is refused with its size, and the connection g
   assert.equal(await talker.command("EXISTS", "k"), ":0\r\n");
 });
 
-test("a large command is compiled as long work, behind the commands before it", async (context) => {
+test("a large command is compiled as long work, after the earlier commands", async (context) => {
   const talker = talkerAt(LEVEL_6, { longWorkArguments: 100 });
   const { mock } = context.mock.method(talker.gateway, "doLongWork");
   const commands = [
@@ -64,14 +64,18 @@ test("a large command is compiled as long work, behind the commands before it", 
 
 test("when requests fill the memory, the largest ones are refused and do nothing", async () => {
   const command = talkerAt(LEVEL_6);
-  const [transaction, last] = [new Talker(command.gateway), new Talker(command.gateway)];
+  const transaction = new Talker(command.gateway);
+  const last = new Talker(command.gateway);
   const push = (key: string, count: number): string =>
     encode(["RPUSH", key, ...Array<string>(count).fill("x".repeat(1_000))]);
   await command.say(push("a", 300).slice(0, -10));
   await transaction.say(encode(["MULTI"]) + push("b", 200));
   await last.say(push("c", 100).slice(0, -10));
   for (let times = 0; times < 5; times += 1) {
-    keepRequestsWithinMemory([command, transaction, last].map((one) => one.connection.requests), 80_000);
+    keepRequestsWithinMemory(
+      [command, transaction, last].map((one) => one.connection.requests),
+      80_000,
+    );
   }
   assert.match(await command.say(push("a", 300).slice(-10)), /^-TRYAGAIN other large commands/u);
   assert.equal(await transaction.command("RPUSH", "b", "x"), "+QUEUED\r\n");

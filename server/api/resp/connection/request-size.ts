@@ -1,11 +1,19 @@
 /** How large a command or a transaction may be before the log sees it. */
 
-import { type ByteString, budgetText, type CommandBudget, type Excess, namedIn, type Step, FIXED_LIMITS } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  budgetText,
+  type CommandBudget,
+  type Excess,
+  FIXED_LIMITS,
+  namedIn,
+  type Step,
+} from "../../../kv/index.ts";
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 
 /** The limits that hold on this node at the moment. */
 export interface NodeLimits {
@@ -77,7 +85,10 @@ export function refusalOfSize(amount: number, most: number, limits: RespLimits):
 }
 
 /** Refuses a step that names too many keys or elements, which the log would first have to try. */
-export function refusalOfStep(step: Step<Bytes>, node: Pick<NodeLimits, "budget">): Now | undefined {
+export function refusalOfStep(
+  step: Step<Bytes>,
+  node: Pick<NodeLimits, "budget">,
+): Now | undefined {
   const amount = namedIn(step);
   // Most steps name one key, and are spared looking up the budget.
   if (amount <= 1) return undefined;

@@ -5,13 +5,13 @@ import type { Principal } from "../../access/principal.ts";
 import type { Activity } from "../../insight/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { Subscriptions } from "../channels/subscriptions.ts";
+import type { ClockOffset } from "../keys/clock-offset.ts";
 import type { Tracking, TrackingMode } from "../tracking/tracking.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Account } from "./accounts.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
-import type { TransactionState } from "./transaction.ts";
-import type { ClockOffset } from "../keys/clock-offset.ts";
 import type { NodeLimits } from "./request-size.ts";
+import type { TransactionState } from "./transaction.ts";
 
 export interface ClientInfo {
   readonly id: number;

@@ -4,8 +4,8 @@ import { type ByteString, namedIn, namedMaxOf } from "../../../kv/index.ts";
 import {
   type Action,
   beyondLimit,
-  type LeaderCall,
   fail,
+  type LeaderCall,
   type Now,
   now,
   type Queueable,
@@ -13,13 +13,21 @@ import {
   UNSEEN,
   weightOf,
 } from "../action.ts";
+import { rulesAt } from "../level-rules.ts";
 import { isRepeatedAlone } from "../parts/sending.ts";
 import type { ScriptTexts } from "../scripts/script-texts.ts";
+import { withoutWaiting } from "../streams/without-waiting.ts";
 import { memoryOf } from "../wire/parser.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
-import { NO_MEMORY, overBudget, refusalOfSize, requestBudget, TOO_LARGE_FOR_NODE, unpackedMemoryOf, type NodeLimits } from "./request-size.ts";
-import { withoutWaiting } from "../streams/without-waiting.ts";
-import { rulesAt } from "../level-rules.ts";
+import {
+  NO_MEMORY,
+  type NodeLimits,
+  overBudget,
+  refusalOfSize,
+  requestBudget,
+  TOO_LARGE_FOR_NODE,
+  unpackedMemoryOf,
+} from "./request-size.ts";
 
 const QUEUED = now((reply) => reply.simple("QUEUED"));
 const ABORTED = fail("EXECABORT Transaction discarded because of previous errors.");
@@ -66,7 +74,8 @@ export class TransactionState {
 
   /** Frees `heldBytes`. The next EXEC does nothing. */
   drop(): void {
-    const [{ isOpen }, [watchedKey]] = [this, this.#watched.keys()];
+    const { isOpen } = this;
+    const [watchedKey] = this.#watched.keys();
     this.reset();
     if (watchedKey !== undefined) this.#watched.set(watchedKey, UNSEEN);
     if (!isOpen) return;
@@ -145,7 +154,9 @@ export class TransactionState {
     const node = this.#node;
     const keys = this.#keys;
     const bytes = this.#bytes;
-    const refusal = this.#hasWrites ? rulesAt(node.featureLevel).refusalOfTransaction(keys, bytes) : undefined;
+    const refusal = this.#hasWrites
+      ? rulesAt(node.featureLevel).refusalOfTransaction(keys, bytes)
+      : undefined;
     if (refusal !== undefined) return refusal;
     const { elementsMax, bytesMax } = requestBudget(node);
     if (bytes > bytesMax) return refusalOfSize(bytes, bytesMax, node.limits);
@@ -167,8 +178,12 @@ export class TransactionState {
   exec(chosen: ChosenDatabase): Action {
     const actions = this.#queued;
     if (actions === undefined) return fail("ERR EXEC without MULTI");
-    const [abortion, watched, commands] = [this.#abortion, this.#watched, this.#commands];
-    const [texts, sent, local] = [this.#scripts, this.#sent, this.#local];
+    const abortion = this.#abortion;
+    const watched = this.#watched;
+    const commands = this.#commands;
+    const texts = this.#scripts;
+    const sent = this.#sent;
+    const local = this.#local;
     const { number: database } = chosen;
     const { selected = database } = this;
     this.reset();

@@ -148,7 +148,7 @@ test("a payload with a template and without a checksum is restored, as a replica
   assert.equal(await talker.command("HGET", "h", "a"), "$1\r\nv\r\n");
 });
 
-test("a group of a stream of Redis 6 has read what Redis 7 concludes from its position", async () => {
+test("a group of a stream of Redis 6 gets the count of read entries that Redis 7 derives", async () => {
   const { talker } = await filled();
   for (const id of ["2-0", "3-0", "4-0"]) await talker.command("XADD", "new", id, "a", "b");
   const dumped = (await talker.command("DUMP", "new")).replace(/^.*\r\n/u, "");

@@ -183,7 +183,8 @@ function entriesOf(entries: readonly Element[]): ByteString {
   const base = entries[0]?.name ?? ZERO_ID;
   const [baseMs, baseSequence] = halvesOf(base);
   const items = entries.flatMap(({ name, value }) => {
-    const [[ms, sequence], texts] = [halvesOf(name), unpackFields(value)];
+    const [ms, sequence] = halvesOf(name);
+    const texts = unpackFields(value);
     const head = [0n, ms - baseMs, sequence - baseSequence, BigInt(texts.length / 2)];
     return [...head, ...texts, BigInt(head.length + texts.length)];
   });

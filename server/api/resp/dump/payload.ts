@@ -11,8 +11,9 @@ import { eachOf } from "../execution/steps.ts";
 
 const VERSION_BYTES = 2;
 const CHECKSUM_BYTES = 8;
-/** Those of Redis 5 and of Redis 7.0. */
-const [PLAIN_VERSION, STREAM_VERSION] = [9, 10];
+/** The RDB versions of Redis 5 and of Redis 7.0. */
+const PLAIN_VERSION = 9;
+const STREAM_VERSION = 10;
 const LISTPACK_HEADER_BYTES = 6;
 /**
  * The size behind an item has one more byte from each of these sizes on. For Redis 8.8 and Valkey
@@ -93,7 +94,7 @@ export function string(text: ByteString): ByteString {
   return length(text.length) + text;
 }
 
-/** Only streams have no encoding without these. */
+/** Only streams need listpacks: the other types also have a plain encoding. */
 export function listpack(items: readonly (ByteString | bigint)[]): ByteString {
   const body = items.map((item) => withSize(listpackItem(item))).join("");
   const size = littleEndian(LISTPACK_HEADER_BYTES + body.length + 1, 4);

@@ -20,11 +20,11 @@ import {
   type Write,
 } from "../action.ts";
 import { rangeOfOne } from "../commands/derived.ts";
+import type { RespLimits } from "../limits.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerAsked, answerNow } from "./found.ts";
 import { failureText } from "./refusals.ts";
 import { finish } from "./steps.ts";
-import type { RespLimits } from "../limits.ts";
 
 type Reading = Extract<Action, { kind: "read" }>;
 

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
 import { TOO_MUCH_TO_READ } from "../action.ts";
-import { Talker } from "../testing/talker.ts";
 import type { RespLimits } from "../limits.ts";
+import { Talker } from "../testing/talker.ts";
 
 function talker(limits: Partial<RespLimits> = {}): Talker {
   const made = Talker.withLimits(limits);

@@ -13,7 +13,15 @@ import {
   TOO_MUCH_TO_READ,
   type Write,
 } from "../action.ts";
-import { type ExecutedRequests, isLongToEncode, memoryOfStep, NO_MEMORY, refusalToStore } from "../connection/request-size.ts";
+import type { WriteReply } from "../blocking/pending-reply.ts";
+import {
+  type ExecutedRequests,
+  isLongToEncode,
+  memoryOfStep,
+  NO_MEMORY,
+  refusalToStore,
+} from "../connection/request-size.ts";
+import { budgetOf, rulesAt } from "../level-rules.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import type { WorkClock } from "../scripts/work-limit.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -23,8 +31,6 @@ import type { LargeReads } from "./large-reads.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import { stepsOf } from "./steps.ts";
-import { rulesAt, budgetOf } from "../level-rules.ts";
-import type { WriteReply } from "../blocking/pending-reply.ts";
 
 /** How often a write is derived again because something that it depends on has changed. */
 const TIMES_MAX = 100;
@@ -115,7 +121,9 @@ export function derive(
   read(parts, action, reply, (next) => {
     if (typeof next === "function") return done(next);
     const rules = rulesAt(store.reader.featureLevel);
-    const refusal = rules.refusalOfStep(next.step, { budget: budgetOf(store.reader) }) ?? refusalToStore(next.step, limits);
+    const refusal =
+      rules.refusalOfStep(next.step, { budget: budgetOf(store.reader) }) ??
+      refusalToStore(next.step, limits);
     if (refusal !== undefined) return done(refusal.answer);
     const heldBytes = memoryOfStep(next.step);
     if (!executed.hasRoomFor(heldBytes)) return fail(NO_MEMORY);

@@ -31,7 +31,6 @@ export function shownOf(
   return collections === "absent" ? undefined : "wrong-type";
 }
 
-
 type Keys = Pick<PausableReader, "get" | "list">;
 
 /** Returns the records, or the error if they cannot be the reply. */
@@ -81,7 +80,11 @@ function* allInRanges(operations: Ask["operations"]): Iterable<Operation> {
 }
 
 /** Answers a command of a transaction at once, unless the whole reply is too long already. */
-export function answerNow({ answer }: Extract<Action, { kind: "now" }>, reply: Reply, limits: RespLimits): void {
+export function answerNow(
+  { answer }: Extract<Action, { kind: "now" }>,
+  reply: Reply,
+  limits: RespLimits,
+): void {
   if (reply.length > limits.replyBytesMax) reply.error(TOO_MUCH_TO_READ);
   else answer(reply);
 }

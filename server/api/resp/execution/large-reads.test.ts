@@ -11,8 +11,8 @@ import {
   openMemoryStore,
 } from "../../../kv/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
-import { encode, Talker } from "../testing/talker.ts";
 import type { RespLimits } from "../limits.ts";
+import { encode, Talker } from "../testing/talker.ts";
 
 const TINY = { pageBytes: 3_000, sliceStepsMax: 1 };
 
@@ -35,32 +35,75 @@ const FILL = [
   `ZADD z ${each((at) => `${at % 50} m${at}`)}`,
   `MSET ${each((at) => `k${at} v${at}`)}`,
   ...Array.from({ length: COUNT }, (_, at) => `XADD x ${at + 1}-0 f v${at}`),
-  ...["XGROUP CREATE x g 0", "XREADGROUP GROUP g a COUNT 300 STREAMS x >"],
+  "XGROUP CREATE x g 0",
+  "XREADGROUP GROUP g a COUNT 300 STREAMS x >",
   ...Array.from({ length: 40 }, (_, at) => `XREADGROUP GROUP g c${at} COUNT 2 STREAMS x >`),
 ];
 
 const CHANGES = [
-  ...[`HDEL h ${each((at) => `f${2 * at}`)}`, `HSET h ${each((at) => `f${at}x new`)}`],
-  ...["LTRIM l 100 400", "LPUSH l i3 i3", "DEL s", "SADD s other", "RENAME t u"],
-  ...["ZREMRANGEBYRANK z 10 300", `ZADD z ${each((at) => `25 n${at}`)}`],
-  ...[`MSET ${each((at) => `k${2 * at} new`)}`, "DEL k599 k597"],
-  ...["XTRIM x MAXLEN 10", "XADD x 9999-0 f v", "XGROUP DELCONSUMER x g a", "XGROUP DESTROY x g"],
+  `HDEL h ${each((at) => `f${2 * at}`)}`,
+  `HSET h ${each((at) => `f${at}x new`)}`,
+  "LTRIM l 100 400",
+  "LPUSH l i3 i3",
+  "DEL s",
+  "SADD s other",
+  "RENAME t u",
+  "ZREMRANGEBYRANK z 10 300",
+  `ZADD z ${each((at) => `25 n${at}`)}`,
+  `MSET ${each((at) => `k${2 * at} new`)}`,
+  "DEL k599 k597",
+  "XTRIM x MAXLEN 10",
+  "XADD x 9999-0 f v",
+  "XGROUP DELCONSUMER x g a",
+  "XGROUP DESTROY x g",
 ];
 
 const READS = [
-  ...["HGETALL h", "HKEYS h", "HVALS h", `HMGET h ${each((at) => `f${2 * at}`)}`],
-  ...["LRANGE l 0 -1", "LRANGE l 300 -20", "LPOS l i3 RANK -2 COUNT 0", "LPOS l i6 RANK 80"],
-  ...["SMEMBERS s", "SUNION s t", "SINTER s t", "SDIFF s t", "SINTERCARD 2 s t"],
-  ...[`SMISMEMBER t ${each((at) => `m${at}`)}`, `ZMSCORE z ${each((at) => `m${at}`)}`],
-  ...["ZRANGE z 0 -1 WITHSCORES", "ZREVRANGEBYSCORE z 40 (3 LIMIT 270 150", "SRANDMEMBER s 999"],
-  ...["ZUNION 2 z t WEIGHTS 2 3 WITHSCORES", "ZINTER 2 z t", "ZDIFF 2 z t WITHSCORES"],
-  ...["XRANGE x - +", "XREVRANGE x 500 - COUNT 200", "XREAD STREAMS x x 0 100"],
-  ...["XREAD BLOCK 0 STREAMS x 0", "XPENDING x g", "XPENDING x g - + 999 a", "XINFO CONSUMERS x g"],
-  ...[`MGET ${each((at) => `k${at}`)}`, `EXISTS ${each((at) => `k${at}`)}`],
+  "HGETALL h",
+  "HKEYS h",
+  "HVALS h",
+  `HMGET h ${each((at) => `f${2 * at}`)}`,
+  "LRANGE l 0 -1",
+  "LRANGE l 300 -20",
+  "LPOS l i3 RANK -2 COUNT 0",
+  "LPOS l i6 RANK 80",
+  "SMEMBERS s",
+  "SUNION s t",
+  "SINTER s t",
+  "SDIFF s t",
+  "SINTERCARD 2 s t",
+  `SMISMEMBER t ${each((at) => `m${at}`)}`,
+  `ZMSCORE z ${each((at) => `m${at}`)}`,
+  "ZRANGE z 0 -1 WITHSCORES",
+  "ZREVRANGEBYSCORE z 40 (3 LIMIT 270 150",
+  "SRANDMEMBER s 999",
+  "ZUNION 2 z t WEIGHTS 2 3 WITHSCORES",
+  "ZINTER 2 z t",
+  "ZDIFF 2 z t WITHSCORES",
+  "XRANGE x - +",
+  "XREVRANGE x 500 - COUNT 200",
+  "XREAD STREAMS x x 0 100",
+  "XREAD BLOCK 0 STREAMS x 0",
+  "XPENDING x g",
+  "XPENDING x g - + 999 a",
+  "XINFO CONSUMERS x g",
+  `MGET ${each((at) => `k${at}`)}`,
+  `EXISTS ${each((at) => `k${at}`)}`,
 ];
 const SHORT_READS = [
-  ...["ZRANK z m590", "ZCOUNT z 5 45", "LINDEX l -3", "HLEN h", "GET k0", "TYPE t", "DBSIZE"],
-  ...["XINFO STREAM x", "XINFO GROUPS x", "HSCAN h 0", "GET h", "LLEN k1", "XPENDING x none"],
+  "ZRANK z m590",
+  "ZCOUNT z 5 45",
+  "LINDEX l -3",
+  "HLEN h",
+  "GET k0",
+  "TYPE t",
+  "DBSIZE",
+  "XINFO STREAM x",
+  "XINFO GROUPS x",
+  "HSCAN h 0",
+  "GET h",
+  "LLEN k1",
+  "XPENDING x none",
 ];
 
 async function filled(open: OpenStore = openMemoryStore): Promise<Talker> {
@@ -105,7 +148,7 @@ for (const [name, open] of Object.entries(STORES)) {
     const expected = await repliesOfLog(plain, all);
     const pipelined = await repliesTo(plain, all);
     assert.equal(pipelined, expected.join(""));
-const [talker, writer] = paged(plain);
+    const [talker, writer] = paged(plain);
     const readers = READS.map(() => new Talker(talker.gateway, talker.accounts));
     const replies = readers.map((reader, at) => repliesTo(reader, ["ECHO a", READS[at] ?? ""]));
     const together = repliesTo(talker, ["MULTI", ...all, "EXEC"]);
@@ -119,7 +162,7 @@ const [talker, writer] = paged(plain);
     assert.equal(await together, `${queued}*${all.length}\r\n${expected.join("")}`);
   });
 
-  test(`random members of a set in ${name} are those of one state`, async () => {
+  test(`random members of a set in ${name} come from one state`, async () => {
     const [talker, writer] = paged(await filled(open));
     const draws = ["SRANDMEMBER t -2000", "SRANDMEMBER t 300", "SRANDMEMBER t 3"];
     const reply = repliesTo(talker, ["MULTI", ...draws, "EXEC"]);
@@ -190,7 +233,7 @@ test("the state of a read is released when its client goes", async () => {
 test("large reads wait while unread replies fill the memory, and small ones do not", async () => {
   const plain = await filled();
   const expected = await repliesTo(plain, ["HGETALL h"]);
-const [talker, slow] = paged(plain, { allReplyBytesMax: 1_000 });
+  const [talker, slow] = paged(plain, { allReplyBytesMax: 1_000 });
   slow.isTaking = false;
   await slow.command("LRANGE", "l", "0", "-1");
   await slow.say("");
@@ -209,9 +252,10 @@ for (const read of ["SORT_RO l ALPHA", "XINFO STREAM x FULL COUNT 0", "GEORADIUS
   test(`${read} is answered before the next read collects its elements`, async (context) => {
     const plain = await filled();
     const expected = await repliesTo(plain, [read]);
-const [talker, other] = paged(plain, { allReplyBytesMax: 10_000 });
+    const [talker, other] = paged(plain, { allReplyBytesMax: 10_000 });
     const visits = context.mock.method(Leaf.prototype, "at").mock;
-    const [first, second] = [repliesTo(talker, [read]), repliesTo(other, [read])];
+    const first = repliesTo(talker, [read]);
+    const second = repliesTo(other, [read]);
     assert.equal(await first, expected);
     const untilFirst = visits.callCount();
     talker.clock.advance(100);

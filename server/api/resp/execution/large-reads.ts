@@ -23,7 +23,7 @@ export interface LargeReadParts {
 export interface Read {
   readonly reader: PausableReader;
   readonly steps: Steps;
-  /** What the steps write to. It may have earlier replies. */
+  /** The steps write to this buffer, which may already have earlier replies. */
   readonly reply: Reply;
   readonly hasGone: () => boolean;
 }
@@ -96,7 +96,9 @@ export class LargeReads {
   /** Whether the memory has no room even for the beginning of another large reply. */
   get isFull(): boolean {
     if (this.#waitingBytes >= this.#parts.limits.waitingReadBytesMax) return true;
-    return this.#parts.allOutput.bytes + this.#waitingBytes >= 2 * this.#parts.limits.allReplyBytesMax;
+    return (
+      this.#parts.allOutput.bytes + this.#waitingBytes >= 2 * this.#parts.limits.allReplyBytesMax
+    );
   }
 
   /** The oldest read has limits of its own. */
@@ -152,7 +154,9 @@ export class LargeReads {
     const [oldest] = this.#paused;
     // The other reads share half of the memory, since the oldest one may still grow.
     const used = this.#parts.allOutput.bytes + (read === oldest ? 0 : 2 * this.#bytes);
-    return used < Math.min(this.#parts.limits.allReplyBytesMax, this.#parts.limits.waitingReadBytesMax);
+    return (
+      used < Math.min(this.#parts.limits.allReplyBytesMax, this.#parts.limits.waitingReadBytesMax)
+    );
   }
 
   #errorOf({ reader, replyBytes, keptBytes, deadlineMs, hasGone }: Paused): string | undefined {

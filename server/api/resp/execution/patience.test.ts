@@ -61,7 +61,7 @@ for (const [name, commands, reply] of CALLS) {
   });
 }
 
-test("a pipeline goes on behind the part that was done", async () => {
+test("a pipeline continues after the part that was done", async () => {
   const talker = start();
   talker.gateway.isHolding = true;
   await talker.say(
@@ -82,7 +82,7 @@ test("a pipeline goes on behind the part that was done", async () => {
   assert.equal(talker.sent, ":1\r\n$1\r\n1\r\n:2\r\n");
 });
 
-test("what may have been done is not repeated", async () => {
+test("a write that may have been done is not repeated", async () => {
   const talker = start();
   talker.gateway.writeOutcome = { kind: "unknown", reason: "leadership-lost" };
   assert.match(await talker.command("INCR", "a"), /^-ERR outcome unknown/u);

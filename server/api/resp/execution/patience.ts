@@ -49,7 +49,7 @@ export class Outage {
   }
 }
 
-/** What the commands of a connection need. */
+/** The part of the gateway that the commands of a connection use. */
 export type Store = Pick<
   Gateway,
   "clocks" | "doLongWork" | "read" | "reader" | "status" | "submit"

@@ -28,14 +28,7 @@ import { callLeader, isCalling, type WrittenKeys } from "../scripts/call-leader.
 import { FollowCall } from "../streams/follow-call.ts";
 import { PIECE_BYTES, Reply } from "../wire/reply.ts";
 import { type DerivingParts, derive } from "./deriving.ts";
-import {
-  answerRefused,
-  answerShort,
-  evaluate,
-  find,
-  findOne,
-  isUnchanged,
-} from "./found.ts";
+import { answerRefused, answerShort, evaluate, find, findOne, isUnchanged } from "./found.ts";
 import { NO_ROOM } from "./large-reads.ts";
 import type { PatientStore } from "./patience.ts";
 import { refusalText, WRONG_TYPE } from "./refusals.ts";
@@ -252,7 +245,8 @@ export class Runs {
 
   /** The most frequent commands have one key, one element or none, and are spared the steps. */
   #answerAtOnce(action: Queueable | Exec, reply: Reply): boolean {
-    if (action.kind === "ask") return answerShort(this.#store.reader, action, reply, this.#parts.limits);
+    if (action.kind === "ask")
+      return answerShort(this.#store.reader, action, reply, this.#parts.limits);
     if (action.kind === "now") action.answer(reply);
     if (action.kind !== "read" || action.keys.length !== 1) return action.kind === "now";
     const { reader, clocks } = this.#store;

@@ -46,7 +46,7 @@ export function sizeOf({ items, rest }: Items): number {
   return items.length + (rest?.count ?? 0);
 }
 
-/** Also visits the names without an element. */
+/** Visits each item; a name without an element is visited as undefined. */
 export function eachItem({ items, rest }: Items, visit: (item: Element | undefined) => void): Rest {
   for (const item of items) visit(item);
   return rest && eachOfPages(rest.pages, visit);
@@ -88,10 +88,12 @@ export function* collect(found: Items): Steps<readonly Element[]> {
 
 /** Visits what is in memory already. `visit` returns the size of what it has handled. */
 export function* eachOf<Item>(items: Iterable<Item>, visit: (item: Item) => number): Steps {
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for (const item of items) {
     if (count >= STEP_ITEMS || bytes >= STEP_BYTES) {
-      [count, bytes] = [0, 0];
+      count = 0;
+      bytes = 0;
       yield 0;
     }
     count += 1;
@@ -109,8 +111,9 @@ export function* sorted<Item extends object>(
   const left = yield* sorted(items.slice(0, half), compare);
   const right = yield* sorted(items.slice(half), compare);
   const merged: Item[] = [];
-  for (let [from, to] = [0, 0]; ; ) {
-    const [one, other] = [left[from], right[to]];
+  for (let from = 0, to = 0; ; ) {
+    const one = left[from];
+    const other = right[to];
     if (one !== undefined && (other === undefined || compare(one, other) <= 0)) {
       merged.push(one);
       from += 1;

@@ -3,14 +3,14 @@
 import { encodePut, encodeRun, type Run, type RunDone } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
 import { type Bytes, TOO_MUCH_IN_ONE } from "../action.ts";
+import { rulesAt } from "../level-rules.ts";
+import type { RespLimits } from "../limits.ts";
 import { goesOn } from "../parts/sending.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerBlock, answerFailure, answerWrite, blockOf } from "./blocks.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import type { Done, Short } from "./runs.ts";
-import type { RespLimits } from "../limits.ts";
-import { rulesAt } from "../level-rules.ts";
 
 /**
  * The leader refuses a whole command for one of its blocks, and does not say which. Each of these
@@ -23,7 +23,12 @@ interface WriteParts {
   readonly limits: RespLimits;
 }
 
-export function writeRun(parts: WriteParts, waiting: readonly Short[], reply: Reply, done: Done): void {
+export function writeRun(
+  parts: WriteParts,
+  waiting: readonly Short[],
+  reply: Reply,
+  done: Done,
+): void {
   const { store } = parts;
   const firstAt = waiting.findIndex(({ kind }) => kind !== "now");
   const first = waiting[firstAt];
@@ -34,7 +39,8 @@ export function writeRun(parts: WriteParts, waiting: readonly Short[], reply: Re
   const run = end === -1 ? waiting : waiting.slice(0, end);
   const { featureLevel } = store.reader;
   const steps = stepsOf(run, featureLevel);
-  const sending = first?.kind === "write" ? rulesAt(featureLevel).sendingOf(first, steps) : undefined;
+  const sending =
+    first?.kind === "write" ? rulesAt(featureLevel).sendingOf(first, steps) : undefined;
   store.submit(sending?.command ?? encodeSteps(steps), true, (outcome) => {
     const results = resultsOf(outcome);
     if (typeof results !== "string") {

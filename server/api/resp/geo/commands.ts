@@ -3,6 +3,7 @@
 import type { ByteString, Steps } from "../../../kv/index.ts";
 import { type Action, SYNTAX_ERROR } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
+import { storedKeyFrom } from "../commands/description.ts";
 import { ask, named } from "../commands/elements.ts";
 import { addMembers } from "../commands/sorted-sets.ts";
 import { collect, eachItem, sizeOf } from "../execution/steps.ts";
@@ -10,7 +11,6 @@ import type { Reply } from "../wire/reply.ts";
 import { distanceOf, geohashOf, type Position, positionOf, scoreOf } from "./geohash.ts";
 import { search, searchAndStore, searchRadius } from "./search.ts";
 import { answerDistance, answerPosition, positionFrom, unitFrom } from "./words.ts";
-import { storedKeyFrom } from "../commands/description.ts";
 
 function add([key = "", ...words]: readonly ByteString[]): Action {
   const first = words.findIndex((word) => !/^(?:nx|xx|ch)$/iu.test(word));

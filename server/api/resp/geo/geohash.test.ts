@@ -14,7 +14,8 @@ test("the ranges around a shape contain each position within it, once", () => {
       2, 3, 5, 7, 11, 13,
     ].map((prime) => spread(at, Math.sqrt(prime)));
     const centre = { longitude: 180 * east, latitude: 85 * north };
-    const [isCircle, width] = [at % 2 === 0, 10 ** (4.5 + 3.2 * size)];
+    const isCircle = at % 2 === 0;
+    const width = 10 ** (4.5 + 3.2 * size);
     const shape = { isCircle, width, height: isCircle ? width : width * 4 ** aspect };
     const latitude = centre.latitude + (up * shape.height) / 220_000;
     const eastwards = (across * width) / 180_000 / Math.cos((latitude * Math.PI) / 180);

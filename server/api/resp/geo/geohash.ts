@@ -18,7 +18,8 @@ export interface Shape {
 
 const BITS = 26;
 /** The latitudes are those of the Web Mercator projection. */
-const [LONGITUDE_MAX, LATITUDE_MAX] = [180, 85.05112878];
+const LONGITUDE_MAX = 180;
+const LATITUDE_MAX = 85.05112878;
 const EARTH_RADIUS_METRES = 6_372_797.560856;
 const HALF_EQUATOR_METRES = 20_037_726.37;
 const RADIANS_PER_DEGREE = Math.PI / 180;
@@ -52,7 +53,9 @@ export function scoreOf({ longitude, latitude }: Position, latitudeMax = LATITUD
 
 /** Returns the middle of the cell. */
 export function positionOf(score: number): Position {
-  let [column, row, rest] = [0, 0, Math.max(0, Math.floor(score))];
+  let column = 0;
+  let row = 0;
+  let rest = Math.max(0, Math.floor(score));
   for (let bit = 0; bit <= BITS; bit += 1, rest = Math.floor(rest / 4)) {
     row |= (rest & 1) << bit;
     column |= ((rest >> 1) & 1) << bit;
@@ -80,7 +83,8 @@ function radians(degrees: number): number {
 
 /** In metres on a sphere, by the haversine formula. */
 export function distanceOf(from: Position, to: Position): number {
-  const [one, other] = [radians(from.latitude), radians(to.latitude)];
+  const one = radians(from.latitude);
+  const other = radians(to.latitude);
   const across = Math.sin((radians(to.longitude) - radians(from.longitude)) / 2);
   if (across === 0) return EARTH_RADIUS_METRES * Math.abs(other - one);
   const along = Math.sin((other - one) / 2);
@@ -135,7 +139,8 @@ export function rangesAround(
     const rows = linesAround(latitude, up, LATITUDE_MAX, bits);
     // With two by two cells, the neighbours are the whole map.
     if (bits > 1 && Math.max(columns.reach, rows.reach) > 1) continue;
-    const [lines, size] = [2 ** bits, 4 ** (BITS - bits)];
+    const lines = 2 ** bits;
+    const size = 4 ** (BITS - bits);
     const cells = NEIGHBOURS.filter(
       ([east, north]) => bits === 1 || (columns.has(east) && rows.has(north)),
     ).map(([east, north]) =>
@@ -148,7 +153,8 @@ export function rangesAround(
 /** The columns or rows that are within `span` of a coordinate, counted from its own one. */
 function linesAround(degrees: number, span: number, most: number, bits: number) {
   const own = lineOf(degrees, most, bits);
-  const [first, last] = [lineOf(degrees - span, most, bits), lineOf(degrees + span, most, bits)];
+  const first = lineOf(degrees - span, most, bits);
+  const last = lineOf(degrees + span, most, bits);
   const has = (step: number): boolean => own + step >= first && own + step <= last;
   return { own, reach: Math.max(own - first, last - own), has };
 }

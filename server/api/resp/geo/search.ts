@@ -10,6 +10,7 @@ import {
   SYNTAX_ERROR,
 } from "../action.ts";
 import { store, toStore } from "../commands/derived.ts";
+import { refusalOfKey } from "../commands/description.ts";
 import { named } from "../commands/elements.ts";
 import { EVERYTHING } from "../commands/score-ranges.ts";
 import { eachOf, keepSome, type Rest, sorted } from "../execution/steps.ts";
@@ -25,13 +26,12 @@ import {
   type Shape,
 } from "./geohash.ts";
 import { answerDistance, answerPosition, positionFrom, unitFrom } from "./words.ts";
-import { refusalOfKey } from "../commands/description.ts";
 
 const of = "sorted-set";
 /** In the order of the reply. */
 const DETAILS = ["WITHDIST", "WITHHASH", "WITHCOORD"];
 
-/** What is given in the words; `unit` is in metres. */
+/** The parsed options of a search; `unit` is in metres. */
 interface Options {
   centre?: Position | ByteString;
   shape?: Shape & { readonly unit: number };
@@ -66,7 +66,8 @@ const fromPosition: Take = (options, words) => {
 
 const byRadius: Take = (options, [size, unitName]) => {
   if (options.shape?.isCircle === false) return SYNTAX_ERROR;
-  const [radius, unit] = [double(size), unitFrom(unitName)];
+  const radius = double(size);
+  const unit = unitFrom(unitName);
   if (radius === undefined) return fail("ERR need numeric radius");
   if (radius < 0) return fail("ERR radius cannot be negative");
   if (typeof unit !== "number") return unit;
@@ -76,7 +77,9 @@ const byRadius: Take = (options, [size, unitName]) => {
 
 const byBox: Take = (options, words) => {
   if (options.shape?.isCircle === true) return SYNTAX_ERROR;
-  const [width, height, unit] = [double(words[0]), double(words[1]), unitFrom(words[2])];
+  const width = double(words[0]);
+  const height = double(words[1]);
+  const unit = unitFrom(words[2]);
   if (width === undefined) return fail("ERR need numeric width");
   if (height === undefined) return fail("ERR need numeric height");
   if (width < 0 || height < 0) return fail("ERR height or width cannot be negative");
@@ -106,8 +109,13 @@ function storing(isDistance: boolean): Take {
 }
 
 const COMMON: Parsers = {
-  ...{ ...flag("WITHDIST"), ...flag("WITHHASH"), ...flag("WITHCOORD"), ...flag("ANY") },
-  ...{ ASC: [0, ordered(1)], DESC: [0, ordered(-1)], COUNT: [1, limit] },
+  ...flag("WITHDIST"),
+  ...flag("WITHHASH"),
+  ...flag("WITHCOORD"),
+  ...flag("ANY"),
+  ASC: [0, ordered(1)],
+  DESC: [0, ordered(-1)],
+  COUNT: [1, limit],
 };
 const RADIUS_STORE: Parsers = {
   ...COMMON,
@@ -116,8 +124,10 @@ const RADIUS_STORE: Parsers = {
 };
 const SEARCH: Parsers = {
   ...COMMON,
-  ...{ FROMMEMBER: [1, fromMember], FROMLONLAT: [2, fromPosition] },
-  ...{ BYRADIUS: [2, byRadius], BYBOX: [3, byBox] },
+  FROMMEMBER: [1, fromMember],
+  FROMLONLAT: [2, fromPosition],
+  BYRADIUS: [2, byRadius],
+  BYBOX: [3, byBox],
 };
 const SEARCH_STORE: Parsers = { ...SEARCH, ...flag("STOREDIST") };
 
@@ -211,7 +221,9 @@ function actionOf(key: ByteString, options: Options, command: string): Action {
     const found = from === undefined ? [] : yield* find(key, from, shape, options, read);
     if (to === undefined) return (reply) => answerFound(found, flags, reply);
     const elements = found.map(({ name, score, distance }) => ({
-      ...{ name, value: "", score: flags.has("STOREDIST") ? distance : score },
+      name,
+      value: "",
+      score: flags.has("STOREDIST") ? distance : score,
     }));
     return store({ of, to, elements, keys: [key], revision });
   };

@@ -14,7 +14,8 @@ export function unitFrom(word: ByteString | undefined): number | Action {
 }
 
 export function positionFrom(words: readonly ByteString[]): Position | Action {
-  const [longitude, latitude] = [double(words[0]), double(words[1])];
+  const longitude = double(words[0]);
+  const latitude = double(words[1]);
   if (longitude === undefined || latitude === undefined) {
     return fail("ERR value is not a valid float");
   }

@@ -61,7 +61,8 @@ function addToDense(key: ByteString, before: ByteString, places: readonly Place[
   const bytes = Buffer.from(before, "latin1");
   const raised = places.flatMap(({ index, rank }) => raiseDense(bytes, index, rank) ?? []);
   raised.sort((one, other) => one - other);
-  const [first, last = 0] = [raised[0], raised.at(-1)];
+  const first = raised[0];
+  const last = raised.at(-1) ?? 0;
   if (first === undefined) return (reply) => reply.integer(0);
   // The header changes if its count becomes stale.
   const offset = cachedCount(before) === undefined ? first : 0;
@@ -71,7 +72,8 @@ function addToDense(key: ByteString, before: ByteString, places: readonly Place[
 
 function add([key = "", ...elements]: readonly ByteString[]): Action {
   return update([key], ([found]) => {
-    const [before, places] = [found ?? EMPTY, elements.map(placeOf)];
+    const before = found ?? EMPTY;
+    const places = elements.map(placeOf);
     if (isHyperLogLog(before) && isDense(before)) return addToDense(key, before, places);
     const registers = unionOf([before]);
     if (typeof registers === "string") return (reply) => reply.error(registers);

@@ -10,14 +10,18 @@ import type { ByteString } from "../../../kv/index.ts";
 import { REGISTER_COUNT, type Registers } from "./registers.ts";
 
 const MAGIC = "HYLL";
-const [DENSE, SPARSE] = [0, 1];
-const [ENCODING_AT, COUNT_AT] = [4, 8];
+const DENSE = 0;
+const SPARSE = 1;
+const ENCODING_AT = 4;
+const COUNT_AT = 8;
 const HEADER_BYTES = 16;
 const STALE = 0x80;
 const DENSE_BYTES = HEADER_BYTES + (REGISTER_COUNT * 6) / 8;
 /** The default of `hll-sparse-max-bytes` in Redis. */
 const SPARSE_BYTES_MAX = 3_000;
-const [SHORT_ZEROS_MAX, RUN_MAX, SPARSE_VALUE_MAX] = [64, 4, 32];
+const SHORT_ZEROS_MAX = 64;
+const RUN_MAX = 4;
+const SPARSE_VALUE_MAX = 32;
 
 export const EMPTY: ByteString = `${MAGIC}\x01${"\0".repeat(11)}\x7f\xff`;
 
@@ -37,7 +41,8 @@ export function cachedCount(value: ByteString): bigint | undefined {
 
 /** Raises a register of a dense value. Returns where its two bytes are, if it was lower. */
 export function raiseDense(bytes: Buffer, index: number, rank: number): number | undefined {
-  const [at, shift] = [HEADER_BYTES + ((index * 6) >> 3), (index * 6) & 7];
+  const at = HEADER_BYTES + ((index * 6) >> 3);
+  const shift = (index * 6) & 7;
   // The last register has only one byte.
   const length = Math.min(2, DENSE_BYTES - at);
   const both = bytes.readUIntLE(at, length);
@@ -76,10 +81,12 @@ export function encode(registers: Registers, before: ByteString, mayBeSparse: bo
   const end = mayBeSparse ? writeSparse(registers, bytes) : undefined;
   if (end !== undefined) return bytes.toString("latin1", 0, end);
   bytes[ENCODING_AT] = DENSE;
-  for (let [at, index] = [HEADER_BYTES, 0]; at < DENSE_BYTES; at += 3) {
+  for (let at = HEADER_BYTES, index = 0; at < DENSE_BYTES; at += 3) {
     let four = 0;
     for (let shift = 0; shift < 24; shift += 6) four |= (registers[index++] ?? 0) << shift;
-    [bytes[at], bytes[at + 1], bytes[at + 2]] = [four, four >> 8, four >> 16];
+    bytes[at] = four;
+    bytes[at + 1] = four >> 8;
+    bytes[at + 2] = four >> 16;
   }
   return bytes.toString("latin1");
 }
@@ -88,7 +95,8 @@ export function encode(registers: Registers, before: ByteString, mayBeSparse: bo
 function writeSparse(registers: Registers, bytes: Buffer): number | undefined {
   let at = HEADER_BYTES;
   for (let index = 0; index < REGISTER_COUNT; ) {
-    const [value, from] = [registers[index] ?? 0, index];
+    const value = registers[index] ?? 0;
+    const from = index;
     const end = Math.min(REGISTER_COUNT, value === 0 ? REGISTER_COUNT : from + RUN_MAX);
     while (index < end && registers[index] === value) index += 1;
     const more = index - from - 1;

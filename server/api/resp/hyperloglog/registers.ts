@@ -4,7 +4,7 @@
  */
 import type { ByteString } from "../../../kv/index.ts";
 
-/** One byte for each: the highest rank among the elements whose hash chose that register. */
+/** One byte per register: the highest rank among the elements whose hash chose that register. */
 export type Registers = Uint8Array;
 
 const INDEX_BITS = 14;
@@ -12,7 +12,9 @@ export const REGISTER_COUNT = 2 ** INDEX_BITS;
 /** The rank of an element is the position of the lowest 1 among the other bits of its hash. */
 const RANK_BITS = 64 - INDEX_BITS;
 
-const [SEED, MULTIPLIER, SHIFT] = [0xadc83b19n, 0xc6a4a7935bd1e995n, 47n];
+const SEED = 0xadc83b19n;
+const MULTIPLIER = 0xc6a4a7935bd1e995n;
+const SHIFT = 47n;
 
 function multiplied(value: bigint): bigint {
   return BigInt.asUintN(64, value * MULTIPLIER);
@@ -66,7 +68,7 @@ export function estimate(registers: Registers): number {
 function sigma(x: number): number {
   if (x === 1) return Number.POSITIVE_INFINITY;
   let sum = x;
-  for (let [power, weight] = [x * x, 1]; power > 0; power *= power, weight *= 2) {
+  for (let power = x * x, weight = 1; power > 0; power *= power, weight *= 2) {
     sum += power * weight;
   }
   return sum;

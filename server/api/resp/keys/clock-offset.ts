@@ -20,4 +20,3 @@ export class ClockOffset {
     return this.#ms;
   }
 }
-

@@ -37,7 +37,8 @@ export function durationOf(
 ): number | Action {
   const amount = integer(text);
   if (amount === undefined) return NOT_AN_INTEGER;
-  const [given, nowMs] = [amount * BigInt(unit.ms), BigInt(Math.floor(clocks.wallTimeMs))];
+  const given = amount * BigInt(unit.ms);
+  const nowMs = BigInt(Math.floor(clocks.wallTimeMs));
   const at = unit.isMoment ? given : nowMs + given;
   if (at >= INT64_END || given < -INT64_END) return invalidExpiry(command);
   return Math.max(-TTL_MS_MAX, Math.min(TTL_MS_MAX, Number(at - nowMs)));
@@ -68,5 +69,3 @@ export function expiryFrom(
   const deadline = Number(text) * unit.ms - clockOffset.between(clocks);
   return { ...expiryIn(ms), deadline: Math.max(0, deadline) };
 }
-
-

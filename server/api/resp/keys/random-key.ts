@@ -15,7 +15,8 @@ type Records = Pick<KvReader, "list">;
 
 /** `random` returns numbers from 0 to below 1. Returns undefined if there are no keys. */
 export function drawKey(reader: Records, random: () => number): ByteString | undefined {
-  let [prefix, draws] = ["", 0];
+  let prefix = "";
+  let draws = 0;
   for (;;) {
     const first = nextKey(reader, prefix, prefixEnd(prefix), false);
     const last = nextKey(reader, prefix, prefixEnd(prefix), true);

@@ -7,7 +7,8 @@ import { crc32 } from "node:zlib";
 import type { ByteString } from "../../../kv/index.ts";
 
 const REMEMBERED_MAX = 10_000;
-const [FNV_START, FNV_PRIME] = [0x811c9dc5, 0x01000193];
+const FNV_START = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
 
 export class ScanCursors {
   readonly #keys = new Map<number, ByteString>();

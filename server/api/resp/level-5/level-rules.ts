@@ -1,7 +1,12 @@
 /** Below feature level 6 there is no budget and no long work. Writes have lower, fixed limits. */
 import { type ByteString, COLLECTIONS_LEVEL, encodeRun, type Run } from "../../../kv/index.ts";
 import { type Action, type Bytes, beyondLimit, fail, type Write } from "../action.ts";
-import { type CommandDescription, lastKeyOf, refusalOfKeys, refusalOfStoredKey } from "../commands/description.ts";
+import {
+  type CommandDescription,
+  lastKeyOf,
+  refusalOfKeys,
+  refusalOfStoredKey,
+} from "../commands/description.ts";
 import { GUARANTEED_REQUEST } from "../connection/request-size.ts";
 import type { LevelRules } from "../level-rules.ts";
 import { type FlushedKeys, flushWrite } from "../parts/flush.ts";
@@ -18,11 +23,14 @@ const NO_STEP = {
 } as const;
 
 export const LEVEL_5_RULES: LevelRules = {
-  refusalOfWords: (words, command) => refusalOfCounts(words, command) ?? refusalOfKeys(words, command),
+  refusalOfWords: (words, command) =>
+    refusalOfCounts(words, command) ?? refusalOfKeys(words, command),
   refusalOfStep: () => undefined,
   refusalOfTransaction(keyCount, bytes) {
     if (bytes > bytesMax) return fail("ERR the transaction is too large");
-    return keyCount > keysMax ? fail(`ERR a transaction can have at most ${keysMax} keys`) : undefined;
+    return keyCount > keysMax
+      ? fail(`ERR a transaction can have at most ${keysMax} keys`)
+      : undefined;
   },
   refusalOfWatch: (keyCount) =>
     keyCount > keysMax ? fail(`ERR a connection can watch at most ${keysMax} keys`) : undefined,
@@ -31,14 +39,20 @@ export const LEVEL_5_RULES: LevelRules = {
   scriptLookupBytesMax: () => SCRIPT_LOOKUP_BYTES_MAX,
 };
 
-function refusalOfCounts(words: readonly ByteString[], command: CommandDescription): Action | undefined {
+function refusalOfCounts(
+  words: readonly ByteString[],
+  command: CommandDescription,
+): Action | undefined {
   if (command.flags.includes("readonly")) return undefined;
   if (words.length > argumentsMax) {
     return beyondLimit(`ERR a command can have at most ${argumentsMax} arguments`);
   }
   const [first, , step] = command.keys;
   if (first === 0 || (lastKeyOf(words, command) - first) / step < keysMax) return undefined;
-  return refusalOfStoredKey(words, command) ?? beyondLimit(`ERR a command can have at most ${keysMax} keys`);
+  return (
+    refusalOfStoredKey(words, command) ??
+    beyondLimit(`ERR a command can have at most ${keysMax} keys`)
+  );
 }
 
 /** If only the empty step has a result, the log has stopped because `first` compares too much. */

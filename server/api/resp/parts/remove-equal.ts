@@ -16,7 +16,9 @@ export function removeAllEqual(key: ByteString, value: ByteString, limits: Comma
   let overBudget: Refused | undefined;
   let phase: "untried" | "reading" | "removing" | "refused" = "untried";
   /** The items that were read, those among them that one part compares, and its equal ones. */
-  let [read, compared, equal] = [0, 0, 0];
+  let read = 0;
+  let compared = 0;
+  let equal = 0;
 
   function beginReading(): void {
     phase = "reading";

@@ -2,7 +2,6 @@
 import { encodeOperation, type RunDone, type StepResult } from "../../../kv/index.ts";
 import type { Action, Write } from "../action.ts";
 
-
 /** Whether the action needs a run of its own. */
 export function isRepeatedAlone(action: Action): boolean {
   if (action.kind !== "write" || action.parts === undefined) return false;

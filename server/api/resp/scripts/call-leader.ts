@@ -1,16 +1,16 @@
 /** Sends scripts, and transactions with scripts, to the leader, and answers with its replies. */
 import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
-import type { Action, LeaderCall, CallTransaction } from "../action.ts";
+import type { Action, CallTransaction, LeaderCall } from "../action.ts";
 import { answerNow } from "../execution/found.ts";
 import type { Store } from "../execution/patience.ts";
 import { failureText, refusalText, UNKNOWN } from "../execution/refusals.ts";
 import type { Done, Short } from "../execution/runs.ts";
+import type { RespLimits } from "../limits.ts";
 import type { Reply } from "../wire/reply.ts";
 import { skipReplies } from "../wire/skip-replies.ts";
 import { encodeCallText, NEEDS_SCRIPTS, partsOfAnswer, type Unit } from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
-import type { RespLimits } from "../limits.ts";
 
 const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
 /** The reply to EXEC is a list only if its commands were executed. */
@@ -109,13 +109,15 @@ function answerExecuted(
   limits: RespLimits,
 ): void {
   onExecuted?.();
-  let [at, next] = [text.indexOf("\n") + 1, 0];
+  let at = text.indexOf("\n") + 1;
+  let next = 0;
   reply.whole(text.slice(0, at));
   for (const [position, action] of local) {
     const { end } = skipReplies(text, at, position - next);
     reply.whole(text.slice(at, end));
     answerNow(action, reply, limits);
-    [at, next] = [skipReplies(text, end, 1).end, position + 1];
+    at = skipReplies(text, end, 1).end;
+    next = position + 1;
   }
   reply.whole(text.slice(at));
 }
@@ -127,7 +129,8 @@ function answerAll(
   reply: Reply,
   { written, limits }: CallParts,
 ): number {
-  let [answered, at] = [0, 0];
+  let answered = 0;
+  let at = 0;
   for (const action of run) {
     if (action.kind === "now") action.answer(reply);
     else {

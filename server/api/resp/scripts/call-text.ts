@@ -104,7 +104,8 @@ export function decodeCallText(text: ByteString): CallText {
     const first = word();
     const [watches, database = 0] = first.includes("@") ? first.split("@") : [first];
     const watched = list(watches === "-" ? 0 : Number(watches), () => {
-      const [name, [revision, within = 0]] = [word(), word().split("@")];
+      const name = word();
+      const [revision, within = 0] = word().split("@");
       return [keyIn(Number(within), name), Number(revision)] as const;
     });
     const commands = list(Number(word()), () => list(Number(word()), word));

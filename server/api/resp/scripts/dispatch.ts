@@ -5,7 +5,18 @@
  */
 
 import { unreachable } from "../../../../raft/index.ts";
-import { type ByteString, type Clocks, type Draft, ITEM_BYTES, type Keys, type KvRecord, limitMetBy, type Refused, type StepResult, type TransactionDone } from "../../../kv/index.ts";
+import {
+  type ByteString,
+  type Clocks,
+  type Draft,
+  ITEM_BYTES,
+  type Keys,
+  type KvRecord,
+  limitMetBy,
+  type Refused,
+  type StepResult,
+  type TransactionDone,
+} from "../../../kv/index.ts";
 import { type Caller, EVERYBODY } from "../../access/keyring.ts";
 import { may } from "../../access/principal.ts";
 import {
@@ -21,6 +32,7 @@ import type { Outbox } from "../channels/outbox.ts";
 import { channelNeeds } from "../channels/rights.ts";
 import { type CommandTable, hasCount } from "../command-table.ts";
 import type { Command } from "../commands/command.ts";
+import { withKeysIn } from "../commands/description.ts";
 import {
   mayDo,
   mayWrite,
@@ -38,17 +50,24 @@ import { answerAsked, shownOf } from "../execution/found.ts";
 import { inRanges } from "../execution/ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "../execution/refusals.ts";
 import { finish } from "../execution/steps.ts";
+import { budgetOf, type LevelRules, rulesAt } from "../level-rules.ts";
 import type { RespLimits } from "../limits.ts";
+import { withoutWaiting } from "../streams/without-waiting.ts";
 import { type Protocol, Reply } from "../wire/reply.ts";
 import { isCachedGroup, type ReplyCache } from "./reply-cache.ts";
 import { scriptSession } from "./script-session.ts";
-import { withKeysIn } from "../commands/description.ts";
-import { withoutWaiting } from "../streams/without-waiting.ts";
-import { rulesAt, type LevelRules, budgetOf } from "../level-rules.ts";
 
 /** The exceptions to `isOutsideGroup`. */
 const INSIDE: ReadonlySet<string> = new Set([
-  ...["ping", "echo", "select", "time", "info", "memory", "dbsize", "flushall", "flushdb"],
+  "ping",
+  "echo",
+  "select",
+  "time",
+  "info",
+  "memory",
+  "dbsize",
+  "flushall",
+  "flushdb",
 ]);
 /** Read-only scripts may not call these commands, although they change no key. */
 const PUBLISHING: ReadonlySet<string> = new Set(["publish", "spublish"]);
@@ -286,9 +305,10 @@ export class Dispatcher {
   }
 
   #writeDerived(write: Write, reply: Reply): void {
-    const [caller, { clearing, step }] = [this.#caller, write];
+    const caller = this.#caller;
+    const { clearing, step } = write;
     const steps = clearing === undefined ? [step] : [clearing, step];
-    // Only now it is known what the command writes.
+    // The written keys are known only after the reads, so the rights are checked here.
     const isFree = caller === EVERYBODY || caller.isAdmin;
     if (!isFree && !steps.every((one) => mayWrite(caller, { step: one }))) {
       reply.error(NO_KEYS_TEXT);

@@ -74,8 +74,13 @@ test("loading a script is ended when it takes too long", () => {
 test("a plain search for a long text finds what indexOf finds", () => {
   const script = "return ARGV[1]:find(ARGV[2], ARGV[3], true) or 0";
   // Fibonacci words overlap themselves in many ways.
-  let [text, before] = ["ab", "a"];
-  while (text.length < 4_000) [text, before] = [text + before, text];
+  let text = "ab";
+  let before = "a";
+  while (text.length < 4_000) {
+    const longer = text + before;
+    before = text;
+    text = longer;
+  }
   for (let from = 0; from < 3_000; from += 97) {
     for (const wanted of [text.slice(from, from + 300), `${text.slice(from, from + 300)}b`]) {
       const found = text.indexOf(wanted, from >> 1) + 1;
@@ -112,7 +117,8 @@ function runLong(text: string): { readonly reply: string; readonly looks: number
 test("long texts that differ in a few bytes take linear time", () => {
   const script = (middle: string): string =>
     `local a, t = ('x'):rep(265), {} for n = 1000, 4000 do t[n] = a .. ${middle} end return 1`;
-  const [hidden, atEnd] = [runLong(script("n .. 'x'")), runLong(script("'x' .. n"))];
+  const hidden = runLong(script("n .. 'x'"));
+  const atEnd = runLong(script("'x' .. n"));
   assert.equal(hidden.reply, ":1\r\n");
   assert.ok(hidden.looks < 1.1 * atEnd.looks, `${hidden.looks} looks against ${atEnd.looks}`);
 });

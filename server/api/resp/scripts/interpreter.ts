@@ -5,7 +5,6 @@
 import type { ByteString } from "../../../kv/index.ts";
 import type { Protocol } from "../wire/reply.ts";
 import { BIT_LIBRARY } from "./lua/bits.ts";
-import { STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
 import { pushCjson } from "./lua/cjson.ts";
 import { FORMAT_FUNCTIONS } from "./lua/format.ts";
 import { DEFAULT_SETTINGS, type JsonSettings } from "./lua/json-settings.ts";
@@ -15,6 +14,7 @@ import { MESSAGE_PACK_LIBRARY } from "./lua/message-pack.ts";
 import { PRELUDE } from "./lua/prelude.ts";
 import { RedisLibrary, type Surroundings } from "./lua/redis-library.ts";
 import { inOneLine, ResultWriter } from "./lua/reply-values.ts";
+import { STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
 import { STRING_FUNCTIONS } from "./lua/strings.ts";
 import { STRUCT_LIBRARY } from "./lua/struct.ts";
 
@@ -28,13 +28,13 @@ export interface Invocation extends Surroundings {
   readonly values: readonly ByteString[];
   /** The version of the protocol that the client speaks. */
   readonly protocol: Protocol;
-  /** Whether it has taken too long. */
+  /** Whether the script has taken too long. */
   readonly isLate: () => boolean;
 }
 
 export type Ended =
   | { readonly kind: "reply"; readonly text: ByteString }
-  /** It ran too long or needed too much memory, so that nothing that it did may count. */
+  /** The script ran too long or needed too much memory, so its changes must be undone. */
   | { readonly kind: "excess"; readonly text: ByteString };
 
 const LIBRARIES = {
@@ -87,7 +87,7 @@ export class Interpreter {
     );
   }
 
-  /** `steps`: how much it may do. */
+  /** `steps` limits the steps of Lua. */
   run(program: Program, invocation: Invocation, steps: number): Ended {
     return this.#guarded(
       (loaded): Ended => {

@@ -10,7 +10,8 @@ import type { Protocol } from "../wire/reply.ts";
 
 const KEYS_MAX = 256;
 const COMMANDS_PER_KEY = 8;
-const [WORDS_MAX, TEXT_BYTES_MAX] = [16, 256];
+const WORDS_MAX = 16;
+const TEXT_BYTES_MAX = 256;
 
 /** The name of a command, its key with the database, and its arguments. */
 type Words = readonly ByteString[];

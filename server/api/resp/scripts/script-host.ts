@@ -111,7 +111,7 @@ export class ScriptHost implements CallRunner<KvResult> {
       try {
         this.#interpreter.load();
       } catch (error) {
-        // Each script then tries it again, and fails alone.
+        // Each script then tries to load Lua again, and fails alone.
         this.#parts.log(`Lua could not be loaded: ${error}`);
       }
     };
@@ -133,9 +133,15 @@ export class ScriptHost implements CallRunner<KvResult> {
     const caller = this.#keyring.withNumber(author);
     const wallMs = Math.max(clocks.wallTimeMs, reader.wallTimeMs);
     const draft = reader.draft(clocks.clusterTime, author, wallMs, isLong, roomBytes);
-    const rules = draft instanceof Level5Draft ? level5ScriptRules(this.#limits) : isLong ? LONG_RULES : SHORT_RULES;
+    const rules =
+      draft instanceof Level5Draft
+        ? level5ScriptRules(this.#limits)
+        : isLong
+          ? LONG_RULES
+          : SHORT_RULES;
     const batch: Batch = { draft, rules, replies: new ReplyCache(draft) };
-    const [ran, answers]: [number[], (readonly Answered[])[]] = [[], []];
+    const ran: number[] = [];
+    const answers: (readonly Answered[])[] = [];
     this.#steps = 0;
     this.#work = 0;
     this.#limitTogether.begin(TOGETHER_TIME);
@@ -166,7 +172,9 @@ export class ScriptHost implements CallRunner<KvResult> {
     };
   }
 
-  /** Undefined if the call is long work, or does not fit in the batch. `room` limits the replies. */
+  /**
+   * Undefined if the call is long work, or does not fit in the batch. `room` limits the replies.
+   */
   #answer(
     call: CallText,
     batch: Batch,

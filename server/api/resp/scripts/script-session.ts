@@ -5,12 +5,12 @@ import type { PublishChannels } from "../channels/outbox.ts";
 import type { Subscriptions } from "../channels/subscriptions.ts";
 import { scriptInfoText } from "../commands/info.ts";
 import type { ChosenDatabase } from "../connection/chosen-database.ts";
+import type { NodeLimits } from "../connection/request-size.ts";
 import type { Session } from "../connection/session.ts";
 import { TransactionState } from "../connection/transaction.ts";
+import { ClockOffset } from "../keys/clock-offset.ts";
 import { REDIS_VERSION } from "../version.ts";
 import { Reply } from "../wire/reply.ts";
-import { ClockOffset } from "../keys/clock-offset.ts";
-import type { NodeLimits } from "../connection/request-size.ts";
 
 /** Commands that need more than this are not allowed in scripts. */
 function absent(): never {
@@ -20,7 +20,7 @@ function absent(): never {
 /** Getters in the session would be defined anew for each script. */
 const ABSENT = new Proxy({}, { get: absent, set: absent }) as never;
 
-/** Scripts cannot call MULTI or WATCH, so it never changes. */
+/** Scripts cannot call MULTI or WATCH, so all of them can share this state. */
 const NO_TRANSACTION = new TransactionState(ABSENT);
 
 export function scriptSession(

@@ -22,7 +22,7 @@ test("a script reads and writes as one step", async () => {
   assert.equal(await client.command("GET", "lock"), "$-1\r\n");
 });
 
-test("a new script is known behind a transaction that the leader executes", async () => {
+test("a new script is known after a transaction that the leader executes", async () => {
   const client = talker();
   client.gateway.raiseLevel(COLLECTIONS_LEVEL);
   const pipeline = "MULTI\r\nSMOVE a b x\r\nEXEC\r\nEVAL 'return 7' 0\r\n";
@@ -54,7 +54,7 @@ test("the settings of cjson end with their script", async () => {
   assert.equal(await client.command("EVAL", "return cjson.encode_max_depth()", "0"), ":1000\r\n");
 });
 
-test("what a script wrote before it failed stays", async () => {
+test("the writes of a script before its error are kept", async () => {
   const client = talker();
   const script = "redis.call('set', 'a', '1') redis.call('incr', 'a') error('no')";
   assert.match(await client.command("EVAL", script, "0"), /^-ERR user_script:1: no script: /u);

@@ -7,12 +7,16 @@ export interface Heading {
 }
 
 const FLAGS = [
-  ...["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"],
+  "no-writes",
+  "allow-oom",
+  "allow-stale",
+  "no-cluster",
+  "allow-cross-slot-keys",
   // Upstash's flag permits scripts to run side by side. Here they never do.
   "allow-key-locking",
 ];
 
-/** Returns an error if something in it is unknown. */
+/** Returns an error if the shebang has an unknown part. */
 export function shebangOf(text: ByteString): Heading | string {
   if (!text.startsWith("#!")) return { isReadOnly: false, program: text };
   const end = text.indexOf("\n");

@@ -53,7 +53,16 @@ export class UnitRun {
     this.#parts = parts;
     const { table, draft, caller, outbox, limits, written, replies, clusterTime, timeUs } = parts;
     const clocks: Clocks = { clusterTime, wallTimeMs: Math.floor(timeUs / 1_000) };
-    this.#dispatcher = new Dispatcher({ table, draft, caller, clocks, outbox, limits, written, replies });
+    this.#dispatcher = new Dispatcher({
+      table,
+      draft,
+      caller,
+      clocks,
+      outbox,
+      limits,
+      written,
+      replies,
+    });
   }
 
   /** Returns its complete reply, which is the error of `excess` if the unit must be undone. */

@@ -34,7 +34,7 @@ import { firstOf, itemsOf, ofAll, reads } from "./groups.ts";
 import { bulkId, LAST_ID, ZERO_ID } from "./ids.ts";
 
 const ENTRIES_PER_NODE = 100;
-/** What FULL shows without a COUNT. */
+/** The number of entries that FULL shows without a COUNT. */
 const FULL_COUNT = 10;
 
 type Pair = readonly [name: string, answer: (reply: Reply) => Rest];

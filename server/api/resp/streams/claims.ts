@@ -55,7 +55,11 @@ function claim(words: readonly ByteString[], { node }: Session): Action {
 
 function optionsFrom(words: readonly ByteString[], wallTimeMs: number): Options | Action {
   const options: Options = {
-    ...{ idleMs: 0, deliveries: undefined, isForced: false, onlyIds: false, last: undefined },
+    idleMs: 0,
+    deliveries: undefined,
+    isForced: false,
+    onlyIds: false,
+    last: undefined,
   };
   for (let at = 0; at < words.length; at += 1) {
     const name = words[at]?.toUpperCase();
@@ -95,7 +99,8 @@ function claimIdle(words: readonly ByteString[]): Action {
   if (typeof minIdleMs !== "number") return minIdleMs;
   const ids = idRangeFrom(start, "+");
   if (!("first" in ids)) return ids;
-  let [limit, onlyIds] = [100, false];
+  let limit = 100;
+  let onlyIds = false;
   for (let at = 0; at < rest.length; at += 1) {
     const name = rest[at]?.toUpperCase();
     if (name === "COUNT" && at + 1 < rest.length) {
@@ -108,9 +113,14 @@ function claimIdle(words: readonly ByteString[]): Action {
   }
   const { first } = ids;
   const change = {
-    ...({ does: "claim-idle", group, consumer, minIdleMs, onlyIds } as const),
-    ...{ first, limit },
-  };
+    does: "claim-idle",
+    group,
+    consumer,
+    minIdleMs,
+    onlyIds,
+    first,
+    limit,
+  } as const;
   return changeStream(
     key,
     change,

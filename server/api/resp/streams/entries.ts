@@ -42,7 +42,7 @@ import {
 import { isTrimming, parseTrim } from "./trimming.ts";
 
 const of = "stream";
-/** The most that one command reads. */
+/** The highest number of entries that one command reads. */
 export const ENTRIES_MAX = 0xffff_ffff;
 
 type Refusals = NonNullable<Write["refusals"]>;
@@ -211,9 +211,11 @@ const TOO_FEW =
 function setLast([key = "", word, ...options]: readonly ByteString[]): Action {
   const id = idFrom(word);
   if (id === undefined) return INVALID_ID;
-  let [added, deleted]: [number | undefined, ByteString | undefined] = [undefined, undefined];
+  let added: number | undefined = undefined;
+  let deleted: ByteString | undefined = undefined;
   for (let at = 0; at < options.length; at += 2) {
-    const [name, value] = [options[at]?.toUpperCase(), options[at + 1]];
+    const name = options[at]?.toUpperCase();
+    const value = options[at + 1];
     if (value === undefined) return SYNTAX_ERROR;
     if (name === "ENTRIESADDED") {
       added = safeInteger(value);

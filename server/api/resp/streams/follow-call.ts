@@ -4,7 +4,7 @@
  */
 import { encodeRun, type PausableReader } from "../../../kv/index.ts";
 import type { Follow } from "../action.ts";
-import { type WriteReply, PendingReply } from "../blocking/pending-reply.ts";
+import { PendingReply, type WriteReply } from "../blocking/pending-reply.ts";
 import type { TakeParts } from "../blocking/takes.ts";
 import type { Waiter } from "../blocking/waiting.ts";
 import { evaluate } from "../execution/found.ts";
@@ -14,7 +14,7 @@ import { finish } from "../execution/steps.ts";
 const STREAM_GONE = "UNBLOCKED the stream key no longer exists";
 const READ = { consistency: "linearizable", minRevision: 0, forward: true } as const;
 
-/** One command until its reply. */
+/** Executes one command, with its attempts and waits, until it has a reply. */
 export class FollowCall {
   readonly #parts: TakeParts;
   readonly #reader: PausableReader;

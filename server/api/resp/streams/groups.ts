@@ -49,7 +49,7 @@ function refusalsOf(key: ByteString, group: ByteString): Refusals {
   };
 }
 
-/** For the commands that do not distinguish them. */
+/** For commands that have one error for a missing key and a missing group. */
 export function neitherOf(key: ByteString, group: ByteString): Refusals {
   const error = errorOf(`NOGROUP No such key '${nameOf(key)}' or consumer group '${group}'`);
   return { "no-such-key": error, "no-such-group": error };
@@ -158,9 +158,14 @@ function pending(words: readonly ByteString[], session: Session): Action {
 
 function summarize(key: ByteString, own: ByteString): Action {
   const all = {
-    ...({ part: "pending", group: own, consumer: undefined } as const),
-    ...{ first: ZERO_ID, last: LAST_ID, limit: 1, until: Number.MAX_SAFE_INTEGER },
-  };
+    part: "pending",
+    group: own,
+    consumer: undefined,
+    first: ZERO_ID,
+    last: LAST_ID,
+    limit: 1,
+    until: Number.MAX_SAFE_INTEGER,
+  } as const;
   return {
     kind: "ask",
     operations: [

@@ -12,13 +12,13 @@ import {
 } from "../../../kv/index.ts";
 import { type Action, type Follow, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
+import { refusalOfKey } from "../commands/description.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
 import { type Items, type Rest, sizeOf } from "../execution/steps.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
 import { INVALID_ID, idFrom, LAST_ID, ZERO_ID } from "./ids.ts";
-import { refusalOfKey } from "../commands/description.ts";
 import { withoutWaiting } from "./without-waiting.ts";
 
 const of = "stream";
@@ -69,7 +69,8 @@ function parse(
     } else if (name === "STREAMS" && left > 0) {
       if (left % 2 === 1) return UNBALANCED;
       if (isGrouped && group === undefined) return fail("ERR Missing GROUP option for XREADGROUP");
-      const [names, ids] = [words.slice(at + 1, at + 1 + left / 2), words.slice(at + 1 + left / 2)];
+      const names = words.slice(at + 1, at + 1 + left / 2);
+      const ids = words.slice(at + 1 + left / 2);
       const keys = names.map((one) => keyIn(databaseOfSession(session), one));
       const refusal = names.map(refusalOfKey).find((one) => one !== undefined);
       return refusal ?? { limit, waitMs, group, isForgotten, keys, ids };
@@ -119,7 +120,6 @@ function entriesBehind(key: ByteString, id: ByteString, limit: number): Operatio
   return { kind: "elements", of, key, pick, shows: "all" };
 }
 
-
 function actionOf(follow: Follow): Action {
   return follow.waitMs === undefined ? withoutWaiting(follow) : follow;
 }
@@ -167,7 +167,11 @@ function read(words: readonly ByteString[], session: Session): Action {
     };
   };
   return actionOf({
-    ...{ kind: "follow", keys, waitMs, answerNone, attempt },
+    kind: "follow",
+    keys,
+    waitMs,
+    answerNone,
+    attempt,
     hasMore: (key, _others, evaluate) => {
       const id = ids.get(keys.indexOf(key)) ?? ZERO_ID;
       return sizeOf(itemsOf(evaluate(entriesBehind(key, id, 1)))) > 0;
@@ -208,14 +212,18 @@ function readGroup(words: readonly ByteString[], session: Session): Action {
   });
   const understand = (results: readonly ReadResult[]) => {
     const served = keys.map((key, at) => ({ key, entries: itemsOf(results[at]), id: ids[at] }));
-    // A consumer always learns what it has already.
+    // A read of pending entries lists its stream even if there are none.
     return answerOf(served.filter(({ entries, id }) => id !== undefined || sizeOf(entries) > 0));
   };
   const refusal = (at: number): string =>
     `NOGROUP No such key '${nameOf(keys[at] ?? "")}' or consumer group '${group}' in XREADGROUP ` +
     "with GROUP option";
   return actionOf({
-    ...{ kind: "follow", keys, group, waitMs, answerNone },
+    kind: "follow",
+    keys,
+    group,
+    waitMs,
+    answerNone,
     attempt: () => ({ isWriting: true, operations, understand, refusal }),
     hasMore: (key, others, evaluate) => {
       const [found] = itemsOf(

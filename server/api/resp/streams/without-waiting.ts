@@ -27,4 +27,3 @@ export function withoutWaiting({ attempt, answerNone }: Follow): Queueable {
     },
   };
 }
-

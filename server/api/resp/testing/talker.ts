@@ -16,16 +16,21 @@ import { Connection } from "../connection/connection.ts";
 import { FirstLevelWait } from "../connection/opening.ts";
 import type { ClientInfo } from "../connection/session.ts";
 import { ClockOffset } from "../keys/clock-offset.ts";
-import { type RespLimits, RESP_LIMITS } from "../limits.ts";
-import { respLimitsWith } from "./limits.ts";
 import { budgetOf } from "../level-rules.ts";
+import { RESP_LIMITS, type RespLimits } from "../limits.ts";
+import { respLimitsWith } from "./limits.ts";
 
 export class Talker {
   readonly gateway: FakeGateway;
   readonly connection: Connection;
   readonly client: ClientInfo = {
-    ...{ id: 7, address: "127.0.0.1:1", localAddress: "127.0.0.1:2", sinceMs: 0 },
-    ...{ name: "", library: "", libraryVersion: "" },
+    id: 7,
+    address: "127.0.0.1:1",
+    localAddress: "127.0.0.1:2",
+    sinceMs: 0,
+    name: "",
+    library: "",
+    libraryVersion: "",
   };
   /** The clients for CLIENT LIST. */
   readonly clients: ClientInfo[] = [];
@@ -156,7 +161,12 @@ function accountsOf(gateway: FakeGateway, { others }: Channels, limits: RespLimi
   const { clock, workClock } = gateway;
   const keyring = new Keyring(gateway);
   return new Accounts({
-    gateway, clock, workClock, keyring, work, limits,
+    gateway,
+    clock,
+    workClock,
+    keyring,
+    work,
+    limits,
     longCalls: new LongCalls(keyring, clock),
     allOutput: { bytes: 0 },
     waiting: new Waiting({ gateway, clock, others }),

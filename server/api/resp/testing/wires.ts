@@ -49,7 +49,8 @@ export function cluster(gateway?: FakeGateway): {
     gateway === undefined
       ? new Talker()
       : new Talker(gateway, undefined, new Channels(gateway.clock));
-  const [one, two] = [talker(), talker()];
+  const one = talker();
+  const two = talker();
   const wires = new Wires();
   wires.join(1, one);
   wires.join(2, two);

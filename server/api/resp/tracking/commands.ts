@@ -5,7 +5,11 @@ import type { Session } from "../connection/session.ts";
 import type { Reply } from "../wire/reply.ts";
 
 const UNSUPPORTED: ReadonlySet<string> = new Set([
-  ...["BCAST", "NOLOOP", "OPTOUT", "PREFIX", "REDIRECT"],
+  "BCAST",
+  "NOLOOP",
+  "OPTOUT",
+  "PREFIX",
+  "REDIRECT",
 ]);
 const NEEDS_RESP3 = fail("ERR CLIENT TRACKING needs RESP3: send HELLO 3 first");
 const IN_TRANSACTION = fail("ERR CLIENT TRACKING cannot be part of a transaction");

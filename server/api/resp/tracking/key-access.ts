@@ -1,6 +1,6 @@
 /** Finds the keys that commands read and write by their arguments, as Redis does for tracking. */
 import { type ByteString, keyIn } from "../../../kv/index.ts";
-import { keysAmong, type CommandDescription } from "../commands/description.ts";
+import { type CommandDescription, keysAmong } from "../commands/description.ts";
 
 /** Returns undefined for an unknown command. */
 export type Describe = (name: string) => CommandDescription | undefined;
@@ -16,8 +16,10 @@ export function keyAccessOf(
   database: number,
   describe: Describe,
 ): KeyAccess {
-  const [reads, writes]: [ByteString[], ByteString[]] = [[], []];
-  let [selected, isFlush] = [database, false];
+  const reads: ByteString[] = [];
+  const writes: ByteString[] = [];
+  let selected = database;
+  let isFlush = false;
   for (const words of commands) {
     const name = words[0]?.toLowerCase() ?? "";
     const command = describe(name);

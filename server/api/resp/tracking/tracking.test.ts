@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { LEVEL_6 } from "../../../kv/index.ts";
-import { encode, Talker } from "../testing/talker.ts";
 import type { RespLimits } from "../limits.ts";
+import { encode, Talker } from "../testing/talker.ts";
 
 const PUSH = ">2\r\n$10\r\ninvalidate\r\n";
 const ALL = `${PUSH}_\r\n`;
@@ -78,7 +78,7 @@ test("a client's own write invalidates before its reply", async () => {
   assert.equal(await send("EXISTS k;FLUSHDB"), `:1\r\n${ALL}+OK\r\n${invalidation("k")}`);
 });
 
-test("a change during a large read is invalidated behind its reply", async () => {
+test("a change during a large read is invalidated after its reply", async () => {
   await connect({ sliceStepsMax: 1, pageBytes: 1 });
   await write("RPUSH k a b c");
   await Promise.all([send("LRANGE k 0 -1"), send("DEL k", writer)]);

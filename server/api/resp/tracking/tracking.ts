@@ -10,7 +10,7 @@ import type { Action } from "../action.ts";
 import type { Account } from "../connection/accounts.ts";
 import type { RespLimits } from "../limits.ts";
 import { Reply } from "../wire/reply.ts";
-import { type KeyAccess, keyAccessOf, type Describe } from "./key-access.ts";
+import { type Describe, type KeyAccess, keyAccessOf } from "./key-access.ts";
 import type { ClientCache, TrackingTable } from "./tracking-table.ts";
 
 export type TrackingMode = "all" | "optin";
@@ -39,7 +39,12 @@ export class Tracking implements ClientCache {
   }
 
   /** Must be called for every command when it is compiled. */
-  compiled(action: Action, words: readonly ByteString[], database: number, isInTransaction: boolean): void {
+  compiled(
+    action: Action,
+    words: readonly ByteString[],
+    database: number,
+    isInTransaction: boolean,
+  ): void {
     const isCached = this.mode === "all" || this.isCaching;
     if (!isInTransaction && words[0]?.toLowerCase() !== "client") this.isCaching = false;
     if (action.kind === "now") return;

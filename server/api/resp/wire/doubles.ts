@@ -57,7 +57,7 @@ function placed(digits: string, power: number): string {
   return `${digits.slice(0, 1)}${rest}e${power < 0 ? "-" : "+"}${Math.abs(power)}`;
 }
 
-/** Whether the log can add it exactly. */
+/** Whether the text is a decimal number that the log can add exactly. */
 export function isDecimal(text: ByteString): boolean {
   return DECIMAL.test(text);
 }

@@ -6,7 +6,7 @@ export function integer(text: ByteString | undefined): bigint | undefined {
   return text === undefined ? undefined : parseInteger(text);
 }
 
-/** The same for positions in a value. Beyond 2^53, all of them are beyond its end. */
+/** Parses a position in a value. Rounding beyond 2^53 is harmless: no value is that long. */
 export function placeIn(text: ByteString | undefined): number | undefined {
   const value = nearestNumber(text);
   if (value === undefined) return undefined;
@@ -14,7 +14,7 @@ export function placeIn(text: ByteString | undefined): number | undefined {
   return Math.max(-most, Math.min(most, value));
 }
 
-/** The same for numbers that must be below 2^53. */
+/** Parses an integer that must be below 2^53. */
 export function safeInteger(text: ByteString | undefined): number | undefined {
   const value = nearestNumber(text);
   return Number.isSafeInteger(value) ? value : undefined;

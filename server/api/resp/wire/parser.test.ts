@@ -23,7 +23,7 @@ function wordsOf(parsed: readonly Parsed[]): readonly unknown[] {
   return parsed.map((one) => (one.kind === "command" ? one.words : one.kind));
 }
 
-test("commands are the same wherever the bytes are cut, also behind one that is too large", () => {
+test("commands are the same wherever the bytes are cut, also after a command that is too large", () => {
   const random = new SeededRandom(11);
   const commands = Array.from({ length: 40 }, () =>
     Array.from({ length: 1 + random.below(5) }, () =>
@@ -69,7 +69,7 @@ test("lines typed by hand are commands, too", () => {
   ]);
 });
 
-test("what breaks the protocol is named, and nothing behind it is read", () => {
+test("a protocol error is named, and no later input is read", () => {
   const cases = [
     ["*1\r\n+OK\r\n", "expected '$', got '+'"],
     ["*x\r\n", "invalid multibulk length"],
@@ -88,7 +88,7 @@ test("what breaks the protocol is named, and nothing behind it is read", () => {
   }
 });
 
-test("browsers and TLS clients are told apart from whoever speaks this protocol", () => {
+test("browsers and TLS clients are told apart from Redis clients", () => {
   const strangers = [
     "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n",
     "POST / HTTP/1.1\r\n\r\nSET a 1\r\n",

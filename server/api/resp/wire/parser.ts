@@ -13,7 +13,7 @@ import type { ByteString } from "../../../kv/index.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { splitInline } from "./inline.ts";
 
-/** They are asked for each command, because settings may change. */
+/** The parser gets its limits anew for each command, because settings may change. */
 export interface ParserLimits {
   /** Including the name. */
   readonly argumentsMax: number;
@@ -24,7 +24,7 @@ export interface ParserLimits {
 
 export type Parsed =
   | { readonly kind: "command"; readonly words: readonly ByteString[]; readonly bytes: number }
-  /** It was beyond a limit, or `drop` was called. */
+  /** The command exceeded a limit, or `drop` was called. */
   | { readonly kind: "dropped"; readonly count: number; readonly bytes: number }
   | { readonly kind: "more" }
   | { readonly kind: "broken"; readonly message: string }
@@ -32,7 +32,7 @@ export type Parsed =
 
 /** A command of which only some arguments have come. */
 interface Unfinished {
-  /** Undefined if it is dropped. */
+  /** Undefined if the command is dropped. */
   words: ByteString[] | undefined;
   readonly count: number;
   /** The number of arguments whose length has not been parsed. */
@@ -50,7 +50,12 @@ const FOREIGN: Parsed = { kind: "foreign" };
 const INLINE_BYTES_MAX = 64 * 1024;
 const ARGUMENT_BYTES = 96;
 const LENGTH_DIGITS_MAX = 12;
-const [CR, LF, STAR, DOLLAR, MINUS, ZERO] = [0x0d, 0x0a, 0x2a, 0x24, 0x2d, 0x30];
+const CR = 0x0d;
+const LF = 0x0a;
+const STAR = 0x2a;
+const DOLLAR = 0x24;
+const MINUS = 0x2d;
+const ZERO = 0x30;
 /** The first byte of a TLS handshake. */
 const TLS = 0x16;
 const NOTHING: Buffer = Buffer.alloc(0);

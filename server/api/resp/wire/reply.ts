@@ -17,7 +17,7 @@ const NO_PIECES: readonly Buffer[] = [];
 export class Reply {
   protocol: Protocol = 2;
   #text = "";
-  /** What comes before the text, outside the heap, where joined texts take ten times their size. */
+  /** The earlier bytes, kept outside the heap, where joined texts take ten times their size. */
   #pieces: Buffer[] | undefined;
   #pieceBytes = 0;
 

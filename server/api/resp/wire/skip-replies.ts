@@ -12,7 +12,8 @@ export function skipReplies(
   for (let left = count; left > 0; left -= 1) {
     const end = text.indexOf("\r\n", at);
     if (end === -1) break;
-    const [type = "", line] = [text[at], text.slice(at + 1, end)];
+    const type = text[at] ?? "";
+    const line = text.slice(at + 1, end);
     at = end + 2;
     if (type === "-") error ??= line;
     else if (line === "-1") continue;

@@ -30,7 +30,10 @@ export async function compare(
   return found === undefined ? undefined : await reduced(sides, found);
 }
 
-async function differenceIn(sides: Sides, calls: readonly RandomCall[]): Promise<Difference | undefined> {
+async function differenceIn(
+  sides: Sides,
+  calls: readonly RandomCall[],
+): Promise<Difference | undefined> {
   await both(sides, (side) => side.begin());
   let unsettled = 0;
   for (const [at, call] of calls.entries()) {

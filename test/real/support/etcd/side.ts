@@ -2,7 +2,7 @@
  * One of the two servers of a comparison: sends calls to it, and returns what it answers in a form
  * that is equal for equal servers. Revisions are counted from the beginning of the run.
  */
-import { type EtcdOutcome, EtcdClient, type GrpcStream } from "./client.ts";
+import { EtcdClient, type EtcdOutcome, type GrpcStream } from "./client.ts";
 import type { MethodName } from "./messages.ts";
 import { type RandomCall, STREAMS } from "./random-calls.ts";
 import { WatchLog } from "./watch-log.ts";

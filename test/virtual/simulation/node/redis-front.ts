@@ -15,13 +15,13 @@ import { Accounts } from "../../../../server/api/resp/connection/accounts.ts";
 import { Connection } from "../../../../server/api/resp/connection/connection.ts";
 import { FirstLevelWait } from "../../../../server/api/resp/connection/opening.ts";
 import type { Port } from "../../../../server/api/resp/connection/output.ts";
+import { ClockOffset } from "../../../../server/api/resp/keys/clock-offset.ts";
+import { budgetOf } from "../../../../server/api/resp/level-rules.ts";
+import { RESP_LIMITS, type RespLimits } from "../../../../server/api/resp/limits.ts";
 import type { Cluster } from "../cluster.ts";
 import { fork } from "../environment/chance.ts";
 import type { Process } from "./node-parts.ts";
 import { ProcessGateway } from "./process-gateway.ts";
-import { ClockOffset } from "../../../../server/api/resp/keys/clock-offset.ts";
-import { type RespLimits, RESP_LIMITS } from "../../../../server/api/resp/limits.ts";
-import { budgetOf } from "../../../../server/api/resp/level-rules.ts";
 
 const VALUE_BYTES_MAX = 4_096;
 
@@ -56,7 +56,12 @@ export function connectWith(parts: Parts, port: Port): Connection {
 }
 
 /** `sinceMs` is the true time, which tells the processes of a node apart. */
-export function partsOf(gateway: NodeGateway, clock: Clock, sinceMs = 0, limits: RespLimits = RESP_LIMITS): Parts {
+export function partsOf(
+  gateway: NodeGateway,
+  clock: Clock,
+  sinceMs = 0,
+  limits: RespLimits = RESP_LIMITS,
+): Parts {
   const origin = `${gateway.status().nodeId}-${sinceMs}`;
   const work = (step: () => boolean): void => {
     clock.soon(() => {

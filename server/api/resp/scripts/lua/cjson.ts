@@ -14,7 +14,7 @@ import {
 import { type HostFunction, type Lua, LuaError, TYPE } from "./lua.ts";
 import { numberText } from "./number-text.ts";
 
-/** What it costs to make the functions of `cjson.new`. */
+/** The cost of creating the functions of `cjson.new`. */
 const STEPS_PER_LIBRARY = 2_000;
 
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -78,7 +78,8 @@ function number(value: number, { encodesInvalid, digits }: JsonSettings): ByteSt
 
 /** Returns the length of the list on top; 0 for anything that is an object. */
 function listLength(lua: Lua, { sparseRatio, sparseSafe, convertsSparse }: JsonSettings): number {
-  let [longest, count] = [0, 0];
+  let longest = 0;
+  let count = 0;
   lua.pushNil();
   while (lua.next(-2)) {
     const key = lua.typeAt(-2) === TYPE.number ? lua.numberAt(-2) : 0;

@@ -10,7 +10,8 @@ import { replaced } from "./replacing.ts";
 
 const DIRECTIVE = /%([-+ #0]*)(\d*)(?:\.(\d*))?([\s\S]?)/gu;
 const WIDTH_DIGITS_MAX = 2;
-const [INT_MIN, ALL_BITS] = [-(2n ** 63n), 2n ** 64n - 1n];
+const INT_MIN = -(2n ** 63n);
+const ALL_BITS = 2n ** 64n - 1n;
 /** Longer texts are not cut or padded, as in Lua. */
 const SHORT_TEXT_BYTES = 100;
 

@@ -166,7 +166,10 @@ export class JsonParser {
   #string(at: number): Token {
     const text = this.#text;
     const invalid = (place: number, problem: string): Token => ({
-      ...{ kind: "invalid", at: place, text: problem, number: 0 },
+      kind: "invalid",
+      at: place,
+      text: problem,
+      number: 0,
     });
     const value = new JoinedText(this.#lua);
     this.#at += 1;
@@ -225,7 +228,7 @@ function nameOf(kind: Kind, text: ByteString): string {
   return kind === "word" && text === "null" ? "T_NULL" : TOKEN_NAMES[kind];
 }
 
-/** What `strtod` takes for a number. */
+/** Parses a number as `strtod` does. */
 function numberOf(text: string): number {
   const digits = text.toLowerCase().replace(/^[-+]/u, "");
   const value = digits.startsWith("inf") ? Number.POSITIVE_INFINITY : Number(digits);

@@ -27,8 +27,15 @@ export type JsonSettings = Numbers & Switches;
 export const DEPTH_MAX = 1_000;
 
 export const DEFAULT_SETTINGS: Readonly<JsonSettings> = {
-  ...{ sparseRatio: 2, sparseSafe: 10, encodeDepthMax: 1_000, decodeDepthMax: 1_000, digits: 14 },
-  ...{ convertsSparse: "off", keepsBuffer: "on", encodesInvalid: "off", decodesInvalid: "on" },
+  sparseRatio: 2,
+  sparseSafe: 10,
+  encodeDepthMax: 1_000,
+  decodeDepthMax: 1_000,
+  digits: 14,
+  convertsSparse: "off",
+  keepsBuffer: "on",
+  encodesInvalid: "off",
+  decodesInvalid: "on",
 };
 export const INT_MAX = 2 ** 31 - 1;
 

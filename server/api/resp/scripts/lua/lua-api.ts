@@ -59,7 +59,7 @@ export interface LuaApi {
   luaopen_table: unknown;
 }
 
-/** What the module calls. */
+/** The functions that the WebAssembly module imports. */
 export interface LuaHost {
   /** Reports a `memcpy`. */
   copied(bytes: number): void;

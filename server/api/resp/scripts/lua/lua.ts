@@ -3,9 +3,9 @@
  * function as exceptions of the C code, so nothing here may catch them.
  */
 import { type ByteString, writeBytes } from "../../../../kv/index.ts";
-import { StepCounter } from "./step-counter.ts";
 import { type LuaApi, loadLua } from "./lua-api.ts";
 import { LuaTexts, STRING } from "./lua-texts.ts";
+import { StepCounter } from "./step-counter.ts";
 import { callable } from "./web-assembly.ts";
 
 export const TYPE = {
@@ -19,8 +19,16 @@ export const TYPE = {
 } as const;
 
 const TYPE_NAMES = [
-  ...["no value", "nil", "boolean", "userdata", "number", "string", "table", "function"],
-  ...["userdata", "thread"],
+  "no value",
+  "nil",
+  "boolean",
+  "userdata",
+  "number",
+  "string",
+  "table",
+  "function",
+  "userdata",
+  "thread",
 ];
 
 /** Places beside the stack. */
@@ -56,7 +64,7 @@ const SCRATCH_BYTES = 16 * 1024;
 const HOOK_COUNT = 8;
 /** The steps between two checks of the counter. */
 const STEPS_PER_LOOK = 500;
-/** What it costs to write out one value. */
+/** The cost of serializing one value. */
 const STEPS_PER_VALUE = 20;
 const BYTES_PER_VALUE = 64;
 /** Enough for the arguments of any function here. */
@@ -75,7 +83,7 @@ export class Lua {
   readonly #scratch: number;
   #memory: Buffer;
   #words: Int32Array;
-  /** What the running function has made of Lua's values, which may all be the same long text. */
+  /** The bytes that the running function has copied from Lua, possibly one text many times. */
   #heldBytes = 0;
   /** The running thread: the main one or a coroutine. */
   #state: number;
@@ -221,7 +229,7 @@ export class Lua {
     return this.#words[address >> 2] ?? 0;
   }
 
-  /** Of a place on the stack. 0 is the first free one. */
+  /** Returns the address of a stack slot. Index 0 is the first free slot. */
   #addressOf(at: number): number {
     return at > 0
       ? this.#wordAt(this.#state + STATE.base) + (at - 1) * VALUE.size
@@ -271,7 +279,7 @@ export class Lua {
     return this.api.lua_tonumber(this.#state, at);
   }
 
-  /** Whether it is a number, or a text that Lua would take for one. */
+  /** Whether the value is a number, or a text that Lua converts to a number. */
   isNumberAt(at: number): boolean {
     return this.api.lua_isnumber(this.#state, at) !== 0;
   }

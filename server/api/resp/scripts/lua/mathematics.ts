@@ -2,7 +2,9 @@
 import { argumentAt, numberArgument } from "./arguments.ts";
 import type { HostFunction, Lua } from "./lua.ts";
 
-const [MULTIPLIER, ADDEND, BITS_48] = [0x5deece66dn, 0xbn, (1n << 48n) - 1n];
+const MULTIPLIER = 0x5deece66dn;
+const ADDEND = 0xbn;
+const BITS_48 = (1n << 48n) - 1n;
 const INT_MAX = 2 ** 31 - 1;
 
 /** The generator `drand48` of POSIX. */

@@ -109,7 +109,9 @@ function packedTable(lua: Lua, depth: number): ByteString {
 
 /** A list has the keys from 1 to its length. */
 function shapeOf(lua: Lua): { readonly count: number; readonly isList: boolean } {
-  let [count, longest, isList] = [0, 0, true];
+  let count = 0;
+  let longest = 0;
+  let isList = true;
   lua.pushNil();
   while (lua.next(-2)) {
     const key = lua.typeAt(-2) === TYPE.number ? lua.numberAt(-2) : 0;

@@ -7,11 +7,25 @@
  */
 
 const HEADER_BYTES = 8;
-const [GLOBAL_SECTION, CODE_SECTION] = [6, 10];
-const [LOOP, IF, END, BRANCH_TABLE, CALL, CALL_INDIRECT] = [0x03, 0x04, 0x0b, 0x0e, 0x10, 0x11];
-const [GLOBAL_GET, GLOBAL_SET, I32_CONST, F32_CONST, F64_CONST] = [0x23, 0x24, 0x41, 0x43, 0x44];
-const [I32_EQZ, I32_SUB, LAST_NUMERIC] = [0x45, 0x6b, 0xc4];
-const [I32, MUTABLE, NO_RESULT] = [0x7f, 1, 0x40];
+const GLOBAL_SECTION = 6;
+const CODE_SECTION = 10;
+const LOOP = 0x03;
+const IF = 0x04;
+const END = 0x0b;
+const BRANCH_TABLE = 0x0e;
+const CALL = 0x10;
+const CALL_INDIRECT = 0x11;
+const GLOBAL_GET = 0x23;
+const GLOBAL_SET = 0x24;
+const I32_CONST = 0x41;
+const F32_CONST = 0x43;
+const F64_CONST = 0x44;
+const I32_EQZ = 0x45;
+const I32_SUB = 0x6b;
+const LAST_NUMERIC = 0xc4;
+const I32 = 0x7f;
+const MUTABLE = 1;
+const NO_RESULT = 0x40;
 
 /**
  * `host` is the index of an imported function without parameters. It returns the number of
@@ -42,10 +56,9 @@ export function metered(module: Uint8Array, host: number): Uint8Array {
 function countingCode(counter: number, host: number): Uint8Array {
   const get = [GLOBAL_GET, ...numberBytes(counter)];
   const set = [GLOBAL_SET, ...numberBytes(counter)];
-  return Uint8Array.from([
-    ...[...get, I32_CONST, 1, I32_SUB, ...set],
-    ...[...get, I32_EQZ, IF, NO_RESULT, CALL, ...numberBytes(host), ...set, END],
-  ]);
+  const countDown = [...get, I32_CONST, 1, I32_SUB, ...set];
+  const refillAtZero = [...get, I32_EQZ, IF, NO_RESULT, CALL, ...numberBytes(host), ...set, END];
+  return Uint8Array.from([...countDown, ...refillAtZero]);
 }
 
 function meteredFunctions(section: Reader, counting: Uint8Array): Uint8Array {

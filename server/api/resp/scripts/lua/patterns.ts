@@ -3,19 +3,20 @@
  * them, so these count their steps.
  */
 import type { ByteString } from "../../../../kv/index.ts";
-import type { StepCounter } from "./step-counter.ts";
 import { LuaError } from "./lua.ts";
+import type { StepCounter } from "./step-counter.ts";
 
 const CAPTURES_MAX = 32;
 const DEPTH_MAX = 200;
 /** The length of a capture that is still open, or that is a position. */
-const [OPEN, POSITION] = [-1, -2];
-/** What a look at a pattern costs. */
+const OPEN = -1;
+const POSITION = -2;
+/** The cost of one step of matching. */
 const STEPS_PER_LOOK = 4;
 /** Shorter classes and captures cost no more than a step. */
 const LONG_BYTES = 64;
 
-/** Null if it has no end, which is an error only for those who use it. */
+/** Null for an unfinished capture, which is an error only if it is used. */
 export type Capture = ByteString | number | null;
 
 export interface Match {
@@ -79,7 +80,8 @@ export class Pattern {
   }
 
   #capture(index: number): Capture {
-    const [start = 0, length = OPEN] = [this.#starts[index], this.#lengths[index]];
+    const start = this.#starts[index] ?? 0;
+    const length = this.#lengths[index] ?? OPEN;
     if (length === OPEN) return null;
     return length === POSITION ? start + 1 : this.#text.slice(start, start + length);
   }
@@ -94,8 +96,10 @@ export class Pattern {
   }
 
   #matchRest(from: number, patternAt: number): number {
-    const [text, pattern] = [this.#text, this.#pattern];
-    let [at, next] = [from, patternAt];
+    const text = this.#text;
+    const pattern = this.#pattern;
+    let at = from;
+    let next = patternAt;
     for (;;) {
       this.#look();
       if (next >= pattern.length) return at;
@@ -138,8 +142,10 @@ export class Pattern {
         const found = isOne ? this.#match(at + 1, end + 1) : -1;
         if (found !== -1) return found;
         next = end + 1;
-      } else if (isOne) [at, next] = [at + 1, end];
-      else return -1;
+      } else if (isOne) {
+        at = at + 1;
+        next = end;
+      } else return -1;
     }
   }
 
@@ -196,7 +202,9 @@ export class Pattern {
   }
 
   #balanced(at: number, next: number): number {
-    const [text, opening, closing] = [this.#text, this.#pattern[next], this.#pattern[next + 1]];
+    const text = this.#text;
+    const opening = this.#pattern[next];
+    const closing = this.#pattern[next + 1];
     if (opening === undefined || closing === undefined) throw new LuaError("unbalanced pattern");
     if (text[at] !== opening) return -1;
     let open = 1;
@@ -212,7 +220,8 @@ export class Pattern {
 
   #repeated(at: number, digit: string): number {
     const index = Number(digit) - 1;
-    const [start, length = OPEN] = [this.#starts[index], this.#lengths[index]];
+    const start = this.#starts[index];
+    const length = this.#lengths[index] ?? OPEN;
     if (start === undefined || length === OPEN) throw new LuaError("invalid capture index");
     const part = this.#text.slice(start, start + Math.max(0, length));
     this.#lookAtLong(part.length);

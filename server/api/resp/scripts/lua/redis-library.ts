@@ -3,10 +3,10 @@ import { createHash } from "node:crypto";
 import type { ByteString } from "../../../../kv/index.ts";
 import { REDIS_VERSION } from "../../version.ts";
 import type { Protocol } from "../../wire/reply.ts";
-import { STEPS_PER_CALL } from "./step-counter.ts";
 import { type HostFunction, type Lua, TYPE } from "./lua.ts";
 import { numberText } from "./number-text.ts";
 import { failure, pushFailure, ReplyReader } from "./reply-values.ts";
+import { STEPS_PER_CALL } from "./step-counter.ts";
 
 /** What the running script may do. */
 export interface Surroundings {
@@ -24,7 +24,7 @@ export interface Surroundings {
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 } as const;
 /** Effects always reach all nodes. */
 const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
-/** So that one script writes a few hundred lines at most. */
+/** Limits one script to a few hundred log lines. */
 const STEPS_PER_LINE = 10_000;
 /** As in Redis. */
 const LINE_BYTES_MAX = 1_024;

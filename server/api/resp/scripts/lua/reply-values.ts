@@ -152,7 +152,7 @@ export function pushFailure(lua: Lua, text: ByteString): void {
   lua.setField(-2, "err");
 }
 
-/** An error without a line in front, as those of commands. */
+/** An error without a line number, like the errors of commands. */
 export function failure(text: ByteString): LuaError {
   return new LuaError(text, (lua) => pushFailure(lua, text));
 }
@@ -203,7 +203,7 @@ export class ResultWriter {
     }
   }
 
-  /** A table with a field that says what it is. */
+  /** Converts a table whose field, such as `err` or `ok`, names the type of the reply. */
   #special(depth: number): ByteString | undefined {
     if (!this.#lua.mayHaveFields(-1)) return undefined;
     const failed = this.#field("err", TYPE.string, () => this.#lua.textAt(-1));
@@ -241,7 +241,8 @@ export class ResultWriter {
 
   #pairs(depth: number, isMap: boolean): ByteString {
     const lua = this.#lua;
-    let [text, count] = ["", 0];
+    let text = "";
+    let count = 0;
     lua.pushNil();
     while (lua.next(-2)) {
       lua.pushCopy(-2);
@@ -257,7 +258,8 @@ export class ResultWriter {
   /** The items up to the first nil. */
   #list(depth: number): ByteString {
     const lua = this.#lua;
-    let [text, count] = ["", 0];
+    let text = "";
+    let count = 0;
     for (;;) {
       lua.pushItem(-1, count + 1);
       if (lua.typeAt(-1) === TYPE.nil) break;

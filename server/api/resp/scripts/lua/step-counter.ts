@@ -13,13 +13,13 @@ const BYTES_PER_STEP = 32;
 /** A function that counts its work checks the time after so many steps. */
 const STEPS_UNTIMED_MAX = 20_000;
 const MIB = 1024 * 1024;
-/** What a small node needs besides its scripts. */
+/** The memory that a small node needs besides its scripts. */
 const OTHER_BYTES = 320 * MIB;
 /** Room for the largest reply of a command, and for the garbage that Lua has not collected yet. */
 export const MEMORY_BYTES_MAX = Math.min(512 * MIB, Math.floor((MEMORY_BYTES - OTHER_BYTES) / 3));
 /** V8 collects its own garbage whenever the memory grows, so the memory grows in large steps. */
 const GROWTH = 1.5;
-/** What one function, or the script's result, may copy out of Lua's memory. */
+/** The bytes that one function, or the script's result, may copy out of Lua's memory. */
 const COPIED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
 
 export const TOO_LONG = "ERR the script runs too long; nothing was done";
@@ -47,7 +47,7 @@ export class StepCounter {
     return this.#most - this.#left;
   }
 
-  /** Ends the script, whatever it has left. */
+  /** Ends the script, even if it has steps left. */
   end(reason: string): void {
     this.excess ??= reason;
   }

@@ -81,7 +81,7 @@ function indexOf(text: ByteString, wanted: ByteString, start: number, lua: Lua):
   for (let at = 1; at < wanted.length; at += 1) {
     borders[at + 1] = extended(borders[at] ?? 0, wanted.charCodeAt(at), at);
   }
-  for (let [at, matched] = [start, 0]; at < text.length; at += 1) {
+  for (let at = start, matched = 0; at < text.length; at += 1) {
     matched = extended(matched, text.charCodeAt(at), at + 1);
     if (matched === wanted.length) return at + 1 - matched;
   }
@@ -126,7 +126,8 @@ function replaceAll(lua: Lua): number {
   const isAnchored = pattern.startsWith("^");
   const matcher = new Pattern(text, pattern, lua.counter);
   const result = new JoinedText(lua);
-  let [at, count] = [0, 0];
+  let at = 0;
+  let count = 0;
   while (count < countMax) {
     const match = matcher.matchAt(at, isAnchored ? 1 : 0);
     if (match !== undefined) {

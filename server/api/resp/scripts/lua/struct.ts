@@ -7,15 +7,24 @@ import { type HostFunction, type Lua, LuaError } from "./lua.ts";
 
 const INTEGER_BYTES_MAX = 32;
 const SIZES: Readonly<Record<string, number>> = {
-  ...{ b: 1, B: 1, h: 2, H: 2, l: 8, L: 8, T: 8, f: 4, d: 8, x: 1 },
+  b: 1,
+  B: 1,
+  h: 2,
+  H: 2,
+  l: 8,
+  L: 8,
+  T: 8,
+  f: 4,
+  d: 8,
+  x: 1,
 };
-/** What `!` aligns to by default. */
+/** The default alignment of `!`. */
 const ALIGNMENT = 8;
 
 interface Field {
   readonly option: string;
   readonly size: number;
-  /** The bytes before it that align it. */
+  /** The number of bytes before the field that align it. */
   readonly padding: number;
   readonly isLittle: boolean;
 }

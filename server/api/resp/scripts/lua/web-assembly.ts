@@ -36,13 +36,12 @@ export function callable(
 ): unknown {
   const results = hasResult ? [1, INT] : [0];
   const type = [1, 0x60, parameters, ...new Array<number>(parameters).fill(INT), ...results];
-  const bytes = [
-    ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
-    ...[1, type.length, ...type],
-    // Imports the function "f" of "e", and exports it.
-    ...[2, 7, 1, 1, 0x65, 1, 0x66, 0, 0],
-    ...[7, 5, 1, 1, 0x66, 0, 0],
-  ];
+  const header = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
+  const typeSection = [1, type.length, ...type];
+  // Imports the function "f" of the module "e", and exports it as "f".
+  const importSection = [2, 7, 1, 1, 0x65, 1, 0x66, 0, 0];
+  const exportSection = [7, 5, 1, 1, 0x66, 0, 0];
+  const bytes = [...header, ...typeSection, ...importSection, ...exportSection];
   const module = new Module(Uint8Array.from(bytes));
   return new Instance(module, { e: { f: work } }).exports["f"];
 }
