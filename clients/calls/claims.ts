@@ -11,10 +11,10 @@ import { decimal, inMs } from "../encoding/request-options.ts";
 import { fromBase64 } from "../entry.ts";
 import { RefusedError } from "../errors.ts";
 import type { CallOptions, ClaimOptions } from "../options.ts";
-import type { Call } from "../transport/caller.ts";
+import type { ApiCall } from "../transport/caller.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
 
-interface Claim extends Pick<Call, "onDoubt"> {
+interface Claim extends Pick<ApiCall, "onDoubt"> {
   readonly hasReceipts: boolean;
   readonly limit?: number | undefined;
 }

@@ -15,7 +15,7 @@ import { decode } from "../encoding/decode.ts";
 import { inMs } from "../encoding/request-options.ts";
 import { KvClientError, OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, LeaseOptions, LockOptions } from "../options.ts";
-import type { Call, ClusterCaller } from "../transport/caller.ts";
+import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 import { Held } from "./held.ts";
 
 const LOCKS_PATH = `${API_PREFIX}/locks/`;
@@ -93,7 +93,7 @@ export async function acquireLock(
  * A refusal also settles what became of earlier tries without an answer: if one of them had been
  * applied, the same owner would have the lock, and the same lease would exist.
  */
-async function ask(caller: ClusterCaller, call: Call, options: CallOptions): Promise<unknown> {
+async function ask(caller: ClusterCaller, call: ApiCall, options: CallOptions): Promise<unknown> {
   try {
     return await caller.call(call, options);
   } catch (error) {

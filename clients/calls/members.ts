@@ -19,7 +19,7 @@ import { API_PREFIX } from "../contract.ts";
 import { CALL } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import type { CallOptions } from "../options.ts";
-import type { Call, ClusterCaller } from "../transport/caller.ts";
+import type { ApiCall, ClusterCaller } from "../transport/caller.ts";
 
 const MEMBERS_PATH = `${API_PREFIX}/members`;
 
@@ -87,7 +87,7 @@ export class Members {
   }
 
   async #change(
-    method: Call["method"],
+    method: ApiCall["method"],
     path: string,
     fields: object | undefined,
     { dryRun, ...options }: MemberOptions,

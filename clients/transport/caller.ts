@@ -22,9 +22,9 @@ import type { CallOptions, GuardedOptions, KvClientOptions, ReadOptions } from "
 import { CallSlots, LISTS_MAX } from "./call-slots.ts";
 import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from "./endpoint.ts";
 import {
-  type Answer,
   type Body,
   type Fetch,
+  type HttpAnswer,
   isReader,
   type Refusal,
   type StreamReader,
@@ -56,7 +56,7 @@ export interface Write {
   readonly expects?: "json" | "bytes";
 }
 
-export interface Call
+export interface ApiCall
   extends Pick<Request, "method" | "path" | "body" | "waitMs" | "patienceMs" | "needsAnswer"> {
   /** Called if the call succeeds, but an earlier attempt may have had an effect, too. */
   readonly onDoubt?: ((lastFailure: KvClientError) => void) | undefined;
@@ -134,7 +134,7 @@ export class ClusterCaller {
   }
 
   /** Returns undefined if the key does not exist. */
-  async read(read: Read, options: ReadOptions): Promise<Answer | undefined> {
+  async read(read: Read, options: ReadOptions): Promise<HttpAnswer | undefined> {
     const chooser = options.consistency === "stale" ? this.#anyNode : this.#leader;
     return this.#readFrom(chooser, read, options);
   }
@@ -195,7 +195,7 @@ export class ClusterCaller {
   async readNode(
     read: Read,
     options: CallOptions & { readonly endpoint?: string | undefined },
-  ): Promise<Answer | undefined> {
+  ): Promise<HttpAnswer | undefined> {
     const { endpoint } = options;
     if (endpoint === undefined) return this.#readFrom(this.#anyNode, read, options);
     return this.#readFrom(new RoundRobin([parseEndpoint(endpoint)]), read, options);
@@ -205,7 +205,7 @@ export class ClusterCaller {
    * Returns the answer, or the result of a condition that did not hold. Rejects with any other
    * error.
    */
-  async write(unguarded: Write, options: GuardedOptions): Promise<Answer | Refusal> {
+  async write(unguarded: Write, options: GuardedOptions): Promise<HttpAnswer | Refusal> {
     this.#checkOpen();
     const write = guard(unguarded, options);
     const operation = this.#begin(options);
@@ -225,7 +225,7 @@ export class ClusterCaller {
   }
 
   /** Calls without a session, as for locks, leases and claims. They are repeated until answered. */
-  async call(call: Call, options: CallOptions): Promise<unknown> {
+  async call(call: ApiCall, options: CallOptions): Promise<unknown> {
     this.#checkOpen();
     const { waitMs = 0 } = call;
     const timeoutMs = this.#timeoutMs(options) + waitMs;
@@ -289,7 +289,7 @@ export class ClusterCaller {
     chooser: EndpointChooser,
     read: Read,
     options: CallOptions,
-  ): Promise<Answer | undefined> {
+  ): Promise<HttpAnswer | undefined> {
     this.#checkOpen();
     const operation = this.#begin(options);
     const { isList, ...asked } = read;
@@ -313,13 +313,13 @@ export class ClusterCaller {
     throw refusalError(result, operation);
   }
 
-  #writeOnce(write: Write, operation: Operation): Promise<Answer | Refusal> {
+  #writeOnce(write: Write, operation: Operation): Promise<HttpAnswer | Refusal> {
     const { headers, ...rest } = write;
     const request = { ...rest, headers: () => headers, isWrite: true, isRepeatable: false };
     return this.#requester.send(request, this.#leader, operation);
   }
 
-  async #writeInSession(write: Write, operation: Operation): Promise<Answer | Refusal> {
+  async #writeInSession(write: Write, operation: Operation): Promise<HttpAnswer | Refusal> {
     for (;;) {
       const { session, sequence } = await this.#sessions.enter(operation);
       const request: Request = {
@@ -328,7 +328,7 @@ export class ClusterCaller {
         isWrite: true,
         isRepeatable: true,
       };
-      let result: Answer | Refusal;
+      let result: HttpAnswer | Refusal;
       try {
         result = await this.#requester.send(request, this.#leader, operation);
       } finally {

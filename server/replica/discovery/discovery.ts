@@ -14,8 +14,8 @@ import type { ReplicaLog } from "../options.ts";
 import type { Survey, Surveyor } from "./survey.ts";
 import {
   type Admission,
-  type Answer,
   type Applicant,
+  type DiscoveryAnswer,
   type FoundingOrder,
   NEIGHBOURS_MAX,
   type Neighbour,
@@ -84,7 +84,7 @@ export class Discovery {
     const standing = { ...own, neighbours, failure: this.#failure };
     if (question.kind === "found") this.#found(question.order, standing);
     const isAsked = question.kind === "join" && question.clusterId === standing.clusterId;
-    const answer: Answer = {
+    const answer: DiscoveryAnswer = {
       standing,
       admission: isAsked ? node.admit(question.applicant) : undefined,
     };

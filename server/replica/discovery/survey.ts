@@ -7,7 +7,7 @@ import { parseJson } from "../../platform/json.ts";
 import { ANYBODY, DISCOVERY_PATH, PeerCaller } from "../peer/outbound/member-calls.ts";
 import type { BareClaim } from "../peer/security/bare-claim.ts";
 import type { WireConnection } from "../peer/wire.ts";
-import { type Answer, answerSchema, type Question, type Standing } from "./talk.ts";
+import { answerSchema, type DiscoveryAnswer, type Question, type Standing } from "./talk.ts";
 
 /** The time for resolving a name, and again for one question. */
 const PATIENCE_MS = 2_000;
@@ -30,7 +30,7 @@ export interface SurveyorParts {
 }
 
 export type Reply =
-  | ({ readonly kind: "answer" } & Answer)
+  | ({ readonly kind: "answer" } & DiscoveryAnswer)
   | { readonly kind: "silent"; readonly reason: string };
 
 export interface Survey {

@@ -95,4 +95,4 @@ export const answerSchema = z.object({
   admission: admissionSchema.optional(),
 });
 
-export type Answer = z.output<typeof answerSchema>;
+export type DiscoveryAnswer = z.output<typeof answerSchema>;

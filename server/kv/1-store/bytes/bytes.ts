@@ -2,7 +2,10 @@
  * Little-endian integers and byte strings in buffers.
  *
  * - Every integer is safe: eight bytes in the format, below 2^53 in memory.
- * - `ByteReader` never reads beyond its end; a short or unsafe read is a SnapshotFormatError.
+ * - `FieldReader` never reads beyond its end; a short or unsafe read is a SnapshotFormatError.
+ *
+ * storage/encoding/ has a writer and a reader for the same bytes, whose methods of the same name do
+ * the same. The two here also report the progress of long work, which storage/ may not import.
  */
 
 import { assert } from "../../../../raft/index.ts";
@@ -54,7 +57,7 @@ function highWord(value: number): number {
 }
 
 /** A growing buffer that is written at its end and read from its front. */
-export class ByteWriter {
+export class FieldWriter {
   /** Set when a field is written in a format of feature level 6 (field-formats.ts). */
   isOfLevel6 = false;
   #buffer: Buffer;
@@ -111,7 +114,8 @@ export class ByteWriter {
     setInt64(this.#view, at, value);
   }
 
-  bytes(value: ByteString): void {
+  /** Writes the bytes of a string without a length. */
+  rawLatin1(value: ByteString): void {
     progressed(stepsFor(value.length));
     const at = this.#extend(value.length);
     writeBytes(this.#buffer, value, at);
@@ -127,7 +131,7 @@ export class ByteWriter {
   /** Writes the length in four bytes, then the bytes. */
   latin1(value: ByteString): void {
     this.u32(value.length);
-    this.bytes(value);
+    this.rawLatin1(value);
   }
 
   /** Overwrites four earlier bytes, for lengths that are known only at the end. */
@@ -141,13 +145,13 @@ export class ByteWriter {
   }
 
   /** Keeps only the first `count` bytes. */
-  cut(count: number): void {
+  truncate(count: number): void {
     assert(count <= this.length, "no more is kept than was written");
     this.#end = this.#start + count;
   }
 
   /** Removes the first `count` bytes and returns a copy of them. */
-  take(count: number): Buffer {
+  shift(count: number): Buffer {
     assert(count <= this.length, "no more is taken than was written");
     const taken = Buffer.allocUnsafe(count);
     this.#buffer.copy(taken, 0, this.#start, this.#start + count);
@@ -183,8 +187,8 @@ export class ByteWriter {
 const NO_BYTES = Buffer.alloc(0);
 const NO_VIEW = viewOf(NO_BYTES);
 
-/** Reads what a ByteWriter wrote, between two offsets of a buffer. */
-export class ByteReader {
+/** Reads what a FieldWriter wrote, between two offsets of a buffer. */
+export class FieldReader {
   /** Whether fields may have the formats of feature level 6 (field-formats.ts). */
   isOfLevel6 = false;
   #buffer: Buffer = NO_BYTES;
@@ -248,9 +252,9 @@ export class ByteReader {
     return int64At(this.#view, this.#advance(8));
   }
 
-  /** Reads what `ByteWriter.latin1` wrote. */
+  /** Reads what `FieldWriter.latin1` wrote. */
   latin1(): ByteString {
-    return this.bytes(this.u32());
+    return this.rawLatin1(this.u32());
   }
 
   /** Reads one byte as an index into `values`. */
@@ -270,14 +274,14 @@ export class ByteReader {
   }
 
   /** Returns a new string that does not keep the buffer in memory. */
-  bytes(count: number): ByteString {
+  rawLatin1(count: number): ByteString {
     progressed(stepsFor(count));
     const at = this.#advance(count);
     return this.#buffer.toString("latin1", at, at + count);
   }
 
   /** Checks that everything was read. */
-  finish(): void {
+  end(): void {
     if (this.remaining !== 0) {
       throw new SnapshotFormatError(`an item has ${this.remaining} bytes too many`);
     }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter } from "./bytes.ts";
+import { FieldReader, FieldWriter } from "./bytes.ts";
 import { choice, FLAG, type Format, list, optional, STRING, UINT, union } from "./format.ts";
 
 type Shape =
@@ -17,12 +17,12 @@ const LINE = { end: choice("round", "flat"), labels: list(UINT, STRING), width: 
 function assertWritesAndReads(): void {
   const format: Format<Shape> = union("kind", { dot: [3, {}], line: [7, LINE] });
   const line: Shape = { kind: "line", end: "flat", labels: ["a"], width: undefined };
-  const writer = new ByteWriter(64);
+  const writer = new FieldWriter(64);
   format.write(writer, line);
   format.write(writer, { kind: "dot" });
-  const bytes = writer.take(writer.length);
+  const bytes = writer.shift(writer.length);
   assert.equal(bytes.toString("hex"), "07 01 0100000000000000 0100000061 00 03".replace(/ /gu, ""));
-  const reader = new ByteReader();
+  const reader = new FieldReader();
   reader.reset(bytes, 0, bytes.length);
   assert.deepEqual([format.read(reader), format.read(reader)], [line, { kind: "dot" }]);
 }

@@ -15,7 +15,7 @@ import type { Int64 } from "../../../../storage/index.ts";
 import { progressed } from "../../../platform/progress.ts";
 import type { ByteString } from "../records/record.ts";
 import type { ByteRange, Bytes } from "./byte-range.ts";
-import type { ByteReader, ByteWriter } from "./bytes.ts";
+import type { FieldReader, FieldWriter } from "./bytes.ts";
 
 /**
  * The methods common to all writers: of log entries, of messages between nodes, and of the numbers
@@ -49,13 +49,13 @@ export type Writable<Value> = Value extends ByteRange
     ? { readonly [Name in keyof Value]: Writable<Value[Name]> }
     : Value;
 
-export type Format<Value, R = ByteReader, W = ByteWriter> = Codec<Value, Writable<Value>, R, W>;
+export type Format<Value, R = FieldReader, W = FieldWriter> = Codec<Value, Writable<Value>, R, W>;
 
 /** A format that works with every reader and writer. */
 export type PortableFormat<Value> = Format<Value, Reader, Writer>;
 
 /** The fields follow each other in the order in which they are named. */
-export type Fields<Value, R = ByteReader, W = ByteWriter> = {
+export type Fields<Value, R = FieldReader, W = FieldWriter> = {
   readonly [Name in keyof Required<Value>]: Format<Value[Name], R, W>;
 };
 
@@ -165,7 +165,7 @@ export function recursive<Read, Written, R, W>(
   };
 }
 
-export function struct<Value, R = ByteReader, W = ByteWriter>(
+export function struct<Value, R = FieldReader, W = FieldWriter>(
   fields: NoInfer<Fields<Value, R, W>>,
 ): Format<Value, R, W> {
   return formatOf(fields, {});
@@ -187,10 +187,10 @@ export function union<Value, const Tag extends keyof Value, R extends Reader, W 
 export function openUnion<Value, const Tag extends keyof Value>(
   tag: Tag,
   errorOf: (code: number) => Error,
-  cases: NoInfer<Cases<Value, Tag, ByteReader, ByteWriter>>,
+  cases: NoInfer<Cases<Value, Tag, FieldReader, FieldWriter>>,
 ): Format<Value> {
-  const { byCode, write } = casesOf<Value, ByteReader, ByteWriter>(tag, cases);
-  const read = (reader: ByteReader): Value => {
+  const { byCode, write } = casesOf<Value, FieldReader, FieldWriter>(tag, cases);
+  const read = (reader: FieldReader): Value => {
     const code = reader.u8();
     const format = byCode[code];
     if (format === undefined) throw errorOf(code);

@@ -8,7 +8,7 @@ import {
   textOf,
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { asBuffer, type ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { asBuffer, type FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { FLAG, type Format } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
 import { DATABASE_COUNT, databaseOf, nameOf } from "../../1-store/records/database.ts";
@@ -144,8 +144,8 @@ function isRange(bytes: Bytes): bytes is ByteRange {
   return typeof bytes !== "string" && !(bytes instanceof Uint8Array);
 }
 
-function writeBytes(writer: ByteWriter, bytes: Bytes): void {
-  if (typeof bytes === "string") writer.bytes(bytes);
+function writeBytes(writer: FieldWriter, bytes: Bytes): void {
+  if (typeof bytes === "string") writer.rawLatin1(bytes);
   else if (isRange(bytes)) writer.range(bytes);
   else writer.range(wholeOf(asBuffer(bytes)));
 }

@@ -3,7 +3,7 @@
  *
  *     code 1 | flags 1 | the fields of its kind (operation-encodings.ts)
  */
-import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import type { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { CaseTable, type Format, formatOfCase } from "../../1-store/bytes/format.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
 import { COLLECTIONS_LEVEL } from "./collection-operation.ts";
@@ -12,7 +12,7 @@ import { type FlaggedFormat, hasDeadline } from "./value-codec.ts";
 
 const KINDS = new CaseTable(
   Object.entries(ENCODINGS).map(([name, { code, level, format }]) => {
-    const own = formatOfCase<Operation, ByteReader, ByteWriter>("kind", name, format);
+    const own = formatOfCase<Operation, FieldReader, FieldWriter>("kind", name, format);
     const { flagsOf, write, read }: FlaggedFormat<Operation> = { flagsOf: () => 0, ...own };
     return { name, code, level, flagsOf, write, read };
   }),

@@ -24,8 +24,8 @@ import type {
 const ID_BYTES = 16;
 
 export const ID: Format<EntryId> = {
-  write: (writer, id) => writer.bytes(id),
-  read: (reader) => reader.bytes(ID_BYTES),
+  write: (writer, id) => writer.rawLatin1(id),
+  read: (reader) => reader.rawLatin1(ID_BYTES),
 };
 const IDS = list(U32, ID);
 

@@ -1,7 +1,7 @@
 /** The formats of conditions, transactions and runs. */
 
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
-import type { ByteWriter } from "../../1-store/bytes/bytes.ts";
+import type { FieldWriter } from "../../1-store/bytes/bytes.ts";
 import {
   type CaseOf,
   choice,
@@ -73,7 +73,7 @@ export interface EncodedSteps {
 
 /** Writes a run of one block. */
 export function writeBlock(
-  writer: ByteWriter,
+  writer: FieldWriter,
   compares: readonly Compare<Bytes>[],
   steps: EncodedSteps,
 ): void {

@@ -5,7 +5,7 @@
  */
 import { unreachable } from "../../../../raft/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
-import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import type { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { choice, type Format, type Writable } from "../../1-store/bytes/format.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
 import { KEY, RANGE, VALUE, VALUE_TYPE } from "./field-formats.ts";
@@ -21,8 +21,8 @@ import type {
 
 export interface FlaggedFormat<Operation> {
   readonly flagsOf: (operation: Writable<Operation>) => number;
-  readonly write: (writer: ByteWriter, operation: Writable<Operation>) => void;
-  readonly read: (reader: ByteReader, flags: number) => Operation;
+  readonly write: (writer: FieldWriter, operation: Writable<Operation>) => void;
+  readonly read: (reader: FieldReader, flags: number) => Operation;
 }
 
 const CONDITIONS: readonly Condition["kind"][] = ["none", "exists", "absent", "revision", "value"];
@@ -102,7 +102,7 @@ export const DELETE_RANGE: FlaggedFormat<DeleteRangeOperation<ByteRange>> = {
 };
 
 function writeLimitedRange(
-  writer: ByteWriter,
+  writer: FieldWriter,
   operation: Writable<DeleteRangeOperation<ByteRange> | RangeOperation<ByteRange>>,
 ): void {
   RANGE.write(writer, operation);
@@ -119,12 +119,12 @@ export function hasDeadline(expiry: Expiry): expiry is Expiry & { readonly deadl
   return expiry.kind === "ttl" && expiry.deadline !== undefined;
 }
 
-function writeCondition(writer: ByteWriter, condition: Condition): void {
+function writeCondition(writer: FieldWriter, condition: Condition): void {
   if (condition.kind === "revision") writer.uint(condition.revision);
   else if (condition.kind === "value") writer.latin1(condition.value);
 }
 
-function writeExpiry(writer: ByteWriter, expiry: Expiry): void {
+function writeExpiry(writer: FieldWriter, expiry: Expiry): void {
   if (expiry.kind === "ttl") writer.uint(expiry.ttlMs);
   else if (expiry.kind === "lease") writer.uint(expiry.lease);
   if (hasDeadline(expiry)) writer.uint(expiry.deadline);
@@ -134,7 +134,7 @@ const NO_CONDITION: Condition = { kind: "none" };
 const NO_EXPIRY: Expiry = { kind: "none" };
 const KEEP_EXPIRY: Expiry = { kind: "keep" };
 
-function readCondition(reader: ByteReader, flags: number): Condition {
+function readCondition(reader: FieldReader, flags: number): Condition {
   const kind = knownOf(CONDITIONS, flags & CONDITION_MASK, "condition");
   switch (kind) {
     case "none":
@@ -151,7 +151,7 @@ function readCondition(reader: ByteReader, flags: number): Condition {
   }
 }
 
-function readExpiry(reader: ByteReader, flags: number): Expiry {
+function readExpiry(reader: FieldReader, flags: number): Expiry {
   const kind = knownOf(EXPIRIES, (flags >> EXPIRY_SHIFT) & EXPIRY_MASK, "expiry");
   switch (kind) {
     case "none":

@@ -26,7 +26,7 @@
 
 import { assert } from "../../../../raft/index.ts";
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
-import { asBuffer, ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { asBuffer, FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import {
   type CaseOf,
   CaseTable,
@@ -180,7 +180,7 @@ const BODIES: {
 
 const KINDS = new CaseTable(
   Object.entries(BODIES).map(([name, { code, level, fields }]) => {
-    const { write, readInto } = fieldsOf<ByteReader, ByteWriter>(fields);
+    const { write, readInto } = fieldsOf<FieldReader, FieldWriter>(fields);
     return { name, code, level, write, readInto };
   }),
 );
@@ -190,7 +190,7 @@ const LOCK: Format<LockGuard> = struct({ name: KEY, token: UINT });
 const FIRST_CAPACITY = 4_096;
 /** The writer below keeps its memory for commands up to this size. */
 const KEPT_CAPACITY = 256 * 1024;
-let scratch = new ByteWriter(FIRST_CAPACITY);
+let scratch = new FieldWriter(FIRST_CAPACITY);
 
 export function encodeOperation(operation: Operation<Bytes>, context: WideContext): Buffer {
   return encode({ kind: "operation", operation }, context, levelFlagOf(operation));
@@ -312,7 +312,7 @@ function begin(
   code: number,
   { requestId, session, principal, lock, requestKey }: WideContext,
   levelFlags: number,
-): ByteWriter {
+): FieldWriter {
   const writer = scratch;
   assert(writer.length === 0, "one command is encoded at a time");
   writer.isOfLevel6 = false;
@@ -329,7 +329,7 @@ function begin(
   if (requestId !== undefined) writer.uint(requestId);
   if (session !== undefined) {
     writer.u8(session.id.length);
-    writer.bytes(session.id);
+    writer.rawLatin1(session.id);
     writer.uint(session.sequence);
     writer.uint(session.lowestUnanswered);
   }
@@ -337,18 +337,18 @@ function begin(
   if (lock !== undefined) LOCK.write(writer, lock);
   if (requestKey !== undefined) {
     writer.u8(requestKey.name.length);
-    writer.bytes(requestKey.name);
+    writer.rawLatin1(requestKey.name);
     writer.u32(requestKey.source);
     writer.u32(requestKey.keepMs);
   }
   return writer;
 }
 
-function end(writer: ByteWriter): Buffer {
+function end(writer: FieldWriter): Buffer {
   const { length } = writer;
-  const command = writer.take(length);
+  const command = writer.shift(length);
   if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];
-  if (length > KEPT_CAPACITY) scratch = new ByteWriter(FIRST_CAPACITY);
+  if (length > KEPT_CAPACITY) scratch = new FieldWriter(FIRST_CAPACITY);
   return command;
 }
 
@@ -366,7 +366,7 @@ export function decodeWideCommand(data: Uint8Array): WideCommand | undefined {
 }
 
 function decode(command: Buffer): WideCommand | undefined {
-  const reader = new ByteReader();
+  const reader = new FieldReader();
   reader.reset(command, 0, command.length);
   reader.u8();
   const kindByte = reader.u8();
@@ -405,7 +405,7 @@ function decode(command: Buffer): WideCommand | undefined {
   if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
   found.readInto(reader, decoded);
   if (hasRequestFingerprint) decoded.requestFingerprint = reader.uint();
-  reader.finish();
+  reader.end();
   return decoded as WideCommand;
 }
 
@@ -425,7 +425,7 @@ function levelOfFlags(flags: number): number {
 
 /** Returns the request id of a command, by which tests find their commands. */
 export function requestIdOf(command: Uint8Array): number | undefined {
-  const reader = new ByteReader();
+  const reader = new FieldReader();
   reader.reset(asBuffer(command), HEADER_BYTES, command.length);
   return ((command[2] ?? 0) & HAS_REQUEST_ID) === 0 ? undefined : reader.uint();
 }
@@ -458,16 +458,16 @@ export function authorAt(command: Uint8Array): number {
   return sessionAt + 1 + (command[sessionAt] ?? 0) + 2 * NUMBER_BYTES;
 }
 
-function readSession(reader: ByteReader): SessionStamp {
-  const id = reader.bytes(reader.u8());
+function readSession(reader: FieldReader): SessionStamp {
+  const id = reader.rawLatin1(reader.u8());
   const sequence = reader.uint();
   const lowestUnanswered = reader.uint();
   if (sequence >= 1 && lowestUnanswered >= 1) return { id, sequence, lowestUnanswered };
   throw new SnapshotFormatError("sequences count from 1");
 }
 
-function readRequestKey(reader: ByteReader): RequestKey {
-  const name = reader.bytes(reader.u8());
+function readRequestKey(reader: FieldReader): RequestKey {
+  const name = reader.rawLatin1(reader.u8());
   const source = reader.u32();
   const keepMs = reader.u32();
   if (name.length > 0 && keepMs > 0) return { name, source, keepMs };

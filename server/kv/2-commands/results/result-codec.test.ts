@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import {
   fromNumbers,
   toNumbers,
@@ -15,18 +15,18 @@ import type { KvResult } from "./result.ts";
 import { readResult, writeResult } from "./result-codec.ts";
 import { sampleResult, sampleStepResult } from "./testing/sample-results.ts";
 
-const writer = new ByteWriter(1_024);
+const writer = new FieldWriter(1_024);
 
 function encode(result: KvResult): Buffer {
   writeResult(writer, result);
-  return writer.take(writer.length);
+  return writer.shift(writer.length);
 }
 
 function decode(bytes: Buffer): KvResult {
-  const reader = new ByteReader();
+  const reader = new FieldReader();
   reader.reset(bytes, 0, bytes.length);
   const result = readResult(reader);
-  reader.finish();
+  reader.end();
   return result;
 }
 

@@ -11,7 +11,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf, wholeOf } from "../../1-store/bytes/byte-range.ts";
-import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
@@ -42,8 +42,8 @@ const TRIMMED_PER_WRITE = 4;
  * Added to the command's fingerprint, which is below 2^52, if the request's fingerprint follows.
  */
 const REQUEST_FOLLOWS = 2 ** 52;
-const reader = new ByteReader();
-const writer = new ByteWriter(4_096);
+const reader = new FieldReader();
+const writer = new FieldWriter(4_096);
 
 const CONFLICT: KvResult = { kind: "request-conflict" };
 const FULL: KvResult = { kind: "requests-full" };
@@ -174,7 +174,7 @@ function encodeValue(
   writer.u32(encoded.length);
   writer.range(wholeOf(encoded));
   for (const key of isShort ? keys : []) writer.latin1(key);
-  return writer.take(writer.length);
+  return writer.shift(writer.length);
 }
 
 /** A settled key has no answer. */

@@ -13,7 +13,7 @@
  */
 
 import { rangeOf } from "../../1-store/bytes/byte-range.ts";
-import type { ByteReader } from "../../1-store/bytes/bytes.ts";
+import type { FieldReader } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { hashFields, ITEM_KINDS } from "../../1-store/hashes/state-hash.ts";
@@ -26,9 +26,9 @@ const RESULT_DELETED = 2;
 const RESULT_CONDITION_FAILED = 3;
 
 /** `sum` has hash version 1. */
-export function readSessionItem1(reader: ByteReader, sum: HashSum): SessionState {
-  const id = reader.bytes(reader.u8());
-  const principal = reader.bytes(reader.u8());
+export function readSessionItem1(reader: FieldReader, sum: HashSum): SessionState {
+  const id = reader.rawLatin1(reader.u8());
+  const principal = reader.rawLatin1(reader.u8());
   const birth = reader.uint();
   const lastUse = reader.uint();
   const lowestUnanswered = reader.uint();
@@ -59,7 +59,7 @@ export function readSessionItem1(reader: ByteReader, sum: HashSum): SessionState
 }
 
 /** Hashes the fields in the order of version 1, the revision first. */
-function readResult1(reader: ByteReader, sum: HashSum): WriteResult {
+function readResult1(reader: FieldReader, sum: HashSum): WriteResult {
   const code = reader.u8();
   switch (code) {
     case RESULT_PUT: {

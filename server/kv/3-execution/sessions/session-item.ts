@@ -6,7 +6,7 @@
  * From version 3 of the section on: number of answers that are kept whole 2, then sequence 8,
  * length 4 and bytes for each (whole-answer.ts).
  */
-import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import type { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import {
   ANSWER_NUMBERS,
@@ -25,12 +25,16 @@ function isStored(at: number, version: number): boolean {
   return version >= REQUESTS_FROM || at % ANSWER_NUMBERS !== REQUEST_FINGERPRINT_AT;
 }
 
-export function writeSessionItem(writer: ByteWriter, session: SessionState, version: number): void {
+export function writeSessionItem(
+  writer: FieldWriter,
+  session: SessionState,
+  version: number,
+): void {
   const { id, principal, answers } = session;
   writer.u8(id.length);
-  writer.bytes(id);
+  writer.rawLatin1(id);
   writer.u8(principal.length);
-  writer.bytes(principal);
+  writer.rawLatin1(principal);
   writer.uint(session.source);
   writer.uint(session.birth);
   writer.uint(session.lastUse);
@@ -47,9 +51,9 @@ export function writeSessionItem(writer: ByteWriter, session: SessionState, vers
   }
 }
 
-export function readSessionItem(reader: ByteReader, version: number): SessionState {
-  const id = reader.bytes(reader.u8());
-  const principal = reader.bytes(reader.u8());
+export function readSessionItem(reader: FieldReader, version: number): SessionState {
+  const id = reader.rawLatin1(reader.u8());
+  const principal = reader.rawLatin1(reader.u8());
   const source = reader.uint();
   const birth = reader.uint();
   const lastUse = reader.uint();
@@ -62,7 +66,7 @@ export function readSessionItem(reader: ByteReader, version: number): SessionSta
   return { id, principal, source, birth, lastUse, lowestUnanswered, answers, whole };
 }
 
-function readWhole(reader: ByteReader): ReadonlyMap<number, ByteString> {
+function readWhole(reader: FieldReader): ReadonlyMap<number, ByteString> {
   const whole = new Map<number, ByteString>();
   for (let left = reader.u16(); left > 0; left -= 1) whole.set(reader.uint(), reader.latin1());
   return whole;

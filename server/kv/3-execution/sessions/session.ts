@@ -26,7 +26,7 @@ export interface Remembered {
 }
 
 /** What a session remembers of an executed command. */
-export interface Answer extends Remembered, Fingerprints {
+export interface RememberedAnswer extends Remembered, Fingerprints {
   readonly sequence: number;
 }
 
@@ -140,7 +140,7 @@ export class Session implements SessionState, Pinnable<SessionState> {
   }
 
   /** Searches from the end, because nearly every command has the highest number so far. */
-  answerTo(sequence: number): Answer | undefined {
+  answerTo(sequence: number): RememberedAnswer | undefined {
     for (let position = this.answerCount - 1; position >= 0; position -= 1) {
       const place = placeOf(position);
       const found = this.#at(place);
@@ -175,7 +175,13 @@ export class Session implements SessionState, Pinnable<SessionState> {
   }
 
   /** Returns the position of the answer. */
-  remember({ sequence, fingerprint, requestFingerprint = 0, result, whole }: Answer): number {
+  remember({
+    sequence,
+    fingerprint,
+    requestFingerprint = 0,
+    result,
+    whole,
+  }: RememberedAnswer): number {
     assert(result.length <= RESULT_NUMBERS, "what is kept of a result is a few numbers");
     const numbers = this.#numbers;
     const count = this.answerCount;

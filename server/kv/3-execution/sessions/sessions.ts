@@ -18,7 +18,7 @@ import { PinnableMap, type PinnedItems } from "../../1-store/records/pinnable-ma
 import type { ByteString } from "../../1-store/records/record.ts";
 import { type Crowd, Crowding, closingOf, shareOf } from "./crowding.ts";
 import type { LastUseOrder } from "./last-use-order.ts";
-import { type Answer, NONE_WHOLE, Session, type SessionState } from "./session.ts";
+import { NONE_WHOLE, type RememberedAnswer, Session, type SessionState } from "./session.ts";
 import { SessionIndex } from "./session-index.ts";
 
 /** The same on all members, because they affect `apply`. */
@@ -224,7 +224,12 @@ export class Sessions {
    * Records that a command was answered: renews the session, removes the answers below `lowest`,
    * and remembers `answer` if the command was executed.
    */
-  use(session: Session, now: ClusterTime, lowest: number, answer: Answer | undefined): void {
+  use(
+    session: Session,
+    now: ClusterTime,
+    lowest: number,
+    answer: RememberedAnswer | undefined,
+  ): void {
     const sum = this.#sum;
     this.#sessions.keep(session.id, session);
     session.hash(sum);
@@ -243,7 +248,7 @@ export class Sessions {
   }
 
   /** Drops a complete answer beyond the session's share. The index now counts only the others. */
-  #withinShare(session: Session, answer: Answer): Answer {
+  #withinShare(session: Session, answer: RememberedAnswer): RememberedAnswer {
     if (answer.whole === undefined) return answer;
     const left = this.limits.wholeBytesMax - this.#index.wholeBytes;
     const bytes = session.wholeBytes + answer.whole.length;

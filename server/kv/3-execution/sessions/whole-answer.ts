@@ -5,7 +5,7 @@
  */
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
-import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type {
   AnsweredRecord,
@@ -23,8 +23,8 @@ import { type WriteResult, withoutRecords } from "./remembered-result.ts";
 /** The longest answer that is remembered with the records that it read. */
 export const ANSWER_BYTES_MAX = 16 * 1024;
 
-const reader = new ByteReader();
-const writer = new ByteWriter(2 * ANSWER_BYTES_MAX);
+const reader = new FieldReader();
+const writer = new FieldWriter(2 * ANSWER_BYTES_MAX);
 
 /** Returns undefined if the encoded result would exceed ANSWER_BYTES_MAX. */
 export function encodeWhole(result: WriteResult): Buffer | undefined {
@@ -32,7 +32,7 @@ export function encodeWhole(result: WriteResult): Buffer | undefined {
   // An answer may have 4 MiB, so its size is checked before it is encoded.
   if (valueBytesOf(kept) > ANSWER_BYTES_MAX) return undefined;
   writeResult(writer, kept);
-  const bytes = writer.take(writer.length);
+  const bytes = writer.shift(writer.length);
   return bytes.length > ANSWER_BYTES_MAX ? undefined : bytes;
 }
 
@@ -41,7 +41,7 @@ export function encodeAnswer(result: KeyedAnswer): Buffer {
   const whole = isWriteResult(result) ? encodeWhole(result) : undefined;
   if (whole !== undefined) return whole;
   writeResult(writer, isWriteResult(result) ? withoutRecords(result) : result);
-  return writer.take(writer.length);
+  return writer.shift(writer.length);
 }
 
 export function decodeWhole(bytes: ByteString): WriteResult {
@@ -53,7 +53,7 @@ export function decodeWhole(bytes: ByteString): WriteResult {
 export function decodeAnswer({ bytes, from, to }: ByteRange): KeyedAnswer {
   reader.reset(bytes, from, to);
   const result = readResult(reader);
-  reader.finish();
+  reader.end();
   assert(!isFate(result), "the answer to a write is remembered");
   return result;
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
-import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/skip-list.ts";
 import type {
@@ -45,13 +45,13 @@ function start(machine = new KvStateMachine()) {
 }
 
 function throughBytes(result: KvResult): KvResult {
-  const writer = new ByteWriter(64);
+  const writer = new FieldWriter(64);
   writeResult(writer, result);
   const { length } = writer;
-  const reader = new ByteReader();
-  reader.reset(writer.take(length), 0, length);
+  const reader = new FieldReader();
+  reader.reset(writer.shift(length), 0, length);
   const read = readResult(reader);
-  reader.finish();
+  reader.end();
   return read;
 }
 

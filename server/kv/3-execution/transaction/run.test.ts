@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FRAME_BYTES_MAX } from "../../../platform/limits.ts";
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
-import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import type { Operation, Run, Step } from "../../2-commands/command/operation.ts";
 import { encodeRun } from "../../2-commands/command/wide-command.ts";
 import type { KvResult, RunDone } from "../../2-commands/results/result.ts";
@@ -26,13 +26,13 @@ function start() {
 }
 
 function throughBytes(result: KvResult): KvResult {
-  const writer = new ByteWriter(64);
+  const writer = new FieldWriter(64);
   writeResult(writer, result);
-  const reader = new ByteReader();
+  const reader = new FieldReader();
   const { length } = writer;
-  reader.reset(writer.take(length), 0, length);
+  reader.reset(writer.shift(length), 0, length);
   const read = readResult(reader);
-  reader.finish();
+  reader.end();
   return read;
 }
 
@@ -185,7 +185,7 @@ test("whatever a run reads and writes, its answer fits into a frame between node
     step({ kind: "delete", key, condition: NO_CONDITION, wantPrevious: true }),
   );
   const results = run(...appends.slice(0, 4).flatMap((one, at) => [one, taken[at + 4] ?? one]));
-  const writer = new ByteWriter(64);
+  const writer = new FieldWriter(64);
   writeResult(writer, { kind: "run", results });
   assert.ok(results.length > 3 && writer.length < FRAME_BYTES_MAX, `${writer.length} bytes`);
 });

@@ -4,7 +4,7 @@
  */
 
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
-import { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import type { Step } from "../../2-commands/command/operation.ts";
 import { LEVEL_FLAGS } from "../../2-commands/command/operation-encodings.ts";
@@ -20,8 +20,8 @@ let lastLength = 0;
 export class DraftSteps implements EncodedSteps {
   count = 0;
   levelFlags = 0;
-  readonly #writer = new ByteWriter(Math.min(CAPACITY_MIN + 2 * lastLength, CAPACITY_MAX));
-  readonly #reader = new ByteReader();
+  readonly #writer = new FieldWriter(Math.min(CAPACITY_MIN + 2 * lastLength, CAPACITY_MAX));
+  readonly #reader = new FieldReader();
   /** The size of the added steps. A step that is written but not yet added may follow them. */
   #length = 0;
   #kept = { count: 0, levelFlags: 0, length: 0 };
@@ -32,7 +32,7 @@ export class DraftSteps implements EncodedSteps {
 
   get bytes(): ByteRange {
     lastLength = this.#length;
-    this.#writer.cut(this.#length);
+    this.#writer.truncate(this.#length);
     return this.#writer.since(0);
   }
 
@@ -44,7 +44,7 @@ export class DraftSteps implements EncodedSteps {
   /** Encodes the next step, and returns its size. */
   write(step: Step<Bytes>): number {
     const writer = this.#writer;
-    writer.cut(this.#length);
+    writer.truncate(this.#length);
     writer.isOfLevel6 = false;
     STEP.write(writer, step);
     return writer.length - this.#length;

@@ -6,7 +6,7 @@
  */
 
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
-import type { ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import type { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { addRecord } from "../../1-store/hashes/state-hash.ts";
@@ -16,7 +16,7 @@ import { readKeyItem, writeKeyItem } from "./snapshot-format.ts";
 
 const PUT = 0;
 
-export function writeChange(writer: ByteWriter, change: RecordChange): void {
+export function writeChange(writer: FieldWriter, change: RecordChange): void {
   if (change.kind === "put") {
     writer.u8(PUT);
     writeKeyItem(writer, change.record);
@@ -48,7 +48,7 @@ export function hashChange(
 }
 
 /** Reads one item of the history section, and applies its change to `records`. */
-export function replayChange(reader: ByteReader, records: LoadedStore): void {
+export function replayChange(reader: FieldReader, records: LoadedStore): void {
   const code = reader.u8();
   if (code === PUT) {
     const { key, numbers, value } = readKeyItem(reader);

@@ -14,7 +14,7 @@
 
 import { swapProvisional } from "../../../../storage/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
-import { asBuffer, ByteReader, ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { asBuffer, FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { hexadecimal } from "../../1-store/hashes/hash-sum.ts";
@@ -111,12 +111,12 @@ const SUMMARY_VERSION = 1;
 
 /** Small enough for a snapshot's header, where it can be read without the state. */
 export function encodeSummary(summary: StateSummary): Uint8Array {
-  const writer = new ByteWriter(SUMMARY_BYTES);
+  const writer = new FieldWriter(SUMMARY_BYTES);
   writeSummary(writer, summary);
-  return writer.take(writer.length);
+  return writer.shift(writer.length);
 }
 
-export function writeSummary(writer: ByteWriter, summary: StateSummary): void {
+export function writeSummary(writer: FieldWriter, summary: StateSummary): void {
   writer.u8(SUMMARY_VERSION);
   writer.uint(summary.revision);
   writer.uint(summary.compactedRevision);
@@ -128,14 +128,14 @@ export function writeSummary(writer: ByteWriter, summary: StateSummary): void {
 }
 
 export function decodeSummary(bytes: Uint8Array): StateSummary {
-  const reader = new ByteReader();
+  const reader = new FieldReader();
   reader.reset(asBuffer(bytes), 0, bytes.length);
   const summary = readSummary(reader);
-  reader.finish();
+  reader.end();
   return summary;
 }
 
-export function readSummary(reader: ByteReader): StateSummary {
+export function readSummary(reader: FieldReader): StateSummary {
   const version = reader.u8();
   if (version !== SUMMARY_VERSION) {
     throw new SnapshotFormatError(`unknown summary version ${version}`);
@@ -153,7 +153,7 @@ export function readSummary(reader: ByteReader): StateSummary {
 }
 
 /** An item of the keys section: key length 2, key, record. */
-export function writeKeyItem(writer: ByteWriter, record: StoredRecord): void {
+export function writeKeyItem(writer: FieldWriter, record: StoredRecord): void {
   const { key, valueBytes } = record;
   writer.u16(key.to - key.from);
   writer.range(key);
@@ -169,7 +169,7 @@ interface KeyItem {
 }
 
 /** The key and the value are views of the reader's buffer. */
-export function readKeyItem(reader: ByteReader): KeyItem {
+export function readKeyItem(reader: FieldReader): KeyItem {
   const key = reader.range(reader.u16());
   const numbers = readNumbers(reader);
   return { key, numbers, value: reader.range(reader.u32()) };

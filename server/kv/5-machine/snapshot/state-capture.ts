@@ -14,7 +14,7 @@ import {
   rangeOf,
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { ByteWriter } from "../../1-store/bytes/bytes.ts";
+import { FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { LEVEL_6 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { addRecord, stateHash } from "../../1-store/hashes/state-hash.ts";
@@ -86,7 +86,7 @@ interface Section<Item> {
     passOver: (key: ByteRange) => boolean,
   ) => void;
   readonly keyOf: (item: Item) => ByteString;
-  readonly write: (writer: ByteWriter, item: Item) => void;
+  readonly write: (writer: FieldWriter, item: Item) => void;
   /** Hashes the current item, which is also what is written. */
   readonly hash: (item: Item) => void;
 }
@@ -132,7 +132,7 @@ export class KvStateCapture implements HeldState {
     const hasHistory = recordCount === "not counted";
     const last = summary.revision;
     const sum = this.#sumElsewhere();
-    const writer = new ByteWriter(2 * CHUNK_BYTES);
+    const writer = new FieldWriter(2 * CHUNK_BYTES);
     const lastDatabase = yield* this.#lastDatabase();
     writeHeader(writer, summary, lastDatabase);
     yield* this.#section(writer, recordSection(SECTION_KEYS, records, recordCount, sum));
@@ -156,12 +156,12 @@ export class KvStateCapture implements HeldState {
     );
     // Checking the file takes a while, in which the store would keep versions that nobody reads.
     this.release();
-    while (writer.length > 0) yield writer.take(Math.min(writer.length, CHUNK_BYTES));
+    while (writer.length > 0) yield writer.shift(Math.min(writer.length, CHUNK_BYTES));
   }
 
   /** Writes the values or the heads of a database, and then the section with their history. */
   *#withHistory(
-    writer: ByteWriter,
+    writer: FieldWriter,
     sum: HashSum,
     database: number,
     like: typeof SECTION_KEYS | typeof SECTION_HEADS,
@@ -187,7 +187,7 @@ export class KvStateCapture implements HeldState {
 
   /** Writes those sections after the sessions that exist at the feature level. */
   *#fromLeases(
-    writer: ByteWriter,
+    writer: FieldWriter,
     sum: HashSum,
     lastDatabase: number,
   ): IterableIterator<Uint8Array> {
@@ -215,7 +215,7 @@ export class KvStateCapture implements HeldState {
     this.#unpin();
   }
 
-  *#section<Item>(writer: ByteWriter, section: Section<Item>): IterableIterator<Uint8Array> {
+  *#section<Item>(writer: FieldWriter, section: Section<Item>): IterableIterator<Uint8Array> {
     writeSectionHeader(writer, section.type, section.version, section.size);
     let next: ByteString | undefined = "";
     while (next !== undefined) {
@@ -247,9 +247,9 @@ const STEP_ITEMS_MAX = 200;
 const UNCOUNTED = { version: HISTORY_VERSION, size: 0 } as const;
 
 /** Yields an empty chunk if there is nothing to write yet, so that the event loop still runs. */
-function* chunksOfStep(writer: ByteWriter, hasMore: boolean): IterableIterator<Uint8Array> {
+function* chunksOfStep(writer: FieldWriter, hasMore: boolean): IterableIterator<Uint8Array> {
   if (writer.length < CHUNK_BYTES && hasMore) yield NOTHING;
-  while (writer.length >= CHUNK_BYTES) yield writer.take(CHUNK_BYTES);
+  while (writer.length >= CHUNK_BYTES) yield writer.shift(CHUNK_BYTES);
 }
 
 /** The records of a view, in the database that the type of the section names. */
@@ -276,7 +276,7 @@ function recordSection(
  * there are more.
  */
 function writeItems<Item>(
-  writer: ByteWriter,
+  writer: FieldWriter,
   { scan, keyOf, write, hash }: Section<Item>,
   from: ByteString,
 ): ByteString | undefined {
@@ -323,7 +323,7 @@ function* hasItems(view: HeldView, database: number, last: number): Generator<Ui
   return isFound;
 }
 
-function writeHeader(writer: ByteWriter, summary: StateSummary, lastDatabase: number): void {
+function writeHeader(writer: FieldWriter, summary: StateSummary, lastDatabase: number): void {
   writer.u32(STATE_MAGIC);
   writer.u8(STATE_FORMAT_VERSION);
   writeSummary(writer, summary);
@@ -331,7 +331,7 @@ function writeHeader(writer: ByteWriter, summary: StateSummary, lastDatabase: nu
 }
 
 function writeSectionHeader(
-  writer: ByteWriter,
+  writer: FieldWriter,
   type: number,
   version: number,
   count: number,
@@ -343,7 +343,7 @@ function writeSectionHeader(
 
 /** Writes the changes after `records`, up to `last`. */
 function* historySection(
-  writer: ByteWriter,
+  writer: FieldWriter,
   sum: HashSum,
   type: number,
   records: HeldView,
@@ -367,7 +367,7 @@ interface Place {
 
 /** Writes the changes of one step. Returns where to continue; undefined at the end. */
 function writeChanges(
-  writer: ByteWriter,
+  writer: FieldWriter,
   sum: HashSum,
   records: HeldView,
   { after, behind, last, database }: Place & Readonly<Record<"last" | "database", number>>,
@@ -387,7 +387,7 @@ function writeChanges(
 }
 
 /** Writes an item with its length as a prefix. */
-function writeItem(writer: ByteWriter, write: () => void): void {
+function writeItem(writer: FieldWriter, write: () => void): void {
   const lengthAt = writer.length;
   writer.u32(0);
   write();

@@ -7,7 +7,7 @@
  */
 
 import { compareRanges } from "../../1-store/bytes/byte-range.ts";
-import { asBuffer, ByteReader } from "../../1-store/bytes/bytes.ts";
+import { asBuffer, FieldReader } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { HASH_VERSION, stateHash } from "../../1-store/hashes/state-hash.ts";
@@ -74,7 +74,7 @@ export interface RestoredKvState {
 }
 
 export class StateReader {
-  readonly #reader = new ByteReader();
+  readonly #reader = new FieldReader();
   readonly #sum = new HashSum();
   readonly #deadlines: Deadlines;
   readonly #records: DatabaseStore;
@@ -225,7 +225,7 @@ export class StateReader {
       this.#item();
       this.#itemsLeft -= 1;
     }
-    this.#reader.finish();
+    this.#reader.end();
   }
 
   #header(): StateSummary {

@@ -7,7 +7,7 @@
  * - A call is carried out within `KEPT_MS` of when it was sent, and its caller is forgotten after
  *   twice that without any. So no copy comes to a place where nobody remembers.
  */
-import type { Call } from "./call.ts";
+import type { MachineCall } from "./call.ts";
 
 export const KEPT_MS = 600_000;
 
@@ -29,7 +29,7 @@ export class Answers {
   readonly #callers = new Map<number, Caller>();
 
   /** Calls `carryOut` unless the call was executed before, or may have been. */
-  once(call: Call, time: number, late: string, carryOut: () => string): string {
+  once(call: MachineCall, time: number, late: string, carryOut: () => string): string {
     this.#forget(time);
     const { caller: id, sequence, lowestUnanswered } = call;
     const caller = this.#callers.get(id) ?? newCaller();

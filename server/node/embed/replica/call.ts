@@ -11,7 +11,7 @@ import { asBuffer } from "../../../../storage/index.ts";
 const VERSION = 1;
 const HEADER_BYTES = 33;
 
-export interface Call {
+export interface MachineCall {
   /** A random number that identifies the calling process. */
   readonly caller: number;
   /** The number of the call within its origin, from 1. */
@@ -22,7 +22,7 @@ export interface Call {
   readonly json: string;
 }
 
-export function encodeCall(call: Call): Uint8Array {
+export function encodeCall(call: MachineCall): Uint8Array {
   const json = Buffer.from(call.json);
   const bytes = Buffer.allocUnsafeSlow(HEADER_BYTES + json.length);
   bytes[0] = VERSION;
@@ -35,7 +35,7 @@ export function encodeCall(call: Call): Uint8Array {
 }
 
 /** Returns undefined if the bytes are not a call. All replicas answer this in the same way. */
-export function decodeCall(command: Uint8Array): Call | undefined {
+export function decodeCall(command: Uint8Array): MachineCall | undefined {
   if (command[0] !== VERSION || command.length < HEADER_BYTES) return undefined;
   const bytes = asBuffer(command);
   return {
@@ -48,7 +48,7 @@ export function decodeCall(command: Uint8Array): Call | undefined {
 }
 
 /** The answer to a call, as JSON. `late`: an old copy that was not executed. */
-export type Answer =
+export type MachineAnswer =
   | { readonly kind: "done"; readonly result: unknown }
   | { readonly kind: "thrown"; readonly message: string }
   | { readonly kind: "late" };

@@ -5,7 +5,7 @@
 import type { Clock } from "../../../../raft/index.ts";
 import type { Gateway } from "../../../api/gateway.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
-import { type Answer, type Call, encodeCall } from "./call.ts";
+import { encodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
 import { MachineError, ReplicaError } from "./errors.ts";
 import { answerOf } from "./hosted-machine.ts";
 
@@ -79,7 +79,7 @@ export class Caller {
     });
   }
 
-  async #ask(parts: { sequence: number; json: string; timeoutMs: number }): Promise<Answer> {
+  async #ask(parts: { sequence: number; json: string; timeoutMs: number }): Promise<MachineAnswer> {
     const { timeoutMs, ...rest } = parts;
     const { clocks } = this.#gateway;
     const untilMs = this.#clock.now() + timeoutMs;
@@ -104,7 +104,7 @@ export class Caller {
     return new Promise((next) => void this.#clock.after(PAUSE_MS, next));
   }
 
-  #send(call: Call): Promise<WriteOutcome> {
+  #send(call: MachineCall): Promise<WriteOutcome> {
     return new Promise((resolve) => this.#gateway.submit(encodeCall(call), true, resolve));
   }
 }

@@ -2,10 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type CommandEntry, encodeCommands } from "../../../../raft/index.ts";
 import { KEPT_MS } from "./answers.ts";
-import { type Answer, type Call, encodeCall } from "./call.ts";
+import { encodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
 import { answerOf, HostedMachine } from "./hosted-machine.ts";
 
-const CALL: Call = { caller: 7, sequence: 1, lowestUnanswered: 1, sentAt: 1_000, json: '{"by":1}' };
+const CALL: MachineCall = {
+  caller: 7,
+  sequence: 1,
+  lowestUnanswered: 1,
+  sentAt: 1_000,
+  json: '{"by":1}',
+};
 
 /** A counter that refuses to decrease. */
 class Counter {
@@ -28,14 +34,14 @@ class Counter {
     });
   }
 
-  apply(time: number, ...calls: readonly Call[]): readonly Answer[] {
+  apply(time: number, ...calls: readonly MachineCall[]): readonly MachineAnswer[] {
     this.#index += 1;
     const data = encodeCommands(calls.map(encodeCall), 0);
     const entry: CommandEntry = {
       ...{ type: "command", group: 0, term: 1, index: this.#index, time },
       data,
     };
-    const answers: Answer[] = [];
+    const answers: MachineAnswer[] = [];
     this.machine.apply([entry], (_entry, _ordinal, result) => answers.push(answerOf(result)));
     return answers;
   }
@@ -80,7 +86,7 @@ test("what the machine throws, and what is no command, is an answer", () => {
   const down = { ...CALL, json: '{"by":-1}' };
   assert.deepEqual(counter.apply(1_000, down), [{ kind: "thrown", message: "it only goes up" }]);
   const entry = { ...{ group: 0, term: 1, index: 9, time: 1_000 }, type: "command" } as const;
-  const answers: Answer[] = [];
+  const answers: MachineAnswer[] = [];
   counter.machine.apply([{ ...entry, data: new Uint8Array([9]) }], (_entry, _ordinal, result) =>
     answers.push(answerOf(result)),
   );

@@ -18,13 +18,13 @@ import {
 import { checkFeatureLevel, FEATURE_LEVEL_MAX, type KvResult } from "../../../kv/index.ts";
 import type { ReplicatedMachine } from "../../../replica/index.ts";
 import { Answers, type SavedCaller } from "./answers.ts";
-import { type Answer, type Call, decodeCall } from "./call.ts";
+import { decodeCall, type MachineAnswer, type MachineCall } from "./call.ts";
 import type { Machine } from "./machine.ts";
 
 const HASH_VERSION = 1;
 const PIECE_BYTES = 256 * 1024;
-const LATE = JSON.stringify({ kind: "late" } satisfies Answer);
-const MALFORMED = JSON.stringify({ kind: "thrown", message: "no command" } satisfies Answer);
+const LATE = JSON.stringify({ kind: "late" } satisfies MachineAnswer);
+const MALFORMED = JSON.stringify({ kind: "thrown", message: "no command" } satisfies MachineAnswer);
 
 interface Saved {
   readonly revision: number;
@@ -114,14 +114,14 @@ export class HostedMachine implements ReplicatedMachine<KvResult> {
     this.#machine.load(state as never);
   }
 
-  #carryOut({ json }: Call, { time, index }: Entry): string {
+  #carryOut({ json }: MachineCall, { time, index }: Entry): string {
     this.#revision += 1;
     try {
       const result = this.#machine.apply(JSON.parse(json), { time, index }) ?? null;
-      return JSON.stringify({ kind: "done", result } satisfies Answer);
+      return JSON.stringify({ kind: "done", result } satisfies MachineAnswer);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
-      return JSON.stringify({ kind: "thrown", message } satisfies Answer);
+      return JSON.stringify({ kind: "thrown", message } satisfies MachineAnswer);
     }
   }
 
@@ -149,7 +149,7 @@ const NUMBERS = {
   principal: 0,
 };
 
-export function answerOf(result: KvResult): Answer {
+export function answerOf(result: KvResult): MachineAnswer {
   const record = result.kind === "record" ? result.record : undefined;
   assert(record !== undefined && record !== "omitted", "this machine answers with records");
   return JSON.parse(Buffer.from(record.value, "latin1").toString());

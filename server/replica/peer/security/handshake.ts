@@ -113,7 +113,7 @@ const VERDICTS = [
 ] as const satisfies readonly (ProvenRefusal | typeof ACCEPTED)[];
 
 /** What the callee says about itself and about the call. */
-export interface Answer {
+export interface HandshakeAnswer {
   readonly info: PeerInfo;
   readonly refusal: ProvenRefusal | undefined;
 }
@@ -314,7 +314,7 @@ export function readHandshake(headers: ReceivedHeaders): Handshake | undefined {
   };
 }
 
-export function answerHeaders({ info, refusal }: Answer): Headers {
+export function answerHeaders({ info, refusal }: HandshakeAnswer): Headers {
   return {
     [ANSWER_HEADER.versions]: formatVersions(PROTOCOL_VERSIONS),
     [ANSWER_HEADER.from]: String(info.id),
@@ -329,7 +329,7 @@ export function answerHeaders({ info, refusal }: Answer): Headers {
   };
 }
 
-export function readAnswer(headers: ReceivedHeaders): Answer | undefined {
+export function readAnswer(headers: ReceivedHeaders): HandshakeAnswer | undefined {
   const parsed = answerSchema.safeParse(headers);
   if (!parsed.success) return undefined;
   const verdict = parsed.data[ANSWER_HEADER.verdict];
