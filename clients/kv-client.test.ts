@@ -270,7 +270,11 @@ test("what sounds like a condition is never passed over", async () => {
     "match",
     "revision",
     "ttl",
-    ...["nx", "XX", "ex", "px", "cas"],
+    "nx",
+    "XX",
+    "ex",
+    "px",
+    "cas",
   ];
   for (const name of [...wishes, "lokc", "typ"]) {
     const error = await rejection(client.put("a", "1", untyped({ [name]: 7 })));

@@ -394,7 +394,9 @@ export class KvClient {
     options: ImportOptions = {},
   ): AsyncGenerator<ImportProgress, void, undefined> {
     Check.IMPORT.check(options);
-    const [kv, caller, { random }] = [this, this.#caller, this.#holding];
+    const kv = this;
+    const caller = this.#caller;
+    const { random } = this.#holding;
     return (async function* () {
       // Few pages import files, and a bundler can leave this out of what they load at first.
       const { importLines, portsOf } = await import("./import/import-lines.ts");

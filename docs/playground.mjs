@@ -15,7 +15,8 @@ rmSync(folder, { recursive: true, force: true });
 mkdirSync(folder, { recursive: true });
 const page = readFileSync(join(root, "ui/playground/index.html"), "utf8");
 // There is no node behind it, and the way back leads to the documents.
-const [home, documents] = ['<a href="./">Dashboard</a>', '<a href="../">Documents</a>'];
+const home = '<a href="./">Dashboard</a>';
+const documents = '<a href="../">Documents</a>';
 if (!page.includes(home)) throw new Error(`ui/playground/index.html has no ${home}`);
 writeFileSync(join(folder, "index.html"), page.replace(home, documents));
 await build({

@@ -162,7 +162,8 @@ function remove(folder) {
 /** The command comes last: tests take its age for that of the build. */
 function replaceFolders() {
   for (const folder of ["clients", "server", "storage", "raft", "loadtest", "bin"]) {
-    const [place, built] = [join(root, "dist", folder), join(next, folder)];
+    const place = join(root, "dist", folder);
+    const built = join(next, folder);
     if (existsSync(place)) renameSync(place, join(next, `former-${folder}`));
     if (existsSync(built)) renameSync(built, place);
   }

@@ -190,7 +190,9 @@ class Worker<Value> {
     const lose = (): void => lost.abort(claimLost(job.id));
     const later = () =>
       clock.after(Math.ceil(visibilityMs / RENEWALS_PER_TIMEOUT), () => void renew());
-    let [cancelRenewal, cancelDeadline, isOver] = [later(), clock.after(visibilityMs, lose), false];
+    let cancelRenewal = later();
+    let cancelDeadline = clock.after(visibilityMs, lose);
+    let isOver = false;
     const renew = async (): Promise<void> => {
       const deadline = clock.now() + visibilityMs;
       try {

@@ -74,7 +74,7 @@ test("each result has the type of its operation", async () => {
   const entries: readonly Entry[] = range;
   assert.deepEqual(
     [version, present?.value, absent, deleted, entries.length, sum.value],
-    [...[1, "1", undefined, 2, 1, "1"]],
+    [1, "1", undefined, 2, 1, "1"],
   );
 });
 

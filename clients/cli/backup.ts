@@ -50,8 +50,14 @@ export async function backup(
     newest = summary;
   };
   const order = {
-    ...{ files, place, keep, everyMs, made, isOnce: path !== undefined },
-    ...{ isStale: values.stale === true, isReadBack: values.verify === true },
+    files,
+    place,
+    keep,
+    everyMs,
+    made,
+    isOnce: path !== undefined,
+    isStale: values.stale === true,
+    isReadBack: values.verify === true,
   };
   if (everyMs === undefined) return await backUp(context, order);
   if (journalMs === undefined) {

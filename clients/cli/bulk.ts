@@ -77,8 +77,10 @@ function theRest(typed: string, values: Values, last: ExportedLines, error: unkn
   // Data that is no longer kept can only be exported as of now.
   const isGone = error instanceof CompactedError || last.hasCollections === true;
   const words = [
-    ...["raft-kv export", ...(typed === "" ? [] : [quoted(typed)])],
-    ...["--after", quoted(shown(last.lastKey))],
+    "raft-kv export",
+    ...(typed === "" ? [] : [quoted(typed)]),
+    "--after",
+    quoted(shown(last.lastKey)),
     ...(isGone ? [] : ["--revision", String(last.revision)]),
     ...(values.db === undefined ? [] : ["--db", values.db]),
     ...(values["strings-only"] ? ["--strings-only"] : []),

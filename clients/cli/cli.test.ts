@@ -393,7 +393,9 @@ test("the past on the command line: a revision, a history, a count, and the last
       { key: "a", type: "deleted", cause: "expired", revision: 4, time: 0 },
       { key: "a", type: "json", value: 12, revision: 3, createRevision: 3, version: 1 },
     ],
-    ...{ count: 2, items: [], revision: 9 },
+    count: 2,
+    items: [],
+    revision: 9,
   };
   cluster.fault = ({ path }) => {
     queries.push(path.replace("&forward=false", ""));

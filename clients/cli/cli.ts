@@ -39,9 +39,31 @@ export type { ClientIo } from "./context.ts";
 type Run = (context: Context, positionals: readonly string[], values: Values) => Promise<number>;
 
 const RUNS: Readonly<Record<CommandName, Run>> = {
-  ...{ get, put, del, list, txn, watch, lock, status, doctor, completion, diff, undo },
-  ...{ backup, rewind, verify, token, role, queue, quota, settings, member, transfer, upgrade },
-  ...{ clients, slowlog },
+  get,
+  put,
+  del,
+  list,
+  txn,
+  watch,
+  lock,
+  status,
+  doctor,
+  completion,
+  diff,
+  undo,
+  backup,
+  rewind,
+  verify,
+  token,
+  role,
+  queue,
+  quota,
+  settings,
+  member,
+  transfer,
+  upgrade,
+  clients,
+  slowlog,
   export: exportKeys,
   import: importKeys,
   shell: (context) =>
@@ -207,7 +229,8 @@ async function explain(error: unknown, io: ClientIo, context: Context | undefine
       : [];
   const advice = outcome === "unknown" ? [NOT_KNOWN, ...found] : found;
   return await fail(outcome === "not_applied" ? EXIT.notApplied : EXIT.unknown, {
-    ...{ code, outcome },
+    code,
+    outcome,
     ...(advice.length > 0 ? { advice } : {}),
   });
 }

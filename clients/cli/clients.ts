@@ -8,8 +8,14 @@ export async function clients(context: Context): Promise<number> {
   const found = await gather(context, (activity) => activity.clients);
   const head = ["NODE", "PROTOCOL", "ADDRESS", "TOKEN", "NAME", "REQUESTS", "IDLE", "LAST COMMAND"];
   return await print(context, found, head, (each) => [
-    ...[each.nodeId, each.protocol, each.address, each.token ?? "-", each.name || "-"],
-    ...[each.requests, `${Math.floor(each.idleMs / 1_000)}s`, each.lastCommand ?? "-"],
+    each.nodeId,
+    each.protocol,
+    each.address,
+    each.token ?? "-",
+    each.name || "-",
+    each.requests,
+    `${Math.floor(each.idleMs / 1_000)}s`,
+    each.lastCommand ?? "-",
   ]);
 }
 
@@ -18,8 +24,14 @@ export async function slowlog(context: Context): Promise<number> {
   found.sort((one, other) => one.time - other.time);
   const head = ["TIME", "TOOK", "NODE", "PROTOCOL", "ADDRESS", "TOKEN", "NAME", "COMMAND", "KEYS"];
   return await print(context, found, head, (each) => [
-    ...[new Date(each.time).toISOString(), `${Math.round(each.durationMs)}ms`, each.nodeId],
-    ...[each.protocol, each.address, each.token ?? "-", each.name || "-", each.command],
+    new Date(each.time).toISOString(),
+    `${Math.round(each.durationMs)}ms`,
+    each.nodeId,
+    each.protocol,
+    each.address,
+    each.token ?? "-",
+    each.name || "-",
+    each.command,
     each.keys.join(" "),
   ]);
 }

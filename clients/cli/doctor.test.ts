@@ -5,7 +5,10 @@ import { failure } from "../testing/fake-cluster.ts";
 import { EXIT } from "./context.ts";
 
 const FINDING = {
-  ...{ level: "warning", code: "disk", nodeId: 3, text: "The disk of node 3 has 5 % left." },
+  level: "warning",
+  code: "disk",
+  nodeId: 3,
+  text: "The disk of node 3 has 5 % left.",
   advice: "Make room.",
 };
 

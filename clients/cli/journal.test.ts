@@ -17,10 +17,19 @@ let moments: Moment[];
 /** Whether writing the next file fails. */
 let isFull = false;
 beforeEach(() => {
-  [files, backups, moments] = [[], 0, []];
+  files = [];
+  backups = 0;
+  moments = [];
   summary = {
-    ...{ cluster: "c", node: 1, revision: 1, keys: 0, time: "2026-01-31T12:00:00.000Z" },
-    ...{ software: "0", consistency: "read-index", index: 10, clusterTime: 0 },
+    cluster: "c",
+    node: 1,
+    revision: 1,
+    keys: 0,
+    time: "2026-01-31T12:00:00.000Z",
+    software: "0",
+    consistency: "read-index",
+    index: 10,
+    clusterTime: 0,
   };
 });
 
@@ -145,8 +154,11 @@ test("rewind takes one moment, and says what is missing", async () => {
   const [missing, , complaint] = await run("rewind empty x --revision 7");
   assert.deepEqual([missing, complaint], [EXIT.absent, "there is no backup\n"]);
   for (const line of [
-    ...["rewind a b", "rewind a b --revision 1 --time 2026-01-31", "rewind a b --time noon"],
-    ...["rewind a --revision 1", "backup --to a --journal 1s"],
+    "rewind a b",
+    "rewind a b --revision 1 --time 2026-01-31",
+    "rewind a b --time noon",
+    "rewind a --revision 1",
+    "backup --to a --journal 1s",
   ]) {
     assert.equal((await run(line))[0], EXIT.usage, line);
   }

@@ -31,7 +31,9 @@ export function findOtherClusters(places: readonly Place[]): readonly Finding[] 
   return places
     .filter(({ clusterId }) => clusterId !== main && !UNASSIGNED.test(clusterId))
     .map(({ endpoint, clusterId }) => ({
-      ...({ level: "error", code: "other-cluster", nodeId: null } as const),
+      level: "error",
+      code: "other-cluster",
+      nodeId: null,
       text: `${endpoint} belongs to cluster ${clusterId}, not to cluster ${main} of ${others}. New clients with all these addresses fail.`,
       advice:
         "Remove this address from your clients. If a removed node was restarted there, stop that node and delete its data.",

@@ -71,7 +71,8 @@ function isSame(one: Entry, other: Entry): boolean {
 /** Compares keys by their bytes. The end of a list comes last. */
 function orderOf(one: Key | undefined, other: Key | undefined): number {
   if (one === undefined || other === undefined) return one === undefined ? 1 : -1;
-  const [bytes, others] = [keyBytes(one), keyBytes(other)];
+  const bytes = keyBytes(one);
+  const others = keyBytes(other);
   const length = Math.min(bytes.length, others.length);
   for (let at = 0; at < length; at += 1) {
     const difference = (bytes[at] ?? 0) - (others[at] ?? 0);

@@ -6,18 +6,19 @@ const bytesOf = (key: string | Uint8Array) => Buffer.from(key);
 
 test("every key is one line without anything that a terminal obeys, and can be typed as that", () => {
   const keys = [
-    ...[
-      "plain/key",
-      "é ✓ 👩‍👩‍👧",
-      "C:\\new\\table",
-      "a\\x0Ab",
-      "\\\\x",
-      "\\\n",
-      "tail\\",
-      "\uFFFD",
-    ],
-    ...["\u0000\t\r\n\u007F\u0085", "\u2028\u202E\u2066", "\uFEFFmark"],
-    ...[Uint8Array.of(0xff, 0x5c, 0x78, 0x30, 0x41, 0x20), Uint8Array.of(0xc3)],
+    "plain/key",
+    "é ✓ 👩‍👩‍👧",
+    "C:\\new\\table",
+    "a\\x0Ab",
+    "\\\\x",
+    "\\\n",
+    "tail\\",
+    "\uFFFD",
+    "\u0000\t\r\n\u007F\u0085",
+    "\u2028\u202E\u2066",
+    "\uFEFFmark",
+    Uint8Array.of(0xff, 0x5c, 0x78, 0x30, 0x41, 0x20),
+    Uint8Array.of(0xc3),
   ];
   for (const key of keys) {
     const text = shown(key);

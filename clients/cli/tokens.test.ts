@@ -86,8 +86,13 @@ test("token limit changes what a token may ask for, and list shows it", async ()
 test("what makes no sense is refused before anybody is asked", async () => {
   const { run, cluster } = commandLine();
   const wrong = [
-    ...["token create shop", "token create shop --admin --allow read", "token", "token give x"],
-    ...["token create shop --allow rule:x", "settings tokens=maybe", "settings speed=on"],
+    "token create shop",
+    "token create shop --admin --allow read",
+    "token",
+    "token give x",
+    "token create shop --allow rule:x",
+    "settings tokens=maybe",
+    "settings speed=on",
     "token list --token-file /nowhere/token",
   ];
   for (const line of wrong) assert.equal((await run(line))[0], EXIT.usage, line);
@@ -150,8 +155,11 @@ test("settings are shown and changed as people write them", async () => {
   await run("settings tokens=off history=2h answers=off value=64KiB sessions=off");
   const [sent] = cluster.seen;
   assert.deepEqual(JSON.parse(String(sent?.body)), {
-    ...{ tokensRequired: false, historyMs: 7_200_000, answersKeptMs: null },
-    ...{ valueBytesMax: 65_536, sessionsMax: null },
+    tokensRequired: false,
+    historyMs: 7_200_000,
+    answersKeptMs: null,
+    valueBytesMax: 65_536,
+    sessionsMax: null,
   });
   for (const word of [
     "history=on",

@@ -59,8 +59,15 @@ function isSlip(typed: string, meant: string): boolean {
  * option.
  */
 const SAID_BY_AN_ANSWER: ReadonlySet<string> = new Set([
-  ...["key", "value", "revision", "createRevision", "version", "time", "principal"],
-  ...["items", "prefixes"],
+  "key",
+  "value",
+  "revision",
+  "createRevision",
+  "version",
+  "time",
+  "principal",
+  "items",
+  "prefixes",
 ]);
 
 export function withoutAnswer<Options extends object>(options: Options): Options {

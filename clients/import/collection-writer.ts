@@ -178,7 +178,8 @@ function joined(
   earlier: readonly ElementChange[],
   later: readonly ElementChange[],
 ): readonly ElementChange[] {
-  const [last, [first, ...rest]] = [earlier.at(-1), later];
+  const last = earlier.at(-1);
+  const [first, ...rest] = later;
   if (last === undefined || first === undefined) return [...earlier, ...later];
   return [...earlier.slice(0, -1), { ...last, ...first }, ...rest];
 }

@@ -182,10 +182,8 @@ class Import {
     this.#batch = new Batch();
     const { written, ends } = await this.#paced(async () => {
       const left = lines.some((one) => "elements" in one) ? await this.#wanted(lines) : lines;
-      const [values, pieces] = [
-        left.filter((one) => "members" in one),
-        left.filter((one) => "elements" in one),
-      ];
+      const values = left.filter((one) => "members" in one);
+      const pieces = left.filter((one) => "elements" in one);
       return {
         written: await writeBatch(this.#ports, values, this.#existing, this.#call),
         ends: await Promise.allSettled(

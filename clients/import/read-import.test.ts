@@ -375,18 +375,20 @@ test("a table is read by its header, whatever parts its cells", async () => {
   ];
   const rows = [
     ["Key", "Value"],
-    ...[
-      ["color", "blue"],
-      ["size", "10"],
-      ["say", '"so ""much""\nof it, and; more"'],
-      ["empty", ""],
-    ],
+    ["color", "blue"],
+    ["size", "10"],
+    ["say", '"so ""much""\nof it, and; more"'],
+    ["empty", ""],
   ];
   const table = (separator: string, end = "\n") =>
     rows.map((row) => row.join(separator)).join(end) + end;
   const form = "CSV with key and value";
   for (const file of [
-    ...[table(","), table(";"), table("\t"), table(", "), table(",", "\r\n")],
+    table(","),
+    table(";"),
+    table("\t"),
+    table(", "),
+    table(",", "\r\n"),
     table(",").trimEnd(),
     `sep=;\r\n${table(";", "\r\n")}`,
     `Settings of the shop;\n;\n${table(";")};\n \n`,

@@ -60,7 +60,8 @@ export class Piece {
         return;
       case "pending": {
         const { id, deliveries } = part;
-        const [group, consumer] = [this.#value(part.group), this.#value(part.consumer)];
+        const group = this.#value(part.group);
+        const consumer = this.#value(part.consumer);
         pending.push({
           group,
           consumer,
@@ -79,7 +80,8 @@ export class Piece {
   }
 
   #element(part: ElementPart): ElementTypes[CollectionType] {
-    const [name, value] = [this.#value(part.name), this.#value(part.value)];
+    const name = this.#value(part.name);
+    const value = this.#value(part.value);
     if (this.#type === "hash") return { name, value };
     if (this.#type === "list") return { value };
     return this.#type === "set" ? { name } : { name, score: part.score };

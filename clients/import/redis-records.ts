@@ -179,7 +179,9 @@ class OpenKey {
   }
 
   take(part: Part | "end"): ReadItem | undefined {
-    const [place, piece, { kind }] = [this.#place, this.#piece, this.#key];
+    const place = this.#place;
+    const piece = this.#piece;
+    const { kind } = this.#key;
     if (part === "end") return piece && this.#item(toPiece(place, piece.finish(this.#about())));
     const what = this.#check.unsupported(part);
     if (what !== undefined) return this.#unsupported(what);

@@ -6,7 +6,8 @@ import { type Bytes, textOf } from "./text.ts";
 
 export async function* tableItems(bytes: Bytes, header: Header, from: number): ReadItems {
   const { names, separation } = header;
-  const [keyAt, valueAt] = [soleColumn(header, "key"), soleColumn(header, "value")];
+  const keyAt = soleColumn(header, "key");
+  const valueAt = soleColumn(header, "value");
   const width = names.findLastIndex((name) => name !== "") + 1;
   const others = names.filter((name) => !["", "key", "value"].includes(name));
   const without = others.length === 0 ? "" : `, without ${others.join(", ")}`;
@@ -20,7 +21,8 @@ export async function* tableItems(bytes: Bytes, header: Header, from: number): R
       const advice = `put a value that contains ${JSON.stringify(separation.separator)} in quotes`;
       throw badPlace(place, `it has more cells than the header; ${advice}`);
     }
-    const [key = "", value] = [cells[keyAt], cells[valueAt]];
+    const key = cells[keyAt] ?? "";
+    const value = cells[valueAt];
     if (value === undefined) throw badPlace(place, "it has no value");
     try {
       return { place, form, record: toRecord(place, { key, value, type: "text" }) };

@@ -47,7 +47,8 @@ export function commandLine(
 ): CommandLine {
   const cluster = new FakeCluster("127.0.0.1:8001");
   const type: CommandLine["type"] = async (words, stdin = "") => {
-    const [output, complaints] = [new Collected(), new Collected()];
+    const output = new Collected();
+    const complaints = new Collected();
     const code = await clock.settle(
       runClientCommand(words, {
         env: {},

@@ -24,8 +24,8 @@ import { type EndpointChooser, parseEndpoint, parseEndpoints, RoundRobin } from 
 import {
   type Body,
   type Fetch,
-  type HttpAnswer,
   isReader,
+  type ReceivedAnswer,
   type Refusal,
   type StreamReader,
 } from "./http-try.ts";
@@ -134,7 +134,7 @@ export class ClusterCaller {
   }
 
   /** Returns undefined if the key does not exist. */
-  async read(read: Read, options: ReadOptions): Promise<HttpAnswer | undefined> {
+  async read(read: Read, options: ReadOptions): Promise<ReceivedAnswer | undefined> {
     const chooser = options.consistency === "stale" ? this.#anyNode : this.#leader;
     return this.#readFrom(chooser, read, options);
   }
@@ -195,7 +195,7 @@ export class ClusterCaller {
   async readNode(
     read: Read,
     options: CallOptions & { readonly endpoint?: string | undefined },
-  ): Promise<HttpAnswer | undefined> {
+  ): Promise<ReceivedAnswer | undefined> {
     const { endpoint } = options;
     if (endpoint === undefined) return this.#readFrom(this.#anyNode, read, options);
     return this.#readFrom(new RoundRobin([parseEndpoint(endpoint)]), read, options);
@@ -205,7 +205,7 @@ export class ClusterCaller {
    * Returns the answer, or the result of a condition that did not hold. Rejects with any other
    * error.
    */
-  async write(unguarded: Write, options: GuardedOptions): Promise<HttpAnswer | Refusal> {
+  async write(unguarded: Write, options: GuardedOptions): Promise<ReceivedAnswer | Refusal> {
     this.#checkOpen();
     const write = guard(unguarded, options);
     const operation = this.#begin(options);
@@ -289,7 +289,7 @@ export class ClusterCaller {
     chooser: EndpointChooser,
     read: Read,
     options: CallOptions,
-  ): Promise<HttpAnswer | undefined> {
+  ): Promise<ReceivedAnswer | undefined> {
     this.#checkOpen();
     const operation = this.#begin(options);
     const { isList, ...asked } = read;
@@ -313,13 +313,13 @@ export class ClusterCaller {
     throw refusalError(result, operation);
   }
 
-  #writeOnce(write: Write, operation: Operation): Promise<HttpAnswer | Refusal> {
+  #writeOnce(write: Write, operation: Operation): Promise<ReceivedAnswer | Refusal> {
     const { headers, ...rest } = write;
     const request = { ...rest, headers: () => headers, isWrite: true, isRepeatable: false };
     return this.#requester.send(request, this.#leader, operation);
   }
 
-  async #writeInSession(write: Write, operation: Operation): Promise<HttpAnswer | Refusal> {
+  async #writeInSession(write: Write, operation: Operation): Promise<ReceivedAnswer | Refusal> {
     for (;;) {
       const { session, sequence } = await this.#sessions.enter(operation);
       const request: Request = {
@@ -328,7 +328,7 @@ export class ClusterCaller {
         isWrite: true,
         isRepeatable: true,
       };
-      let result: HttpAnswer | Refusal;
+      let result: ReceivedAnswer | Refusal;
       try {
         result = await this.#requester.send(request, this.#leader, operation);
       } finally {

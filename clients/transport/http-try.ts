@@ -60,7 +60,7 @@ export interface HttpRequest {
   readonly expects: Expected;
 }
 
-export type TryResult = HttpAnswer | Refusal | Lost;
+export type TryResult = ReceivedAnswer | Refusal | Lost;
 
 interface Response {
   readonly status: number;
@@ -68,7 +68,7 @@ interface Response {
   readonly cluster: string | undefined;
 }
 
-export interface HttpAnswer extends Response {
+export interface ReceivedAnswer extends Response {
   readonly kind: "answer";
   /** Parsed JSON, a Uint8Array or a StreamReader, depending on the request. */
   readonly body: unknown;

@@ -11,7 +11,7 @@ import { UnexpectedResponseError } from "../errors.ts";
 import { ClusterIdentity } from "./cluster-identity.ts";
 import { type Candidates, type SurveyParts, survey } from "./cluster-survey.ts";
 import type { EndpointChooser, Target } from "./endpoint.ts";
-import type { Body, Expected, HttpAnswer, Refusal, TryLimits, TryResult } from "./http-try.ts";
+import type { Body, Expected, ReceivedAnswer, Refusal, TryLimits, TryResult } from "./http-try.ts";
 import { isReader, NO_CLUSTER, sendOnce } from "./http-try.ts";
 import { afterTry, type Repeatability, type Stranger } from "./next-step.ts";
 import { NodeWatch } from "./node-watch.ts";
@@ -69,7 +69,7 @@ export class Requester {
     request: Request,
     chooser: EndpointChooser,
     operation: Operation,
-  ): Promise<HttpAnswer | Refusal> {
+  ): Promise<ReceivedAnswer | Refusal> {
     // The first redirect to a named leader has no delay. Two in a row may be nodes that name each
     // other.
     let mayHop = true;

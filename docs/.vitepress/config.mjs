@@ -14,8 +14,17 @@ const sourceUrl = process.env.SOURCE_URL;
 /** The order of the sidebar. Every page that is not named here is under "Look up". */
 const USE = ["index", "guarantees", "limits", "recipes", "embedding", "coming-from", "moving"];
 const RUN = [
-  ...["three-machines", "kubernetes", "sizing", "operations", "backup", "settings", "access"],
-  ...["upgrading", "dashboard", "monitoring", "engines"],
+  "three-machines",
+  "kubernetes",
+  "sizing",
+  "operations",
+  "backup",
+  "settings",
+  "access",
+  "upgrading",
+  "dashboard",
+  "monitoring",
+  "engines",
 ];
 const UNDERSTAND = ["internals", "playground", "reliability", "performance"];
 

@@ -43,8 +43,17 @@ export function beginBackup(source: BackupSource, reader: KvReader, consistency:
   const { revision, hash, featureLevel, clusterTime } = decodeSummary(held.summary);
   const time = new Date(gateway.clocks.wallTimeMs).toISOString();
   const description = describeArchive({
-    ...{ cluster, node, revision, time, hash, keys: reader.withCollections.keyCount, featureLevel },
-    ...{ clusterTime, index, software, consistency },
+    cluster,
+    node,
+    revision,
+    time,
+    hash,
+    keys: reader.withCollections.keyCount,
+    featureLevel,
+    clusterTime,
+    index,
+    software,
+    consistency,
   });
   let revisionBefore = revision;
   return {

@@ -126,7 +126,8 @@ const RULES: Readonly<Record<string, (at: Protocol, context: TestContext) => Pro
   "a handshake that is not completed is cut off": async (at, context) => {
     const certificate = certificateFor(context);
     const { dial } = await openPorts(context, { certificate, handshakeMs: 20 });
-    const [silent, slow] = [await dial(at), await dial(at)];
+    const silent = await dial(at);
+    const slow = await dial(at);
     slow.write(HELLO);
     await Promise.all([silent, slow].map((socket) => say(socket, "")));
   },

@@ -12,10 +12,8 @@ test("a Sentinel names a host that the certificate covers, unless an option name
   const log = createLogger({ level: "error", format: "json", nodeId: 1 });
   const certificate = new Certificate(files, new ManualClock(), log);
   const own = { id: 1, peer: "localhost:9001", client: "localhost:8001" };
-  const [covered, other] = [
-    { host: "127.0.0.1", port: 6379 },
-    { host: "192.0.2.1", port: 6379 },
-  ];
+  const covered = { host: "127.0.0.1", port: 6379 };
+  const other = { host: "192.0.2.1", port: 6379 };
   assert.deepEqual(redisAddressOf({ own }, undefined, other), other);
   assert.deepEqual(redisAddressOf({ own }, certificate, covered), covered);
   assert.deepEqual(redisAddressOf({ own }, certificate, other), { host: "localhost", port: 6379 });

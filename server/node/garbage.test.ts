@@ -76,7 +76,8 @@ test("Garbage is collected within long work that began far from the limit", () =
   });
   for (let left = 160; left > 0; left -= 1) process.progressed();
   assert.equal(time.reads, 11);
-  [time.ms, process.resident] = [100, 2_000];
+  time.ms = 100;
+  process.resident = 2_000;
   for (let left = 16; left > 0; left -= 1) process.progressed();
   assert.equal(process.collections, 1);
 });

@@ -34,7 +34,9 @@ export interface GarbageParts {
 /** Returns a function that ends it. */
 export function collectNearLimit(parts: GarbageParts): () => void {
   const { clock, onProgress, memoryBytes, residentBytes, allocatedBytes, collect } = parts;
-  let [leastBytes, nextMs, reports] = [0, 0, 0];
+  let leastBytes = 0;
+  let nextMs = 0;
+  let reports = 0;
   let isFar = false;
   const look = (): void => {
     const sinceMs = clock.now();
@@ -56,7 +58,8 @@ export function collectNearLimit(parts: GarbageParts): () => void {
     reports = (reports + 1) % FAR_REPORTS;
     if (!isFar || isLarge || reports === 0) look();
   };
-  const [timer, unsubscribe] = [clock.every(IDLE_LOOK_MS, look), onProgress(progressed)];
+  const timer = clock.every(IDLE_LOOK_MS, look);
+  const unsubscribe = onProgress(progressed);
   return () => {
     timer.cancel();
     unsubscribe();

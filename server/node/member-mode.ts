@@ -9,6 +9,7 @@ import {
   FEATURE_LEVEL_MAX,
   historyLimits,
   isSupportedCommand,
+  type KvReader,
   type KvResult,
   KvStateMachine,
   LongRules,
@@ -75,8 +76,9 @@ export function serveMachine(
   { diverged, calledBack }: MemberEnds,
   { machine, keeper, store, acceptsCommand, quota, stateBytesMax }: Served,
 ): Mode {
-  const { config, clock, random, log, insight, channels, discovery } = context;
-  const [{ identity }, { isUnpacked }] = [storage, store];
+  const { config, clock, random, log, insight, discovery } = context;
+  const { identity } = storage;
+  const { isUnpacked } = store;
   const port = new PeerPort({ ...context, discovery, isUnpacked, identity, snapshots: storage });
   const clocks: Clocks = {
     get clusterTime() {
@@ -109,13 +111,7 @@ export function serveMachine(
     quota,
     trials: machine === store ? new TrialRules(store.reader, clocks) : undefined,
     longRules: machine === store ? new LongRules(store.reader, keeper !== undefined) : undefined,
-    calls: new ScriptHost({
-      channels,
-      reader: store.reader,
-      clocks,
-      workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
-      log: (text) => log.info({ text }, "a script logs a warning"),
-    }),
+    calls: scriptHostOf(context, store.reader, clocks),
     openTransport: port.open,
     log,
     promotesLearners: true,
@@ -138,6 +134,20 @@ export function serveMachine(
     leave: (done) => replica.leave(done),
     close: (done) => replica.close(GRACE_MS, done),
   };
+}
+
+function scriptHostOf(
+  { channels, clock, log }: NodeContext,
+  reader: KvReader,
+  clocks: Clocks,
+): ScriptHost {
+  return new ScriptHost({
+    channels,
+    reader,
+    clocks,
+    workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
+    log: (text) => log.info({ text }, "a script logs a warning"),
+  });
 }
 
 /** Returns the limit on the state. Nodes of the cluster on the same host share its memory. */

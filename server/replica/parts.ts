@@ -96,7 +96,10 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const stateGuard = buildGuard<Result>(options, owner, { node, requests, leaderDuties });
   const changes = buildChanges(options, node, requests.service, stateGuard);
   const featureLevels = new FeatureLevels({
-    ...{ node, machine, self: storage.identity.nodeId, own: options.featureLevelMax },
+    node,
+    machine,
+    self: storage.identity.nodeId,
+    own: options.featureLevelMax,
     risesAlone: options.levelRisesAlone === true,
     absentFounders: options.absentFounders,
     proposed: (id) => requests.writes.levelProposed(id),
@@ -163,7 +166,12 @@ function buildStart<Result>(
   const { storage, machine, log, absentFounders, listenMs = 0, doubted, place } = options;
   const { identity, snapshot } = storage;
   const bootstrap = new Bootstrap({
-    ...{ ...start, log, absentFounders, listenMs, doubted, place },
+    ...start,
+    log,
+    absentFounders,
+    listenMs,
+    doubted,
+    place,
     self: { id: identity.nodeId, incarnation: identity.incarnation },
     isRecalled: options.recalled !== undefined,
     isQuiet: options.discovers,
@@ -172,7 +180,10 @@ function buildStart<Result>(
   });
   const { revision } = machine;
   const recalls = new RecallWatch({
-    ...{ node: start.node, bootstrap, log, identity },
+    node: start.node,
+    bootstrap,
+    log,
+    identity,
     founders: options.initialConfiguration,
     hasNews: () => machine.revision !== revision,
     calledBack: owner.callBack,

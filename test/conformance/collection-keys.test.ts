@@ -35,9 +35,12 @@ function addMember(key: string): Promise<unknown> {
 
 /** Returns the exit code, the output and the error output. */
 async function type(...words: readonly string[]) {
-  const [stdout, stderr] = [new Collected(), new Collected()];
+  const stdout = new Collected();
+  const stderr = new Collected();
   const code = await runClientCommand([...words, "-e", `127.0.0.1:${fixture.port}`], {
-    ...{ env: {}, stdout, stderr },
+    env: {},
+    stdout,
+    stderr,
     stdin: (async function* () {})(),
     devEndpoints: () => [],
     run: async () => 0,
@@ -63,7 +66,8 @@ test("a list has collections only on request, and otherwise says that it lacks t
   await addMember("lists/board");
   await client.put("lists/color", "blue");
   const told = `1 more key has ${OTHERS}: see list --collections\n`;
-  const [board, color] = ["lists/board\t(sorted-set of 1)\n", "lists/color\tblue\n"];
+  const board = "lists/board\t(sorted-set of 1)\n";
+  const color = "lists/color\tblue\n";
   assert.deepEqual(await type("list", "lists/"), [0, color, told]);
   assert.deepEqual(await type("list", "lists/", "--count"), [0, "1\n", told]);
   const all = ["list", "lists/", "--collections"];

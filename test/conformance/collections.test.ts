@@ -233,38 +233,46 @@ describe("collections over HTTP", () => {
 
 describe("an export of all types", () => {
   const FILLING = [
-    ...[
-      "SET value \xff PX 9000",
-      "HSET hash \xff \0",
-      "PEXPIRE hash 5000",
-      "ZADD scores inf a -2.5 b",
-    ],
-    ...["XADD s 1-1 a b", "XADD s 2-1 a b a c", "XADD s 3-1 c d", "XADD s 4-1 e f", "XDEL s 4-1"],
-    ...["XGROUP CREATE s g 0", "XGROUP CREATE s late $", "XGROUP CREATECONSUMER s g idle"],
-    ...["XREADGROUP GROUP g ann COUNT 2 STREAMS s >", "XCLAIM s g ben 0 2-1 IDLE 300"],
+    "SET value \xff PX 9000",
+    "HSET hash \xff \0",
+    "PEXPIRE hash 5000",
+    "ZADD scores inf a -2.5 b",
+    "XADD s 1-1 a b",
+    "XADD s 2-1 a b a c",
+    "XADD s 3-1 c d",
+    "XADD s 4-1 e f",
+    "XDEL s 4-1",
+    "XGROUP CREATE s g 0",
+    "XGROUP CREATE s late $",
+    "XGROUP CREATECONSUMER s g idle",
+    "XREADGROUP GROUP g ann COUNT 2 STREAMS s >",
+    "XCLAIM s g ben 0 2-1 IDLE 300",
     "XTRIM s MINID 2",
-    ...["XGROUP CREATE empty g $ MKSTREAM", "XADD emptied 7-7 a b", "XDEL emptied 7-7"],
+    "XGROUP CREATE empty g $ MKSTREAM",
+    "XADD emptied 7-7 a b",
+    "XDEL emptied 7-7",
     `RPUSH long ${numbers(2_500).join(" ")}`,
     "PEXPIRE long 7000",
     `SADD wide ${"\x01".repeat(900_000)} ${"n".repeat(2_000)}`,
   ];
   const VIEWS = [
-    ...[
-      "KEYS *",
-      "GET value",
-      "HGETALL hash",
-      "ZRANGE scores 0 -1 WITHSCORES",
-      "LRANGE long 0 -1",
-      "SMEMBERS wide",
-    ],
+    "KEYS *",
+    "GET value",
+    "HGETALL hash",
+    "ZRANGE scores 0 -1 WITHSCORES",
+    "LRANGE long 0 -1",
+    "SMEMBERS wide",
     ...["value", "hash", "long", "s"].map((key) => `PTTL ${key}`),
     ...["s", "empty", "emptied"].flatMap((key) => [`XINFO STREAM ${key}`, `XINFO GROUPS ${key}`]),
-    ...["XRANGE s - +", "XPENDING s g - + 10", "XINFO CONSUMERS s g"],
+    "XRANGE s - +",
+    "XPENDING s g - + 10",
+    "XINFO CONSUMERS s g",
   ];
 
   test("is the same data after an import, which skips or replaces existing keys", async () => {
     for (const command of FILLING) assert.doesNotMatch(await store.redis(command), /^-/u, command);
-    const [text, copy] = [await exported(store), await open()];
+    const text = await exported(store);
+    const copy = await open();
     copy.gateway.raiseLevel(LEVEL_6);
     assert.deepEqual(await imported(copy, text), { written: 8, skipped: 0 });
     await assert.rejects(imported(copy, text), /line 1: its key exists already: emptied/u);

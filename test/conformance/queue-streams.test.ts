@@ -20,10 +20,8 @@ describe("a queue", () => {
     await kv.queue("q").add("first");
     await kv.queue("q").add("later", { delay: "1s" });
     gateway.clocks.clusterTime += 1_000;
-    const [claim, read] = [
-      "XAUTOCLAIM q workers me 0 0",
-      "XREADGROUP GROUP workers me STREAMS q >",
-    ];
+    const claim = "XAUTOCLAIM q workers me 0 0";
+    const read = "XREADGROUP GROUP workers me STREAMS q >";
     for (const line of [claim, read]) assert.doesNotMatch(await redis(line), /later/u);
     assert.match(await redis(claim), /later/u);
     await redis("XGROUP SETID q workers 0");

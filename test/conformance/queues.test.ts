@@ -29,7 +29,8 @@ async function post(path: string, headers = {}, body = "") {
 
 describe("a receipt", () => {
   test("is valid until another worker has the job, whatever that worker's visibility", async () => {
-    const [slow, quick] = [kv.queue("q", { visibility: "1h" }), kv.queue("q", { visibilityMs: 1 })];
+    const slow = kv.queue("q", { visibility: "1h" });
+    const quick = kv.queue("q", { visibilityMs: 1 });
     await slow.add("a");
     const first = await next(slow);
     await kv.advance(3_599_999);
@@ -99,9 +100,13 @@ describe("a queue with receipts", () => {
 
   test("refuses parameters that would have no effect or no meaning", async () => {
     const paths = [
-      ...["queues/q/ack?receipt=1-1", "queues/q/ack?id=1-1&receipt=1-1.1", "jobs/q/release"],
-      ...["queues/q/renew?id=1-1&visibility=1s", "queues/q/claim?deadLetter=d"],
-      ...["queues/q/claim?maxDeliveries=0", "jobs/q/redrive?deadLetter=q"],
+      "queues/q/ack?receipt=1-1",
+      "queues/q/ack?id=1-1&receipt=1-1.1",
+      "jobs/q/release",
+      "queues/q/renew?id=1-1&visibility=1s",
+      "queues/q/claim?deadLetter=d",
+      "queues/q/claim?maxDeliveries=0",
+      "jobs/q/redrive?deadLetter=q",
       `queues/${"q".repeat(1_024)}/claim?maxDeliveries=1`,
     ];
     for (const path of paths) assert.equal((await post(path)).status, 400, path);
@@ -251,7 +256,8 @@ describe("a worker", () => {
   });
 
   test("that has lost a job tells its handler, and acknowledges nothing", async () => {
-    const [stalled, told] = [kv.another(), [] as unknown[]];
+    const stalled = kv.another();
+    const told = [] as unknown[];
     await kv.queue("q").add("a");
     const worker = await stalled
       .queue("q")
@@ -268,7 +274,8 @@ describe("a worker", () => {
   });
 
   test("fails at the start with a wrong key, survives one later, and ends with its client", async () => {
-    const [own, told] = [kv.another(), new Set<unknown>()];
+    const own = kv.another();
+    const told = new Set<unknown>();
     const start = () =>
       own
         .queue("q")

@@ -60,7 +60,8 @@ export async function imported({ kv }: Store, text: string, options: ImportOptio
   const source = (async function* () {
     yield text;
   })();
-  let [written, skipped] = [0, 0];
+  let written = 0;
+  let skipped = 0;
   for await ({ written, skipped } of kv.importLines(source, { fast: true, ...options }));
   return { written, skipped };
 }

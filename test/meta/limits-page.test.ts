@@ -44,7 +44,8 @@ const UNITS: Readonly<Record<string, number>> = {
   min: 60_000,
 };
 const BUDGETS = [DEFAULT_BUDGET, BUDGET_FLOOR, BUDGET_CEILING];
-const [SMALL, LARGE] = [historyLimits(0), historyLimits(STATE_BYTES_MAX)];
+const SMALL = historyLimits(0);
+const LARGE = historyLimits(STATE_BYTES_MAX);
 
 const FIXED: Readonly<Record<string, readonly number[]>> = {
   key: [LIMITS.keyBytesMax],

@@ -17,7 +17,8 @@ export class Values {
 
   /** Whether `actual` matches `expected`. Stores the values of new names. */
   match(expected: string, actual: string): boolean {
-    const [wanted, found] = [parsed(expected), parsed(actual)];
+    const wanted = parsed(expected);
+    const found = parsed(actual);
     if (wanted === undefined || found === undefined) return this.#matchText(expected, actual);
     return this.#matchJson(wanted.json, found.json);
   }

@@ -16,7 +16,8 @@ export async function requestProblems(text: string, url: string): Promise<readon
   const values = new Values();
   const problems: string[] = [];
   for (const [exchange] of text.matchAll(/(?:^>.*\n)+(?:^<.*\n)+/gmu)) {
-    const [sent, received] = [messageOf(exchange, ">"), messageOf(exchange, "<")];
+    const sent = messageOf(exchange, ">");
+    const received = messageOf(exchange, "<");
     const [method = "", target = ""] = values.fill(sent.first).split(" ");
     const answer = await fetch(url + target, {
       method,

@@ -64,10 +64,18 @@ export async function bundle(groups, directory) {
   });
   await build({
     entryPoints: names.map((out, index) => ({ in: `group:${index}`, out: `${out}.test` })),
-    ...{ outdir: directory, outExtension: { ".js": ".mjs" }, logLevel: "warning" },
-    ...{ bundle: true, format: "esm", platform: "node", target: "node20", packages: "external" },
+    outdir: directory,
+    outExtension: { ".js": ".mjs" },
+    logLevel: "warning",
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    target: "node20",
+    packages: "external",
     // Shared modules are bundled only once, which leaves a tenth of the work.
-    ...{ splitting: true, sourcemap: "linked", sourcesContent: false },
+    splitting: true,
+    sourcemap: "linked",
+    sourcesContent: false,
     define: { "import.meta.url": "moduleUrl" },
     plugins: [entries, sources],
   });

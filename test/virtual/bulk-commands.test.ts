@@ -27,7 +27,8 @@ beforeEach(startEmpty);
 
 /** Returns the exit code, the output and the error output. */
 async function run(words: readonly string[], stdin: string | Uint8Array = "", env = {}) {
-  const [output, complaints] = [new Collected(), new Collected()];
+  const output = new Collected();
+  const complaints = new Collected();
   const code = await runClientCommand(words, {
     env,
     stdin: (async function* () {

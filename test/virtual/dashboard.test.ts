@@ -59,8 +59,21 @@ test("a diff tells changes in several places apart, and leaves out what lies bet
       ({ kind, text }) => `${kind} ${text}`,
     ),
     [
-      ...["same 0", "same 1", "gone 2", "new two", "same 3", "same 4", "same 5", "cut …"],
-      ...["same 14", "same 15", "same 16", "gone 17", "same 18", "same 19", "new 20"],
+      "same 0",
+      "same 1",
+      "gone 2",
+      "new two",
+      "same 3",
+      "same 4",
+      "same 5",
+      "cut …",
+      "same 14",
+      "same 15",
+      "same 16",
+      "gone 17",
+      "same 18",
+      "same 19",
+      "new 20",
     ],
   );
   const long = Array.from({ length: 3_000 }, (_, at) => `${at}`);

@@ -10,8 +10,8 @@ test("a write says how far it came when, in order, and only on the leader", () =
   const { leader } = cluster;
   const [follower] = cluster.followers;
   assert(follower !== undefined);
-  const [here, there]: Milestones[] = [{ takenMs: -1 }, { takenMs: -1 }];
-  assert(here !== undefined && there !== undefined);
+  const here: Milestones = { takenMs: -1 };
+  const there: Milestones = { takenMs: -1 };
   const command = encodePut({ key: "k", value: Buffer.alloc(1), type: "text" });
   const kinds: string[] = [];
   // The writes to explain are among others.

@@ -68,7 +68,8 @@ test("a leader among workers: one that fails stands by again, and a dead one is 
 test("a queue: the job of a dead worker is done by another worker", async () => {
   const kv = openKv(":memory:");
   await run('kv.queue("images").add', { kv });
-  const [dying, done] = [kv.another(), [] as string[]];
+  const dying = kv.another();
+  const done = [] as string[];
   const given = { process: { once: () => {} }, console: { warn: () => {} } };
   await run("images.work(", { ...given, kv: dying, resize: () => new Promise(() => {}) });
   await run("images.work(", { ...given, kv, resize: (file: string) => done.push(file) });
@@ -84,7 +85,8 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
   const kv = openKv(":memory:");
   await run('kv.queue("images").add', { kv });
   await kv.queue("images").add({ resize: "dog.png" });
-  const [done, stops]: [string[], (() => Promise<void>)[]] = [[], []];
+  const done: string[] = [];
+  const stops: (() => Promise<void>)[] = [];
   const resize = async (file: string) => {
     if (file === "dog.png") throw new Error("it fails");
     done.push(file);

@@ -72,7 +72,8 @@ function pick<Item>(random: SeededRandom, items: readonly Item[]): Item {
 function act(client: CachingClient, random: SeededRandom, step: number): void {
   const key = pick(random, KEYS);
   const [name, write] = key.startsWith("list") ? ["LLEN", "RPUSH"] : ["GET", "SET"];
-  const [read, change] = [`${name} ${key}`, `${write} ${key} ${step}`];
+  const read = `${name} ${key}`;
+  const change = `${write} ${key} ${step}`;
   if (random.below(400) === 0) client.send(pick(random, ["FLUSHALL", "FLUSHDB", "BLPOP none 3"]));
   else if (random.below(12) === 0) {
     client.send(pick(random, [change, change, `DEL ${key}`, `PEXPIRE ${key} 300`]));
@@ -85,16 +86,20 @@ function act(client: CachingClient, random: SeededRandom, step: number): void {
 
 for (let seed = 1; seed <= Number(SEEDS); seed += 1) {
   test(`no cache is stale for two seconds under partitions, with seed ${seed}`, (context) => {
-    const [cluster, random] = [new RedisCluster(seed, LEVEL_6), new SeededRandom(seed)];
+    const cluster = new RedisCluster(seed, LEVEL_6);
+    const random = new SeededRandom(seed);
     const { nodes, network } = cluster;
     const clients = nodes.flatMap((node) =>
       [0, 5].map((db) => new CachingClient(cluster, node, db)),
     );
-    let [longestMs, fresh, faultAt] = [0, 0, 40];
+    let longestMs = 0;
+    let fresh = 0;
+    let faultAt = 40;
     for (let step = 0; step < 1_200; step += 1) {
       if (step === faultAt) {
         for (const node of nodes) cluster.switchLinks(node, "mend");
-        const [one, other] = [pick(random, nodes), pick(random, nodes)];
+        const one = pick(random, nodes);
+        const other = pick(random, nodes);
         if (random.below(3) > 0) cluster.switchLinks(one, "cut");
         else if (one !== other) network.cut(one.id, other.id);
         faultAt += 10 + random.below(150);

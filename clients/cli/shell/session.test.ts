@@ -34,8 +34,17 @@ test("a transaction is typed line by line and sent as one", async () => {
     return { status: 200, body: { succeeded: true, revision: 1, results: [] } };
   };
   const lines = [
-    ...["begin", "if a exists", "if b = 'x y'", "if c revision 7", "put a 1"],
-    ...['put j {"n":1e400}', "add n -2", "else", "get a", "del \\xFF", "commit"],
+    "begin",
+    "if a exists",
+    "if b = 'x y'",
+    "if c revision 7",
+    "put a 1",
+    'put j {"n":1e400}',
+    "add n -2",
+    "else",
+    "get a",
+    "del \\xFF",
+    "commit",
   ];
   const [code] = await run("shell", lines.join("\n"));
   assert.equal(code, EXIT.ok);

@@ -69,9 +69,21 @@ test("a token for backups reads and changes nothing at the Redis port", async (c
   const socket = await dial("redis");
   assert.match(await say(socket, encode(["HELLO", "2", "AUTH", "job", token])), /^\*/u);
   for (const command of [
-    ...["GET shop/a", "SET shop/a 1", "DEL shop/a", "DUMP shop/a", "HGETALL shop/h"],
-    ...["KEYS *", "SCAN 0", "RANDOMKEY", "DBSIZE", "FLUSHDB", "FLUSHALL", "SLOWLOG GET"],
-    ...["PUBLISH shop/c 1", "SUBSCRIBE shop/c", "PSUBSCRIBE __keyspace@0__:*"],
+    "GET shop/a",
+    "SET shop/a 1",
+    "DEL shop/a",
+    "DUMP shop/a",
+    "HGETALL shop/h",
+    "KEYS *",
+    "SCAN 0",
+    "RANDOMKEY",
+    "DBSIZE",
+    "FLUSHDB",
+    "FLUSHALL",
+    "SLOWLOG GET",
+    "PUBLISH shop/c 1",
+    "SUBSCRIBE shop/c",
+    "PSUBSCRIBE __keyspace@0__:*",
     "EVAL return(redis.call('GET','shop/a')) 0",
   ]) {
     socket.removeAllListeners("data").removeAllListeners("close");

@@ -67,7 +67,10 @@ export function issue(
     return {
       compares: [compare],
       changes: [
-        ...[change, { name, value, ttlMs }, remembered, forgotten],
+        change,
+        { name, value, ttlMs },
+        remembered,
+        forgotten,
         limitsChange(number, limits, ttlMs),
       ],
     };

@@ -225,15 +225,37 @@ async function pipeline({ dial }: Ports, lines: readonly string[]): Promise<stri
 test("each error of a Redis pipeline is that of its own command, and EXEC stands for its writes", async (context) => {
   const ports = await opened(context);
   await pipeline(ports, [
-    ...["SET a x\r\n-OOM", "MGET a b", "GET", "GET a", "NoSuch secret", "INCR a", "MSET c 1 d 2"],
-    ...["MULTI", "SET e 1", "GET f", "INCR a", "EXEC", "MULTI", "SET g 1", "DISCARD"],
-    ...["MULTI", "GET a", "EXEC", "SUBSCRIBE x y", "GET h"],
+    "SET a x\r\n-OOM",
+    "MGET a b",
+    "GET",
+    "GET a",
+    "NoSuch secret",
+    "INCR a",
+    "MSET c 1 d 2",
+    "MULTI",
+    "SET e 1",
+    "GET f",
+    "INCR a",
+    "EXEC",
+    "MULTI",
+    "SET g 1",
+    "DISCARD",
+    "MULTI",
+    "GET a",
+    "EXEC",
+    "SUBSCRIBE x y",
+    "GET h",
   ]);
   assert.deepEqual(
     ports.audited.map(({ command, keys, outcome }) => `${command} ${keys} ${outcome}`),
     [
-      ...["set a ok", "get  invalid", "unknown  invalid", "incr a invalid", "mset c,d ok"],
-      ...["exec e,a invalid", "get h invalid"],
+      "set a ok",
+      "get  invalid",
+      "unknown  invalid",
+      "incr a invalid",
+      "mset c,d ok",
+      "exec e,a invalid",
+      "get h invalid",
     ],
   );
 });
@@ -263,16 +285,30 @@ test("the audit log has the keys that a script or a command writes without decla
   const script = "redis.call('set','b','secret');redis.call('select',2);redis.call('del','c')";
   const replies = await pipeline(ports, [
     `EVAL ${script};return(redis.call('get','read')) 1 a`,
-    ...["SELECT 1", "GEOADD g 1 1 secret", "GEORADIUS g 1 1 1 km STORE near"],
-    ...["SORT g ALPHA STORE sorted", "MOVE g 0", "COPY near far DB 3", "FLUSHDB"],
-    ...["MULTI", "SET d 1", "EVAL redis.call('incr','e') 0", "EXEC"],
+    "SELECT 1",
+    "GEOADD g 1 1 secret",
+    "GEORADIUS g 1 1 1 km STORE near",
+    "SORT g ALPHA STORE sorted",
+    "MOVE g 0",
+    "COPY near far DB 3",
+    "FLUSHDB",
+    "MULTI",
+    "SET d 1",
+    "EVAL redis.call('incr','e') 0",
+    "EXEC",
   ]);
   assert.match(replies, /^\$-1\r\n\+OK\r\n.*\*2\r\n\+OK\r\n\$-1\r\n\+OK\r\n$/su);
   assert.deepEqual(
     ports.audited.map(({ database, keys, ranges = "" }) => `${database} ${keys}${ranges}`),
     [
-      ...["0 a,b,\\2:c", "1 g", "1 g,near", "1 g,sorted", "1 g,\\0:g", "1 near,far,\\3:far"],
-      ...["1 ,", "1 d,e"],
+      "0 a,b,\\2:c",
+      "1 g",
+      "1 g,near",
+      "1 g,sorted",
+      "1 g,\\0:g",
+      "1 near,far,\\3:far",
+      "1 ,",
+      "1 d,e",
     ],
   );
 });
@@ -301,7 +337,10 @@ test("INFO has the limit on memory, hits and misses, and the counts of commands"
   await pipeline(ports, ["SET a 1", "GET a", "GET b", "MGET a b c", "GET"]);
   const lines = (await pipeline(ports, ["INFO ALL"])).split("\r\n");
   for (const line of [
-    ...["used_memory:5", "maxmemory:900", "keyspace_hits:2", "keyspace_misses:3"],
+    "used_memory:5",
+    "maxmemory:900",
+    "keyspace_hits:2",
+    "keyspace_misses:3",
     "cmdstat_get:calls=3,usec=0,usec_per_call=0.00,rejected_calls=0,failed_calls=1",
   ]) {
     assert.ok(lines.includes(line), line);

@@ -126,7 +126,9 @@ export class Activity {
   refusedCertificate(protocol: Protocol, socket: Socket): void {
     const login: Finished = {
       meter: this.meters.named(protocol, "certificate", "none"),
-      ...{ startedMs: undefined, isWrite: false, token: undefined },
+      startedMs: undefined,
+      isWrite: false,
+      token: undefined,
       failure: "unauthenticated",
       keys: () => [],
     };
@@ -141,7 +143,9 @@ export class Activity {
     if (this.#together.meters.has(request.meter)) return;
     this.#together.meters.add(request.meter);
     const keys = request.keys().slice(0, SLOW_KEYS_MAX).map(shortened);
-    const [id, time, { command }] = [this.#slowCount++, wallTimeMs(), request.meter];
+    const id = this.#slowCount++;
+    const time = wallTimeMs();
+    const { command } = request.meter;
     this.#slow.unshift({
       ...senderOf(client),
       id,
@@ -173,7 +177,10 @@ export class Activity {
     }));
     const used = this.meters.of().filter(({ count }) => count > 0);
     const commands = used.map(({ protocol, command, count, errors, seconds }) => ({
-      ...{ protocol, command, count, errors },
+      protocol,
+      command,
+      count,
+      errors,
       meanMs: rounded((1_000 * seconds.sum) / Math.max(1, seconds.count)),
       p99Ms: rounded(1_000 * quantile(seconds, 0.99)),
     }));
@@ -195,9 +202,17 @@ function auditEntry({ protocol, address }: Client, request: Finished): object {
     "key" in each ? [] : [[text(each.start), each.end === undefined ? null : text(each.end)]],
   );
   return {
-    ...{ time: new Date(wallTimeMs()).toISOString(), token, address, forwardedFor, protocol },
-    ...{ command: meter.command, database, keys, ranges: ranges.length > 0 ? ranges : undefined },
-    ...{ outcome: failure, status },
+    time: new Date(wallTimeMs()).toISOString(),
+    token,
+    address,
+    forwardedFor,
+    protocol,
+    command: meter.command,
+    database,
+    keys,
+    ranges: ranges.length > 0 ? ranges : undefined,
+    outcome: failure,
+    status,
   };
 }
 

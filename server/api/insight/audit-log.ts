@@ -62,9 +62,13 @@ export class AuditLog {
   }
 
   async #write(): Promise<void> {
-    const [text, lines, dropped] = [this.#text, this.#lines, this.dropped - this.#told];
+    const text = this.#text;
+    const lines = this.#lines;
+    const dropped = this.dropped - this.#told;
     this.#timer?.cancel();
-    [this.#text, this.#lines, this.#timer] = ["", 0, undefined];
+    this.#text = "";
+    this.#lines = 0;
+    this.#timer = undefined;
     if (lines + dropped === 0) return;
     const gap =
       dropped === 0 ? "" : lineOf({ time: new Date(wallTimeMs()).toISOString(), dropped });

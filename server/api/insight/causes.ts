@@ -28,7 +28,8 @@ export class Causes {
     if (fields["peer"] !== undefined) this.#lostLinks.set(fields["peer"], nowMs);
     const { role, leader } = fields;
     if (typeof role !== "string") return undefined;
-    const [before, last] = [this.#role, this.#leader];
+    const before = this.#role;
+    const last = this.#leader;
     this.#role = role;
     if (last === undefined && leader === null) return undefined;
     // The cause is reported when the old leader is given up, and again when there is a new one.

@@ -9,9 +9,21 @@ import { FakeGateway } from "../http/testing/fake-gateway.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
 
 const REPORT: Report = {
-  ...{ version: "1.0.0", state: "running", role: "follower", term: 3, leaderId: 1, ready: true },
-  ...{ revision: 1, commitIndex: 9, lastLogIndex: 9, snapshotIndex: 0, uptimeMs: 1, time: 1_000 },
-  ...{ flushP99Ms: 2, electionTimeoutMs: 250, reaches: [1, 2, 3] },
+  version: "1.0.0",
+  state: "running",
+  role: "follower",
+  term: 3,
+  leaderId: 1,
+  ready: true,
+  revision: 1,
+  commitIndex: 9,
+  lastLogIndex: 9,
+  snapshotIndex: 0,
+  uptimeMs: 1,
+  time: 1_000,
+  flushP99Ms: 2,
+  electionTimeoutMs: 250,
+  reaches: [1, 2, 3],
 };
 
 function member(id: number, role: Member["role"] = "voter"): Member {
@@ -66,7 +78,8 @@ class Watched {
 
 test("all who look share one question, and get its answers as soon as they are there", () => {
   const watched = new Watched();
-  const [one, other] = [watched.look(), watched.look()];
+  const one = watched.look();
+  const other = watched.look();
   watched.hear(2, { lastLogIndex: 4, time: 1_500 });
   assert.equal(one.views.length, 0);
   watched.hear(3);

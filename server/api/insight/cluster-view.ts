@@ -142,7 +142,10 @@ export class ClusterWatch {
     );
     const voters = shown.filter(({ role }) => role === "voter");
     const view = {
-      ...{ nodeId, clusterId, term, leaderId: leaderId === 0 ? null : leaderId },
+      nodeId,
+      clusterId,
+      term,
+      leaderId: leaderId === 0 ? null : leaderId,
       voters: voters.length,
       needed: Math.floor(voters.length / 2) + 1,
       votersHeard: voters.filter(({ isHeard }) => isHeard).length,
@@ -183,7 +186,11 @@ export class ClusterWatch {
 function selfView(member: Member, report: Report, end: number): MemberView {
   return {
     ...addressesOf(member),
-    ...{ isHeard: true, silentMs: 0, roundTripMs: null, reason: null, clockAheadMs: 0 },
+    isHeard: true,
+    silentMs: 0,
+    roundTripMs: null,
+    reason: null,
+    clockAheadMs: 0,
     behind: Math.max(0, end - report.lastLogIndex),
     report,
   };

@@ -8,9 +8,21 @@ import type { ClusterView } from "./cluster-view.ts";
 import { findingsOf } from "./findings.ts";
 
 const REPORT: Report = {
-  ...{ version: "1.0.0", state: "running", role: "follower", term: 1, leaderId: 1, ready: true },
-  ...{ revision: 1, commitIndex: 1, lastLogIndex: 1, snapshotIndex: 0, uptimeMs: 1, time: 1e12 },
-  ...{ flushP99Ms: 2, electionTimeoutMs: 250, reaches: [1, 2, 3] },
+  version: "1.0.0",
+  state: "running",
+  role: "follower",
+  term: 1,
+  leaderId: 1,
+  ready: true,
+  revision: 1,
+  commitIndex: 1,
+  lastLogIndex: 1,
+  snapshotIndex: 0,
+  uptimeMs: 1,
+  time: 1e12,
+  flushP99Ms: 2,
+  electionTimeoutMs: 250,
+  reaches: [1, 2, 3],
 };
 
 function member(
@@ -19,8 +31,16 @@ function member(
   said: Partial<Report> = {},
 ): MemberView {
   return {
-    ...{ id, role: "voter", peerAddress: `10.0.0.${id}:9001`, clientAddress: `10.0.0.${id}:8001` },
-    ...{ isHeard: true, silentMs: 1, roundTripMs: 1, reason: null, clockAheadMs: 0, behind: 0 },
+    id,
+    role: "voter",
+    peerAddress: `10.0.0.${id}:9001`,
+    clientAddress: `10.0.0.${id}:8001`,
+    isHeard: true,
+    silentMs: 1,
+    roundTripMs: 1,
+    reason: null,
+    clockAheadMs: 0,
+    behind: 0,
     report: { ...REPORT, ...said },
     ...changed,
   };
@@ -37,8 +57,15 @@ function codes(
 ): string[] {
   const members = [member(1), member(2), member(3, changed, said)];
   const cluster: Omit<ClusterView, "findings"> = {
-    ...{ nodeId: 1, clusterId: "c", term: 1, leaderId: 1 },
-    ...{ needed: 2, voters: 3, votersHeard: 3, members, upgrade: null },
+    nodeId: 1,
+    clusterId: "c",
+    term: 1,
+    leaderId: 1,
+    needed: 2,
+    voters: 3,
+    votersHeard: 3,
+    members,
+    upgrade: null,
     ...of,
   };
   const known = { backups, quotasWarned, sessionCrowdedness, historyFullness, wallMs: 1e12 };

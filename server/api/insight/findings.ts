@@ -30,13 +30,16 @@ const RECOVER =
 const RULES: readonly Rule[] = [
   (member, { state }) =>
     state !== "running" && {
-      ...{ level: "error", code: "state", text: `Node ${member.id} is ${state}.` },
+      level: "error",
+      code: "state",
+      text: `Node ${member.id} is ${state}.`,
       advice:
         "Do not touch the other nodes until this node is repaired. Its log says what is damaged.",
     },
   ({ id }, { flushP99Ms, electionTimeoutMs }) =>
     flushP99Ms > electionTimeoutMs / 2 && {
-      ...{ level: "warning", code: "slow-disk" },
+      level: "warning",
+      code: "slow-disk",
       text: `The disk of node ${id} needs ${flushP99Ms} ms to make a write durable; after ${electionTimeoutMs} ms without a leader, elections begin.`,
       advice: `raft-kv server … --election-timeout-ms ${roundUp(4 * flushP99Ms)}`,
     },
@@ -51,12 +54,15 @@ const RULES: readonly Rule[] = [
   ({ id, behind }) =>
     behind !== null &&
     behind > BEHIND && {
-      ...{ level: "warning", code: "behind", text: `Node ${id} is ${behind} entries behind.` },
+      level: "warning",
+      code: "behind",
+      text: `Node ${id} is ${behind} entries behind.`,
       advice: "Check its disk and the network to it.",
     },
   ({ id, clockAheadMs }) =>
     Math.abs(clockAheadMs ?? 0) > CLOCK_MS && {
-      ...{ level: "warning", code: "clock" },
+      level: "warning",
+      code: "clock",
       text: `The clock of node ${id} differs by ${Math.abs(clockAheadMs ?? 0)} ms. This affects only displayed times.`,
       advice: "timedatectl set-ntp true",
     },
@@ -72,7 +78,8 @@ const RULES: readonly Rule[] = [
   },
   ({ id }, { diskFreeBytes = 1, diskBytes = 1 }) =>
     diskFreeBytes < (1 - NEAR) * diskBytes && {
-      ...{ level: "warning", code: "disk" },
+      level: "warning",
+      code: "disk",
       text: `The disk of node ${id} has ${percent(diskFreeBytes / diskBytes)} left.`,
       advice: "Free some space. On a full disk, writes get 507 and nothing is lost.",
     },
@@ -85,25 +92,29 @@ const RULES: readonly Rule[] = [
     },
   ({ id }, { diskLeftMs = Number.POSITIVE_INFINITY }) =>
     diskLeftMs < RUNWAY_DAYS * DAY_MS && {
-      ...{ level: "warning", code: "disk-runway" },
+      level: "warning",
+      code: "disk-runway",
       text: `The disk of node ${id} will be full in ${Math.round(diskLeftMs / HOUR_MS)} hours.`,
       advice: "Check which files grow. The store itself stays within its limits.",
     },
   ({ id }, { stateBytes = 0, stateBytesMax = 1 }) =>
     stateBytes > NEAR * stateBytesMax && {
-      ...{ level: "warning", code: "state-limit" },
+      level: "warning",
+      code: "state-limit",
       text: `Node ${id} has used ${percent(stateBytes / stateBytesMax)} of the limit on the state.`,
       advice: `raft-kv server … --state-bytes-max ${2 * stateBytesMax}`,
     },
   ({ id }, { openFiles = 0, openFilesMax = 1 }) =>
     openFiles > NEAR * openFilesMax && {
-      ...{ level: "warning", code: "open-files" },
+      level: "warning",
+      code: "open-files",
       text: `Node ${id} has ${openFiles} of ${openFilesMax} files open.`,
       advice: `ulimit -n ${4 * openFilesMax}`,
     },
   ({ id }, { refusals = [] }) =>
     refusals.length > 0 && {
-      ...{ level: "warning", code: "clients-refused" },
+      level: "warning",
+      code: "clients-refused",
       text: refusals
         .map(
           ({ protocol, reason }) =>
@@ -114,7 +125,8 @@ const RULES: readonly Rule[] = [
     },
   ({ id }, { admitsAdminsByName }) =>
     admitsAdminsByName === true && {
-      ...{ level: "warning", code: "admin-certificate" },
+      level: "warning",
+      code: "admin-certificate",
       text: `At the etcd port of node ${id}, any client certificate with the name of an admin's token has the rights of an admin.`,
       advice: "raft-kv server … --etcd-certificate-tokens no-admins",
     },

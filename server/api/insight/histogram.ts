@@ -5,8 +5,7 @@
 
 /** From a tenth of a millisecond to ten seconds. */
 const SECONDS_BOUNDS: readonly number[] = [
-  ...[0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05],
-  ...[0.1, 0.2, 0.5, 1, 2, 5, 10],
+  0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10,
 ];
 
 export class Histogram {

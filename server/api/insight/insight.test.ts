@@ -69,8 +69,13 @@ describe("the flight recorder", () => {
     assert.equal(events.length, 1_000);
     assert.deepEqual(events.at(-2)?.fields, { at: 5_000 });
     assert.deepEqual(events.at(-1), {
-      ...{ id: 5_002, time: 5_000, lastTime: 5_001, times: 2 },
-      ...{ level: "warn", code: "link-lost", message: "lost the connection to a member" },
+      id: 5_002,
+      time: 5_000,
+      lastTime: 5_001,
+      times: 2,
+      level: "warn",
+      code: "link-lost",
+      message: "lost the connection to a member",
       fields: { peer: 2 },
     });
     assert.equal(recorder.after(5_001).length, 1);

@@ -221,8 +221,14 @@ export class Insight {
     const others = members.filter(({ id }) => id !== nodeId);
     const flushes = this.trendAfter(wallTimeMs() - 60_000).map(({ flushP99Ms }) => flushP99Ms);
     return {
-      ...{ version, electionTimeoutMs, openFilesMax, openFiles },
-      ...{ state: status.state, role: status.role, term: status.term, leaderId: status.leaderId },
+      version,
+      electionTimeoutMs,
+      openFilesMax,
+      openFiles,
+      state: status.state,
+      role: status.role,
+      term: status.term,
+      leaderId: status.leaderId,
       ready: gateway.isReady(),
       revision: status.revision,
       commitIndex: status.commitIndex,
@@ -251,7 +257,10 @@ export class Insight {
   #sources({ gateway, etcdWatches, connections, certificateEndsAt }: Served): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
     return {
-      ...{ gateway, version, openFilesMax, electionTimeoutMs },
+      gateway,
+      version,
+      openFilesMax,
+      electionTimeoutMs,
       connections,
       certificateEndsAt,
       meters: this.activity.meters,

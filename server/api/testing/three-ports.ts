@@ -36,7 +36,8 @@ class StillClock extends SystemClock {
 }
 
 export async function openPorts(context: TestContext, options: PortOptions = {}) {
-  const [gateway, clock] = [new FakeGateway(), new StillClock()];
+  const gateway = new FakeGateway();
+  const clock = new StillClock();
   const refusals: string[] = [];
   const logger = createLogger({ level: "error", format: "json", nodeId: 1 });
   const audited: Record<string, unknown>[] = [];
@@ -44,7 +45,12 @@ export async function openPorts(context: TestContext, options: PortOptions = {})
   const activity = new Activity(clock, { audit });
   const shared = {
     activity,
-    ...{ gateway, clock, logger, version: "0.0.0", bindAddress: "127.0.0.1", connectionsMax: 8 },
+    gateway,
+    clock,
+    logger,
+    version: "0.0.0",
+    bindAddress: "127.0.0.1",
+    connectionsMax: 8,
     refused: (reason: string) => void refusals.push(reason),
     ...options,
   };

@@ -52,7 +52,8 @@ export class EventStream implements Subscriber {
 
   changes(messages: Buffer): boolean {
     if (messages.length <= PIECE_BYTES) return this.#sink.write(messages);
-    [this.held, this.#written] = [messages, 0];
+    this.held = messages;
+    this.#written = 0;
     return this.writeRest();
   }
 

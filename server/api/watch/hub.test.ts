@@ -248,7 +248,9 @@ function streamsBehindLargeChange(node: WatchedNode, count: number) {
   const wanted = wantedOf({ prefixes: [""] }, { format: EVENT_FORMAT });
   const streams = Array.from({ length: count }, () => {
     const sink = {
-      ...{ text: "", unsentBytes: 0, hasEnded: false },
+      text: "",
+      unsentBytes: 0,
+      hasEnded: false,
       write(bytes: Uint8Array): boolean {
         sink.text += bytes;
         sink.unsentBytes = bytes.length;

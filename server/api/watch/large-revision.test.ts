@@ -46,7 +46,8 @@ for (const [where, store] of STORES) {
     const log = open(store);
     for (const _ of [1, 2]) writeAll(log);
     const { reader } = log.machine;
-    let [visits, portions] = [0, 0];
+    let visits = 0;
+    let portions = 0;
     const changesAfter: KvReader["changesAfter"] = (revision, visit, scope) =>
       reader.changesAfter(revision, (change) => ++visits > 0 && visit(change), scope);
     const heard: string[] = [];

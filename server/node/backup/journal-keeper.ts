@@ -79,7 +79,8 @@ export class JournalKeeper {
   /** Writes the new entries to a durable file. After a failure it can be repeated. */
   async publish(): Promise<void> {
     if (this.#runs.length === 0) return;
-    const [runs, last] = [[...this.#runs], this.#last];
+    const runs = [...this.#runs];
+    const last = this.#last;
     const { index } = this.#kept;
     const sink = await this.#place.create(journalName(this.#cluster, index));
     try {

@@ -34,7 +34,8 @@ export async function keepNewest(
     const next = await archiveAt(place, own[at + 1]);
     const isKept =
       isAhead(archive, newest) || isNewFounding(previous, archive) || isNewFounding(archive, next);
-    [previous, archive] = [archive, next];
+    previous = archive;
+    archive = next;
     if (isKept) continue;
     await place.remove(name);
     removed.push(name);

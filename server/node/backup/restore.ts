@@ -166,8 +166,12 @@ function foundingMetadata(
 ) {
   const index = Math.max(1, archive.index);
   return {
-    ...{ group: 0, term: 0, index, time: archive.clusterTime },
-    ...{ configuration: { members }, configurationIndex: index },
+    group: 0,
+    term: 0,
+    index,
+    time: archive.clusterTime,
+    configuration: { members },
+    configurationIndex: index,
     // All later entries depend on this checksum, so the logs of two backups never mix.
     entryChecksum: Number.parseInt(archive.mark, 16),
   };

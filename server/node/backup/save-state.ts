@@ -22,7 +22,11 @@ export async function saveState(
   const { revision, hash, featureLevel, clusterTime } = decodeSummary(held.summary);
   const description = describeArchive({
     ...source,
-    ...{ revision, hash, keys: machine.reader.withCollections.keyCount, featureLevel, clusterTime },
+    revision,
+    hash,
+    keys: machine.reader.withCollections.keyCount,
+    featureLevel,
+    clusterTime,
     software: readVersion(),
   });
   const writer = new BackupWriter(new LocalPlace(dirname(file), { keepsPrevious: true }), () =>

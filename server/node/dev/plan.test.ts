@@ -29,11 +29,26 @@ test("three nodes on the default ports, each with a directory of its own", () =>
     ],
   );
   assert.deepEqual(nodes[1]?.args, [
-    ...["server", "--id", "2", "--cluster"],
+    "server",
+    "--id",
+    "2",
+    "--cluster",
     "1=127.0.0.1:9001/127.0.0.1:8001,2=127.0.0.1:9002/127.0.0.1:8002,3=127.0.0.1:9003/127.0.0.1:8003",
-    ...["--data", "data/node2", "--listen", "127.0.0.1:8002", "--peer-listen", "127.0.0.1:9002"],
-    ...["--redis-listen", "127.0.0.1:63792", "--etcd-listen", "127.0.0.1:23792"],
-    ...["--peer-secret-file", "data/peer-secret", "--auto-upgrade", "--log-format", "text"],
+    "--data",
+    "data/node2",
+    "--listen",
+    "127.0.0.1:8002",
+    "--peer-listen",
+    "127.0.0.1:9002",
+    "--redis-listen",
+    "127.0.0.1:63792",
+    "--etcd-listen",
+    "127.0.0.1:23792",
+    "--peer-secret-file",
+    "data/peer-secret",
+    "--auto-upgrade",
+    "--log-format",
+    "text",
   ]);
 });
 

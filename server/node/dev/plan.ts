@@ -141,11 +141,16 @@ function planNode(
   const hasRedis = has(extra, "--redis-listen");
   const hasEtcd = has(extra, "--etcd-listen");
   const flags = [
-    ...["--id", String(member.id)],
-    ...["--cluster", formatCluster(members)],
-    ...["--data", join(dataDirectory, name)],
-    ...["--listen", member.client],
-    ...["--peer-listen", member.peer],
+    "--id",
+    String(member.id),
+    "--cluster",
+    formatCluster(members),
+    "--data",
+    join(dataDirectory, name),
+    "--listen",
+    member.client,
+    "--peer-listen",
+    member.peer,
     ...(hasRedis ? [] : ["--redis-listen", addressBeside(member, REDIS_PORTS)]),
     ...(hasEtcd ? [] : ["--etcd-listen", addressBeside(member, ETCD_PORTS)]),
     ...extra,

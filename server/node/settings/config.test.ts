@@ -86,11 +86,9 @@ test("what a file of variables leaves in a value is named, and makes no other di
   };
   assert.deepEqual(problemsOf({ environment }), [
     'RAFT_KV_ID (given "\\"1\\"") stands in quotes, which `docker --env-file` and others do not take away',
-    ...[
-      'RAFT_KV_DATA (given "data/a\\r") ends with a line end; the file that it comes from has those of Windows',
-      'RAFT_KV_LOG_LEVEL (given "info\\r") ends with a line end; the file that it comes from has those of Windows',
-      "RAFT_KV_ENGINE (given \"'memory'\") stands in quotes, which `docker --env-file` and others do not take away",
-    ],
+    'RAFT_KV_DATA (given "data/a\\r") ends with a line end; the file that it comes from has those of Windows',
+    'RAFT_KV_LOG_LEVEL (given "info\\r") ends with a line end; the file that it comes from has those of Windows',
+    "RAFT_KV_ENGINE (given \"'memory'\") stands in quotes, which `docker --env-file` and others do not take away",
   ]);
   const isOverruled = load({
     args: ["--id", "1", "--data", "d"],

@@ -82,9 +82,14 @@ const NEIGHBOUR_VARIABLES: readonly { readonly name: RegExp; readonly value: Reg
 ];
 /** What the client commands read or set (see their help); it is no mistake here. */
 const CLIENT_VARIABLES = [
-  ...["RAFT_KV_ENDPOINTS", "RAFT_KV_OUTPUT", "RAFT_KV_TIMEOUT_MS"],
-  ...["RAFT_KV_LOCK", "RAFT_KV_HISTORY"],
-  ...["RAFT_KV_CLIENT_CERT", "RAFT_KV_CLIENT_KEY", "RAFT_KV_CLIENT_CA"],
+  "RAFT_KV_ENDPOINTS",
+  "RAFT_KV_OUTPUT",
+  "RAFT_KV_TIMEOUT_MS",
+  "RAFT_KV_LOCK",
+  "RAFT_KV_HISTORY",
+  "RAFT_KV_CLIENT_CERT",
+  "RAFT_KV_CLIENT_KEY",
+  "RAFT_KV_CLIENT_CA",
 ];
 /**
  * What files of variables leave in a value that was meant without it. It is refused rather than

@@ -18,7 +18,8 @@ test("only a client without a first byte is cut off", { timeout: 10_000 }, async
   assert.ok(address !== null && typeof address === "object");
   const where = { host: "127.0.0.1", port: address.port };
   const secure = connectSecurely({ ...where, servername: "localhost", ca: pem("authority.pem") });
-  const [plain, silent] = [connect(where), connect(where)];
+  const plain = connect(where);
+  const silent = connect(where);
   context.after(() => {
     for (const socket of [secure, plain, silent]) socket.destroy();
     server.close();

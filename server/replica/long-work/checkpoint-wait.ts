@@ -28,7 +28,10 @@ export class CheckpointWait {
 
   goesOn(nowMs: MonotonicMs): boolean {
     const { isBehind, steps } = this.#checkpoints;
-    if (steps !== this.#steps) [this.#steps, this.#steppedMs] = [steps, nowMs];
+    if (steps !== this.#steps) {
+      this.#steps = steps;
+      this.#steppedMs = nowMs;
+    }
     return isBehind && nowMs <= Math.min(this.#untilMs, this.#steppedMs + STEP_MS_MAX);
   }
 }

@@ -34,7 +34,8 @@ const REST_HEARTBEATS_MAX = 3;
 /** The bound of a hold for a state machine or a feature level without long commands. */
 const BOUND_MS = 15_000;
 /** Between these two times after a leader's last message, an election is likely. */
-const [SILENT_HEARTBEATS, SILENT_ELECTION_TIMEOUTS] = [2, 12];
+const SILENT_HEARTBEATS = 2;
+const SILENT_ELECTION_TIMEOUTS = 12;
 
 export interface LongWorkDeps {
   readonly node: RaftNode;

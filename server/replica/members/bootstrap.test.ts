@@ -252,7 +252,9 @@ function drive(node: RaftNode): void {
 }
 
 const CLAIM = {
-  ...{ clusterId: "another", incarnation: 5, isProven: false },
+  clusterId: "another",
+  incarnation: 5,
+  isProven: false,
   caller: { id: 4, incarnation: 44, peerAddress: "node4:1", configurationIndex: 9 },
 };
 

@@ -8,7 +8,8 @@ const SETTINGS = clusterIdOf("raft-kv", [
 const MARK = "34eedf46";
 
 test("two foundings by the same settings are told apart, and known as such", () => {
-  const [first, second] = [`${SETTINGS}-${mintFounding()}`, `${SETTINGS}-${mintFounding()}`];
+  const first = `${SETTINGS}-${mintFounding()}`;
+  const second = `${SETTINGS}-${mintFounding()}`;
   assert.notEqual(first, second);
   assert.ok(isFoundedAlike(first, second));
   assert.ok(isFoundedAlike(SETTINGS, second), "by an older version");

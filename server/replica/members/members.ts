@@ -37,7 +37,10 @@ export class Members<Result> {
     this.#atLeader = new MembersAtLeader({ ...deps, machine, hearMembersMs });
     this.questions = new MemberQuestions({
       ...deps,
-      ...{ machine, self, firstId: processIncarnation, timeoutMs: timing.requestTimeoutMs },
+      machine,
+      self,
+      firstId: processIncarnation,
+      timeoutMs: timing.requestTimeoutMs,
       atLeader: this.#atLeader,
     });
     this.ownRemoval = new OwnRemoval({

@@ -11,8 +11,11 @@ const DISK = 77;
 
 function members(...ids: readonly number[]): readonly Member[] {
   return ids.map((id) => ({
-    ...{ id, incarnation: 0, role: "voter" as const },
-    ...{ peerAddress: `node${id}:1`, clientAddress: `node${id}:2` },
+    id,
+    incarnation: 0,
+    role: "voter" as const,
+    peerAddress: `node${id}:1`,
+    clientAddress: `node${id}:2`,
   }));
 }
 

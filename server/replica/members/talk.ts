@@ -69,8 +69,17 @@ const memberSchema = z.strictObject({
 export type MemberView = z.output<typeof memberSchema>;
 
 const REASONS = [
-  ...(["no-leader", "not-leader", "overloaded", "disk-full", "stopping", "starting"] as const),
-  ...(["repairing", "disputed", "fenced", "upgrading", "survivor"] as const),
+  "no-leader",
+  "not-leader",
+  "overloaded",
+  "disk-full",
+  "stopping",
+  "starting",
+  "repairing",
+  "disputed",
+  "fenced",
+  "upgrading",
+  "survivor",
   /** Only the token of an admin can change members. */
   "forbidden",
   /** Another change is running, or the leader has only just been elected. */

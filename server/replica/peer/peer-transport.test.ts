@@ -226,8 +226,11 @@ async function dial(from: LoopbackNode, to: LoopbackNode): Promise<() => Promise
   const { clock, network } = from;
   const self = { ...from.member, incarnation: 101, clusterId: "loopback", featureLevel: 2 };
   const caller = new PeerCaller({
-    ...{ self: { ...self, secrets: [SECRET] }, clock, connect: network.connect.bind(network) },
-    ...{ isFresh: () => false, configurationIndex: () => 0 },
+    self: { ...self, secrets: [SECRET] },
+    clock,
+    connect: network.connect.bind(network),
+    isFresh: () => false,
+    configurationIndex: () => 0,
   });
   const outcome = await new Promise<DialOutcome>(
     (resolve) => new Dial({ caller, clock, member: to.member, channel: "entries" }, resolve),
@@ -246,8 +249,10 @@ async function dial(from: LoopbackNode, to: LoopbackNode): Promise<() => Promise
 }
 
 test("a second connection replaces the first one only when it is used", TIMEOUT, async () => {
-  const [first, second] = [await single(1), await single(2)];
-  const [askOlder, askNewer] = [await dial(first, second), await dial(first, second)];
+  const first = await single(1);
+  const second = await single(2);
+  const askOlder = await dial(first, second);
+  const askNewer = await dial(first, second);
   assert.deepEqual([await askOlder(), await askNewer(), await askOlder()], [true, true, false]);
 });
 
@@ -376,7 +381,9 @@ for (const isCopyFirst of [false, true]) {
     `a copy that starts ${isCopyFirst ? "before" : "after"} its member is refused`,
     TIMEOUT,
     async () => {
-      const [first, real, copy] = [await single(1), await single(2), await single(2)];
+      const first = await single(1);
+      const real = await single(2);
+      const copy = await single(2);
       const members = [first.member, real.member];
       first.transport.setMembers(members);
       for (const node of isCopyFirst ? [copy, real] : [real, copy]) {

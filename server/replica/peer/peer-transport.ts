@@ -171,7 +171,10 @@ export class PeerTransport implements Transport {
       clients: () => this.#options.clients?.() ?? "",
       discovery: (question) => this.#options.discovery?.(question) ?? "",
       gate: new HandshakeGate({
-        ...{ self, clock, membership, isFresh },
+        self,
+        clock,
+        membership,
+        isFresh,
         processes: this.#processes,
         claimed: (claim) => {
           if (!this.#isClosed) events.claimed(claim);

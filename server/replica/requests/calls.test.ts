@@ -99,7 +99,8 @@ test("calls without effects that do not fit together run in turns of their own",
     isCall: () => true,
     run: () => ({ ran: [0], command: undefined, answers: () => [1] }),
   };
-  let [answered, turns] = [0, 0];
+  let answered = 0;
+  let turns = 0;
   const calls = new Calls({
     room: { bytes: Number.POSITIVE_INFINITY },
     ...NOTHING_LONG,

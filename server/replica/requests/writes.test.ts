@@ -271,9 +271,14 @@ test("a long command that waited is refused once the states of the members diffe
 
 function withLittleRoom(rules: Partial<LongRules<string>>) {
   const parts = setUp(6, {
-    ...{ busyMs: 1_000, isLarge: () => true, deferralOf: () => undefined },
-    ...{ partsOf: (command) => [command], endedBy: () => undefined },
-    ...{ refusalByMemory: () => undefined, hasBlanks: () => false, ...rules },
+    busyMs: 1_000,
+    isLarge: () => true,
+    deferralOf: () => undefined,
+    partsOf: (command) => [command],
+    endedBy: () => undefined,
+    refusalByMemory: () => undefined,
+    hasBlanks: () => false,
+    ...rules,
   });
   parts.room.bytes = 100;
   Object.assign(parts.node, { role: "leader", leaderId: 2 });

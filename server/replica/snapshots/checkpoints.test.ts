@@ -46,7 +46,10 @@ test("a state is kept after enough commands, or a while, one at a time", () => {
   let nowMs = 0;
   const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
   const checkpoints = new Checkpoints({
-    ...{ keeper, node, log: LOG, everyCommands: 100 },
+    keeper,
+    node,
+    log: LOG,
+    everyCommands: 100,
     now: () => nowMs,
   });
   checkpoints.takeIfDue(1, 0);

@@ -4,7 +4,11 @@ import type { Entry } from "../../../raft/index.ts";
 import { WritePace } from "./write-pace.ts";
 
 const ENTRY: Entry = {
-  ...{ type: "time", group: 0, term: 1, index: 1, time: 0 },
+  type: "time",
+  group: 0,
+  term: 1,
+  index: 1,
+  time: 0,
   encoded: new Uint8Array(2 * 1024 * 1024),
 };
 

@@ -217,7 +217,8 @@ function relativeProblem(path: string, specifier: string, rule: FolderRule): str
 
 function roomProblem(path: string, target: string): string | undefined {
   const heightOf = (file: string) => ROOMS.findIndex(([name]) => name === folderOf(file));
-  const [from, to] = [folderOf(path), folderOf(target)];
+  const from = folderOf(path);
+  const to = folderOf(target);
   if (isTestSupport(path) || from === to) return undefined;
   if (heightOf(target) > heightOf(path)) {
     return `${from}/ may not import ${target}, which stands above it`;

@@ -21,7 +21,10 @@ const PROGRAM = `
 async function pageOf(program: string): Promise<string> {
   const { outputFiles } = await build({
     stdin: { contents: program, resolveDir: ROOT },
-    ...{ bundle: true, format: "esm", platform: "browser", write: false },
+    bundle: true,
+    format: "esm",
+    platform: "browser",
+    write: false,
   });
   return `<!doctype html><script type="module">${outputFiles?.[0]?.text}</script>`;
 }

@@ -57,7 +57,8 @@ test("a backup is taken in the page, and it tells how those of a schedule went",
     await kept.getByText(/^Failed .* ago: .*EEXIST/u).waitFor();
     await assertAccessible(page);
     const secrets = {
-      ...{ AWS_ACCESS_KEY_ID: "its-name", AWS_SECRET_ACCESS_KEY: "its-secret" },
+      AWS_ACCESS_KEY_ID: "its-name",
+      AWS_SECRET_ACCESS_KEY: "its-secret",
       AWS_ENDPOINT_URL: "http://somebody:password@127.0.0.1:1",
     };
     assert.notEqual(await type(["backup", "--to", "s3://bucket/x"], { ...env, ...secrets }), 0);

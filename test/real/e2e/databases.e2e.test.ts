@@ -22,8 +22,12 @@ import { surroundings, type } from "../support/typing.ts";
 const DATABASES = [0, 1, 9, 15];
 const SNAPSHOT_ENTRIES = 20;
 const FLAGS = [
-  ...["--engine", "disk", "--log-tail-entries", `${SNAPSHOT_ENTRIES}`],
-  ...["--snapshot-every-entries", `${SNAPSHOT_ENTRIES}`],
+  "--engine",
+  "disk",
+  "--log-tail-entries",
+  `${SNAPSHOT_ENTRIES}`,
+  "--snapshot-every-entries",
+  `${SNAPSHOT_ENTRIES}`,
 ];
 
 /** The same names have other contents in each database. Returns the last revision. */
@@ -55,7 +59,8 @@ test("all databases survive a snapshot, a kill, a backup and a rewind on the eng
     const follower = (leader % 3) + 1;
     const kv = new KvClient({ endpoints: cluster.endpoints });
     await cluster.end(follower, "SIGKILL");
-    let [round, revision] = [0, 0];
+    let round = 0;
+    let revision = 0;
     const saved = () =>
       cluster.process(leader).lines.filter((line) => line.includes("saved a snapshot"));
     while (saved().length < 3) revision = await write(kv, round++);

@@ -37,9 +37,18 @@ class Pods {
   start(id: number, { cluster = false } = {}): void {
     const members = FIRST.map((each) => `${each}=${this.#place(each)}`).join();
     const args = [
-      ...["server", "--id", `raft-kv-${id - 1}`, "--data", `node${id}`, ...this.#flags],
-      ...["--admin-token-file", "admin-token", "--peer-encryption", "on"],
-      ...["--engine", id % 2 === 0 ? "disk" : "memory"],
+      "server",
+      "--id",
+      `raft-kv-${id - 1}`,
+      "--data",
+      `node${id}`,
+      ...this.#flags,
+      "--admin-token-file",
+      "admin-token",
+      "--peer-encryption",
+      "on",
+      "--engine",
+      id % 2 === 0 ? "disk" : "memory",
       ...(cluster ? ["--cluster", members] : ["--advertise", this.#place(id)]),
     ];
     const env = { ...this.#environment, ...(cluster ? { RAFT_KV_DISCOVER: "" } : {}) };

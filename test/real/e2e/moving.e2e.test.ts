@@ -48,7 +48,8 @@ test("a Redis moves here by an import and by MIGRATE, and back by DUMP", {
   skip: spawnSync("redis-server", ["--version"]).error !== undefined && "redis-server is missing",
 }, async () => {
   const servers = [await RedisServer.start(), await RedisServer.start()] as const;
-  const [old, next] = [new Redis(servers[0].path), new Redis(servers[1].path)];
+  const old = new Redis(servers[0].path);
+  const next = new Redis(servers[1].path);
   try {
     await withCluster({ nodes: 1 }, async (cluster) => {
       const address = cluster.node(1).redis;

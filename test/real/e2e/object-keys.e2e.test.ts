@@ -53,7 +53,9 @@ function verify(variables: Readonly<Record<string, string>>): Promise<string> {
   const strangers = Object.keys(process.env).filter((name) => !name.startsWith("AWS_"));
   const env = {
     ...Object.fromEntries(strangers.map((name) => [name, process.env[name]])),
-    ...{ HOME: "/nowhere", AWS_EC2_METADATA_DISABLED: "true", ...variables },
+    HOME: "/nowhere",
+    AWS_EC2_METADATA_DISABLED: "true",
+    ...variables,
   };
   const words = [serverScript(), "verify", "s3://bucket/today.backup"];
   return new Promise((resolve) => {

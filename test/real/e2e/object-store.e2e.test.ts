@@ -40,7 +40,10 @@ async function startService(directory: string): Promise<Service> {
   const service = spawn("minio", [...words, `127.0.0.1:${console}`], { env, stdio: "ignore" });
   const url = `http://${address}`;
   const client = new S3Client({
-    ...{ credentials: KEY, region: "us-east-1", endpoint: url, forcePathStyle: true },
+    credentials: KEY,
+    region: "us-east-1",
+    endpoint: url,
+    forcePathStyle: true,
   });
   await until({ what: "the bucket is made", limitMs: PATIENCE_MS }, async () => {
     const command = new CreateBucketCommand({ Bucket: BUCKET });

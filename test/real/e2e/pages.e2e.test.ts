@@ -225,7 +225,8 @@ test("backup.md: a mistake is undone, and a disk becomes a backup", { skip }, as
   await once(node, "exit");
   assert.match(await type(block("rescued.backup")), /1 keys? at revision 4/u);
 
-  const [fileSystem, directory] = [new NodeFileSystem(), join(machines.folder(1), "data")];
+  const fileSystem = new NodeFileSystem();
+  const directory = join(machines.folder(1), "data");
   const identity = findIdentity(fileSystem, directory) ?? assert.fail("the node has an identity");
   const unused = { clock: new ManualClock(), onFailure: assert.fail, mintIncarnation: assert.fail };
   setAside({ ...identity, ...unused, fileSystem, directory }, 0);

@@ -80,7 +80,8 @@ test("the queue of docs/redis-queues.md goes on whichever node is killed", { ski
       env: { ...process.env, FORCE_COLOR: "0" },
       stdio: ["ignore", "pipe", "pipe"],
     });
-    let [newestMs, complaints] = [0, ""];
+    let newestMs = 0;
+    let complaints = "";
     createInterface(child.stdout).on("line", (line) => {
       newestMs = Math.max(newestMs, Number(/^sent (\d+)$/u.exec(line)?.[1] ?? 0));
     });

@@ -104,10 +104,8 @@ test("servers of socket.io reach each other's clients", async () => {
   await withClients(async (cluster, ends) => {
     const servers = await Promise.all(
       [1, 2].map(async (id) => {
-        const [publisher, subscriber] = [
-          ioredisOf(cluster, id, ends),
-          ioredisOf(cluster, id, ends),
-        ];
+        const publisher = ioredisOf(cluster, id, ends);
+        const subscriber = ioredisOf(cluster, id, ends);
         const http = createServer();
         const server = new Server(http, { adapter: createAdapter(publisher, subscriber) });
         await new Promise<void>((resolve) => {

@@ -29,8 +29,15 @@ const COLLECTION_COMMANDS_EACH = 200;
 
 test("each command for strings, keys and transactions is among the random ones", () => {
   const names = [
-    ...[STRING_COMMANDS, COUNTER_COMMANDS, BIT_COMMANDS, BITFIELD_COMMANDS, LCS_COMMANDS],
-    ...[KEY_COMMANDS, DATABASE_COMMANDS, scanCommands(), transactionCommands()],
+    STRING_COMMANDS,
+    COUNTER_COMMANDS,
+    BIT_COMMANDS,
+    BITFIELD_COMMANDS,
+    LCS_COMMANDS,
+    KEY_COMMANDS,
+    DATABASE_COMMANDS,
+    scanCommands(),
+    transactionCommands(),
   ].flatMap(Object.keys);
   // The answer to this command is random.
   const drawn = [...Object.keys(DRAWS), "randomkey"];

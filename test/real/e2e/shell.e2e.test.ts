@@ -27,7 +27,9 @@ before(async () => {
   cluster = await startCluster({ nodes: 3 });
   await cluster.settled(PATIENCE_MS);
   env = {
-    ...{ HOME: home, TERM: "xterm", PATH: `${home}:${process.env["PATH"]}` },
+    HOME: home,
+    TERM: "xterm",
+    PATH: `${home}:${process.env["PATH"]}`,
     RAFT_KV_ENDPOINTS: cluster.endpoints.join(),
     RAFT_KV_TIMEOUT_MS: String(PATIENCE_MS),
   };

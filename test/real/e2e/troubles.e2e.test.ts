@@ -307,7 +307,8 @@ test("a port that turns clients away", async () => {
   await withCluster({ nodes: 1, flags: ["--max-watches", "1"] }, async (cluster) => {
     const calm = await scrapeAll(cluster);
     const watch = () => fetch(`http://${cluster.node(1).client}/v1/watch?key=a`);
-    const [first, second] = [await watch(), await watch()];
+    const first = await watch();
+    const second = await watch();
     assert.deepEqual([first.status, second.status], [200, 503]);
     await Promise.all([first.body?.cancel(), second.text()]);
     await complains(cluster.endpoints, "clients-refused");
@@ -344,20 +345,30 @@ test("requests that fail, requests that are slow, and an audit log that cannot b
 });
 
 test("certificates that can name an admin", async (context) => {
-  const [token, tokenFile] = [newToken(), join(directoryFor(context), "token")];
+  const token = newToken();
+  const tokenFile = join(directoryFor(context), "token");
   writeFileSync(tokenFile, token, { mode: 0o600 });
   const file = (name: string): string => join(CERTIFICATES, `${name}.pem`);
   const flags = [
-    ...["--tls-cert", file("first"), "--tls-key", file("first-key")],
-    ...["--tls-client-ca", file("authority"), "--admin-token-file", tokenFile],
-    ...["--etcd-listen", "127.0.0.1:0"],
+    "--tls-cert",
+    file("first"),
+    "--tls-key",
+    file("first-key"),
+    "--tls-client-ca",
+    file("authority"),
+    "--admin-token-file",
+    tokenFile,
+    "--etcd-listen",
+    "127.0.0.1:0",
   ];
   const cluster = await createCluster({ nodes: 1, flags, script: serverScript() });
   context.after(() => cluster.dispose());
   cluster.startAll();
   await complains([`https://${cluster.node(1).client}`], "admin-certificate", {
-    ...{ RAFT_KV_TOKEN: token, RAFT_KV_CLIENT_CA: file("authority") },
-    ...{ RAFT_KV_CLIENT_CERT: file("client"), RAFT_KV_CLIENT_KEY: file("client-key") },
+    RAFT_KV_TOKEN: token,
+    RAFT_KV_CLIENT_CA: file("authority"),
+    RAFT_KV_CLIENT_CERT: file("client"),
+    RAFT_KV_CLIENT_KEY: file("client-key"),
   });
 });
 

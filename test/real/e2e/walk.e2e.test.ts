@@ -24,7 +24,9 @@ const OPTIONS = { skip: hasOpenssl ? false : "needs OpenSSL 3" };
 const VARIABLES = block("export RAFT_KV_ENDPOINTS");
 const SERVER = block("--id $ID --cluster");
 const CERTIFICATES = block("for ID in 1 2 3");
-const [REDIS, ETCD, PROMETHEUS] = [block("redis-cli"), block("etcdctl"), block("scrape_configs")];
+const REDIS = block("redis-cli");
+const ETCD = block("etcdctl");
+const PROMETHEUS = block("scrape_configs");
 
 const nodes = new Map<number, ChildProcess>();
 let machines: Machines;

@@ -21,7 +21,8 @@ const workers = [1, 2].map(
 );
 await Promise.all([queue, ...workers].map((one) => one.waitUntilReady()));
 
-let [added, completed] = [0, 0];
+let added = 0;
+let completed = 0;
 if (process.argv[4] === "backlog") await Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
 const startedMs = performance.now();
 for (const worker of workers) {

@@ -53,10 +53,14 @@ const LIBRARIES = {
 };
 
 const progress = await LIBRARIES[process.argv[4]]();
-let [done, sinceMs] = [0, Date.now()];
+let done = 0;
+let sinceMs = Date.now();
 while (done < count && Date.now() - sinceMs < STUCK_MS) {
   await sleep(200);
   const now = await progress();
-  if (now > done) [done, sinceMs] = [now, Date.now()];
+  if (now > done) {
+    done = now;
+    sinceMs = Date.now();
+  }
 }
 process.stdout.write(`${done}\n`, () => process.exit(0));

@@ -27,7 +27,8 @@ for (const prefix of ["fixedWindow", "slidingWindow", "tokenBucket"]) {
   // After its timeout, the library would allow a request without counting it.
   const limiterOf = (limit) =>
     new Ratelimit({ redis, prefix, timeout: 0, limiter: Ratelimit[prefix](limit, WINDOW, limit) });
-  const [narrow, wide] = [limiterOf(2), limiterOf(LIMIT)];
+  const narrow = limiterOf(2);
+  const wide = limiterOf(LIMIT);
   for (const success of [true, true, false]) {
     assert.equal((await narrow.limit("ana")).success, success, prefix);
   }
@@ -37,7 +38,9 @@ for (const prefix of ["fixedWindow", "slidingWindow", "tokenBucket"]) {
 let isOver = false;
 const lagging = new Set();
 const loops = Object.entries(counters).map(async ([name, add]) => {
-  let [acknowledged, unknown, last] = [0, 0, 0];
+  let acknowledged = 0;
+  let unknown = 0;
+  let last = 0;
   while (!isOver) {
     const isAsked = lagging.has(name);
     const sum = await add().catch((error) => {

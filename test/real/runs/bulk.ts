@@ -119,7 +119,8 @@ function row(what: string, latenciesMs: readonly number[], rest: string): void {
 }
 
 async function measure(kv: KvClient, home: string, keys: number, seconds: number) {
-  const [input, output] = [join(home, "in.ndjson"), join(home, "out.ndjson")];
+  const input = join(home, "in.ndjson");
+  const output = join(home, "out.ndjson");
   await pipeline(Readable.from(linesOf(keys)), createWriteStream(input));
   const nodes = ["--endpoint", kv.endpoints.join(), "--timeout", "60000"];
   // After this, the code is compiled in the client and the nodes.

@@ -34,7 +34,13 @@ export const RUN = program({
     console.log(`faults: ${kinds.map(({ name }) => name).join(", ")}\n`);
     console.log(EPISODE_HEAD);
     const report = await runChaos({
-      ...{ seed, nodes, clients, largeClients, kinds, lastsMs: minutes * 60_000, directory: out },
+      seed,
+      nodes,
+      clients,
+      largeClients,
+      kinds,
+      lastsMs: minutes * 60_000,
+      directory: out,
       say: (line) => console.log(line),
       onEpisode: (episode) => console.log(describeEpisode(episode)),
     });

@@ -77,7 +77,8 @@ async function inside(release: string, { definitions, only }: Choices): Promise<
   const world = await startWorld(tmpdir());
   const current = imageOf(ROOT, join(tmpdir(), "image"));
   const old = imageOf(release, join(tmpdir(), "old-image"));
-  const [first, second] = [new Operator(world, "kv"), new Operator(world, "default")];
+  const first = new Operator(world, "kv");
+  const second = new Operator(world, "default");
   try {
     // Most of the time is spent waiting, so the two namespaces are used at once.
     await Promise.all([

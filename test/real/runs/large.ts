@@ -45,7 +45,8 @@ async function compare(
   types: readonly (typeof TYPES)[number][],
 ): Promise<number> {
   const redis = await RedisServer.start();
-  let [pipelines, differences] = [0, 0];
+  let pipelines = 0;
+  let differences = 0;
   for await (const { title, ms, difference } of compareLarge(
     { path: redis.path },
     { port },

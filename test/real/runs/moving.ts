@@ -49,7 +49,9 @@ export const RUN = program({
     try {
       await withCluster({ nodes }, async (cluster) => {
         const here = cluster.node(nodes).redis;
-        const [source, ours, target] = [new Redis(old), new Redis(here), new Redis(next)];
+        const source = new Redis(old);
+        const ours = new Redis(here);
+        const target = new Redis(next);
         try {
           await timed("filled the Redis", () => fill(source, 0, keys));
           const endpoint = cluster.urlOf(nodes);

@@ -31,7 +31,8 @@ async function shareWith(client: string, pid: number, count: number, seconds: nu
     await sleep(EVERY_MS / count);
   }
   await sleep(1_000);
-  const [before, beginMs] = [cpuMicrosOf([pid]) ?? 0, performance.now()];
+  const before = cpuMicrosOf([pid]) ?? 0;
+  const beginMs = performance.now();
   await sleep(seconds * 1_000);
   const tookMicros = (cpuMicrosOf([pid]) ?? 0) - before;
   const share = tookMicros / (1_000 * (performance.now() - beginMs));

@@ -25,7 +25,9 @@ export const RUN = program({
   },
   run: async ({ from, seeds, commands, together, scripts, type, limits, level }) => {
     const redis = await RedisServer.start();
-    let [differing, sent, refused] = [0, 0, 0];
+    let differing = 0;
+    let sent = 0;
+    let refused = 0;
     for (let seed = from; seed < from + seeds; seed += 1) {
       if (limits) {
         const compared = await compareAtLimits(redis, seed, commands, level);

@@ -45,7 +45,8 @@ export const RUN = program({
 
 function kindsWith(token: string, file: string) {
   writeFileSync(file, `${token}\n`, { mode: 0o600 });
-  const [tls, tokens] = [secured(), ["--admin-token-file", file]];
+  const tls = secured();
+  const tokens = ["--admin-token-file", file];
   return [
     { name: "plain", options: {} },
     { name: "tokens", options: { flags: tokens } },

@@ -107,7 +107,8 @@ export const RUN = program({
 
 async function measure(cluster: Cluster, { write }: Case, count: number): Promise<number[]> {
   const { redis, directory } = cluster.node(1);
-  let [memory, disk] = [0, 0];
+  let memory = 0;
+  let disk = 0;
   const look = (): void => {
     memory = Math.max(memory, ownBytes(cluster.process(1).pid));
     disk = Math.max(disk, diskBytes(directory));

@@ -10,7 +10,9 @@ const PRODUCERS = 4;
 const AHEAD = 3_000;
 const QUEUE = { visibilityMs: 3_000, maxDeliveries: 4 } as const;
 /** One of so many jobs always fails, outlasts its visibility, or is added for later. */
-const [FAILING, SLOW, DELAYED] = [101, 499, 25];
+const FAILING = 101;
+const SLOW = 499;
+const DELAYED = 25;
 const STALL_MS = 6 * PATIENCE_MS;
 const FAILURE = new Error("this job always fails");
 

@@ -39,8 +39,12 @@ const RESTART_MS = 300;
 const KIB = 1024;
 const TIMING = { tickMs: 25, heartbeatMs: 50, electionTimeoutMs: 250, requestTimeoutMs: 2_000 };
 const SNAPSHOTS = {
-  ...{ everyEntries: 50, everyBytes: KIB * KIB, smallSegmentsMax: 32, retainedEntries: 5 },
-  ...{ heldBytesMax: 64 * KIB, memoryBytesMax: KIB * KIB },
+  everyEntries: 50,
+  everyBytes: KIB * KIB,
+  smallSegmentsMax: 32,
+  retainedEntries: 5,
+  heldBytesMax: 64 * KIB,
+  memoryBytesMax: KIB * KIB,
 };
 
 /** A disk that outlives its pods, with what was last seen on it. */
@@ -168,7 +172,10 @@ export class Pod {
       const { storage, replica } = present;
       const { identity } = storage;
       return {
-        ...{ id, peerAddress: nameOf(id), clientAddress: `pod${id}:8001`, token: "" },
+        id,
+        peerAddress: nameOf(id),
+        clientAddress: `pod${id}:8001`,
+        token: "",
         incarnation: identity.incarnation,
         clusterId: isUnassigned(identity) ? undefined : identity.clusterId,
         hasData: replica.raft.lastIndex > 0,
@@ -199,7 +206,10 @@ export class Pod {
 
   #options({ clock }: VirtualHost, clusterId: string): StorageOptions {
     return {
-      ...{ directory: "/data", fileSystem: this.volume.drive.mount(clock), clock, clusterId },
+      directory: "/data",
+      fileSystem: this.volume.drive.mount(clock),
+      clock,
+      clusterId,
       nodeId: this.volume.id,
       segmentBytes: [16 * KIB],
       mintIncarnation: () => this.#mint(),
@@ -218,9 +228,18 @@ export class Pod {
     };
     let transport: PeerTransport | undefined;
     const replica = new Replica<KvResult>({
-      ...{ initialConfiguration: { members: [] }, absentFounders: [], place: "" },
-      ...{ discovers: true, promotesLearners: true, featureLevelMax: FEATURE_LEVEL_MAX },
-      ...{ timing: TIMING, snapshots: SNAPSHOTS, clock, storage, machine, log: this.#log },
+      initialConfiguration: { members: [] },
+      absentFounders: [],
+      place: "",
+      discovers: true,
+      promotesLearners: true,
+      featureLevelMax: FEATURE_LEVEL_MAX,
+      timing: TIMING,
+      snapshots: SNAPSHOTS,
+      clock,
+      storage,
+      machine,
+      log: this.#log,
       random: this.#world.random,
       wallClock: () => 1_700_000_000_000 + Math.floor(clock.now()),
       processIncarnation: this.#mint(),
@@ -252,7 +271,10 @@ export class Pod {
         afterCallback: (run) => host.afterCallback(run),
         close: (done) => host.close(done),
       },
-      ...{ clock: host.clock, random: world.random, events, snapshots: storage },
+      clock: host.clock,
+      random: world.random,
+      events,
+      snapshots: storage,
       heartbeatMs: TIMING.heartbeatMs,
       membership: (caller) => member.checkMember(caller),
       isFresh: () => member.isFresh,

@@ -50,7 +50,8 @@ async function appendTo(client: LabClient, key: string, piece: string): Promise<
 }
 
 async function oneKey(lab: Lab): Promise<void> {
-  const [clients, pieces] = [5, 10];
+  const clients = 5;
+  const pieces = 10;
   await Promise.all(
     range(clients).map(async (name) => {
       const client = lab.client();

@@ -54,7 +54,8 @@ async function persist2(lab: Lab): Promise<void> {
 async function persist3(lab: Lab): Promise<void> {
   await lab.agree("101", 3);
   const leader = await lab.leader();
-  const [one, two] = [lab.after(leader, 1), lab.after(leader, 2)];
+  const one = lab.after(leader, 1);
+  const two = lab.after(leader, 2);
   lab.disconnect(two);
   await lab.agree("102", 2);
   await lab.crash(leader, one);

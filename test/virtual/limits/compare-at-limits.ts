@@ -90,7 +90,8 @@ export async function compareAtLimits(
   }
   const clients = [false, true].map((isSecond) => new RandomClient(random, family, isSecond));
   await reference.askAll([["FLUSHALL"]]);
-  let [commands, refused] = [0, 0];
+  let commands = 0;
+  let refused = 0;
   while (commands < count) {
     const active = clients.slice(0, pick(random, [1, 2]));
     const pipelines = active.map((client) =>

@@ -296,7 +296,8 @@ test("a large command is executed once at most, wherever its leader dies", () =>
     leader.kill();
     cluster.until("the command is answered", () => outcomes.length > 0);
     cluster.run(1_000);
-    const [length, kind = ""] = [lengthAt(follower, "large"), outcomes[0]?.kind];
+    const length = lengthAt(follower, "large");
+    const kind = outcomes[0]?.kind ?? "";
     assert.ok(length === 5 ? kind !== "not-applied" : length === 0 && kind !== "applied");
     assert.ok(follower.machine.recordBytes < length * 1_000_000 + 10_000, "no part is left");
     seen.add(`${kind} ${length}`);

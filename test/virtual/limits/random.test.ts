@@ -17,7 +17,8 @@ for (const level of [COLLECTIONS_LEVEL, LEVEL_6]) {
     const reference: Reference = {
       askAll: async (commands) => unlimited.askAll(unlimited.leader, commands),
     };
-    let [sent, refused] = [0, 0];
+    let sent = 0;
+    let refused = 0;
     for (let seed = 1; seed <= SEEDS; seed += 1) {
       const compared = await compareAtLimits(reference, seed, COMMANDS, level);
       assert.deepEqual(compared.difference, undefined, `seed ${seed}`);

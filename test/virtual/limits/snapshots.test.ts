@@ -22,7 +22,8 @@ function load(
 ): void {
   const { clock, replica } = cluster.leader;
   const { term } = replica;
-  let [count, running] = [0, clients];
+  let count = 0;
+  let running = clients;
   const write = (): void => {
     if (isDone(count)) running -= 1;
     else {

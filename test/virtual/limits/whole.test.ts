@@ -68,7 +68,10 @@ test("a refused transaction does not affect the other commands of its pipeline",
   const replies = cluster.askAll(cluster.follower, [
     ["RPUSH", "long", ..."abcdefgh"],
     ["RPUSH", "short", "a"],
-    ...[...drain("short"), ...drain("long"), ["INCR", "n"], ["LLEN", "long"]],
+    ...drain("short"),
+    ...drain("long"),
+    ["INCR", "n"],
+    ["LLEN", "long"],
   ]);
   assert.deepEqual(replies[5], ["*", ["*", "$a"], ":1"]);
   assert.match(String(replies[9]), /^-EXECABORT /u);

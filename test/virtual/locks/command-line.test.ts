@@ -12,7 +12,11 @@ function start(run: ClientIo["run"]) {
   const complaints = new Collected();
   const type = (words: readonly string[], env: ClientIo["env"] = {}): Promise<number> =>
     runClientCommand(words, {
-      ...{ env, run, stdin: nothing(), stdout: new Collected(), stderr: complaints },
+      env,
+      run,
+      stdin: nothing(),
+      stdout: new Collected(),
+      stderr: complaints,
       devEndpoints: () => [],
       ports: machine.ports,
     });

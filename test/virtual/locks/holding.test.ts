@@ -14,7 +14,8 @@ function start() {
 
 test("who is elected stays so while it is there, and then the next one is", async () => {
   const { world, client, pause } = start();
-  const [ana, ben] = [client(), client()];
+  const ana = client();
+  const ben = client();
   const first = await world.clock.settle(ana.kv.elect("chief", { owner: "ana", ttlMs: 2_000 }));
   const second = ben.kv.elect("chief", { owner: "ben", ttlMs: 2_000 });
   await pause(60_000);
@@ -73,7 +74,8 @@ test("a lock is given back when its work has ended, or failed", async () => {
 
 test("who does not wait, or not for long enough, is told that the lock is held", async () => {
   const { world, client } = start();
-  const [ana, ben] = [client(), client()];
+  const ana = client();
+  const ben = client();
   const lock = await world.clock.settle(ana.kv.elect("a", {}));
   const startMs = world.clock.now();
   for (const waitMs of [0, 45_000]) {

@@ -44,7 +44,8 @@ function write(cluster: Cluster, wish: StoreWish): KvResult {
 }
 
 function put(key: string, ttlMs = TTL_MS): StoreWish {
-  const [condition, expiry] = [{ kind: "none" }, { kind: "ttl", ttlMs }] as const;
+  const condition = { kind: "none" } as const;
+  const expiry = { kind: "ttl", ttlMs } as const;
   const rest = { type: "text", condition, expiry, wantPrevious: false } as const;
   return { kind: "operation", operation: { kind: "put", key, value: "v", ...rest } };
 }

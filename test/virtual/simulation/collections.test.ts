@@ -46,7 +46,8 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
   );
   const machine = new KvStateMachine({ sessionLimits: SESSION_LIMITS });
   const specification = new Specification(SESSION_LIMITS);
-  let [time, wallMs] = [1_000, 1_700_000_000_000];
+  let time = 1_000;
+  let wallMs = 1_700_000_000_000;
   const place = { group: 0, term: 1 };
   const raise = {
     ...place,

@@ -68,7 +68,8 @@ export class BoltFile {
 
   *#walk(page: Buffer, depth: number, seen: Set<number>): Generator<BoltEntry> {
     const header = within(page, 0, HEADER_BYTES);
-    const [flags, count] = [header.readUInt16LE(8), header.readUInt16LE(10)];
+    const flags = header.readUInt16LE(8);
+    const count = header.readUInt16LE(10);
     if (flags !== BRANCH && flags !== LEAF) throw new MalformedError("a page is not of a tree");
     for (let index = 0; index < count; index += 1) {
       const at = HEADER_BYTES + index * ELEMENT_BYTES;

@@ -74,9 +74,17 @@ export function loadEtcdSnapshot(
     machine.leap(revision);
     const { hash, featureLevel, reader } = machine;
     const description = describeArchive({
-      ...{ cluster: "etcd", node: 0, software: "etcd", consistency: "stale" },
-      ...{ revision, time: savedAt.toISOString(), hash, keys: reader.keyCount, featureLevel },
-      ...{ clusterTime: FOUNDING.time, index: FOUNDING.index },
+      cluster: "etcd",
+      node: 0,
+      software: "etcd",
+      consistency: "stale",
+      revision,
+      time: savedAt.toISOString(),
+      hash,
+      keys: reader.keyCount,
+      featureLevel,
+      clusterTime: FOUNDING.time,
+      index: FOUNDING.index,
     });
     const hadUsers = valueIn(database, "auth", "authEnabled")?.[0] === 1;
     return { ...description, mark: markOf(sumIn(bytes)), hadUsers };
@@ -172,10 +180,15 @@ async function loadKeys(
     if (!fits) return;
     if (!isDeletion) {
       records.replay(rangeOf(key), rangeOf(value), {
-        ...{ type: typeOfBytes(value), revision, createRevision: create_revision, version },
+        type: typeOfBytes(value),
+        revision,
+        createRevision: create_revision,
+        version,
         // In etcd, too, a key does not end if its lease is missing.
         lease: leases.has(lease) ? lease : 0,
-        ...{ expiresAt: 0, time: 0, principal: 0 },
+        expiresAt: 0,
+        time: 0,
+        principal: 0,
       });
     } else if (records.find(rangeOf(key)) !== undefined) records.remove(rangeOf(key), revision);
   };

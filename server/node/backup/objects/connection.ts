@@ -23,11 +23,12 @@ export function connect(settings: S3ClientConfig): S3Client {
           region ??= configuredRegion();
           return region;
         },
-        ...{ maxAttempts: TRIES, followRegionRedirects: true },
+        maxAttempts: TRIES,
+        followRegionRedirects: true,
         requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENCE_MS },
         // Other services support few of Amazon's checksums. All support the one in uploads.
-        ...{ requestChecksumCalculation: "WHEN_REQUIRED" },
-        ...{ responseChecksumValidation: "WHEN_REQUIRED" },
+        requestChecksumCalculation: "WHEN_REQUIRED",
+        responseChecksumValidation: "WHEN_REQUIRED",
         ...settings,
       }),
   );
@@ -39,7 +40,9 @@ export function connect(settings: S3ClientConfig): S3Client {
     return endpointProvider({ ...parameters, ForcePathStyle }, context);
   };
   client.middlewareStack.addRelativeTo(followRedirects, {
-    ...{ relation: "before", toMiddleware: "httpSigningMiddleware", name: "followRedirects" },
+    relation: "before",
+    toMiddleware: "httpSigningMiddleware",
+    name: "followRedirects",
   });
   return client;
 }

@@ -58,7 +58,8 @@ export class ObjectService {
     let tag: string | undefined;
     for (let breaks = 0; ; ) {
       const command = new GetObjectCommand({
-        ...{ Bucket: this.#bucket, Key: key },
+        Bucket: this.#bucket,
+        Key: key,
         ...(at === 0 ? {} : { Range: `bytes=${at}-`, IfMatch: tag }),
       });
       const { Body, ETag } = await this.#told(key, () => this.#client.send(command));

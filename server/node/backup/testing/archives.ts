@@ -12,8 +12,16 @@ export function descriptionOf(machine: KvStateMachine): ArchiveDescription {
   const { revision, hash, featureLevel, clusterTime } = decodeSummary(held.summary);
   held.release();
   return describeArchive({
-    ...{ cluster: "0123456789abcdef", node: 1, revision, time: "2026-01-31T12:00:00.000Z", hash },
-    ...{ keys: machine.reader.keyCount, featureLevel, clusterTime, index: 1, software: "0.0.0" },
+    cluster: "0123456789abcdef",
+    node: 1,
+    revision,
+    time: "2026-01-31T12:00:00.000Z",
+    hash,
+    keys: machine.reader.keyCount,
+    featureLevel,
+    clusterTime,
+    index: 1,
+    software: "0.0.0",
     consistency: "read-index",
   });
 }

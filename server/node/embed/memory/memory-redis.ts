@@ -24,7 +24,8 @@ export function memoryRedis({ gateway: store, clock, version, valueBytesMax }: P
   const workClock = { now: () => realClock.now(), cpuMs: threadCpuMs };
   const scripts = new ScriptHost({ channels, reader, clocks, workClock, log: () => {} });
   const gateway: NodeGateway = {
-    ...{ reader, clocks },
+    reader,
+    clocks,
     submit: (command, forward, done) => {
       // The store answers while it applies an entry, when the next command must not begin yet.
       const later = (outcome: WriteOutcome): void => clock.soon(() => done(outcome));

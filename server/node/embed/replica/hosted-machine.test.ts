@@ -38,7 +38,11 @@ class Counter {
     this.#index += 1;
     const data = encodeCommands(calls.map(encodeCall), 0);
     const entry: CommandEntry = {
-      ...{ type: "command", group: 0, term: 1, index: this.#index, time },
+      type: "command",
+      group: 0,
+      term: 1,
+      index: this.#index,
+      time,
       data,
     };
     const answers: MachineAnswer[] = [];
@@ -85,7 +89,7 @@ test("what the machine throws, and what is no command, is an answer", () => {
   const counter = new Counter();
   const down = { ...CALL, json: '{"by":-1}' };
   assert.deepEqual(counter.apply(1_000, down), [{ kind: "thrown", message: "it only goes up" }]);
-  const entry = { ...{ group: 0, term: 1, index: 9, time: 1_000 }, type: "command" } as const;
+  const entry = { group: 0, term: 1, index: 9, time: 1_000, type: "command" } as const;
   const answers: MachineAnswer[] = [];
   counter.machine.apply([{ ...entry, data: new Uint8Array([9]) }], (_entry, _ordinal, result) =>
     answers.push(answerOf(result)),
@@ -94,7 +98,8 @@ test("what the machine throws, and what is no command, is an answer", () => {
 });
 
 test("members with the same answers have the same hash, a restored one too, and others do not", () => {
-  const [one, other] = [new Counter(), new Counter()];
+  const one = new Counter();
+  const other = new Counter();
   one.apply(1_000, CALL);
   other.apply(1_000, CALL);
   assert.deepEqual(one.machine.hash, other.machine.hash);

@@ -100,10 +100,13 @@ const MEMBER: Format<Member> = {
     writer.text(member.clientAddress);
   },
   read(reader) {
-    const [id, incarnation, code] = [reader.uint(), reader.uint(), reader.u8()];
+    const id = reader.uint();
+    const incarnation = reader.uint();
+    const code = reader.u8();
     const role = code < 2 * MOVED ? ROLES[code % MOVED] : undefined;
     if (role === undefined) throw new PeerProtocolError("a member has an unknown role");
-    const [peerAddress, clientAddress] = [ADDRESS.read(reader), ADDRESS.read(reader)];
+    const peerAddress = ADDRESS.read(reader);
+    const clientAddress = ADDRESS.read(reader);
     const mark = code >= MOVED ? ({ isMoved: true } as const) : {};
     return { id, incarnation, role, peerAddress, clientAddress, ...mark };
   },
@@ -143,7 +146,9 @@ const APPEND_RESPONSE: Format<CaseOf<Message, "kind", "append-entries-response">
   read(reader) {
     const kind = "append-entries-response";
     if (reader.flag()) return { kind, result: "accepted", matchIndex: reader.uint() };
-    const [rejectedIndex, hintIndex, hintTerm] = [reader.uint(), reader.uint(), reader.uint()];
+    const rejectedIndex = reader.uint();
+    const hintIndex = reader.uint();
+    const hintTerm = reader.uint();
     return { kind, result: "rejected", rejectedIndex, hintIndex, hintTerm };
   },
 };

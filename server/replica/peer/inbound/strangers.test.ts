@@ -39,7 +39,8 @@ test("an address that opens many takes the places from itself, the oldest first"
 });
 
 test("a member gets in while strangers open more connections than fit", TIMEOUT, async () => {
-  const [first, second] = [new LoopbackNode(1), new LoopbackNode(2)];
+  const first = new LoopbackNode(1);
+  const second = new LoopbackNode(2);
   await Promise.all([first.listen(), second.listen()]);
   const idle: Socket[] = [];
   const open = (): Promise<void> =>

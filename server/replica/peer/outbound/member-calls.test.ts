@@ -25,7 +25,8 @@ function beforeEachAnswer(connection: WireConnection, work: () => void): WireCon
 for (const [lateAt, name] of ["a requested challenge", "the challenge of an answer"].entries()) {
   test(`${name} is replaced if it has expired during long work`, async (context) => {
     const callee = new LoopbackNode(2);
-    let [nowMs, answers] = [0, 0];
+    let nowMs = 0;
+    let answers = 0;
     await callee.listen();
     const work = (): void => {
       if (answers++ !== lateAt) return;
@@ -33,7 +34,9 @@ for (const [lateAt, name] of ["a requested challenge", "the challenge of an answ
     };
     const caller = new PeerCaller({
       self: { ...SELF, peerAddress: "127.0.0.1:1" },
-      ...{ clock: { now: () => nowMs }, isFresh: () => false, configurationIndex: () => 0 },
+      clock: { now: () => nowMs },
+      isFresh: () => false,
+      configurationIndex: () => 0,
       connect: (...to) => beforeEachAnswer(callee.network.connect(...to) ?? assert.fail(), work),
     });
     const conversation = caller.open(callee.member) ?? assert.fail();

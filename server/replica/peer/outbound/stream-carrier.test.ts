@@ -77,7 +77,9 @@ test("A connection stays while a large frame arrives in front of its keep-alives
   const queued: Buffer[] = [];
   const listeners: StreamEvents[] = [];
   const streamTo = (write: (record: Buffer) => unknown): ByteStream => ({
-    ...{ queuedBytes: 0, isClosed: false, close: () => {} },
+    queuedBytes: 0,
+    isClosed: false,
+    close: () => {},
     listen: (events) => void listeners.push(events),
     write: (record) => void write(Buffer.from(record)),
   });
@@ -87,7 +89,8 @@ test("A connection stays while a large frame arrives in front of its keep-alives
     KEYS,
     events,
   );
-  const [fail, pass] = [() => assert.fail(), () => {}];
+  const fail = () => assert.fail();
+  const pass = () => {};
   new InboundStream(
     { keys: KEYS, channel: "entries" } as AcceptedStream,
     streamTo((record) => listeners[0]?.data(record)),

@@ -59,11 +59,9 @@ test(
   "encryption can be turned on member by member, by way of accepting both",
   TIMEOUT,
   async () => {
-    const [off, accepted, on] = [
-      { encryption: "off" },
-      { encryption: "accepted" },
-      { encryption: "on" },
-    ] as const;
+    const off = { encryption: "off" } as const;
+    const accepted = { encryption: "accepted" } as const;
+    const on = { encryption: "on" } as const;
     await withPair([off, accepted], talk);
     await withPair([accepted, accepted], talk);
     await withPair([accepted, on], talk);

@@ -57,7 +57,8 @@ export async function receivePiece(
   const envelope = announced(reader.next(), call);
   const rest = reader.rest();
   const numbers = new ByteReader(rest, 0, RECEIVED);
-  const [offset, fileBytes] = [numbers.uint(), numbers.uint()];
+  const offset = numbers.uint();
+  const fileBytes = numbers.uint();
   return { envelope, offset, fileBytes, bytes: rest.subarray(NUMBERS_BYTES) };
 }
 

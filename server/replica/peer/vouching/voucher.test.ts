@@ -36,8 +36,10 @@ async function calledByThread(
   await callee.listen();
   const caller = new PeerCaller({
     self: { ...SELF, clusterId: secret === SECRET ? "loopback" : "other", secrets: [secret] },
-    ...{ clock: callee.clock, connect: () => undefined },
-    ...{ isFresh: () => false, configurationIndex: () => 0 },
+    clock: callee.clock,
+    connect: () => undefined,
+    isFresh: () => false,
+    configurationIndex: () => 0,
   });
   const vouchOnce = (leadsIn: number): void => {
     const path = vouchPathOf({ ...VOUCHING, leadsIn });

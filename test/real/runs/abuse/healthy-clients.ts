@@ -79,6 +79,8 @@ process.on("message", () => {
   const count = sorted.length;
   const waited: Waited = { livezMs: Number.isFinite(livezMs) ? livezMs : -1, p99Ms, count, failed };
   process.send?.(waited);
-  [livezMs, failed, waits] = [0, 0, []];
+  livezMs = 0;
+  failed = 0;
+  waits = [];
 });
 process.once("disconnect", () => process.exit(0));

@@ -109,8 +109,11 @@ export class LargeWorker {
   async #withNode<Result>(use: (redis: Redis) => Promise<Result>): Promise<Result | undefined> {
     const address = this.#addresses[this.#random.below(this.#addresses.length)];
     const redis = new Redis(`redis://${address}`, {
-      ...{ lazyConnect: true, enableReadyCheck: false, retryStrategy: () => null },
-      ...{ commandTimeout: ANSWERS_WITHIN_MS, connectTimeout: CONNECTS_WITHIN_MS },
+      lazyConnect: true,
+      enableReadyCheck: false,
+      retryStrategy: () => null,
+      commandTimeout: ANSWERS_WITHIN_MS,
+      connectTimeout: CONNECTS_WITHIN_MS,
     });
     // Callers that wait for an answer get the error, too.
     redis.on("error", unanswered);

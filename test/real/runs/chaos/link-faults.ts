@@ -155,7 +155,8 @@ function drawPartition(context: FaultContext): Scope {
     }
     case "halves": {
       const size = 1 + random.below(ids.length - 1);
-      const [side, other] = [mixed.slice(0, size), mixed.slice(size)];
+      const side = mixed.slice(0, size);
+      const other = mixed.slice(size);
       return { pairs: between(side, other), text: `${side.join(", ")} | ${other.join(", ")}` };
     }
     case "bridge": {

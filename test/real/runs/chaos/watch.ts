@@ -101,7 +101,8 @@ export class Watch {
 
   #compare(id: number, before: Look, now: Look): void {
     const fell = (what: "term" | "commitIndex" | "lastApplied" | "revision"): void => {
-      const [from, to] = [before.status[what], now.status[what]];
+      const from = before.status[what];
+      const to = now.status[what];
       if (to < from) this.violations.push(`node ${id}: ${what} fell from ${from} to ${to}`);
     };
     const ledTerm = this.#ledTerms.get(id) ?? 0;

@@ -62,7 +62,11 @@ export async function createWorld(options: WorldOptions): Promise<World> {
   const standBefore = (id: number, listen: string, port: number): Promise<string> =>
     network.standBefore(id, listen, port);
   const cluster = await startCluster({
-    ...{ nodes, flags, directory: data, standBefore, onLine },
+    nodes,
+    flags,
+    directory: data,
+    standBefore,
+    onLine,
     etcd: true,
   });
   const close = async (): Promise<void> => {
@@ -82,9 +86,12 @@ export async function createWorld(options: WorldOptions): Promise<World> {
 function drawFlags(random: SeededRandom): readonly string[] {
   const pick = (values: readonly number[]): string => String(values[random.below(values.length)]);
   return [
-    ...["--segment-bytes", pick([64, 128, 512].map((kibibytes) => kibibytes * 1024))],
-    ...["--snapshot-every-entries", pick([200, 1000, 5000])],
-    ...["--log-tail-entries", pick([0, 50, 1000])],
+    "--segment-bytes",
+    pick([64, 128, 512].map((kibibytes) => kibibytes * 1024)),
+    "--snapshot-every-entries",
+    pick([200, 1000, 5000]),
+    "--log-tail-entries",
+    pick([0, 50, 1000]),
   ];
 }
 

@@ -15,7 +15,8 @@ export function damage(random: SeededRandom, text: string): string {
   let damaged = text;
   for (let count = random.below(4); count > 0; count -= 1) {
     const at = random.below(damaged.length + 1);
-    const [head, rest] = [damaged.slice(0, at), damaged.slice(at)];
+    const head = damaged.slice(0, at);
+    const rest = damaged.slice(at);
     switch (random.below(5)) {
       case 0:
         damaged = head;

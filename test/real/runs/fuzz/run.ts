@@ -69,7 +69,8 @@ export async function runFuzz(options: FuzzOptions): Promise<FuzzReport> {
     if (line.includes('"level":"error"')) problems.push(`node ${id} says ${line}`);
   };
   const statuses = new Map<string, number>();
-  let [connections, growthMib] = [0, 0];
+  let connections = 0;
+  let growthMib = 0;
   const tls = hasTls ? secured() : { flags: [] };
   const flags = hasTls ? [...tls.flags, "--peer-encryption", "accepted"] : [];
   await withCluster({ nodes: NODES, onLine, ...tls, flags, etcd: true }, async (cluster) => {

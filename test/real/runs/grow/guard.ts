@@ -31,8 +31,12 @@ export class Guard {
     this.adminToken = readFileSync(adminTokenFile, "utf8").trim();
     const { certificate, key } = this.#certificate;
     this.flags = [
-      ...["--admin-token-file", adminTokenFile],
-      ...["--tls-cert", certificate, "--tls-key", key],
+      "--admin-token-file",
+      adminTokenFile,
+      "--tls-cert",
+      certificate,
+      "--tls-key",
+      key,
     ];
   }
 

@@ -110,9 +110,16 @@ export class Machines {
     const { peerSecretFile = join(this.directory, "peer-secret"), flags = [] } = this.#guard ?? {};
     const args = [
       ...command,
-      ...["--data", join(this.directory, `node${id}`), "--log-format", "json"],
-      ...["--redis-listen", redisAddress, "--peer-secret-file", peerSecretFile],
-      ...[...flags, ...this.#flags],
+      "--data",
+      join(this.directory, `node${id}`),
+      "--log-format",
+      "json",
+      "--redis-listen",
+      redisAddress,
+      "--peer-secret-file",
+      peerSecretFile,
+      ...flags,
+      ...this.#flags,
     ];
     const script = this.#builds.get(id) ?? this.script;
     this.#processes.set(id, new ServiceProcess({ name: `node${id}`, script, args }));

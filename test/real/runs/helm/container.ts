@@ -59,7 +59,11 @@ export function startContainer(sandbox: Sandbox): ChildProcess {
   mkdirSync(root, { recursive: true });
   writeFileSync(join(directory, "resolv.conf"), resolverOf(pod.metadata.namespace));
   const enter = quoted([
-    ...["chroot", `--userspec=${runAsUser}:${fsGroup}`, root, "env", "-i"],
+    "chroot",
+    `--userspec=${runAsUser}:${fsGroup}`,
+    root,
+    "env",
+    "-i",
     ...Object.entries(env).map((pair) => pair.join("=")),
   ]);
   const words = [...command, ...args].map((word) => expanded(word, env));

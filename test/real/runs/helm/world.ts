@@ -12,8 +12,16 @@ import { Network, setUpNetwork } from "./network.ts";
 const SYNC_MS = 1_000;
 /** Not the one that watches the machines, which send no heartbeats. */
 const CONTROLLERS = [
-  ...["statefulset", "deployment", "replicaset", "job", "disruption", "endpointslice"],
-  ...["persistentvolume-binder", "pvc-protection", "garbagecollector", "serviceaccount"],
+  "statefulset",
+  "deployment",
+  "replicaset",
+  "job",
+  "disruption",
+  "endpointslice",
+  "persistentvolume-binder",
+  "pvc-protection",
+  "garbagecollector",
+  "serviceaccount",
 ];
 export const S3 = { address: "127.0.0.1:9000", key: "operator", secret: "not-a-secret" } as const;
 

@@ -34,28 +34,58 @@ const ODD_BODIES = [
   " ".repeat(9_000),
 ];
 const ODD_HEADERS = [
-  ...["If-Match", "If-None-Match", "If-Unmodified-Since", "If-Lock", "Session", "Idempotency-Key"],
-  ...["Content-Range", "Content-Encoding", "Origin", "Host", "Last-Event-ID"],
+  "If-Match",
+  "If-None-Match",
+  "If-Unmodified-Since",
+  "If-Lock",
+  "Session",
+  "Idempotency-Key",
+  "Content-Range",
+  "Content-Encoding",
+  "Origin",
+  "Host",
+  "Last-Event-ID",
 ];
 const TYPES = ["application/json", "application/octet-stream", "application/x-ndjson", "text/html"];
 
 /** By the name of a parameter or a header. All others are flags. */
 const VALUES: Choices = {
-  ...{ key: KEYS, prefix: ["", ...KEYS], start: KEYS, end: KEYS, name: KEYS, place: KEYS },
-  ...{ db: ["0", "1"], limit: ["1", "50"], revision: ["0", "1"], minRevision: ["0", "1"] },
-  ...{ ttl: ["9h"], ttlMs: ["32400000"], visibility: ["9h"], visibilityMs: ["32400000"] },
-  ...{
-    wait: ["400ms"],
-    waitMs: ["400"],
-    lease: ["LEASE", "7"],
-    token: ["TOKEN", "7"],
-    id: ["JOB"],
-  },
-  ...{ delay: ["9h"], delayMs: ["32400000"], maxDeliveries: ["3"], receipt: ["1-1.1"] },
-  ...{ consistency: ["stale", "linearizable"], cursor: ["AQAAAWE"], delimiter: ["/"] },
-  ...{ group: ["workers"], types: ["put", "delete,put"], after: ["0", "1"], trend: ["0"] },
-  ...{ "If-Match": ["*", '"1"'], "If-None-Match": ["*"], "If-Lock": ["a;TOKEN"] },
-  ...{ Session: ["SESSION;1;1"], "Idempotency-Key": ["a", '"b"'], "Last-Event-ID": ["1"] },
+  key: KEYS,
+  prefix: ["", ...KEYS],
+  start: KEYS,
+  end: KEYS,
+  name: KEYS,
+  place: KEYS,
+  db: ["0", "1"],
+  limit: ["1", "50"],
+  revision: ["0", "1"],
+  minRevision: ["0", "1"],
+  ttl: ["9h"],
+  ttlMs: ["32400000"],
+  visibility: ["9h"],
+  visibilityMs: ["32400000"],
+  wait: ["400ms"],
+  waitMs: ["400"],
+  lease: ["LEASE", "7"],
+  token: ["TOKEN", "7"],
+  id: ["JOB"],
+  delay: ["9h"],
+  delayMs: ["32400000"],
+  maxDeliveries: ["3"],
+  receipt: ["1-1.1"],
+  consistency: ["stale", "linearizable"],
+  cursor: ["AQAAAWE"],
+  delimiter: ["/"],
+  group: ["workers"],
+  types: ["put", "delete,put"],
+  after: ["0", "1"],
+  trend: ["0"],
+  "If-Match": ["*", '"1"'],
+  "If-None-Match": ["*"],
+  "If-Lock": ["a;TOKEN"],
+  Session: ["SESSION;1;1"],
+  "Idempotency-Key": ["a", '"b"'],
+  "Last-Event-ID": ["1"],
 };
 /** By resource. The tokens 1 and 2 are those of the run. */
 const IDS: Choices = {
@@ -69,7 +99,9 @@ const IDS: Choices = {
 const ROLES = '"roles":[{"prefix":"a","may":["read"]}]';
 const VALUE_BODIES = ["text", '{"n": 1.0}', "7", "v".repeat(40_000)];
 const BODIES: Choices = {
-  ...{ putKey: VALUE_BODIES, putKeyByQuery: VALUE_BODIES, addJob: VALUE_BODIES },
+  putKey: VALUE_BODIES,
+  putKeyByQuery: VALUE_BODIES,
+  addJob: VALUE_BODIES,
   transact: [
     '{"then":[{"op":"put","key":"a","value":[1.0]},{"op":"get","key":"b"}]}',
     '{"compare":[{"key":"a","target":"exists","value":true}],"else":[{"op":"range","prefix":"a"}]}',

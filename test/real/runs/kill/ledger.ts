@@ -68,7 +68,8 @@ export class Ledger {
       if (version !== 1) this.#violation(`${key} was created with version ${version}, not 1`);
       return;
     }
-    const [min, max] = [this.#versionMin + 1, this.#versionMax + 1];
+    const min = this.#versionMin + 1;
+    const max = this.#versionMax + 1;
     if (version === undefined || version < min || version > max) {
       this.#violation(`write ${value} made version ${version} of ${key}, not ${min} to ${max}`);
     }

@@ -42,7 +42,8 @@ export function quantile(values: readonly number[], share: number): number {
 /** Returns descriptions of the limits that were exceeded. */
 export function slowLosses(losses: readonly Loss[]): readonly string[] {
   const gaps = losses.map(({ gapMs }) => gapMs);
-  const [p95, worst] = [quantile(gaps, 0.95), quantile(gaps, 1)];
+  const p95 = quantile(gaps, 0.95);
+  const worst = quantile(gaps, 1);
   const problems: string[] = [];
   if (p95 > GAP_P95_MS) problems.push(`p95 is ${p95.toFixed(0)} ms, more than ${GAP_P95_MS}`);
   if (worst > GAP_WORST_MS) {

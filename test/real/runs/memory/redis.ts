@@ -162,7 +162,9 @@ export function send(
 ): Promise<Outcome & { reply: string }> {
   const [host = "", port] = node.redis.split(":");
   const socket = connect({ host, port: Number(port) }).setTimeout(SILENCE_MS);
-  let [reply, tail, error] = ["", "\r\n", ""];
+  let reply = "";
+  let tail = "\r\n";
+  let error = "";
   return new Promise((resolve) => {
     const end = (kind: Outcome["kind"], text: string): void => {
       resolve({ kind, text, reply });

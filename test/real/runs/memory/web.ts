@@ -104,10 +104,8 @@ export async function* etcdAttempts(node: ClusterNode): AsyncIterable<Attempt> {
     type: MessageType<Message>,
     message: Given<Message>,
   ): Iterable<Attempt> {
-    const [framed, text] = [
-      Buffer.from(PROTOBUF.encode(type, message)),
-      JSON_FORM.encode(type, message),
-    ];
+    const framed = Buffer.from(PROTOBUF.encode(type, message));
+    const text = JSON_FORM.encode(type, message);
     const [path = ""] = REST_PATHS[name] ?? [];
     const prepare = (): Promise<void> => fill(node);
     yield* inBothWays(`${name} ${note}`, prepare, () => grpc(node.etcd, grpcPathOf(name), framed));

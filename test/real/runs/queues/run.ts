@@ -75,7 +75,8 @@ async function useQueue(servers: Servers, options: QueueOptions): Promise<QueueR
     const id = await servers.choose(random);
     // The kills keep pace with the work, so that the last jobs meet some, too.
     const enough = moment === "busy" ? round * share + random.below(Math.ceil(share / 2)) : 0;
-    const [before, lateMs] = [done.size, performance.now() + PACE_MS_MAX];
+    const before = done.size;
+    const lateMs = performance.now() + PACE_MS_MAX;
     child.stdin.write(`${share}\n`);
     await until({ what: "the queue does jobs", limitMs: START_MS }, () => {
       const isTime = done.size > before && (done.size >= enough || performance.now() > lateMs);

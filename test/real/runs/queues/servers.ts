@@ -41,7 +41,8 @@ export function threeNodes(victim: Victim): WithServers {
 
 async function anyNode(cluster: Cluster, random: SeededRandom): Promise<number> {
   // On a slow machine, a node may not know the leader, or have no time to say it.
-  const [one, isLeader] = [1 + random.below(NODES), random.below(2) === 0];
+  const one = 1 + random.below(NODES);
+  const isLeader = random.below(2) === 0;
   const leader = isLeader ? (await cluster.status(one))?.leaderId : undefined;
   return leader || one;
 }

@@ -25,9 +25,14 @@ import { damageSnapshots, destroyEnd, endOf, flipBit, segmentsOf } from "./damag
 const REPAIR_LIMIT_MS = 10_000;
 
 const FLAGS = [
-  ...["--segment-bytes", "64KiB"],
-  ...["--snapshot-every-entries", "150", "--snapshot-every-bytes", "256KiB"],
-  ...["--log-tail-entries", "40"],
+  "--segment-bytes",
+  "64KiB",
+  "--snapshot-every-entries",
+  "150",
+  "--snapshot-every-bytes",
+  "256KiB",
+  "--log-tail-entries",
+  "40",
 ];
 const KEYS = 60;
 

@@ -63,7 +63,9 @@ async function repeat(client: Redis.Redis, commands: readonly Command[]): Promis
 function largeCommands(key: string): readonly Command[] {
   const numbers = Array.from({ length: ELEMENTS }, (_, at) => `${at}`);
   const pairs = numbers.flatMap((number) => [number, `element ${number}`]);
-  const [hash, sorted, list] = [`${key}:hash`, `${key}:sorted`, `${key}:list`];
+  const hash = `${key}:hash`;
+  const sorted = `${key}:sorted`;
+  const list = `${key}:list`;
   return [
     ["HSET", hash, ...pairs],
     ["HGETALL", hash],

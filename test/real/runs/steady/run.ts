@@ -37,7 +37,9 @@ export async function runSteady(
   const network = new PeerNetwork();
   const wins: Wins = [];
   const cluster = await createCluster({
-    ...{ script: serverScript(), nodes: 3, flags: ["--engine", options.engine] },
+    script: serverScript(),
+    nodes: 3,
+    flags: ["--engine", options.engine],
     standBefore: (...place) => network.standBefore(...place),
     onLine: (id, line) => {
       if (line.includes("won the election")) wins.push({ id, atMs: performance.now() });

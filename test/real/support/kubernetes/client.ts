@@ -106,7 +106,11 @@ export class KubernetesClient {
     return new Promise((resolve, reject) => {
       const sent = request(
         {
-          ...{ host: "127.0.0.1", port: this.#port, method, path, agent: this.#agent },
+          host: "127.0.0.1",
+          port: this.#port,
+          method,
+          path,
+          agent: this.#agent,
           headers: { authorization: `Bearer ${this.#token}`, "content-type": type },
           ...(signal === undefined ? { timeout: LIMIT_MS } : { signal }),
         },

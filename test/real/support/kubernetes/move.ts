@@ -20,14 +20,22 @@ const WIDGETS = "/apis/example.com/v1/namespaces/default/widgets";
 const DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const EVENTS = "/api/v1/namespaces/default/events";
 const COMPARED = [
-  ...[Objects.PATH, WIDGETS, DEFINITIONS, EVENTS, "/api/v1/pods", "/api/v1/namespaces"],
-  ...["/apis/apps/v1/deployments", "/apis/rbac.authorization.k8s.io/v1/clusterroles"],
+  Objects.PATH,
+  WIDGETS,
+  DEFINITIONS,
+  EVENTS,
+  "/api/v1/pods",
+  "/api/v1/namespaces",
+  "/apis/apps/v1/deployments",
+  "/apis/rbac.authorization.k8s.io/v1/clusterroles",
 ];
 const SCHEMA = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
 const DEFINITION = {
   metadata: { name: "widgets.example.com" },
   spec: {
-    ...{ group: "example.com", scope: "Namespaced", names: { plural: "widgets", kind: "Widget" } },
+    group: "example.com",
+    scope: "Namespaced",
+    names: { plural: "widgets", kind: "Widget" },
     versions: [{ name: "v1", served: true, storage: true, schema: { openAPIV3Schema: SCHEMA } }],
   },
 };

@@ -210,7 +210,8 @@ async function accountFor(directory: string): Promise<Account | undefined> {
   if (process.getuid?.() !== 0) return undefined;
   const id = async (flag: string): Promise<number> =>
     Number(await outputOf({ file: "id", args: [flag, "postgres"], directory }, QUERY_SECONDS));
-  const [uid, gid] = [await id("-u"), await id("-g")];
+  const uid = await id("-u");
+  const gid = await id("-g");
   const enter = ["setpriv", `--reuid=${uid}`, `--regid=${gid}`, "--clear-groups"];
   return { uid, gid, enter };
 }

@@ -26,14 +26,33 @@ const NOTHING_THERE: ReadonlyMap<string, readonly string[]> = new Map([
 /** Times and positions cannot be compared inside of scripts. */
 const NOT_IN_SCRIPTS = new Set([
   ...NOTHING_THERE.keys(),
-  ...["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME", "KEYS", "SCAN", "DBSIZE"],
+  "TTL",
+  "PTTL",
+  "EXPIRETIME",
+  "PEXPIRETIME",
+  "KEYS",
+  "SCAN",
+  "DBSIZE",
 ]);
 /** Redis 7.0 refuses most of these in scripts. */
 const WAITING = /^(?:B[LRZ]|XREAD .*BLOCK)/u;
 const IN_ANY_ORDER = new Set([
-  ...["KEYS", "SCAN", "HGETALL", "HKEYS", "HVALS", "HSCAN", "HRANDFIELD"],
-  ...["SMEMBERS", "SSCAN", "SPOP", "SRANDMEMBER", "SINTER", "SUNION", "SDIFF"],
-  ...["ZSCAN", "ZRANDMEMBER"],
+  "KEYS",
+  "SCAN",
+  "HGETALL",
+  "HKEYS",
+  "HVALS",
+  "HSCAN",
+  "HRANDFIELD",
+  "SMEMBERS",
+  "SSCAN",
+  "SPOP",
+  "SRANDMEMBER",
+  "SINTER",
+  "SUNION",
+  "SDIFF",
+  "ZSCAN",
+  "ZRANDMEMBER",
 ]);
 /** Redis 7.0 writes more digits of a score than necessary. */
 const SCORE = /^[$,]-?\d+(?:\.\d+)?(?:e[+-]\d+)?$/u;
@@ -134,7 +153,8 @@ async function answersOf(talker: Talker, batch: readonly Words[]): Promise<reado
   const before = talker.sent.length;
   await talker.say(batch.map(encode).join(""));
   const replies: Parsed[] = [];
-  let [at, waits] = [before, 0];
+  let at = before;
+  let waits = 0;
   while (replies.length < batch.length && waits <= batch.length) {
     const next = firstReply(talker.sent, at);
     if (next === undefined) {
@@ -235,7 +255,9 @@ function isNothing(reply: Parsed): boolean {
 
 /** These depend on the moment, or on how Redis stores entries. */
 const OWN_NUMBERS: ReadonlySet<unknown> = new Set([
-  ...["$idle", "$radix-tree-keys", "$radix-tree-nodes"],
+  "$idle",
+  "$radix-tree-keys",
+  "$radix-tree-nodes",
 ]);
 
 /** Fields of XINFO that came after Redis 7.0 (docs/redis.md). */

@@ -21,7 +21,8 @@ type Type = (typeof TYPES)[number];
 /** Returns the means to write commands of `count` elements. */
 function wordsFor(count: number) {
   const numbers = Array.from({ length: count }, (_, at) => at + 1);
-  const [half, most] = [Math.floor(count / 2), count - 10];
+  const half = Math.floor(count / 2);
+  const most = count - 10;
   const fill = (pattern: string, at: number): Words =>
     pattern.replaceAll("#", String(at)).split(" ");
   /** One command, whose part in braces is repeated for each number. */
@@ -33,7 +34,9 @@ function wordsFor(count: number) {
   const each = (...lines: readonly string[]): readonly Pipeline[] =>
     lines.map((line) => [one(line)]);
   const multi = (...commands: readonly Words[][]): Pipeline => [
-    ...[["MULTI"], ...commands.flat(), ["EXEC"]],
+    ["MULTI"],
+    ...commands.flat(),
+    ["EXEC"],
   ];
   const times = (pattern: string): Words[] => numbers.map((at) => fill(pattern, at));
   return { one, each, multi, times, half, most };
@@ -105,7 +108,8 @@ function connect(address: NetConnectOpts) {
   const end = "$3\r\nend\r\n";
   const socket = createConnection(address).setEncoding("latin1");
   const askAll = async (pipeline: Pipeline): Promise<readonly Parsed[]> => {
-    let [text, tail] = ["", ""];
+    let text = "";
+    let tail = "";
     const closed = (): void => void socket.emit("error", new Error("the connection was closed"));
     const collect = (more: string): void => {
       text += more;
@@ -140,7 +144,8 @@ export async function* compareLarge(
   count: number,
   types: readonly Type[] = TYPES,
 ): AsyncIterable<ComparedPipeline> {
-  const [theirs, ours] = [connect(redis), connect(node)];
+  const theirs = connect(redis);
+  const ours = connect(node);
   try {
     const all = pipelinesOf(count);
     for (const pipeline of [FIRST, ...types.flatMap((type) => all[type]), LAST]) {
@@ -150,7 +155,8 @@ export async function* compareLarge(
       const ms = performance.now() - sinceMs;
       // An error of Redis would mean that the command tests nothing.
       const at = pipeline.findIndex((words, place) => {
-        const [one = "", other = ""] = [expected[place], replies[place]];
+        const one = expected[place] ?? "";
+        const other = replies[place] ?? "";
         return isError(one) || isError(other) || !isSameReply(words, one, other);
       });
       const title = pipeline.slice(0, 2).map((words) => words.slice(0, 4).join(" ").slice(0, 50));

@@ -7,23 +7,97 @@ import { STREAMS } from "./random-streams.ts";
 
 const FIELDS = ["f", "g", "h", "7", "a long field name", "", "f", "g", "h", "\0\r\n\xff"];
 const MEMBERS = [
-  ...["a", "b", "c", "d", "e", "1", "2", "10", "aa", "", "\0\xff", "\r\n", "a\0", "\xff"],
-  ...["a", "b", "c", "d", "e", "m".repeat(300)],
+  "a",
+  "b",
+  "c",
+  "d",
+  "e",
+  "1",
+  "2",
+  "10",
+  "aa",
+  "",
+  "\0\xff",
+  "\r\n",
+  "a\0",
+  "\xff",
+  "a",
+  "b",
+  "c",
+  "d",
+  "e",
+  "m".repeat(300),
 ];
 const ELEMENTS = ["x", "y", "z", "1", "2", "", "x", "hello", "\xff\r\n\0", "e".repeat(100)];
 /** The limits of 64-bit numbers, and numbers beyond them. */
 const EXTREMES = [
-  ...["9223372036854775807", "-9223372036854775808", "9223372036854775808", "4294967296"],
-  ...["-9223372036854775807", "9007199254740993", "-2147483649", "5001", "1.0", " 1", "+1", "01"],
+  "9223372036854775807",
+  "-9223372036854775808",
+  "9223372036854775808",
+  "4294967296",
+  "-9223372036854775807",
+  "9007199254740993",
+  "-2147483649",
+  "5001",
+  "1.0",
+  " 1",
+  "+1",
+  "01",
 ];
 const RANKS = ["0", "1", "2", "-1", "-2", "3", "-3", "100", "-100", "0", "-1"];
 const COUNTS = ["0", "1", "2", "-1", "3", "100", "x"];
 /** Sums of these are exact. */
 const SCORES = [
-  ...["1", "2", "3", "-1", "0", "0.5", "1.5", "2.25", "10", "1e3", "inf", "-inf", "+inf"],
-  ...["1", "2", "3", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14"],
-  ...["x", "nan", "", "100000000000000000000", "0x10", "1e-7", "-0", "1e308", "1e400", "-nan"],
-  ...["infinity", "0.1", "1e-400", "9007199254740993", " 1", "1 ", ".5", "5.", "1e", "-inf"],
+  "1",
+  "2",
+  "3",
+  "-1",
+  "0",
+  "0.5",
+  "1.5",
+  "2.25",
+  "10",
+  "1e3",
+  "inf",
+  "-inf",
+  "+inf",
+  "1",
+  "2",
+  "3",
+  "1",
+  "2",
+  "3",
+  "4",
+  "5",
+  "6",
+  "7",
+  "8",
+  "9",
+  "10",
+  "11",
+  "12",
+  "13",
+  "14",
+  "x",
+  "nan",
+  "",
+  "100000000000000000000",
+  "0x10",
+  "1e-7",
+  "-0",
+  "1e308",
+  "1e400",
+  "-nan",
+  "infinity",
+  "0.1",
+  "1e-400",
+  "9007199254740993",
+  " 1",
+  "1 ",
+  ".5",
+  "5.",
+  "1e",
+  "-inf",
 ];
 const SCORE_ENDS = ["-inf", "+inf", "1", "(1", "2", "(2", "3", "0", "-1", "(0.5", "x", "(", "inf"];
 const NAME_ENDS = ["-", "+", "[a", "(a", "[b", "(c", "[d", "[", "(", "x", "[1", ""];
@@ -82,14 +156,16 @@ const HASHES: Readonly<Record<string, Draw>> = {
   hgetall: key,
   hincrby: (draw) => [draw.key, draw.one(FIELDS), draw.number],
   hincrbyfloat: (draw) => [
-    ...["floats", draw.one(FIELDS)],
+    "floats",
+    draw.one(FIELDS),
     draw.one(["0.5", "-0.25", "1", "1e2", "x", "", " 1", "-3", "inf", "nan"]),
   ],
   hkeys: key,
   hlen: key,
   hmget: (draw) => [draw.key, ...several(draw, () => [draw.one(FIELDS)])],
   hmset: (draw) => [
-    ...[draw.key, ...several(draw, () => [draw.one(FIELDS), draw.value])],
+    draw.key,
+    ...several(draw, () => [draw.one(FIELDS), draw.value]),
     ...extra(draw),
   ],
   hrandfield: (draw) => [
@@ -98,7 +174,8 @@ const HASHES: Readonly<Record<string, Draw>> = {
   ],
   hscan: scan,
   hset: (draw) => [
-    ...[draw.key, ...several(draw, () => [draw.one(FIELDS), draw.value])],
+    draw.key,
+    ...several(draw, () => [draw.one(FIELDS), draw.value]),
     ...extra(draw),
   ],
   hsetnx: (draw) => [draw.key, draw.one(FIELDS), draw.value],
@@ -109,14 +186,17 @@ const HASHES: Readonly<Record<string, Draw>> = {
 const push: Draw = (draw) => [draw.key, ...several(draw, () => [draw.one(ELEMENTS)])];
 const pop: Draw = (draw) => [draw.key, ...draw.one([NOTHING, NOTHING, [number(draw)]])];
 const blockingPop: Draw = (draw) => [
-  ...[draw.key, draw.key],
+  draw.key,
+  draw.key,
   draw.one(["0.01", "0.01", "0.01", "0.01", "0.01", "-1", "x"]),
 ];
 
 const LISTS: Readonly<Record<string, Draw>> = {
   blmove: (draw) => [draw.key, draw.key, end(draw), end(draw), draw.one(["0.01", "x", "-1"])],
   blmpop: (draw) => [
-    ...[draw.one(["0.01", "0.01", "x", "-1"]), ...counted(draw), end(draw)],
+    draw.one(["0.01", "0.01", "x", "-1"]),
+    ...counted(draw),
+    end(draw),
     ...draw.one([NOTHING, ["COUNT", number(draw)], ["x"]]),
   ],
   blpop: blockingPop,
@@ -124,18 +204,22 @@ const LISTS: Readonly<Record<string, Draw>> = {
   brpoplpush: (draw) => [draw.key, draw.key, draw.one(["0.01", "x", "-1"])],
   lindex: (draw) => [draw.key, rank(draw)],
   linsert: (draw) => [
-    ...[draw.key, rarely(draw, draw.one(["BEFORE", "AFTER", "before"]), "x")],
-    ...[draw.one(ELEMENTS), draw.one(ELEMENTS)],
+    draw.key,
+    rarely(draw, draw.one(["BEFORE", "AFTER", "before"]), "x"),
+    draw.one(ELEMENTS),
+    draw.one(ELEMENTS),
   ],
   llen: key,
   lmove: (draw) => [draw.key, draw.key, end(draw), end(draw)],
   lmpop: (draw) => [
-    ...[...counted(draw), end(draw)],
+    ...counted(draw),
+    end(draw),
     ...draw.one([NOTHING, ["COUNT", number(draw)], ["x"], ["COUNT"]]),
   ],
   lpop: pop,
   lpos: (draw) => [
-    ...[draw.key, draw.one(ELEMENTS)],
+    draw.key,
+    draw.one(ELEMENTS),
     ...draw.shuffled([
       draw.one([NOTHING, ["RANK", draw.one(["1", "2", "-1", "-2", "0", "x"])]]),
       draw.one([NOTHING, ["COUNT", number(draw)]]),
@@ -215,7 +299,8 @@ function range(draw: Drawing): Words {
       ...draw.shuffled([["BYSCORE"], reversed, limit(draw), withScores(draw)]),
     ],
     () => [
-      ...[rank(draw), rank(draw)],
+      rank(draw),
+      rank(draw),
       ...draw.shuffled([draw.one([["BYLEX"], NOTHING]), limit(draw), withScores(draw)]),
     ],
   ])();
@@ -241,7 +326,8 @@ function combined(draw: Drawing, isStoring: boolean): Words {
 
 const scoredPop: Draw = (draw) => [draw.key, ...draw.one([NOTHING, NOTHING, [number(draw)]])];
 const minOrMax: Draw = (draw) => [
-  ...[...counted(draw), draw.one(["MIN", "MAX", "min", "max", rarely(draw, "MIN", "x")])],
+  ...counted(draw),
+  draw.one(["MIN", "MAX", "min", "max", rarely(draw, "MIN", "x")]),
   ...draw.one([NOTHING, ["COUNT", number(draw)], ["x"]]),
 ];
 const member: Draw = (draw) => [draw.key, draw.one(MEMBERS)];
@@ -285,7 +371,8 @@ const SORTED_SETS: Readonly<Record<string, Draw>> = {
   zrange: (draw) => draw.one([() => [draw.key, ...range(draw)], () => rangeOfNames(draw)])(),
   zrangebylex: (draw) => [EQUAL, ...byName(draw), ...limit(draw)],
   zrangebyscore: (draw) => [
-    ...[draw.key, ...byScore(draw)],
+    draw.key,
+    ...byScore(draw),
     ...draw.shuffled([limit(draw), withScores(draw)]),
   ],
   zrangestore: (draw) => [
@@ -300,7 +387,8 @@ const SORTED_SETS: Readonly<Record<string, Draw>> = {
   zrevrange: (draw) => [...ranks(draw), ...withScores(draw)],
   zrevrangebylex: (draw) => [EQUAL, ...byName(draw), ...limit(draw)],
   zrevrangebyscore: (draw) => [
-    ...[draw.key, ...byScore(draw)],
+    draw.key,
+    ...byScore(draw),
     ...draw.shuffled([limit(draw), withScores(draw)]),
   ],
   zrevrank: member,

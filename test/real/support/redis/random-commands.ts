@@ -14,8 +14,23 @@ export type Family = CollectionFamily | "derived";
 
 export const KEYS = ["a", "b", "c", "k{1}"];
 const VALUES = [
-  ...["1", "10", "-5", "abc", "", "3.5", "9223372036854775807", "\0\xff", " 7", "007"],
-  ...["hello world", "1e3", "-0", "+1", "1 ", "0.25", "nan"],
+  "1",
+  "10",
+  "-5",
+  "abc",
+  "",
+  "3.5",
+  "9223372036854775807",
+  "\0\xff",
+  " 7",
+  "007",
+  "hello world",
+  "1e3",
+  "-0",
+  "+1",
+  "1 ",
+  "0.25",
+  "nan",
 ];
 const NUMBERS = ["0", "1", "-1", "2", "5", "-3", "100", "-100", "x", "9223372036854775807"];
 const OFFSETS = ["0", "3", "-1", "x", "10", "7", "100"];
@@ -82,8 +97,17 @@ export class Drawing {
 
 const NOTHING: Words = [];
 const WHEN: readonly Words[] = [
-  ...[NOTHING, NOTHING, ["NX"], ["XX"], ["GT"], ["LT"], ["xx", "lt"], ["XX", "GT"]],
-  ...[["NX", "XX"], ["GT", "LT"], ["FOO"]],
+  NOTHING,
+  NOTHING,
+  ["NX"],
+  ["XX"],
+  ["GT"],
+  ["LT"],
+  ["xx", "lt"],
+  ["XX", "GT"],
+  ["NX", "XX"],
+  ["GT", "LT"],
+  ["FOO"],
 ];
 
 function set(draw: Drawing): Words {
@@ -101,7 +125,10 @@ const twoKeys: Draw = (draw) => [draw.key, draw.key];
 const nothing: Draw = () => NOTHING;
 const range: Draw = (draw) => [draw.key, draw.number, draw.number];
 const pairs: Draw = (draw) => [
-  ...[draw.key, draw.value, draw.key, draw.value],
+  draw.key,
+  draw.value,
+  draw.key,
+  draw.value,
   ...draw.one([...Array<Words>(9).fill(NOTHING), ["odd"]]),
 ];
 
@@ -132,11 +159,14 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
   bitfield: (draw) => [draw.key, ...fieldParts(draw, ["GET", "SET", "SET", "INCRBY", "INCRBY"])],
   bitfield_ro: (draw) => [draw.key, ...fieldParts(draw, ["GET", "GET", "GET", "GET", "SET"])],
   bitop: (draw) => [
-    ...[draw.one(["AND", "or", "XOR", "NOT", "x"]), draw.key, draw.key],
+    draw.one(["AND", "or", "XOR", "NOT", "x"]),
+    draw.key,
+    draw.key,
     ...draw.one([NOTHING, [draw.key]]),
   ],
   bitpos: (draw) => [
-    ...[draw.key, draw.one(["0", "1", "2", "x"])],
+    draw.key,
+    draw.one(["0", "1", "2", "x"]),
     ...draw.one([
       NOTHING,
       [draw.number],
@@ -145,7 +175,8 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
     ]),
   ],
   copy: (draw) => [
-    ...[draw.key, draw.key],
+    draw.key,
+    draw.key,
     ...draw.one([NOTHING, ["REPLACE"], ["DB", "0"], ["DB", "0", "replace"], ["x"]]),
   ],
   dbsize: nothing,
@@ -175,9 +206,15 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
   incrbyfloat: (draw) => ["f", draw.one(["0.5", "-0.25", "1", "1e2", "x", "", " 1", "-3"])],
   keys: (draw) => [draw.one(PATTERNS)],
   lcs: (draw) => [
-    ...[draw.key, draw.key],
+    draw.key,
+    draw.key,
     ...draw.one([
-      ...[NOTHING, ["LEN"], ["IDX"], ["IDX", "WITHMATCHLEN"], ["LEN", "IDX"], ["x"]],
+      NOTHING,
+      ["LEN"],
+      ["IDX"],
+      ["IDX", "WITHMATCHLEN"],
+      ["LEN", "IDX"],
+      ["x"],
       ["IDX", "MINMATCHLEN", draw.number],
     ]),
   ],
@@ -197,7 +234,8 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
   renamenx: twoKeys,
   scan: (draw) => [
     draw.one(["0", "0", "x"]),
-    ...["COUNT", "1000"],
+    "COUNT",
+    "1000",
     ...draw.one([NOTHING, ["MATCH", draw.one(PATTERNS)], ["TYPE", "string"], ["TYPE", "hash"]]),
   ],
   select: () => ["0"],
@@ -222,9 +260,33 @@ const FREQUENT = ["set", "set", "set", "set", "append", "setrange", "exec", "exe
 
 /** Commands for all keys, whatever their values are. */
 const GENERIC = [
-  ...["copy", "del", "exists", "expire", "persist", "rename", "renamenx", "ttl", "type", "unlink"],
-  ...["multi", "exec", "exec", "exec", "discard", "watch", "unwatch", "set", "get", "append"],
-  ...["incr", "getset", "setnx", "strlen", "mget", "dbsize", "scan"],
+  "copy",
+  "del",
+  "exists",
+  "expire",
+  "persist",
+  "rename",
+  "renamenx",
+  "ttl",
+  "type",
+  "unlink",
+  "multi",
+  "exec",
+  "exec",
+  "exec",
+  "discard",
+  "watch",
+  "unwatch",
+  "set",
+  "get",
+  "append",
+  "incr",
+  "getset",
+  "setnx",
+  "strlen",
+  "mget",
+  "dbsize",
+  "scan",
 ];
 
 /** Draws a command for strings, or mostly for collections of one type. */

@@ -24,8 +24,11 @@ function sorting(draw: Drawing, ...more: readonly Words[]): Words {
   return [
     draw.one(["items", "items", "restored", "absent"]),
     ...draw.shuffled([
-      ...[maybe(draw, ["ALPHA"]), maybe(draw, ["DESC"], ["asc"]), maybe(draw, limit)],
-      ...[maybe(draw, ["GET", "#"], ["GET", "restore*", "GET", "#"]), ...more],
+      maybe(draw, ["ALPHA"]),
+      maybe(draw, ["DESC"], ["asc"]),
+      maybe(draw, limit),
+      maybe(draw, ["GET", "#"], ["GET", "restore*", "GET", "#"]),
+      ...more,
     ]),
   ];
 }
@@ -97,7 +100,9 @@ export const DERIVED: Readonly<Record<string, Draw>> = {
   pfcount: (draw) => [counter(draw), ...maybe(draw, [counter(draw)])],
   pfmerge: (draw) => [counter(draw), ...maybe(draw, [counter(draw), counter(draw)])],
   restore: (draw) => [
-    ...["restored", draw.one(["0", "0", "900000", "-1", "x"]), draw.one(DUMPS)],
+    "restored",
+    draw.one(["0", "0", "900000", "-1", "x"]),
+    draw.one(DUMPS),
     ...maybe(draw, ["REPLACE"], ["REPLACE", "IDLETIME", "5"], ["x"]),
   ],
   rpush: (draw) => ["items", draw.one(["1", "10", "2", "-3", "2.5", "1e1", "7", "8", "9", "d"])],

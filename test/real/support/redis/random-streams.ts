@@ -46,14 +46,19 @@ const add: Draw = (draw) => {
   const risen = `${draw.one(["10", "15", "21", "30", "40", "55", "70", "99", "120"])}-*`;
   const trimmed = draw.one([NOTHING, NOTHING, NOTHING, trim(draw)]);
   return [
-    ...[draw.key, ...draw.one([NOTHING, NOTHING, NOTHING, ["NOMKSTREAM"]]), ...trimmed],
-    ...[draw.one([risen, risen, risen, id(draw)]), "f", draw.value],
+    draw.key,
+    ...draw.one([NOTHING, NOTHING, NOTHING, ["NOMKSTREAM"]]),
+    ...trimmed,
+    draw.one([risen, risen, risen, id(draw)]),
+    "f",
+    draw.value,
     ...draw.one([NOTHING, NOTHING, ["g", draw.value], rarely(draw, NOTHING, ["odd"])]),
   ];
 };
 
 const manage: Draw = (draw) => {
-  const [name, one] = [group(draw), consumer(draw)];
+  const name = group(draw);
+  const one = consumer(draw);
   const read = draw.one([NOTHING, NOTHING, ["ENTRIESREAD", draw.one(["0", "3", "-1", "-2", "x"])]]);
   const where = draw.one(["0", "0", "$", id(draw)]);
   return draw.one([
@@ -81,20 +86,35 @@ function idle(draw: Drawing): string {
 }
 
 const readGroup: Draw = (draw) => [
-  ...["GROUP", group(draw), consumer(draw), ...count(draw), ...draw.one([NOTHING, ["NOACK"]])],
-  ...["STREAMS", draw.key, draw.one([">", ">", ">", "0", id(draw), rarely(draw, ">", "$")])],
+  "GROUP",
+  group(draw),
+  consumer(draw),
+  ...count(draw),
+  ...draw.one([NOTHING, ["NOACK"]]),
+  "STREAMS",
+  draw.key,
+  draw.one([">", ">", ">", "0", id(draw), rarely(draw, ">", "$")]),
 ];
 
 export const STREAMS: Readonly<Record<string, Draw>> = {
   xack: (draw) => [draw.key, group(draw), ...ids(draw)],
   xadd: add,
   xautoclaim: (draw) => [
-    ...[draw.key, group(draw), consumer(draw), idle(draw), draw.one(["0", "0", id(draw), "(1-2"])],
+    draw.key,
+    group(draw),
+    consumer(draw),
+    idle(draw),
+    draw.one(["0", "0", id(draw), "(1-2"]),
     ...draw.one([NOTHING, ["COUNT", draw.one(["1", "2", "0", "x"])]]),
     ...draw.one([NOTHING, ["JUSTID"]]),
   ],
   xclaim: (draw) => [
-    ...[draw.key, group(draw), consumer(draw), idle(draw), ...ids(draw), ...claimOptions(draw)],
+    draw.key,
+    group(draw),
+    consumer(draw),
+    idle(draw),
+    ...ids(draw),
+    ...claimOptions(draw),
   ],
   xdel: (draw) => [draw.key, ...ids(draw)],
   xgroup: manage,
@@ -106,7 +126,8 @@ export const STREAMS: Readonly<Record<string, Draw>> = {
     ]),
   xlen: (draw) => [draw.key],
   xpending: (draw) => [
-    ...[draw.key, group(draw)],
+    draw.key,
+    group(draw),
     ...draw.one([
       NOTHING,
       [draw.one(ENDS), draw.one(ENDS), draw.one(COUNTS), ...draw.one([NOTHING, [consumer(draw)]])],
@@ -116,13 +137,19 @@ export const STREAMS: Readonly<Record<string, Draw>> = {
   ],
   xrange: (draw) => [draw.key, draw.one(ENDS), draw.one(ENDS), ...count(draw)],
   xread: (draw) => [
-    ...[...count(draw), ...draw.one([NOTHING, NOTHING, ["BLOCK", draw.one(["10", "10", "x"])]])],
-    ...["STREAMS", draw.key, draw.key, draw.one(["$", id(draw)]), id(draw)],
+    ...count(draw),
+    ...draw.one([NOTHING, NOTHING, ["BLOCK", draw.one(["10", "10", "x"])]]),
+    "STREAMS",
+    draw.key,
+    draw.key,
+    draw.one(["$", id(draw)]),
+    id(draw),
   ],
   xreadgroup: readGroup,
   xrevrange: (draw) => [draw.key, draw.one(ENDS), draw.one(ENDS), ...count(draw)],
   xsetid: (draw) => [
-    ...[draw.key, id(draw)],
+    draw.key,
+    id(draw),
     ...draw.one([NOTHING, ["ENTRIESADDED", draw.one(["50", "1", "x"]), "MAXDELETEDID", id(draw)]]),
   ],
   xtrim: (draw) => [draw.key, ...trim(draw)],

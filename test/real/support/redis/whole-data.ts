@@ -68,7 +68,8 @@ export async function compare(
     const reads = keys.flatMap(readsOf);
     const [wanted, got] = await Promise.all([answersTo(expected, reads), answersTo(found, reads)]);
     for (const [at, [command, ...words]] of reads.entries()) {
-      const [one, other] = [wanted[at], got[at]];
+      const one = wanted[at];
+      const other = got[at];
       if (isReplicated && command === "xinfo" && words[0] === "groups") {
         for (const group of [one, other].flat()) if (Array.isArray(group)) group.splice(-4);
       }

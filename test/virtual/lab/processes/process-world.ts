@@ -27,8 +27,14 @@ const PROPOSE_MS_MAX = 30_000;
 const LOOK_MS_MAX = 2_000;
 const KIB = 1024;
 const COMMON_FLAGS: readonly string[] = [
-  ...["--log-tail-entries", "0", "--heartbeat-ms", `${TIMING.heartbeatMs}`],
-  ...["--election-timeout-ms", `${TIMING.electionTimeoutMs}`, "--tick-ms", `${TIMING.tickMs}`],
+  "--log-tail-entries",
+  "0",
+  "--heartbeat-ms",
+  `${TIMING.heartbeatMs}`,
+  "--election-timeout-ms",
+  `${TIMING.electionTimeoutMs}`,
+  "--tick-ms",
+  `${TIMING.tickMs}`,
 ];
 const NEVER_ENTRIES = 1_000_000_000;
 const NEVER_BYTES = 64 * KIB ** 3;

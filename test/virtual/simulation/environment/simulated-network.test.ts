@@ -42,12 +42,19 @@ class Links {
     };
     const member = { term: 1, isFresh: false, configurationIndex: 0 };
     const port: Port = {
-      ...{ id, address: `node${id}:1`, incarnation: disk, featureLevel: 3, events, isOpen: true },
+      id,
+      address: `node${id}:1`,
+      incarnation: disk,
+      featureLevel: 3,
+      events,
+      isOpen: true,
       clock: new SimulatedClock(this.scheduler, { rate: 1, originMs: 0, guard: (run) => run() }),
       member: { ...member, checkMember: () => "member" },
       receiveSnapshot: () => assert.fail("no snapshot is sent here"),
       onSend: ignore,
-      ...{ links: new Set(), members: new Map(), refusedBy: new Set() },
+      links: new Set(),
+      members: new Map(),
+      refusedBy: new Set(),
     };
     this.network.open(port);
     this.know(port, [1, 2]);

@@ -271,7 +271,10 @@ export class SimulatedNode {
     const { incarnation } = survey.identity;
     tally.count("repair begun");
     this.#repair = beginRepair(survey, {
-      ...{ clock, storage, network, watch: this.#watch },
+      clock,
+      storage,
+      network,
+      watch: this.#watch,
       initialConfiguration: this.#initialConfiguration,
       openPort: (...parts) => this.#port(clock, incarnation, ...parts),
       done: (result) => {
@@ -323,7 +326,9 @@ export class SimulatedNode {
       initialConfiguration: this.#initialConfiguration,
       absentFounders: [],
       listenMs: founding === undefined ? 0 : LISTEN_MS,
-      ...{ recalled: this.#recall, doubted: this.#doubted, place: `${this.id}` },
+      recalled: this.#recall,
+      doubted: this.#doubted,
+      place: `${this.id}`,
       wallClock: () => Math.floor(WALL_CLOCK_MS + this.wallClockErrorMs + clock.now()),
       processIncarnation: this.#mint(),
       timing,
@@ -478,7 +483,9 @@ export class SimulatedNode {
   #endsByItself(start: number, clock: SimulatedClock, error: Error): boolean {
     const { tally, trace } = this.#around;
     const end = ownEndOf(error, {
-      ...{ nodeId: this.id, drive: this.drive, faults: this.faults },
+      nodeId: this.id,
+      drive: this.drive,
+      faults: this.faults,
       isStarting: this.#process === undefined,
       isAlone: this.#watch.configurations.isAlone,
     });

@@ -74,7 +74,11 @@ export function partsOf(
   return {
     table: new CommandTable(() => gateway.reader.featureLevel),
     accounts: new Accounts({
-      ...{ gateway, clock, keyring, longCalls, work },
+      gateway,
+      clock,
+      keyring,
+      longCalls,
+      work,
       limits,
       allOutput: { bytes: 0 },
       workClock: { now: () => clock.now(), cpuMs: () => 0 },

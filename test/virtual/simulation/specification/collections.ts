@@ -273,7 +273,8 @@ export class PlainCollections {
   #set(operation: SetElementsOperation<string>, found: Collection, revision: number): Result {
     const { key, of, when, than } = operation;
     const elements = [...found.elements];
-    let [created, changed] = [0, 0];
+    let created = 0;
+    let changed = 0;
     for (const element of operation.elements) {
       const at = elements.findIndex(({ name }) => name === element.name);
       const before = elements[at];

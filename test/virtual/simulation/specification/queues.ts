@@ -26,7 +26,9 @@ interface Waiting {
   readonly isUnread: boolean;
 }
 
-const [GROUP, CLAIMED, DELAYED] = ["workers", "http:claimed", "http:delayed"];
+const GROUP = "workers";
+const CLAIMED = "http:claimed";
+const DELAYED = "http:delayed";
 
 /** One operation. The caller adds the jobs in `moved` to the other queue. */
 export class PlainQueue {
@@ -83,7 +85,8 @@ export class PlainQueue {
 
   #claim(change: Of<"claim">, revision: number): Omit<Done, "isChanged"> {
     const { visibilityMs, hasReceipts, onlyPending, deadLetter, limit } = change;
-    const [due, unread] = [this.#due(visibilityMs), onlyPending ? [] : this.#unread()];
+    const due = this.#due(visibilityMs);
+    const unread = onlyPending ? [] : this.#unread();
     const items: Item[] = [];
     const overdue = due.filter(({ id }) => this.#pending(id)?.owner.name !== DELAYED);
     const first = hasReceipts || onlyPending ? [] : overdue;
@@ -101,7 +104,8 @@ export class PlainQueue {
 
   #use(receipt: Receipt, change: Of<"acknowledge" | "renew" | "release">): boolean {
     const id = idOf(receipt.id);
-    const [pending, value] = [this.#pending(id), this.#valueOf(id)];
+    const pending = this.#pending(id);
+    const value = this.#valueOf(id);
     if (pending?.receipt !== receipt.revision || value === undefined) return false;
     if (change.does === "acknowledge") this.#delete(id);
     else if (change.does === "renew")
@@ -119,7 +123,8 @@ export class PlainQueue {
     if (group?.isQueue !== true && group?.pending.length) this.#changed();
     for (const job of waiting) {
       const { id, isUnread } = job;
-      const [value, pending] = [this.#valueOf(id), this.#pending(id)];
+      const value = this.#valueOf(id);
+      const pending = this.#pending(id);
       if (value === undefined) this.#delete(id);
       else if (!isUnread) yield { ...job, value };
       else if (pending?.owner.name === DELAYED && id > this.#changed().last) this.#skipDelayed();
@@ -167,7 +172,8 @@ export class PlainQueue {
   }
 
   #hide(id: bigint, consumer: string, forMs: number, count: number, receipt?: number): void {
-    const [group, { time }] = [this.#changed(), this.#now];
+    const group = this.#changed();
+    const { time } = this.#now;
     give(group, {
       id,
       owner: consumerIn(group, consumer, time),

@@ -226,7 +226,8 @@ export class PlainStream {
       case "set-deadline":
       case "set-pending": {
         if (change.does === "set-deadline") group.isQueue = true;
-        const [id, owner] = [idOf(change.id), consumerIn(group, change.consumer, now)];
+        const id = idOf(change.id);
+        const owner = consumerIn(group, change.consumer, now);
         give(group, {
           id,
           owner,

@@ -218,7 +218,8 @@ export class Versions {
 
   /** Returns the size of all records with a prefix, as quotas count it. */
   sizeOf(prefix: string): { readonly bytes: number; readonly keys: number } {
-    let [bytes, keys] = [0, 0];
+    let bytes = 0;
+    let keys = 0;
     for (const key of this.#keys) {
       const record = hasPrefix(key, prefix) ? this.find(key) : undefined;
       if (record === undefined) continue;

@@ -122,7 +122,8 @@ export class CollectionWishes {
     const by = isScored
       ? ({ kind: "score", amount: pick(random, [1, -2.5]) } as const)
       : ({ kind: "integer", amount: 7n } as const);
-    const [of, name] = [kind, pick(random, NAMES)];
+    const of = kind;
+    const name = pick(random, NAMES);
     const shows = pick(random, ["all", "count"] as const);
     const set = { kind: "set-elements", key, of, elements, when, than } as const;
     return pick<Operation<string>>(random, [
@@ -137,8 +138,10 @@ export class CollectionWishes {
 
   #onList(key: string): Operation<string> {
     const random = this.#random;
-    const [value, pivot] = [pick(random, ITEMS), pick(random, ITEMS)];
-    const [from, end] = [this.#end(), this.#end()];
+    const value = pick(random, ITEMS);
+    const pivot = pick(random, ITEMS);
+    const from = this.#end();
+    const end = this.#end();
     const to = `some list ${random.below(KEYS)}`;
     const values = Array.from({ length: 1 + random.below(4) }, () => pick(random, ITEMS));
     const push = { kind: "push", key, end, values, onlyExisting: chance(random, 0.2) } as const;
@@ -168,7 +171,8 @@ export class CollectionWishes {
   }
 
   #ranks(): ElementPick<string> {
-    const [first, last] = [pick(this.#random, RANKS), pick(this.#random, RANKS)];
+    const first = pick(this.#random, RANKS);
+    const last = pick(this.#random, RANKS);
     return { by: "rank", first, last, reverse: chance(this.#random, 0.3) };
   }
 

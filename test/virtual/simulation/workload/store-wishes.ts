@@ -368,7 +368,8 @@ export class StoreWishes {
   }
 
   #likeEtcd(): EtcdWish {
-    const [lease, revision] = [this.#lease, this.#recentRevision()];
+    const lease = this.#lease;
+    const revision = this.#recentRevision();
     return drawEtcdWish(this.#random, { prefix: FREE, keys: FREE_KEYS, lease, revision });
   }
 

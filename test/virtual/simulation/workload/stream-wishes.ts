@@ -63,8 +63,12 @@ export class StreamWishes {
     this.#random = random;
     this.#groups = groups;
     this.#work = Array.from({ length: STREAMS }, (_, at) => ({
-      ...{ key: `jobs ${at}`, hasGroup: false, life: 0, held: new Set() },
-      ...{ others: [], finished: [] },
+      key: `jobs ${at}`,
+      hasGroup: false,
+      life: 0,
+      held: new Set(),
+      others: [],
+      finished: [],
     }));
   }
 
@@ -195,8 +199,11 @@ export class StreamWishes {
 
   #question(key: string): Operation<string> {
     const random = this.#random;
-    const [group, consumer] = [pick(random, GROUPS), pick(random, [undefined, ...CONSUMERS])];
-    const [first, last, reverse] = [this.#id(), LAST_ID, chance(random, 0.5)];
+    const group = pick(random, GROUPS);
+    const consumer = pick(random, [undefined, ...CONSUMERS]);
+    const first = this.#id();
+    const last = LAST_ID;
+    const reverse = chance(random, 0.5);
     const limit = 1 + random.below(5);
     const until = Number.MAX_SAFE_INTEGER;
     const ends = { min: first, max: last, isMinOpen: false, isMaxOpen: false } as const;
@@ -213,20 +220,38 @@ export class StreamWishes {
 
   #change(): Change {
     const random = this.#random;
-    const [group, consumer] = [pick(random, GROUPS), pick(random, CONSUMERS)];
+    const group = pick(random, GROUPS);
+    const consumer = pick(random, CONSUMERS);
     const ids = Array.from({ length: 1 + random.below(4) }, () => this.#id());
-    const [after, limit, isRare] = [this.#id(), 1 + random.below(5), chance(random, 0.2)];
+    const after = this.#id();
+    const limit = 1 + random.below(5);
+    const isRare = chance(random, 0.2);
     const adding = { does: "add", value: `${this.#client}`, onlyExisting: isRare } as const;
     const add: Change = { ...adding, id: this.#newId(), trim: isRare ? this.#trim() : undefined };
     const deliver: Change = {
-      ...{ does: "deliver", group, consumer, limit, isForgotten: isRare },
+      does: "deliver",
+      group,
+      consumer,
+      limit,
+      isForgotten: isRare,
     };
     const claiming = { group, consumer, minIdleMs: pick(random, IDLE_MS), onlyIds: isRare };
     const place = { group, after: isRare ? undefined : after, read: undefined };
     const options = { idleMs: 10, deliveries: isRare ? 7 : undefined, isForced: !isRare };
     return pick<Change>(random, [
-      ...([add, add, add, add, add, add, add, add] as const),
-      ...([deliver, deliver, deliver, deliver, deliver] as const),
+      add,
+      add,
+      add,
+      add,
+      add,
+      add,
+      add,
+      add,
+      deliver,
+      deliver,
+      deliver,
+      deliver,
+      deliver,
       { does: "create-group", makesStream: !isRare, ...place },
       { does: "create-group", makesStream: !isRare, ...place },
       { does: "deliver-again", group, consumer, after, limit },
