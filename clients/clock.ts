@@ -3,7 +3,7 @@
  * a test can run a minute of retries instantly and deterministically.
  */
 export interface ClientClock {
-  /** Only a test moves the time, so `update` repeats without a pause, which would never end. */
+  /** Only a test advances this clock. `update` then skips its back-off, which would never end. */
   readonly isManual?: boolean;
   /** Returns milliseconds that never decrease. Their origin has no meaning. */
   now(): number;

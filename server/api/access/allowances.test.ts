@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeSystemWrite, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
-import { Allowance, Allowances } from "./allowances.ts";
+import { Allowances, RateAllowance } from "./allowances.ts";
 import { limitsChange } from "./limits.ts";
 
 test("a second's worth may come at once, and then as much as the limit says", () => {
-  const allowance = new Allowance();
+  const allowance = new RateAllowance();
   allowance.limits = { requestsPerSecond: 4 };
   const taken = (nowMs: number) => {
     let count = 0;
@@ -25,7 +25,7 @@ test("a second's worth may come at once, and then as much as the limit says", ()
 
 test("a clock with fractions takes no request away", () => {
   for (let nowMs = 0.1; nowMs < 100; nowMs += 0.7) {
-    const allowance = new Allowance();
+    const allowance = new RateAllowance();
     allowance.limits = { requestsPerSecond: 7 };
     for (let count = 0; count < 7; count += 1) assert.equal(allowance.take(nowMs), 0, `${nowMs}`);
     assert.ok(allowance.take(nowMs) > 100);
@@ -33,7 +33,7 @@ test("a clock with fractions takes no request away", () => {
 });
 
 test("bytes are counted once they are known, and those that follow wait for them", () => {
-  const allowance = new Allowance();
+  const allowance = new RateAllowance();
   allowance.limits = { bytesPerSecond: 1_000, requestsPerSecond: 1_000 };
   assert.equal(allowance.take(0), 0);
   allowance.spend(5_000, 0);
@@ -46,7 +46,7 @@ test("bytes are counted once they are known, and those that follow wait for them
 });
 
 test("each watch has one place, however often it says that it is over", () => {
-  const allowance = new Allowance();
+  const allowance = new RateAllowance();
   allowance.limits = { watches: 1 };
   const leave = allowance.openWatch();
   assert.equal(allowance.openWatch(), undefined);

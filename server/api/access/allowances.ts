@@ -25,14 +25,14 @@ export class Allowances {
   readonly #gateway: Pick<Gateway, "reader">;
   #system: SystemReader | undefined;
   #version = -1;
-  #byNumber: ReadonlyMap<number, Allowance> = new Map();
+  #byNumber: ReadonlyMap<number, RateAllowance> = new Map();
 
   constructor(gateway: Pick<Gateway, "reader">) {
     this.#gateway = gateway;
   }
 
   /** Returns undefined for callers without limits. */
-  of(caller: Caller): Allowance | undefined {
+  of(caller: Caller): RateAllowance | undefined {
     if (typeof caller === "string") return undefined;
     const { system } = this.#gateway.reader;
     if (system !== this.#system || system.version !== this.#version) this.#refresh(system);
@@ -46,7 +46,7 @@ export class Allowances {
     this.#byNumber = new Map(
       system.list(LIMITS_OF_TOKENS).map((record) => {
         const number = Number(record.name.slice(LIMITS_OF_TOKENS.length));
-        const allowance = this.#byNumber.get(number) ?? new Allowance();
+        const allowance = this.#byNumber.get(number) ?? new RateAllowance();
         allowance.limits = limitsIn(record);
         return [number, allowance] as const;
       }),
@@ -55,7 +55,7 @@ export class Allowances {
 }
 
 /** The allowance of one token. Times are in milliseconds on a monotonic clock. */
-export class Allowance {
+export class RateAllowance {
   limits: TokenLimits = {};
   /** When all requests so far would have been allowed at the permitted rate. */
   #requestsMs = 0;

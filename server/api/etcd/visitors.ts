@@ -4,7 +4,7 @@
  * send nothing else.
  */
 import type { Clock } from "../../../raft/index.ts";
-import { type Allowance, LATE_MS } from "../access/allowances.ts";
+import { LATE_MS, type RateAllowance } from "../access/allowances.ts";
 import { GuardedGateway } from "../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
@@ -55,7 +55,7 @@ export class Visitor {
     return this.#caller === EVERYBODY ? undefined : this.#caller.name;
   }
 
-  get allowance(): Allowance | undefined {
+  get allowance(): RateAllowance | undefined {
     return this.#visitors.keyring.allowances.of(this.#caller);
   }
 
@@ -107,7 +107,7 @@ export class Visitors {
     this.stranger = this.#visitorOf(EVERYBODY);
   }
 
-  spend(allowance: Allowance, bytes: number): void {
+  spend(allowance: RateAllowance, bytes: number): void {
     allowance.spend(bytes, this.#clock.now());
   }
 

@@ -71,7 +71,7 @@ export class BusyPeers {
     this.#peers.delete(id);
   }
 
-  /** Called before the node's own tick, which then finds no silence of a working peer. */
+  /** Called before the node's own tick, so that busy peers do not time out. */
   excuse(node: Pick<RaftNode, "excuse">, nowMs: MonotonicMs): void {
     if (this.hasWaiting) this.#waitingTicksLeft -= 1;
     for (const [id, peer] of this.#peers) {

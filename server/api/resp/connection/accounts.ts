@@ -13,7 +13,7 @@ import {
   prefixEnd,
 } from "../../../kv/index.ts";
 import type { Places } from "../../../platform/places.ts";
-import { type Allowance, LATE_MS } from "../../access/allowances.ts";
+import { LATE_MS, type RateAllowance } from "../../access/allowances.ts";
 import { GuardedGateway } from "../../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
 import type { LongCalls } from "../../access/long-calls.ts";
@@ -235,7 +235,7 @@ export class Account {
     this.#principal = undefined;
   }
 
-  get #allowance(): Allowance | undefined {
+  get #allowance(): RateAllowance | undefined {
     return this.#accounts.parts.keyring.allowances.of(this.#principal ?? EVERYBODY);
   }
 

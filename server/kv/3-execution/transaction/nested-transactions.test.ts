@@ -158,7 +158,7 @@ test("the first operation that cannot be executed decides the reason", () => {
 });
 
 test("a range is read whole or refused, and only at revisions that are kept", () => {
-  const { log, machine, ask, done } = start();
+  const { machine, ask, done } = start();
   done(put("a", "1"), put("b", "2"));
   const [found] = done(read(ALL, 0, 1));
   assert.ok(found?.kind === "read" && found.count === 2 && found.items.length === 1);
@@ -189,7 +189,7 @@ test("a range is read whole or refused, and only at revisions that are kept", ()
     refused("too-large"),
     "records that cannot be told are not deleted",
   );
-  assert.ok(log.index > 0);
+  assert.equal(machine.reader.get("a")?.value, long);
 });
 
 test("an engine answers like the store in memory", () => {
