@@ -269,3 +269,18 @@ test("what is not applied stays in memory, however much it is", () => {
   const { truncatedFrom } = log.splice(4, [command(5, 3)]);
   assert.deepEqual([truncatedFrom, log.term(5), log.term(4)], [5, 3, 1]);
 });
+
+test("Only committed and durable entries are skipped, and the later ones stay in the log", () => {
+  const log = logOf(1, 1, 2, 2);
+  log.append(command(5, 2));
+  log.commitTo(3);
+  assert.equal(log.awaitsApplying({ index: 4, term: 2 }), false, "not committed");
+  log.commitTo(5);
+  assert.equal(log.awaitsApplying({ index: 5, term: 2 }), false, "not durable");
+  assert.equal(log.awaitsApplying({ index: 3, term: 1 }), false, "another entry");
+  log.skipTo({ index: 3, term: 2 });
+  assert.deepEqual([log.appliedIndex, termsOf(log)], [3, [1, 1, 2, 2, 2]]);
+  const due = log.takeCommitted(Number.POSITIVE_INFINITY).map(({ index }) => index);
+  assert.deepEqual(due, [4]);
+  assert.throws(() => log.skipTo({ index: 3, term: 2 }), InvariantError);
+});
