@@ -1,8 +1,9 @@
 /**
- * Tests a link that is cut in one direction, a node that is far behind, and one with a wrong clock.
- * The doctor and the alerts must report them, as in troubles.e2e.test.ts. These tests need ten
- * thousand log entries.
+ * Tests a link that is cut in one direction, nodes that are far behind, and a wrong clock.
+ * The doctor and the alerts must report them, as in troubles.e2e.test.ts. The first test needs
+ * ten thousand log entries.
  */
+import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -75,13 +76,34 @@ test("a clock that differs, and a link that is cut", async (context) => {
     await writeEntries(cluster, from, ENTRIES);
     await complains(endpoints, "behind");
     await alerts(cluster, calm, "RaftKvFollowerBehind");
-    await complains(endpoints, "lagging");
-    await alerts(cluster, calm, "RaftKvNodeLags");
     network.heal();
     await cluster.end(to, "SIGTERM");
     cluster.install(to, buildWithClock(directory, 2_000));
     cluster.start(to);
     await complains(endpoints, "clock");
+    await cluster.settled(PATIENCE_MS);
+  });
+});
+
+test("A follower behind a slow link is not ready, and says why", async (context) => {
+  const { standBefore, network } = networkFor(context);
+  await withCluster({ nodes: 3, standBefore }, async (cluster) => {
+    const calm = await scrapeAll(cluster);
+    const { nodeId: leader } = await cluster.leader();
+    const [to = 0, other = 0] = [1, 2, 3].filter((id) => id !== leader);
+    const links = [leader, other].map((from) => ({ from, to }));
+    // Heartbeats pass, but the value needs two minutes.
+    network.set(links, { kind: "trickle", bytesPerSecond: 8_000 });
+    const put = { method: "PUT", body: "x".repeat(1_000_000) };
+    await until({ what: "the value is written", limitMs: PATIENCE_MS }, async () => {
+      return (await fetch(`http://${cluster.node(leader).client}/v1/kv/key`, put)).ok || undefined;
+    });
+    await complains([cluster.node(other).client], "lagging");
+    await alerts(cluster, calm, "RaftKvNodeLags");
+    const answer = await fetch(`http://${cluster.node(to).client}/readyz`);
+    assert.equal(answer.status, 503);
+    assert.match(await answer.text(), /lags \d+ s behind/u);
+    network.heal();
     await cluster.settled(PATIENCE_MS);
   });
 });
