@@ -59,3 +59,17 @@ test("links between documents lead to existing files and headings", () => {
   });
   assert.deepEqual(dead, []);
 });
+
+/** A source file or a folder, with at least one folder before it. */
+const SOURCE_PATH = /`(?:\.\.?\/)*((?:[\w-]+\/)+(?:[\w.-]+\.ts|[\w-]+\/))`/gu;
+
+test("the pages about the code name files and folders that exist", () => {
+  const files = execFileSync("git", ["ls-files"], { cwd: ROOT, encoding: "utf8" }).split("\n");
+  const pages = files.filter((name) => /^(?:ARCHITECTURE|CONTRIBUTING|docs\/design\/)/u.test(name));
+  const missing = pages.flatMap((page) =>
+    Array.from(textOf(join(ROOT, page)).matchAll(SOURCE_PATH), ([, path = ""]) => path)
+      .filter((path) => !files.some((file) => `/${file}`.includes(`/${path}`)))
+      .map((path) => `${page}: ${path}`),
+  );
+  assert.deepEqual(missing, []);
+});

@@ -15,7 +15,9 @@ import {
   type SourceFile,
   type Violation,
 } from "./tidy/layout.ts";
+import { packedLines } from "./tidy/packed.ts";
 import { codeOf, functionsOf, importsOf } from "./tidy/scan.ts";
+import { crowdedFolders, largeCircles, upwardImports } from "./tidy/structure.ts";
 import { markdownViolations, styleViolations } from "./tidy/style.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -44,6 +46,18 @@ function assertNone(violations: readonly Violation[]): void {
 describe("this project", () => {
   test("every folder imports only what the table of folders allows", () => {
     assertNone(importViolations(sources));
+  });
+
+  test("no layer of server/kv imports a higher one", () => {
+    assertNone(upwardImports(sources));
+  });
+
+  test("import circles and the folders of server/ stay small", () => {
+    assertNone([...largeCircles(sources), ...crowdedFolders(sources)]);
+  });
+
+  test("no line is packed against the formatter", () => {
+    assertNone(packedLines(sources));
   });
 
   test("every production file is reached from an entry, and test support from a test", () => {
@@ -190,6 +204,78 @@ describe("the layout rule", () => {
     ];
     for (const [path, specifier] of allowed) {
       assert.equal(imports(path, `import { x } from "${specifier}";`), "");
+    }
+  });
+});
+
+describe("the rules of structure", () => {
+  const upward = (path: string, text: string) => report(upwardImports([{ path, text }]));
+
+  test("a layer of server/kv imports neither values nor types from above", () => {
+    const path = "server/kv/2-commands/a.ts";
+    assert.match(upward(path, 'import { b } from "../3-execution/b.ts";'), /higher layer/u);
+    assert.match(upward(path, 'import type { B } from "../5-machine/c/b.ts";'), /higher layer/u);
+    assert.match(upward(path, 'import type { B } from "../index.ts";'), /higher layer/u);
+    assert.equal(upward(path, 'import { b } from "../1-store/b.ts";'), "");
+    assert.equal(upward(path, 'import { b } from "./c/b.ts";'), "");
+  });
+
+  test("a file of server/kv must be in a layer", () => {
+    assert.match(upward("server/kv/a.ts", ""), /in no layer/u);
+    assert.match(upward("server/kv/other/a.ts", ""), /in no layer/u);
+  });
+
+  const ring = (size: number): readonly SourceFile[] =>
+    Array.from({ length: size }, (_, at) => ({
+      path: `server/api/${at}.ts`,
+      text: `import type { A } from "./${(at + 1) % size}.ts";`,
+    }));
+
+  test("an import circle may have 12 files", () => {
+    assert.equal(report(largeCircles(ring(12))), "");
+    assert.match(report(largeCircles(ring(13))), /an import circle of 13 files/u);
+    assert.equal(report(largeCircles(ring(30).slice(1))), "");
+  });
+
+  test("a folder of server/ may have 40 source files besides its tests", () => {
+    const tests = { path: "server/api/a.test.ts", text: "" };
+    assert.equal(report(crowdedFolders([...ring(40), tests])), "");
+    assert.match(report(crowdedFolders(ring(41))), /^server\/api:0: 41 loose source files/u);
+  });
+});
+
+describe("the search for packed lines", () => {
+  const packed = (text: string) => report(packedLines([{ path: "a.ts", text }]));
+
+  test("a literal that is only spread or destructured is found", () => {
+    for (const text of [
+      "const o = { ...{ a, b }, c };",
+      "const o = {\n  c,\n  ...{ a: f(1), b: [2] },\n};",
+      'f(...["-a", b]);',
+      'const l = [...(["a", "b"] as const)];',
+      "const [a, b] = [x, y];",
+      "let [a, { b }] = [\n  x[0],\n  y,\n];",
+      "const [a, b]: [number[], string] = [[], y];",
+      "const [a, b] = [x, y] as const;",
+      "for (let [a, b] = [0, 1]; a < b; a += 1) f();",
+    ]) {
+      assert.match(packed(text), /a literal is/u, text);
+    }
+  });
+
+  test("spreads and destructurings that compute something are left alone", () => {
+    for (const text of [
+      "const l = [...[a, b].map(f), ...c];",
+      "const o = { ...(isSet ? { a } : {}), ...(isSet && { b }) };",
+      "const [a, b] = [x, y].map(f);",
+      "const [a] = f();\nconst b = [c];",
+      "[a, b] = [b, a];",
+      "const [file, ...words] = [...command, ...ports];",
+      "const l = [...([a, b] as const).map(f)];",
+      "for (const [a, b] of [x, y]) c[a] = [b];",
+      'const text = "...{ a, b }";',
+    ]) {
+      assert.equal(packed(text), "", text);
     }
   });
 });

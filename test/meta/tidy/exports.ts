@@ -1,6 +1,6 @@
 /**
- * Finds exports that no other file uses. Names are compared as words, which is enough because no
- * two exports have the same name.
+ * Finds exports that no other file uses. Names are compared as words, so an unused export is missed
+ * if another file has the same name for something else.
  */
 import { isTestSupport, LIBRARY, type SourceFile, type Violation } from "./layout.ts";
 import { codeOf, lineAt } from "./scan.ts";

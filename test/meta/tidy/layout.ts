@@ -173,7 +173,7 @@ function fileNameProblem(path: string, name: string): string | undefined {
   return `production code loads the test support ${target}`;
 }
 
-function resolve(path: string, specifier: string): string {
+export function resolve(path: string, specifier: string): string {
   return posix.normalize(posix.join(posix.dirname(path), specifier));
 }
 

@@ -59,10 +59,22 @@ export async function startEtcds(count: number): Promise<Nodes> {
   const start = (at: number): void => {
     const { name, client, peer } = members[at] ?? { name: "", client: "", peer: "" };
     const args = [
-      ...["--name", name, "--data-dir", join(directory, name), "--log-level", "error"],
-      ...["--listen-client-urls", `http://${client}`, "--advertise-client-urls"],
-      ...[`http://${client}`, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ...["--initial-cluster", cluster],
+      "--name",
+      name,
+      "--data-dir",
+      join(directory, name),
+      "--log-level",
+      "error",
+      "--listen-client-urls",
+      `http://${client}`,
+      "--advertise-client-urls",
+      `http://${client}`,
+      "--listen-peer-urls",
+      peer,
+      "--initial-advertise-peer-urls",
+      peer,
+      "--initial-cluster",
+      cluster,
     ];
     programs.set(at, new Program({ file, args, directory }));
   };
