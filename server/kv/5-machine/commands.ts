@@ -1,15 +1,15 @@
 /** Decodes one command, checks its author, and dispatches the command by its kind. */
 
 import { type CommandEntry, unreachable } from "../../../raft/index.ts";
-import { LEVEL_8 } from "../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_8 } from "../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
-import { runAtLevel5 } from "../3-execution/level-5/runs.ts";
 import { executeOnce } from "../3-execution/sessions/exactly-once.ts";
 import { SESSIONS_MAX } from "../3-execution/system/system-space.ts";
 import { withBlanks, withRoom } from "../3-execution/transaction/result-room.ts";
 import { BudgetedCommands, NEEDS_LONG_ENTRY } from "./budgeted-commands.ts";
+import { Level5Commands } from "./level-5/commands.ts";
 import { hasBudget, type KvState } from "./present-state.ts";
 import { isLastPart, stage } from "./staging.ts";
 
@@ -23,12 +23,20 @@ const SESSION_CLOSED: KvResult = { kind: "session-closed" };
 export class Commands {
   readonly #state: Readonly<KvState>;
   readonly #budgeted: BudgetedCommands;
+  /** Executes the commands of Redis and etcd clients as the feature level means them. */
+  #ofLevel: Pick<BudgetedCommands, "nested" | "run">;
   /** How much of a long command's result is kept (3-execution/transaction/result-room.ts). */
   roomBytes = Number.POSITIVE_INFINITY;
 
   constructor(state: Readonly<KvState>) {
     this.#state = state;
     this.#budgeted = new BudgetedCommands(state);
+    this.#ofLevel = new Level5Commands(state);
+  }
+
+  /** The state has this feature level. */
+  atLevel(level: number): void {
+    this.#ofLevel = level >= LEVEL_6 ? this.#budgeted : new Level5Commands(this.#state);
   }
 
   /** Ends an entry. Returns its work, as the meter counts it (4-views/dry-run/meter.ts). */
@@ -96,19 +104,11 @@ export class Commands {
       case "run":
         // Redis connections have no sessions and hold no locks.
         if (command.session !== undefined || command.lock !== undefined) return MALFORMED;
-        return hasBudget(this.#state)
-          ? this.#budgeted.run(command)
-          : runAtLevel5(this.#state.executor, command.run, command.author);
+        return this.#ofLevel.run(command);
       case "lease":
         return this.#state.executor.requestLease(command.request, command.author);
       case "nested":
-        return hasBudget(this.#state)
-          ? this.#budgeted.nested(command.transaction, command.author)
-          : this.#state.executor.nested(
-              command.transaction,
-              command.author,
-              this.#state.executor.limits,
-            );
+        return this.#ofLevel.nested(command.transaction, command.author);
       case "open-session":
         return this.#openSession(command, entry);
       case "compact":

@@ -479,5 +479,6 @@ export class KvStateMachine implements StateMachine<KvResult> {
     this.#state.featureLevel = level;
     this.#sessions.atLevel(level);
     this.#executor.atLevel(level);
+    this.#commands.atLevel(level);
   }
 }

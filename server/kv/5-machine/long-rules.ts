@@ -1,10 +1,11 @@
 /** The rules that a leader needs for long commands (server/replica/requests/long-commands.ts). */
 
 import type { Entry } from "../../../raft/index.ts";
+import { LEVEL_6 } from "../1-store/feature-level.ts";
 import { isCall } from "../2-commands/command/call.ts";
 import { isBudgeted } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
-import { DEFAULT_BUDGET } from "../3-execution/system/budget.ts";
+import { budgetIn, DEFAULT_BUDGET } from "../3-execution/system/budget.ts";
 import { hasBlanks } from "../3-execution/transaction/result-room.ts";
 import type { KvReader } from "../4-views/reader/reader.ts";
 import { lastPartIn, partsOf } from "./staging.ts";
@@ -19,7 +20,7 @@ const SHORT_CALL_BYTES_MAX = 512 * 1024;
 const BUSY_MS = 15_000;
 const SLOWER_ON_DISK = 4;
 
-type Reader = Pick<KvReader, "budget" | "refusalByMemory">;
+type Reader = Pick<KvReader, "featureLevel" | "refusalByMemory" | "system">;
 
 export class LongRules {
   readonly #reader: Reader;
@@ -30,15 +31,19 @@ export class LongRules {
     this.#isOnDisk = isOnDisk;
   }
 
+  get #hasLongCommands(): boolean {
+    return this.#reader.featureLevel >= LEVEL_6;
+  }
+
+  /** 0 while the feature level has no long commands. */
   get busyMs(): number {
-    const { budget } = this.#reader;
-    if (budget === undefined) return 0;
-    const times = Math.ceil(budget.elementsMax / DEFAULT_BUDGET.elementsMax);
+    if (!this.#hasLongCommands) return 0;
+    const times = Math.ceil(budgetIn(this.#reader.system).elementsMax / DEFAULT_BUDGET.elementsMax);
     return BUSY_MS * times * (this.#isOnDisk ? SLOWER_ON_DISK : 1);
   }
 
   isLarge(command: Uint8Array): boolean {
-    if (command.length <= SHORT_CALL_BYTES_MAX || this.#reader.budget === undefined) return false;
+    if (command.length <= SHORT_CALL_BYTES_MAX || !this.#hasLongCommands) return false;
     return isCall(command) || (command.length > SHORT_BYTES_MAX && isBudgeted(command));
   }
 

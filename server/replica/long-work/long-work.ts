@@ -22,10 +22,10 @@ import type {
 } from "../../../raft/index.ts";
 import type { ReplicaTiming, ReplicatedMachine } from "../options.ts";
 import type { ReplicaMessage, Vouch, Vouching } from "../peer/index.ts";
-import { Announcements } from "./announcements.ts";
 import { BusyPeers } from "./busy-peers.ts";
 import { type CheckpointProgress, CheckpointWait } from "./checkpoint-wait.ts";
 import { LeaseGrace } from "./lease-grace.ts";
+import { Announcements } from "./level-6/announcements.ts";
 import { OwnWork } from "./own-work.ts";
 
 /** After long work, other requests get this part of its time, and at most these heartbeats. */

@@ -115,7 +115,9 @@ export interface LeaderAnswer {
   readonly text: string;
 }
 
-/** The announcement of long work, to and from release 0.3.0 (../long-work/announcements.ts). */
+/**
+ * The announcement of long work, to and from release 0.3.0 (../long-work/level-6/announcements.ts).
+ */
 export interface Busy {
   readonly kind: "busy";
   readonly from: number;

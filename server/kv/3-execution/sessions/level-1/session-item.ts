@@ -12,14 +12,14 @@
  *     condition failed   revision 8, 1 and the current record, or 0
  */
 
-import { rangeOf } from "../../1-store/bytes/byte-range.ts";
-import type { FieldReader } from "../../1-store/bytes/bytes.ts";
-import { SnapshotFormatError } from "../../1-store/errors.ts";
-import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
-import { hashFields, ITEM_KINDS } from "../../1-store/hashes/state-hash.ts";
-import { readRecord } from "../../1-store/records/record-codec.ts";
-import { toNumbers, type WriteResult } from "./remembered-result.ts";
-import { NONE_WHOLE, RESULT_NUMBERS, type SessionState } from "./session.ts";
+import { rangeOf } from "../../../1-store/bytes/byte-range.ts";
+import type { FieldReader } from "../../../1-store/bytes/bytes.ts";
+import { SnapshotFormatError } from "../../../1-store/errors.ts";
+import type { HashSum } from "../../../1-store/hashes/hash-sum.ts";
+import { hashFields, ITEM_KINDS } from "../../../1-store/hashes/state-hash.ts";
+import { readRecord } from "../../../1-store/records/record-codec.ts";
+import { toNumbers, type WriteResult } from "../remembered-result.ts";
+import { NONE_WHOLE, RESULT_NUMBERS, type SessionState } from "../session.ts";
 
 const RESULT_PUT = 1;
 const RESULT_DELETED = 2;

@@ -13,16 +13,16 @@ import type {
   NodeId,
   RaftNode,
   Term,
-} from "../../../raft/index.ts";
-import type { ReplicaTiming } from "../options.ts";
+} from "../../../../raft/index.ts";
+import type { ReplicaTiming } from "../../options.ts";
 import {
   acceptsVouches,
   type Busy,
   type BusyNoted,
   type PeerInfo,
   type ReplicaMessage,
-} from "../peer/index.ts";
-import type { BusyPeers } from "./busy-peers.ts";
+} from "../../peer/index.ts";
+import type { BusyPeers } from "../busy-peers.ts";
 
 /** An announcement also covers what follows the work, such as sending a large reply. */
 const LINGER_ELECTION_TIMEOUTS = 2;
