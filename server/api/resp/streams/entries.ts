@@ -211,8 +211,8 @@ const TOO_FEW =
 function setLast([key = "", word, ...options]: readonly ByteString[]): Action {
   const id = idFrom(word);
   if (id === undefined) return INVALID_ID;
-  let added: number | undefined = undefined;
-  let deleted: ByteString | undefined = undefined;
+  let added: number | undefined;
+  let deleted: ByteString | undefined;
   for (let at = 0; at < options.length; at += 2) {
     const name = options[at]?.toUpperCase();
     const value = options[at + 1];
