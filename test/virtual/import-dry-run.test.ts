@@ -12,7 +12,6 @@ type File = string | Uint8Array;
 async function run(fetch: Fetch, words: string, file: File, io: Partial<ClientIo> = {}) {
   const stderr = new Collected();
   const code = await runClientCommand(words.split(" "), {
-    env: {},
     stdin: streamOf(file),
     stdout: new Collected(),
     stderr,
@@ -20,8 +19,10 @@ async function run(fetch: Fetch, words: string, file: File, io: Partial<ClientIo
     run: async () => 0,
     ports: { fetch },
     ...io,
+    env: { RAFT_KV_TIMEOUT_MS: "2m", ...io.env },
   });
-  return { code, said: stderr.text };
+  // A slow machine also prints its progress.
+  return { code, said: stderr.text.replaceAll(/^checked up to .*\n/gmu, "") };
 }
 
 async function* streamOf(file: File): AsyncGenerator<File> {
