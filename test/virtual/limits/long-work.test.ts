@@ -93,8 +93,8 @@ for (const [what, long, longMs] of [
 function withSlowFollowers(nodes: number, slow: number, workMs = WORK_MS): GuardedCluster {
   const cluster = new GuardedCluster(1, nodes);
   cluster.longWorkMs = workMs;
-  cluster.until("all nodes have level 7", () =>
-    cluster.nodes.every(({ machine }) => machine.featureLevel === LEVEL_7),
+  cluster.until("all nodes have the newest level", () =>
+    cluster.nodes.every(({ machine }) => machine.featureLevel === cluster.featureLevel),
   );
   for (const { machine, clock } of cluster.followers.slice(-slow)) {
     machine.onLongWork = () => clock.workLong(1.8 * workMs);
