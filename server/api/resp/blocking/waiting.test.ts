@@ -406,6 +406,27 @@ test("a node that stops still answers who is about to get something", async () =
   assert(waiting.isEnded);
 });
 
+test("a half-closed client is answered if its running command cannot be undone", async () => {
+  for (const command of [
+    "BLMOVE jobs taken LEFT LEFT 0",
+    "XREADGROUP GROUP workers one BLOCK 0 STREAMS events >",
+  ]) {
+    const [client] = clients(1);
+    assert(client);
+    await client.command("RPUSH", "jobs", "job");
+    await client.command("XADD", "events", "1-1", "name", "job");
+    await client.command("XGROUP", "CREATE", "events", "workers", "0");
+    client.gateway.isHolding = true;
+    assert.equal(await client.command(...command.split(" ")), "");
+    client.connection.halfClosed();
+    client.gateway.isHolding = false;
+    client.gateway.release();
+    await client.say("");
+    assert.match(client.sent, /\r\njob\r\n$/u, command);
+    assert(client.isEnded, command);
+  }
+});
+
 test("an election does not end a wait", async () => {
   const { waiting, gateway } = await almostServed("BLPOP", "jobs", "0");
   gateway.writeOutcome = { kind: "not-applied", reason: "no-leader", leader: undefined };

@@ -161,7 +161,11 @@ export class Connection {
    */
   halfClosed(): void {
     this.#isHalfClosed = true;
-    if (this.#leaveQueue !== undefined && isBlocking(this.#waiting[0]?.action)) this.#end();
+    const action = this.#waiting[0]?.action;
+    if (this.#leaveQueue === undefined || !isBlocking(action)) return;
+    // Only a pop can be given back, so any other attempt in progress is answered.
+    if (action?.kind === "take" && action.giveBack !== undefined) this.#end();
+    else this.stop();
   }
 
   /** The connection ends once all received commands are answered. */
