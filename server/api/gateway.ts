@@ -106,6 +106,8 @@ export interface ReplicaStatus {
   readonly lagMs?: number | undefined;
   /** Whether the lag makes the node unready. That lasts until it has kept up for a while. */
   readonly isLagging?: boolean | undefined;
+  /** Whether the node is unready because it could not measure its lag for a while. */
+  readonly isLagUnknown?: boolean | undefined;
   /** Set while the engine's checkpoints fail. "full": the node takes no more writes. */
   readonly checkpointTrouble?: "failing" | "full" | undefined;
   readonly stopping: boolean;

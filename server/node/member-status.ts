@@ -58,6 +58,7 @@ export function memberStatus(member: Member): ReplicaStatus {
     caughtUp: replica.isCaughtUp,
     lagMs: Math.round(replica.lagMs),
     isLagging: replica.isLagging,
+    isLagUnknown: replica.isLagUnknown,
     checkpointTrouble: replica.checkpointTrouble,
     // While a disk is assigned, its replica has ended, but the node goes on.
     stopping: replica.isStopping && waiting === undefined,

@@ -304,6 +304,7 @@ export class Loop<Result> {
     const received: ReceivedSnapshot = snapshotter.claim(index);
     const { metadata } = received.description;
     shortcuts.requests.installing(this.#now());
+    this.#parts.checkpoints?.replacingState();
     this.#chain.restart(metadata);
     this.#committed.clear();
     this.#persists.push({
@@ -324,6 +325,7 @@ export class Loop<Result> {
     const { node, snapshotter, shortcuts, lag } = this.#parts;
     if (this.#isClosed || !lag.isLagging || !node.maySkipTo(metadata)) return;
     shortcuts.requests.installing(this.#now());
+    this.#parts.checkpoints?.replacingState();
     this.#committed.skipThrough(metadata.index);
     snapshotter.adopt(snapshotter.claim(metadata.index), () => {
       this.#committed.resume();

@@ -215,6 +215,11 @@ export class Replica<Result> implements MembershipView {
     return this.#parts.lag.isLagging;
   }
 
+  /** Whether this follower has gone so long without a measure of its lag that it may lag. */
+  get isLagUnknown(): boolean {
+    return this.#parts.lag.isInDoubt;
+  }
+
   /** Set while the engine's checkpoints fail. "full": the node takes no more writes. */
   get checkpointTrouble(): "failing" | "full" | undefined {
     const { checkpoints } = this.#parts;

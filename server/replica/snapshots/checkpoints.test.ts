@@ -125,7 +125,22 @@ test("While checkpoints fail, the unsaved changes are limited, and more strictly
   assert.deepEqual(limitsAt(0, 2.5 * UNSAVED_BYTES_MAX), [true, false]);
 });
 
-test("what could not be kept is tried again a second later, and less often on a full disk", () => {
+test("A checkpoint that a received snapshot cancels is no failure", () => {
+  const keeper = new Keeper();
+  const node = { snapshotMetadata: (index: number) => metadata(index, 1, 0) };
+  const checkpoints = new Checkpoints({ keeper, node, log: LOG, everyCommands: 1, now: () => 0 });
+  checkpoints.applied(1);
+  checkpoints.takeIfDue(1, 0);
+  checkpoints.replacingState();
+  keeper.unkeptBytes = 2 ** 31;
+  keeper.end(new Error("the state was replaced"));
+  assert.deepEqual([checkpoints.isFailing, checkpoints.isFull], [false, false]);
+  checkpoints.takeIfDue(9, 0);
+  keeper.end(new Error("EIO"));
+  assert.deepEqual([checkpoints.isFailing, checkpoints.isFull], [true, true]);
+});
+
+test("a failed checkpoint is tried again a second later, and less often on a full disk", () => {
   for (const [error, expected] of [
     [new Error("the disk hung"), [0, 1_000, 2_000, 3_000, 4_000, 5_000, 6_000, 7_000]],
     [new FileSystemError("write", "state", "ENOSPC"), [0, 1_000, 3_000, 7_000]],

@@ -42,6 +42,8 @@ export class Checkpoints {
   #isKeeping = false;
   #isWanted = false;
   #isFailing = false;
+  /** Whether a received snapshot has made the running checkpoint pointless. */
+  #isCancelled = false;
   #lastBeganMs: MonotonicMs;
   #lastTookMs = 0;
   #notBeforeMs = 0;
@@ -99,6 +101,11 @@ export class Checkpoints {
     this.#isWanted = true;
   }
 
+  /** A received snapshot is about to replace the state, which ends a running checkpoint. */
+  replacingState(): void {
+    this.#isCancelled = true;
+  }
+
   /** Called after each turn, unless another state is being installed. */
   takeIfDue(index: LogIndex, checksum: number): void {
     const { keeper, node, log, now } = this.#deps;
@@ -107,12 +114,17 @@ export class Checkpoints {
     this.#hasApplied = false;
     if (!this.#isDue()) return;
     this.#isKeeping = true;
+    this.#isCancelled = false;
     this.#isWanted = false;
     this.#commands = 0;
     this.#lastBeganMs = now();
     keeper.keep({ ...node.snapshotMetadata(index), entryChecksum: checksum }, (error) => {
       this.#isKeeping = false;
       this.#lastTookMs = now() - this.#lastBeganMs;
+      if (this.#isCancelled && error !== undefined) {
+        this.#isWanted = true;
+        return;
+      }
       this.#notBeforeMs = now() + this.#pause.after(error);
       this.#isFailing = error !== undefined;
       if (error === undefined) return;

@@ -46,6 +46,8 @@ test("a node is live as long as it answers, and ready only when writes can commi
   assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*checkpoints/u);
   gateway.statusOverrides = { isLagging: true, lagMs: 61_200 };
   assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*lags 61 s behind/u);
+  gateway.statusOverrides = { isLagUnknown: true };
+  assert.match((await request(port, "GET /readyz")).body, /OVERLOADED.*may lag behind/u);
   gateway.statusOverrides = {};
   assert.equal(errorCode(await request(port, "GET /readyz")), "OVERLOADED");
   gateway.currentLeader = undefined;

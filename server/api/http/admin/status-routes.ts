@@ -119,6 +119,11 @@ function notReady(gateway: Gateway): PlainResponse {
     return errorResponse("OVERLOADED", `This node ${lagText(lagMs)}. Use another node.`);
   }
   if (!caughtUp) return readRefusedResponse({ kind: "refused", reason: "starting", leader });
+  if (status.isLagUnknown === true) {
+    const why =
+      "This node may lag behind the others: its leader's answers are late. Use another node.";
+    return errorResponse("OVERLOADED", why);
+  }
   return errorResponse("OVERLOADED", "This node cannot commit a write now.");
 }
 
