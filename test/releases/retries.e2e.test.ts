@@ -61,6 +61,8 @@ test("the writes cover every route that remembers answers, with all its paramete
 });
 
 async function assertRemembered(cluster: Cluster, exchanges: readonly Exchange[]): Promise<void> {
+  // The first job of a queue is answered before the queue's group is created. This write waits.
+  await send(cluster.urlOf(1), { line: "PUT /v1/kv/barrier", body: "" });
   const { revision } = await cluster.leader();
   assert.deepEqual(await retryProblems(cluster.urlOf(1), exchanges), []);
   assert.deepEqual(await conflictProblems(cluster.urlOf(1), exchanges), []);
