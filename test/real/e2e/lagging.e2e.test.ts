@@ -100,9 +100,12 @@ test("A follower behind a slow link is not ready, and says why", async (context)
     });
     await complains([cluster.node(other).client], "lagging");
     await alerts(cluster, calm, "RaftKvNodeLags");
-    const answer = await fetch(`http://${cluster.node(to).client}/readyz`);
-    assert.equal(answer.status, 503);
-    assert.match(await answer.text(), /lags \d+ s behind/u);
+    // A late heartbeat may leave the node without a leader for a moment, which it says instead.
+    await until({ what: "/readyz names the lag", limitMs: PATIENCE_MS }, async () => {
+      const answer = await fetch(`http://${cluster.node(to).client}/readyz`);
+      assert.equal(answer.status, 503);
+      return /lags \d+ s behind/u.test(await answer.text()) || undefined;
+    });
     network.heal();
     await cluster.settled(PATIENCE_MS);
   });
