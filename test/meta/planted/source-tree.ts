@@ -1,6 +1,6 @@
 /**
- * Copies of the sources in a temporary directory: a clean one, and one for each bug. The clean copy
- * is made only once, so that a whole run uses the same sources even if somebody edits them.
+ * Copies of the sources in a temporary directory: a clean one, and one for each search. The clean
+ * copy is made only once, so that a whole run uses the same sources even if somebody edits them.
  */
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,23 +20,31 @@ export class SourceTrees {
   readonly #directory = mkdtempSync(join(tmpdir(), "raft-kv-planted-"));
   /** The copy without any bug, in which no finder may find one. */
   readonly clean = join(this.#directory, "clean");
+  /** Copies are used again, because tsx finds its compiled files by their paths. */
+  readonly #idle: string[] = [];
   #copies = 0;
 
   constructor() {
     copy(ROOT, this.clean);
   }
 
-  /** Creates a copy with these edits, which exists until `use` has finished. */
+  /** Lends a copy with these edits, until `use` has finished. */
   async withEdits<T>(edits: readonly Edit[], use: (root: string) => Promise<T>): Promise<T> {
-    this.#copies += 1;
-    const root = join(this.#directory, `${this.#copies}`);
-    copy(this.clean, root);
+    const root = this.#idle.pop() ?? this.#newCopy();
     try {
       for (const edit of edits) applyEdit(root, edit);
       return await use(root);
     } finally {
-      rmSync(root, { recursive: true, force: true });
+      for (const { file } of edits) cpSync(join(this.clean, file), join(root, file));
+      this.#idle.push(root);
     }
+  }
+
+  #newCopy(): string {
+    this.#copies += 1;
+    const root = join(this.#directory, `${this.#copies}`);
+    copy(this.clean, root);
+    return root;
   }
 
   remove(): void {
