@@ -51,10 +51,16 @@ const BAD_ARGUMENT = badRequest(
 const WRONG_COUNT = badRequest(`A request must have 1 to ${COMMANDS_MAX} commands.`);
 
 const command = z.array(z.union([z.string(), z.number(), z.boolean()])).min(1);
-const commandList = z.array(command).min(1).max(COMMANDS_MAX);
+const commandInPipeline = z
+  .array(z.unknown())
+  .describe("Strings, numbers and booleans. With anything else, only this command fails.");
 export const ONE_COMMAND = formatOf(command, "command");
-export const PIPELINE = formatOf(commandList, "pipeline");
-export const TRANSACTION = formatOf(commandList, "transaction");
+export const PIPELINE = formatOf(listOf(commandInPipeline), "pipeline");
+export const TRANSACTION = formatOf(listOf(command), "transaction");
+
+function listOf(schema: z.ZodType): z.ZodType {
+  return z.array(schema).min(1).max(COMMANDS_MAX);
+}
 
 function formatOf(schema: z.ZodType, form: Form): BodyFormat<Commands> {
   const text = jsonText(schema);
