@@ -18,10 +18,11 @@ import { type Outcome, rowOf, TABLE_HEAD } from "./table.ts";
 export const RUN = program({
   details: "Prints a table. Ends with code 1 when a bug that can exist here is not found.",
   options: {
-    bug: list("numbers of bugs (all)", bugOf),
+    bug: list("numbers of bugs (all)", bugsOf),
     jobs: count("finders at a time", 2),
   },
-  run: async ({ bug: bugs = PLANTED_BUGS, jobs }) => {
+  run: async ({ bug, jobs }) => {
+    const bugs = bug?.flat() ?? PLANTED_BUGS;
     const trees = new SourceTrees();
     process.once("exit", () => {
       stopFinders();
@@ -31,10 +32,11 @@ export const RUN = program({
   },
 });
 
-function bugOf(given: string): PlantedBug {
-  const bug = PLANTED_BUGS.find(({ number }) => String(number) === given);
-  if (bug === undefined) throw new UsageError(`takes the number of a planted bug, not ${given}`);
-  return bug;
+/** Variants of one fault share a number. */
+function bugsOf(given: string): readonly PlantedBug[] {
+  const bugs = PLANTED_BUGS.filter(({ number }) => String(number) === given);
+  if (bugs.length === 0) throw new UsageError(`takes the number of a planted bug, not ${given}`);
+  return bugs;
 }
 
 /** Runs several searches at a time, but prints their rows in the order of the list. */
