@@ -362,7 +362,7 @@ export class Connection {
         }
         case "dropped": {
           this.#account.spend(parsed.bytes);
-          const refusal = refusalOfDropped(parsed, this.#parserLimits(), this.#parts.node.limits);
+          const refusal = refusalOfDropped(parsed, this.#parserLimits(), this.#parts.node);
           return this.#keep(this.#session.transaction.refuse(refusal), 0, []);
         }
         case "command":

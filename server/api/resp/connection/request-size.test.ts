@@ -49,6 +49,17 @@ test("a command beyond the budget is refused with its size, and the connection g
   assert.equal(await talker.command("EXISTS", "k"), ":0\r\n");
 });
 
+test("an oversized argument is skipped, also in a pipeline and a transaction", async () => {
+  const talker = talkerAt(LEVEL_6);
+  const oversized = ["SET", "k", "x".repeat(1024 * 1024 + 1), "EX", "60"];
+  const refusal = "-ERR an argument has 1048577 bytes, and the limit is 1048576; .*value=N.*\r\n";
+  const pipeline = [["SET", "k", "old"], oversized, ["GET", "k"]].map(encode).join("");
+  assert.match(await talker.say(pipeline), new RegExp(`^\\+OK\r\n${refusal}\\$3\r\nold\r\n$`, "u"));
+  const transaction = [["MULTI"], ["DEL", "k"], oversized, ["EXEC"]].map(encode).join("");
+  assert.match(await talker.say(transaction), new RegExp(`QUEUED\r\n${refusal}-EXECABORT`, "u"));
+  assert.equal(await talker.command("GET", "k"), "$3\r\nold\r\n");
+});
+
 test("a large command is compiled as long work, after the earlier commands", async (context) => {
   const talker = talkerAt(LEVEL_6, { longWorkArguments: 100 });
   const { mock } = context.mock.method(talker.gateway, "doLongWork");

@@ -10,6 +10,7 @@ import {
   type Step,
 } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { valueAdvice } from "../../access/value-limit.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
@@ -65,17 +66,21 @@ export function overBudget(excess: Excess): Now {
 }
 
 export function refusalOfDropped(
-  { count, bytes }: Extract<Parsed, { kind: "dropped" }>,
-  { argumentsMax, commandBytesMax }: ParserLimits,
-  limits: RespLimits,
+  { count, bytes, oversizedBytes }: Extract<Parsed, { kind: "dropped" }>,
+  { argumentsMax, bulkBytesMax, commandBytesMax }: ParserLimits,
+  node: NodeLimits,
 ): Action {
+  if (oversizedBytes > 0) {
+    const beyond = `an argument has ${oversizedBytes} bytes, and the limit is ${bulkBytesMax}`;
+    return beyondLimit(`ERR ${beyond}; nothing was done. ${valueAdvice(bulkBytesMax, node)}`);
+  }
   if (count > argumentsMax) {
     const beyond = `the command has ${count} arguments, and the limit is ${argumentsMax}`;
     const advice = "Split it, or raise the limit: raft-kv settings command-elements=N";
     return beyondLimit(`ERR ${beyond}; nothing was done. ${advice}`);
   }
   if (bytes <= commandBytesMax) return beyondLimit(NO_MEMORY);
-  return refusalOfSize(bytes, commandBytesMax, limits);
+  return refusalOfSize(bytes, commandBytesMax, node.limits);
 }
 
 /** `most` is the size in `requestBudget`. A higher budget does not help a small node. */

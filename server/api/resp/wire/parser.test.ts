@@ -57,7 +57,7 @@ test("the arguments that have come are not kept as input, and can be dropped", (
   parser.drop();
   assert.equal(parser.unfinishedBytes, 0);
   parser.push(bytes.subarray(40_000));
-  assert.deepEqual(parser.next(), { kind: "dropped", count: 50, bytes: 50_000 });
+  assert.deepEqual(parser.next(), { kind: "dropped", count: 50, bytes: 50_000, oversizedBytes: 0 });
   assert.deepEqual(parser.next(), { kind: "command", words: ["PING"], bytes: 4 });
 });
 
@@ -74,7 +74,7 @@ test("a protocol error is named, and no later input is read", () => {
     ["*1\r\n+OK\r\n", "expected '$', got '+'"],
     ["*x\r\n", "invalid multibulk length"],
     ["*2147483648\r\n", "invalid multibulk length"],
-    ["*1\r\n$70001\r\n", "invalid bulk length: 70001 bytes, and a value has at most 70000 here"],
+    ["*1\r\n$536870913\r\n", "invalid bulk length"],
     ["*1\r\n$-1\r\n", "invalid bulk length"],
     ["*01\r\n", "invalid multibulk length"],
     ["*1\r\n$03\r\nGET\r\n", "invalid bulk length"],

@@ -25,7 +25,13 @@ export interface ParserLimits {
 export type Parsed =
   | { readonly kind: "command"; readonly words: readonly ByteString[]; readonly bytes: number }
   /** The command exceeded a limit, or `drop` was called. */
-  | { readonly kind: "dropped"; readonly count: number; readonly bytes: number }
+  | {
+      readonly kind: "dropped";
+      readonly count: number;
+      readonly bytes: number;
+      /** The length of the argument that exceeded `bulkBytesMax`; otherwise 0. */
+      readonly oversizedBytes: number;
+    }
   | { readonly kind: "more" }
   | { readonly kind: "broken"; readonly message: string }
   | { readonly kind: "foreign" };
@@ -40,10 +46,12 @@ interface Unfinished {
   bytes: number;
   /** The rest of an argument that is dropped. */
   skippedBytes: number;
+  oversizedBytes: number;
 }
 
-/** As in Redis, a higher count breaks the protocol. */
+/** As in Redis, a higher count or length breaks the protocol. */
 const COUNT_MAX = 2 ** 31 - 1;
+const LENGTH_MAX = 512 * 1024 * 1024;
 const MORE: Parsed = { kind: "more" };
 const FOREIGN: Parsed = { kind: "foreign" };
 
@@ -126,14 +134,14 @@ export class CommandParser {
       const count = this.#length(buffer, COUNT_MAX, "multibulk");
       if (typeof count !== "number") return count;
       const words = count > limits.argumentsMax ? undefined : [];
-      command = { words, count, left: count, bytes: 0, skippedBytes: 0 };
+      command = { words, count, left: count, bytes: 0, skippedBytes: 0, oversizedBytes: 0 };
     }
     const interruption = this.#arguments(buffer, command, limits);
     this.#unfinished = interruption === undefined ? undefined : command;
     const { words, count, bytes } = command;
     if (interruption !== undefined) return interruption;
     return words === undefined
-      ? { kind: "dropped", count, bytes }
+      ? { kind: "dropped", count, bytes, oversizedBytes: command.oversizedBytes }
       : { kind: "command", words, bytes };
   }
 
@@ -151,13 +159,11 @@ export class CommandParser {
       const first = buffer[from];
       if (first === undefined) return MORE;
       if (first !== DOLLAR) return broken(`expected '$', got '${String.fromCharCode(first)}'`);
-      const length = this.#length(buffer, Number.MAX_SAFE_INTEGER, "bulk");
+      const length = this.#length(buffer, LENGTH_MAX, "bulk");
       if (typeof length !== "number") return length;
-      const most = limits.bulkBytesMax;
-      // A dropped command may have been a RESTORE.
-      const isSkipped = command.words === undefined && length <= limits.commandBytesMax;
-      if (length > most && !isSkipped && !isPayloadNext(command.words)) {
-        return broken(`invalid bulk length: ${length} bytes, and a value has at most ${most} here`);
+      if (length > limits.bulkBytesMax && isValueNext(command.words)) {
+        command.words = undefined;
+        command.oversizedBytes = length;
       }
       if (command.bytes + length > limits.commandBytesMax) command.words = undefined;
       const end = this.#at + length;
@@ -230,8 +236,8 @@ export function memoryOf(count: number, bytes: number): number {
 }
 
 /** The payload of RESTORE has a whole collection, so only the limit of a command applies to it. */
-function isPayloadNext(words: readonly ByteString[] | undefined): boolean {
-  return words?.length === 3 && words[0]?.toUpperCase() === "RESTORE";
+function isValueNext(words: readonly ByteString[] | undefined): boolean {
+  return words !== undefined && !(words.length === 3 && words[0]?.toUpperCase() === "RESTORE");
 }
 
 /** `GET key` is a command, `GET / HTTP/1.1` is not. */
