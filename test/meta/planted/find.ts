@@ -10,6 +10,7 @@ import type { SeedFinder, SeedRange, SeedVerdict } from "./seeds.ts";
 export const SEEDS_MAX = 1000;
 const FINDER_MS_MAX = 900_000;
 
+const IMPORTS = ["--import", "tsx", "--import", "./test/meta/planted/plain-assertions.ts"];
 const FAILED = /^ *not ok \d+ - (.*)\n/mu;
 
 const running = new Set<ChildProcess>();
@@ -103,7 +104,7 @@ function endOf({ exitCode, errors }: Run): string {
 /** Ends the process once its output has `enough`: after a failure, later tests may hang. */
 function runNode(root: string, args: readonly string[], enough?: RegExp): Promise<Run> {
   const { NODE_TEST_CONTEXT: _ours, ...env } = process.env;
-  const child = spawn(process.execPath, ["--import", "tsx", ...args], {
+  const child = spawn(process.execPath, [...IMPORTS, ...args], {
     cwd: root,
     env,
     stdio: ["ignore", "pipe", "pipe"],
