@@ -300,11 +300,10 @@ export class Loop<Result> {
    * Replaces the log and the state with a received snapshot. No other write runs at the same time.
    */
   #install(index: LogIndex): void {
-    const { node, snapshotter, shortcuts } = this.#parts;
+    const { node, snapshotter } = this.#parts;
     const received: ReceivedSnapshot = snapshotter.claim(index);
     const { metadata } = received.description;
-    shortcuts.requests.installing(this.#now());
-    this.#parts.checkpoints?.replacingState();
+    this.#restoring();
     this.#chain.restart(metadata);
     this.#committed.clear();
     this.#persists.push({
@@ -322,15 +321,20 @@ export class Loop<Result> {
    * entries in its log. The node goes on storing and acknowledging entries meanwhile.
    */
   adoptIfUseful({ metadata }: SnapshotDescription): void {
-    const { node, snapshotter, shortcuts, lag } = this.#parts;
+    const { node, snapshotter, lag } = this.#parts;
     if (this.#isClosed || !lag.isLagging || !node.maySkipTo(metadata)) return;
-    shortcuts.requests.installing(this.#now());
-    this.#parts.checkpoints?.replacingState();
+    this.#restoring();
     this.#committed.skipThrough(metadata.index);
     snapshotter.adopt(snapshotter.claim(metadata.index), () => {
       this.#committed.resume();
       this.#restored(metadata);
     });
+  }
+
+  #restoring(): void {
+    const { shortcuts, checkpoints } = this.#parts;
+    shortcuts.requests.installing(this.#now());
+    checkpoints?.replacingState();
   }
 
   #restored({ index, entryChecksum: checksum }: SnapshotMetadata): void {

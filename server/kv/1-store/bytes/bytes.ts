@@ -237,7 +237,7 @@ export class FieldReader {
   /** Reads a number that is not NaN. */
   f64(): number {
     const value = this.#view.getFloat64(this.#advance(8), true);
-    if (Number.isNaN(value)) throw new SnapshotFormatError("a number is none");
+    if (Number.isNaN(value)) throw new SnapshotFormatError("a number is NaN");
     return value;
   }
 

@@ -31,7 +31,7 @@ function open(files: EngineFiles, number: number): BlockFile {
   return new BlockFile(files.open(number), () => {});
 }
 
-test("a file that is cut or something else is refused, and ends nobody", (t) => {
+test("A truncated or foreign file is refused without crashing the process", (t) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-lmdb-"));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   open(filesIn(directory), 1).absorbSync(CHANGES.values());

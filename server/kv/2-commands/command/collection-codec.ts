@@ -22,7 +22,7 @@ export const KIND: Format<CollectionKind> = {
   read(reader) {
     const kind = READ_KIND.read(reader);
     if (kind !== "members") return kind;
-    throw new SnapshotFormatError("only reads take a set for a sorted set");
+    throw new SnapshotFormatError('the kind "members" is valid only in a read');
   },
 };
 

@@ -110,7 +110,7 @@ export class KvStateCapture implements HeldState {
   }
 
   /** Abandons the state. Its writer must begin again. */
-  giveUp(reason = "history outgrew a state that is written"): void {
+  giveUp(reason = "too many old versions were kept for a snapshot"): void {
     this.#givenUpFor = reason;
     this.release();
   }

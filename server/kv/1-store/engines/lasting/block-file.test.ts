@@ -52,7 +52,7 @@ function expected(entries: Entries, start = "", end = "\xff"): string[] {
   return pairs.sort(([a], [b]) => compare(a, b)).map(([key, value]) => `${key}=${value}`);
 }
 
-test("changes in any number, anywhere, are what is read afterwards", () => {
+test("A block file returns any changes that were written to it", () => {
   for (let seed = 1; seed <= 5; seed += 1) {
     const random = new SeededRandom(seed);
     const on = disk();
@@ -75,7 +75,7 @@ test("changes in any number, anywhere, are what is read afterwards", () => {
   }
 });
 
-test("a file from which nearly all was deleted is short again", () => {
+test("A block file shrinks when most of its keys are deleted", () => {
   const on = disk();
   const file = openOn(on);
   const keys = Array.from({ length: 20_000 }, (_, n) => String(n).padStart(6, "0"));
@@ -101,7 +101,7 @@ function answerOf<Answer>(ask: () => Answer): Answer | undefined {
   }
 }
 
-test("whichever bit flips, what is read is right, or nothing is", () => {
+test("After any flipped bit, a read returns the right data or fails", () => {
   let refused = 0;
   let answered = 0;
   for (let seed = 1; seed <= 150; seed += 1) {

@@ -69,7 +69,7 @@ class BusyEngine extends LastingEngine {
   }
 }
 
-test("an engine answers the same while what was written goes into its file", () => {
+test("An engine gives the same answers while its changes are being saved", () => {
   const random = new SeededRandom(7);
   const engines: BusyEngine[] = [];
   const open = (): BusyEngine => {
@@ -81,7 +81,7 @@ test("an engine answers the same while what was written goes into its file", () 
   assert.ok(engines.every(({ absorbed }) => absorbed > 3));
 });
 
-test("what came and went since the file was written costs a scan nothing", () => {
+test("Keys that were added and deleted since the last save cost a scan nothing", () => {
   const due: (() => void)[] = [];
   const files = new TwinFiles(new TwinDisk(), (run) => due.push(run));
   const engine = new LastingEngine(new BlockFile(files.open(1), assert.ifError), true, () => {});
@@ -245,7 +245,7 @@ test("a broken invariant while spilling is not taken for a full disk", (context)
   assert.throws(() => engine.put(bytesOf("key"), bytesOf("")), InvariantError);
 });
 
-test("a scan does not pass over spilled keys that came and went", (context) => {
+test("A scan does not pass over spilled keys that were added and deleted", (context) => {
   const files = new TwinFiles(new TwinDisk(), (run) => run());
   const file = new BlockFile(files.open(1), assert.ifError);
   const engine = new LastingEngine(file, true, () => {}, spillingTo(files, 1));

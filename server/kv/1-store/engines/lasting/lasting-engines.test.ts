@@ -132,7 +132,7 @@ function live(seed: number, failures: Error[]): number {
   return resumed;
 }
 
-test("whatever the moment of a crash, an engine is there again as it was kept", () => {
+test("After a crash at any moment, an engine reopens with its saved state", () => {
   let resumed = 0;
   const failures: Error[] = [];
   for (let seed = 1; seed <= 40; seed += 1) resumed += live(seed, failures);
@@ -206,7 +206,7 @@ function keyOf(n: number): Uint8Array {
   return bytesOf(`key ${String(n).padStart(4, "0")}`);
 }
 
-test("an engine whose file is gone, or is another one, is not gone on with", () => {
+test("A saved state is not used if its file is missing or was replaced", () => {
   const starts = new Starts();
   starts.keep(1);
   starts.disk.held.clear();
@@ -214,7 +214,7 @@ test("an engine whose file is gone, or is another one, is not gone on with", () 
   assert.deepEqual(starts.said, ["a part of it is missing or damaged"]);
 });
 
-test("a file that ends a process before all of it was read is not used by the next", () => {
+test("A file is not used again if its process died before verifying it", () => {
   const starts = new Starts();
   starts.keep(500);
   // None of its background work completes.
@@ -223,7 +223,7 @@ test("a file that ends a process before all of it was read is not used by the ne
   assert.match(starts.said.join(), /ended before all was read/u);
 });
 
-test("a file is gone on with after a process that read all of it, or that ended in order", () => {
+test("A file is used again after a process that verified it or stopped cleanly", () => {
   const starts = new Starts();
   starts.keep(500);
   starts.next().resume();
@@ -235,7 +235,7 @@ test("a file is gone on with after a process that read all of it, or that ended 
   assert.deepEqual(starts.said, []);
 });
 
-test("who meets damage in a file ends, and the next start is without it", () => {
+test("Damage in a file ends the process, and the next start does not use the file", () => {
   const starts = new Starts();
   starts.keep(500);
   const { engine } = starts.next({ isRead: false, runs: false }).resume();
@@ -246,7 +246,7 @@ test("who meets damage in a file ends, and the next start is without it", () => 
   assert.equal(starts.next().found, undefined);
 });
 
-test("a process that is not to be trusted leaves nothing to go on with", () => {
+test("A process that may have wrong data leaves no saved state", () => {
   const starts = new Starts();
   starts.keep(5);
   const engines = starts.next();

@@ -63,7 +63,7 @@ export class Layer implements ReadableLayer {
   set(key: string, value: PassingBytes): void {
     progressed();
     const from = value === DELETED ? this.#positions : this.#deletions;
-    // To look is much less work than to delete what is not there.
+    // A look-up is much cheaper than deleting a key that does not exist.
     if (from.get(key) !== undefined) from.delete(key);
     if (value === DELETED) this.#deletions.set(key, 0);
     else this.#positions.set(key, this.#values.add(value));
