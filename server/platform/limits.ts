@@ -9,7 +9,7 @@ const MIB = 1024 * KIB;
 /** The highest `--value-bytes-max`. Processing such a value in one step takes up to 20 ms. */
 export const VALUE_BYTES_CEILING = 4 * MIB;
 /** The size of a value with its key, session and principal, and the command's header. */
-export const COMMAND_BYTES_MAX = VALUE_BYTES_CEILING + 4 * KIB;
+export const COMMAND_BYTES_MAX = VALUE_BYTES_CEILING + 20 * KIB;
 /** From feature level 6 on: the size of a command that is staged in several entries. */
 export const LONG_COMMAND_BYTES_MAX = 128 * MIB;
 /** The range of the settings for what one command may do (kv/3-execution/system/budget.ts). */

@@ -53,15 +53,15 @@ export class Places {
     return this.#reasons[limit];
   }
 
-  /** Returns a function that frees the place, or why there is none. */
-  take(address: string): (() => void) | string {
+  /** Returns a function that frees the places, or why there is none. One free place is enough. */
+  take(address: string, count = 1): (() => void) | string {
     const limit = this.limitReachedBy(address);
     if (limit !== undefined) return this.refuse(limit);
-    this.count(address, 1);
-    return () => this.count(address, -1);
+    this.count(address, count);
+    return () => this.count(address, -count);
   }
 
-  count(address: string, change: 1 | -1): void {
+  count(address: string, change: number): void {
     this.#size += change;
     const held = (this.#byAddress.get(address) ?? 0) + change;
     if (held === 0) this.#byAddress.delete(address);

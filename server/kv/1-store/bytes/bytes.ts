@@ -60,6 +60,10 @@ function highWord(value: number): number {
 export class FieldWriter {
   /** Set when a field is written in a format of feature level 6 (field-formats.ts). */
   isOfLevel6 = false;
+  /** Set when a key or a bound is written in the format of feature level 8. */
+  hasLongKeys = false;
+  /** Whether the ends of ranges are cut to the length of a short key (short-ends.ts). */
+  cutsEnds = false;
   #buffer: Buffer;
   #view: DataView;
   /** The written bytes that were not taken yet are between these positions. */
@@ -191,6 +195,8 @@ const NO_VIEW = viewOf(NO_BYTES);
 export class FieldReader {
   /** Whether fields may have the formats of feature level 6 (field-formats.ts). */
   isOfLevel6 = false;
+  /** Whether keys and bounds may have the format of feature level 8. */
+  hasLongKeys = false;
   #buffer: Buffer = NO_BYTES;
   #view: DataView = NO_VIEW;
   #at = 0;

@@ -12,6 +12,7 @@
 import { type Int64, nextInt64, sortedAt, writeSorted } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, wholeOf } from "../bytes/byte-range.ts";
 import type { Engine } from "../engines/engine.ts";
+import { weightOfKey } from "../records/key-length.ts";
 import type { NumberedKey, NumberedKeys } from "../records/numbered-keys.ts";
 
 /** The first byte of these entries. entry-keys.ts has the other kinds. */
@@ -54,21 +55,24 @@ export class EndingKeys implements NumberedKeys {
     return this.#read(number, number, Number.POSITIVE_INFINITY).map(keyIn);
   }
 
-  upTo(highest: number, countMax: number): readonly ByteRange[] {
-    return this.#read(0, highest, countMax).map(keyIn);
+  upTo(highest: number, weightMax: number): readonly ByteRange[] {
+    return this.#read(0, highest, weightMax).map(keyIn);
   }
 
   /** Returns copies of the entry keys with numbers from `lowest` to `highest`, inclusive. */
-  #read(lowest: Int64, highest: Int64 | undefined, countMax: number): readonly Buffer[] {
+  #read(lowest: Int64, highest: Int64 | undefined, weightMax: number): readonly Buffer[] {
     const from = this.#entryKey(lowest);
     const isFromFirst = from.compare(this.#first) <= 0;
     const start = isFromFirst ? this.#first : from;
     const end =
       highest === undefined ? Buffer.of(this.#kind + 1) : this.#entryKey(nextInt64(highest));
     const found: Buffer[] = [];
+    let weight = 0;
     this.#engine.scan({ start, end, reverse: false }, (entryKey) => {
-      found.push(Buffer.from(entryKey));
-      return found.length < countMax;
+      const bytes = Buffer.from(entryKey);
+      found.push(bytes);
+      weight += weightOfKey({ bytes, from: KEY_AT, to: bytes.length });
+      return weight < weightMax;
     });
     if (isFromFirst && start.compare(end) < 0) this.#first = found[0] ?? end;
     return found;

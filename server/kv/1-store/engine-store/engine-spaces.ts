@@ -4,31 +4,38 @@
  */
 
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engines/engine.ts";
+import { LongKeyEngine } from "./long-key-engine.ts";
 import { readNumbers } from "./store-numbers.ts";
 
 const FIRST_SPACE = 16;
 
 export class EngineSpaces {
-  readonly #engine: Engine;
+  /** The space of the first store. It takes keys of any length, as all spaces do. */
+  readonly engine: Engine;
   #users = 1;
 
   constructor(engine: Engine) {
-    this.#engine = engine;
+    this.engine = engine instanceof EngineSpace ? engine : new LongKeyEngine(engine);
+  }
+
+  batch(work: () => void): void {
+    if (this.engine.batch === undefined) work();
+    else this.engine.batch(work);
   }
 
   open(place: number): Engine {
     this.#users += 1;
-    return new EngineSpace(this.#engine, FIRST_SPACE + place, () => this.release());
+    return new EngineSpace(this.engine, FIRST_SPACE + place, () => this.release());
   }
 
   has(place: number): boolean {
-    return readNumbers(new EngineSpace(this.#engine, FIRST_SPACE + place, () => {})).revision > 0;
+    return readNumbers(new EngineSpace(this.engine, FIRST_SPACE + place, () => {})).revision > 0;
   }
 
   /** Called when one of the stores is closed. */
   release(): void {
     this.#users -= 1;
-    if (this.#users === 0) this.#engine.close();
+    if (this.#users === 0) this.engine.close();
   }
 }
 

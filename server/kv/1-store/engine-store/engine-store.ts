@@ -94,15 +94,16 @@ export class EngineStore implements LoadedStore {
    * by one. `isOfPresent`: see `LoadedStore.beside`.
    */
   constructor(
-    engine: Engine,
+    given: Engine,
     sum: Summing,
     ends: EndingRecords,
     nearBytesMax: number = NEAR_BYTES_MAX,
     fewChanges: number = FEW_CHANGES,
     isOfPresent = false,
   ) {
+    this.#spaces = new EngineSpaces(given);
+    const { engine } = this.#spaces;
     this.#engine = engine;
-    this.#spaces = new EngineSpaces(engine);
     this.#nearBytesMax = nearBytesMax;
     this.#sum = sum;
     this.#ends = ends;
@@ -293,8 +294,7 @@ export class EngineStore implements LoadedStore {
   }
 
   batch(work: () => void): void {
-    if (this.#engine.batch === undefined) work();
-    else this.#engine.batch(work);
+    this.#spaces.batch(work);
   }
 
   noteNumbers(): Lanes {

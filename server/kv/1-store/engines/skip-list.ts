@@ -6,6 +6,8 @@ import type { Engine, EngineRange, PassingBytes, VisitEntry } from "./engine.ts"
 
 /** Enough for four to the power of sixteen entries. */
 const LANES = 16;
+/** Longer keys are compared faster by native code. */
+const LOOPED_BYTES_MAX = 256;
 
 interface Entry {
   readonly key: Uint8Array;
@@ -32,10 +34,10 @@ export class SkipListEngine implements Engine {
     const before: Entry[] = [];
     const found = this.#before(key, before).next[0];
     if (found !== undefined && compare(found.key, key) === 0) {
-      found.value = Uint8Array.from(value);
+      found.value = new Uint8Array(value);
       return;
     }
-    const entry: Entry = { key: Uint8Array.from(key), value: Uint8Array.from(value), next: [] };
+    const entry: Entry = { key: new Uint8Array(key), value: new Uint8Array(value), next: [] };
     for (let lane = 0; lane === 0 || (lane < LANES && this.#random() < 0.25); lane += 1) {
       const previous = before[lane] ?? this.#head;
       entry.next[lane] = previous.next[lane];
@@ -99,6 +101,7 @@ function emptyEntry(): Entry {
 
 function compare(a: Uint8Array, b: Uint8Array): number {
   const common = Math.min(a.length, b.length);
+  if (common > LOOPED_BYTES_MAX) return Buffer.compare(a, b);
   for (let at = 0; at < common; at += 1) {
     const difference = (a[at] ?? 0) - (b[at] ?? 0);
     if (difference !== 0) return difference;

@@ -1,5 +1,7 @@
 /** A scan must not write, so a command collects the keys of a range before it removes them. */
+
 import { type ByteRange, copyRange, lengthOf, RangePool, rangeIn } from "../bytes/byte-range.ts";
+import { weightOfKey } from "./key-length.ts";
 import type { KeyRange, RecordStore } from "./record-store.ts";
 
 /**
@@ -7,21 +9,25 @@ import type { KeyRange, RecordStore } from "./record-store.ts";
  */
 const copies = new RangePool();
 
+/** `limit` counts keys, and `weightMax` their weights. */
 export function keysToRemove(
   store: Pick<RecordStore, "scan" | "expectRemoved">,
   range: KeyRange,
   limit: number,
+  weightMax: number,
 ): { readonly keys: readonly ByteRange[]; readonly isMore: boolean } {
   const keys: ByteRange[] = [];
   let isMore = false;
   let nameBytes = 0;
+  let weight = 0;
   store.scan(range, ({ key }) => {
-    isMore = keys.length >= limit;
+    isMore = keys.length >= limit || weight >= weightMax;
     if (isMore) return false;
     const copy = copies.take(lengthOf(key));
     copyRange(key, copy.bytes, copy.from);
     keys.push(rangeIn(key.database ?? 0, copy));
     nameBytes += lengthOf(key);
+    weight += weightOfKey(key);
     store.expectRemoved?.(nameBytes);
     return true;
   });

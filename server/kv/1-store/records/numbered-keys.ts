@@ -5,15 +5,27 @@
  * For records in memory, the index is a separate store, outside the heap like the records.
  * An engine stores the index beside its records (engine-store/ending-keys.ts).
  */
-import { LIMITS } from "../../../../clients/contract.ts";
+
 import { type Int64, sortedAt, writeSorted } from "../../../../storage/index.ts";
-import { type ByteRange, copyRange, rangeOf, wholeOf } from "../bytes/byte-range.ts";
+import {
+  type ByteRange,
+  compareRanges,
+  copyRange,
+  lengthOf,
+  rangeOf,
+  wholeOf,
+} from "../bytes/byte-range.ts";
+import { asBuffer } from "../bytes/bytes.ts";
+import { SkipListEngine } from "../engines/skip-list.ts";
 import { HashSum } from "../hashes/hash-sum.ts";
 import { PackedStore } from "../packed/packed-store.ts";
+import { LONG_KEY_BYTES_MAX, weightOfKey } from "./key-length.ts";
 
 const NUMBER_BYTES = 8;
-/** An indexed key may be a few bytes longer than the name that a client gave. */
-const KEY_BYTES_MAX = LIMITS.keyBytesMax + 16;
+/** Longer keys do not fit into the pages of a packed store. */
+const PACKED_KEY_BYTES_MAX = 2_048;
+/** Sorts after the entries of all numbers. */
+const BEHIND_NUMBERS = Buffer.alloc(NUMBER_BYTES + LONG_KEY_BYTES_MAX + 1, 0xff);
 const NOTHING = rangeOf("");
 const WRITTEN = {
   type: "binary",
@@ -40,25 +52,41 @@ export interface NumberedKeys {
   first(lowest?: Int64): NumberedKey | undefined;
   /** Returns copies of all keys with this number. The caller of `add` limits how many there are. */
   keysOf(number: Int64): readonly ByteRange[];
-  /** Returns copies of the first `countMax` keys with numbers up to `highest`, in order. */
-  upTo(highest: number, countMax: number): readonly ByteRange[];
+  /**
+   * Returns copies of the first keys with numbers up to `highest`, in order. The last one is the
+   * first with which their weights reach `weightMax`.
+   */
+  upTo(highest: number, weightMax: number): readonly ByteRange[];
 }
 
 export class NumberedKeysInMemory implements NumberedKeys {
   /** The hash of this store is not used. */
   readonly #entries = new PackedStore(new HashSum());
-  readonly #scratch = Buffer.allocUnsafeSlow(NUMBER_BYTES + KEY_BYTES_MAX);
+  readonly #scratch = Buffer.allocUnsafeSlow(NUMBER_BYTES + PACKED_KEY_BYTES_MAX);
+  /** The entries of longer keys. */
+  readonly #longEntries = new SkipListEngine();
+  #longCount = 0;
 
   get size(): number {
-    return this.#entries.size;
+    return this.#entries.size + this.#longCount;
   }
 
   add(number: Int64, key: ByteRange): void {
-    this.#entries.put(this.#entryOf(number, key), NOTHING, WRITTEN);
+    if (key.to - key.from <= PACKED_KEY_BYTES_MAX) {
+      this.#entries.put(this.#entryOf(number, key), NOTHING, WRITTEN);
+      return;
+    }
+    this.#longEntries.put(longEntryOf(number, key), NOTHING.bytes);
+    this.#longCount += 1;
   }
 
   remove(number: Int64, key: ByteRange): void {
-    this.#entries.remove(this.#entryOf(number, key), WRITTEN.revision);
+    if (key.to - key.from <= PACKED_KEY_BYTES_MAX) {
+      this.#entries.remove(this.#entryOf(number, key), WRITTEN.revision);
+      return;
+    }
+    this.#longEntries.delete(longEntryOf(number, key));
+    this.#longCount -= 1;
   }
 
   first(lowest: Int64 = 0): NumberedKey | undefined {
@@ -71,8 +99,15 @@ export class NumberedKeysInMemory implements NumberedKeys {
     return found.map(({ key }) => key);
   }
 
-  upTo(highest: number, countMax: number): readonly ByteRange[] {
-    return this.#from(0, countMax, highest).map(({ key }) => key);
+  upTo(highest: number, weightMax: number): readonly ByteRange[] {
+    const keys: ByteRange[] = [];
+    let weight = 0;
+    for (const { key } of this.#from(0, weightMax, highest)) {
+      keys.push(key);
+      weight += weightOfKey(key);
+      if (weight >= weightMax) break;
+    }
+    return keys;
   }
 
   #from(lowest: Int64, countMax: number, highest: Int64 = Number.POSITIVE_INFINITY): NumberedKey[] {
@@ -81,6 +116,21 @@ export class NumberedKeysInMemory implements NumberedKeys {
     writeSorted(start.bytes, lowest, 0);
     this.#entries.scan({ start, end: undefined }, ({ key: { bytes, from, to } }) => {
       const entry = Buffer.from(bytes.subarray(from, to));
+      const number = sortedAt(entry, 0);
+      if (number > highest) return false;
+      found.push({ number, key: wholeOf(entry.subarray(NUMBER_BYTES)) });
+      return found.length < countMax;
+    });
+    if (this.#longCount === 0) return found;
+    const long = this.#longFrom(start.bytes, countMax, highest);
+    return [...found, ...long].sort(compareNumbered).slice(0, countMax);
+  }
+
+  #longFrom(start: Buffer, countMax: number, highest: Int64): NumberedKey[] {
+    const found: NumberedKey[] = [];
+    this.#longEntries.scan({ start, end: BEHIND_NUMBERS, reverse: false }, (bytes) => {
+      // The list never changes the bytes of a key, so they need no copy.
+      const entry = asBuffer(bytes);
       const number = sortedAt(entry, 0);
       if (number > highest) return false;
       found.push({ number, key: wholeOf(entry.subarray(NUMBER_BYTES)) });
@@ -96,4 +146,16 @@ export class NumberedKeysInMemory implements NumberedKeys {
     copyRange(key, bytes, NUMBER_BYTES);
     return { bytes, from: 0, to: NUMBER_BYTES + key.to - key.from };
   }
+}
+
+function longEntryOf(number: Int64, key: ByteRange): Buffer {
+  const bytes = Buffer.allocUnsafe(NUMBER_BYTES + lengthOf(key));
+  writeSorted(bytes, number, 0);
+  copyRange(key, bytes, NUMBER_BYTES);
+  return bytes;
+}
+
+function compareNumbered(a: NumberedKey, b: NumberedKey): number {
+  if (a.number === b.number) return compareRanges(a.key, b.key);
+  return a.number < b.number ? -1 : 1;
 }

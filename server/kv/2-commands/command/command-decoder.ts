@@ -5,12 +5,12 @@
  * Keys and values are views of the entry; code that keeps them must copy them.
  */
 
-import { LIMITS } from "../../../../clients/contract.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, readUint64 } from "../../1-store/bytes/bytes.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
 import { LEVEL_8 } from "../../1-store/feature-level.ts";
+import { SHORT_KEY_BYTES_MAX } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import { valueTypeOf } from "../../1-store/records/record-codec.ts";
 import type { PlainCondition, SessionStamp } from "./command.ts";
@@ -273,7 +273,7 @@ function decodeCondition(command: Buffer, offset: number): PlainCondition | unde
 }
 
 function isKeyLength(length: number): boolean {
-  return length >= 1 && length <= LIMITS.keyBytesMax;
+  return length >= 1 && length <= SHORT_KEY_BYTES_MAX;
 }
 
 /** Whether the value is a positive safe integer. */

@@ -121,9 +121,12 @@ test("a truncated command is malformed, and so is one with an extra byte", () =>
 test("the decoder enforces the limits on keys and numbers", () => {
   const value = bytes("v");
   assert.deepEqual(decodeCommand(encodePut({ key: "", value, type: "text" })), MALFORMED);
-  const long = "k".repeat(1025);
+  const long = "k".repeat(16_385);
   assert.deepEqual(decodeCommand(encodePut({ key: long, value, type: "text" })), MALFORMED);
   assert.deepEqual(decodeCommand(encodeDelete({ key: long })), MALFORMED);
+  const plain = Buffer.concat([encodeDelete({ key: "k".repeat(1_024) }), bytes("k")]);
+  plain.writeUInt16LE(1_025, plain.length - 1_025 - 2);
+  assert.deepEqual(decodeCommand(plain), MALFORMED);
   const unsafe = encodeDelete({ key: "k", session: SESSION });
   unsafe.fill(0xff, 29 + SESSION.id.length, 29 + SESSION.id.length + 8);
   assert.deepEqual(decodeCommand(unsafe), MALFORMED);

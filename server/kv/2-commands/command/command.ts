@@ -6,6 +6,7 @@
 import { assert } from "../../../../raft/index.ts";
 import { writeBytes, writeUint64 } from "../../1-store/bytes/bytes.ts";
 import { databaseOf } from "../../1-store/records/database.ts";
+import { SHORT_KEY_BYTES_MAX } from "../../1-store/records/key-length.ts";
 import type { ByteString, ValueType } from "../../1-store/records/record.ts";
 import { valueTypeCode } from "../../1-store/records/record-codec.ts";
 import {
@@ -123,8 +124,9 @@ export function encodeDelete(request: DeleteRequest): Buffer {
   return command;
 }
 
-/** The layout of plain writes has no database. */
+/** The layout of plain writes has no database, and only short keys. */
 function isBeyondPlain(key: ByteString | Uint8Array): boolean {
+  if (key.length > SHORT_KEY_BYTES_MAX) return true;
   return typeof key === "string" && databaseOf(key) !== 0;
 }
 

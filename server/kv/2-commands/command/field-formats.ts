@@ -1,6 +1,5 @@
 /** The formats of the numbers, keys and values in commands. Numbers are little-endian. */
 
-import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteRange,
   type Bytes,
@@ -8,12 +7,14 @@ import {
   textOf,
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { asBuffer, type FieldWriter } from "../../1-store/bytes/bytes.ts";
+import { asBuffer, type FieldReader, type FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { FLAG, type Format } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
-import { DATABASE_COUNT, databaseOf, nameOf } from "../../1-store/records/database.ts";
+import { DATABASE_COUNT, databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
+import { LONG_KEY_BYTES_MAX, SHORT_KEY_BYTES_MAX } from "../../1-store/records/key-length.ts";
 import type { ByteString, ValueType } from "../../1-store/records/record.ts";
 import { valueTypeCode, valueTypeOf } from "../../1-store/records/record-codec.ts";
+import { prefixEnd } from "../../1-store/text/key.ts";
 import type { Range } from "./operation.ts";
 
 export const U16: Format<number> = {
@@ -77,50 +78,80 @@ export const VALUE: Format<ByteRange> = {
 
 /** From feature level 6 on, the high bits of a key's two-byte length hold its database. */
 const DATABASE_SHIFT = 11;
+/** From feature level 8 on, this length means that the real one follows in two more bytes. */
+const LENGTH_FOLLOWS = 2 ** DATABASE_SHIFT - 1;
 
-/** A bound of a range: like a key, but it may be empty, or lie past the last database. */
+/**
+ * A bound of a range: like a key, but it may be empty, or lie past the last database. A long bound
+ * may have one byte more than a key, to end a range behind the longest key.
+ */
 export const BOUND: Format<ByteRange> = {
   write(writer, key) {
     const database = databaseIn(key);
     const name = database !== 0 && typeof key === "string" ? nameOf(key) : key;
     writer.isOfLevel6 ||= database !== 0;
-    writer.u16(lengthOf(name) + (database << DATABASE_SHIFT));
+    const length = lengthOf(name);
+    if (length <= SHORT_KEY_BYTES_MAX) writer.u16(length + (database << DATABASE_SHIFT));
+    else {
+      writer.hasLongKeys = true;
+      writer.u16(LENGTH_FOLLOWS + (database << DATABASE_SHIFT));
+      writer.u16(length);
+    }
     writeBytes(writer, name);
   },
   read(reader) {
     const both = reader.u16();
-    if (both <= LIMITS.keyBytesMax) return reader.range(both);
+    if (both <= SHORT_KEY_BYTES_MAX) return reader.range(both);
     const database = both >> DATABASE_SHIFT;
-    const length = both % 2 ** DATABASE_SHIFT;
-    const isValid = reader.isOfLevel6 && database <= DATABASE_COUNT;
-    if (isValid && length <= LIMITS.keyBytesMax) return rangeIn(database, reader.range(length));
+    const length = readLength(reader, both % 2 ** DATABASE_SHIFT);
+    const isValid = database === 0 || (reader.isOfLevel6 && database <= DATABASE_COUNT);
+    if (isValid && length !== undefined) return rangeIn(database, reader.range(length));
     throw new SnapshotFormatError("a key is longer than any can be");
   },
 };
 
-/** The length in two bytes, then from 1 to LIMITS.keyBytesMax bytes. */
+/** Returns undefined for a length that no bound can have. Each length has only one form. */
+function readLength(reader: FieldReader, first: number): number | undefined {
+  if (first <= SHORT_KEY_BYTES_MAX) return first;
+  if (first !== LENGTH_FOLLOWS || !reader.hasLongKeys) return undefined;
+  const length = reader.u16();
+  return length > SHORT_KEY_BYTES_MAX && length <= LONG_KEY_BYTES_MAX + 1 ? length : undefined;
+}
+
+/** Returns the end of a range as the writer wants it. No short key lies between the two. */
+export function endFor(writer: FieldWriter, end: Bytes | undefined): Bytes | undefined {
+  if (!writer.cutsEnds || end === undefined || !isRange(end)) return end;
+  if (lengthOf(end) <= SHORT_KEY_BYTES_MAX) return end;
+  const name = end.bytes.toString("latin1", end.from, end.from + SHORT_KEY_BYTES_MAX);
+  return prefixEnd(keyIn(end.database ?? 0, name));
+}
+
+/** The length, then at least one byte. */
 export const KEY: Format<ByteRange> = {
   write: BOUND.write,
   read(reader) {
     const key = BOUND.read(reader);
-    if (key.to > key.from && key.database !== DATABASE_COUNT) return key;
-    throw new SnapshotFormatError("a key is not empty, and its database exists");
+    const length = key.to - key.from;
+    if (length > 0 && length <= LONG_KEY_BYTES_MAX && key.database !== DATABASE_COUNT) return key;
+    throw new SnapshotFormatError("a key has a valid length, and its database exists");
   },
 };
 
-/** The names of locks, owners and system records follow the rules of keys in database 0. */
+/** The names of locks, owners and system records follow the rules of short keys in database 0. */
 export const NAME: Format<ByteString> = {
   write: KEY.write,
   read(reader) {
     const name = KEY.read(reader);
-    if (name.database === undefined) return textOf(name);
-    throw new SnapshotFormatError("a name has no database");
+    if (name.database === undefined && lengthOf(name) <= SHORT_KEY_BYTES_MAX) return textOf(name);
+    throw new SnapshotFormatError("a name is short, and has no database");
   },
 };
 
 /** Whether there is an end, then the start and the end. */
 export const RANGE: Format<Range<ByteRange>> = {
-  write(writer, { start, end }) {
+  write(writer, range) {
+    const { start } = range;
+    const end = endFor(writer, range.end);
     LENIENT_FLAG.write(writer, end !== undefined);
     BOUND.write(writer, start);
     if (end !== undefined) BOUND.write(writer, end);

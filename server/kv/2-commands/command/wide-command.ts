@@ -17,7 +17,7 @@
  * The byte of flags is full, so the three highest bits of the kind are flags, too:
  *
  *        128 nothing: some operation is of feature level 7
- *        64  nothing: the same for level 8
+ *        64  nothing: the same for level 8, or some key or bound is long
  *        32  behind the body, from level 8 on: the fingerprint of the request 8
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
@@ -82,7 +82,7 @@ const LEVELS = [
 ];
 const KNOWN_FLAGS = LEVELS.reduce((flags, { flag }) => flags | flag, FLAGS_OF_FIELDS);
 /** Nested transactions and requests for leases have neither sessions nor locks. */
-const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL;
+const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL | LEVEL_FLAGS[LEVEL_8];
 
 const HEADER_BYTES = 3;
 const NUMBER_BYTES = 8;
@@ -108,6 +108,8 @@ export interface WideContext {
   readonly principal?: number | undefined;
   readonly lock?: LockGuard<Bytes> | undefined;
   readonly requestKey?: RequestKey | undefined;
+  /** See short-ends.ts. */
+  readonly cutsEnds?: boolean | undefined;
 }
 
 /** The fields of a command apart from its operations. */
@@ -202,9 +204,9 @@ export function encodeTransaction(transaction: Transaction<Bytes>, context: Wide
 
 export function encodeNested(
   transaction: NestedTransaction<Bytes>,
-  { requestId }: Pick<WideContext, "requestId"> = {},
+  { requestId, cutsEnds }: Pick<WideContext, "cutsEnds" | "requestId"> = {},
 ): Buffer {
-  return encode({ kind: "nested", transaction }, { requestId });
+  return encode({ kind: "nested", transaction }, { requestId, cutsEnds });
 }
 
 export function encodeLease(
@@ -310,12 +312,14 @@ function encode(body: Writable<Body>, context: WideContext, levelFlags = 0): Buf
 /** Writes the header of a command, and returns the writer. */
 function begin(
   code: number,
-  { requestId, session, principal, lock, requestKey }: WideContext,
+  { requestId, session, principal, lock, requestKey, cutsEnds = false }: WideContext,
   levelFlags: number,
 ): FieldWriter {
   const writer = scratch;
   assert(writer.length === 0, "one command is encoded at a time");
   writer.isOfLevel6 = false;
+  writer.hasLongKeys = false;
+  writer.cutsEnds = cutsEnds;
   writer.u8(WIDE_VERSION);
   writer.u8(code | (levelFlags >> 8));
   writer.u8(
@@ -348,6 +352,7 @@ function end(writer: FieldWriter): Buffer {
   const { length } = writer;
   const command = writer.shift(length);
   if (writer.isOfLevel6) command[2] = (command[2] ?? 0) | LEVEL_FLAGS[LEVEL_6];
+  if (writer.hasLongKeys) command[1] = (command[1] ?? 0) | (LEVEL_FLAGS[LEVEL_8] >> 8);
   if (length > KEPT_CAPACITY) scratch = new FieldWriter(FIRST_CAPACITY);
   return command;
 }
@@ -401,7 +406,8 @@ function decode(command: Buffer): WideCommand | undefined {
     fingerprint,
     level: levelOfFlags(flags),
   };
-  reader.isOfLevel6 = decoded.level >= LEVEL_6;
+  reader.isOfLevel6 = decoded.level >= LEVEL_6 && kind !== "nested";
+  reader.hasLongKeys = (flags & LEVEL_FLAGS[LEVEL_8]) !== 0;
   if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
   found.readInto(reader, decoded);
   if (hasRequestFingerprint) decoded.requestFingerprint = reader.uint();

@@ -50,11 +50,16 @@ export class WholeKeys {
   /** Returns how many collections were removed, and whether the range has more. */
   removeRange(
     { start, end }: KeyRange,
-    limit: number,
+    { limit, weightMax }: { readonly limit: number; readonly weightMax: number },
     revision: number,
     by: Removal,
   ): { readonly deleted: number; readonly isMore: boolean } {
-    const { keys, isMore } = keysToRemove(this.#collections.heads, { start, end }, limit);
+    const { keys, isMore } = keysToRemove(
+      this.#collections.heads,
+      { start, end },
+      limit,
+      weightMax,
+    );
     for (const key of keys) this.remove(key, revision, by);
     return { deleted: keys.length, isMore };
   }

@@ -49,7 +49,7 @@ export class Lessor {
 
   /** Whether deleting the keys of a lease is long work. */
   isLarge(lease: Int64): boolean {
-    return this.#endings.countOf(lease) > LARGE_LEASE_KEYS;
+    return this.#endings.weightOf(lease) > LARGE_LEASE_KEYS;
   }
 
   /** Whether the lease that ends first is large, and ends by this time. */

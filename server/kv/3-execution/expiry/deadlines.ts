@@ -3,8 +3,10 @@
  * index is derived from the records, so it is not in snapshots. Each database has its own, and the
  * index of database 0 answers for all of them.
  */
+
 import { type Int64, nextInt64 } from "../../../../storage/index.ts";
 import { type ByteRange, rangeIn } from "../../1-store/bytes/byte-range.ts";
+import { weightOfKey } from "../../1-store/records/key-length.ts";
 import { type NumberedKeys, NumberedKeysInMemory } from "../../1-store/records/numbered-keys.ts";
 import type { EndingRecords, StoredRecord } from "../../1-store/records/record-store.ts";
 import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
@@ -25,6 +27,8 @@ export class Deadlines implements EndingRecords, Expiring {
   #byDeadline: NumberedKeys = new NumberedKeysInMemory();
   #byLease: NumberedKeys = new NumberedKeysInMemory();
   readonly #countByLease = new Map<Int64, number>();
+  /** What the long keys of a lease weigh beyond their number. */
+  readonly #surplusByLease = new Map<Int64, number>();
   /** Cached. Infinity if nothing expires; undefined if it must be computed again. */
   #next: number | undefined = Number.POSITIVE_INFINITY;
 
@@ -67,9 +71,12 @@ export class Deadlines implements EndingRecords, Expiring {
     this.#byLease = byLease;
     this.#next = undefined;
     this.#countByLease.clear();
+    this.#surplusByLease.clear();
     let next = byLease.first();
     while (next !== undefined) {
-      this.#countByLease.set(next.number, byLease.keysOf(next.number).length);
+      const keys = byLease.keysOf(next.number);
+      this.#countByLease.set(next.number, keys.length);
+      this.#addSurplus(next.number, weightOfAll(keys) - keys.length);
       next = byLease.first(nextInt64(next.number));
     }
   }
@@ -84,6 +91,7 @@ export class Deadlines implements EndingRecords, Expiring {
     if (lease === 0) return;
     this.#byLease.add(lease, key);
     this.#countByLease.set(lease, (this.#countByLease.get(lease) ?? 0) + 1);
+    this.#addSurplus(lease, weightOfKey(key) - 1);
   }
 
   remove(record: StoredRecord): void {
@@ -98,6 +106,14 @@ export class Deadlines implements EndingRecords, Expiring {
     const left = (this.#countByLease.get(lease) ?? 0) - 1;
     if (left > 0) this.#countByLease.set(lease, left);
     else this.#countByLease.delete(lease);
+    this.#addSurplus(lease, 1 - weightOfKey(key));
+  }
+
+  #addSurplus(lease: Int64, more: number): void {
+    if (more === 0) return;
+    const surplus = (this.#surplusByLease.get(lease) ?? 0) + more;
+    if (surplus > 0) this.#surplusByLease.set(lease, surplus);
+    else this.#surplusByLease.delete(lease);
   }
 
   /** Returns a copy of the key of the first expired record. */
@@ -107,12 +123,13 @@ export class Deadlines implements EndingRecords, Expiring {
   }
 
   /** Returns copies of the keys of the first expired records, by database and then by deadline. */
-  due(now: number, countMax: number): readonly ByteRange[] {
+  due(now: number, weightMax: number): readonly ByteRange[] {
     const { next } = this;
     if (next === undefined || next > now) return [];
-    const keys = this.#byDeadline.upTo(now, countMax).map((name) => this.#keyOf(name));
+    const keys = this.#byDeadline.upTo(now, weightMax).map((name) => this.#keyOf(name));
     for (const other of this.#others) {
-      if (keys.length < countMax) keys.push(...other.due(now, countMax - keys.length));
+      const left = weightMax - weightOfAll(keys);
+      if (left > 0) keys.push(...other.due(now, left));
     }
     return keys;
   }
@@ -121,6 +138,12 @@ export class Deadlines implements EndingRecords, Expiring {
   countOf(lease: Int64): number {
     const own = this.#countByLease.get(lease) ?? 0;
     return this.#others.reduce((sum, other) => sum + other.countOf(lease), own);
+  }
+
+  /** Returns the weight of the keys of this lease. */
+  weightOf(lease: Int64): number {
+    const own = (this.#countByLease.get(lease) ?? 0) + (this.#surplusByLease.get(lease) ?? 0);
+    return this.#others.reduce((sum, other) => sum + other.weightOf(lease), own);
   }
 
   /** Returns copies of the keys of this lease, sorted. */
@@ -133,4 +156,8 @@ export class Deadlines implements EndingRecords, Expiring {
   #keyOf(name: ByteRange): ByteRange {
     return rangeIn(this.#database, name);
   }
+}
+
+function weightOfAll(keys: readonly ByteRange[]): number {
+  return keys.reduce((sum, key) => sum + weightOfKey(key), 0);
 }

@@ -4,6 +4,7 @@
  */
 
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import { weightOfKey } from "../../1-store/records/key-length.ts";
 import type {
   CopyOperation,
   OperationOf,
@@ -56,11 +57,11 @@ const NUMBER_BYTES_MAX = 160;
 const RANGE_COST: ValueCost<OperationOf<"delete-range" | "range">> = {
   inTransaction({ records, left }, range) {
     let seen = 0;
-    records.scan(range, () => {
+    records.scan(range, ({ key }) => {
       seen += 1;
-      return seen < range.limit && seen <= left.keys;
+      left.keys -= weightOfKey(key);
+      return seen < range.limit && left.keys >= 0;
     });
-    left.keys -= seen;
     return left.keys < 0 ? "too-many-keys" : undefined;
   },
   inBlock: none,

@@ -16,6 +16,7 @@ import {
   lengthOf,
   rangeOf,
 } from "../../1-store/bytes/byte-range.ts";
+import { surplusBytesOf } from "../../1-store/records/key-length.ts";
 import {
   type KeyedRecord,
   type KeysLeft,
@@ -62,6 +63,12 @@ interface Left extends KeysLeft {
   writtenBytes: number;
   /** The number of keys that are attached to each lease. */
   readonly attached: Map<Int64, number>;
+}
+
+/** The puts of a transaction, weighed by their values and by the surplus of their long keys. */
+interface OwnPuts {
+  readonly written: SortedPuts;
+  readonly named: SortedPuts | undefined;
 }
 
 /** A range is deleted in batches, since all of its keys may not fit into memory. */
@@ -162,10 +169,14 @@ export class NestedTransactions {
     const written = new SortedPuts(puts, ({ value }) =>
       value === undefined ? 0 : lengthOf(value),
     );
+    const long = puts.filter(({ key }) => surplusBytesOf(key) > 0);
+    const named =
+      long.length === 0 ? undefined : new SortedPuts(long, ({ key }) => surplusBytesOf(key));
+    const own = { written, named };
     const reason =
       firstOf(operations, (operation) => this.#impossible(operation)) ??
       firstOf(puts, (put) => this.#attachRefusal(put, left)) ??
-      firstOf(operations, (operation) => this.#excessOf(operation, written, left)) ??
+      firstOf(operations, (operation) => this.#excessOf(operation, own, left)) ??
       (this.#isOverQuota(operations) ? "over-quota" : undefined);
     return reason === undefined ? undefined : { kind: "refused", reason, at: 0 };
   }
@@ -199,7 +210,7 @@ export class NestedTransactions {
   }
 
   /** Earlier puts of the same transaction may lie in a read's range, so their sizes are added. */
-  #excessOf(operation: Plain, written: SortedPuts, left: Left): Reason | undefined {
+  #excessOf(operation: Plain, { written, named }: OwnPuts, left: Left): Reason | undefined {
     switch (operation.kind) {
       case "put": {
         const current = this.#records.find(operation.key);
@@ -222,7 +233,9 @@ export class NestedTransactions {
         const isNewest = operation.revision === 0;
         const view = isNewest ? this.#records : this.#records.at(operation.revision);
         this.#count(view, operation.keys, operation.wants, left, operation.limit);
-        if (operation.wants !== "records" || !isNewest) break;
+        if (operation.wants === "count" || !isNewest) break;
+        left.answerBytes -= named?.weightIn(operation.keys) ?? 0;
+        if (operation.wants !== "records") break;
         const ownBytes = written.weightIn(operation.keys);
         left.answerBytes -= ownBytes;
         keeps(ownBytes);
@@ -241,7 +254,7 @@ export class NestedTransactions {
       left.keys -= 1;
       if (wants !== "count" && shownLeft > 0) {
         const bytes = wants === "records" ? lengthOf(valueBytes) : 0;
-        left.answerBytes -= bytes;
+        left.answerBytes -= bytes + surplusBytesOf(key);
         keeps(lengthOf(key) + bytes);
       }
       shownLeft -= 1;

@@ -16,6 +16,7 @@ import {
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
 import { nameOf } from "../../1-store/records/database.ts";
+import { surplusBytesOf } from "../../1-store/records/key-length.ts";
 import { keysToRemove } from "../../1-store/records/keys-to-remove.ts";
 import type { ValueType } from "../../1-store/records/record.ts";
 import type {
@@ -155,12 +156,14 @@ export class ValueOperations {
   }
 
   deleteRange(operation: DeleteRangeOperation<ByteRange>, revision: number): OperationResult {
-    const limit = Math.min(operation.limit, this.#left.limits.keysMax);
-    let { keys, isMore } = keysToRemove(this.#records, operation, limit);
+    const { keysMax } = this.#left.limits;
+    const limit = Math.min(operation.limit, keysMax);
+    let { keys, isMore } = keysToRemove(this.#records, operation, limit, keysMax);
     for (const key of keys) this.#remove(key, revision);
     let deleted = keys.length;
     if (operation.withCollections === true && !isMore) {
-      const more = this.#whole.removeRange(operation, limit - deleted, revision, this.#removal());
+      const most = { limit: limit - deleted, weightMax: keysMax };
+      const more = this.#whole.removeRange(operation, most, revision, this.#removal());
       deleted += more.deleted;
       isMore = more.isMore;
     }
@@ -183,8 +186,10 @@ export class ValueOperations {
     this.#records.scan(operation, (record) => {
       const hasRoom = items.length < limit && this.#takeAnswerBytes(record);
       isMore = !hasRoom;
-      if (hasRoom) items.push(withName(keptItem(record)));
-      return hasRoom;
+      if (!hasRoom) return false;
+      this.#left.answerBytes -= surplusBytesOf(record.key);
+      items.push(withName(keptItem(record)));
+      return true;
     });
     return { kind: "range", items, isMore };
   }

@@ -4,6 +4,7 @@
  */
 
 import { type ByteRange, pooledRangeOf } from "../../1-store/bytes/byte-range.ts";
+import { surplusBytesOf } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type {
   LoadedStore,
@@ -42,13 +43,13 @@ class DecodedHead extends DraftRecord {
 
 export class DraftHeads extends DraftStore {
   putHead(key: ByteRange, head: Head, written: Written): StoredRecord {
-    this.meterChange();
+    this.meterChange(key);
     return this.write(key, written, (numbers, text) => new DecodedHead(text, head, numbers));
   }
 
   /** A head is written with each change of its elements, so its size does not count. */
-  protected override meterChange(): void {
-    this.meter.keyChanged(0);
+  protected override meterChange(key: ByteRange): void {
+    this.meter.keyChanged(0, surplusBytesOf(key));
   }
 }
 

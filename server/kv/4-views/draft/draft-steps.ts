@@ -5,7 +5,7 @@
 
 import type { ByteRange, Bytes } from "../../1-store/bytes/byte-range.ts";
 import { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { Step } from "../../2-commands/command/operation.ts";
 import { LEVEL_FLAGS } from "../../2-commands/command/operation-encodings.ts";
 import { type EncodedSteps, STEP } from "../../2-commands/command/transaction-codec.ts";
@@ -28,6 +28,7 @@ export class DraftSteps implements EncodedSteps {
 
   constructor() {
     this.#reader.isOfLevel6 = true;
+    this.#reader.hasLongKeys = true;
   }
 
   get bytes(): ByteRange {
@@ -46,6 +47,7 @@ export class DraftSteps implements EncodedSteps {
     const writer = this.#writer;
     writer.truncate(this.#length);
     writer.isOfLevel6 = false;
+    writer.hasLongKeys = false;
     STEP.write(writer, step);
     return writer.length - this.#length;
   }
@@ -59,11 +61,12 @@ export class DraftSteps implements EncodedSteps {
 
   /** Adds the step that was written last. Returns its size. */
   add(step: Step<Bytes>): number {
-    const { length, isOfLevel6 } = this.#writer;
+    const { length, isOfLevel6, hasLongKeys } = this.#writer;
     const size = length - this.#length;
     this.#length = length;
     this.count += 1;
     this.levelFlags |= levelFlagsOf(step) | (isOfLevel6 ? LEVEL_FLAGS[LEVEL_6] : 0);
+    if (hasLongKeys) this.levelFlags |= LEVEL_FLAGS[LEVEL_8];
     return size;
   }
 

@@ -6,6 +6,7 @@
  * that those records are unchanged. An expired record counts as deleted, because the log deletes it
  * before it executes any command.
  */
+
 import type { ClusterTime } from "../../../../raft/index.ts";
 import {
   type ByteRange,
@@ -13,6 +14,7 @@ import {
   lengthOf,
   pooledRangeOf,
 } from "../../1-store/bytes/byte-range.ts";
+import { surplusBytesOf } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import {
   countByScan,
@@ -183,7 +185,8 @@ export class DraftStore implements LoadedStore {
   }
 
   protected meterChange(key: ByteRange, value: ByteRange | undefined): void {
-    this.meter.keyChanged(value === undefined ? 0 : lengthOf(key) + lengthOf(value));
+    if (value === undefined) this.meter.keyChanged(0, surplusBytesOf(key));
+    else this.meter.keyChanged(lengthOf(key) + lengthOf(value));
   }
 
   scan(range: KeyRange, visit: Visit): void {

@@ -130,7 +130,8 @@ export class Meter {
   }
 
   /** Counts a write or removal of a key's value or head. `bytes` is 0 except for a new value. */
-  keyChanged(bytes: number): void {
+  keyChanged(bytes: number, surplusBytes = 0): void {
+    if (surplusBytes > 0) this.spendBytes(surplusBytes);
     this.#keys += 1;
     this.#changed(this.#keys, bytes);
   }

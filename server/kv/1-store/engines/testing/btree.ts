@@ -1,5 +1,6 @@
 /** An engine in memory, based on the B+tree of sorted-btree. */
 import sortedBtree from "sorted-btree";
+import { assert } from "../../../../../raft/index.ts";
 import type { Engine, EngineRange, PassingBytes, VisitEntry } from "../engine.ts";
 import { bytesOf, compare, textOf } from "../lasting/layer.ts";
 
@@ -33,4 +34,28 @@ export class BtreeEngine implements Engine {
   close(): void {
     this.#tree.clear();
   }
+}
+
+/** Fails for keys that no engine needs to take. */
+export class ShortKeyEngine extends BtreeEngine {
+  override get(key: PassingBytes): Uint8Array | undefined {
+    return super.get(checked(key));
+  }
+
+  override put(key: PassingBytes, value: PassingBytes): void {
+    super.put(checked(key), value);
+  }
+
+  override delete(key: PassingBytes): void {
+    super.delete(checked(key));
+  }
+
+  override scan({ start, end, reverse }: EngineRange, visit: VisitEntry): void {
+    super.scan({ start: checked(start), end: checked(end), reverse }, visit);
+  }
+}
+
+function checked(key: PassingBytes): PassingBytes {
+  assert(key.length <= 1_200, "an engine gets keys of at most 1,200 bytes");
+  return key;
 }

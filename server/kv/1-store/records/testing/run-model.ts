@@ -7,7 +7,7 @@ import { argv } from "node:process";
 import { pathToFileURL } from "node:url";
 import { SeededRandom } from "../../../../../raft/index.ts";
 import { EngineStore } from "../../engine-store/engine-store.ts";
-import { BtreeEngine } from "../../engines/testing/btree.ts";
+import { ShortKeyEngine } from "../../engines/testing/btree.ts";
 import { drawHashSecret } from "../../hashes/keyed-hash.ts";
 import type { ChunkLimits, ChunkMemory } from "../../memory/chunk.ts";
 import { MemoryStore } from "../../memory/memory-store.ts";
@@ -40,8 +40,17 @@ const NOBODY_TOLD = { add: () => {}, remove: () => {} };
 
 export const STORES = {
   memory: (sum) => new MemoryStore(sum, { memory: new PoisonedMemory(), limits: SMALL_CHUNKS }),
-  engine: (sum) => new EngineStore(new BtreeEngine(), sum, NOBODY_TOLD),
-  "long values": (sum) => new EngineStore(new BtreeEngine(), sum, NOBODY_TOLD, 2, 0),
+  engine: (sum) => new EngineStore(new ShortKeyEngine(), sum, NOBODY_TOLD),
+  "long values": (sum) => new EngineStore(new ShortKeyEngine(), sum, NOBODY_TOLD, 2, 0),
+} as const satisfies Readonly<Record<string, OpenCheckedStore>>;
+
+/** The stores for `LONG_KEYS`, which need larger chunks. */
+export const STORES_OF_LONG_KEYS = {
+  ...STORES,
+  memory: (sum) => {
+    const limits = { ...SMALL_CHUNKS, chunkBytesMin: 32 * 1_024, chunkBytesMax: 64 * 1_024 };
+    return new MemoryStore(sum, { memory: new PoisonedMemory(), limits });
+  },
 } as const satisfies Readonly<Record<string, OpenCheckedStore>>;
 
 export const FAMILIES: Readonly<Record<string, Habits>> = {
@@ -69,6 +78,21 @@ export const FAMILIES: Readonly<Record<string, Habits>> = {
     deletions: 30,
     window: 0,
   },
+};
+
+/** The lengths at which an engine cuts a key (engine-store/long-key-engine.ts), and the limits. */
+const KEY_LENGTHS = [3, 1_024, 1_032, 1_040, 1_157, 1_166, 2_072, 2_323, 15_000, 16_380];
+
+/** Keys that are no elements may be long. */
+export const LONG_KEYS: Habits = {
+  keys: 160,
+  keyOf: (n) => {
+    const length = (KEY_LENGTHS[n % KEY_LENGTHS.length] ?? 0) + (Math.floor(n / 10) % 4) - 1;
+    const group = Math.floor(n / 40);
+    return `${group === 3 ? n : ""}`.padEnd(length, "p") + (["", "\0", "\xff"][group] ?? "q");
+  },
+  deletions: 35,
+  window: 40,
 };
 
 /** The lengths at which a cell of the packed store changes its form. */
@@ -134,6 +158,7 @@ if (import.meta.url === pathToFileURL(argv[1] ?? "").href) {
     for (const habits of Object.values(FAMILIES)) {
       for (const open of Object.values(STORES)) runModel(open, seed, habits, steps);
     }
+    for (const open of Object.values(STORES_OF_LONG_KEYS)) runModel(open, seed, LONG_KEYS, steps);
     for (const habits of Object.values(PACKED_FAMILIES)) runPackedModel(seed, habits, steps);
   }
   process.stdout.write(

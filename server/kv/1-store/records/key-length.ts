@@ -1,0 +1,26 @@
+/**
+ * Keys are short up to feature level 7, and may be long from level 8 on (docs/design/long-keys.md).
+ * These numbers are part of the meaning of the log.
+ */
+import type { ByteRange } from "../bytes/byte-range.ts";
+import { LEVEL_8 } from "../feature-level.ts";
+
+export const SHORT_KEY_BYTES_MAX = 1_024;
+export const LONG_KEY_BYTES_MAX = 16 * 1_024;
+
+export function keyBytesMaxAt(featureLevel: number): number {
+  return featureLevel < LEVEL_8 ? SHORT_KEY_BYTES_MAX : LONG_KEY_BYTES_MAX;
+}
+
+/**
+ * Returns the bytes beyond those of a short key. A limit on the number of keys bounds only the
+ * short part, so the limits on bytes and on work also count these. No earlier level has any.
+ */
+export function surplusBytesOf({ from, to }: ByteRange): number {
+  return Math.max(0, to - from - SHORT_KEY_BYTES_MAX);
+}
+
+/** Returns as how many keys this one counts, where a number of keys bounds the work. */
+export function weightOfKey({ from, to }: ByteRange): number {
+  return Math.max(1, Math.ceil((to - from) / SHORT_KEY_BYTES_MAX));
+}
