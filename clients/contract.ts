@@ -45,12 +45,20 @@ export type { Schema } from "./contract/schema.ts";
 export * from "./contract/status-contract.ts";
 
 export const API_PREFIX = "/v1";
+/** Takes a request whose URL is too long, with that URL in the body. */
+export const TUNNEL_PATH = "/v1/tunnel";
 
 /** Limits that every node enforces. Only the limit of a value can be configured. */
 export const LIMITS = {
-  keyBytesMax: 1024,
+  keyBytesMax: 16 * 1024,
+  /** The longest key while a member runs 0.4.0 or earlier. */
+  shortKeyBytesMax: 1024,
+  /** The longest name of a lock, its owner or a channel, and the longest prefix of a role. */
+  nameBytesMax: 1024,
   valueBytesMax: 1024 * 1024,
   urlBytesMax: 8 * 1024,
+  /** Enough for a prefix, two bounds and a cursor of the longest keys. */
+  tunnelledUrlBytesMax: 256 * 1024,
   headerBytesMax: 8 * 1024,
   headersMax: 64,
   /** How long the answer to a write with an Idempotency-Key is remembered. */

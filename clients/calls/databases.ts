@@ -5,7 +5,8 @@ import type { KvClientOptions } from "../options.ts";
 import type { Fetch } from "../transport/http-try.ts";
 
 /** A watch is among them, because it must be refused and not show database 0. */
-const OF_KEYS = /^(?:(?!\/v1\/).)*\/v1\/(?:kv|txn|keys|export|collections|queues|jobs|watch)\b/u;
+const OF_KEYS =
+  /^(?:(?!\/v1\/).)*\/v1\/(?:kv|txn|keys|export|collections|queues|jobs|watch|tunnel)\b/u;
 
 export class Databases<Client> {
   readonly #options: KvClientOptions;

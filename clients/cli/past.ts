@@ -176,7 +176,9 @@ async function batchesBefore(
   const batches: Before[][] = [];
   let bytes = 0;
   for (const before of all) {
-    const length = before.entry === undefined ? 0 : textOf(before.entry).length;
+    const valueLength = before.entry === undefined ? 0 : textOf(before.entry).length;
+    // The condition names the key twice, and the write once.
+    const length = valueLength + 3 * before.key.length;
     const last = batches.at(-1);
     const isFull = last?.length === BATCH_KEYS || bytes + length > BATCH_BYTES;
     if (last === undefined || isFull) {

@@ -61,8 +61,8 @@ test("keys that no server would take are refused before anything is sent", () =>
   for (const key of [
     "",
     new Uint8Array(),
-    "k".repeat(1_025),
-    "é".repeat(513),
+    "k".repeat(16_385),
+    "é".repeat(8_193),
     "a\ud800",
     "\udc00",
   ]) {

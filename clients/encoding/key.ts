@@ -1,5 +1,5 @@
 /**
- * Keys in URLs. A key has any 1 to 1,024 bytes, which must arrive unchanged although programs on
+ * Keys in URLs. A key has any 1 to 16,384 bytes, which must arrive unchanged although programs on
  * the way may normalise paths. So every byte that is not unreserved (RFC 3986, section 2.3) is
  * percent-encoded, except the slash. If a URL would drop or resolve a segment of the key, the key
  * is sent in the query instead.

@@ -1,9 +1,9 @@
 /** A batch of an import: which lines fit into it, which of its keys exist, and its write. */
 import type { KeyCalls } from "../calls/update.ts";
-import { anything, listOf, object } from "../contract/schema.ts";
+import { listOf, object, optional, text } from "../contract/schema.ts";
 import { LIMITS, transactionResponseSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
-import { afterKey } from "../encoding/key.ts";
+import { afterKey, keyBytes } from "../encoding/key.ts";
 import { rangeMembers } from "../encoding/request-json.ts";
 import { RefusedError } from "../errors.ts";
 import type { GuardedOptions, ImportOptions } from "../options.ts";
@@ -55,7 +55,8 @@ export class Batch {
 const ELEMENT_CHARACTERS = 256;
 
 function sizeOf(line: Line): number {
-  return "elements" in line ? line.elements.length * ELEMENT_CHARACTERS : line.members.length;
+  if (!("elements" in line)) return line.members.length;
+  return Math.max(line.elements.length * ELEMENT_CHARACTERS, line.keyJson.length);
 }
 
 /** Returns the lines whose keys do not exist, or refuses the first other one. */
@@ -164,7 +165,14 @@ function named(error: unknown, lines: readonly ImportedRecord[]): unknown {
 
 const ABOUT_VALUE: ReadonlySet<string> = new Set(["BODY_TOO_LARGE", "BAD_JSON", "BAD_REQUEST"]);
 
-const RANGE_RESULT = object({ items: listOf(anything) });
+const RANGE_RESULT = object({ items: listOf(object({ key: text, keyEncoding: optional(text) })) });
+
+/** Returns the length of the first key of a range; 0 if it is empty. */
+function firstKeyBytesIn(result: unknown): number {
+  const [first] = decode(RANGE_RESULT, result, "not_applied").items;
+  if (first === undefined) return 0;
+  return (first.keyEncoding === undefined ? keyBytes(first.key) : atob(first.key)).length;
+}
 
 /**
  * Returns the lines whose keys exist. It names each key, because the keys of a snapshot have no
@@ -181,15 +189,15 @@ export async function existingOf<One extends Line>(
   if ((await areAbsent(lines)).succeeded) return new Set();
   // A `get` would be refused if its key has a collection.
   const reads = lines.map(({ key, order }) => {
-    // No key is longer than the longest, and neither may the end of a range be.
-    const isLongest = order.length === LIMITS.keyBytesMax;
+    // A cluster with a member of 0.4.0 refuses an end that is longer than its longest key.
+    const isLongest = order.length === LIMITS.shortKeyBytesMax;
     const range = isLongest ? { prefix: key } : { start: key, end: afterKey(key) };
-    return `{"op":"range",${rangeMembers(range)}}`;
+    return `{"op":"range",${rangeMembers(range)},"limit":1}`;
   });
   const { results = [] } = await areAbsent(lines, reads.join());
-  const hasValue = (result: unknown) =>
-    decode(RANGE_RESULT, result, "not_applied").items.length > 0;
-  const found = new Set(lines.filter((_, at) => at < results.length && hasValue(results[at])));
+  const hasValue = ({ order }: Line, at: number) =>
+    at < results.length && firstKeyBytesIn(results[at]) === order.length;
+  const found = new Set(lines.filter(hasValue));
   // Only a condition sees a key with a collection, and the answer does not say which one failed.
   const others = lines.filter((line) => !found.has(line));
   if (others.length > 0 && !(await areAbsent(others)).succeeded) {

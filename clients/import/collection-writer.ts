@@ -149,7 +149,7 @@ function placed(error: unknown, { place }: ImportedPiece): unknown {
 /** It begins like the key, so that the same rights and quotas apply. */
 function temporaryKey(key: Key, random: number): Key {
   const ending = keyBytes(`.importing-${random.toString(36).slice(2)}`);
-  return both(keyBytes(key).subarray(0, LIMITS.keyBytesMax - ending.length), ending);
+  return both(keyBytes(key).subarray(0, LIMITS.shortKeyBytesMax - ending.length), ending);
 }
 
 function changesOf({

@@ -76,7 +76,7 @@ export const FORMS =
 export const VALUE_BYTES_CEILING = 4 * LIMITS.valueBytesMax;
 
 /** No record is longer: each byte of a value takes six characters at most. */
-export const RECORD_CHARACTERS_MAX = 6 * 4 * 1024 * 1024 + 16 * 1024;
+export const RECORD_CHARACTERS_MAX = 6 * (4 * 1024 * 1024 + LIMITS.keyBytesMax) + 16 * 1024;
 
 export type Fields = Readonly<Record<string, unknown>>;
 

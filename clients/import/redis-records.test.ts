@@ -52,7 +52,7 @@ test("keys that cannot be stored are all named, and skipped only on request", as
 test("a key that is empty, too long, too lasting or in database 16 cannot be stored", async () => {
   const keys = [
     `\0\0\x01v`,
-    `\0\x44\x01${"k".repeat(1025)}\x01v`,
+    `\0\x80\0\0\x40\x01${"k".repeat(16_385)}\x01v`,
     `\xfc${"\x01".repeat(8)}\0\x01t\x01v`,
   ];
   const items = await itemsOf(snapshot(`${keys.join("")}\0\x01a\x01v\xfe\x10\0\x01b\x01v`), {
@@ -63,7 +63,7 @@ test("a key that is empty, too long, too lasting or in database 16 cannot be sto
     ["a"],
   );
   const why = items.flatMap(({ unsupported }) => unsupported ?? []).join();
-  assert.match(why, /of 0 bytes.*of 1025 bytes.*hundred years.*"b" in database 16/u);
+  assert.match(why, /of 0 bytes.*of 16385 bytes.*hundred years.*"b" in database 16/u);
 });
 
 test("a key keeps its database, unless one database is chosen", async () => {

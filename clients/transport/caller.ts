@@ -35,6 +35,7 @@ import { Operation } from "./operation.ts";
 import { type Request, Requester } from "./requester.ts";
 import { retryPolicy } from "./retry.ts";
 import { SessionKeeper } from "./session-keeper.ts";
+import { withTunnel } from "./tunnel.ts";
 import { withClusterNames } from "./unnamed-nodes.ts";
 
 const TIMEOUT_MS = 10_000;
@@ -114,7 +115,8 @@ export class ClusterCaller {
     const { random = Math.random, clock = systemClock } = options;
     this.#options = options;
     this.endpoints = parseEndpoints(options.endpoints);
-    const own = signed(options.fetch ?? ((url, init) => fetch(url, init)), options.token);
+    const send = options.fetch ?? ((url, init) => fetch(url, init));
+    const own = signed(withTunnel(send, this.endpoints), options.token);
     const ask = options.json === "text" ? withJsonText(own) : own;
     this.#requester = new Requester({
       fetch: withClusterNames(ask, clock),

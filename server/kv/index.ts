@@ -28,6 +28,7 @@ export {
   nameOf,
 } from "./1-store/records/database.ts";
 export type { HeldChanges } from "./1-store/records/held-changes.ts";
+export { keyBytesMaxAt, SHORT_KEY_BYTES_MAX } from "./1-store/records/key-length.ts";
 export type {
   ByteString,
   CollectionKind,
@@ -105,6 +106,7 @@ export type {
 } from "./2-commands/command/operation.ts";
 export type { DeadLetter, QueueChange, Receipt } from "./2-commands/command/queue-operation.ts";
 export { withRequestFingerprint } from "./2-commands/command/request-fingerprint.ts";
+export { mayHaveLongKeys, withShortEnds } from "./2-commands/command/short-ends.ts";
 export { SortedPuts } from "./2-commands/command/sorted-puts.ts";
 export type {
   NewId,

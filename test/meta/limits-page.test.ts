@@ -48,7 +48,8 @@ const SMALL = historyLimits(0);
 const LARGE = historyLimits(STATE_BYTES_MAX);
 
 const FIXED: Readonly<Record<string, readonly number[]>> = {
-  key: [LIMITS.keyBytesMax],
+  key: [LIMITS.keyBytesMax, LIMITS.shortKeyBytesMax],
+  "name of a lock or a channel, prefix of a role": [LIMITS.nameBytesMax],
   "value, or element with its name": [VALUE_BYTES_CEILING],
   "all data, as counted": [100 * STATE_SHARE, STATE_BYTES_MAX],
   stream: [GROUPS_MAX, CONSUMERS_MAX, LIMITS.groupBytesMax],
@@ -75,7 +76,7 @@ const FIXED: Readonly<Record<string, readonly number[]>> = {
   connections: [CONNECTIONS_MAX],
   "connections per address": [CONNECTIONS_PER_ADDRESS_MAX],
   "watches, or subscribed Redis connections": [WATCHES_MAX],
-  URL: [LIMITS.urlBytesMax],
+  URL: [LIMITS.urlBytesMax, LIMITS.tunnelledUrlBytesMax],
   headers: [LIMITS.headerBytesMax, LIMITS.headersMax],
   "/v1/redis": [COMMANDS_MAX, BODY_BYTES_MAX],
   "page of a list": [LIMITS.listItemsMax, LIMITS.listBytesMax],

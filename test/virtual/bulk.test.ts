@@ -159,7 +159,7 @@ test("a bad line is named, and nothing of its batch is done", async () => {
     ["{", /^line 501: it is not JSON; each record must be on one line \(jq -c\)$/u],
     ["[]", /^line 501: it is not a record$/u],
     ['{"value":"1"}', /^line 501: it has no key$/u],
-    ['{"key":"","value":"1"}', /^line 501: a key has 1 to 1024 bytes$/u],
+    ['{"key":"","value":"1"}', /^line 501: a key has 1 to 16384 bytes$/u],
     ['{"key":"a"}', /^line 501: it has no value$/u],
     ['{"key":"a","type":"binary","value":"*"}', /^line 501: its value is not base64$/u],
     ['{"key":"a","type":"json","value":"1","text":"[1"}', /^line 501: the value is not JSON$/u],

@@ -29,6 +29,9 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
+/** A longer URL is sent in a body. Nodes and proxies take 8 KiB, with the prefix of this page. */
+const URL_BYTES_MAX = 7 * 1_024;
+
 /** Also the name of the event after which the page asks for a token. */
 export const UNAUTHENTICATED = "unauthenticated";
 export const signals = new EventTarget();
@@ -36,6 +39,10 @@ export const signals = new EventTarget();
 /** `path` is relative to the address of this page, which may be below a prefix. */
 export async function call(path: string, options: CallOptions = {}): Promise<Answered | Refused> {
   const { method = "GET", headers = {}, body, signal } = options;
+  if (path.length > URL_BYTES_MAX) {
+    const inner = new Blob([`${method} /${path}\n`, await new Response(body).blob()]);
+    return call("v1/tunnel", { ...options, method: "POST", body: inner });
+  }
   const token = sessionStorage.getItem(TOKEN);
   const all = token === null ? headers : { ...headers, Authorization: `Bearer ${token}` };
   const init = { method, headers: all, cache: "no-store" } as const;

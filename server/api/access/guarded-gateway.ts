@@ -16,8 +16,11 @@ import {
   decodeCommand,
   isCall,
   type KvReader,
+  LEVEL_8,
   leaseEndedBy,
+  mayHaveLongKeys,
   withAuthor,
+  withShortEnds,
 } from "../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../replica/index.ts";
 import type { Milestones, ReadOutcome, ReadRequest, WriteOutcome } from "../../replica/outcome.ts";
@@ -55,12 +58,14 @@ export class GuardedGateway implements Gateway {
   }
 
   submit(
-    command: Uint8Array,
+    given: Uint8Array,
     forward: boolean,
     done: (outcome: WriteOutcome) => void,
     milestones?: Milestones,
   ): void {
     const { caller } = this;
+    const isEarly = mayHaveLongKeys(given) && this.reader.featureLevel < LEVEL_8;
+    const command = isEarly ? withShortEnds(given) : given;
     if (caller === EVERYBODY) {
       this.#gateway.submit(command, forward, done, milestones);
       return;

@@ -60,7 +60,7 @@ const INTEGERS = [
   1n - 2n ** 63n,
 ];
 const TEXTS = ["\0", "a", "b", "b\0", "c", "\xff", "\xff\xff", "k".repeat(1_024)];
-const LONG = "k".repeat(1_025);
+const LONG = "k".repeat(16_385);
 
 function pick<Item>(random: SeededRandom, items: readonly [Item, ...Item[]] | readonly Item[]) {
   return items[random.below(items.length)];

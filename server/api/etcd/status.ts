@@ -125,7 +125,7 @@ const WITHOUT_LEADER = postponed(NO_LEADER.text);
 const STOPPING = postponed(STOPPED.text);
 const UNHEALTHY = unavailable("etcdserver: unhealthy cluster");
 
-export const KEY_TOO_LONG = invalid("raft-kv: a key has at most 1,024 bytes");
+export const KEY_TOO_LONG = invalid("raft-kv: a key has at most 16,384 bytes");
 export const TOO_MUCH_TO_ANSWER = new Status(
   CODES.resourceExhausted,
   "raft-kv: an answer has at most 128 MiB; set a limit, and read the rest from the next key on",

@@ -2,6 +2,7 @@
  * The public HTTP API: one Hono application, in which each resource is mounted. It has no state; a
  * node passes its own as bindings. http-server.ts listens on a port.
  */
+
 import { BlockList } from "node:net";
 import { Hono } from "hono";
 import { LIMITS } from "../../../clients/contract.ts";
@@ -57,9 +58,14 @@ import { handlerFailed } from "./routing/middleware.ts";
 import { Paths } from "./routing/paths.ts";
 import type { AddedRoute, Resource } from "./routing/resource.ts";
 import type { Env } from "./routing/route.ts";
+import { tunnelRoutes } from "./routing/tunnel-route.ts";
 import { requestRoutes } from "./sessions/request-routes.ts";
 import { sessionRoutes } from "./sessions/session-routes.ts";
 import { transactionRoutes } from "./transactions/route.ts";
+
+const api: Hono<Env> = new Hono<Env>({
+  getPath: (_request, options) => PATHS.resolve(options?.env?.request.target ?? "/"),
+});
 
 const RESOURCES: readonly Resource[] = [
   listRoutes,
@@ -88,14 +94,12 @@ const RESOURCES: readonly Resource[] = [
   statusRoutes,
   insightRoutes,
   pageRoutes,
+  tunnelRoutes(api),
 ];
 
 export const ROUTES: readonly AddedRoute[] = RESOURCES.flatMap(({ routes }) => routes);
 export const PATHS = new Paths(ROUTES);
 
-const api = new Hono<Env>({
-  getPath: (_request, options) => PATHS.resolve(options?.env?.request.target ?? "/"),
-});
 for (const resource of RESOURCES) resource.mountIn(api);
 
 api.notFound((c) => {

@@ -130,7 +130,7 @@ export class CommandTable {
   }
 
   /** Returns the command, or why it does not exist or cannot have these arguments. */
-  find(words: readonly ByteString[]): Command | Action {
+  find(words: readonly ByteString[], isQueued = false): Command | Action {
     const known = this.#find(words[0] ?? "");
     if (known === undefined) return unknownCommand(words);
     const { name, command, help } = known;
@@ -143,7 +143,8 @@ export class CommandTable {
       const arity = SUBCOMMAND_ARITIES[subcommand];
       if (arity !== undefined && !hasCount(words, { arity })) return wrongCount(subcommand);
     }
-    return rulesAt(this.featureLevel).refusalOfWords(words, command) ?? command;
+    const level = this.featureLevel;
+    return rulesAt(level).refusalOfWords(words, command, level, isQueued) ?? command;
   }
 }
 

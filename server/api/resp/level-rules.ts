@@ -3,7 +3,6 @@
  * today, and level-5/ those below level 6.
  */
 import {
-  type ByteString,
   type CommandBudget,
   DEFAULT_BUDGET,
   type KvReader,
@@ -12,7 +11,7 @@ import {
   type Step,
 } from "../../kv/index.ts";
 import type { Action, Bytes, Now, Write } from "./action.ts";
-import { type CommandDescription, refusalOfKeys } from "./commands/description.ts";
+import { refusalOfKeys } from "./commands/description.ts";
 import {
   type NodeLimits,
   overBudget,
@@ -26,7 +25,7 @@ import { type Sending, sendingOfPart } from "./parts/sending.ts";
 
 export interface LevelRules {
   /** Checks a command before it is compiled. */
-  refusalOfWords(words: readonly ByteString[], command: CommandDescription): Action | undefined;
+  readonly refusalOfWords: typeof refusalOfKeys;
   /** Checks a write before it is encoded. */
   refusalOfStep(step: Step<Bytes>, node: Pick<NodeLimits, "budget">): Now | undefined;
   /** Checks a MULTI with writes, in addition to the budget. */

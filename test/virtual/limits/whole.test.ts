@@ -91,7 +91,8 @@ test("a pipeline of refused transactions is tried twice, and not once for each",
 
 const BEYOND_A_LIMIT: readonly Words[] = [
   ["XREAD", "STREAMS", "stream", "0"],
-  ["XREAD", "STREAMS", "k".repeat(1_025), "0"],
+  ["XREAD", "STREAMS", "", "0"],
+  ["SET", "k".repeat(16_385), "v"],
   ["BITFIELD", "target", "SET", "u8", "40000000", "1"],
   ["SRANDMEMBER", "set", "-1001"],
   ["PUBLISH", "c".repeat(1_025), "v"],

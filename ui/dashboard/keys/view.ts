@@ -63,6 +63,8 @@ function keyView(props: {
   return isCollection !== undefined && h(isCollection ? collectionView : recordView, props);
 }
 
+const KEY_BYTES_MAX = 16 * 1_024;
+
 interface NewProps {
   readonly prefix: ByteString;
   readonly made: (key: ByteString) => void;
@@ -71,7 +73,7 @@ interface NewProps {
 function newKey({ prefix, made }: NewProps): ComponentChild {
   const [name, setName] = useState(shown(prefix));
   const key = typed(name);
-  const isValid = key.length > 0 && key.length <= 1_024;
+  const isValid = key.length > 0 && key.length <= KEY_BYTES_MAX;
   const onInput = (event: Event): void => {
     if (event.currentTarget instanceof HTMLInputElement) setName(event.currentTarget.value);
   };

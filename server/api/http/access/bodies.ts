@@ -6,7 +6,7 @@ import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
 import { BUDGET_CEILING, BUDGET_FLOOR, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { text, whole } from "../request/field-schemas.ts";
 
-const PREFIX = `is a string of at most ${LIMITS.keyBytesMax} bytes`;
+const PREFIX = `is a string of at most ${LIMITS.nameBytesMax} bytes`;
 const MAY = `is a list of ${RIGHTS.join(", ")}`;
 
 const databaseNumber = whole(0, LIMITS.databases - 1);
@@ -14,7 +14,7 @@ export const roleName = text(128);
 const ttlMs = whole(1, LIMITS.ttlMsMax);
 const prefix = z
   .string({ error: PREFIX })
-  .refine((given) => Buffer.byteLength(given) <= LIMITS.keyBytesMax, { error: PREFIX });
+  .refine((given) => Buffer.byteLength(given) <= LIMITS.nameBytesMax, { error: PREFIX });
 
 function someOf<Item extends z.ZodType>(item: Item, plural: string) {
   const error = `is a list of 1 to 100 ${plural}`;

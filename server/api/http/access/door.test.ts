@@ -80,6 +80,7 @@ const BODIES: Readonly<Record<string, string>> = {
   createTicket: '{"prefix":"a"}',
   changeCollection: '{"type":"set","add":[{"name":"a"}]}',
   addJob: "work",
+  tunnel: "GET /v1/kv/shop/a",
 };
 const QUERIES: Readonly<Record<string, string>> = {
   deleteRange: "?prefix=shop/",

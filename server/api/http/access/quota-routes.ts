@@ -33,7 +33,7 @@ const NO_LIMIT = "Give bytesMax, keysMax, bytesWarn or keysWarn; DELETE removes 
 const quotaQuery = forwardQuery.extend({
   db: QUERY.db,
   prefix: z.string().default("").meta({
-    maxLength: LIMITS.keyBytesMax,
+    maxLength: LIMITS.nameBytesMax,
     description: "The prefix of the keys; omit it for all keys.",
   }),
 });

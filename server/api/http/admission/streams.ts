@@ -2,7 +2,9 @@
  * Limits endless answers. They would otherwise use all connections, so they have separate places,
  * of which one machine gets a quarter.
  */
+
 import type { ServerResponse } from "node:http";
+import { LIMITS } from "../../../../clients/contract.ts";
 import type { Places } from "../../../platform/places.ts";
 import type { Connections } from "./connections.ts";
 
@@ -16,11 +18,15 @@ export class Streams {
     this.#connections = connections;
   }
 
-  /** Gives the answer a place until it is closed, or returns why that is impossible. */
-  admit(answer: ServerResponse): string | undefined {
+  /**
+   * Gives the answer a place until it is closed, or returns why that is impossible. A stream keeps
+   * its keys in memory, so one from a tunnel needs a place for each URL that its body would fill.
+   */
+  admit(answer: ServerResponse, bodyBytes: number): string | undefined {
     // The client has left while its request waited, so no event would free the place again.
     if (answer.destroyed) return "The connection is closed.";
-    const free = this.#places.take(answer.req.socket.remoteAddress ?? "");
+    const count = Math.max(1, Math.ceil(bodyBytes / LIMITS.urlBytesMax));
+    const free = this.#places.take(answer.req.socket.remoteAddress ?? "", count);
     if (typeof free === "string") return free;
     this.#connections.leave(answer.req.socket);
     this.#open.add(answer);

@@ -208,7 +208,8 @@ function cursorOf(next: ByteString | undefined): string | undefined {
 function parseCursor(cursor: string | undefined): ByteString | RequestRefusal | undefined {
   if (cursor === undefined) return undefined;
   const from = Buffer.from(cursor, "base64url").toString("latin1");
-  const isValid = from !== "" && from.length <= LIMITS.keyBytesMax && cursorOf(from) === cursor;
+  const isValid =
+    from !== "" && from.length <= LIMITS.shortKeyBytesMax && cursorOf(from) === cursor;
   return isValid ? from : badRequest("This is not a valid cursor.");
 }
 

@@ -6,7 +6,7 @@ import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import { whole } from "../request/field-schemas.ts";
 
-const OWNER_ERROR = `is a string of 1 to ${LIMITS.keyBytesMax} bytes`;
+const OWNER_ERROR = `is a string of 1 to ${LIMITS.nameBytesMax} bytes`;
 
 const ttlMs = whole(1, LIMITS.ttlMsMax).describe("Milliseconds after the last renewal.");
 const token = whole(1, Number.MAX_SAFE_INTEGER).describe("The token that the holder received.");
@@ -20,7 +20,7 @@ export const lockWanted = z
     owner: z
       .string({ error: OWNER_ERROR })
       .min(1, { error: OWNER_ERROR })
-      .refine((owner) => Buffer.byteLength(owner) <= LIMITS.keyBytesMax, { error: OWNER_ERROR })
+      .refine((owner) => Buffer.byteLength(owner) <= LIMITS.nameBytesMax, { error: OWNER_ERROR })
       .describe("Identifies the holder of a lock."),
     ttlMs,
     waitMs: whole(0, LIMITS.lockWaitMsMax).default(0).describe("How long to wait for the lock."),

@@ -3,7 +3,9 @@
  * after its request. If it asks again within this time, at any node, it continues at the same
  * place.
  */
+
 import * as z from "zod";
+import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
   type Coordination,
@@ -45,8 +47,13 @@ type Acquire = Extract<Coordination, { readonly kind: "lock-acquire" }>;
 const IS_TEXT = z.refine<ByteString>((name) => bytesOf(textOf(name)) === name, {
   params: { refusal: badKey("it is not UTF-8") },
 });
+const IS_SHORT = z.refine<ByteString>((name) => name.length <= LIMITS.nameBytesMax, {
+  params: { refusal: badKey(`the name of a lock has at most ${LIMITS.nameBytesMax} bytes`) },
+});
+const NAME_LENGTH = { maxLength: LIMITS.nameBytesMax } as const;
 const lockName = keyInPath
-  .pipe(z.string().check(IS_TEXT))
+  .pipe(z.string().check(IS_SHORT, IS_TEXT))
+  .meta(NAME_LENGTH)
   .describe("The name of the lock, UTF-8 with `%` escapes.");
 
 export const lockRoutes = new Resource("Locks");
@@ -59,7 +66,11 @@ lockRoutes.add(
     summary: "List all locks and their holders",
     right: () => [{ right: "lock", start: "", end: undefined }],
     query: heldQuery.extend({
-      after: keyPart.check(IS_TEXT).default("").describe("Only locks after this name."),
+      after: keyPart
+        .check(IS_SHORT, IS_TEXT)
+        .meta(NAME_LENGTH)
+        .default("")
+        .describe("Only locks after this name."),
     }),
     answers: [json(schemas.locks, "Repeat the call with the last name while there are more.")],
     errors: ["BAD_KEY", ...READING],

@@ -2,7 +2,9 @@
  * The headers that decide whether a write takes effect. An invalid condition is refused and never
  * ignored, since the write would be unconditional.
  */
+
 import * as z from "zod";
+import { LIMITS } from "../../../../clients/contract.ts";
 import { keyFromUrl, type LockGuard, type PlainCondition, rangeOf } from "../../../kv/index.ts";
 import { atMostOne, unsupported } from "../request/parameters.ts";
 import { parseDigits } from "../request/query.ts";
@@ -137,7 +139,8 @@ function parseLock(header: string): LockGuard | RequestRefusal {
   const [encoded = "", token = "", ...rest] = header.split(";").map((part) => part.trim());
   const name = keyFromUrl(encoded);
   const number = parseDigits(token);
-  if (typeof name === "string" && number !== undefined && rest.length === 0) {
+  const isName = typeof name === "string" && name.length <= LIMITS.nameBytesMax;
+  if (isName && number !== undefined && rest.length === 0) {
     return { name: rangeOf(name), token: number };
   }
   return badRequest(

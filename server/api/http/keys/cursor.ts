@@ -8,8 +8,9 @@
  * Outside of database 0, `d` and the database as a hexadecimal digit come first.
  * Version 1 is used if it is sufficient, because the next node may not know the other.
  */
-import { LIMITS } from "../../../../clients/contract.ts";
+
 import { type ByteString, databaseOf, type Grouping, keyIn, nameOf } from "../../../kv/index.ts";
+import { BOUND_BYTES_MAX } from "../request/parameters.ts";
 
 export interface Range {
   readonly start: ByteString;
@@ -28,11 +29,6 @@ export interface Listing extends Range {
 
 export const DELIMITER_BYTES_MAX = 16;
 
-/**
- * One byte more than a key, since the ends of prefixes and the positions after keys can be that
- * long.
- */
-const BOUND_BYTES_MAX = LIMITS.keyBytesMax + 1;
 const NUMBERS_BYTES_MAX = 64;
 const CURSOR_BYTES_MAX = NUMBERS_BYTES_MAX + DELIMITER_BYTES_MAX + 2 * BOUND_BYTES_MAX;
 const CURSOR_CHARS_MAX = Math.ceil((CURSOR_BYTES_MAX * 4) / 3);

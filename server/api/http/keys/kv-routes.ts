@@ -61,7 +61,7 @@ import { readOf, runReadAt, toReadKey } from "./read.ts";
 import { runWrite } from "./write.ts";
 
 const KEY = {
-  param: keyInPath.describe("Everything after `/v1/kv/`, percent-decoded once: 1 to 1,024 bytes."),
+  param: keyInPath.describe("Everything after `/v1/kv/`, percent-decoded once: 1 to 16,384 bytes."),
   keyInQueryAt: "/v1/kv",
 } as const;
 const VERSIONS_DEFAULT = 100;

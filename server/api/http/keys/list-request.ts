@@ -2,7 +2,7 @@
 import * as z from "zod";
 import { type ByteString, databaseOf, keyIn, prefixEnd } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
-import { booleanText, keyInQuery, keyPart, QUERY } from "../request/parameters.ts";
+import { booleanText, bound, keyInQuery, keyPart, QUERY } from "../request/parameters.ts";
 import { badRequest, type RequestRefusal } from "../response/refusal.ts";
 import { DELIMITER_BYTES_MAX, decodeCursor, type Listing, type Range } from "./cursor.ts";
 
@@ -24,8 +24,8 @@ export interface ListRequest {
 /** These fields have no defaults, because only those that are given must agree with a cursor. */
 export const rangeQuery = z.object({
   prefix: keyPart.optional().describe("All keys with this prefix."),
-  start: keyPart.optional().describe("The first key."),
-  end: keyPart.optional().describe("The end of the range, which is not included."),
+  start: bound.optional().describe("The first key."),
+  end: bound.optional().describe("The end of the range, which is not included."),
   db: QUERY.db.unwrap().optional().describe("The database of the keys; by default 0."),
 });
 type RangeQuery = z.output<typeof rangeQuery>;

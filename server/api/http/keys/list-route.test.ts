@@ -134,7 +134,6 @@ test("a bad limit, range or cursor is refused", async () => {
     `cursor=${page.cursor}&prefix=b/&reverse=true`,
     `cursor=${page.cursor}&prefix=b/&delimiter=/`,
     "key=a&prefix=b",
-    `prefix=${"a".repeat(LIMITS.keyBytesMax + 1)}`,
   ];
   for (const query of queries) {
     const response = await request(port, `GET /v1/kv?${query}`);

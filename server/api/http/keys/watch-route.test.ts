@@ -235,7 +235,6 @@ test("a client that stops reading gets all that it missed when it reads again", 
 test("what makes no sense is refused", async () => {
   for (const [query, code] of [
     ["key=", "BAD_KEY"],
-    [`prefix=${"p".repeat(1_025)}`, "BAD_KEY"],
     ["types=get", "BAD_REQUEST"],
     ["from=soon", "BAD_REQUEST"],
     ["from=1&from=2", "BAD_REQUEST"],

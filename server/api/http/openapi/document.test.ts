@@ -93,6 +93,7 @@ const SCRIPT: readonly (readonly [number, string, string?, string?])[] = [
   [200, "PUT /v1/kv/a", "", "1"],
   [200, "PUT /v1/kv/a?prev=true&ttlMs=5000", "Content-Type: application/json", "[2]"],
   [200, "PUT /v1/kv/t?ttl=5s", "", "1"],
+  [200, "POST /v1/tunnel", "", "GET /v1/kv/t"],
   [200, "PUT /v1/kv/%FF", "Content-Type: application/octet-stream", "x"],
   [412, "PUT /v1/kv/a", "If-None-Match: *", "1"],
   [412, "PUT /v1/kv/b", 'If-Match: "7"', "1"],

@@ -2,10 +2,13 @@
  * The body of a transaction in the API document. The server uses its own parser
  * (../transactions/parse.ts), which does not copy keys and values.
  */
+
 import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
+import { BOUND_BYTES_MAX } from "../request/parameters.ts";
 
 const keyPart = z.string().max(LIMITS.keyBytesMax);
+const bound = z.string().max(BOUND_BYTES_MAX);
 const key = keyPart.min(1);
 const keyEncoding = z
   .literal("base64")
@@ -15,7 +18,7 @@ const whole = z.int().min(0);
 
 const oneKey = { key, keyEncoding };
 const byPrefix = { prefix: keyPart.min(1), keyEncoding };
-const bySpan = { start: keyPart, end: keyPart.optional(), keyEncoding };
+const bySpan = { start: bound, end: bound.optional(), keyEncoding };
 
 const value = z
   .unknown()

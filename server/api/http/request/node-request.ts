@@ -30,6 +30,7 @@ export class NodeRequest implements RequestView {
   readonly #incoming: IncomingMessage;
   readonly #outgoing: ServerResponse;
   readonly #shared: Shared;
+  #bodyBytes = 0;
 
   constructor(incoming: IncomingMessage, outgoing: RecordedResponse, shared: Shared) {
     this.record = outgoing.record;
@@ -100,7 +101,7 @@ export class NodeRequest implements RequestView {
   }
 
   openStream(headers: Record<string, string>, events: StreamEvents): OpenedStream | RequestRefusal {
-    const refusal = this.#shared.streams.admit(this.#outgoing);
+    const refusal = this.#shared.streams.admit(this.#outgoing, this.#bodyBytes);
     return refusal === undefined
       ? openStream(this.#outgoing, headers, events)
       : new RequestRefusal("TOO_MANY_CONNECTIONS", refusal);
@@ -130,6 +131,7 @@ export class NodeRequest implements RequestView {
     const finish = (body: Buffer | RequestRefusal): void => {
       if (isDone) return;
       isDone = true;
+      this.#bodyBytes = bytes;
       chunks = undefined;
       first = EMPTY;
       if (taken > 0) {

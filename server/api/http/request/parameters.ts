@@ -77,13 +77,20 @@ export function unsupported(advice: string) {
 
 const KEY_LENGTH = { minLength: 1, maxLength: LIMITS.keyBytesMax } as const;
 
-/** A prefix, or a bound of a range. */
-export const keyPart = z
-  .string()
-  .refine((given) => given.length <= LIMITS.keyBytesMax, {
-    params: { refusal: badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`) },
-  })
-  .meta({ maxLength: LIMITS.keyBytesMax });
+function bytesUpTo(maxLength: number) {
+  const refusal = badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`);
+  return z
+    .string()
+    .refine((given) => given.length <= maxLength, { params: { refusal } })
+    .meta({ maxLength });
+}
+
+/** A prefix. */
+export const keyPart = bytesUpTo(LIMITS.keyBytesMax);
+
+/** One byte more than a key, so that a range can begin or end right behind the longest key. */
+export const BOUND_BYTES_MAX = LIMITS.keyBytesMax + 1;
+export const bound = bytesUpTo(BOUND_BYTES_MAX);
 
 export const keyInQuery = keyPart
   .refine((given) => given !== "", { params: { refusal: badKey("a key has at least 1 byte") } })

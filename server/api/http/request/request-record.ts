@@ -54,7 +54,7 @@ export class RequestRecords {
 
 /** The door and the handlers add what only they know. */
 export class RequestRecord implements Finished {
-  readonly meter: Meter;
+  meter: Meter;
   startedMs: number | undefined;
   isWrite: boolean;
   token: string | undefined;
@@ -65,8 +65,9 @@ export class RequestRecord implements Finished {
   named: readonly Keys<ByteString>[] | undefined;
   readonly #activity: Activity;
   readonly #client: Client;
-  readonly #target: string;
-  readonly #pattern: PathPattern | undefined;
+  readonly #records: RequestRecords;
+  #target: string;
+  #pattern: PathPattern | undefined;
 
   constructor(
     records: RequestRecords,
@@ -81,6 +82,16 @@ export class RequestRecord implements Finished {
     this.isWrite = WRITING.has(method);
     this.#activity = records.activity;
     this.#client = client;
+    this.#records = records;
+    this.#target = target;
+  }
+
+  /** Counts the request within a tunnel instead of the tunnel. */
+  retarget(method: string, target: string): void {
+    this.#pattern = this.#records.paths.patternOf(target);
+    this.meter = this.#records.meterOf(this.#pattern, method);
+    if (this.#pattern?.path === "/v1/watch") this.startedMs = undefined;
+    this.isWrite = WRITING.has(method);
     this.#target = target;
   }
 

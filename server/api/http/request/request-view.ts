@@ -11,6 +11,8 @@ export interface RequestView {
   readonly method: string;
   /** Path and query, beginning with a slash. */
   readonly target: string;
+  /** Set for a request within another one (tunnel.ts), which was counted already. */
+  readonly isTunnelled?: true;
   /** True while the client waits for permission to send its body (`Expect: 100-continue`). */
   readonly awaitsContinue: boolean;
   /** The address of the connection, possibly of a proxy; undefined without a connection. */

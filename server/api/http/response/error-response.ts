@@ -128,7 +128,7 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
     case "upgrading":
       return [
         "UPGRADING",
-        "Not all members run a version that supports this call. Try again later; raft-kv doctor shows why.",
+        "Not all members run a version that supports this call, or a key of this length. Once all do, run raft-kv upgrade finish; raft-kv doctor shows what is missing.",
       ];
     case "survivor":
       return [

@@ -2,7 +2,7 @@
  * A refused request, as a value: parsers return it instead of throwing, and only error-response.ts
  * converts it to a status.
  */
-import { type ErrorCode, LIMITS } from "../../../../clients/contract.ts";
+import { type ErrorCode, LIMITS, TUNNEL_PATH } from "../../../../clients/contract.ts";
 
 export class RequestRefusal {
   readonly code: ErrorCode;
@@ -37,7 +37,9 @@ export function tooLarge(bytesMax: number): RequestRefusal {
 }
 
 export function urlTooLong(): RequestRefusal {
-  return new RequestRefusal("URL_TOO_LONG", `A URL can have at most ${LIMITS.urlBytesMax} bytes.`);
+  const advice = `Send a longer one in the body of POST ${TUNNEL_PATH}.`;
+  const message = `A URL can have at most ${LIMITS.urlBytesMax} bytes. ${advice}`;
+  return new RequestRefusal("URL_TOO_LONG", message);
 }
 
 export function headersTooLarge(): RequestRefusal {

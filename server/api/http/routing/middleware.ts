@@ -25,6 +25,7 @@ export const authenticate = createMiddleware<Env>(async (c, next) => {
 });
 
 export const rateLimit = createMiddleware<Env>(async (c, next) => {
+  if (c.env.request.isTunnelled === true) return next();
   const refusal = tooMuch(c.get("deps"), c.env.request);
   return refusal === undefined ? next() : respond(refusal);
 });

@@ -2,9 +2,17 @@
  * A gateway without a cluster. A real state machine applies commands immediately. A test sets the
  * fields below to get outcomes that only a cluster can cause.
  */
+
 import type { Entry, Member } from "../../../../raft/index.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
-import { type Clocks, inOnePart, type KvResult, KvStateMachine } from "../../../kv/index.ts";
+import {
+  type Clocks,
+  inOnePart,
+  type KvResult,
+  KvStateMachine,
+  LEVEL_8,
+  mayHaveLongKeys,
+} from "../../../kv/index.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../gateway.ts";
@@ -31,6 +39,8 @@ function clocksOf(gateway: { readonly clocks: Clocks }): Clocks {
     },
   };
 }
+
+const UPGRADING = { kind: "not-applied", reason: "upgrading", leader: undefined } as const;
 
 export class FakeGateway implements NodeGateway {
   readonly machine: KvStateMachine;
@@ -92,6 +102,7 @@ export class FakeGateway implements NodeGateway {
       return;
     }
     if (this.writeOutcome !== undefined) done(this.writeOutcome);
+    else if (mayHaveLongKeys(command) && this.reader.featureLevel < LEVEL_8) done(UPGRADING);
     else if (this.isHolding) this.#held.push(() => this.#apply(command, done));
     else queueMicrotask(() => this.#apply(command, done));
   }

@@ -5,6 +5,7 @@
  * The first error is kept. After it, parsing continues with default values, so that one check at
  * the end of an operation is sufficient.
  */
+
 import { A_DURATION, durationMs, durationText, LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteRange,
@@ -17,6 +18,7 @@ import {
   type ValueType,
   wholeOf,
 } from "../../../kv/index.ts";
+import { BOUND_BYTES_MAX } from "../request/parameters.ts";
 import { parseDigits } from "../request/query.ts";
 import { badKey, badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
 
@@ -204,7 +206,8 @@ export class Fields {
       return EMPTY;
     }
     const key = this.#bytes(span, isEncoded);
-    if (key.to - key.from <= LIMITS.keyBytesMax) return rangeIn(this.#database, key);
+    const bytesMax = name === "start" || name === "end" ? BOUND_BYTES_MAX : LIMITS.keyBytesMax;
+    if (key.to - key.from <= bytesMax) return rangeIn(this.#database, key);
     this.refuse(badKey(`a key has at most ${LIMITS.keyBytesMax} bytes`));
     return EMPTY;
   }

@@ -15,8 +15,10 @@ import { type EventSubscriber, mayHaveEvents, type Notifications } from "./notif
 import type { Push } from "./push.ts";
 
 export const LONG_CHANNEL = beyondLimit(
-  `ERR the name of a channel has at most ${LIMITS.keyBytesMax} bytes`,
+  `ERR the name of a channel has at most ${LIMITS.nameBytesMax} bytes`,
 );
+/** The channel of a key has the name of the key behind a prefix. */
+const EVENT_CHANNEL_BYTES_MAX = "__keyspace@15__:".length + LIMITS.keyBytesMax;
 const TOO_MANY = "ERR this node has the maximum number of subscriptions";
 
 const PREFIXES: Readonly<Record<NameKind, string>> = { channel: "", pattern: "p", shard: "s" };
@@ -73,7 +75,7 @@ export class Subscriptions implements EventSubscriber {
   }
 
   subscribe(names: readonly ByteString[], kind: NameKind): Action {
-    if (names.some(({ length }) => length > LIMITS.keyBytesMax)) return LONG_CHANNEL;
+    if (names.some((name) => isTooLong(name, kind))) return LONG_CHANNEL;
     return {
       kind: "now",
       isLast: true,
@@ -179,4 +181,9 @@ export class Subscriptions implements EventSubscriber {
     reply.integer(kind === "shard" ? shard.size : channel.size + pattern.size);
     if (reply !== to) this.#send(reply.take());
   }
+}
+
+function isTooLong(name: ByteString, kind: NameKind): boolean {
+  const isOfKey = kind === "channel" && mayHaveEvents(name, kind);
+  return name.length > (isOfKey ? EVENT_CHANNEL_BYTES_MAX : LIMITS.nameBytesMax);
 }

@@ -228,6 +228,7 @@ export const BIT_COMMANDS: Commands = {
   },
   bitop: {
     ...bits,
+    createsAt: 2,
     keys: [2, -1, 1],
     arity: -4,
     flags: ["write", "denyoom"],

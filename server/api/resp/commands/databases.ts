@@ -127,6 +127,7 @@ export const DATABASE_COMMANDS: Commands = {
   copy: {
     group: "generic",
     keys: [1, 2, 1],
+    createsAt: 2,
     arity: -3,
     flags: ["write", "denyoom"],
     summary: "Copies a value to another key, which may be in another database.",

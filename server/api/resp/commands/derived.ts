@@ -3,28 +3,23 @@
  * was read has changed.
  */
 
-import { LIMITS } from "../../../../clients/contract.ts";
-import {
-  type ByteString,
-  type CollectionKind,
-  type Compare,
-  nameOf,
-  type Operation,
-  type OperationResult,
-  prefixEnd,
+import type {
+  ByteString,
+  CollectionKind,
+  Compare,
+  Operation,
+  OperationResult,
 } from "../../../kv/index.ts";
 import type { Need } from "../../access/principal.ts";
 import type { Action, Bytes, Write } from "../action.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Element } from "./elements.ts";
 
-/** The end of a range cannot be longer than a key, in the log either. */
 export function rangeOfOne(key: ByteString): {
   readonly start: ByteString;
-  readonly end: ByteString | undefined;
+  readonly end: ByteString;
 } {
-  const isShort = nameOf(key).length < LIMITS.keyBytesMax;
-  return { start: key, end: isShort ? `${key}\0` : prefixEnd(key) };
+  return { start: key, end: `${key}\0` };
 }
 
 export function toWrite(key: ByteString): readonly Need[] {

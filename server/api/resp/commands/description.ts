@@ -1,7 +1,8 @@
 /** The description of a command, which `COMMAND` returns, and the positions of its keys. */
 import { LIMITS } from "../../../../clients/contract.ts";
-import { type ByteString, keyIn, nameOf } from "../../../kv/index.ts";
-import { type Action, beyondLimit } from "../action.ts";
+import { type ByteString, keyIn, LEVEL_8, SHORT_KEY_BYTES_MAX } from "../../../kv/index.ts";
+import type { Action } from "../action.ts";
+import { refusalOfKey, refusalOfSoughtKey, soughtName } from "../keys/key-limits.ts";
 import { safeInteger } from "../wire/numbers.ts";
 
 export type Flag =
@@ -24,6 +25,12 @@ export interface CommandDescription {
   readonly keyCountAt?: number;
   /** The position of a key before this number, which the command writes. */
   readonly storesAt?: number;
+  /**
+   * The position of the only one of `keys` that the command may create; 0 for none. Without this
+   * and `storesAt`, a command with the flag `denyoom` may create each key, and any other command
+   * none.
+   */
+  readonly createsAt?: number;
   /** Returns the keys that have no fixed position, for COMMAND GETKEYS. */
   readonly movableKeys?: (words: readonly ByteString[]) => readonly ByteString[];
   readonly group:
@@ -82,38 +89,51 @@ export function keysAmong(
   return [...fixed, ...(command.movableKeys?.(words.slice(1)) ?? [])];
 }
 
-/** Returns the words with their keys in a database. Scripts get the names, as their commands do. */
+/**
+ * Returns the words with their keys in a database, and missing keys in place of those that are too
+ * long. Scripts get the names, as their commands do.
+ */
 export function withKeysIn(
   database: number,
   words: readonly ByteString[],
   command: CommandDescription,
 ): readonly ByteString[] {
-  if (database === 0 || command.group === "scripting") return words;
+  let isChanged = database !== 0;
+  for (let at = 1; at < words.length && !isChanged; at += 1) {
+    isChanged = (words[at]?.length ?? 0) > LIMITS.keyBytesMax;
+  }
+  if (!isChanged || command.group === "scripting") return words;
   const last = lastKeyOf(words, command);
   return words.map((word, at) =>
-    at === command.storesAt || isKeyAt(at, last, command) ? keyIn(database, word) : word,
+    at === command.storesAt || isKeyAt(at, last, command)
+      ? keyIn(database, soughtName(word))
+      : word,
   );
 }
 
-export function refusalOfKey(key: ByteString): Action | undefined {
-  const { length } = nameOf(key);
-  if (length === 0) return beyondLimit("ERR a key has at least 1 byte");
-  if (length <= LIMITS.keyBytesMax) return undefined;
-  return beyondLimit(`ERR a key has at most ${LIMITS.keyBytesMax} bytes`);
-}
-
-/** Refuses a command with a key that is empty or too long. */
+/**
+ * Refuses a command with a key that is empty or too long. `isLogged`: the log may get the keys even
+ * if the command only reads, as in a transaction.
+ */
 export function refusalOfKeys(
   words: readonly ByteString[],
   command: CommandDescription,
+  featureLevel: number,
+  isLogged: boolean,
 ): Action | undefined {
-  const ofStored = refusalOfStoredKey(words, command);
+  const ofStored = refusalOfStoredKey(words, command, featureLevel);
   const [first, , step] = command.keys;
   // A script need not use its KEYS as keys. The keys of its commands are checked when they run.
   if (ofStored !== undefined || first === 0 || command.group === "scripting") return ofStored;
   const last = lastKeyOf(words, command);
   for (let at = first; at <= last; at += step) {
-    const refusal = refusalOfKey(words[at] ?? "");
+    const name = words[at] ?? "";
+    if (name.length > 0 && name.length <= SHORT_KEY_BYTES_MAX) continue;
+    // This node may learn of a new level late, so a plain read always looks its key up.
+    const level = !isLogged && command.flags.includes("readonly") ? LEVEL_8 : featureLevel;
+    const refusal = mayCreate(command, at)
+      ? refusalOfKey(name, level)
+      : refusalOfSoughtKey(name, level);
     if (refusal !== undefined) return refusal;
   }
   return undefined;
@@ -122,6 +142,13 @@ export function refusalOfKeys(
 export function refusalOfStoredKey(
   words: readonly ByteString[],
   { storesAt }: CommandDescription,
+  featureLevel: number,
 ): Action | undefined {
-  return storesAt === undefined ? undefined : refusalOfKey(words[storesAt] ?? "");
+  return storesAt === undefined ? undefined : refusalOfKey(words[storesAt] ?? "", featureLevel);
+}
+
+/** Whether a command may create the key at a position that its `keys` name. */
+function mayCreate({ flags, storesAt, createsAt }: CommandDescription, at: number): boolean {
+  if (createsAt !== undefined) return at === createsAt;
+  return storesAt === undefined && flags.includes("denyoom");
 }

@@ -272,6 +272,7 @@ export const KEY_COMMANDS: Commands = {
   },
   rename: {
     ...generic,
+    createsAt: 2,
     keys: [1, 2, 1],
     arity: 3,
     flags: ["write"],
@@ -280,6 +281,7 @@ export const KEY_COMMANDS: Commands = {
   },
   renamenx: {
     ...generic,
+    createsAt: 2,
     keys: [1, 2, 1],
     arity: 3,
     flags: ["write", "fast"],

@@ -199,6 +199,7 @@ export const LIST_COMMANDS: Commands = {
   },
   lmove: {
     ...writing,
+    createsAt: 2,
     keys: [1, 2, 1],
     arity: 5,
     summary: "Moves an item from an end of a list to an end of another one.",
@@ -206,6 +207,7 @@ export const LIST_COMMANDS: Commands = {
   },
   rpoplpush: {
     ...writing,
+    createsAt: 2,
     keys: [1, 2, 1],
     arity: 3,
     summary: "Moves the last item of a list to the front of another one.",

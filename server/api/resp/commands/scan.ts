@@ -26,6 +26,8 @@ const SLICE_KEYS = 500;
 const SHORT_PATTERN_BYTES = 64;
 const COUNT_DEFAULT = 10;
 const COUNT_MAX = 1_000;
+/** The size of the keys that one step compares with a pattern. */
+const PAGE_BYTES_MAX = 1024 * 1024;
 
 type Range = { readonly start: ByteString; readonly end: ByteString | undefined };
 type Slice = { readonly keys: readonly ByteString[]; readonly isLast: boolean };
@@ -52,7 +54,7 @@ function keysIn(reader: Listing, { start, end }: Range, limit: number) {
     start,
     end,
     limit,
-    bytesMax: Number.MAX_SAFE_INTEGER,
+    bytesMax: PAGE_BYTES_MAX,
     keysOnly: true,
   });
   return { keys: page.items.map(({ key }) => key), items: page.items, next: page.next };

@@ -148,6 +148,7 @@ export const SET_COMMANDS: Commands = {
   },
   smove: {
     ...set,
+    createsAt: 2,
     keys: [1, 2, 1],
     arity: 4,
     flags: ["write", "fast"],
@@ -177,16 +178,19 @@ export const SET_COMMANDS: Commands = {
   },
   sinterstore: {
     ...storing,
+    createsAt: 1,
     summary: "Replaces a key with the members that all sets have.",
     compile: ([to = "", ...keys]) => storeSets("inter", to, keys),
   },
   sunionstore: {
     ...storing,
+    createsAt: 1,
     summary: "Replaces a key with the members that any of the sets has.",
     compile: ([to = "", ...keys]) => storeSets("union", to, keys),
   },
   sdiffstore: {
     ...storing,
+    createsAt: 1,
     summary: "Replaces a key with the members that only the first set has.",
     compile: ([to = "", ...keys]) => storeSets("diff", to, keys),
   },

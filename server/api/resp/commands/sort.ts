@@ -1,4 +1,5 @@
 /** SORT: the elements of a list, a set or a sorted set, ordered by themselves or by other keys. */
+
 import {
   type ByteString,
   type CollectionKind,
@@ -17,12 +18,13 @@ import {
 import type { Session } from "../connection/session.ts";
 import { WRONG_TYPE } from "../execution/refusals.ts";
 import { eachOf, keepSome, sorted } from "../execution/steps.ts";
+import { refusalOfKey } from "../keys/key-limits.ts";
 import type { RespLimits } from "../limits.ts";
 import { double } from "../wire/doubles.ts";
 import { placeIn } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 import { deletionOf, toStore, valuesIn, writeIf } from "./derived.ts";
-import { refusalOfKey, storedKeyFrom } from "./description.ts";
+import { storedKeyFrom } from "./description.ts";
 import { ALL, named, type Picked } from "./elements.ts";
 
 /** Names a key, or a field of a hash, with an element in place of the `*`: `user:*->name`. */
@@ -38,6 +40,7 @@ type Source = Pattern | "element" | "nothing";
 interface Options {
   /** The database of the sorted key, in which patterns are also looked up. */
   readonly database: number;
+  readonly featureLevel: number;
   by: Source;
   readonly gets: Source[];
   isDescending: boolean;
@@ -66,9 +69,11 @@ function optionsOf(
   words: readonly ByteString[],
   mayStore: boolean,
   database: number,
+  featureLevel: number,
 ): Options | Action {
   const options: Options = {
     database,
+    featureLevel,
     by: "element",
     gets: [],
     isDescending: false,
@@ -92,7 +97,7 @@ function optionsOf(
     } else if (next !== undefined && takeArgument(options, name, next, mayStore)) at += 1;
     else return SYNTAX_ERROR;
   }
-  return (options.to === undefined ? undefined : refusalOfKey(options.to)) ?? options;
+  return (options.to === undefined ? undefined : refusalOfKey(options.to, featureLevel)) ?? options;
 }
 
 /** Returns false if there is no such option with one argument. */
@@ -111,11 +116,12 @@ function takeArgument(options: Options, name = "", word: ByteString, mayStore: b
 function* lookUp(
   source: Source,
   element: ByteString,
+  featureLevel: number,
   read: ReadMore,
 ): Steps<ByteString | undefined> {
   if (typeof source === "string") return source === "element" ? element : undefined;
   const key = source.prefix + element + source.suffix;
-  if (refusalOfKey(key) !== undefined) return undefined;
+  if (refusalOfKey(key, featureLevel) !== undefined) return undefined;
   const found =
     source.field === undefined
       ? yield* read({ kind: "get", key })
@@ -150,13 +156,13 @@ function compare<Value extends number | string>(one: Value, other: Value): numbe
 /** Undefined if a weight is not a number. */
 function* inOrder(
   elements: readonly ByteString[],
-  { by, isAlpha, isDescending }: Options,
+  { by, isAlpha, isDescending, featureLevel }: Options,
   read: ReadMore,
 ): Steps<readonly ByteString[] | undefined> {
   const weighted: { element: ByteString; weight: number; text: ByteString }[] = [];
   for (const element of elements) {
     if (weighted.length > 0) yield 0;
-    const found = yield* lookUp(by, element, read);
+    const found = yield* lookUp(by, element, featureLevel, read);
     if (isAlpha) {
       // An absent text comes before the empty one.
       weighted.push({ element, weight: found === undefined ? 0 : 1, text: found ?? "" });
@@ -197,7 +203,7 @@ function* pageOf(
 /** Undefined if the result is too large. */
 function* resultOf(
   page: readonly ByteString[],
-  gets: readonly Source[],
+  { gets, featureLevel }: Options,
   read: ReadMore,
   limits: RespLimits,
 ): Steps<readonly (ByteString | undefined)[] | undefined> {
@@ -206,7 +212,7 @@ function* resultOf(
   let bytes = 0;
   for (const element of page) {
     for (const source of gets) {
-      const found = yield* lookUp(source, element, read);
+      const found = yield* lookUp(source, element, featureLevel, read);
       bytes += PART_BYTES + (found?.length ?? 0);
       if (bytes > Math.min(limits.replyBytesMax, limits.keptBytesMax)) return undefined;
       result.push(found);
@@ -239,7 +245,7 @@ function finish(
 
 function sort(mayStore: boolean) {
   return ([key = "", ...words]: readonly ByteString[], { node }: Session): Action => {
-    const options = optionsOf(words, mayStore, databaseOf(key));
+    const options = optionsOf(words, mayStore, databaseOf(key), node.featureLevel);
     if ("kind" in options) return options;
     const { by, gets, to } = options;
     return {
@@ -261,7 +267,7 @@ function sort(mayStore: boolean) {
         }
         const page = yield* pageOf(key, collection, options, read);
         if (page === undefined) return (reply) => reply.error(NO_NUMBER);
-        const result = yield* resultOf(page, gets, read, node.limits);
+        const result = yield* resultOf(page, options, read, node.limits);
         return result === undefined ? (reply) => reply.error(TOO_MUCH_TO_READ) : finish(result, to);
       },
     };
@@ -273,6 +279,7 @@ const sorting = { group: "generic", keys: [1, 1, 1], arity: -2 } as const;
 export const SORT_COMMANDS: Commands = {
   sort: {
     ...sorting,
+    createsAt: 0,
     flags: ["write", "denyoom", "movablekeys"],
     summary: "Sorts the elements of a list, a set or a sorted set, and returns or stores them.",
     movableKeys: storedKeyFrom(1),

@@ -94,6 +94,7 @@ export const SORTED_RANGE_COMMANDS: Commands = {
   zrangestore: {
     group: "sorted-set",
     keys: [1, 2, 1],
+    createsAt: 1,
     arity: -5,
     flags: ["write", "denyoom"],
     summary: "Replaces a key with members by rank, by score, or by name.",

@@ -39,7 +39,7 @@ function publishing(to: "channel" | "shard", summary: string): Command {
     summary,
     compile: ([channel = "", text = ""], { channels }) => {
       // A long channel name would be slow to compare with all patterns.
-      if (channel.length > LIMITS.keyBytesMax) return LONG_CHANNEL;
+      if (channel.length > LIMITS.nameBytesMax) return LONG_CHANNEL;
       return mayHaveEvents(channel, to)
         ? fail("ERR only the store publishes keyspace events")
         : now((reply) => reply.integer(channels.publish(to, channel, text)));

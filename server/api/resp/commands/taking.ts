@@ -231,6 +231,7 @@ export const TAKING_COMMANDS: Commands = {
   blmove: {
     group: "list",
     keys: [1, 2, 1],
+    createsAt: 2,
     arity: 6,
     flags: ["write", "denyoom"],
     summary: "Does what LMOVE does, and waits for an item if necessary.",
@@ -240,6 +241,7 @@ export const TAKING_COMMANDS: Commands = {
   brpoplpush: {
     group: "list",
     keys: [1, 2, 1],
+    createsAt: 2,
     arity: 4,
     flags: ["write", "denyoom"],
     summary: "Does what RPOPLPUSH does, and waits for an item if necessary.",

@@ -46,7 +46,7 @@ export function compile(
   table: CommandTable,
 ): Action {
   const { transaction, database, account, node } = session;
-  const command = table.find(words);
+  const command = table.find(words, transaction.isOpen);
   if ("kind" in command) return transaction.refuse(command);
   const name = (words[0] ?? "").toLowerCase();
   const elsewhere = database.refusalOf(name, words, transaction.isOpen);

@@ -81,6 +81,7 @@ export const GEO_COMMANDS: Commands = {
   },
   geosearchstore: {
     ...writing,
+    createsAt: 1,
     keys: [1, 2, 1],
     arity: -8,
     summary: "Replaces a key with the members within a circle or a box.",
@@ -88,6 +89,7 @@ export const GEO_COMMANDS: Commands = {
   },
   georadius: {
     ...mayStore,
+    createsAt: 0,
     arity: -6,
     summary: "Returns or stores the members within a radius of a position.",
     movableKeys: storedKeyFrom(5),
@@ -101,6 +103,7 @@ export const GEO_COMMANDS: Commands = {
   },
   georadiusbymember: {
     ...mayStore,
+    createsAt: 0,
     arity: -5,
     summary: "Returns or stores the members within a radius of a member.",
     movableKeys: storedKeyFrom(4),

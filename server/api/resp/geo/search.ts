@@ -10,10 +10,12 @@ import {
   SYNTAX_ERROR,
 } from "../action.ts";
 import { store, toStore } from "../commands/derived.ts";
-import { refusalOfKey } from "../commands/description.ts";
+
 import { named } from "../commands/elements.ts";
 import { EVERYTHING } from "../commands/score-ranges.ts";
+import type { Session } from "../connection/session.ts";
 import { eachOf, keepSome, type Rest, sorted } from "../execution/steps.ts";
+import { refusalOfKey } from "../keys/key-limits.ts";
 import { double } from "../wire/doubles.ts";
 import { placeIn } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -104,7 +106,7 @@ function storing(isDistance: boolean): Take {
     options.to = to;
     if (isDistance) options.flags.add("STOREDIST");
     else options.flags.delete("STOREDIST");
-    return refusalOfKey(to);
+    return undefined;
   };
 }
 
@@ -236,13 +238,14 @@ function actionOf(key: ByteString, options: Options, command: string): Action {
 }
 
 export function searchRadius(from: "position" | "member", mayStore: boolean) {
-  return ([key = "", ...words]: readonly ByteString[]): Action => {
+  return ([key = "", ...words]: readonly ByteString[], { node }: Session): Action => {
     const options: Options = { flags: new Set() };
     const [take, at] = from === "member" ? [fromMember, 1] : [fromPosition, 2];
     return (
       take(options, words) ??
       byRadius(options, words.slice(at)) ??
       parse(options, words.slice(at + 2), mayStore ? RADIUS_STORE : COMMON) ??
+      (options.to === undefined ? undefined : refusalOfKey(options.to, node.featureLevel)) ??
       actionOf(key, options, "GEORADIUS")
     );
   };

@@ -129,6 +129,7 @@ export const HYPERLOGLOG_COMMANDS: Commands = {
   },
   pfmerge: {
     ...counting,
+    createsAt: 1,
     flags: ["write", "denyoom"],
     summary: "Adds the elements of other HyperLogLogs to the first one.",
     compile: merge,

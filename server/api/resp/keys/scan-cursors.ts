@@ -7,23 +7,29 @@ import { crc32 } from "node:zlib";
 import type { ByteString } from "../../../kv/index.ts";
 
 const REMEMBERED_MAX = 10_000;
+const REMEMBERED_BYTES_MAX = 10 * 1024 * 1024;
 const FNV_START = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
 export class ScanCursors {
   readonly #keys = new Map<number, ByteString>();
+  #bytes = 0;
 
   cursorFor(key: ByteString): number {
     const cursor = cursorOf(key);
-    this.#keys.delete(cursor);
+    this.#forget(cursor);
     this.#keys.set(cursor, key);
-    if (this.#keys.size > REMEMBERED_MAX) {
-      for (const oldest of this.#keys.keys()) {
-        this.#keys.delete(oldest);
-        break;
-      }
+    this.#bytes += key.length;
+    while (this.#keys.size > REMEMBERED_MAX || this.#bytes > REMEMBERED_BYTES_MAX) {
+      const [oldest = cursor] = this.#keys.keys();
+      this.#forget(oldest);
     }
     return cursor;
+  }
+
+  #forget(cursor: number): void {
+    this.#bytes -= this.#keys.get(cursor)?.length ?? 0;
+    this.#keys.delete(cursor);
   }
 
   find(cursor: number): ByteString | undefined {

@@ -23,8 +23,8 @@ const NO_STEP = {
 } as const;
 
 export const LEVEL_5_RULES: LevelRules = {
-  refusalOfWords: (words, command) =>
-    refusalOfCounts(words, command) ?? refusalOfKeys(words, command),
+  refusalOfWords: (words, command, level, isLogged) =>
+    refusalOfCounts(words, command, level) ?? refusalOfKeys(words, command, level, isLogged),
   refusalOfStep: () => undefined,
   refusalOfTransaction(keyCount, bytes) {
     if (bytes > bytesMax) return fail("ERR the transaction is too large");
@@ -42,6 +42,7 @@ export const LEVEL_5_RULES: LevelRules = {
 function refusalOfCounts(
   words: readonly ByteString[],
   command: CommandDescription,
+  featureLevel: number,
 ): Action | undefined {
   if (command.flags.includes("readonly")) return undefined;
   if (words.length > argumentsMax) {
@@ -50,7 +51,7 @@ function refusalOfCounts(
   const [first, , step] = command.keys;
   if (first === 0 || (lastKeyOf(words, command) - first) / step < keysMax) return undefined;
   return (
-    refusalOfStoredKey(words, command) ??
+    refusalOfStoredKey(words, command, featureLevel) ??
     beyondLimit(`ERR a command can have at most ${keysMax} keys`)
   );
 }

@@ -155,7 +155,8 @@ export class Dispatcher {
     this.wasInstant = true;
     if (cached !== undefined) return cached;
     const action =
-      this.#rules.refusalOfWords(words, command) ?? this.#compile(words, keyed, command);
+      this.#rules.refusalOfWords(words, command, this.#table.featureLevel, true) ??
+      this.#compile(words, keyed, command);
     const mayWait = options.isIgnored === true && this.#written === undefined;
     if (mayWait && action.kind === "write" && this.#draft.postpone(action.step)) return OK;
     this.wasInstant = false;

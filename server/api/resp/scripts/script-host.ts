@@ -3,6 +3,7 @@
  * run one after the other on a draft of the newest state, and the log gets what all of them did.
  */
 
+import { assert } from "../../../../raft/index.ts";
 import {
   answerToCall,
   type ByteString,
@@ -13,7 +14,9 @@ import {
   type Keys,
   type KvReader,
   type KvResult,
+  LEVEL_8,
   Level5Draft,
+  mayHaveLongKeys,
   type StepResult,
 } from "../../../kv/index.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
@@ -165,6 +168,8 @@ export class ScriptHost implements CallRunner<KvResult> {
     // Without an entry, the scripts would count as not run if this node fails, and publish again.
     const hasMessages = answers.some((units) => units.some(({ outbox }) => outbox?.hasMessages));
     const effects = draft.effects(hasMessages, isAlone && !isLong);
+    const isEarly = effects !== undefined && mayHaveLongKeys(effects.command);
+    assert(!isEarly || this.#table.featureLevel >= LEVEL_8, "every member can read the effects");
     return {
       ran,
       command: effects?.command,

@@ -12,9 +12,9 @@ import {
 } from "../../../kv/index.ts";
 import { type Action, type Follow, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "../action.ts";
 import type { Commands } from "../commands/command.ts";
-import { refusalOfKey } from "../commands/description.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
 import { type Items, type Rest, sizeOf } from "../execution/steps.ts";
+import { refusalOfSoughtKey, soughtName } from "../keys/key-limits.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
@@ -71,8 +71,10 @@ function parse(
       if (isGrouped && group === undefined) return fail("ERR Missing GROUP option for XREADGROUP");
       const names = words.slice(at + 1, at + 1 + left / 2);
       const ids = words.slice(at + 1 + left / 2);
-      const keys = names.map((one) => keyIn(databaseOfSession(session), one));
-      const refusal = names.map(refusalOfKey).find((one) => one !== undefined);
+      const keys = names.map((one) => keyIn(databaseOfSession(session), soughtName(one)));
+      const refusal = names
+        .map((one) => refusalOfSoughtKey(one, session.node.featureLevel))
+        .find((one) => one !== undefined);
       return refusal ?? { limit, waitMs, group, isForgotten, keys, ids };
     } else return SYNTAX_ERROR;
   }

@@ -33,10 +33,10 @@ test("a bad escape, a raw byte beyond ASCII, an empty and a long key are refused
   assert.match(messageOf(keyFromUrl("caf\xe9")), /ASCII/);
   assert.match(messageOf(keyFromUrl("%20\u20ac")), /ASCII/);
   assert.match(messageOf(keyFromUrl("")), /at least 1 byte/);
-  assert.equal(keyFromUrl("k".repeat(1024)), "k".repeat(1024));
-  assert.match(messageOf(keyFromUrl("k".repeat(1025))), /at most 1024/);
-  assert.equal(keyFromUrl("%6b".repeat(1024)), "k".repeat(1024));
-  assert.match(messageOf(keyFromUrl("%6b".repeat(1025))), /at most 1024/);
+  assert.equal(keyFromUrl("k".repeat(16_384)), "k".repeat(16_384));
+  assert.match(messageOf(keyFromUrl("k".repeat(16_385))), /at most 16384/);
+  assert.equal(keyFromUrl("%6b".repeat(16_384)), "k".repeat(16_384));
+  assert.match(messageOf(keyFromUrl("%6b".repeat(16_385))), /at most 16384/);
 });
 
 test("every byte survives percent-encoding in a URL", () => {

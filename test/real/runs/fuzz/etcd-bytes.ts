@@ -51,7 +51,7 @@ COMPRESSED[0] = 1;
 /** Each of these would be a valid write without its single error. */
 const FLAWED_WRITES: readonly Call[] = [
   { method: "KV/Put", message: PROTOBUF.encode(PUT_REQUEST, { value: "fuzz" }) },
-  { method: "KV/Put", message: PROTOBUF.encode(PUT_REQUEST, { key: "k".repeat(1_025) }) },
+  { method: "KV/Put", message: PROTOBUF.encode(PUT_REQUEST, { key: "k".repeat(16_385) }) },
   { method: "KV/Put", message: PROTOBUF.encode(PUT_REQUEST, { key: "seed/1", lease: 12_345 }) },
   { method: "KV/Put", message: PROTOBUF.encode(PUT_REQUEST, { key: "a", ignore_value: true }) },
   { method: "KV/Put", message: Buffer.concat([PUT, PUT]) },

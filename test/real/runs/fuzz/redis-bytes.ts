@@ -36,7 +36,7 @@ const FLAWED_WRITES = [
   ["SET", "seed/1", "x", "PX", "9223372036854775807"],
   ["SET", "absent", "x", "XX"],
   ["SET", "seed/1", "x", "NX"],
-  ["SET", "k".repeat(1_025), "x"],
+  ["SET", "k".repeat(16_385), "x"],
   ["SET", "", "x"],
   ["INCR", "seed/1"],
   ["INCRBYFLOAT", "seed/1", "nan"],

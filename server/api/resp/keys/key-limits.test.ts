@@ -1,0 +1,158 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LEVEL_7, LEVEL_8 } from "../../../kv/index.ts";
+import { FakeGateway } from "../../http/testing/fake-gateway.ts";
+import { encode, Talker } from "../testing/talker.ts";
+import { ScanCursors } from "./scan-cursors.ts";
+
+const LONG = "k".repeat(1_100);
+const LONGEST = "k".repeat(16_384);
+const BEYOND = `${LONGEST}k`;
+
+const FILLING = ["SET s v", "RPUSH l 1", "SADD e 1", "ZADD z 1 a", "PFADD p a", "GEOADD g 1 1 a"];
+/** `#` stands for the key. */
+const READS = [
+  "GET #",
+  "MGET s #",
+  "EXISTS # s",
+  "TYPE #",
+  "TTL #",
+  "HGETALL #",
+  "LRANGE # 0 -1",
+  "SUNION e #",
+  "ZCARD #",
+  "XRANGE # - +",
+  "STRLEN #",
+  "DUMP #",
+];
+const OTHERS_WITHOUT_KEY = [
+  "DEL #",
+  "UNLINK #",
+  "GETDEL #",
+  "HDEL # f",
+  "LPOP #",
+  "EXPIRE # 5",
+  "RENAME # t",
+  "COPY # t",
+  "SMOVE # e 1",
+  "LMOVE # l LEFT LEFT",
+  "SUNIONSTORE t e #",
+  "MOVE # 1",
+  "ZUNIONSTORE t 2 z #",
+  "XREAD STREAMS # 0",
+  "SORT #",
+  "BITOP OR t s #",
+  "WATCH #",
+];
+const CREATING = [
+  "SET # v",
+  "MSET t v # v",
+  "INCR #",
+  "HSET # f v",
+  "RENAME s #",
+  "RENAMENX s #",
+  "COPY s #",
+  "SMOVE e # 1",
+  "LMOVE l # LEFT LEFT",
+  "RPOPLPUSH l #",
+  "BLMOVE l # LEFT LEFT 1",
+  "BRPOPLPUSH l # 1",
+  "SUNIONSTORE # e",
+  "SINTERSTORE # e",
+  "SDIFFSTORE # e",
+  "PFMERGE # p",
+  "ZUNIONSTORE # 1 z",
+  "ZRANGESTORE # z 0 -1",
+  "BITOP NOT # s",
+  "SORT l STORE #",
+  "GEORADIUS g 1 1 9 km STORE #",
+  "GEOSEARCHSTORE # g FROMMEMBER a BYRADIUS 9 km",
+  "XGROUP CREATE # g $ MKSTREAM",
+  "XADD # * f v",
+];
+
+function wordsOf(line: string, key: string): readonly string[] {
+  return line.split(" ").map((word) => (word === "#" ? key : word));
+}
+
+async function filled(level: number): Promise<Talker> {
+  const gateway = new FakeGateway();
+  gateway.raiseLevel(level);
+  const talker = new Talker(gateway);
+  await talker.say(FILLING.map((line) => encode(line.split(" "))).join(""));
+  return talker;
+}
+
+test("reading or deleting a key beyond the limit answers as for a missing key", async () => {
+  const talker = await filled(LEVEL_8);
+  await talker.command("SET", LONGEST, "another key");
+  for (const line of [...READS, ...OTHERS_WITHOUT_KEY]) {
+    const missing = await talker.command(...wordsOf(line, "missing"));
+    assert.equal(await talker.command(...wordsOf(line, BEYOND)), missing, line);
+  }
+  const transaction = [["MULTI"], ["SET", "a", "1"], ["GET", BEYOND], ["DEL", BEYOND], ["EXEC"]];
+  assert.match(
+    await talker.say(transaction.map(encode).join("")),
+    /\*3\r\n\+OK\r\n\$-1\r\n:0\r\n$/u,
+  );
+  assert.equal(
+    await talker.command("EVAL", "return redis.call('del', KEYS[1])", "1", BEYOND),
+    ":0\r\n",
+  );
+  assert.equal(await talker.command("STRLEN", LONGEST), ":11\r\n");
+});
+
+test("a command may create the longest key, and no longer one", async () => {
+  for (const line of CREATING) {
+    const talker = await filled(LEVEL_8);
+    const refusal = await talker.command(...wordsOf(line, BEYOND));
+    assert.equal(refusal, "-ERR a key has at most 16384 bytes\r\n", line);
+    await talker.command(...wordsOf(line, LONGEST));
+    assert.equal(await talker.command("EXISTS", LONGEST), ":1\r\n", line);
+  }
+});
+
+test("below level 8, a long key is missing for reads, and other commands ask for the upgrade", async () => {
+  const talker = await filled(LEVEL_7);
+  for (const line of READS) {
+    const missing = await talker.command(...wordsOf(line, "missing"));
+    assert.equal(await talker.command(...wordsOf(line, LONG)), missing, line);
+  }
+  const advice = /at most 1024 bytes .*raft-kv upgrade finish/u;
+  for (const line of [...OTHERS_WITHOUT_KEY, ...CREATING]) {
+    assert.match(await talker.command(...wordsOf(line, LONG)), advice, line);
+  }
+  assert.match(
+    await talker.command("EVAL", "return redis.call('get', KEYS[1])", "1", LONG),
+    advice,
+  );
+  const sorting = "redis.call('sort', 'l', 'by', ARGV[1], 'store', 't') return 1";
+  assert.equal(await talker.command("EVAL", sorting, "0", `${LONG}*`), ":1\r\n");
+});
+
+test("WATCH of a key of 1,024 bytes sees that key alone, at every level", async () => {
+  const key = "k".repeat(1_024);
+  for (const level of [LEVEL_7, LEVEL_8]) {
+    const talker = await filled(level);
+    const afterWriting = async (written: string): Promise<string> => {
+      await talker.command("WATCH", key);
+      await talker.command("SET", written, "v");
+      return talker.say([["MULTI"], ["SET", "a", "1"], ["EXEC"]].map(encode).join(""));
+    };
+    assert.match(await afterWriting(`${key}k`), /\*1\r\n\+OK\r\n$/u);
+    assert.match(await afterWriting(key), /\*-1\r\n$/u);
+  }
+});
+
+test("a client can subscribe to the events of the longest key", async () => {
+  const talker = await filled(LEVEL_8);
+  assert.match(await talker.command("SUBSCRIBE", `__keyspace@0__:${LONGEST}`), /:1\r\n$/u);
+  await new Talker(talker.gateway).command("SET", LONGEST, "v");
+  assert.ok(talker.sent.endsWith(`${LONGEST}\r\n$3\r\nset\r\n`));
+});
+
+test("the remembered cursors of SCAN are limited by their bytes", () => {
+  const cursors = new ScanCursors();
+  const all = Array.from({ length: 700 }, (_, n) => cursors.cursorFor(String(n).padEnd(16_384)));
+  assert.equal(all.filter((cursor) => cursors.find(cursor) !== undefined).length, 640);
+});

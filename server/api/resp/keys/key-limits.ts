@@ -1,0 +1,40 @@
+/**
+ * The limits on the keys of a command. A key beyond the limit cannot exist, so a command that only
+ * reads or deletes it answers as for a missing key. A command that may create it is refused.
+ */
+import { randomBytes } from "node:crypto";
+import { LIMITS } from "../../../../clients/contract.ts";
+import { type ByteString, keyBytesMaxAt, nameOf, SHORT_KEY_BYTES_MAX } from "../../../kv/index.ts";
+import { type Action, beyondLimit } from "../action.ts";
+
+const EMPTY = beyondLimit("ERR a key has at least 1 byte");
+const TOO_LONG = beyondLimit(`ERR a key has at most ${LIMITS.keyBytesMax} bytes`);
+const TOO_EARLY = beyondLimit(
+  `ERR a key has at most ${SHORT_KEY_BYTES_MAX} bytes until all nodes run the newest release; ` +
+    "then run 'raft-kv upgrade finish'",
+);
+
+/** Nobody can guess this ending, so no stored key has it. */
+const UNKNOWN_ENDING = randomBytes(32).toString("latin1");
+
+/** For a key that may be created. */
+export function refusalOfKey(key: ByteString, featureLevel: number): Action | undefined {
+  const { length } = nameOf(key);
+  if (length === 0) return EMPTY;
+  if (length > LIMITS.keyBytesMax) return TOO_LONG;
+  return length > keyBytesMaxAt(featureLevel) ? TOO_EARLY : undefined;
+}
+
+/** For a key that the log may get, but that is only read or deleted. */
+export function refusalOfSoughtKey(name: ByteString, featureLevel: number): Action | undefined {
+  return refusalOfKey(soughtName(name), featureLevel);
+}
+
+/**
+ * Replaces a name that is too long with a missing one that the log can contain. Both begin alike,
+ * so they need the same rights.
+ */
+export function soughtName(name: ByteString): ByteString {
+  if (name.length <= LIMITS.keyBytesMax) return name;
+  return name.slice(0, LIMITS.keyBytesMax - UNKNOWN_ENDING.length) + UNKNOWN_ENDING;
+}
