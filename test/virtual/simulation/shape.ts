@@ -44,6 +44,8 @@ export interface Shape {
    * connection.
    */
   readonly pipedKeys: number;
+  /** Whether most keys of the clients are long, and share their first 15,000 bytes. */
+  readonly hasLongKeys?: boolean;
   /** Undefined means the budget and the parts of production, which no client reaches. */
   readonly long?: LongShape | undefined;
 }
@@ -70,6 +72,10 @@ const TIGHT: FlowLimits = {
   inflightBytesMax: 8 * KIB,
   uncommittedBytesMax: 16 * KIB,
 };
+
+export function drawsLongKeys(seed: number): boolean {
+  return chance(fork(seed, "long keys"), 0.1);
+}
 
 export function drawLongShape(seed: number): LongShape {
   const random = fork(seed, "long commands");

@@ -15,7 +15,7 @@ import { promised, require, Violation, type ViolationKind } from "./checks/viola
 import { Cluster } from "./cluster.ts";
 import { fork } from "./environment/chance.ts";
 import { drawFaults, drawManners, type FaultKind, Faults } from "./faults/faults.ts";
-import { drawLongShape, drawShape } from "./shape.ts";
+import { drawLongShape, drawShape, drawsLongKeys } from "./shape.ts";
 import type { Tally } from "./tally.ts";
 import {
   type Clientele,
@@ -76,7 +76,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   // Only a node that began alone can found its cluster again.
   const nodes = options.nodes ?? (faults.includes("wiped-founder") ? 1 : drawn.nodes);
   const hasLong = faults.includes("long-commands") || faults.includes("interrupted-work");
-  const shape = { ...drawn, nodes, mixesEngines, long: hasLong ? drawLongShape(seed) : undefined };
+  const long = hasLong ? drawLongShape(seed) : undefined;
+  const shape = { ...drawn, nodes, mixesEngines, long, hasLongKeys: drawsLongKeys(seed) };
   const plainClients = options.plainClients ?? false;
   const clientele = plainClients
     ? plainClientele(shape.clients)

@@ -2,12 +2,13 @@
  * Sends the same commands to a redis-server and to a connection of this store, one after another.
  * The answers must be equal, including the text of errors.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { encode, Talker } from "../../../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../../server/kv/index.ts";
+import { COLLECTIONS_LEVEL, LEVEL_6, LEVEL_8 } from "../../../../server/kv/index.ts";
 import { COLLECTION_DRAWS } from "./random-collections.ts";
-import { Drawing, drawCommand, type Family, KEYS } from "./random-commands.ts";
+import { Drawing, drawCommand, type Family, KEYS, LONG_KEYS } from "./random-commands.ts";
 import { DERIVED } from "./random-derived.ts";
 import { drawScript } from "./random-scripts.ts";
 import type { RedisServer } from "./redis-server.ts";
@@ -101,9 +102,13 @@ export async function compareReplies(
 ): Promise<readonly Difference[]> {
   const random = new SeededRandom(seed);
   const talker = new Talker();
-  // Odd seeds run at the level of new clusters, and even ones at the first that has the commands.
+  // Odd seeds run at level 6, or with long keys at level 8, and even ones at the first level that
+  // has the commands.
   const firstLevel = family === undefined ? FEATURE_LEVEL : COLLECTIONS_LEVEL;
-  talker.gateway.raiseLevel(seed % 2 === 1 || family === "derived" ? LEVEL_6 : firstLevel);
+  const level = seed % 2 === 1 || family === "derived" ? LEVEL_6 : firstLevel;
+  const hasLongKeys = seed % 4 === 3;
+  const keys = hasLongKeys ? LONG_KEYS : KEYS;
+  talker.gateway.raiseLevel(hasLongKeys ? LEVEL_8 : level);
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
   const isOld = await redis.isOld();
@@ -114,7 +119,7 @@ export async function compareReplies(
   const queued: Words[] = [];
   let isOpen = false;
   const draw = (now: number): readonly Words[] => {
-    const drawing = new Drawing(random, Math.floor(now / 1_000));
+    const drawing = new Drawing(random, Math.floor(now / 1_000), keys);
     const drawn = drawCommand(drawing, family);
     if (inScripts && NOT_IN_SCRIPTS.has(drawn[0] ?? "")) return [];
     if (isOld ? inScripts && WAITING.test(drawn.join(" ")) : isLowestIndex(drawn)) return [];
@@ -133,7 +138,7 @@ export async function compareReplies(
     const theirs: Parsed[] = [];
     for (const words of batch) {
       // Redis counts expired keys until they are accessed.
-      if (words[0] === "DBSIZE") await redis.ask(["EXISTS", ...KEYS]);
+      if (words[0] === "DBSIZE") await redis.ask(["EXISTS", ...keys]);
       theirs.push(await redis.ask(words));
     }
     const ours = await answersOf(talker, batch);

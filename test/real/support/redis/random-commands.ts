@@ -13,6 +13,8 @@ export type Draw = (draw: Drawing) => Words;
 export type Family = CollectionFamily | "derived";
 
 export const KEYS = ["a", "b", "c", "k{1}"];
+/** Three of them share their first 15,000 bytes. The longest leaves room for an ending. */
+export const LONG_KEYS = [15_001, 15_002, 16_380, 1_024].map((length) => "a".repeat(length));
 const VALUES = [
   "1",
   "10",
@@ -41,8 +43,10 @@ const PATTERNS = ["*", "a*", "[a-b]", "?", "[^a]", "k{*", "\\a", "[b-a]", "k*1}"
 export class Drawing {
   readonly #random: SeededRandom;
   readonly #seconds: number;
+  readonly #keys: Words;
 
-  constructor(random: SeededRandom, seconds: number) {
+  constructor(random: SeededRandom, seconds: number, keys: Words = KEYS) {
+    this.#keys = keys;
     this.#random = random;
     this.#seconds = seconds;
   }
@@ -52,7 +56,7 @@ export class Drawing {
   }
 
   get key(): string {
-    return this.one(KEYS);
+    return this.one(this.#keys);
   }
 
   get value(): string {

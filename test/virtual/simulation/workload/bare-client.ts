@@ -5,6 +5,7 @@
  * the lowest sequence without an answer, and a new session replaces an expired one. This file
  * chooses the requests. bare-calls.ts and bare-reads.ts execute them.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
 import {
   COLLECTIONS_LEVEL,
@@ -24,7 +25,7 @@ import { CollectionWishes } from "./collection-wishes.ts";
 import type { Intent } from "./operation.ts";
 import { Standing } from "./standing.ts";
 import { additionOf, concludeAppend, StoreWishes } from "./store-wishes.ts";
-import { drawCondition, drawValue, NO_CONDITION } from "./wishes.ts";
+import { drawCondition, drawValue, keysOf, NO_CONDITION } from "./wishes.ts";
 
 /** How often a client misbehaves, by the kind of violation. */
 export interface Manners {
@@ -89,9 +90,10 @@ export class BareClient implements Client {
     this.#habits = habits;
     this.#listRandom = fork(cluster.seed, `lists ${id}`);
     this.#storeRandom = fork(cluster.seed, `store ${id}`);
-    this.#storeWishes = new StoreWishes(id, this.#storeRandom);
+    const keyOf = keysOf(cluster.shape);
+    this.#storeWishes = new StoreWishes(id, this.#storeRandom, keyOf);
     this.#collectionRandom = fork(cluster.seed, `collections ${id}`);
-    this.#collectionWishes = new CollectionWishes(id, this.#collectionRandom, cluster);
+    this.#collectionWishes = new CollectionWishes(id, this.#collectionRandom, cluster, keyOf);
     this.#random = fork(cluster.seed, `client ${id}`);
     this.#mannersRandom = fork(cluster.seed, `manners ${id}`);
     this.#standing = new Standing(cluster, id, this.#random);
@@ -154,8 +156,8 @@ export class BareClient implements Client {
   }
 
   #drawWish(): Wish {
-    const { keys } = this.#cluster.shape;
-    const key = `key ${this.#random.below(keys)}`;
+    const { shape } = this.#cluster;
+    const key = keysOf(shape)("key ", this.#random.below(shape.keys));
     const condition = drawCondition(this.#random, this.#standing.seenRevision);
     if (chance(this.#random, 0.12)) return { kind: "delete", key, condition };
     return { kind: "put", key, value: this.#newValue(), condition };

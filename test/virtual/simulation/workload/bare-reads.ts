@@ -2,6 +2,7 @@
  * The reads of a client without the client library: of one key, of a range, and of past revisions.
  * Every result is checked against the ledger immediately.
  */
+
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { prefixEnd } from "../../../../server/kv/index.ts";
@@ -13,6 +14,7 @@ import type { Process } from "../node/node-parts.ts";
 import type { PageRequest } from "../specification/versions.ts";
 import type { Standing } from "./standing.ts";
 import { drawPrefix, observed } from "./translation.ts";
+import { keysOf } from "./wishes.ts";
 
 interface Reading {
   readonly key: string;
@@ -44,7 +46,7 @@ export class BareReads {
 
   read(consistency: "linearizable" | "stale"): void {
     const { ledger, shape, tally, history } = this.#cluster;
-    const key = `key ${this.#dice.keys.below(shape.keys)}`;
+    const key = keysOf(shape)("key ", this.#dice.keys.below(shape.keys));
     const call =
       consistency === "stale"
         ? undefined

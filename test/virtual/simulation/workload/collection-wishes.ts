@@ -7,6 +7,7 @@
  *
  * stream-wishes.ts has those on streams.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type {
   ElementOf,
@@ -19,6 +20,7 @@ import type { GroupHistory } from "../../../judges/queues/group-history.ts";
 import type { Pop, QueueHistory } from "../../../judges/queues/queue-history.ts";
 import { chance, pick } from "../environment/chance.ts";
 import { StreamWishes } from "./stream-wishes.ts";
+import { type KeyOf, keysOf } from "./wishes.ts";
 
 const STREAMS_CHANCE = 0.4;
 const JOB_QUEUES_CHANCE = 0.3;
@@ -50,14 +52,21 @@ export class CollectionWishes {
   readonly #queues: QueueHistory;
   readonly #streams: StreamWishes;
   readonly #jobs: QueueDraws;
+  readonly #keyOf: KeyOf;
   #items = 0;
 
-  constructor(client: number, random: SeededRandom, { queues, groups }: Histories) {
+  constructor(
+    client: number,
+    random: SeededRandom,
+    { queues, groups }: Histories,
+    keyOf = keysOf({}),
+  ) {
+    this.#keyOf = keyOf;
     this.#client = client;
     this.#random = random;
     this.#queues = queues;
     this.#jobs = new QueueDraws(random);
-    this.#streams = new StreamWishes(client, random, groups);
+    this.#streams = new StreamWishes(client, random, groups, keyOf);
   }
 
   draw(hasJobQueues: boolean): CollectionWish {
@@ -106,7 +115,7 @@ export class CollectionWishes {
   #anything(): Operation<string> {
     const random = this.#random;
     const kind = pick<CollectionKind>(random, ["hash", "set", "sorted-set", "list", "list"]);
-    const key = `some ${kind} ${random.below(KEYS)}`;
+    const key = this.#keyOf(`some ${kind} `, random.below(KEYS));
     if (chance(random, 0.05)) {
       return { kind: "delete", key, condition: { kind: "none" }, wantPrevious: false };
     }
@@ -142,7 +151,7 @@ export class CollectionWishes {
     const pivot = pick(random, ITEMS);
     const from = this.#end();
     const end = this.#end();
-    const to = `some list ${random.below(KEYS)}`;
+    const to = this.#keyOf("some list ", random.below(KEYS));
     const values = Array.from({ length: 1 + random.below(4) }, () => pick(random, ITEMS));
     const push = { kind: "push", key, end, values, onlyExisting: chance(random, 0.2) } as const;
     return pick<Operation<string>>(random, [

@@ -2,6 +2,7 @@
  * Chooses what clients of etcd send: nested transactions on keys that others write, too, and
  * requests for leases whose ids they choose.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { LeaseRequest } from "../../../../server/kv/2-commands/command/lease-request.ts";
 import type {
@@ -12,12 +13,14 @@ import type {
 } from "../../../../server/kv/2-commands/command/nested-transaction.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { chance, pick } from "../environment/chance.ts";
+import type { KeyOf } from "./wishes.ts";
 
 /** What the client has seen. */
 interface Known {
   /** The keys have this prefix, and a number below `keys` after it. */
   readonly prefix: string;
   readonly keys: number;
+  readonly keyOf: KeyOf;
   readonly lease: Int64;
   readonly revision: number;
 }
@@ -108,6 +111,6 @@ function drawKeys(random: SeededRandom, known: Known, mayBeOpen = true): Keys<st
   return pick<Keys<string>>(random, [{ key }, { start: key, end }]);
 }
 
-function drawKey(random: SeededRandom, { prefix, keys }: Known): string {
-  return `${prefix}${random.below(keys)}`;
+function drawKey(random: SeededRandom, { prefix, keys, keyOf }: Known): string {
+  return keyOf(prefix, random.below(keys));
 }

@@ -4,6 +4,7 @@
  * results that the library reports go into the history that is checked, including the outcomes of
  * failures.
  */
+
 import {
   type CallOptions,
   type ClientErrorCode,
@@ -33,7 +34,7 @@ import { LibraryWatch } from "./library-watch.ts";
 import { CONTENDED } from "./rival.ts";
 import { ACCOUNTS, BANK, elementsOf, LIST, LIST_VALUES, requireBalance } from "./store-wishes.ts";
 import { drawPrefix } from "./translation.ts";
-import { drawCondition, drawValue, NO_CONDITION } from "./wishes.ts";
+import { drawCondition, drawValue, keysOf, NO_CONDITION } from "./wishes.ts";
 
 const TIMEOUT_MS = 4_000;
 /**
@@ -386,7 +387,8 @@ export class LibraryClient implements Client {
   }
 
   #drawKey(): string {
-    return `key ${this.#random.below(this.#cluster.shape.keys)}`;
+    const { shape } = this.#cluster;
+    return keysOf(shape)("key ", this.#random.below(shape.keys));
   }
 
   #newValue(): string {

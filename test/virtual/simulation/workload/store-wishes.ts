@@ -29,7 +29,7 @@ import type { AppendHistory, AppendOperation } from "../../../judges/appends/app
 import { promised } from "../checks/violation.ts";
 import { chance, pick } from "../environment/chance.ts";
 import { drawEtcdWish, type EtcdWish } from "./etcd-wishes.ts";
-import { drawKeyIn } from "./wishes.ts";
+import { drawKeyIn, type KeyOf } from "./wishes.ts";
 
 export const BANK = "bank ";
 export const LIST = "list ";
@@ -88,11 +88,13 @@ export class StoreWishes {
   #deleted: Deleted | undefined;
   /** The revision of the last note that the client wrote. */
   #noted = 0;
+  readonly #keyOf: KeyOf;
   #values = 0;
   #hasDatabases = false;
   #seenRevision = 0;
 
-  constructor(client: number, random: SeededRandom) {
+  constructor(client: number, random: SeededRandom, keyOf: KeyOf) {
+    this.#keyOf = keyOf;
     this.#client = client;
     this.#random = random;
   }
@@ -311,7 +313,7 @@ export class StoreWishes {
   #brief(): Transaction<string> {
     const expiry = { kind: "ttl", ttlMs: 1 + this.#random.below(TTL_MS_MAX) } as const;
     const whenMet = Array.from({ length: FREE_KEYS }, (_, at) => {
-      return { ...put(`${FREE}${at}`, this.#value()), expiry };
+      return { ...put(this.#keyOf(FREE, at), this.#value()), expiry };
     });
     return { compares: [], whenMet, otherwise: [] };
   }
@@ -360,7 +362,7 @@ export class StoreWishes {
       const first = random.below(FREE_KEYS);
       const count = 1 + random.below(3);
       const keys = Array.from({ length: count }, (_, at) => (first + at) % FREE_KEYS);
-      const drawn = keys.map((key) => this.#anything(`${FREE}${key}`));
+      const drawn = keys.map((key) => this.#anything(this.#keyOf(FREE, key)));
       return drawn.filter(({ kind }) => kind !== "delete-range" || count === 1);
     };
     const compares = Array.from({ length: random.below(3) }, () => this.#compare());
@@ -370,7 +372,13 @@ export class StoreWishes {
   #likeEtcd(): EtcdWish {
     const lease = this.#lease;
     const revision = this.#recentRevision();
-    return drawEtcdWish(this.#random, { prefix: FREE, keys: FREE_KEYS, lease, revision });
+    return drawEtcdWish(this.#random, {
+      prefix: FREE,
+      keys: FREE_KEYS,
+      keyOf: this.#keyOf,
+      lease,
+      revision,
+    });
   }
 
   #compare(): Compare<string> {
@@ -389,7 +397,7 @@ export class StoreWishes {
   }
 
   #freeKey(): string {
-    const name = `${FREE}${this.#random.below(FREE_KEYS)}`;
+    const name = this.#keyOf(FREE, this.#random.below(FREE_KEYS));
     return drawKeyIn(this.#random, this.#hasDatabases, name);
   }
 

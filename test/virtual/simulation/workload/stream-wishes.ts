@@ -6,6 +6,7 @@
  *   (judges/queues/group-history.ts).
  * - "some stream N": arbitrary operations, with deadlines.
  */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
 import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
 import type {
@@ -19,6 +20,7 @@ import type { Entry, GroupHistory, Wanted } from "../../../judges/queues/group-h
 import { chance, pick, pickAny } from "../environment/chance.ts";
 import { idOf, textOfId } from "../specification/streams.ts";
 import type { CollectionWish } from "./collection-wishes.ts";
+import type { KeyOf } from "./wishes.ts";
 
 type Change = StreamChange<string>;
 
@@ -56,9 +58,11 @@ export class StreamWishes {
   readonly #groups: GroupHistory;
   readonly #work: readonly Work[];
   readonly #seen: EntryId[] = [NO_ID];
+  readonly #keyOf: KeyOf;
   #items = 0;
 
-  constructor(client: number, random: SeededRandom, groups: GroupHistory) {
+  constructor(client: number, random: SeededRandom, groups: GroupHistory, keyOf: KeyOf) {
+    this.#keyOf = keyOf;
     this.#client = client;
     this.#random = random;
     this.#groups = groups;
@@ -76,7 +80,7 @@ export class StreamWishes {
     const work = pickAny(this.#random, this.#work);
     if (work !== undefined && chance(this.#random, 0.6)) return this.#onJobs(work);
     return {
-      operation: this.#anything(`some stream ${this.#random.below(KEYS)}`),
+      operation: this.#anything(this.#keyOf("some stream ", this.#random.below(KEYS))),
       finish: (result) => this.#remember(result),
     };
   }

@@ -1,7 +1,9 @@
 /** Requests that all kinds of clients use. */
+
 import type { SeededRandom } from "../../../../raft/index.ts";
 import { keyIn, type PlainCondition } from "../../../../server/kv/index.ts";
 import { pick } from "../environment/chance.ts";
+import type { Shape } from "../shape.ts";
 
 export const NO_CONDITION: PlainCondition = { kind: "none" };
 
@@ -31,4 +33,16 @@ export function drawValue(
 /** Most keys stay in database 0, where more kinds of requests meet. */
 export function drawKeyIn(random: SeededRandom, hasDatabases: boolean, name: string): string {
   return keyIn(hasDatabases ? pick(random, [0, 0, 0, 0, 1, 15]) : 0, name);
+}
+
+/** Returns the key with a prefix and a number. */
+export type KeyOf = (prefix: string, number: number) => string;
+
+const LONG_KEY_BYTES = [15_010, 0, 16_384, 1_025];
+
+export function keysOf({ hasLongKeys = false }: Pick<Shape, "hasLongKeys">): KeyOf {
+  return (prefix, number) => {
+    const length = hasLongKeys ? (LONG_KEY_BYTES[number % LONG_KEY_BYTES.length] ?? 0) : 0;
+    return prefix + String(number).padStart(length - prefix.length, ".");
+  };
 }
