@@ -58,27 +58,52 @@ export class GuardedGateway implements Gateway {
   }
 
   submit(
-    given: Uint8Array,
+    command: Uint8Array,
     forward: boolean,
     done: (outcome: WriteOutcome) => void,
     milestones?: Milestones,
   ): void {
     const { caller } = this;
-    const isEarly = mayHaveLongKeys(given) && this.reader.featureLevel < LEVEL_8;
-    const command = isEarly ? withShortEnds(given) : given;
-    if (caller === EVERYBODY) {
-      this.#gateway.submit(command, forward, done, milestones);
-      return;
-    }
     // The leader checks what a call does.
-    const isFree = caller.isAdmin || isCall(command);
-    const unmet = isFree ? undefined : this.#unmet(caller, command);
-    if (unmet !== undefined) {
-      const missing = missingText(caller, unmet);
-      done({ kind: "not-applied", reason: "forbidden", leader: undefined, missing });
-      return;
+    if (caller !== EVERYBODY && !caller.isAdmin && !isCall(command)) {
+      const unmet = this.#unmet(caller, command);
+      if (unmet !== undefined) {
+        const missing = missingText(caller, unmet);
+        done({ kind: "not-applied", reason: "forbidden", leader: undefined, missing });
+        return;
+      }
     }
-    this.#gateway.submit(withAuthor(command, caller.number), forward, done, milestones);
+    if (mayHaveLongKeys(command) && this.reader.featureLevel < LEVEL_8) {
+      this.#submitWithShortEnds(command, forward, done, milestones);
+    } else this.#gateway.submit(this.#signed(command), forward, done, milestones);
+  }
+
+  #signed(command: Uint8Array): Uint8Array {
+    return this.caller === EVERYBODY ? command : withAuthor(command, this.caller.number);
+  }
+
+  /** If the guard of short-ends.ts fails, this node catches up and submits the command again. */
+  #submitWithShortEnds(
+    given: Uint8Array,
+    forward: boolean,
+    done: (outcome: WriteOutcome) => void,
+    milestones: Milestones | undefined,
+  ): void {
+    const { command, isGuarded } = withShortEnds(given, this.reader.revision);
+    const again = (read: ReadOutcome): void => {
+      if (read.kind === "granted") this.submit(given, forward, done, milestones);
+      else done({ kind: "not-applied", reason: "upgrading", leader: undefined });
+    };
+    const unwrap = (outcome: WriteOutcome): void => {
+      if (outcome.kind !== "applied" || outcome.result.kind !== "nested") {
+        done(outcome);
+        return;
+      }
+      const [result] = outcome.result.results;
+      if (result?.kind === "nested") done({ ...outcome, result });
+      else this.#gateway.read({ consistency: "linearizable", minRevision: 0, forward }, again);
+    };
+    this.#gateway.submit(this.#signed(command), forward, isGuarded ? unwrap : done, milestones);
   }
 
   #unmet(principal: Principal, data: Uint8Array): Need | undefined {

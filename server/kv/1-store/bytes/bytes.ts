@@ -62,8 +62,6 @@ export class FieldWriter {
   isOfLevel6 = false;
   /** Set when a key or a bound is written in the format of feature level 8. */
   hasLongKeys = false;
-  /** Whether the ends of ranges are cut to the length of a short key (short-ends.ts). */
-  cutsEnds = false;
   #buffer: Buffer;
   #view: DataView;
   /** The written bytes that were not taken yet are between these positions. */

@@ -10,11 +10,10 @@ import {
 import { asBuffer, type FieldReader, type FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { FLAG, type Format } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
-import { DATABASE_COUNT, databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
+import { DATABASE_COUNT, databaseOf, nameOf } from "../../1-store/records/database.ts";
 import { LONG_KEY_BYTES_MAX, SHORT_KEY_BYTES_MAX } from "../../1-store/records/key-length.ts";
 import type { ByteString, ValueType } from "../../1-store/records/record.ts";
 import { valueTypeCode, valueTypeOf } from "../../1-store/records/record-codec.ts";
-import { prefixEnd } from "../../1-store/text/key.ts";
 import type { Range } from "./operation.ts";
 
 export const U16: Format<number> = {
@@ -118,14 +117,6 @@ function readLength(reader: FieldReader, first: number): number | undefined {
   return length > SHORT_KEY_BYTES_MAX && length <= LONG_KEY_BYTES_MAX + 1 ? length : undefined;
 }
 
-/** Returns the end of a range as the writer wants it. No short key lies between the two. */
-export function endFor(writer: FieldWriter, end: Bytes | undefined): Bytes | undefined {
-  if (!writer.cutsEnds || end === undefined || !isRange(end)) return end;
-  if (lengthOf(end) <= SHORT_KEY_BYTES_MAX) return end;
-  const name = end.bytes.toString("latin1", end.from, end.from + SHORT_KEY_BYTES_MAX);
-  return prefixEnd(keyIn(end.database ?? 0, name));
-}
-
 /** The length, then at least one byte. */
 export const KEY: Format<ByteRange> = {
   write: BOUND.write,
@@ -149,9 +140,7 @@ export const NAME: Format<ByteString> = {
 
 /** Whether there is an end, then the start and the end. */
 export const RANGE: Format<Range<ByteRange>> = {
-  write(writer, range) {
-    const { start } = range;
-    const end = endFor(writer, range.end);
+  write(writer, { start, end }) {
     LENIENT_FLAG.write(writer, end !== undefined);
     BOUND.write(writer, start);
     if (end !== undefined) BOUND.write(writer, end);

@@ -21,7 +21,7 @@ import {
 } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
 import type { ValueType } from "../../1-store/records/record.ts";
-import { BOUND, endFor, KEY, U16, VALUE, VALUE_TYPE } from "./field-formats.ts";
+import { BOUND, KEY, U16, VALUE, VALUE_TYPE } from "./field-formats.ts";
 import type { Range } from "./operation.ts";
 
 /** The first feature level at which the log may contain nested transactions. */
@@ -108,10 +108,9 @@ const KEYS: Format<Keys> = {
       KEY.write(writer, keys.key);
       return;
     }
-    const end = endFor(writer, keys.end);
-    writer.u8(end === undefined ? OPEN_RANGE : RANGE);
+    writer.u8(keys.end === undefined ? OPEN_RANGE : RANGE);
     BOUND.write(writer, keys.start);
-    if (end !== undefined) BOUND.write(writer, end);
+    if (keys.end !== undefined) BOUND.write(writer, keys.end);
   },
   read(reader) {
     const form = reader.u8();

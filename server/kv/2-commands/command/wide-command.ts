@@ -108,8 +108,6 @@ export interface WideContext {
   readonly principal?: number | undefined;
   readonly lock?: LockGuard<Bytes> | undefined;
   readonly requestKey?: RequestKey | undefined;
-  /** See short-ends.ts. */
-  readonly cutsEnds?: boolean | undefined;
 }
 
 /** The fields of a command apart from its operations. */
@@ -204,9 +202,9 @@ export function encodeTransaction(transaction: Transaction<Bytes>, context: Wide
 
 export function encodeNested(
   transaction: NestedTransaction<Bytes>,
-  { requestId, cutsEnds }: Pick<WideContext, "cutsEnds" | "requestId"> = {},
+  { requestId }: Pick<WideContext, "requestId"> = {},
 ): Buffer {
-  return encode({ kind: "nested", transaction }, { requestId, cutsEnds });
+  return encode({ kind: "nested", transaction }, { requestId });
 }
 
 export function encodeLease(
@@ -312,14 +310,13 @@ function encode(body: Writable<Body>, context: WideContext, levelFlags = 0): Buf
 /** Writes the header of a command, and returns the writer. */
 function begin(
   code: number,
-  { requestId, session, principal, lock, requestKey, cutsEnds = false }: WideContext,
+  { requestId, session, principal, lock, requestKey }: WideContext,
   levelFlags: number,
 ): FieldWriter {
   const writer = scratch;
   assert(writer.length === 0, "one command is encoded at a time");
   writer.isOfLevel6 = false;
   writer.hasLongKeys = false;
-  writer.cutsEnds = cutsEnds;
   writer.u8(WIDE_VERSION);
   writer.u8(code | (levelFlags >> 8));
   writer.u8(
