@@ -28,7 +28,7 @@ export {
   nameOf,
 } from "./1-store/records/database.ts";
 export type { HeldChanges } from "./1-store/records/held-changes.ts";
-export { keyBytesMaxAt, SHORT_KEY_BYTES_MAX } from "./1-store/records/key-length.ts";
+export { keyBytesMaxAt, SHORT_KEY_BYTES_MAX, weightOfKey } from "./1-store/records/key-length.ts";
 export type {
   ByteString,
   CollectionKind,

@@ -4,6 +4,7 @@ import { EngineStore } from "../1-store/engine-store/engine-store.ts";
 import { ShortKeyEngine } from "../1-store/engines/testing/btree.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
 import { decodeCommand } from "../2-commands/command/command-decoder.ts";
+import { decodeWideCommand } from "../2-commands/command/wide-command.ts";
 import {
   encodeCoordination,
   encodeNested,
@@ -13,7 +14,7 @@ import {
   isSupportedCommand,
   KvStateMachine,
   keyIn,
-  withShortEnds,
+  type NestedTransaction,
 } from "../index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../testing/entries.ts";
 
@@ -61,18 +62,6 @@ test("the name of a lock stays short", () => {
   assert.equal(logAt(8).apply(command).kind, "malformed");
 });
 
-test("below level 8, a range with a long end deletes the same keys", () => {
-  const log = logAt(7);
-  for (const n of [1, 2, 3]) log.apply(put(longKey(n, 1_024)));
-  const keys = { start: "", end: `${longKey(2, 1_024)}\0` };
-  const whenMet = [{ kind: "delete", keys, wantPrevious: false } as const];
-  const command = withShortEnds(encodeNested({ compares: [], whenMet, otherwise: [] }));
-  assert.equal(isSupportedCommand(command, 7), true);
-  log.apply(command);
-  assert.equal(log.machine.reader.keyCount, 1);
-  assert.notEqual(log.machine.reader.get(longKey(3, 1_024)), undefined);
-});
-
 test("long keys expire in portions, in the same order on every engine and after a snapshot", () => {
   const memory = logAt(8);
   const lengths = [9, 1_100, 2_048, 2_049, 16_384];
@@ -109,4 +98,47 @@ test("the limits on ranges count the bytes of long keys", () => {
   const part = log.apply(encodeOperation(deletion, {}));
   assert.ok(part.kind === "deleted" && part.isMore === true);
   assert.equal(part.deleted, 125);
+});
+
+test("an etcd transaction counts a long key once for each KiB", () => {
+  const log = logAt(8);
+  for (let n = 0; n < 400; n += 1) log.apply(put(longKey(n)));
+  const keys = { start: "", end: undefined };
+  const { reader } = log.machine;
+  const spent = (transaction: Partial<NestedTransaction<string>>): string => {
+    const command = encodeNested({ compares: [], whenMet: [], otherwise: [], ...transaction });
+    const decoded = decodeWideCommand(command);
+    assert.ok(decoded?.kind === "nested");
+    return reader.evaluateNested(decoded.transaction).kind;
+  };
+  const count = { kind: "read", keys, revision: 0, limit: 0, wants: "count" } as const;
+  assert.equal(spent({ whenMet: [count] }), "refused");
+  const compare = { keys, target: "version", operator: ">", operand: 0 } as const;
+  assert.equal(spent({ compares: [compare] }), "refused");
+});
+
+test("a condition on a range counts a long key once for each KiB, on every engine", () => {
+  for (const log of [logAt(8), logAt(8, openEngine)]) {
+    for (let n = 0; n < 130; n += 1) log.apply(put(longKey(n)));
+    const { revision } = log.machine.reader;
+    const compares = [{ kind: "unchanged-since", start: "", end: undefined, revision } as const];
+    const result = log.apply(encodeTransaction({ compares, whenMet: [], otherwise: [] }, {}));
+    assert.deepEqual(result, { kind: "refused", reason: "too-many-keys", at: 0 });
+  }
+});
+
+test("the long keys that a short script may read fit into one entry as conditions", () => {
+  const log = logAt(8);
+  const draft = log.machine.reader.draft(log.time, 0, log.time);
+  for (let n = 0; n < 1_000 && !draft.isFull; n += 1) draft.get(longKey(n));
+  assert.equal(draft.meter.stop, "long");
+  assert.ok((draft.effects()?.command.length ?? 0) < 1024 * 1024);
+});
+
+test("a short script cannot scan as many long keys as short ones", () => {
+  const log = logAt(8);
+  for (let n = 0; n < 130; n += 1) log.apply(put(longKey(n)));
+  const draft = log.machine.reader.draft(log.time, 0, log.time);
+  draft.withCollections.list({ ...ALL, bytesMax: Number.MAX_SAFE_INTEGER, keysOnly: true });
+  assert.equal(draft.meter.stop, "long");
 });

@@ -11,12 +11,14 @@
  * - If the engine survived the process, the store reopens it. The store's counters were saved in
  *   further entries (store-numbers.ts).
  */
+
 import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf, textOf, wholeOf } from "../bytes/byte-range.ts";
 import type { Engine } from "../engines/engine.ts";
 import type { Lanes, Summing } from "../hashes/hash-sum.ts";
 import { assertIntact, setHash } from "../hashes/version-hash.ts";
 import { Holds } from "../records/holds.ts";
+import { weightOfKey } from "../records/key-length.ts";
 import { deletionCode, valueTypeCode } from "../records/record-codec.ts";
 import {
   type ChangeScope,
@@ -263,7 +265,7 @@ export class EngineStore implements LoadedStore {
       const newest = record ?? this.#versions.at(key);
       if (newest !== undefined && this.#versions.isChangedAfter(revision, newest)) answer = false;
       // Old deletions are trimmed at different times on each node, so they must not count.
-      else if (record !== undefined) left.keys -= 1;
+      else if (record !== undefined) left.keys -= weightOfKey(record.key);
       if (left.keys < 0) answer = "unknown";
       return answer === true;
     });

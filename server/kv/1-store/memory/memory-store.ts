@@ -18,6 +18,7 @@
  * - A deleted key keeps its slot until its deletion is trimmed.
  * - Each write trims and cleans in proportion to its length.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type ByteRange, compareRanges, wholeOf } from "../bytes/byte-range.ts";
@@ -25,6 +26,7 @@ import type { Summing } from "../hashes/hash-sum.ts";
 import { assertIntact, setHash } from "../hashes/version-hash.ts";
 import { PackedStore } from "../packed/packed-store.ts";
 import { Holds } from "../records/holds.ts";
+import { weightOfKey } from "../records/key-length.ts";
 import { deletionCode, valueTypeCode } from "../records/record-codec.ts";
 import type {
   ChangeScope,
@@ -258,7 +260,7 @@ export class MemoryStore implements LoadedStore {
       const newest = this.#items.newestOf(slot);
       if (this.#isChangedAfter(revision, newest)) answer = false;
       // Old deletions are trimmed at different times on each node, so they must not count.
-      else if (!newest.isDeletion) left.keys -= 1;
+      else if (!newest.isDeletion) left.keys -= weightOfKey(newest.key);
       if (left.keys < 0) answer = "unknown";
       return answer === true;
     });

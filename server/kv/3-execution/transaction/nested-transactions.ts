@@ -16,7 +16,7 @@ import {
   lengthOf,
   rangeOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { surplusBytesOf } from "../../1-store/records/key-length.ts";
+import { surplusBytesOf, weightOfKey } from "../../1-store/records/key-length.ts";
 import {
   type KeyedRecord,
   type KeysLeft,
@@ -150,7 +150,7 @@ export class NestedTransactions {
     let isMet = true;
     visit(this.#records, compare.keys, (record) => {
       isEmpty = false;
-      left.keys -= 1;
+      left.keys -= weightOfKey(record.key);
       isMet = isOrdered(orderOf(record, compare), compare);
       return isMet && left.keys >= 0;
     });
@@ -251,7 +251,7 @@ export class NestedTransactions {
   #count(view: RecordView, keys: Keys, wants: NestedRead["wants"], left: Left, limit = 0): void {
     let shownLeft = limit === 0 ? Number.POSITIVE_INFINITY : limit;
     visit(view, keys, ({ key, valueBytes }) => {
-      left.keys -= 1;
+      left.keys -= weightOfKey(key);
       if (wants !== "count" && shownLeft > 0) {
         const bytes = wants === "records" ? lengthOf(valueBytes) : 0;
         left.answerBytes -= bytes + surplusBytesOf(key);

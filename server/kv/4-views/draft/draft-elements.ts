@@ -5,7 +5,12 @@
 
 import { type ByteRange, rangeOf } from "../../1-store/bytes/byte-range.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { KeyRange, RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
+import type {
+  KeyRange,
+  RecordStore,
+  StoredRecord,
+  Visit,
+} from "../../1-store/records/record-store.ts";
 import { revisionInKey } from "../../3-execution/collections/element-key.ts";
 import { WORK } from "../../3-execution/operations/work.ts";
 import type { Meter } from "../dry-run/meter.ts";
@@ -87,4 +92,11 @@ export class DraftElements extends DraftStore {
 
   /** Every change of an element also changes the head, so the log only checks the head. */
   protected override see(): void {}
+
+  /** The keys of elements could be long at earlier levels, which counted no work for that. */
+  protected override meterLongKey(): void {}
+
+  protected override meteringKeys(visit: Visit): Visit {
+    return visit;
+  }
 }

@@ -14,7 +14,7 @@ import {
   lengthOf,
   pooledRangeOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { surplusBytesOf } from "../../1-store/records/key-length.ts";
+import { SHORT_KEY_BYTES_MAX, surplusBytesOf } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import {
   countByScan,
@@ -131,6 +131,7 @@ export class DraftStore implements LoadedStore {
 
   find(key: ByteRange): StoredRecord | undefined {
     this.meter.spend(WORK.find);
+    if (key.to - key.from > SHORT_KEY_BYTES_MAX) this.meterLongKey(key);
     this.#select(key);
     if (this.#lastChange?.isUndone === false) return this.#lastChange.record;
     if (!this.#isLastSeen) {
@@ -140,6 +141,11 @@ export class DraftStore implements LoadedStore {
       if (revision === undefined) this.see(this.#lastText, this.#lastStored);
     }
     return this.#lastStored;
+  }
+
+  /** A key that was read becomes a condition of the effects, so its length is work. */
+  protected meterLongKey(key: ByteRange): void {
+    this.meter.spendBytes(surplusBytesOf(key));
   }
 
   protected stored(key: ByteRange): StoredRecord | undefined {
@@ -190,7 +196,14 @@ export class DraftStore implements LoadedStore {
   }
 
   scan(range: KeyRange, visit: Visit): void {
-    this.meter.scan((counting) => this.#scan(range, counting), visit);
+    this.meter.scan((counting) => this.#scan(range, counting), this.meteringKeys(visit));
+  }
+
+  protected meteringKeys(visit: Visit): Visit {
+    return (record) => {
+      this.meterLongKey(record.key);
+      return visit(record);
+    };
   }
 
   get unmetered(): Pick<RecordView, "scan"> {
