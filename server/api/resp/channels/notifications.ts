@@ -15,9 +15,10 @@ import {
   keyIn,
   nameOf,
   textOf,
+  weightOfKey,
 } from "../../../kv/index.ts";
 import type { NodeGateway } from "../../gateway.ts";
-import { literalPrefix, matches } from "../keys/glob.ts";
+import { literalPrefix, matchesKey } from "../keys/glob.ts";
 import type { NameKind } from "./names.ts";
 import { Push, type Subscriber } from "./push.ts";
 
@@ -176,7 +177,7 @@ export class Notifications {
       const visit: VisitChange = (change) => {
         if (left <= 0 && change.revision !== revision) last = revision;
         if (change.revision > last) return false;
-        left -= 1;
+        left -= weightOfKey(change.key);
         revision = change.revision;
         const key = textOf(change.key);
         const events = { key, revision, names: eventsOf(change) };
@@ -213,7 +214,9 @@ export class Notifications {
     const needed = [channel.startsWith("__keyspace") ? "K" : "E", CLASSES[event.name] ?? "g"];
     const isForAll = needed.every((letter) => this.#letters?.includes(letter));
     for (const [pattern, those] of this.#patterns) {
-      if (!(isForAll || NAMES_EVENTS.test(pattern)) || !matches(pattern, channel)) continue;
+      if (!(isForAll || NAMES_EVENTS.test(pattern))) continue;
+      // A subscriber cannot get an error, so a pattern that takes too long does not match.
+      if (matchesKey(pattern, channel) !== true) continue;
       tellAll(event, those, new Push("pattern", pattern, channel, message));
     }
   }

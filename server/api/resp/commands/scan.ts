@@ -12,7 +12,7 @@ import {
   SYNTAX_ERROR,
 } from "../action.ts";
 import { databaseOfSession } from "../connection/session.ts";
-import { literalPrefix, matches } from "../keys/glob.ts";
+import { literalPrefix, matchingKeys, TOO_SLOW_PATTERN } from "../keys/glob.ts";
 import { drawKey } from "../keys/random-key.ts";
 import { cursorOf, ScanCursors } from "../keys/scan-cursors.ts";
 import { integer, safeInteger } from "../wire/numbers.ts";
@@ -30,7 +30,8 @@ const COUNT_MAX = 1_000;
 const PAGE_BYTES_MAX = 1024 * 1024;
 
 type Range = { readonly start: ByteString; readonly end: ByteString | undefined };
-type Slice = { readonly keys: readonly ByteString[]; readonly isLast: boolean };
+/** `keys` is undefined if the pattern takes too long. */
+type Slice = { readonly keys: readonly ByteString[] | undefined; readonly isLast: boolean };
 type Listing = Pick<KvReader, "list">;
 
 /** Shows the keys of one database by their names, so that no cursor leads into another one. */
@@ -72,13 +73,14 @@ function* matching(reader: Listing, pattern: ByteString): Generator<Slice, undef
   while (next !== undefined) {
     const slice = keysIn(reader, { start: next, end }, keysFor(pattern, SLICE_KEYS));
     next = slice.next;
-    yield { keys: slice.keys.filter((key) => matches(pattern, key)), isLast: next === undefined };
+    yield { keys: matchingKeys(pattern, slice.keys), isLast: next === undefined };
   }
 }
 
+/** The keys were counted in the same state, so the pattern does not take too long. */
 function* piecesOf(reader: Listing, pattern: ByteString, count: number): Generator<ByteString> {
   yield `*${count}\r\n`;
-  for (const { keys } of matching(reader, pattern)) {
+  for (const { keys = [] } of matching(reader, pattern)) {
     yield keys.map((key) => `$${key.length}\r\n${key}\r\n`).join("");
   }
 }
@@ -95,6 +97,10 @@ function listKeys(pattern: ByteString, database: number): Action {
       let count = 0;
       work(() => {
         const { keys, isLast } = slices.next().value ?? { keys: [], isLast: true };
+        if (keys === undefined) {
+          done(releasing(pinned, [`-${TOO_SLOW_PATTERN}\r\n`].values()));
+          return true;
+        }
         count += keys.length;
         if (isLast) done(releasing(pinned, piecesOf(names, pattern, count)));
         return isLast;
@@ -109,6 +115,7 @@ function collectKeys(pattern: ByteString, database: number): Action {
     const names = namesIn(database, withCollections);
     let count = 0;
     for (const { keys } of matching(names, pattern)) {
+      if (keys === undefined) return reply.error(TOO_SLOW_PATTERN);
       count += keys.length;
       yield 0;
     }
@@ -173,7 +180,7 @@ function parseScan(options: readonly ByteString[]): ScanOptions | Action {
   return { pattern, count: Math.min(count, keysFor(pattern, COUNT_MAX)), type };
 }
 
-type Answer = Pick<Reply, "list" | "bulk" | "bulks">;
+type Answer = Pick<Reply, "list" | "bulk" | "bulks" | "error">;
 
 class Scans {
   readonly #cursors = new ScanCursors();
@@ -194,9 +201,15 @@ class Scans {
     const { pattern, count, type } = options;
     const { items, next } = keysIn(reader, { start, end: undefined }, count);
     const wanted = items.filter(({ record }) => type === undefined || typeOf(record) === type);
+    const names = wanted.map(({ key }) => key);
+    const keys = matchingKeys(pattern, names);
+    if (keys === undefined) {
+      reply.error(TOO_SLOW_PATTERN);
+      return;
+    }
     reply.list(2);
     reply.bulk(next === undefined ? "0" : String(this.#cursors.cursorFor(next)));
-    reply.bulks(wanted.map(({ key }) => key).filter((key) => matches(pattern, key)));
+    reply.bulks(keys);
   }
 
   /** The cursor is old or from another node, so its key must be found. */

@@ -9,9 +9,32 @@ import type { ByteString } from "../../../kv/index.ts";
 export const TOO_SLOW_PATTERN = "ERR the pattern takes too long for these names; use a shorter one";
 /** About a tenth of a second, besides one step for each byte of the names. */
 const STEPS_MAX = 10_000_000;
+/** Enough for any pattern with a key of 1,024 bytes, and for one of 64 bytes with any key. */
+const STEPS_PER_KEY_MAX = 1_100_000;
 
 export function matches(pattern: ByteString, text: ByteString): boolean {
   return matchesWithin(pattern, text, { steps: Number.POSITIVE_INFINITY });
+}
+
+/** For a key, or the channel of its events. Returns undefined if the comparison takes too long. */
+export function matchesKey(pattern: ByteString, key: ByteString): boolean | undefined {
+  const left = { steps: STEPS_PER_KEY_MAX + pattern.length };
+  const isMatch = matchesWithin(pattern, key, left);
+  return left.steps < 0 ? undefined : isMatch;
+}
+
+/** Returns undefined if the comparison with one of the keys takes too long. */
+export function matchingKeys(
+  pattern: ByteString,
+  keys: readonly ByteString[],
+): readonly ByteString[] | undefined {
+  const found: ByteString[] = [];
+  for (const key of keys) {
+    const isMatch = matchesKey(pattern, key);
+    if (isMatch === undefined) return undefined;
+    if (isMatch) found.push(key);
+  }
+  return found;
 }
 
 /** For names of any length or number. Returns undefined if the comparison takes too long. */

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { LEVEL_7, LEVEL_8 } from "../../../kv/index.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { encode, Talker } from "../testing/talker.ts";
+import { TOO_SLOW_PATTERN } from "./glob.ts";
 import { ScanCursors } from "./scan-cursors.ts";
 
 const LONG = "k".repeat(1_100);
@@ -155,4 +156,43 @@ test("the remembered cursors of SCAN are limited by their bytes", () => {
   const cursors = new ScanCursors();
   const all = Array.from({ length: 700 }, (_, n) => cursors.cursorFor(String(n).padEnd(16_384)));
   assert.equal(all.filter((cursor) => cursors.find(cursor) !== undefined).length, 640);
+});
+
+test("an error names a key beyond the limit without the ending of its stand-in", async () => {
+  const talker = await filled(LEVEL_8);
+  for (const line of ["XREADGROUP GROUP g c STREAMS # >", "XPENDING # g", "XCLAIM # g c 0 1-1"]) {
+    const reply = await talker.command(...wordsOf(line, BEYOND));
+    assert.match(reply, /^-NOGROUP No such key 'k+\.\.\.' or/u, line);
+  }
+});
+
+test("a pattern that takes too long for a long key is refused, but never for a short key", async () => {
+  const talker = await filled(LEVEL_8);
+  const slow = `*${"k".repeat(512)}x`;
+  await talker.command("SET", "k".repeat(1_024), "v");
+  assert.equal(await talker.command("KEYS", slow), "*0\r\n");
+  await talker.command("SET", LONGEST, "v");
+  assert.equal(await talker.command("KEYS", `*${"k".repeat(62)}x`), "*0\r\n");
+  const refusal = `-${TOO_SLOW_PATTERN}\r\n`;
+  assert.equal(await talker.command("KEYS", slow), refusal);
+  assert.equal(await talker.command("SCAN", "0", "MATCH", slow), refusal);
+  const transaction = [["MULTI"], ["KEYS", slow], ["EXEC"]].map(encode).join("");
+  assert.ok((await talker.say(transaction)).endsWith(`*1\r\n${refusal}`));
+});
+
+test("a pattern that takes too long for a long key gets no event of that key", async () => {
+  const talker = await filled(LEVEL_8);
+  await talker.command("PSUBSCRIBE", `__keyspace@0__:*${"k".repeat(512)}x`);
+  const writer = new Talker(talker.gateway);
+  for (const length of [16_384, 1_024]) await writer.command("SET", "x".padStart(length, "k"), "v");
+  assert.equal(talker.sent.split("pmessage").length - 1, 1);
+});
+
+test("below level 8, commands with conditions take a key of 1,024 bytes", async () => {
+  const talker = await filled(LEVEL_7);
+  const key = "k".repeat(1_024);
+  await talker.command("SADD", key, "2");
+  assert.equal(await talker.command("SUNIONSTORE", "t", "e", key), ":2\r\n");
+  const script = "return redis.call('sunionstore', 'u', 'e', KEYS[1])";
+  assert.equal(await talker.command("EVAL", script, "1", key), ":2\r\n");
 });

@@ -38,3 +38,9 @@ export function soughtName(name: ByteString): ByteString {
   if (name.length <= LIMITS.keyBytesMax) return name;
   return name.slice(0, LIMITS.keyBytesMax - UNKNOWN_ENDING.length) + UNKNOWN_ENDING;
 }
+
+/** Returns the name of a key for an error, which must not give the unknown ending away. */
+export function shownName(key: ByteString): ByteString {
+  const name = nameOf(key);
+  return name.endsWith(UNKNOWN_ENDING) ? `${name.slice(0, -UNKNOWN_ENDING.length)}...` : name;
+}

@@ -7,7 +7,6 @@ import {
   deliveryIn,
   groupIn,
   lagOf,
-  nameOf,
   type Operation,
   type ReadResult,
   rangeOf,
@@ -27,6 +26,7 @@ import type { Commands } from "../commands/command.ts";
 import type { Element } from "../commands/elements.ts";
 import type { Session } from "../connection/session.ts";
 import { collect, type Rest } from "../execution/steps.ts";
+import { shownName } from "../keys/key-limits.ts";
 import { placeIn } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerEntry, ENTRIES_MAX, errorOf } from "./entries.ts";
@@ -258,7 +258,7 @@ function aboutGroups(key: ByteString): Action {
 }
 
 function aboutConsumers(key: ByteString, group: ByteString, { node }: Session): Action {
-  const error = `NOGROUP No such consumer group '${group}' for key name '${nameOf(key)}'`;
+  const error = `NOGROUP No such consumer group '${group}' for key name '${shownName(key)}'`;
   return {
     kind: "ask",
     operations: [{ kind: "read-stream", key, part: { part: "consumers", group } }],

@@ -6,7 +6,6 @@ import {
   DELIVERY_BYTES,
   deliveryIn,
   groupIn,
-  nameOf,
   type Operation,
   type ReadResult,
   rangeOf,
@@ -28,6 +27,7 @@ import type { Commands } from "../commands/command.ts";
 import { answerCount, type Element } from "../commands/elements.ts";
 import type { Session } from "../connection/session.ts";
 import { collect, eachOf, type Items } from "../execution/steps.ts";
+import { shownName } from "../keys/key-limits.ts";
 import { inParts } from "../parts/in-parts.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
@@ -44,14 +44,14 @@ function refusalsOf(key: ByteString, group: ByteString): Refusals {
   return {
     "no-such-key": errorOf(NO_KEY),
     "no-such-group": errorOf(
-      `NOGROUP No such consumer group '${group}' for key name '${nameOf(key)}'`,
+      `NOGROUP No such consumer group '${group}' for key name '${shownName(key)}'`,
     ),
   };
 }
 
 /** For commands that have one error for a missing key and a missing group. */
 export function neitherOf(key: ByteString, group: ByteString): Refusals {
-  const error = errorOf(`NOGROUP No such key '${nameOf(key)}' or consumer group '${group}'`);
+  const error = errorOf(`NOGROUP No such key '${shownName(key)}' or consumer group '${group}'`);
   return { "no-such-key": error, "no-such-group": error };
 }
 

@@ -14,7 +14,7 @@ import { type Action, type Follow, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from "..
 import type { Commands } from "../commands/command.ts";
 import { databaseOfSession, type Session } from "../connection/session.ts";
 import { type Items, type Rest, sizeOf } from "../execution/steps.ts";
-import { refusalOfSoughtKey, soughtName } from "../keys/key-limits.ts";
+import { refusalOfSoughtKey, shownName, soughtName } from "../keys/key-limits.ts";
 import { safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerEntries, ENTRIES_MAX } from "./entries.ts";
@@ -218,8 +218,8 @@ function readGroup(words: readonly ByteString[], session: Session): Action {
     return answerOf(served.filter(({ entries, id }) => id !== undefined || sizeOf(entries) > 0));
   };
   const refusal = (at: number): string =>
-    `NOGROUP No such key '${nameOf(keys[at] ?? "")}' or consumer group '${group}' in XREADGROUP ` +
-    "with GROUP option";
+    `NOGROUP No such key '${shownName(keys[at] ?? "")}' or consumer group '${group}' in ` +
+    "XREADGROUP with GROUP option";
   return actionOf({
     kind: "follow",
     keys,
