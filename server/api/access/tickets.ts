@@ -8,7 +8,13 @@
  */
 import { randomBytes } from "node:crypto";
 import type { Clock, Timer } from "../../../raft/index.ts";
-import { type ByteString, prefixEnd, type SystemRecord } from "../../kv/index.ts";
+import {
+  type ByteString,
+  prefixEnd,
+  rangeOf,
+  type SystemRecord,
+  weightOfKey,
+} from "../../kv/index.ts";
 import type { Gateway } from "../gateway.ts";
 import { NamedRoles } from "./named-roles.ts";
 import { may, type Principal } from "./principal.ts";
@@ -17,7 +23,7 @@ import { hashOf, principalIn, TOKENS } from "./token.ts";
 
 const TICKET = /^rkt_(\d+)_[\w-]{43}$/;
 const RANDOM_BYTES = 32;
-/** The maximum for one token. */
+/** The maximum for one token. A ticket counts once for each KiB of its prefix. */
 const TICKETS_MAX = 1_000;
 
 export interface Ticket {
@@ -49,8 +55,9 @@ export class Tickets {
       asNode(this.#gateway),
       true,
       (system) => {
-        const isFull = system.list(`ticket/${number}/`).length >= TICKETS_MAX;
-        if (isFull) return { refusal: "too-many" } as const;
+        const held = system.list(`ticket/${number}/`).map(ticketIn);
+        const weight = held.reduce((sum, { prefix }) => sum + weightOfKey(rangeOf(prefix)), 0);
+        if (weight >= TICKETS_MAX) return { refusal: "too-many" } as const;
         const change = { name: nameOf(number, text), value, ttlMs: ticket.ttlMs };
         return { compares: [], changes: [change] };
       },

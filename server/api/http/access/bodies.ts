@@ -6,15 +6,17 @@ import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
 import { BUDGET_CEILING, BUDGET_FLOOR, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { text, whole } from "../request/field-schemas.ts";
 
-const PREFIX = `is a string of at most ${LIMITS.nameBytesMax} bytes`;
 const MAY = `is a list of ${RIGHTS.join(", ")}`;
 
 const databaseNumber = whole(0, LIMITS.databases - 1);
 export const roleName = text(128);
 const ttlMs = whole(1, LIMITS.ttlMsMax);
-const prefix = z
-  .string({ error: PREFIX })
-  .refine((given) => Buffer.byteLength(given) <= LIMITS.nameBytesMax, { error: PREFIX });
+const prefix = bytesUpTo(LIMITS.nameBytesMax);
+
+function bytesUpTo(bytesMax: number) {
+  const error = `is a string of at most ${bytesMax} bytes`;
+  return z.string({ error }).refine((given) => Buffer.byteLength(given) <= bytesMax, { error });
+}
 
 function someOf<Item extends z.ZodType>(item: Item, plural: string) {
   const error = `is a list of 1 to 100 ${plural}`;
@@ -81,7 +83,7 @@ export const tokenWanted = z
 
 export const ticketWanted = z
   .strictObject({
-    prefix: prefix.describe("The prefix of the keys to watch."),
+    prefix: bytesUpTo(LIMITS.keyBytesMax).describe("The prefix of the keys to watch."),
     ttlMs: whole(1_000, 3_600_000)
       .default(60_000)
       .describe("How long the ticket is valid after it was created or last opened a stream."),

@@ -281,6 +281,18 @@ test("a ticket opens one watch, lives as long as its stream, and ends with its t
   assert.equal((await poll("prefix=shop/a")).status, 401);
 });
 
+test("a ticket watches a long key through the tunnel, and does nothing else there", async () => {
+  const key = `shop/${"k".repeat(16_000)}`;
+  const answer = await ask("POST /v1/tickets", "shop", JSON.stringify({ prefix: key }));
+  assert.equal(answer.status, 201, answer.body);
+  const { ticket } = JSON.parse(answer.body);
+  const statusOf = async (line: string) =>
+    (await ask(`POST /v1/tunnel?ticket=${ticket}`, "", line)).status;
+  assert.equal(await statusOf(`GET /v1/watch?key=${key}&from=1&waitMs=1`), 200);
+  assert.equal(await statusOf("GET /v1/watch?key=shop/a&from=1&waitMs=1"), 403);
+  assert.equal(await statusOf(`GET /v1/kv/${key}`), 401);
+});
+
 test("calls of admins are logged, without a token, a key or a value", async () => {
   fixture.audit.length = 0;
   await create("told", { roles: [{ prefix: "secret/", may: ["read"] }] }, "root");

@@ -4,6 +4,7 @@
  *
  * While no token is needed, all callers share the same objects, and this costs a few comparisons.
  */
+import { TUNNEL_PATH } from "../../../../clients/contract.ts";
 import type { Clock } from "../../../../raft/index.ts";
 import { GuardedGateway } from "../../access/guarded-gateway.ts";
 import { type Caller, EVERYBODY, type Keyring } from "../../access/keyring.ts";
@@ -133,8 +134,10 @@ function tokenIn(request: RequestView): string {
   return request.header("authorization")?.replace(BEARER, "") ?? "";
 }
 
-/** Tickets are only valid for watches. */
+/** Tickets are only valid for watches. The request within a tunnel is identified again. */
 function ticketIn(request: RequestView): string | undefined {
-  if (pathOf(request.target) !== "/v1/watch") return undefined;
+  const path = pathOf(request.target);
+  const mayWatch = path === "/v1/watch" || (path === TUNNEL_PATH && tokenIn(request) === "");
+  if (!mayWatch) return undefined;
   return /[?&]ticket=([\w-]+)/u.exec(request.target)?.[1];
 }

@@ -1,4 +1,5 @@
 /** `POST /v1/tickets`: gives access to a browser's EventSource, which cannot send a token. */
+import { LIMITS } from "../../../../clients/contract.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { EVERYBODY } from "../../access/keyring.ts";
 import type { Changed } from "../../access/system-change.ts";
@@ -17,6 +18,8 @@ import { ticketWanted } from "./bodies.ts";
 const FULL = "This token has 1,000 tickets, the maximum. They expire by themselves.";
 /** If no token is needed, any ticket is accepted, so a page works in both cases. */
 const NO_TOKEN = 0;
+/** JSON may take six characters for each byte of the prefix. */
+const BODY_BYTES_MAX = 6 * LIMITS.keyBytesMax + 2 * 1_024;
 
 export const ticketRoutes = new Resource("Access");
 
@@ -28,7 +31,7 @@ ticketRoutes.add(
     summary: "Create a ticket, with which a browser's EventSource can watch",
     right: ({ body }) => [toRead(withPrefix(bytesOf(body.prefix)))],
     query: forwardQuery,
-    body: jsonFields(ticketWanted),
+    body: { ...jsonFields(ticketWanted), bytesMax: BODY_BYTES_MAX },
     answers: [json(schemas.ticket, "Put it into the URL of the watch.", 201)],
     errors: ["BAD_JSON", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
   },

@@ -28,6 +28,7 @@ test("a tunnel refuses an invalid line, and what the route within refuses", asyn
     ["GET /v1/kv/a b", "BAD_REQUEST"],
     ["GET http://localhost/v1/kv/a", "BAD_REQUEST"],
     ["POST /v1/tunnel\nGET /v1/kv/a", "BAD_REQUEST"],
+    ["PUT /v1/kv/a", "LENGTH_REQUIRED"],
     ["GET /v1/nothing", "NO_SUCH_ROUTE"],
     [`GET /v1/kv/${"k".repeat(16_385)}`, "BAD_KEY"],
     [`PUT /v1/kv/${"%41".repeat(16_385)}\nv`, "BAD_KEY"],

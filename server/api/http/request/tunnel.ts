@@ -20,6 +20,10 @@ const LONG_LINE = new RequestRefusal(
   "URL_TOO_LONG",
   `A URL in a body can have at most ${LIMITS.tunnelledUrlBytesMax} bytes.`,
 );
+const NO_BODY = new RequestRefusal(
+  "LENGTH_REQUIRED",
+  "A PUT needs a body; for an empty value end the first line with a line feed.",
+);
 
 export const TUNNELLED: BodyFormat<RequestView> = {
   schema: "bytes",
@@ -33,6 +37,7 @@ export const TUNNELLED: BodyFormat<RequestView> = {
     if (method === undefined || target === undefined) return BAD_LINE;
     if (target.length > LIMITS.tunnelledUrlBytesMax) return LONG_LINE;
     if (pathOf(target) === TUNNEL_PATH) return badRequest("A tunnel cannot contain another.");
+    if (method === "PUT" && found === -1) return NO_BODY;
     return innerRequest(outer, method, withQueryOf(outer, target), bytes.subarray(lineEnd + 1));
   },
 };

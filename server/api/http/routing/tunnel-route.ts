@@ -17,7 +17,10 @@ export function tunnelRoutes(api: Hono<Env>): Resource {
       id: "tunnel",
       summary: "Send a request whose URL is too long: its method and URL, a line feed, its body",
       right: "token",
-      query: z.object({ db: QUERY.db }),
+      query: z.object({
+        db: QUERY.db,
+        ticket: z.string().optional().describe("Replaces the token, for a watch."),
+      }),
       body: TUNNELLED,
       answers: [
         {
