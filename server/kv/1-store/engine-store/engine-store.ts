@@ -1,7 +1,6 @@
 /**
- * A store for records in an engine (../engines/engine.ts), which is an ordered map of bytes without
- * revisions. Each version is a separate entry, and so is each change that can still be read
- * (entry-keys.ts).
+ * A store for records in an engine (../engines/engine.ts): an ordered map of bytes, without
+ * revisions. Each version is an entry, and so is each change that is still kept (entry-keys.ts).
  *
  * - Results equal those of the store in memory, so replicas with different engines agree.
  * - Current records are separate from their history: a range read visits only current records,
