@@ -17,6 +17,8 @@ export interface ByteRange {
   readonly to: number;
   /** Set for a key outside database 0 (records/database.ts). The bytes are then the key's name. */
   readonly database?: number | undefined;
+  /** Set for a value that knows its `checksumOf`, and whose `bytes` are expensive to get. */
+  readonly checksum?: number | undefined;
 }
 
 /** Up to this length, a loop is faster than a call of native code. */

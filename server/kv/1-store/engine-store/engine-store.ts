@@ -15,7 +15,8 @@ import { assert } from "../../../../raft/index.ts";
 import { type ByteRange, rangeOf, textOf, wholeOf } from "../bytes/byte-range.ts";
 import type { Engine } from "../engines/engine.ts";
 import type { Lanes, Summing } from "../hashes/hash-sum.ts";
-import { assertIntact, setHash } from "../hashes/version-hash.ts";
+import { assertIntact } from "../hashes/version-hash.ts";
+import { HistorySizes } from "../records/history-sizes.ts";
 import { Holds } from "../records/holds.ts";
 import { weightOfKey } from "../records/key-length.ts";
 import { deletionCode, valueTypeCode } from "../records/record-codec.ts";
@@ -40,7 +41,6 @@ import { DeletedKeys } from "./deleted-keys.ts";
 import { BY_DEADLINE, BY_LEASE, EndingKeys } from "./ending-keys.ts";
 import { EngineSpaces } from "./engine-spaces.ts";
 import { changeKey, recordKey, valueKey, versionKey } from "./entry-keys.ts";
-import { HistorySizes } from "./history-sizes.ts";
 import { KeyRanks } from "./key-ranks.ts";
 import { PastKeys, scanChanges } from "./past-keys.ts";
 import {
@@ -51,8 +51,10 @@ import {
   writeRanks,
 } from "./store-numbers.ts";
 import { bytesOfChange, changeValue, type StoredChange } from "./stored-change.ts";
-import { newVersion, type StoredVersion, withoutValue } from "./stored-version.ts";
+import { StoredPieces } from "./stored-pieces.ts";
+import type { StoredVersion } from "./stored-version.ts";
 import { VersionReader } from "./version-reader.ts";
+import { type NewVersion, VersionWriter } from "./version-writer.ts";
 
 /** Values up to this size are stored inline: several such records share a page of a file. */
 const NEAR_BYTES_MAX = 1_024;
@@ -64,12 +66,12 @@ export class EngineStore implements LoadedStore {
   readonly isUncounted = true;
   readonly #engine: Engine;
   readonly #spaces: EngineSpaces;
-  readonly #nearBytesMax: number;
   /** The hash sum of the state, which covers these records and other items. */
   readonly #sum: Summing;
   readonly #ends: EndingRecords;
   readonly #versions: VersionReader;
-  readonly #deleted: DeletedKeys;
+  readonly #writer: VersionWriter;
+  readonly #pieces: StoredPieces;
   readonly #past: PastKeys;
   readonly #holds = new Holds();
   readonly #history: HistorySizes;
@@ -105,13 +107,14 @@ export class EngineStore implements LoadedStore {
     this.#spaces = new EngineSpaces(given);
     const { engine } = this.#spaces;
     this.#engine = engine;
-    this.#nearBytesMax = nearBytesMax;
     this.#sum = sum;
     this.#ends = ends;
-    this.#versions = new VersionReader(engine);
-    this.#deleted = new DeletedKeys(engine);
-    this.#past = new PastKeys(engine, this.#versions, this.#deleted, fewChanges);
     const numbers = readNumbers(engine);
+    const deleted = new DeletedKeys(engine);
+    this.#pieces = new StoredPieces(engine, numbers.replaced);
+    this.#versions = new VersionReader(engine, this.#pieces);
+    this.#writer = new VersionWriter(engine, deleted, this.#pieces, nearBytesMax);
+    this.#past = new PastKeys(engine, this.#versions, deleted, fewChanges);
     this.#history = new HistorySizes(numbers.history);
     this.#place = numbers.place;
     this.#trimmed = numbers.trimmed;
@@ -141,7 +144,11 @@ export class EngineStore implements LoadedStore {
 
   /** The memory that the engine uses is unknown. */
   get memoryBytes(): number {
-    return this.#recordBytes + this.historyBytes;
+    return this.#recordBytes + this.historyBytes + this.replacedPieces.total;
+  }
+
+  get replacedPieces(): HistorySizes {
+    return this.#pieces.replaced;
   }
 
   get revision(): number {
@@ -177,10 +184,10 @@ export class EngineStore implements LoadedStore {
     const isOnly = this.#hasOnlyPresent;
     const newest = isOnly ? this.#versions.record(key) : this.#versions.at(key)?.toKeep();
     const numbers = numbersOfWrite(newest, written);
-    if (!isOnly) return this.#write(newest, key, value, code, numbers);
+    if (!isOnly) return this.#write(newest, { key, value, code, numbers });
     this.advance(written.revision);
     if (newest !== undefined) this.#forget(newest);
-    return this.#add(key, value, code, numbers);
+    return this.#add({ key, value, code, numbers });
   }
 
   remove(key: ByteRange, revision: number, { cause, time, principal }: Removal = NOBODY): void {
@@ -195,7 +202,7 @@ export class EngineStore implements LoadedStore {
     const newest = current.toKeep();
     const { createRevision, version } = newest;
     const numbers = { revision, createRevision, version, lease: 0, expiresAt: 0, time, principal };
-    this.#write(newest, key, NOTHING, deletionCode(cause), numbers);
+    this.#write(newest, { key, value: NOTHING, code: deletionCode(cause), numbers });
   }
 
   advance(revision: number): void {
@@ -205,7 +212,8 @@ export class EngineStore implements LoadedStore {
 
   load(key: ByteRange, value: ByteRange, numbers: RecordNumbers): StoredRecord {
     // Copies the key, because the caller may reuse its buffer for the next record.
-    return this.#add(rangeOf(textOf(key)), value, valueTypeCode(numbers.type), numbers);
+    const code = valueTypeCode(numbers.type);
+    return this.#add({ key: rangeOf(textOf(key)), value, code, numbers });
   }
 
   begin(revision: number): void {
@@ -215,7 +223,7 @@ export class EngineStore implements LoadedStore {
 
   replay(key: ByteRange, value: ByteRange, numbers: RecordNumbers): void {
     const newest = this.#versions.at(key)?.toKeep();
-    this.#write(newest, key, value, valueTypeCode(numbers.type), numbers);
+    this.#write(newest, { key, value, code: valueTypeCode(numbers.type), numbers });
   }
 
   at(revision: number): RecordView {
@@ -276,10 +284,10 @@ export class EngineStore implements LoadedStore {
     this.#compactedRevision = Math.max(this.#compactedRevision, revision);
   }
 
-  trim(versionsMax: number): void {
-    if (this.#isTrimmed) return;
+  trim(versionsMax: number, freedRevision = 0): void {
     const readable = Math.min(this.#compactedRevision, this.#holds.oldest);
-    if (this.#untrimmedRevision > readable) return;
+    this.#pieces.free(Math.max(readable, freedRevision), versionsMax);
+    if (this.#isTrimmed || this.#untrimmedRevision > readable) return;
     this.#untrimmedRevision = this.#revision + 1;
     const changes: StoredChange[] = [];
     const { revision, place } = this.#trimmed;
@@ -310,6 +318,7 @@ export class EngineStore implements LoadedStore {
       place: this.#place,
       trimmed: this.#trimmed,
       history: this.#history.parts,
+      replaced: this.replacedPieces.parts,
     });
     return lanes;
   }
@@ -321,7 +330,7 @@ export class EngineStore implements LoadedStore {
   beside(place: number, sum: Summing, ends: EndingRecords, isOfPresent = false): EngineStore {
     const engine = this.#spaces.open(place);
     const { fewChanges } = this.#past;
-    return new EngineStore(engine, sum, ends, this.#nearBytesMax, fewChanges, isOfPresent);
+    return new EngineStore(engine, sum, ends, this.#writer.nearBytesMax, fewChanges, isOfPresent);
   }
 
   close(): void {
@@ -382,16 +391,9 @@ export class EngineStore implements LoadedStore {
   }
 
   /** Writes a record without history: no entry for the change, and no earlier version. */
-  #add(
-    key: ByteRange,
-    value: ByteRange,
-    code: number,
-    numbers: Omit<RecordNumbers, "type">,
-  ): StoredVersion {
+  #add(next: NewVersion): StoredVersion {
     const places = { place: 0, previousRevision: 0, wasApart: false };
-    const version = newVersion(key, value, code, numbers, places);
-    setHash(version);
-    this.#put(version);
+    const version = this.#writer.write(next, places, undefined);
     this.#count(version, 1);
     return version;
   }
@@ -399,17 +401,13 @@ export class EngineStore implements LoadedStore {
   /** Subtracts a record that leaves no history from the totals, and deletes its long value. */
   #forget(current: StoredVersion): void {
     this.#count(current, -1);
+    const { root } = current;
+    if (root !== undefined) this.#pieces.replace(root, undefined, this.#revision);
     if (current.isApart) this.#engine.delete(valueKey(current.key, current.revision));
   }
 
-  #write(
-    newest: StoredVersion | undefined,
-    key: ByteRange,
-    value: ByteRange,
-    code: number,
-    numbers: Omit<RecordNumbers, "type">,
-  ): StoredVersion {
-    const { revision } = numbers;
+  #write(newest: StoredVersion | undefined, next: NewVersion): StoredVersion {
+    const { revision } = next.numbers;
     this.advance(revision);
     let previousRevision = newest?.revision ?? 0;
     let wasApart = newest?.isApart ?? false;
@@ -420,40 +418,22 @@ export class EngineStore implements LoadedStore {
       wasApart = newest.wasApart;
       this.#takeBack(newest);
     } else if (newest?.isDeletion === false) {
-      this.#engine.put(versionKey(key, newest.revision), newest.bytes);
+      this.#engine.put(versionKey(next.key, newest.revision), newest.bytes);
     }
     this.#place += 1;
     const place = this.#place;
-    const places = { place, previousRevision, wasApart };
-    const version = newVersion(key, value, code, numbers, places);
-    setHash(version);
-    this.#put(version);
+    const version = this.#writer.write(next, { place, previousRevision, wasApart }, newest?.root);
     this.#engine.put(changeKey(revision, place), changeValue(version));
     this.#history.add(revision, bytesOfChange(version));
     if (!version.isDeletion) this.#count(version, 1);
     return version;
   }
 
-  #put(version: StoredVersion): void {
-    const { key, revision, valueBytes, place } = version;
-    const { bytes, from, to } = valueBytes;
-    if (version.isDeletion) {
-      this.#engine.delete(recordKey(key));
-      this.#engine.put(versionKey(key, revision), version.bytes);
-      this.#deleted.add(key, place);
-    } else if (to - from <= this.#nearBytesMax) {
-      this.#engine.put(recordKey(key), version.bytes);
-    } else {
-      this.#engine.put(recordKey(key), withoutValue(version));
-      this.#engine.put(valueKey(key, revision), bytes.subarray(from, to));
-    }
-  }
-
   #takeBack(version: StoredVersion): void {
     const { key, revision, place, isApart } = version;
     const byteCount = bytesOfChange(version);
     if (isApart) this.#engine.delete(valueKey(key, revision));
-    if (version.isDeletion) this.#forgetDeletion(version);
+    if (version.isDeletion) this.#writer.forgetDeletion(version);
     if (place <= this.#trimmed.place) return;
     this.#engine.delete(changeKey(revision, place));
     this.#history.takeBack(byteCount);
@@ -483,13 +463,7 @@ export class EngineStore implements LoadedStore {
     this.#history.pass(revision, byteCount);
     if (previousRevision !== 0) this.#engine.delete(versionKey(key, previousRevision));
     if (wasApart) this.#engine.delete(valueKey(key, previousRevision));
-    if (isDeletion) this.#forgetDeletion(change);
-  }
-
-  /** Safe only if the key has no earlier version that could be mistaken for the current one. */
-  #forgetDeletion(deletion: StoredChange | StoredVersion): void {
-    this.#engine.delete(versionKey(deletion.key, deletion.revision));
-    this.#deleted.remove(deletion.key, deletion.place);
+    if (isDeletion) this.#writer.forgetDeletion(change);
   }
 
   #closeWhenFree(): void {

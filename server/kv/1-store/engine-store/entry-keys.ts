@@ -6,7 +6,8 @@
  *     5 | key in groups | revision, inverted 8     a long value
  *     6 | key in groups                            the current record of a key
  *
- * So the current records are stored together, without history in between.
+ * So the current records are stored together, without history in between. deleted-keys.ts uses 7,
+ * and stored-pieces.ts 8 and 9.
  *
  * A group consists of eight bytes of the key, padded with zeros, and a ninth with the number of
  * bytes that count: 9 if another group follows. So the entries sort like the keys, for any bytes,

@@ -6,7 +6,7 @@
 import { asBuffer } from "../bytes/bytes.ts";
 import type { Engine } from "../engines/engine.ts";
 import type { Lanes } from "../hashes/hash-sum.ts";
-import type { HistoryPart } from "./history-sizes.ts";
+import type { HistoryPart } from "../records/history-sizes.ts";
 import type { SavedRanks } from "./key-ranks.ts";
 
 export interface StoreNumbers {
@@ -21,6 +21,8 @@ export interface StoreNumbers {
   /** The last trimmed change. */
   readonly trimmed: { readonly revision: number; readonly place: number };
   readonly history: readonly HistoryPart[];
+  /** The sizes of replaced pieces. Earlier releases have none. */
+  readonly replaced?: readonly HistoryPart[];
 }
 
 const NO_NUMBERS: StoreNumbers = {

@@ -2,12 +2,13 @@
  * A version in an engine (little-endian):
  *
  *      0  type of the value, or cause of the deletion 1
- *      1  1 if the value is separate 1, and whether that of the previous version was 1
+ *      1  1 if the value is separate, 2 if it has pieces 1
+ *      2  1 if the value of the previous version is separate 1
  *      3  1 if the lease is an integer above 2^53 1; all other numbers are doubles
  *      4  lanes of its hash 4 + 4   principal 4
  *     16  place among the changes, revision, create revision, version, time, lease, expiry,
  *         revision of the previous version: 8 each
- *     80  the value, or its length 4 if it is separate
+ *     80  the value, or its length 4 if it is separate, or the row of its root (stored-pieces.ts)
  *
  * A long value is a separate entry, so that writes, counts and key lists do not read values, which
  * may come from a disk.
@@ -16,13 +17,16 @@
 import { assert } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, textOf } from "../bytes/byte-range.ts";
+import type { PieceNode } from "../pieces/piece-tree.ts";
+import { PiecedValue } from "../pieces/pieced-value.ts";
 import type { ByteString, DeletionCause, KvRecord, ValueType } from "../records/record.ts";
 import { deletionCauseOf, isDeletionCode, valueTypeOf } from "../records/record-codec.ts";
 import type { KeyedRecord, RecordNumbers } from "../records/record-store.ts";
 import type { Version } from "../records/version.ts";
 import { keyOfRecord } from "./entry-keys.ts";
+import type { StoredPieces } from "./stored-pieces.ts";
 
-const IS_APART = 1;
+const FORM = 1;
 const WAS_APART = 2;
 const HAS_LONG_LEASE = 3;
 const LANE_A = 4;
@@ -38,6 +42,9 @@ const EXPIRES_AT = 64;
 const PREVIOUS_REVISION = 72;
 const HEADER_BYTES = 80;
 
+const APART = 1;
+const IN_PIECES = 2;
+
 /** Reads a separate value. */
 export type ReadValue = (key: ByteRange, revision: number) => Buffer;
 
@@ -46,12 +53,19 @@ export class StoredVersion implements Version {
   /** A Buffer is the encoded key of an entry (entry-keys.ts), which is decoded on first use. */
   #key: ByteRange | Buffer;
   readonly #readValue: ReadValue | undefined;
+  readonly #pieces: StoredPieces | undefined;
 
   /** `key` is the record's key, or the encoded key of its entry. */
-  constructor(key: ByteRange | Buffer, bytes: Buffer, readValue?: ReadValue) {
+  constructor(
+    key: ByteRange | Buffer,
+    bytes: Buffer,
+    readValue?: ReadValue,
+    pieces?: StoredPieces,
+  ) {
     this.#key = key;
     this.bytes = bytes;
     this.#readValue = readValue;
+    this.#pieces = pieces;
   }
 
   get key(): ByteRange {
@@ -62,11 +76,18 @@ export class StoredVersion implements Version {
 
   /** Returns a copy that stays valid after the next write. */
   toKeep(): StoredVersion {
-    return new StoredVersion(this.key, Buffer.from(this.bytes), this.#readValue);
+    return new StoredVersion(this.key, Buffer.from(this.bytes), this.#readValue, this.#pieces);
   }
 
   get isApart(): boolean {
-    return this.bytes[IS_APART] === 1;
+    return this.bytes[FORM] === APART;
+  }
+
+  /** Undefined unless the value has pieces. */
+  get root(): PieceNode | undefined {
+    if (this.bytes[FORM] !== IN_PIECES) return undefined;
+    assert(this.#pieces !== undefined, "the pieces of a value can be read");
+    return this.#pieces.rootAt(this.bytes, HEADER_BYTES);
   }
 
   /** Whether the value of the previous version is separate. */
@@ -74,8 +95,9 @@ export class StoredVersion implements Version {
     return this.bytes[WAS_APART] === 1;
   }
 
-  /** The size of header and value, even if the value is separate. */
+  /** The size of header and value, even if the value is separate. Pieces count once replaced. */
   get byteCount(): number {
+    if (!this.isApart) return this.bytes.length;
     const { from, to } = this.valueBytes;
     return HEADER_BYTES + to - from;
   }
@@ -150,8 +172,11 @@ export class StoredVersion implements Version {
   }
 
   get valueBytes(): ByteRange {
-    if (!this.isApart) return { bytes: this.bytes, from: HEADER_BYTES, to: this.bytes.length };
-    const { key, revision } = this;
+    if (this.bytes[FORM] === 0) {
+      return { bytes: this.bytes, from: HEADER_BYTES, to: this.bytes.length };
+    }
+    const { key, revision, root } = this;
+    if (root !== undefined) return new PiecedValue(root);
     const read = this.#readValue;
     assert(read !== undefined, "a value that is apart can be read");
     return new ApartValue(this.bytes.readUInt32LE(HEADER_BYTES), () => read(key, revision));
@@ -205,21 +230,26 @@ export interface VersionPlaces {
 export function withoutValue({ bytes }: StoredVersion): Buffer {
   const entry = Buffer.allocUnsafe(HEADER_BYTES + 4);
   bytes.copy(entry, 0, 0, HEADER_BYTES);
-  entry[IS_APART] = 1;
+  entry[FORM] = APART;
   entry.writeUInt32LE(bytes.length - HEADER_BYTES, HEADER_BYTES);
   return entry;
 }
 
-/** `code` is the type of the value, or the cause of the deletion. The lanes are set later. */
+/**
+ * `code` is the type of the value, or the cause of the deletion. With `pieces`, `value` is the row
+ * of a root. The lanes are set later.
+ */
 export function newVersion(
   key: ByteRange,
   value: ByteRange,
   code: number,
   numbers: Omit<RecordNumbers, "type">,
   { place, previousRevision, wasApart }: VersionPlaces,
+  pieces: StoredPieces | undefined,
 ): StoredVersion {
   const bytes = Buffer.allocUnsafe(HEADER_BYTES + value.to - value.from);
   bytes.writeUInt32LE(code, 0);
+  if (pieces !== undefined) bytes[FORM] = IN_PIECES;
   bytes[WAS_APART] = wasApart ? 1 : 0;
   bytes.writeUInt32LE(numbers.principal, PRINCIPAL);
   bytes.writeDoubleLE(place, PLACE);
@@ -236,5 +266,5 @@ export function newVersion(
   bytes.writeDoubleLE(numbers.expiresAt, EXPIRES_AT);
   bytes.writeDoubleLE(previousRevision, PREVIOUS_REVISION);
   copyRange(value, bytes, HEADER_BYTES);
-  return new StoredVersion(key, bytes);
+  return new StoredVersion(key, bytes, undefined, pieces);
 }

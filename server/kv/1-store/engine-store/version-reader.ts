@@ -2,6 +2,7 @@
  * Finds versions in an engine: a key's current record, its version at a given revision, or the
  * current records of a range.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
 import { asBuffer } from "../bytes/bytes.ts";
@@ -15,6 +16,7 @@ import {
   valueKey,
   versionKey,
 } from "./entry-keys.ts";
+import type { StoredPieces } from "./stored-pieces.ts";
 import { type ReadValue, StoredVersion } from "./stored-version.ts";
 
 /** Returns false to end a scan. */
@@ -22,13 +24,15 @@ export type VisitVersion = (version: StoredVersion) => boolean;
 
 export class VersionReader {
   readonly #engine: Engine;
+  readonly #pieces: StoredPieces;
   readonly #readValue: ReadValue = (key, revision) => {
     const value = this.#engine.get(valueKey(key, revision));
     assert(value !== undefined, "a long value is there as long as its version");
     return asBuffer(value);
   };
 
-  constructor(engine: Engine) {
+  constructor(engine: Engine, pieces: StoredPieces) {
+    this.#pieces = pieces;
     this.#engine = engine;
   }
 
@@ -71,7 +75,7 @@ export class VersionReader {
     const behind = end === undefined ? BEHIND_LAST_RECORD : recordKey(end);
     const range = { start: recordKey(start), end: behind, reverse };
     this.#engine.scan(range, (entryKey, value) =>
-      visit(new StoredVersion(asBuffer(entryKey), asBuffer(value), this.#readValue)),
+      visit(new StoredVersion(asBuffer(entryKey), asBuffer(value), this.#readValue, this.#pieces)),
     );
   }
 
@@ -86,6 +90,6 @@ export class VersionReader {
   }
 
   #versionIn(key: ByteRange, value: Uint8Array | undefined): StoredVersion | undefined {
-    return value && new StoredVersion(key, asBuffer(value), this.#readValue);
+    return value && new StoredVersion(key, asBuffer(value), this.#readValue, this.#pieces);
   }
 }

@@ -4,8 +4,7 @@
  * keeps its keys in order will do, in memory or on disk.
  *
  * - All calls are synchronous, because the state machine applies the log without waiting.
- * - Keys have up to 1,200 bytes, and values up to 100 bytes more than the largest value of the
- *   store.
+ * - Keys have up to 1,200 bytes, and values up to 4 MiB and 100 bytes. The store cuts longer ones.
  * - If an engine throws, the process ends, and starts again from its log and its snapshot. So an
  *   engine need not survive a crash: it is filled again.
  */

@@ -7,7 +7,9 @@
  * - Positions are looked up here, and a released chunk is not found any more.
  * - Code outside the store must read a chunk at once, because its memory is reused.
  */
+
 import { assert } from "../../../../raft/index.ts";
+import type { TreeOfItem } from "./replaced-pieces.ts";
 
 const MIB = 1024 * 1024;
 const OFFSET_BITS = 17;
@@ -41,14 +43,20 @@ const CHUNK_LIMITS: ChunkLimits = {
   longValueBytes: MIB / 32,
 };
 
+type LongValue = Buffer | TreeOfItem;
+
+function bytesOf(value: LongValue): number {
+  return "root" in value ? 0 : value.length;
+}
+
 export class Chunk {
   readonly number: number;
   readonly bytes: Buffer;
   /** The same memory. DataView compiles to single loads and stores, with a check of the bounds. */
   readonly view: DataView;
   /** Values that are too long for the chunk, by the offsets of their items. */
-  readonly #longValues = new Map<number, Buffer>();
-  /** The total size of the long values. */
+  readonly #longValues = new Map<number, LongValue>();
+  /** The total size of the long values, without those in pieces. */
   longBytes = 0;
   /** Ascending offsets of some of the items, at which a search can begin (see item-log.ts). */
   readonly marks: number[] = [];
@@ -74,19 +82,19 @@ export class Chunk {
     return this.bytes.length - this.used + this.dead;
   }
 
-  longValueAt(offset: number): Buffer {
+  longValueAt(offset: number): LongValue {
     const value = this.#longValues.get(offset);
     assert(value !== undefined, "a long value is kept as long as its item");
     return value;
   }
 
-  keepLong(offset: number, value: Buffer): void {
+  keepLong(offset: number, value: LongValue): void {
     this.#longValues.set(offset, value);
-    this.longBytes += value.length;
+    this.longBytes += bytesOf(value);
   }
 
   dropLong(offset: number): void {
-    this.longBytes -= this.longValueAt(offset).length;
+    this.longBytes -= bytesOf(this.longValueAt(offset));
     this.#longValues.delete(offset);
   }
 

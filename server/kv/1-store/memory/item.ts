@@ -10,18 +10,22 @@
  *     56  lease 8   expiry 8, if the flags say so
  *         the key, then the value, then up to seven bytes to the next multiple of eight
  *
- * A value that would take much of a chunk has a separate buffer that belongs to the chunk.
+ * A value that would take much of a chunk has a separate buffer, or a tree of pieces, that belongs
+ * to the chunk.
  *
  * - Only the links of an item ever change.
  * - An `Item` object is a view that must be used at once and not be kept.
  */
+
 import { assert } from "../../../../raft/index.ts";
 import { type Int64, int64At, setInt64 } from "../../../../storage/index.ts";
 import { type ByteRange, copyRange, textOf, wholeOf } from "../bytes/byte-range.ts";
+import { PiecedValue } from "../pieces/pieced-value.ts";
 import type { ByteString, DeletionCause, KvRecord, ValueType } from "../records/record.ts";
 import { deletionCauseOf, isDeletionCode, valueTypeOf } from "../records/record-codec.ts";
 import type { KeyedRecord, RecordNumbers, StoredRecord } from "../records/record-store.ts";
 import { type Chunk, type Chunks, positionOf, UNIT_BYTES } from "./chunk.ts";
+import type { TreeOfItem } from "./replaced-pieces.ts";
 
 const FLAGS = 1;
 const KEY_LENGTH = 2;
@@ -140,9 +144,18 @@ export class Item implements StoredRecord {
 
   get valueBytes(): ByteRange {
     const { bytes } = this.chunk;
-    if (this.isLong) return wholeOf(this.chunk.longValueAt(this.offset));
+    if (this.isLong) {
+      const value = this.chunk.longValueAt(this.offset);
+      return "root" in value ? new PiecedValue(value.root) : wholeOf(value);
+    }
     const from = keyOffsetOf(this) + this.keyLength;
     return { bytes, from, to: from + this.valueLength };
+  }
+
+  /** Undefined unless the value has pieces. */
+  get tree(): TreeOfItem | undefined {
+    const value = this.isLong ? this.chunk.longValueAt(this.offset) : undefined;
+    return value !== undefined && "root" in value ? value : undefined;
   }
 
   /** A copy of the value. */
@@ -296,7 +309,7 @@ export function writeItem(
   }
   copyRange(key, bytes, keyOffset);
   if ((flags & IS_LONG) === 0) copyRange(value, bytes, keyOffset + keyLength);
-  else chunk.keepLong(offset, copyOf(value));
+  else chunk.keepLong(offset, value instanceof PiecedValue ? { root: value.root } : copyOf(value));
   return new Item(chunk, offset);
 }
 

@@ -25,6 +25,7 @@ import { type ByteRange, compareRanges, wholeOf } from "../bytes/byte-range.ts";
 import type { Summing } from "../hashes/hash-sum.ts";
 import { assertIntact, setHash } from "../hashes/version-hash.ts";
 import { PackedStore } from "../packed/packed-store.ts";
+import { PiecedValue } from "../pieces/pieced-value.ts";
 import { Holds } from "../records/holds.ts";
 import { weightOfKey } from "../records/key-length.ts";
 import { deletionCode, valueTypeCode } from "../records/record-codec.ts";
@@ -40,6 +41,7 @@ import type {
   RecordNumbers,
   RecordView,
   Removal,
+  ReplacedSizes,
   StoredRecord,
   Visit,
   VisitChange,
@@ -53,6 +55,7 @@ import { ItemLog } from "./item-log.ts";
 import { Items } from "./items.ts";
 import { Keys } from "./keys.ts";
 import { PastView } from "./past-view.ts";
+import { ReplacedPieces } from "./replaced-pieces.ts";
 import { Slots } from "./slots.ts";
 
 /** A scan with this revision visits no deleted keys. */
@@ -80,6 +83,10 @@ export class MemoryStore implements LoadedStore {
   readonly #log: ItemLog;
   readonly #cleaner: Cleaner;
   readonly #holds = new Holds();
+  /** Created with the first value in pieces, so that other stores have no work with pieces. */
+  #replaced: ReplacedPieces | undefined;
+  /** The size of the current values that have pieces. */
+  #piecedBytes = 0;
   #size = 0;
   #recordBytes = 0;
   #revision = 0;
@@ -178,6 +185,7 @@ export class MemoryStore implements LoadedStore {
     setHash(item);
     this.#keys.add(key, item, true);
     this.#count(item, 1);
+    if (value instanceof PiecedValue) this.#notePieces(undefined, item);
     return item;
   }
 
@@ -280,9 +288,10 @@ export class MemoryStore implements LoadedStore {
     this.trim(versionsMax);
   }
 
-  trim(versionsMax: number): void {
+  trim(versionsMax: number, freedRevision = 0): void {
     this.#keys.forgetLast();
     const readable = Math.min(this.#compactedRevision, this.#holds.oldest);
+    this.#replaced?.free(Math.max(readable, freedRevision));
     for (let left = versionsMax; left > 0; left -= 1) {
       const settled = this.#log.takeSettled();
       if (settled !== undefined) this.#cleaner.settle(settled);
@@ -302,13 +311,17 @@ export class MemoryStore implements LoadedStore {
     return this.#log.byteCount;
   }
 
+  get replacedPieces(): ReplacedSizes | undefined {
+    return this.#replaced?.sizes;
+  }
+
   revisionBefore(bytes: number): number {
     return this.#log.revisionBefore(bytes);
   }
 
-  /** The size of all chunks, including long values. */
+  /** The size of all chunks, including long values and pieces. */
   get memoryBytes(): number {
-    return this.#chunks.byteCount;
+    return this.#chunks.byteCount + this.#piecedBytes + (this.replacedPieces?.total ?? 0);
   }
 
   batch(work: () => void): void {
@@ -361,11 +374,22 @@ export class MemoryStore implements LoadedStore {
     this.#revision = revision;
     const item = writeItem(this.#log, key, value, code, times);
     setHash(item);
+    if (this.#replaced !== undefined || value instanceof PiecedValue)
+      this.#notePieces(newest, item);
     if (newest === undefined) this.#keys.add(key, item);
     else this.#replace(newest, item);
     if (!item.isDeletion) this.#count(item, 1);
     this.#cleaner.work(item.byteCount);
     return item;
+  }
+
+  #notePieces(newest: Item | undefined, item: Item): void {
+    const before = newest?.tree;
+    const root = item.tree?.root;
+    if (before === undefined && root === undefined) return;
+    this.#replaced ??= new ReplacedPieces();
+    this.#piecedBytes += (root?.length ?? 0) - (before?.root.length ?? 0);
+    if (before !== undefined) this.#replaced.add(before, root, item.revision);
   }
 
   /** Also returns a deletion, as long as the key has a slot. */

@@ -5,10 +5,12 @@
  * and the value. If the highest bit of the type is set, time 8 and principal 8 follow the expiry:
  * records from below feature level 3 do not have them.
  */
+
 import { isAscii } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { unreachable } from "../../../../raft/index.ts";
 import { checksumStep, checksumWord } from "../../../../storage/index.ts";
+import { progressed, stepsFor } from "../../../platform/progress.ts";
 import type { ByteRange } from "../bytes/byte-range.ts";
 import type { Reader, Writer } from "../bytes/format.ts";
 import type { DeletionCause, KvRecord, ValueType } from "./record.ts";
@@ -19,16 +21,16 @@ const ASCII_MAX = 0x7f;
 const BEYOND_ASCII = 0x80808080;
 /** Up to this length, a loop is faster than calls of native code. */
 const SHORT_BYTES = 240;
+/** Bytes beyond ASCII are converted in slices, so that a large value is not copied as a whole. */
+const SLICE_BYTES = 64 * 1024;
 
 /**
  * The checksum of a value in the hash of the state: the CRC-32 of its bytes as characters in UTF-8,
  * where those above 127 take two bytes. The result is a signed integer, which needs no heap number.
  */
-export function checksumOf({ bytes, from, to }: ByteRange): number {
-  if (to - from > SHORT_BYTES) {
-    const value = bytes.subarray(from, to);
-    return crc32(isAscii(value) ? value : value.toString("latin1")) | 0;
-  }
+export function checksumOf(value: ByteRange): number {
+  if (value.to - value.from > SHORT_BYTES) return value.checksum ?? checksumOfLong(value);
+  const { bytes, from, to } = value;
   let sum = -1;
   let at = from;
   for (; at + 4 <= to; at += 4) {
@@ -46,6 +48,16 @@ export function checksumOf({ bytes, from, to }: ByteRange): number {
     else sum = checksumStep(checksumStep(sum, 0xc0 | (code >>> 6)), 0x80 | (code & 0x3f));
   }
   return ~sum;
+}
+
+function checksumOfLong({ bytes, from, to }: ByteRange): number {
+  let sum = 0;
+  for (let at = from; at < to; at += SLICE_BYTES) {
+    const slice = bytes.subarray(at, Math.min(to, at + SLICE_BYTES));
+    progressed(stepsFor(slice.length));
+    sum = crc32(isAscii(slice) ? slice : slice.toString("latin1"), sum);
+  }
+  return sum | 0;
 }
 
 /** The index of a type is its code in commands, snapshots and frames; 0 is not used. */

@@ -2,7 +2,8 @@
  * The interface between the key-value machine and its store: sorted records, at the current and at
  * earlier revisions.
  *
- * - Keys and values are passed as ranges of bytes and copied.
+ * - Keys and values are passed as ranges of bytes and copied. A value in pieces keeps its pieces
+ *   (pieces/pieced-value.ts), and shares them with the key's previous version.
  * - Results must be read before the next write, or copied.
  * - Revisions never decrease. All writes at one revision are one change: a key that is written
  *   twice in it gets one version.
@@ -10,6 +11,7 @@
 
 import { type ByteRange, textOf } from "../bytes/byte-range.ts";
 import type { Lanes, Summing } from "../hashes/hash-sum.ts";
+import type { HistorySizes } from "./history-sizes.ts";
 import type { NumberedKeys } from "./numbered-keys.ts";
 import type { ByteString, DeletionCause, KvRecord } from "./record.ts";
 
@@ -149,6 +151,8 @@ export interface EndingRecords {
   remove(record: StoredRecord): void;
 }
 
+export type ReplacedSizes = Pick<HistorySizes, "revisionBefore" | "total">;
+
 export interface RecordStore extends RecordView {
   readonly size: number;
   /** The size of the records, as counted for limits on the state. */
@@ -210,8 +214,10 @@ export interface RecordStore extends RecordView {
    */
   isUnchanged(range: KeyRange, revision: number, left: KeysLeft): boolean | "unknown";
 
-  /** The size of all kept changes, including long values. */
+  /** The size of all kept changes, including long values but no pieces. */
   readonly historyBytes: number;
+  /** The pieces that only old versions have, by the revision that replaced them. */
+  readonly replacedPieces?: ReplacedSizes | undefined;
   /** The size of the old versions alone, if the store knows it. */
   readonly oldBytes?: number;
   /** Returns the oldest revision after which at most this many bytes of changes followed. */
@@ -219,8 +225,11 @@ export interface RecordStore extends RecordView {
 
   /** New readers cannot use older revisions. `trim` removes their versions. */
   compact(revision: number): void;
-  /** Removes versions that cannot be read any more, after examining at most this many. */
-  trim(versionsMax: number): void;
+  /**
+   * Removes versions that cannot be read any more, after examining at most this many. Also frees
+   * the pieces that were replaced up to `freedRevision`, which nobody may read afterwards.
+   */
+  trim(versionsMax: number, freedRevision?: number): void;
   /** Continues the work that writes leave for later, for a short time. */
   tick?(): void;
 }

@@ -2,13 +2,22 @@
  * A store that is obviously correct: all versions of all keys in a map, which is sorted on demand.
  * It runs the same random steps on a real store and on itself, and compares the answers.
  */
+
 import assert from "node:assert/strict";
 import type { SeededRandom } from "../../../../../raft/index.ts";
-import { rangeOf, textOf } from "../../bytes/byte-range.ts";
+import { type ByteRange, rangeOf, textOf } from "../../bytes/byte-range.ts";
 import { HashSum } from "../../hashes/hash-sum.ts";
 import { hashRecord } from "../../hashes/state-hash.ts";
+import { editedValue, inPieces, PiecedValue } from "../../pieces/pieced-value.ts";
 import type { KvRecord } from "../record.ts";
-import type { HeldView, KeyRange, LoadedStore, RecordView, VisitChange } from "../record-store.ts";
+import type {
+  HeldView,
+  KeyRange,
+  LoadedStore,
+  RecordView,
+  StoredRecord,
+  VisitChange,
+} from "../record-store.ts";
 import { recordBytes } from "../version.ts";
 
 /** A store that may check its own invariants. */
@@ -49,6 +58,8 @@ export interface Habits {
   readonly isOfPresent?: boolean;
   /** Returns the length of a value. */
   readonly drawLength?: (random: SeededRandom) => number;
+  /** Most values have pieces, and half of the writes edit the current value. */
+  readonly hasPieces?: boolean;
   /** The store grows for this many writes, then shrinks for as many, with neighbouring keys. */
   readonly phaseWrites?: number;
 }
@@ -112,14 +123,14 @@ export class ModelledStore {
     this.#sum = new HashSum();
     const loaded = this.#open(this.#sum);
     this.#at(this.#compacted).scan({ start: rangeOf(""), end: undefined }, (record) => {
-      loaded.load(record.key, record.valueBytes, record);
+      loaded.load(record.key, copyOfValue(record), record);
       return true;
     });
     loaded.begin(this.#compacted);
     const replay: VisitChange = (change) => {
       const { key, revision } = change;
       if (change.kind === "delete") loaded.remove(key, revision, change);
-      else loaded.replay(key, change.record.valueBytes, change.record);
+      else loaded.replay(key, copyOfValue(change.record), change.record);
       return true;
     };
     if (this.#hasHistory) this.#store.changesAfter(this.#compacted, replay);
@@ -182,10 +193,7 @@ export class ModelledStore {
       this.#remember(key, { revision, record: undefined });
       return;
     }
-    const value = "".padEnd(
-      this.#drawLength(),
-      `${String.fromCharCode(random.below(256))}${revision}`,
-    );
+    const [value, valueBytes] = this.#drawValue(key, current?.value ?? "", revision);
     const type = random.below(2) === 0 ? "text" : "binary";
     const isSameChange = current?.revision === revision;
     const record: KvRecord = {
@@ -201,8 +209,24 @@ export class ModelledStore {
       principal: random.below(2) * 2 ** 31,
       ...(this.#hasHistory ? {} : { ...PLAIN, time: 0, principal: 0 }),
     };
-    assert.deepEqual(this.#store.put(bytes, rangeOf(value), record).copy(), record);
+    assert.deepEqual(this.#store.put(bytes, valueBytes, record).copy(), record);
     this.#remember(key, { revision, record });
+  }
+
+  #drawValue(key: string, current: string, revision: number): readonly [string, ByteRange] {
+    const random = this.#random;
+    const length = this.#drawLength();
+    const value = "".padEnd(length, `${String.fromCharCode(random.below(256))}${revision}`);
+    const dice = this.#habits.hasPieces === true && length > 0 ? random.below(8) : 0;
+    if (dice === 0) return [value, rangeOf(value)];
+    if (dice < 4) return [value, inPieces(rangeOf(value))];
+    const offset = random.below(length);
+    const part = value.slice(0, 1 + random.below(dice === 4 ? 10_000 : 10));
+    const before = this.#store.find(rangeOf(key))?.valueBytes ?? rangeOf("");
+    return [
+      current.slice(0, offset).padEnd(offset, "\0") + part + current.slice(offset + part.length),
+      editedValue(before, { offset, bytes: rangeOf(part) }),
+    ];
   }
 
   /** Only the last change of a key within a revision counts. */
@@ -305,7 +329,7 @@ export class ModelledStore {
   #hashFromRecords(): string {
     const sum = new HashSum();
     this.#store.scan({ start: rangeOf(""), end: undefined }, (record) => {
-      hashRecord(sum, record);
+      hashRecord(sum, { ...record.copy(), key: record.key, valueBytes: rangeOf(record.value) });
       sum.add();
       return true;
     });
@@ -367,6 +391,11 @@ export class ModelledStore {
     );
     return changes.sort(byText);
   }
+}
+
+/** A store shares no pieces with another store. */
+function copyOfValue({ value, valueBytes }: StoredRecord): ByteRange {
+  return valueBytes instanceof PiecedValue ? inPieces(rangeOf(value)) : valueBytes;
 }
 
 function byText(a: string, b: string): number {

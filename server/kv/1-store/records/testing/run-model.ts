@@ -95,6 +95,15 @@ export const LONG_KEYS: Habits = {
   window: 40,
 };
 
+export const PIECES: Habits = {
+  keys: 4,
+  keyOf: (n) => `large ${n}`,
+  deletions: 10,
+  window: 10,
+  hasPieces: true,
+  drawLength: (random) => random.below(random.below(30) === 0 ? 250_000 : 30_000),
+};
+
 /** The lengths at which a cell of the packed store changes its form. */
 const THRESHOLDS = [0, 48, 112, 4_096, 65_536];
 
@@ -159,6 +168,7 @@ if (import.meta.url === pathToFileURL(argv[1] ?? "").href) {
       for (const open of Object.values(STORES)) runModel(open, seed, habits, steps);
     }
     for (const open of Object.values(STORES_OF_LONG_KEYS)) runModel(open, seed, LONG_KEYS, steps);
+    for (const open of Object.values(STORES)) runModel(open, seed, PIECES, steps);
     for (const habits of Object.values(PACKED_FAMILIES)) runPackedModel(seed, habits, steps);
   }
   process.stdout.write(

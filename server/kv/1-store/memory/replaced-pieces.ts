@@ -1,0 +1,65 @@
+/**
+ * The values in pieces that were overwritten or deleted, oldest first. An item reaches its tree
+ * through a `TreeOfItem`, so the tree can be freed wherever the item is, and before the item dies.
+ * The garbage collector then frees the nodes that no later version shares.
+ */
+import { InvariantError } from "../../../../raft/index.ts";
+import { bytesNotIn, type PieceNode } from "../pieces/piece-tree.ts";
+import { HistorySizes } from "../records/history-sizes.ts";
+
+export interface TreeOfItem {
+  root: PieceNode;
+}
+
+interface Replaced {
+  readonly tree: TreeOfItem;
+  readonly revision: number;
+  readonly byteCount: number;
+}
+
+/** The memory of a `Replaced` with its tree. A change of the expiry alone replaces no node. */
+const ENTRY_BYTES = 128;
+
+export class ReplacedPieces {
+  readonly sizes = new HistorySizes();
+  /** A Set is a queue whose first element can be removed cheaply. */
+  readonly #queue = new Set<Replaced>();
+
+  /** `after` is the root of the key's next version, if that version has pieces. */
+  add(tree: TreeOfItem, after: PieceNode | undefined, revision: number): void {
+    const byteCount = ENTRY_BYTES + bytesNotIn(tree.root, after);
+    this.#queue.add({ tree, revision, byteCount });
+    this.sizes.add(revision, byteCount);
+  }
+
+  /** Frees the trees that were replaced up to `revision`. */
+  free(revision: number): void {
+    for (const replaced of this.#queue) {
+      if (replaced.revision > revision) return;
+      this.#queue.delete(replaced);
+      this.sizes.pass(replaced.revision, replaced.byteCount);
+      replaced.tree.root = new FreedRoot(replaced.tree.root);
+    }
+  }
+}
+
+/** Keeps what the hash of the item needs. */
+class FreedRoot implements PieceNode {
+  readonly length;
+  readonly checksum;
+  readonly transitions;
+
+  constructor(root: PieceNode) {
+    this.length = root.length;
+    this.checksum = root.checksum;
+    this.transitions = root.transitions;
+  }
+
+  get children(): never {
+    throw new InvariantError("a value that was freed is not read");
+  }
+
+  get piece(): never {
+    return this.children;
+  }
+}

@@ -1,0 +1,174 @@
+/**
+ * A large value as an immutable tree whose leaves are its pieces (docs/design/large-values.md). An
+ * edit copies the pieces that it changes and the nodes above them, and shares all other nodes.
+ *
+ * - Each tree has the same height, and all pieces but the last are full. So an offset has the same
+ *   path in each tree, and two versions are compared node by node.
+ * - No size in this file is part of the log's meaning.
+ */
+import { assert } from "../../../../raft/index.ts";
+import { progressed } from "../../../platform/progress.ts";
+import { type ByteRange, lengthOf } from "../bytes/byte-range.ts";
+import { type Checksum, checksumOfPiece, joinChecksums } from "./checksum.ts";
+import { joinTransitions, type Transitions, transitionsOf } from "./utf8-transitions.ts";
+
+/** With LMDB's header, a piece fills two pages. An engine's file depends on these three sizes. */
+export const PIECE_BYTES = 8_160;
+const CHILDREN_MAX = 24;
+export const ROOT_HEIGHT = 3;
+/** About the memory of a node without its piece. */
+const NODE_BYTES = 320;
+
+export interface PieceNode {
+  readonly length: number;
+  readonly checksum: Checksum;
+  readonly transitions: Transitions;
+  /** Empty for a leaf. */
+  readonly children: readonly PieceNode[];
+  /** Only a leaf has a piece. The piece of an engine is valid until the engine's next write. */
+  readonly piece: Buffer;
+  /** Set for a node in an engine, which creates a new object for each read. */
+  readonly id?: number;
+}
+
+/** Bytes that replace those from `offset` on. */
+export interface Edit {
+  readonly offset: number;
+  readonly bytes: ByteRange;
+}
+
+const NO_CHILDREN: readonly PieceNode[] = [];
+const NO_BYTES = Buffer.alloc(0);
+
+/** Computes its checksum on first use, because a dry run needs none. */
+class NewNode implements PieceNode {
+  readonly length: number;
+  readonly children: readonly PieceNode[];
+  readonly piece: Buffer;
+  #checksum: Checksum | undefined;
+  #transitions: Transitions | undefined;
+
+  constructor(length: number, children: readonly PieceNode[], piece: Buffer) {
+    this.length = length;
+    this.children = children;
+    this.piece = piece;
+  }
+
+  get checksum(): Checksum {
+    const { children, piece } = this;
+    if (this.#checksum === undefined) progressed();
+    this.#checksum ??= children.length > 0 ? joinChecksums(children) : checksumOfPiece(piece);
+    return this.#checksum;
+  }
+
+  get transitions(): Transitions {
+    const { children, piece } = this;
+    this.#transitions ??= children.length > 0 ? joinTransitions(children) : transitionsOf(piece);
+    return this.#transitions;
+  }
+}
+
+/** Returns how many bytes a full node of this height has. A leaf has the height 0. */
+export function spanOf(height: number): number {
+  return PIECE_BYTES * CHILDREN_MAX ** height;
+}
+
+export function isSameNode(one: PieceNode, other: PieceNode | undefined): boolean {
+  return one === other || (one.id !== undefined && one.id === other?.id);
+}
+
+/** Missing bytes before the edit become zeros. */
+export function editedTree(root: PieceNode | undefined, edit: Edit): PieceNode {
+  const length = Math.max(root?.length ?? 0, edit.offset + lengthOf(edit.bytes));
+  assert(length > 0 && length <= spanOf(ROOT_HEIGHT), "a value fits into a tree");
+  const editEnd = edit.offset + lengthOf(edit.bytes);
+  const edited = (node: PieceNode | undefined, height: number, start: number): PieceNode => {
+    const end = Math.min(start + spanOf(height), length);
+    const isOutside = editEnd <= start || edit.offset >= end;
+    if (isOutside && node?.length === end - start) return node;
+    if (height === 0) return editedLeaf(node, start, end, edit);
+    const before = node?.children ?? NO_CHILDREN;
+    const children: PieceNode[] = [];
+    const childSpan = spanOf(height - 1);
+    for (let at = start; at < end; at += childSpan) {
+      children.push(edited(before[children.length], height - 1, at));
+    }
+    return new NewNode(end - start, children, NO_BYTES);
+  };
+  return edited(root, ROOT_HEIGHT, 0);
+}
+
+function editedLeaf(
+  leaf: PieceNode | undefined,
+  start: number,
+  end: number,
+  { offset, bytes }: Edit,
+): PieceNode {
+  progressed();
+  const piece = Buffer.allocUnsafeSlow(end - start);
+  piece.fill(0, leaf?.piece.copy(piece) ?? 0);
+  const from = Math.max(start, offset) - offset;
+  const to = Math.min(end - offset, lengthOf(bytes));
+  if (from < to) bytes.bytes.copy(piece, offset + from - start, bytes.from + from, bytes.from + to);
+  return new NewNode(piece.length, NO_CHILDREN, piece);
+}
+
+/** Returns a copy of the bytes from `from` up to `to`, which must be within the value. */
+export function readTree(root: PieceNode, from: number, to: number): Buffer {
+  const bytes = Buffer.allocUnsafe(to - from);
+  const read = (node: PieceNode, height: number, start: number): void => {
+    if (height === 0) {
+      progressed();
+      node.piece.copy(bytes, Math.max(0, start - from), Math.max(0, from - start));
+      return;
+    }
+    let at = start;
+    for (const child of node.children) {
+      if (at < to && at + child.length > from) read(child, height - 1, at);
+      at += child.length;
+    }
+  };
+  if (from < to) read(root, ROOT_HEIGHT, 0);
+  return bytes;
+}
+
+/** A node of one tree, and the node at the same position of another tree. */
+export interface NodePair {
+  readonly node: PieceNode;
+  readonly other: PieceNode | undefined;
+  readonly height: number;
+  readonly start: number;
+}
+
+/** Returns the nodes of `root` that `otherRoot` does not share, in order, parents first. */
+export function* nodesNotIn(
+  root: PieceNode,
+  otherRoot: PieceNode | undefined,
+): IterableIterator<NodePair> {
+  const open: NodePair[] = [{ node: root, other: otherRoot, height: ROOT_HEIGHT, start: 0 }];
+  for (let pair = open.pop(); pair !== undefined; pair = open.pop()) {
+    const { node, other, height, start } = pair;
+    if (isSameNode(node, other)) continue;
+    yield pair;
+    if (height === 0) continue;
+    const others = other?.children ?? NO_CHILDREN;
+    const childSpan = spanOf(height - 1);
+    for (const [at, child] of [...node.children.entries()].reverse()) {
+      if (isSameNode(child, others[at])) continue;
+      const childStart = start + at * childSpan;
+      open.push({ node: child, other: others[at], height: height - 1, start: childStart });
+    }
+  }
+}
+
+/** Returns the size of the nodes of `root` that `otherRoot` does not share. */
+export function bytesNotIn(root: PieceNode, otherRoot: PieceNode | undefined): number {
+  let bytes = 0;
+  for (const pair of nodesNotIn(root, otherRoot)) bytes += bytesOfNode(pair);
+  return bytes;
+}
+
+/** Returns the size for which a node counts in the limits on memory. */
+export function bytesOfNode({ node, height }: NodePair): number {
+  return NODE_BYTES + (height === 0 ? node.length : 0);
+}

@@ -1,0 +1,53 @@
+/**
+ * A value in pieces as a `ByteRange`, so that stores and operations pass it like any other value.
+ * Its length and checksum cost nothing, but `bytes` copies the whole value.
+ */
+import { type ByteRange, lengthOf, wholeOf } from "../bytes/byte-range.ts";
+import { type Edit, editedTree, type PieceNode, readTree } from "./piece-tree.ts";
+
+export class PiecedValue implements ByteRange {
+  readonly from = 0;
+  readonly to: number;
+  /** A store keeps the root and not this object, which may have a copy of the whole value. */
+  readonly root: PieceNode;
+  #bytes: Buffer | undefined;
+
+  constructor(root: PieceNode) {
+    this.root = root;
+    this.to = root.length;
+  }
+
+  get bytes(): Buffer {
+    this.#bytes ??= readTree(this.root, 0, this.to);
+    return this.#bytes;
+  }
+
+  get checksum(): number {
+    return this.root.checksum.crc;
+  }
+}
+
+/** Cuts a value into pieces, unless it has pieces already. The value must not be empty. */
+export function inPieces(value: ByteRange): PiecedValue {
+  if (value instanceof PiecedValue) return value;
+  return new PiecedValue(editedTree(undefined, { offset: 0, bytes: value }));
+}
+
+export function rootOf(value: ByteRange | undefined): PieceNode | undefined {
+  return value instanceof PiecedValue ? value.root : undefined;
+}
+
+/** A value without pieces is cut first. Missing bytes before the edit become zeros. */
+export function editedValue(value: ByteRange, edit: Edit): PiecedValue {
+  return new PiecedValue(
+    editedTree(lengthOf(value) === 0 ? undefined : inPieces(value).root, edit),
+  );
+}
+
+/** Returns the bytes from `from` up to `to`, as far as the value has them. */
+export function sliceOf(value: ByteRange, from: number, to: number): ByteRange {
+  const end = Math.min(to, lengthOf(value));
+  const start = Math.min(from, end);
+  if (value instanceof PiecedValue) return wholeOf(readTree(value.root, start, end));
+  return { bytes: value.bytes, from: value.from + start, to: value.from + end };
+}

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { isUtf8 } from "node:buffer";
+import { test } from "node:test";
+import { SeededRandom } from "../../../../raft/index.ts";
+import { textOf, wholeOf } from "../bytes/byte-range.ts";
+import { checksumOf } from "../records/record-codec.ts";
+import { bytesNotIn, PIECE_BYTES, spanOf } from "./piece-tree.ts";
+import { editedValue, inPieces, sliceOf } from "./pieced-value.ts";
+import { isText, joinTransitions, transitionsOf } from "./utf8-transitions.ts";
+
+/** The bytes at which the rules of UTF-8 change. */
+const TRICKY = [
+  0x41, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc1, 0xc2, 0xdf, 0xe0, 0xe1, 0xed, 0xef, 0xf0,
+  0xf1, 0xf4, 0xf5,
+];
+const CHARACTERS = ["a", "é", "\u0800", "€", "\ud7ff", "\u{10000}", "\u{40000}", "\u{10ffff}"];
+
+test("the pieces of a value say whether it is UTF-8, wherever they are cut", () => {
+  const random = new SeededRandom(1);
+  let texts = 0;
+  for (let round = 0; round < 20_000; round += 1) {
+    const characters = Array.from({ length: 1 + random.below(12) }, () => random.below(8));
+    const bytes = Buffer.from(characters.map((n) => CHARACTERS[n]).join(""));
+    for (let faults = random.below(3); faults > 0; faults -= 1) {
+      bytes[random.below(bytes.length)] = TRICKY[random.below(TRICKY.length)] ?? 0;
+    }
+    const parts = [];
+    for (let at = 0, end = 0; at < bytes.length; at = end) {
+      end = at + 1 + random.below(16);
+      parts.push({ transitions: transitionsOf(bytes.subarray(at, end)) });
+    }
+    assert.equal(isText(joinTransitions(parts)), isUtf8(bytes), bytes.toString("hex"));
+    if (isUtf8(bytes)) texts += 1;
+  }
+  assert.ok(texts > 5_000 && texts < 15_000, `${texts} values were text`);
+});
+
+test("an edited value has the bytes, the checksum and the type of a plain one", () => {
+  const random = new SeededRandom(2);
+  for (const boundary of [PIECE_BYTES, 3 * PIECE_BYTES, spanOf(1), spanOf(2)]) {
+    let plain = Buffer.alloc(boundary - 6, "x");
+    let value = inPieces(wholeOf(plain));
+    for (let round = boundary === spanOf(2) ? 6 : 100; round > 0; round -= 1) {
+      const offset = boundary - 8 + random.below(random.below(8) === 0 ? 2 * PIECE_BYTES : 12);
+      const bytes = Buffer.from((CHARACTERS[random.below(8)] ?? "").repeat(1 + random.below(8)));
+      const before = { value, plain };
+      plain = Buffer.concat([plain], Math.max(plain.length, offset + bytes.length));
+      bytes.copy(plain, offset);
+      value = editedValue(value, { offset, bytes: wholeOf(bytes) });
+      assert.ok(value.bytes.equals(plain));
+      assert.equal(checksumOf(value), checksumOf(wholeOf(plain)));
+      assert.equal(isText(value.root.transitions), isUtf8(plain));
+      const from = offset - random.below(PIECE_BYTES - 8);
+      const to = from + random.below(3 * PIECE_BYTES);
+      assert.equal(textOf(sliceOf(value, from, to)), plain.toString("latin1", from, to));
+      assert.ok(sliceOf(before.value, 0, Infinity).bytes.equals(before.plain), "a version stays");
+      assert.ok(bytesNotIn(before.value.root, value.root) < 3 * PIECE_BYTES);
+    }
+  }
+});
