@@ -216,6 +216,8 @@ export interface LeaderCall {
   readonly sent: readonly ByteString[];
   /** Later commands are examined only after this reply. */
   readonly isLast?: boolean;
+  /** For NOLOOP: gets the keys that the call has certainly changed. */
+  readonly onChanged?: (keys: readonly ByteString[]) => void;
   /** The words of the command, with the script's hash instead of its text. */
   readonly words: readonly ByteString[];
 }
@@ -227,6 +229,7 @@ export interface CallTransaction {
   /** Set if the transaction selects another database, so later commands wait for `onExecuted`. */
   readonly isLast?: boolean;
   readonly onExecuted?: () => void;
+  readonly onChanged?: NonNullable<LeaderCall["onChanged"]>;
   readonly texts: ScriptTexts | undefined;
   readonly sent: LeaderCall["sent"];
   readonly commands: readonly (readonly ByteString[])[];

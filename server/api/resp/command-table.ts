@@ -41,6 +41,7 @@ const SUBCOMMAND_ARITIES: Readonly<Record<string, number>> = {
   "client|no-evict": 3,
   "client|no-touch": 3,
   "client|caching": 3,
+  "client|getredir": 2,
   "client|tracking": -3,
   "client|trackinginfo": 2,
   "acl|whoami": 2,

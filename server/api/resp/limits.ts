@@ -41,6 +41,8 @@ export const RESP_LIMITS = {
   allToldBytesMax: scaled(128 * MIB),
   /** The memory for the keys that all clients have in their caches. */
   trackedBytesMax: scaled(64 * MIB),
+  /** The memory for the prefixes of all clients with BCAST. */
+  trackedPrefixBytesMax: 4 * MIB,
   /**
    * The keys of a larger read are invalidated at once. After more changes in one turn, each tracked
    * key is checked instead of each change.

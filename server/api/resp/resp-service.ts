@@ -17,6 +17,7 @@ import { Notifications } from "./channels/notifications.ts";
 import { CommandTable } from "./command-table.ts";
 import { infoText, runIdOf, type ServerFacts } from "./commands/info.ts";
 import { Accounts } from "./connection/accounts.ts";
+import { clientIdOf } from "./connection/client-ids.ts";
 import { Connection } from "./connection/connection.ts";
 import { CommandMeters, Observer } from "./connection/observer.ts";
 import { FirstLevelWait } from "./connection/opening.ts";
@@ -66,6 +67,7 @@ export class RespService {
   readonly #node: NodeView;
   readonly #waiting: Waiting;
   #lastId = 0;
+  #nodeId = 0;
 
   constructor(options: RespServiceOptions) {
     this.#options = options;
@@ -163,7 +165,8 @@ export class RespService {
 
   newClient(address: string, localAddress: string): ClientInfo {
     this.#lastId += 1;
-    const id = this.#lastId;
+    this.#nodeId ||= this.#options.gateway.status().nodeId;
+    const id = clientIdOf(this.#nodeId, this.#lastId);
     const sinceMs = this.#options.gateway.clocks.wallTimeMs;
     return { id, address, localAddress, sinceMs, name: "", library: "", libraryVersion: "" };
   }

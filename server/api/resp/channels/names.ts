@@ -6,6 +6,9 @@ import { matches } from "../keys/glob.ts";
 export type NameKind = "channel" | "pattern" | "shard";
 export const NAME_KINDS: readonly NameKind[] = ["channel", "pattern", "shard"];
 
+/** The channel on which a client of RESP2 gets the invalidations of client-side caching. */
+export const INVALIDATIONS = "__redis__:invalidate";
+
 /** The number of subscriptions by name. */
 export type Counts = ReadonlyMap<ByteString, number>;
 

@@ -5,7 +5,7 @@
 import { type ByteString, prefixEnd } from "../../../kv/index.ts";
 import type { Need } from "../../access/principal.ts";
 import { literalPrefix } from "../keys/glob.ts";
-import type { NameKind } from "./names.ts";
+import { INVALIDATIONS, type NameKind } from "./names.ts";
 import { mayHaveEvents, prefixOfEvents } from "./notifications.ts";
 
 const KINDS: ReadonlyMap<string, NameKind> = new Map([
@@ -18,7 +18,11 @@ export const SUBSCRIBING: ReadonlySet<string> = new Set(KINDS.keys());
 /** `command` is the first word in lower case. */
 export function channelNeeds(command: string, words: readonly ByteString[]): readonly Need[] {
   const kind = KINDS.get(command);
-  if (kind !== undefined) return words.slice(1).map((name) => toSubscribe(name, kind));
+  if (kind !== undefined) {
+    // Each connection gets only the invalidations of its own token.
+    const names = words.slice(1).filter((name) => kind !== "channel" || name !== INVALIDATIONS);
+    return names.map((name) => toSubscribe(name, kind));
+  }
   if (command === "publish" || command === "spublish") {
     return [{ right: "write", key: words[1] ?? "" }];
   }

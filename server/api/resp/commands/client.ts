@@ -3,7 +3,7 @@ import type { ByteString } from "../../../kv/index.ts";
 import { bytesOf } from "../../../kv/utf8.ts";
 import { type Action, fail, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
 import type { ClientInfo, Session } from "../connection/session.ts";
-import { setCaching, setTracking, trackingInfo } from "../tracking/commands.ts";
+import { getRedirect, setCaching, setTracking, trackingInfo } from "../tracking/commands.ts";
 import { integer, safeInteger } from "../wire/numbers.ts";
 
 export const NAME = /^[!-~]*$/u;
@@ -158,6 +158,8 @@ export function client([what = "", ...rest]: readonly ByteString[], session: Ses
       return setTracking(rest, session);
     case "CACHING":
       return setCaching(rest, session);
+    case "GETREDIR":
+      return getRedirect(session);
     case "TRACKINGINFO":
       return trackingInfo(session);
     case "KILL":

@@ -176,6 +176,15 @@ export class Account {
     return caller === EVERYBODY || (caller !== undefined && may(caller, { right: "read", key }));
   }
 
+  /** Whether this connection is open, and has the same valid token as the other one, or none. */
+  hasTokenOf(other: Account): boolean {
+    const caller = this.#caller;
+    const theirs = other.#caller;
+    if (this.#hasGone || caller === undefined || theirs === undefined) return false;
+    if (caller === EVERYBODY || theirs === EVERYBODY) return caller === theirs;
+    return caller.number === theirs.number;
+  }
+
   /** The name in the format of ACL WHOAMI. */
   get name(): string {
     return this.#principal?.name ?? "default";

@@ -2,6 +2,7 @@
 import type { ByteString } from "../../../kv/index.ts";
 import { type SubscriptionSources, Subscriptions } from "../channels/subscriptions.ts";
 import type { CommandTable } from "../command-table.ts";
+import { Inbox } from "../tracking/inbox.ts";
 import { Tracking } from "../tracking/tracking.ts";
 import type { Accounts } from "./accounts.ts";
 import { ChosenDatabase } from "./chosen-database.ts";
@@ -26,10 +27,11 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
   const { client, node, channels, accounts, table: commands } = parts;
   const { account, reply, quit, setReplies, tell } = connection;
   const send = (invalidation: ByteString): void => {
-    // After HELLO 2, the client would take the message for a reply.
-    if (reply.protocol === 3) tell(invalidation);
+    tell(invalidation);
     connection.sendTold();
   };
+  const subscriptions = new Subscriptions(parts, account, reply, tell, connection.isSilent);
+  const inbox = new Inbox({ account, reply, subscriptions, send, quit });
   const session: Session = {
     client,
     account,
@@ -37,18 +39,22 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
     channels,
     reply,
     setReplies,
-    quit,
+    quit: () => inbox.quit(),
     transaction: new TransactionState(node),
-    subscriptions: new Subscriptions(parts, account, reply, tell, connection.isSilent),
+    subscriptions,
+    inbox,
     database: new ChosenDatabase(client, (number) => account.sees(number)),
     tracking: undefined,
-    setTracking: (mode) => {
-      if (mode === session.tracking?.mode) return;
-      session.tracking?.close();
+    setTracking: (options) => {
       const table = accounts.tracked;
       const describe = (name: string) => commands.named(name);
-      session.tracking =
-        mode && new Tracking(mode, { table, describe, account, send, limits: node.limits });
+      if (options === undefined) {
+        session.tracking?.close();
+        session.tracking = undefined;
+      } else if (!table.hasRoomFor(options.prefixes)) return false;
+      else if (session.tracking !== undefined) session.tracking.configure(options);
+      else session.tracking = new Tracking(options, { table, describe, account, inbox, node });
+      return true;
     },
     reset: () => {
       session.transaction.reset();

@@ -402,15 +402,15 @@ export class Connection {
 
   #understood(command: Understood): Waiting {
     const { words, bytes } = command;
-    const { transaction, database } = this.#session;
+    const { transaction, database, tracking } = this.#session;
     this.#account.spend(bytes);
     const queuedBytes = transaction.heldBytes;
     const { executed } = this.#parts.accounts;
     if (!executed.hasRoomToUnpack(words)) {
       return this.#keep(transaction.refuse(fail(NO_MEMORY)), 0, words.slice(0, 1));
     }
-    const action = compile(command, this.#session, this.#parts.table);
-    this.#session.tracking?.compiled(action, words, database.number, transaction.isOpen);
+    const plain = compile(command, this.#session, this.#parts.table);
+    const action = tracking?.compiled(plain, words, database.number, transaction.isOpen) ?? plain;
     const released = queuedBytes - transaction.heldBytes;
     const ownBytes = memoryOf(words.length, bytes) + unpackedMemoryOf(action);
     const heldBytes = released < 0 ? 0 : released + ownBytes;

@@ -6,7 +6,8 @@ import type { Activity } from "../../insight/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { Subscriptions } from "../channels/subscriptions.ts";
 import type { ClockOffset } from "../keys/clock-offset.ts";
-import type { Tracking, TrackingMode } from "../tracking/tracking.ts";
+import type { Inbox } from "../tracking/inbox.ts";
+import type { Tracking, TrackingOptions } from "../tracking/tracking.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Account } from "./accounts.ts";
 import type { ChosenDatabase } from "./chosen-database.ts";
@@ -25,8 +26,8 @@ export interface ClientInfo {
   database?: number;
   library: string;
   libraryVersion: string;
-  /** Set by the connection, for the filters of CLIENT LIST and CLIENT KILL. */
-  session?: Pick<Session, "account" | "subscriptions">;
+  /** Set by the connection, for the commands that concern other clients. */
+  session?: Pick<Session, "account" | "inbox" | "subscriptions" | "tracking">;
 }
 
 export type ReplyMode = "on" | "off" | "skip";
@@ -70,7 +71,9 @@ export interface Session {
   readonly database: ChosenDatabase;
   /** Undefined unless CLIENT TRACKING is on. */
   tracking?: Tracking | undefined;
-  setTracking(mode: TrackingMode | undefined): void;
+  readonly inbox: Inbox;
+  /** Returns false, and changes nothing, if the node has no room for the prefixes. */
+  setTracking(options: TrackingOptions | undefined): boolean;
   /** Chooses which replies are sent. `skip` omits that of the next command. */
   setReplies(mode: ReplyMode): void;
   /** Closes the connection after all replies were sent. */

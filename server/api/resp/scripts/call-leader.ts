@@ -9,7 +9,13 @@ import type { Done, Short } from "../execution/runs.ts";
 import type { RespLimits } from "../limits.ts";
 import type { Reply } from "../wire/reply.ts";
 import { skipReplies } from "../wire/skip-replies.ts";
-import { encodeCallText, NEEDS_SCRIPTS, partsOfAnswer, type Unit } from "./call-text.ts";
+import {
+  changesInAnswer,
+  encodeCallText,
+  NEEDS_SCRIPTS,
+  partsOfAnswer,
+  type Unit,
+} from "./call-text.ts";
 import type { ScriptTexts } from "./script-texts.ts";
 
 const OLD_LEADER = "TRYAGAIN not all nodes run a version with scripts; nothing was done";
@@ -50,6 +56,7 @@ export function callLeader(
         : calls.filter(isLoading).flatMap(({ sent }) => sent),
       units,
       wantsKeys: written !== undefined,
+      wantsChanges: calls[0]?.onChanged !== undefined,
     });
     store.submit(encodeCall(text), true, (outcome) => {
       const answers = answersOf(outcome);
@@ -122,6 +129,14 @@ function answerExecuted(
   reply.whole(text.slice(at));
 }
 
+/** Passes the keys that a call has changed to whoever asked for them. */
+function withoutChanges(action: Short, answer: ByteString): ByteString {
+  if (!("onChanged" in action)) return answer;
+  const { changed, rest } = changesInAnswer(answer);
+  action.onChanged?.(changed);
+  return rest;
+}
+
 /** Units without an answer were not executed, so the connection sends them again. */
 function answerAll(
   run: readonly Short[],
@@ -136,7 +151,7 @@ function answerAll(
     else {
       const answer = typeof answers === "string" ? answers : answers[at];
       if (answer === undefined) return answered;
-      const { keys, text } = partsOfAnswer(answer);
+      const { keys, text } = partsOfAnswer(withoutChanges(action, answer));
       written?.set(action, keys);
       if (action.kind === "call-transaction" && EXECUTED.test(text))
         answerExecuted(action, text, reply, limits);

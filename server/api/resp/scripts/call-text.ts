@@ -24,15 +24,32 @@ export interface CallText {
   readonly units: readonly Unit[];
   /** The node has an audit log. A leader of an older release overlooks this last word. */
   readonly wantsKeys: boolean;
+  /** For NOLOOP, from feature level 8 on: each answer begins with the keys that it changed. */
+  readonly wantsChanges?: boolean;
 }
 
 /** Begins an answer that has a line with the written keys before its reply. No reply begins so. */
 const KEYS = "K";
+/** The same for a line with the changed keys, which comes first. */
+const CHANGES = "C";
 const ZERO = "0".charCodeAt(0);
 
 /** JSON escapes line ends, and the marks of databases. */
 export function keysLine(keys: readonly Keys<ByteString>[]): ByteString {
   return `${KEYS}${JSON.stringify(keys)}\n`;
+}
+
+export function changesLine(keys: readonly ByteString[]): ByteString {
+  return `${CHANGES}${JSON.stringify(keys)}\n`;
+}
+
+export function changesInAnswer(answer: ByteString): {
+  readonly changed: readonly ByteString[];
+  readonly rest: ByteString;
+} {
+  if (!answer.startsWith(CHANGES)) return { changed: [], rest: answer };
+  const end = answer.indexOf("\n");
+  return { changed: JSON.parse(answer.slice(CHANGES.length, end)), rest: answer.slice(end + 1) };
 }
 
 export function partsOfAnswer(answer: ByteString): {
@@ -63,7 +80,8 @@ export function encodeCallText(call: CallText): ByteString {
       for (const word of command) words.push(word);
     }
   }
-  if (wantsKeys) words.push(KEYS);
+  const wishes = (wantsKeys ? KEYS : "") + (call.wantsChanges === true ? CHANGES : "");
+  if (wishes !== "") words.push(wishes);
   return `${words.map(({ length }) => length).join()},;${words.join("")}`;
 }
 
@@ -115,5 +133,7 @@ export function decodeCallText(text: ByteString): CallText {
       watched: watches === "-" ? undefined : new Map(watched),
     };
   });
-  return { protocol, isLastTry, scripts, units, wantsKeys: word() === KEYS };
+  const wishes = word();
+  const call = { protocol, isLastTry, scripts, units, wantsKeys: wishes.startsWith(KEYS) } as const;
+  return wishes.endsWith(CHANGES) ? { ...call, wantsChanges: true } : call;
 }

@@ -99,6 +99,8 @@ export interface DispatcherParts {
   /** Gets the keys of all writes. */
   readonly written?: Keys<ByteString>[] | undefined;
   readonly replies?: ReplyCache | undefined;
+  /** Gets each write with its result. No write is postponed then. */
+  readonly onWrite?: ((step: Write["step"], result: StepResult) => void) | undefined;
 }
 
 export class Dispatcher {
@@ -118,8 +120,11 @@ export class Dispatcher {
   readonly #rules: LevelRules;
   readonly #written: DispatcherParts["written"];
   readonly #replies: ReplyCache | undefined;
+  readonly #onWrite: DispatcherParts["onWrite"];
 
-  constructor({ table, draft, caller, clocks, outbox, limits, written, replies }: DispatcherParts) {
+  constructor(parts: DispatcherParts) {
+    const { table, draft, caller, clocks, outbox, limits, written, replies } = parts;
+    this.#onWrite = parts.onWrite;
     this.#replies = replies;
     this.#written = written;
     this.#table = table;
@@ -157,7 +162,7 @@ export class Dispatcher {
     const action =
       this.#rules.refusalOfWords(words, command, this.#table.featureLevel, true) ??
       this.#compile(words, keyed, command);
-    const mayWait = options.isIgnored === true && this.#written === undefined;
+    const mayWait = options.isIgnored === true && (this.#written ?? this.#onWrite) === undefined;
     if (mayWait && action.kind === "write" && this.#draft.postpone(action.step)) return OK;
     this.wasInstant = false;
     const reply = new Reply();
@@ -253,6 +258,7 @@ export class Dispatcher {
 
   #do(step: Write["step"]): StepResult {
     const result = this.#draft.do(step);
+    this.#onWrite?.(step, result);
     for (const keys of this.#written === undefined ? [] : writtenKeys(step)) {
       this.#written?.push(keys);
       this.writtenBytes += ITEM_BYTES + ("key" in keys ? keys.key : keys.start).length;

@@ -28,9 +28,11 @@ import { CommandTable } from "../command-table.ts";
 import { TOO_LARGE_FOR_NODE } from "../connection/request-size.ts";
 import { level5ScriptRules } from "../level-5/script-rules.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
+import { SureChanges } from "../tracking/sure-changes.ts";
 import { memoryOf } from "../wire/parser.ts";
 import {
   type CallText,
+  changesLine,
   decodeCallText,
   keysLine,
   NEEDS_SCRIPTS,
@@ -72,6 +74,8 @@ interface Answered {
   /** The number of steps of the draft up to here. */
   readonly end: number;
   readonly outbox: Outbox | undefined;
+  /** Returns the line with the unit's changed keys. Later units of the batch may shorten it. */
+  readonly changes?: (() => ByteString) | undefined;
 }
 
 /** What the calls of one author share when they run together. */
@@ -79,6 +83,8 @@ interface Batch {
   readonly draft: Draft;
   readonly rules: ScriptRules;
   readonly replies: ReplyCache;
+  /** Set if the first call wants to know its changes. All calls then share this record. */
+  changes?: SureChanges;
 }
 
 export class ScriptHost implements CallRunner<KvResult> {
@@ -188,6 +194,10 @@ export class ScriptHost implements CallRunner<KvResult> {
     room: number,
   ): readonly Answered[] | undefined {
     const { draft, rules, replies } = batch;
+    if (call.wantsChanges === true && batch.changes === undefined) {
+      if (!isFirst) return undefined;
+      batch.changes = new SureChanges();
+    }
     for (const text of call.scripts) this.#scripts.add(text);
     if (!call.isLastTry && !call.units.every((unit) => this.#knowsScripts(unit))) {
       return [{ text: NEEDS_SCRIPTS, end: draft.stepCount, outbox: undefined }];
@@ -204,7 +214,8 @@ export class ScriptHost implements CallRunner<KvResult> {
       replyBytes += keys.length + text.length + REPLY_HEAD_BYTES;
       this.#work += draft.meter.work;
       const problem = rules.problemOf(draft, text, replyBytes > room ? room : undefined);
-      if (problem !== undefined || isUndone) {
+      const isKept = problem === undefined && !isUndone;
+      if (!isKept) {
         draft.undo();
         replies.clear();
         outbox.clear();
@@ -216,7 +227,9 @@ export class ScriptHost implements CallRunner<KvResult> {
         text = problem;
       }
       draft.keep();
-      answered.push({ text: keys + text, end: draft.stepCount, outbox });
+      const isAsked = isKept && call.wantsChanges === true;
+      const changes = isAsked ? () => changesLine(batch.changes?.keysOf(unit) ?? []) : undefined;
+      answered.push({ text: keys + text, end: draft.stepCount, outbox, changes });
     }
     return answered;
   }
@@ -236,7 +249,7 @@ export class ScriptHost implements CallRunner<KvResult> {
   #runUnit(
     unit: Unit,
     { protocol, wantsKeys }: CallText,
-    { draft, rules, replies }: Batch,
+    { draft, rules, replies, changes }: Batch,
     caller: Caller,
     outbox: Outbox,
     replyBytesMax: number,
@@ -248,6 +261,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     const written: Keys<ByteString>[] | undefined = wantsKeys ? [] : undefined;
     const run = new UnitRun({
       written,
+      onWrite: changes && ((step, result) => changes.add(unit, step, result)),
       // The audit log also names the writes that change nothing.
       replies: wantsKeys ? undefined : replies,
       replyBytesMax,
@@ -305,7 +319,7 @@ function answersFor(
   const results = block?.kind === "block" ? block.results : [];
   let from = 0;
   return answers.map((units) => {
-    const texts = units.map(({ text, end, outbox }) => {
+    const texts = units.map(({ text, end, outbox, changes }) => {
       const isOther = results
         .slice(from, end)
         .some((one, place) => one.kind === "refused" && expected[from + place] !== one.kind);
@@ -313,7 +327,7 @@ function answersFor(
       // The draft is meant to exclude this. If it ever fails to, the reply must not hide that.
       if (isOther) return HALF_DONE;
       outbox?.send();
-      return text;
+      return changes === undefined ? text : changes() + text;
     });
     return answerToCall(texts);
   });

@@ -56,6 +56,7 @@ export function scriptSession(
     channels,
     // PING reads the number of subscriptions.
     subscriptions: { size: 0 } as unknown as Subscriptions,
+    inbox: ABSENT,
     setTracking: absent,
     setReplies: absent,
     quit: absent,

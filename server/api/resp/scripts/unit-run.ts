@@ -15,7 +15,7 @@ import type { ScriptTexts } from "./script-texts.ts";
 import { shebangOf } from "./shebang.ts";
 import type { WorkLimit } from "./work-limit.ts";
 
-interface UnitRunParts extends Pick<DispatcherParts, "limits" | "replies" | "written"> {
+interface UnitRunParts extends Pick<DispatcherParts, "limits" | "onWrite" | "replies" | "written"> {
   readonly draft: Draft;
   readonly caller: Caller;
   readonly protocol: Protocol;
@@ -62,6 +62,7 @@ export class UnitRun {
       limits,
       written,
       replies,
+      onWrite: parts.onWrite,
     });
   }
 

@@ -4,11 +4,13 @@
  *
  * Invariant: a key leaves the table of a tracking client only with an invalidation. An unnecessary
  * invalidation is harmless, so in any doubt a key is invalidated. Keys are always named, because
- * some clients, such as Lettuce, ignore an invalidation of everything.
+ * some clients, such as Lettuce, ignore an invalidation of everything. The keys of a client with
+ * prefixes are unknown, so in any doubt that client is disconnected.
  */
 import type { Clock, MonotonicMs, Timer } from "../../../../raft/index.ts";
 import {
   type ByteString,
+  DATABASES,
   databaseOf,
   type KvReader,
   keyIn,
@@ -20,10 +22,16 @@ import {
 import type { Step } from "../../../platform/sliced-work.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { rangeOfOne } from "../commands/derived.ts";
-import type { RespLimits } from "../limits.ts";
+import { RESP_LIMITS, type RespLimits } from "../limits.ts";
+import { Prefixes } from "./prefixes.ts";
 
 export interface ClientCache {
+  mayRead(key: ByteString): boolean;
+  /** Is asked once for each change. If so, the key is not invalidated now, and stays tracked. */
+  excuses(key: ByteString): boolean;
   invalidate(keys: readonly ByteString[]): void;
+  /** Some changes below the prefixes of this cache cannot be named. */
+  abandon(): void;
 }
 
 interface TrackedKey {
@@ -62,6 +70,7 @@ const KEPT_SHARE = 0.99;
 const SLICE_KEYS = 500;
 
 export class TrackingTable {
+  readonly prefixes = new Prefixes<ClientCache>();
   readonly #parts: TableParts;
   /** The oldest first. */
   readonly #keys = new Map<ByteString, TrackedKey>();
@@ -79,10 +88,36 @@ export class TrackingTable {
     this.#parts = parts;
   }
 
+  /** The numbers of keys, of pairs of a key and a client, and of prefixes. */
+  get counts(): { readonly keys: number; readonly items: number; readonly prefixes: number } {
+    const items = [...this.#byCache.values()].reduce((sum, { size }) => sum + size, 0);
+    return { keys: this.#keys.size, items, prefixes: this.prefixes.size };
+  }
+
+  get #isEmpty(): boolean {
+    return this.#keys.size === 0 && this.prefixes.size === 0;
+  }
+
+  /** Whether this cache would be told of a change of the key. */
+  watches(cache: ClientCache, key: ByteString): boolean {
+    if (this.#keys.get(key)?.caches.has(cache) === true) return true;
+    return this.prefixes.covers(cache, nameOf(key)) && cache.mayRead(key);
+  }
+
+  hasRoomFor(prefixes: readonly ByteString[]): boolean {
+    return this.prefixes.bytesWith(prefixes) <= RESP_LIMITS.trackedPrefixBytesMax;
+  }
+
+  addPrefixes(cache: ClientCache, prefixes: readonly ByteString[]): void {
+    this.#catchUp();
+    if (this.#isEmpty) this.#start();
+    for (const prefix of prefixes) this.prefixes.add(cache, prefix);
+  }
+
   /** Tracks the changes after the present state, so the keys must not have been read earlier. */
   add(cache: ClientCache, keys: Iterable<ByteString>): void {
     this.#catchUp();
-    if (this.#keys.size === 0) this.#start();
+    if (this.#isEmpty) this.#start();
     const own = this.#byCache.get(cache) ?? new Set<TrackedKey>();
     this.#byCache.set(cache, own);
     for (const key of keys) {
@@ -102,7 +137,7 @@ export class TrackingTable {
     this.#byCache.get(cache)?.delete(tracked);
     this.#bytes -= ENTRY_BYTES + key.length;
     if (tracked.caches.size === 0) this.#keys.delete(key);
-    if (this.#keys.size === 0) this.#timer?.cancel();
+    if (this.#isEmpty) this.#timer?.cancel();
     return true;
   }
 
@@ -110,6 +145,8 @@ export class TrackingTable {
     const own = this.#byCache.get(cache) ?? [];
     this.#byCache.delete(cache);
     for (const { key } of own) this.remove(cache, key);
+    this.prefixes.removeAll(cache);
+    if (this.#isEmpty) this.#timer?.cancel();
   }
 
   #insert(key: ByteString): TrackedKey {
@@ -157,7 +194,7 @@ export class TrackingTable {
 
   #catchUp(): void {
     const from = this.#position;
-    if (this.#keys.size === 0 || from === undefined) return;
+    if (this.#isEmpty || from === undefined) return;
     const { gateway } = this.#parts;
     if (gateway.reader === from.reader && gateway.reader.revision === from.revision) return;
     gateway.read(HERE, ({ kind }) => {
@@ -165,33 +202,63 @@ export class TrackingTable {
       const isKnown = kind === "granted" && hasHistory(from, this.#position);
       const changed = isKnown ? this.#changed(from, this.#position) : undefined;
       if (changed === undefined) this.#checkEachKey(isKnown ? from.revision : "unknown");
-      else this.#invalidate(changed);
+      else this.#report(changed);
     });
   }
 
   /** Returns undefined if there are too many changes for one turn. */
-  #changed(from: Position, { reader, keyCount }: Position): TrackedKey[] | undefined {
+  #changed(from: Position, { reader, keyCount }: Position): ByteString[] | undefined {
     let left = this.#parts.limits.trackedAtOnceMax;
     // The changed collections of a revision are all copied before the first one is visited.
     const isLargeFlush = from.keyCount - keyCount > left;
     if (isLargeFlush) return undefined;
-    const changed: TrackedKey[] = [];
-    const visit: VisitChange = ({ key }) => {
-      const tracked = this.#keys.get(textOf(key));
-      if (tracked !== undefined) changed.push(tracked);
+    const changed: ByteString[] = [];
+    const hasPrefixes = this.prefixes.size > 0;
+    const visit: VisitChange = (change) => {
+      const key = textOf(change.key);
+      if (hasPrefixes || this.#keys.has(key)) changed.push(key);
       left -= 1;
       return left >= 0;
     };
-    for (const database of this.#databases) {
+    for (const database of hasPrefixes ? DATABASES : this.#databases) {
       reader.withCollections.changesAfter(from.revision, visit, { database });
     }
     return left >= 0 ? changed : undefined;
   }
 
-  #invalidate(keys: Iterable<TrackedKey>): void {
+  /** `changed` has a key once for each of its changes. */
+  #report(changed: readonly ByteString[]): void {
+    const tracked = changed.flatMap((key) => this.#keys.get(key) ?? []);
+    this.#invalidate(tracked, (cache, key) => cache.excuses(key));
+    if (this.prefixes.size > 0) this.#broadcast(changed);
+  }
+
+  /** As in Redis, a client gets one message for each of its prefixes. */
+  #broadcast(changed: readonly ByteString[]): void {
+    const byPrefix = new Map<ByteString, ByteString[]>();
+    for (const key of changed) {
+      for (const prefix of this.prefixes.matching(nameOf(key))) {
+        const keys = byPrefix.get(prefix);
+        if (keys === undefined) byPrefix.set(prefix, [key]);
+        else keys.push(key);
+      }
+    }
+    for (const [prefix, keys] of byPrefix) {
+      for (const cache of this.prefixes.listenersOf(prefix)) {
+        const told = keys.filter((key) => cache.mayRead(key) && !cache.excuses(key));
+        cache.invalidate([...new Set(told)]);
+      }
+    }
+  }
+
+  #invalidate(
+    keys: Iterable<TrackedKey>,
+    isExcused?: (cache: ClientCache, key: ByteString) => boolean,
+  ): void {
     const messages = new Map<ClientCache, ByteString[]>();
     for (const { key, caches } of keys) {
       for (const cache of caches) {
+        if (isExcused?.(cache, key) === true) continue;
         this.remove(cache, key);
         const message = messages.get(cache);
         if (message === undefined) messages.set(cache, [key]);
@@ -201,8 +268,9 @@ export class TrackingTable {
     for (const [cache, message] of messages) cache.invalidate(message);
   }
 
-  /** The cost depends on the number of tracked keys, however many changes there were. */
+  /** The changes cannot be listed. The cost depends only on the number of tracked keys. */
   #checkEachKey(since: Since): void {
+    for (const cache of this.prefixes.listeners) cache.abandon();
     const isWorking = this.#unchecked.size > 0;
     for (const tracked of this.#keys.values()) {
       if (since === "unknown" || !this.#unchecked.has(tracked)) this.#unchecked.set(tracked, since);

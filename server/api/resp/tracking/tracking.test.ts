@@ -63,14 +63,29 @@ test("with OPTIN, CLIENT CACHING chooses the next command or transaction", async
   assert.match(await send("CLIENT TRACKINGINFO"), /~2\r\n\$2\r\non\r\n\$5\r\noptin/u);
 });
 
-test("unsupported options are refused by name, and so is RESP2", async () => {
-  for (const option of ["BCAST", "NOLOOP", "OPTOUT", "PREFIX", "REDIRECT"]) {
-    assert.match(await send(`CLIENT TRACKING ON ${option} 1`), new RegExp(`^-ERR .*${option}`));
+test("with OPTOUT, CLIENT CACHING excludes the next command", async () => {
+  await send("CLIENT TRACKING ON OPTOUT;GET a;CLIENT CACHING NO;GET b;GET c");
+  assert.equal(await write("MSET a 1 b 1 c 1"), invalidation("a", "c"));
+});
+
+test("options that contradict each other or the present mode are refused", async () => {
+  for (const [line, error] of [
+    ["CLIENT TRACKING ON BCAST", /switch BCAST/u],
+    ["CLIENT TRACKING ON PREFIX a", /requires BCAST/u],
+    ["CLIENT TRACKING ON OPTIN OPTOUT", /both OPTIN/u],
+    ["CLIENT TRACKING ON REDIRECT", /syntax/u],
+    ["CLIENT TRACKING ON REDIRECT x", /not an integer/u],
+    ["CLIENT CACHING YES", /OPTIN mode/u],
+    ["CLIENT TRACKING ON OPTIN;CLIENT TRACKING ON OPTOUT", /switch OPTIN/u],
+    ["CLIENT TRACKING OFF;CLIENT CACHING NO", /only when/u],
+    ["CLIENT TRACKING ON BCAST OPTIN", /not compatible/u],
+    ["CLIENT TRACKING ON BCAST PREFIX ab PREFIX a", /'ab' overlaps with another/u],
+    ["CLIENT TRACKING ON BCAST PREFIX ab;CLIENT TRACKING ON BCAST PREFIX abc", /an existing/u],
+    [`CLIENT TRACKING ON BCAST PREFIX ${"p".repeat(1_025)}`, /at most/u],
+    ["MULTI;CLIENT TRACKING OFF;EXEC", /EXECABORT/u],
+  ] as const) {
+    assert.match(await send(line), error, line);
   }
-  assert.match(await send("CLIENT TRACKING ON", writer), /^-ERR .*HELLO 3/u);
-  assert.match(await send("CLIENT TRACKING ON OPTIN"), /^-ERR .*OFF first/u);
-  assert.match(await send("CLIENT CACHING YES"), /^-ERR .*OPTIN/u);
-  assert.match(await send("MULTI;CLIENT TRACKING OFF;EXEC"), /EXECABORT/u);
 });
 
 test("a client's own write invalidates before its reply", async () => {

@@ -5,66 +5,106 @@
  * invalidation that comes before the reply, so it is repeated behind the run that reads the key.
  * It cannot simply wait for that run, which may block while the client has an older copy.
  */
-import { type ByteString, nameOf } from "../../../kv/index.ts";
+import { type ByteString, LEVEL_8 } from "../../../kv/index.ts";
 import type { Action } from "../action.ts";
 import type { Account } from "../connection/accounts.ts";
-import type { RespLimits } from "../limits.ts";
-import { Reply } from "../wire/reply.ts";
+import type { NodeLimits } from "../connection/request-size.ts";
+import type { Inbox } from "./inbox.ts";
 import { type Describe, type KeyAccess, keyAccessOf } from "./key-access.ts";
+import { OwnChanges } from "./own-changes.ts";
 import type { ClientCache, TrackingTable } from "./tracking-table.ts";
 
-export type TrackingMode = "all" | "optin";
+export type TrackingMode = "all" | "optin" | "optout" | "bcast";
+
+export interface TrackingOptions {
+  readonly mode: TrackingMode;
+  /** NOLOOP: the connection's own changes are not reported. */
+  readonly skipsOwn: boolean;
+  readonly redirect: { readonly id: number; readonly inbox: Inbox } | undefined;
+  /** For BCAST: these are added to the earlier ones. */
+  readonly prefixes: readonly ByteString[];
+}
 
 interface TrackingParts {
   readonly table: TrackingTable;
   readonly describe: Describe;
-  readonly limits: RespLimits;
+  readonly node: Pick<NodeLimits, "featureLevel" | "limits">;
   readonly account: Pick<Account, "mayRead">;
-  readonly send: (text: ByteString) => void;
+  readonly inbox: Inbox;
 }
 
 export class Tracking implements ClientCache {
-  readonly mode: TrackingMode;
-  /** CLIENT CACHING YES has chosen the next command or transaction. */
-  isCaching = false;
+  /** CLIENT CACHING has made an exception for the next command or transaction. */
+  isException = false;
+  isRedirectBroken = false;
+  #options: TrackingOptions;
   readonly #parts: TrackingParts;
   readonly #accesses = new WeakMap<Action, KeyAccess>();
+  readonly #own = new OwnChanges();
   /** The keys that the run in progress reads, and those of them that were invalidated meanwhile. */
   #reading: ReadonlySet<ByteString> | undefined;
   #outdated: ByteString[] = [];
 
-  constructor(mode: TrackingMode, parts: TrackingParts) {
-    this.mode = mode;
+  constructor(options: TrackingOptions, parts: TrackingParts) {
+    this.#options = options;
     this.#parts = parts;
+    this.configure(options);
   }
 
-  /** Must be called for every command when it is compiled. */
+  get options(): Omit<TrackingOptions, "prefixes"> {
+    return this.#options;
+  }
+
+  get prefixes(): readonly ByteString[] {
+    return this.#parts.table.prefixes.of(this);
+  }
+
+  /** The tracked keys and prefixes stay. */
+  configure(options: TrackingOptions): void {
+    this.#options = options;
+    this.isRedirectBroken = false;
+    if (options.mode === "bcast") this.#parts.table.addPrefixes(this, options.prefixes);
+  }
+
+  /** Must be called for every command when it is compiled. Returns the action to execute. */
   compiled(
-    action: Action,
+    compiled: Action,
     words: readonly ByteString[],
     database: number,
     isInTransaction: boolean,
-  ): void {
-    const isCached = this.mode === "all" || this.isCaching;
-    if (!isInTransaction && words[0]?.toLowerCase() !== "client") this.isCaching = false;
-    if (action.kind === "now") return;
-    const commands = "commands" in action ? action.commands : [words];
-    const { reads, writes } = keyAccessOf(commands, database, this.#parts.describe);
+  ): Action {
+    const { mode, skipsOwn } = this.#options;
+    const { describe, account, node } = this.#parts;
+    const isCached = mode === "optin" ? this.isException : mode !== "optout" || !this.isException;
+    if (!isInTransaction && words[0]?.toLowerCase() !== "client") this.isException = false;
+    if (compiled.kind === "now") return compiled;
+    const commands = "commands" in compiled ? compiled.commands : [words];
+    const { reads, writes } = keyAccessOf(commands, database, describe);
     // A script may name keys that its caller must not observe.
-    const cached = isCached ? reads.filter((key) => this.#parts.account.mayRead(key)) : [];
+    const cached = isCached ? reads.filter((key) => account.mayRead(key)) : [];
+    // A leader of an earlier release does not say what a script has changed.
+    const action = skipsOwn ? this.#own.observe(compiled, node.featureLevel >= LEVEL_8) : compiled;
     this.#accesses.set(action, { reads: cached, writes });
+    return action;
   }
 
   /** Must be called before the run reads or writes anything. */
   beginRun(run: readonly Action[]): void {
+    const { table, node } = this.#parts;
+    const { mode, skipsOwn } = this.#options;
     const accesses = run.flatMap((action) => this.#accesses.get(action) ?? []);
     for (const { writes } of accesses) this.#invalidateOwn(writes);
-    const keys = accesses.flatMap(({ reads }) => reads);
-    if (keys.length > this.#parts.limits.trackedAtOnceMax) this.#outdated = keys;
+    const reads = accesses.flatMap((access) => access.reads);
+    const keys = mode === "bcast" ? reads.filter((key) => table.watches(this, key)) : reads;
+    if (keys.length > node.limits.trackedAtOnceMax) this.#outdated = keys;
     else if (keys.length > 0) {
       this.#reading = new Set(keys);
-      this.#parts.table.add(this, keys);
+      if (mode !== "bcast") table.add(this, keys);
     }
+    // The changes of a command that may wait cannot be held back.
+    if (!skipsOwn || run.some(({ kind }) => kind === "take" || kind === "follow")) return;
+    const written = accesses.flatMap(({ writes }) => (writes === "all" ? [] : writes));
+    this.#own.beginRun(written.filter((key) => table.watches(this, key)));
   }
 
   /** The replies of the run were sent. */
@@ -72,13 +112,35 @@ export class Tracking implements ClientCache {
     const outdated = this.#outdated;
     this.#reading = undefined;
     this.#outdated = [];
-    this.invalidate(outdated);
+    const held = this.#own.endRun();
+    for (const key of held) this.#parts.table.remove(this, key);
+    this.invalidate([...outdated, ...held]);
+  }
+
+  mayRead(key: ByteString): boolean {
+    return this.#parts.account.mayRead(key);
+  }
+
+  excuses(key: ByteString): boolean {
+    return this.#own.excuses(key);
   }
 
   invalidate(keys: readonly ByteString[]): void {
     if (keys.length === 0) return;
-    for (const key of keys) if (this.#reading?.has(key) === true) this.#outdated.push(key);
+    for (const key of keys) {
+      this.#own.forget(key);
+      if (this.#reading?.has(key) === true) this.#outdated.push(key);
+    }
     this.#send(keys);
+  }
+
+  /** The cache may belong to the target of the redirect, so both connections are closed. */
+  abandon(): void {
+    const { inbox } = this.#parts;
+    const target = this.#options.redirect?.inbox;
+    this.close();
+    if (target?.accepts(inbox) === true) target.quit();
+    inbox.quit();
   }
 
   close(): void {
@@ -91,16 +153,20 @@ export class Tracking implements ClientCache {
    */
   #invalidateOwn(writes: KeyAccess["writes"]): void {
     if (writes === "all") this.#send(writes);
-    else this.invalidate(writes.filter((key) => this.#parts.table.remove(this, key)));
+    else if (!this.#options.skipsOwn) {
+      this.invalidate(writes.filter((key) => this.#parts.table.remove(this, key)));
+    }
   }
 
+  /** Either connection may have changed its token, so a redirect is checked each time. */
   #send(keys: readonly ByteString[] | "all"): void {
-    const message = new Reply();
-    message.protocol = 3;
-    message.push(2);
-    message.bulk("invalidate");
-    if (keys === "all") message.none();
-    else message.bulks(keys.map(nameOf));
-    this.#parts.send(message.take());
+    const { inbox } = this.#parts;
+    const { redirect } = this.#options;
+    if (redirect === undefined) inbox.invalidate(keys, false);
+    else if (redirect.inbox.accepts(inbox)) redirect.inbox.invalidate(keys, true);
+    else {
+      this.isRedirectBroken = true;
+      inbox.tellBrokenRedirect(redirect.id);
+    }
   }
 }

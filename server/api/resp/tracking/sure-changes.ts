@@ -1,0 +1,86 @@
+/**
+ * Finds the keys that one revision has certainly changed, and for whom (own-changes.ts). A key is
+ * left out in any doubt: if its result does not show a change, if it may have been created and
+ * removed again, or if several writers share the revision and the key.
+ */
+import type {
+  ByteString,
+  Operation,
+  OperationResult,
+  Step,
+  StepResult,
+} from "../../../kv/index.ts";
+import { writtenBy } from "../../access/needs.ts";
+import type { Bytes } from "../action.ts";
+
+type Effect = "stored" | "removed" | "unknown";
+
+/** These operations write whenever they answer with a record. */
+const REWRITING: ReadonlySet<string> = new Set(["add", "add-decimal", "set-expiry"]);
+
+export class SureChanges {
+  /** `writer` is undefined once a second one has named the key. */
+  readonly #keys = new Map<ByteString, { writer: object | undefined; isSure: boolean }>();
+  #hasRange = false;
+
+  /** `writer` stands for a command, a transaction or a script. */
+  add(writer: object, step: Step<Bytes>, result: StepResult): void {
+    if (step.kind === "operation") {
+      this.#addOperation(writer, step.operation, result);
+      return;
+    }
+    if (result.kind !== "transaction") return;
+    const { whenMet, otherwise } = step.transaction;
+    for (const [at, operation] of (result.succeeded ? whenMet : otherwise).entries()) {
+      const own = result.results === "omitted" ? undefined : result.results[at];
+      this.#addOperation(writer, operation, own);
+    }
+  }
+
+  keysOf(writer: object): readonly ByteString[] {
+    if (this.#hasRange) return [];
+    return [...this.#keys].flatMap(([key, one]) =>
+      one.isSure && one.writer === writer ? [key] : [],
+    );
+  }
+
+  #addOperation(writer: object, operation: Operation<Bytes>, result: StepResult | undefined): void {
+    if (result?.kind === "refused" || result?.kind === "condition-failed") return;
+    if (result?.kind === "deleted" && result.deleted === 0) return;
+    const written = writtenBy({ kind: "operation", operation }, textOf);
+    const isSingle = written.length === 1 && result !== undefined && result.kind !== "transaction";
+    const effect = isSingle ? effectOf(operation, result) : "unknown";
+    for (const keys of written) {
+      if (!("key" in keys)) {
+        this.#hasRange = true;
+        continue;
+      }
+      const before = this.#keys.get(keys.key);
+      const isShared = before !== undefined && before.writer !== writer;
+      const isSure = effect === "stored" || (effect === "removed" && before === undefined);
+      this.#keys.set(keys.key, { writer: isShared ? undefined : writer, isSure });
+    }
+  }
+}
+
+function effectOf({ kind }: Operation<Bytes>, result: OperationResult): Effect {
+  switch (result.kind) {
+    case "put":
+      return "stored";
+    case "deleted":
+      return "removed";
+    case "record":
+      return REWRITING.has(kind) && result.record !== undefined ? "stored" : "unknown";
+    case "changed":
+      return result.created + result.changed > 0 && result.length > 0 ? "stored" : "unknown";
+    case "elements":
+      if (kind !== "take" || result.count === 0) return "unknown";
+      return result.length > 0 ? "stored" : "removed";
+    default:
+      return "unknown";
+  }
+}
+
+function textOf(part: Bytes): ByteString {
+  return typeof part === "string" ? part : Buffer.from(part).toString("latin1");
+}
