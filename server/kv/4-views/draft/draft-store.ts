@@ -201,7 +201,8 @@ export class DraftStore implements LoadedStore {
 
   protected meteringKeys(visit: Visit): Visit {
     return (record) => {
-      this.meterLongKey(record.key);
+      const { key } = record;
+      if (key.to - key.from > SHORT_KEY_BYTES_MAX) this.meterLongKey(key);
       return visit(record);
     };
   }
