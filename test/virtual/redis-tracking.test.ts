@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../raft/index.ts";
 import { encodeCompaction } from "../../server/kv/2-commands/command/wide-command.ts";
-import { keyIn, LEVEL_6 } from "../../server/kv/index.ts";
+import { keyIn, LEVEL_6, LEVEL_8 } from "../../server/kv/index.ts";
 import type { Parsed } from "../real/support/redis/reply.ts";
 import type { GuardedNode } from "./divergence/guarded-cluster.ts";
 import { RedisCluster, type VirtualConnection } from "./limits/redis-cluster.ts";
@@ -11,6 +11,7 @@ import { RedisCluster, type VirtualConnection } from "./limits/redis-cluster.ts"
 const { SEEDS = "3" } = process.env;
 const STEP_MS = 25;
 const STALE_MS_MAX = 2_000;
+const OPTIONS = ["", " NOLOOP", " BCAST", " BCAST NOLOOP PREFIX text PREFIX list"];
 const KEYS = [..."0123"].flatMap((digit) => [`text${digit}`, `list${digit}`]);
 
 /**
@@ -20,14 +21,21 @@ const KEYS = [..."0123"].flatMap((digit) => [`text${digit}`, `list${digit}`]);
 class CachingClient {
   readonly cache = new Map<string, { readonly reply: string; staleMs: number }>();
   readonly database: number;
-  readonly #connection: VirtualConnection;
+  readonly #connect: () => VirtualConnection;
+  readonly #options: string;
+  #connection: VirtualConnection | undefined;
   /** For each awaited reply, the key under which it is cached. */
   readonly #awaited: (string | undefined)[] = [];
 
-  constructor(cluster: RedisCluster, node: GuardedNode, database = 0) {
+  constructor(cluster: RedisCluster, node: GuardedNode, database = 0, options = "") {
     this.database = database;
-    this.#connection = cluster.connect(node, (reply) => this.#hear(reply));
-    this.send(`HELLO 3;CLIENT TRACKING ON;SELECT ${database}`);
+    this.#options = options;
+    this.#connect = () =>
+      cluster.connect(
+        node,
+        (reply) => this.#hear(reply),
+        () => this.#drop(),
+      );
   }
 
   get isIdle(): boolean {
@@ -36,9 +44,29 @@ class CachingClient {
 
   /** The last reply, or the first item of it, is cached under `key`. */
   send(lines: string, key?: string): void {
-    const commands = lines.split(";").map((line) => line.split(" "));
+    const opening = `HELLO 3;CLIENT TRACKING ON${this.#options};SELECT ${this.database};`;
+    const all = this.#connection === undefined ? opening + lines : lines;
+    const commands = all.split(";").map((line) => line.split(" "));
+    this.#connection ??= this.#connect();
     this.#awaited.push(...commands.slice(1).map(() => undefined), key);
     this.#connection.send(commands);
+  }
+
+  /** With NOLOOP, the client must itself forget what it writes. */
+  write(line: string, key: string): void {
+    if (this.skipsOwn) this.cache.delete(key);
+    this.send(line);
+  }
+
+  get skipsOwn(): boolean {
+    return this.#options.includes("NOLOOP");
+  }
+
+  #drop(): void {
+    this.#connection?.close();
+    this.#connection = undefined;
+    this.#awaited.length = 0;
+    this.cache.clear();
   }
 
   #hear(reply: Parsed): void {
@@ -76,21 +104,23 @@ function act(client: CachingClient, random: SeededRandom, step: number): void {
   const change = `${write} ${key} ${step}`;
   if (random.below(400) === 0) client.send(pick(random, ["FLUSHALL", "FLUSHDB", "BLPOP none 3"]));
   else if (random.below(12) === 0) {
-    client.send(pick(random, [change, change, `DEL ${key}`, `PEXPIRE ${key} 300`]));
+    const scripted = `EVAL return(redis.call('${write}',KEYS[1],${step})) 1 ${key}`;
+    client.write(pick(random, [change, scripted, `DEL ${key}`, `PEXPIRE ${key} 300`]), key);
   } else if (!client.cache.has(key)) {
     const script = `EVAL_RO return(redis.call('${name}',KEYS[1])) 1 ${key}`;
-    const transaction = `MULTI;${read};${pick(random, ["PING", "INCR n", change])};EXEC`;
+    const second = pick(random, ["PING", "INCR n", client.skipsOwn ? "PING" : change]);
+    const transaction = `MULTI;${read};${second};EXEC`;
     client.send(pick(random, [read, read, script, transaction]), key);
   }
 }
 
 for (let seed = 1; seed <= Number(SEEDS); seed += 1) {
   test(`no cache is stale for two seconds under partitions, with seed ${seed}`, (context) => {
-    const cluster = new RedisCluster(seed, LEVEL_6);
+    const cluster = new RedisCluster(seed, seed % 3 === 0 ? LEVEL_6 : LEVEL_8);
     const random = new SeededRandom(seed);
     const { nodes, network } = cluster;
     const clients = nodes.flatMap((node) =>
-      [0, 5].map((db) => new CachingClient(cluster, node, db)),
+      [0, 5].map((db) => new CachingClient(cluster, node, db, OPTIONS[(seed + node.id + db) % 4])),
     );
     let longestMs = 0;
     let fresh = 0;

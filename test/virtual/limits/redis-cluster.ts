@@ -62,8 +62,12 @@ export class RedisCluster extends GuardedCluster {
     return follower;
   }
 
-  /** `hear` gets each reply and each message. */
-  connect(node: GuardedNode, hear: (reply: Parsed) => void): VirtualConnection {
+  /** `hear` gets each reply and each message. `end` is called if the node ends the connection. */
+  connect(
+    node: GuardedNode,
+    hear: (reply: Parsed) => void,
+    end = (): void => {},
+  ): VirtualConnection {
     const port = this.#ports.get(node);
     if (port === undefined) throw new Error(`node ${node.id} has no Redis port`);
     let text = "";
@@ -75,7 +79,7 @@ export class RedisCluster extends GuardedCluster {
       }
       return true;
     };
-    const connection = connectWith(port, { write, end() {}, cutOff() {}, pause() {}, resume() {} });
+    const connection = connectWith(port, { write, end, cutOff() {}, pause() {}, resume() {} });
     return {
       send: (commands) => {
         const bytes = Buffer.from(commands.map(encode).join(""), "latin1");
