@@ -128,7 +128,7 @@ function explain(reason: RefusalReason): readonly [ErrorCode, string] {
     case "upgrading":
       return [
         "UPGRADING",
-        "Not all members run a version that supports this call, or a key of this length. Once all do, run raft-kv upgrade finish; raft-kv doctor shows what is missing.",
+        "Not all members run a version that supports this call, or a key of this length. Try again later, after raft-kv upgrade finish; raft-kv doctor shows what is missing.",
       ];
     case "survivor":
       return [
