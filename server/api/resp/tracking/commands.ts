@@ -166,7 +166,7 @@ function flagsOf({ options: { mode, skipsOwn }, isException, isRedirectBroken }:
 export function trackingInfo({ tracking }: Session): Action {
   const flags = tracking === undefined ? ["off"] : flagsOf(tracking);
   const id = redirectOf(tracking);
-  const prefixes = tracking?.prefixes.toSorted() ?? [];
+  const prefixes = tracking?.prefixes.toSorted((a, b) => (a < b ? -1 : 1)) ?? [];
   return now((reply) => {
     reply.map(3);
     reply.bulk("flags");
