@@ -29,6 +29,7 @@ export {
 } from "./1-store/records/database.ts";
 export type { HeldChanges } from "./1-store/records/held-changes.ts";
 export { keyBytesMaxAt, SHORT_KEY_BYTES_MAX, weightOfKey } from "./1-store/records/key-length.ts";
+export { EDIT_BYTES, LARGE_VALUE_BYTES } from "./1-store/records/large-value.ts";
 export type {
   ByteString,
   CollectionKind,
@@ -36,7 +37,13 @@ export type {
   KvRecord,
   ValueType,
 } from "./1-store/records/record.ts";
-export type { OpenStore, RecordChange, VisitChange } from "./1-store/records/record-store.ts";
+export { haveSameValue } from "./1-store/records/record-codec.ts";
+export type {
+  OpenStore,
+  RecordChange,
+  StoredRecord,
+  VisitChange,
+} from "./1-store/records/record-store.ts";
 export { recordBytes } from "./1-store/records/version.ts";
 export { JsonCheck } from "./1-store/text/json-check.ts";
 export { JsonReader, kindOf } from "./1-store/text/json-reader.ts";
@@ -103,6 +110,7 @@ export type {
   Run,
   Step,
   Transaction,
+  ValuePart,
 } from "./2-commands/command/operation.ts";
 export type { DeadLetter, QueueChange, Receipt } from "./2-commands/command/queue-operation.ts";
 export { withRequestFingerprint } from "./2-commands/command/request-fingerprint.ts";
@@ -200,6 +208,8 @@ export { HISTORY_LEVEL } from "./3-execution/transaction/executor.ts";
 export { parseInteger } from "./3-execution/transaction/integer.ts";
 export { limitMetBy } from "./3-execution/transaction/limit-met.ts";
 export { type CommandLimits, FIXED_LIMITS } from "./3-execution/transaction/limits.ts";
+export { BLANK_RECORD } from "./3-execution/transaction/result-room.ts";
+export { partOfRecord } from "./3-execution/transaction/value-part.ts";
 export { Draft } from "./4-views/draft/draft.ts";
 export { namedIn } from "./4-views/dry-run/bounds.ts";
 export { TrialRules } from "./4-views/dry-run/trial.ts";
@@ -211,6 +221,7 @@ export type {
   PageQuery,
   PendingEntry,
 } from "./4-views/reader/key-view.ts";
+export { hasDroppedValue } from "./4-views/reader/list-page.ts";
 export {
   ITEM_BYTES,
   type PagedElements,

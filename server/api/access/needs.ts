@@ -48,6 +48,7 @@ export function unmetNeed(command: Command, isMet: Visit): Need | undefined {
     case "system":
       return first([isBackupNote(command.write) ? "backup" : "admin"], isMet);
     case "compact":
+    case "drop-values":
     case "part":
       return first(["admin"], isMet);
     case "open-session":

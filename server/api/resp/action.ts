@@ -16,6 +16,7 @@ import type {
   Step,
   StepResult,
   Steps,
+  ValuePart,
 } from "../../kv/index.ts";
 import type { Need } from "../access/principal.ts";
 import type { Rest } from "./execution/steps.ts";
@@ -54,6 +55,8 @@ export type Action =
       readonly keys: readonly ByteString[];
       /** Only the existence of the keys matters, so values may be empty. */
       readonly keysOnly?: boolean;
+      /** Reads these parts of the only key. Each gives a record, whose value is the part. */
+      readonly parts?: readonly ValuePart[];
       /**
        * What a key with a collection counts as. By default, the reply is an error if its value
        * matters.

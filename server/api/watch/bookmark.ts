@@ -6,6 +6,11 @@
 import type { HeldChanges, KvReader } from "../../kv/index.ts";
 import { type HistoryVisitor, type Place, readOn } from "./history.ts";
 
+/** Returns the revision after which all changes are kept with their values. */
+export function wholeAfter({ compactedRevision, droppedRevision }: KvReader): number {
+  return Math.max(compactedRevision, droppedRevision);
+}
+
 export class Bookmark {
   #place: Place;
   #held: HeldChanges | undefined;
@@ -32,18 +37,19 @@ export class Bookmark {
     this.#hold(reader);
   }
 
-  /** Whether all changes from here on can be read. */
+  /** Whether all changes from here on can be read. A hub's changes then have all their values. */
   isIn(reader: KvReader): boolean {
     const { revision } = this.#place;
     // Changes of a state that differed from the majority's do not count.
     if (revision > reader.revision) return false;
-    return revision >= reader.compactedRevision || this.#heldIn(reader) !== undefined;
+    return revision >= wholeAfter(reader) || this.#heldIn(reader) !== undefined;
   }
 
   /** Reads the next portion. */
   readOn(reader: KvReader, visitor: HistoryVisitor): void {
     const isCompacted = this.#place.revision < reader.compactedRevision;
-    const source = isCompacted ? this.#heldIn(reader) : reader;
+    const held = this.#place.revision < wholeAfter(reader) ? this.#heldIn(reader) : undefined;
+    const source = isCompacted ? held : (held ?? reader);
     if (source === undefined) throw new Error("a place that was lost is not read on from");
     const { revision } = reader;
     const changesAfter: KvReader["changesAfter"] = (after, visit, scope) =>

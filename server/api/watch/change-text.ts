@@ -29,6 +29,11 @@ export class ChangeText {
     return this.#change.kind;
   }
 
+  /** Whether the change cannot be shown, because its large value is no longer kept. */
+  get isDropped(): boolean {
+    return this.#change.kind === "put" && this.#change.record.isDropped === true;
+  }
+
   get revision(): number {
     return this.#change.revision;
   }

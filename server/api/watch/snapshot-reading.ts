@@ -4,6 +4,7 @@
  */
 import {
   type ByteString,
+  hasDroppedValue,
   type KvReader,
   type KvRecord,
   keyToJsonFields,
@@ -31,6 +32,7 @@ export class SnapshotReading {
     if (typeof past === "string") return "compacted";
     for (let span = this.#spans.shift(); span !== undefined; span = this.#spans.shift()) {
       const { items, next } = past.list({ ...span, ...PAGE });
+      if (hasDroppedValue({ items })) return "compacted";
       if (next !== undefined) this.#spans.unshift({ start: next, end: span.end });
       if (items.length > 0) return this.#write(items);
     }

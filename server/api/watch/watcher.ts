@@ -10,7 +10,7 @@
 import { assert } from "../../../raft/index.ts";
 import type { KvReader } from "../../kv/index.ts";
 import { progressed, stepsFor } from "../../platform/progress.ts";
-import { Bookmark } from "./bookmark.ts";
+import { Bookmark, wholeAfter } from "./bookmark.ts";
 import { ChangeText } from "./change-text.ts";
 import type { Feed } from "./feed.ts";
 import { isOfInterest } from "./interest.ts";
@@ -64,6 +64,8 @@ export class Watcher {
   #isSynced = false;
   /** It goes on behind a revision that is still to come. */
   #isEarly = false;
+  /** The revision of a wanted change whose value was dropped. The watch cannot go beyond it. */
+  #droppedAt: number | undefined;
 
   constructor(
     feed: Feed,
@@ -132,7 +134,8 @@ export class Watcher {
     }
     const isInTail = !this.isCatchingUp;
     const isHeld = this.#reading?.place.isIn(reader) === true;
-    const isTooOld = !isInTail && !isHeld && this.#revision < reader.compactedRevision;
+    const isCompacted = !isInTail && !isHeld && this.#revision < reader.compactedRevision;
+    const isTooOld = isCompacted || this.#droppedAt !== undefined;
     this.#isEarly &&= this.#revision > reader.revision;
     // A higher revision than the cluster's comes from before the cluster was created again.
     const isForeign = this.#revision > reader.revision + (this.#isEarly ? 1 : 0);
@@ -167,13 +170,19 @@ export class Watcher {
       change: (changed) => {
         const change = new ChangeText(changed);
         const isWanted = isOfInterest(wanted.interest, change.key);
-        const text = isWanted ? textFor(wanted, change) : undefined;
+        if (isWanted && change.isDropped && wanted.types !== "delete") {
+          this.#droppedAt ??= change.revision;
+        }
+        const text =
+          isWanted && this.#droppedAt === undefined ? textFor(wanted, change) : undefined;
         if (text !== undefined) messages.add(change, text);
         return text?.length ?? 0;
       },
-      endRevision: () => messages.endRevision(),
+      endRevision: () => {
+        if (this.#droppedAt === undefined) messages.endRevision();
+      },
     });
-    const { revision } = place;
+    const revision = this.#droppedAt === undefined ? place.revision : this.#droppedAt - 1;
     this.#revision = revision;
     if (!place.isWithinRevision && revision === reader.revision) this.#reading = undefined;
     const bytes = messages.take();
@@ -192,7 +201,8 @@ export class Watcher {
     const { start, subscriber } = this;
     const goesOn = start.kind === "snapshot" || (start.kind === "after" && start.orSnapshot);
     if (!goesOn || this.#revision <= reader.revision) {
-      this.#told(subscriber.compacted(reader.compactedRevision, !goesOn), nowMs);
+      const oldest = this.#droppedAt === undefined ? reader.compactedRevision : wholeAfter(reader);
+      this.#told(subscriber.compacted(oldest, !goesOn), nowMs);
     }
     if (!goesOn) return "ended";
     this.#resetSnapshot(reader, nowMs);
@@ -207,6 +217,7 @@ export class Watcher {
   #beginSnapshot(revision: number): void {
     this.release();
     this.#isSynced = false;
+    this.#droppedAt = undefined;
     const snapshot = new SnapshotReading(this.feed.wanted, revision);
     this.#reading = { kind: "snapshot", snapshot };
   }

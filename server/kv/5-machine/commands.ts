@@ -82,7 +82,8 @@ export class Commands {
    * that the token was revoked, or that tokens are required now. Here the order of the log decides.
    */
   #isAuthorized(command: Command): boolean {
-    if (command.kind === "compact" || command.kind === "malformed") return true;
+    const { kind } = command;
+    if (kind === "compact" || kind === "drop-values" || kind === "malformed") return true;
     return this.#state.executor.system.hasToken(command.author);
   }
 
@@ -115,6 +116,8 @@ export class Commands {
         return this.#state.executor.compact(command.revision);
       case "compact-before":
         return this.#state.executor.compactBefore(command.revision);
+      case "drop-values":
+        return this.#state.executor.dropValues(command.revision);
       case "coordination":
         return this.#state.executor.coordinate(command.request, command.author);
       case "system":

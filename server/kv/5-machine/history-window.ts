@@ -3,12 +3,16 @@
  * the log decides, so that every replica refuses the same revisions.
  *
  * - The maximum age can be set for the cluster; the maximum size depends on the memory.
+ * - Old versions of large values have a limit of the same size for themselves, beyond which only
+ *   those values are dropped (docs/design/large-values.md).
  * - The age is in cluster time, which does not advance while there is no leader.
  * - An infinite age keeps history until a client compacts it. Then the limits on the size are
  *   higher, and only protect the nodes from clients that never do.
  */
+
 import type { ClusterTime } from "../../../raft/index.ts";
 import { scaled } from "../../platform/memory.ts";
+import type { RecordStore } from "../1-store/records/record-store.ts";
 import type { History } from "../3-execution/collections/all-stores.ts";
 
 const MIB = 1024 * 1024;
@@ -56,7 +60,14 @@ interface Seen {
   readonly time: ClusterTime;
   /** The newest revision at that time. */
   readonly revision: number;
+  /** The largest size of the values from then until the next sample. */
+  recordBytes: number;
 }
+
+type Values = Pick<
+  RecordStore,
+  "compactedRevision" | "droppedRevision" | "recordBytes" | "replacedPieces" | "revision"
+>;
 
 export class HistoryWindow {
   readonly #limits: HistoryLimits;
@@ -92,7 +103,35 @@ export class HistoryWindow {
   see(time: ClusterTime, revision: number, ageMsMax = this.#limits.ageMsMax): void {
     const last = this.#seen.at(-1);
     const isDue = last === undefined || time >= last.time + ageMsMax / MOMENTS;
-    if (isDue && revision !== last?.revision) this.#seen.push({ time, revision });
+    if (isDue && revision !== last?.revision) this.#seen.push({ time, revision, recordBytes: 0 });
+  }
+
+  /** Samples the size of the values. Must be called regularly, or deleted values are dropped. */
+  seeValues({ recordBytes }: Values): void {
+    const last = this.#seen.at(-1);
+    if (last !== undefined) last.recordBytes = Math.max(last.recordBytes, recordBytes);
+  }
+
+  /**
+   * Returns the size of the old large values that counts against the limit. They may also use the
+   * memory that recent deletions freed, so that a large deletion by mistake can be undone.
+   */
+  oldValueBytes(values: Values): number {
+    const total = values.replacedPieces?.total ?? 0;
+    if (total === 0) return 0;
+    const most = this.#seen.reduce((bytes, seen) => Math.max(bytes, seen.recordBytes), 0);
+    return total - Math.max(0, most - values.recordBytes);
+  }
+
+  /** Returns the revision up to which old large values should be dropped; undefined for none. */
+  dueToDrop(values: Values, ageMsMax = this.#limits.ageMsMax): number | undefined {
+    const { bytesMax } = this.#sizesFor(ageMsMax);
+    const excess = this.oldValueBytes(values) - bytesMax;
+    if (excess <= 0 || values.replacedPieces === undefined) return undefined;
+    const { replacedPieces, compactedRevision, droppedRevision = 0 } = values;
+    const keptBytes = replacedPieces.total - excess - bytesMax * STEP_PART;
+    const revision = replacedPieces.revisionBefore(keptBytes, values.revision);
+    return revision > Math.max(compactedRevision, droppedRevision) ? revision : undefined;
   }
 
   /** Returns the revision up to which history should be removed now; undefined for none. */

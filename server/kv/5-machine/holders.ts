@@ -2,11 +2,13 @@
  * Tracks the snapshots and readers that pin an old state, whose versions then cannot be removed. A
  * reader is aborted if it pins too much history. A snapshot is not aborted for that reason.
  */
+
 import { ChangeHolder, type HeldChanges } from "../1-store/records/held-changes.ts";
 import type { RecordStore } from "../1-store/records/record-store.ts";
 import { type History, historyOf } from "../3-execution/collections/all-stores.ts";
 import type { KeyStores } from "../3-execution/collections/collections.ts";
 import type { Hold } from "../4-views/reader/key-view.ts";
+import type { HistoryWindow } from "./history-window.ts";
 import type { SnapshotCapture } from "./snapshot/snapshot-capture.ts";
 
 export class Holders {
@@ -37,8 +39,8 @@ export class Holders {
     for (const held of this.#changes) held.release();
   }
 
-  /** Aborts the readers of compacted revisions if the history has overrun its limit. */
-  tick(stores: KeyStores, isOverrun: (history: History) => boolean): void {
+  /** Aborts the readers of compacted revisions or dropped values that overrun the limits. */
+  tick(stores: KeyStores, isOverrun: (history: History) => boolean, window: HistoryWindow): void {
     for (const snapshot of this.snapshots) snapshot.tick();
     // While a snapshot pins the old versions, aborting other readers would free nothing.
     if (this.snapshots.size > 0 || this.captures.size + this.#changes.size === 0) return;
@@ -47,14 +49,16 @@ export class Holders {
     this.#longBytes = Math.min(this.#longBytes, history.historyBytes);
     const historyBytes = history.historyBytes - this.#longBytes;
     const isKeysOverrun = isOverrun({ ...history, historyBytes });
-    const { compactedRevision } = history;
-    for (const held of this.#changes) {
-      if (isKeysOverrun && held.heldRevision < compactedRevision) held.release();
-    }
+    const { records } = stores;
+    const isValuesOverrun = isOverrun({ ...history, historyBytes: window.oldValueBytes(records) });
+    const oldest = Math.max(
+      isKeysOverrun || isValuesOverrun ? history.compactedRevision : 0,
+      isValuesOverrun ? (records.droppedRevision ?? 0) : 0,
+    );
+    for (const held of this.#changes) if (held.heldRevision < oldest) held.release();
     const isElementsOverrun = isOverrun(stores.collections.elements);
     for (const capture of this.captures) {
-      const isOld = isKeysOverrun && capture.heldRevision < compactedRevision;
-      if (isOld || isElementsOverrun) capture.giveUp();
+      if (capture.heldRevision < oldest || isElementsOverrun) capture.giveUp();
     }
   }
 }

@@ -28,7 +28,7 @@ import { openMemoryStore } from "../1-store/memory/memory-store.ts";
 import type { OpenStore } from "../1-store/records/record-store.ts";
 import { COLLECTIONS_LEVEL } from "../2-commands/command/collection-operation.ts";
 import { decodeCommand } from "../2-commands/command/command-decoder.ts";
-import { encodeCompaction } from "../2-commands/command/wide-command.ts";
+import { encodeCompaction, encodeDropValues } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
 import {
   closeAll,
@@ -294,7 +294,10 @@ export class KvStateMachine implements StateMachine<KvResult> {
     if (!this.#keepsHistory) return [];
     const historyMs = this.#system.setting(HISTORY_MS);
     const revision = this.#window.due(now, historyOf(this.#executor), historyMs);
-    if (revision !== undefined) return [encodeCompaction(revision)];
+    const dropped = this.#window.dueToDrop(this.#executor.records, historyMs);
+    const dropping = dropped === undefined ? [] : [encodeDropValues(dropped)];
+    if (revision !== undefined) return [encodeCompaction(revision), ...dropping];
+    if (dropping.length > 0) return dropping;
     return this.#sessions.surplus(now, this.#system.setting(SESSIONS_MAX));
   }
 
@@ -311,7 +314,8 @@ export class KvStateMachine implements StateMachine<KvResult> {
       collections.tidy(TRIMMED_PER_TICK);
     });
     records.tick?.();
-    this.#holders.tick(this.#executor, this.#isOverrun);
+    this.#window.seeValues(records);
+    this.#holders.tick(this.#executor, this.#isOverrun, this.#window);
   }
 
   /** See `ReplicatedMachine`. */

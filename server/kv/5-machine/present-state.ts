@@ -108,6 +108,10 @@ export class PresentState implements KvReader {
     return this.#state.executor.records.compactedRevision;
   }
 
+  get droppedRevision(): number {
+    return this.#state.executor.records.droppedRevision ?? 0;
+  }
+
   get keptFrom(): number {
     return keptFrom(this.#state.executor.records);
   }

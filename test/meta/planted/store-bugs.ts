@@ -84,8 +84,8 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/kv/3-execution/transaction/value-operations.ts",
-        find: 'type, expiry: { kind: "keep" } }, revision);',
-        replace: 'type, expiry: { kind: "none" } }, revision);',
+        find: 'type, expiry: { kind: "keep" } }, revision, cost);',
+        replace: 'type, expiry: { kind: "none" } }, revision, cost);',
       },
     ],
     finders: [simulation()],

@@ -3,7 +3,7 @@
  * computed in steps, because it reads every record.
  */
 import { crc32 } from "node:zlib";
-import type { ByteString, PinnedReader } from "../../../kv/index.ts";
+import { type ByteString, hasDroppedValue, type PinnedReader } from "../../../kv/index.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 
 const PAGE = { end: undefined, limit: 250, bytesMax: 256 * 1024 } as const;
@@ -11,7 +11,7 @@ const PAGE = { end: undefined, limit: 250, bytesMax: 256 * 1024 } as const;
 export function hashOf(
   pinned: PinnedReader,
   work: Pick<SlicedWork, "add">,
-  done: (hash: number) => void,
+  done: (hash: number | "compacted") => void,
 ): void {
   let hash = 0;
   let start: ByteString = "";
@@ -22,12 +22,13 @@ export function hashOf(
       const head = `${key.length} ${createRevision} ${revision} ${version} ${value.length} `;
       hash = crc32(Buffer.from(head + key + value, "latin1"), hash);
     }
-    if (next !== undefined) {
+    const isWhole = !hasDroppedValue({ items });
+    if (next !== undefined && isWhole) {
       start = next;
       return false;
     }
     pinned.release();
-    done(hash);
+    done(isWhole ? hash : "compacted");
     return true;
   });
 }

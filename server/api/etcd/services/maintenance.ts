@@ -1,9 +1,11 @@
 /** How a node is doing, and what an administrator asks of it. */
+
 import type { MemberAnswer } from "../../../replica/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import { type Method, type Respond, refused, unary } from "../method.ts";
 import {
   BAD_TRANSFEREE,
+  COMPACTED,
   NO_LEADER,
   PERMISSION_DENIED,
   type Status,
@@ -103,7 +105,9 @@ function hash(
     if (!("pin" in records)) return answer(records);
     const header = identity.header();
     const known = { compact_revision: reader.compactedRevision, hash_revision: records.revision };
-    hashOf(records.pin(), work, (found) => answer({ header, hash: found, ...known }));
+    hashOf(records.pin(), work, (found) =>
+      answer(found === "compacted" ? COMPACTED : { header, hash: found, ...known }),
+    );
   });
 }
 

@@ -1,7 +1,7 @@
 /** Reads the records of one answer, step by step. */
-import type { ByteString, RevisionReader } from "../../../kv/index.ts";
+import { type ByteString, hasDroppedValue, type RevisionReader } from "../../../kv/index.ts";
 import { ETCD_LIMITS } from "../limits.ts";
-import { type Status, TOO_MUCH_TO_ANSWER } from "../status.ts";
+import { COMPACTED, type Status, TOO_MUCH_TO_ANSWER } from "../status.ts";
 import type { KeyValue, RangeRequest, RangeResponse } from "../wire/kv-messages.ts";
 import { keysOf, keyValueOf } from "./keys.ts";
 import { arranged, isInKeyOrder, neededRecords, ORDER, VALUE } from "./sorting.ts";
@@ -67,7 +67,9 @@ export class RangeReading {
     const record = records.get(key);
     if (record === undefined) return true;
     this.#count = 1;
-    if (!countOnly) this.#kvs.push(keyValueOf(key, record));
+    if (countOnly) return true;
+    if (record.isDropped === true && !this.#request.keys_only) this.#refusal = COMPACTED;
+    else this.#kvs.push(keyValueOf(key, record));
     return true;
   }
 
@@ -84,10 +86,9 @@ export class RangeReading {
       this.#bytes += key.length + record.value.length;
     }
     this.#count += items.length;
-    if (this.#bytes > ETCD_LIMITS.answerBytesMax) {
-      this.#refusal = TOO_MUCH_TO_ANSWER;
-      return true;
-    }
+    if (this.#bytes > ETCD_LIMITS.answerBytesMax) this.#refusal = TOO_MUCH_TO_ANSWER;
+    if (hasDroppedValue({ items })) this.#refusal = COMPACTED;
+    if (this.#refusal !== undefined) return true;
     if (next === undefined) return true;
     if (items.length === left) return this.#countAll(records);
     if (this.#isReverse) this.#end = `${next}\0`;

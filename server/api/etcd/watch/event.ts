@@ -29,6 +29,13 @@ export class Change {
     return this.#change.kind === "delete";
   }
 
+  /** Whether the event would need a large value that is no longer kept. */
+  lacksValue(withPrevious: boolean): boolean {
+    const change = this.#change;
+    if (withPrevious && change.previous?.isDropped === true) return true;
+    return change.kind === "put" && change.record.isDropped === true;
+  }
+
   /** About the memory that the event needs. */
   get bytes(): number {
     const change = this.#change;

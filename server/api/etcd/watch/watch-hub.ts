@@ -254,15 +254,24 @@ export class EtcdWatchHub {
   }
 
   #readSome(reader: KvReader, watch: Watch, from: Place): void {
-    const { interest } = watch.wishes;
+    const { interest, previous } = watch.wishes;
+    let lacksValue = false;
     const place = readOn(reader, from, {
       change: (changed) => {
         const change = new Change(changed);
-        return isOfInterest(interest, change.key) ? this.#add(watch, change) : 0;
+        if (lacksValue || !isOfInterest(interest, change.key)) return 0;
+        lacksValue = change.lacksValue(previous) && watch.wants(change);
+        return lacksValue ? 0 : this.#add(watch, change);
       },
-      endRevision: () => watch.endRevision(),
+      endRevision: () => {
+        if (!lacksValue) watch.endRevision();
+      },
     });
     if (watch.hasEvents) watch.stream.tell(watch, watch.take(), reader.revision);
+    if (lacksValue) {
+      watch.stream.compacted(watch, reader.droppedRevision + 1);
+      return;
+    }
     watch.next = Math.max(watch.next, place.revision + 1);
     if (place.behind !== undefined || place.revision < reader.revision) {
       if (watch.stream.isFull) watch.drop();

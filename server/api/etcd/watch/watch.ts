@@ -56,11 +56,16 @@ export class Watch {
     return this.#open.length > 0 && this.#openBytes > LARGE_BYTES;
   }
 
+  /** The key was checked before. */
+  wants(change: Change): boolean {
+    const { puts, deletions } = this.wishes;
+    return (change.isDeletion ? deletions : puts) && change.revision >= this.next;
+  }
+
   /** Returns the size of the event; 0 if it is not wanted. */
   add(change: Change): number {
-    const { puts, deletions, previous } = this.wishes;
-    const isWanted = change.isDeletion ? deletions : puts;
-    if (!isWanted || change.revision < this.next) return 0;
+    if (!this.wants(change)) return 0;
+    const { previous } = this.wishes;
     if (this.#events.length + this.#open.length === 0) this.#first = change.revision;
     const event = previous ? change.withPrevious : change.plain;
     if (this.#open.length === 0) this.#openBytes = 0;

@@ -2,6 +2,7 @@
  * `GET /v1/kv/{key}?history=true`: the kept versions of a key, newest first, including deletions.
  * For older ones, the client repeats the call with the revision before the last one shown.
  */
+
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type ByteString,
@@ -15,7 +16,7 @@ import type { Gateway } from "../../gateway.ts";
 import type { Deps } from "../deps.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answering, jsonAnswer, jsonLine, readHeaders } from "../response/answer.ts";
-import { errorResponse, refuse } from "../response/error-response.ts";
+import { droppedResponse, errorResponse, refuse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import { itemsToJsonPieces, type KeyedRecord } from "./list-page.ts";
@@ -41,7 +42,10 @@ interface Deletion {
 
 export function listVersions(deps: Deps, request: RequestView, asked: HistoryRequest): Answering {
   return runReadAt(deps.gateway, asked.read, asked.revision, ({ revision }, used) => {
-    const { versions, hasMore, bytes } = versionsAt(revision, deps.gateway, asked);
+    const { versions, hasMore, bytes, isDropped } = versionsAt(revision, deps.gateway, asked);
+    if (versions.length === 0 && isDropped) {
+      return droppedResponse(deps.gateway.reader.droppedRevision);
+    }
     if (versions.length === 0) {
       const message = "There is no such key, and no earlier version of it.";
       return errorResponse("NOT_FOUND", message, { used, revision });
@@ -63,7 +67,11 @@ function versionsAt(
   const versions: (KeyedRecord | Deletion)[] = [];
   let hasMore = false;
   let bytes = 0;
+  let isDropped = false;
   reader.versionsOf(key, revision, (change) => {
+    // The history of the key ends here, so that the list has no gap.
+    isDropped = change.kind === "put" && change.record.isDropped === true;
+    if (isDropped) return false;
     hasMore = versions.length === versionsMax || bytes > LIMITS.listBytesMax;
     if (hasMore) return false;
     if (change.kind === "put") {
@@ -77,7 +85,7 @@ function versionsAt(
     }
     return true;
   });
-  return { versions, hasMore, bytes };
+  return { versions, hasMore, bytes, isDropped };
 }
 
 function* versionsToJsonPieces(

@@ -4,6 +4,7 @@
  * `/v1/kv/{key}` and `/v1/kv?key=` are equivalent. The second form is for keys that the path of a
  * URL cannot contain.
  */
+
 import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
@@ -41,7 +42,7 @@ import {
   rawHeaders,
   recordHeaders,
 } from "../response/answer.ts";
-import { errorResponse, refuse } from "../response/error-response.ts";
+import { droppedResponse, errorResponse, refuse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { badKey, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
@@ -198,6 +199,7 @@ function getKey({ deps, request, param, query, header }: RouteCall<Get>): Answer
       const message = absentText(deps.gateway.reader, key, revision);
       return errorResponse("NOT_FOUND", message, { used, revision });
     }
+    if (record.isDropped === true) return droppedResponse(deps.gateway.reader.droppedRevision);
     const isJson = !isRaw && !asOctets;
     const tag = entityTag(record, !isRaw && asOctets);
     if (isNotModified(header["If-None-Match"], tag)) {

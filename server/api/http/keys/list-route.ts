@@ -3,11 +3,13 @@
  * revision of its first page, so that all pages show one moment. A short list is answered at once.
  * For a longer one, the revision is pinned and read over several passes of the event loop.
  */
+
 import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import {
   type Clocks,
   HISTORY_LEVEL,
+  hasDroppedValue,
   type KvReader,
   type RevisionReader,
 } from "../../../kv/index.ts";
@@ -24,7 +26,7 @@ import {
   notModifiedAnswer,
   type Used,
 } from "../response/answer.ts";
-import { compactedResponse, refuse } from "../response/error-response.ts";
+import { compactedResponse, droppedResponse, refuse } from "../response/error-response.ts";
 import { LARGE_BYTES } from "../response/large-answers.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
@@ -165,6 +167,11 @@ function answerPage({ gateway, work, answers }: Deps, granted: Granted): Answeri
   if (answer instanceof RequestRefusal) return refuse(request, answer);
   return new Promise((resolve) => {
     collectPage(work, reader.pin(), granted, (page) => {
+      if (page === "dropped") {
+        answer.end();
+        resolve(droppedResponse(gateway.reader.droppedRevision, presentCursor(listing)));
+        return;
+      }
       resolve(answer.send(headers, jsonLine(pageToJsonPieces(page, listing, gateway.clocks))));
     });
   });
@@ -180,7 +187,7 @@ function shortListJson(
   const { items, groups, next } = reader.list(query);
   const isPage = next === undefined || items.length + groups.length === limit;
   const isLarge = !keysOnly && (items[0]?.record.value.length ?? 0) > LARGE_BYTES;
-  if (!isPage || isLarge) return undefined;
+  if (!isPage || isLarge || hasDroppedValue({ items })) return undefined;
   const shownItems = keysOnly ? items.map(({ key }) => ({ key, record: undefined })) : items;
   const { revision } = reader;
   return pageToJson({ items: shownItems, groups, next, revision }, listing, clocks);

@@ -9,6 +9,7 @@
 
 import {
   type Clocks,
+  hasDroppedValue,
   hasLineEnds,
   type KvReader,
   keyToJsonFields,
@@ -19,7 +20,7 @@ import {
 } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
-import { compactedJson } from "../response/error-response.ts";
+import { compactedJson, droppedJson } from "../response/error-response.ts";
 import { type Cut, LARGE_BYTES, type Piece } from "../response/large-answers.ts";
 import { encodeCursor, type Listing } from "./cursor.ts";
 import { queryOf, restFrom } from "./list-page.ts";
@@ -47,6 +48,10 @@ export function* streamList(
     }
     const query = queryOf(rest, Math.min(SLICE_ITEMS, left), LARGE_BYTES, keysOnly);
     let page: ListPage | undefined = view.list(query);
+    if (hasDroppedValue(page)) {
+      yield Buffer.from(`${droppedJson(reader.droppedRevision, presentCursor(rest))}\n`);
+      return "cut";
+    }
     const bytes = largeBytesOf(page);
     if (!reserveValues(bytes)) {
       // The page has no room, and a suspended generator would keep it in memory.

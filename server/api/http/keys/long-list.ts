@@ -3,7 +3,7 @@
  * released before the first byte is sent, however slowly the client reads.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
-import type { ByteString, PinnedReader } from "../../../kv/index.ts";
+import { type ByteString, hasDroppedValue, type PinnedReader } from "../../../kv/index.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { type CountedPage, type Item, type Page, queryOf, restFrom } from "./list-page.ts";
 import type { ListRequest } from "./list-request.ts";
@@ -20,7 +20,7 @@ export function collectPage(
   work: SlicedWork,
   pinned: PinnedReader,
   { listing, shown, limit }: Asked,
-  done: (page: Page) => void,
+  done: (page: Page | "dropped") => void,
 ): void {
   const keysOnly = shown === "keys";
   const items: Item[] = [];
@@ -39,12 +39,13 @@ export function collectPage(
       bytesLeft -= group.length;
     }
     const { next } = slice;
-    if (next !== undefined && items.length + groups.length < limit && bytesLeft > 0) {
+    const isWhole = !hasDroppedValue(slice);
+    if (isWhole && next !== undefined && items.length + groups.length < limit && bytesLeft > 0) {
       rest = restFrom(next, rest);
       return false;
     }
     pinned.release();
-    done({ items, groups, next, revision: pinned.revision });
+    done(isWhole ? { items, groups, next, revision: pinned.revision } : "dropped");
     return true;
   });
 }

@@ -170,8 +170,22 @@ export function compactedResponse(oldestRevision: number, cursor?: string): Plai
   return jsonAnswer(json, errorHeaders("COMPACTED", NO_EXTRAS), ERRORS.COMPACTED.status);
 }
 
-export function compactedJson(oldestRevision: number, cursor?: string): string {
-  const message = `History begins at revision ${oldestRevision}.`;
+/** The revision is still kept, but a large value that the answer needs is not. */
+export function droppedResponse(oldestRevision: number, cursor?: string): PlainResponse {
+  const json = droppedJson(oldestRevision, cursor);
+  return jsonAnswer(json, errorHeaders("COMPACTED", NO_EXTRAS), ERRORS.COMPACTED.status);
+}
+
+export function droppedJson(oldestRevision: number, cursor?: string): string {
+  const message = `The history of values above 64 KiB begins at revision ${oldestRevision}.`;
+  return compactedJson(oldestRevision, cursor, message);
+}
+
+export function compactedJson(
+  oldestRevision: number,
+  cursor?: string,
+  message = `History begins at revision ${oldestRevision}.`,
+): string {
   const error = errorJson("COMPACTED", message, NO_EXTRAS).slice(0, -1);
   const goOn = cursor === undefined ? "" : `,"cursor":"${cursor}"`;
   return `${error},"oldestRevision":${oldestRevision}${goOn}}`;

@@ -6,12 +6,19 @@
  * /v1/watch` is for clients that must not miss any.
  */
 
-import type { ByteString, KvRecord, RecordChange, VisitChange } from "../../../kv/index.ts";
+import type {
+  ByteString,
+  KvRecord,
+  RecordChange,
+  StoredRecord,
+  VisitChange,
+} from "../../../kv/index.ts";
 import {
   DATABASE_COUNT,
   DATABASES,
   databaseOf,
   HISTORY_LEVEL,
+  haveSameValue,
   keyIn,
   nameOf,
   textOf,
@@ -255,13 +262,13 @@ function eventsOf(change: RecordChange): string[] {
 }
 
 /** The version also stays if a write follows a change of the expiry in the same revision. */
-function isOnlyExpiry(record: KvRecord, previous: KvRecord): boolean {
+function isOnlyExpiry(record: StoredRecord, previous: StoredRecord): boolean {
   return (
     record.version === previous.version &&
     (record.expiresAt !== 0 || previous.expiresAt !== 0 || record.lease !== previous.lease) &&
     record.collection?.length === previous.collection?.length &&
     record.collection?.bytes === previous.collection?.bytes &&
-    record.value === previous.value
+    haveSameValue(record, previous)
   );
 }
 

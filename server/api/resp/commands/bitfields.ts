@@ -3,22 +3,26 @@
  * concern, if the value has not changed meanwhile.
  */
 
-import type { ByteString } from "../../../kv/index.ts";
+import type { ByteString, ReadResult } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { progressed } from "../../../platform/progress.ts";
 import {
   type Action,
   beyondLimit,
+  type Derivation,
   fail,
   NOT_AN_INTEGER,
   SYNTAX_ERROR,
   TOO_MUCH_TO_READ,
 } from "../action.ts";
+import type { Session } from "../connection/session.ts";
 import { integer, safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
+import { type Window, windowsOf, windowWith, withOneGrowth } from "./bit-windows.ts";
 import type { Commands } from "./command.ts";
 import { toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
 import { TOO_LONG } from "./strings.ts";
+import { knowsParts, readParts } from "./value-parts.ts";
 
 type Overflow = "WRAP" | "SAT" | "FAIL";
 
@@ -42,6 +46,7 @@ const BAD_TYPE = fail(
   "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 " +
     "is.",
 );
+const NO_BYTES = Buffer.alloc(0);
 const READ_ONLY = fail("ERR BITFIELD_RO only supports the GET subcommand");
 
 function fieldOf(type: ByteString | undefined, place: ByteString | undefined): Field | Action {
@@ -120,18 +125,26 @@ function fitting(field: Field, value: bigint, overflow: Overflow): bigint | unde
   return field.isSigned ? BigInt.asIntN(field.bits, value) : BigInt.asUintN(field.bits, value);
 }
 
-/** Executes all parts in `bytes`, and returns what the reply contains. */
-function execute(parts: readonly Part[], bytes: Buffer): readonly (bigint | undefined)[] {
+/** Executes all parts in the bytes of their windows, and returns what the reply contains. */
+function execute(
+  parts: readonly Part[],
+  windows: readonly Window[],
+  contents: readonly Buffer[],
+): readonly (bigint | undefined)[] {
   return parts.map((part) => {
     progressed();
-    const before = read(bytes, part);
+    const at = windowWith(windows, part);
+    const bytes = contents[at] ?? NO_BYTES;
+    const offset = part.offset - 8 * (windows[at]?.first ?? 0);
+    const field = { isSigned: part.isSigned, bits: part.bits, offset };
+    const before = read(bytes, field);
     if (part.kind === "get") return before;
     const { isSigned, value, overflow } = part;
     // Unsigned fields take a negative number as a very large one.
     const given = isSigned ? value : BigInt.asUintN(64, value);
     const after = fitting(part, part.kind === "set" ? given : before + value, overflow);
     if (after === undefined) return undefined;
-    write(bytes, part, after);
+    write(bytes, field, after);
     return part.kind === "set" ? before : after;
   });
 }
@@ -150,39 +163,67 @@ function bytesOf(value: ByteString, end: number): Buffer {
   return bytes;
 }
 
+/** Returns for each window the bytes from its first write to its last, if it has a write. */
+function writtenIn(windows: readonly Window[], parts: readonly Part[]): (Window | undefined)[] {
+  const written: (Window | undefined)[] = windows.map(() => undefined);
+  for (const part of parts) {
+    if (part.kind === "get") continue;
+    const at = windowWith(windows, part);
+    const first = Math.min(written[at]?.first ?? Infinity, Math.floor(part.offset / 8));
+    const last = Math.max(written[at]?.last ?? 0, Math.floor((part.offset + part.bits - 1) / 8));
+    written[at] = { first, last };
+  }
+  return written;
+}
+
 function bitfield(isReadOnly: boolean) {
-  return ([key = "", ...words]: readonly ByteString[]): Action => {
+  return ([key = "", ...words]: readonly ByteString[], session: Session): Action => {
     const parts = parse(words, isReadOnly);
     if ("kind" in parts) return parts;
-    const writes = parts.filter(({ kind }) => kind !== "get");
-    if (writes.length === 0) {
-      const read = (value: ByteString) => execute(parts, Buffer.from(value, "latin1"));
-      return {
-        kind: "read",
-        keys: [key],
-        answer: ([record], reply) => answerAll(read(record?.value ?? ""), reply),
-      };
-    }
-    const firstBit = writes.reduce((least, { offset }) => Math.min(least, offset), OFFSET_MAX);
-    const endBit = writes.reduce((most, { offset, bits }) => Math.max(most, offset + bits), 0);
-    const offset = Math.floor(firstBit / 8);
-    const end = Math.ceil(endBit / 8);
-    if (end > VALUE_BYTES_CEILING) return beyondLimit(TOO_LONG);
-    return {
-      kind: "derived",
-      needs: toWrite(key),
-      reads: [{ kind: "get", key }],
-      then: (results, revision) => {
-        const values = valuesIn(results);
-        if (values === undefined) return (reply) => reply.error(TOO_MUCH_TO_READ);
-        const bytes = bytesOf(values[0] ?? "", end);
-        const numbers = execute(parts, bytes);
-        const changed = bytes.toString("latin1", offset, end);
-        const whenMet = [{ kind: "set-range", key, offset, value: changed }] as const;
-        return writeIf(unchanged([key], revision), whenMet, (reply) => answerAll(numbers, reply));
-      },
-    };
+    const windows = windowsOf(parts, knowsParts(session));
+    if (parts.some(({ kind }) => kind !== "get")) return change(key, parts, windows, session);
+    return readParts(session, key, windows, (found, reply) => {
+      const contents = found.map((record) => bytesOf(record?.value ?? "", 0));
+      answerAll(execute(parts, windows, contents), reply);
+    });
   };
+}
+
+/** The reads are not in the log, so they can ask for parts at any feature level. */
+function change(
+  key: ByteString,
+  parts: readonly Part[],
+  windows: readonly Window[],
+  session: Session,
+): Action {
+  const written = writtenIn(windows, parts);
+  const end = (written.findLast((span) => span !== undefined)?.last ?? 0) + 1;
+  if (end > VALUE_BYTES_CEILING) return beyondLimit(TOO_LONG);
+  const onlyLength = knowsParts(session);
+  const then = ([length, ...results]: readonly ReadResult[], revision: number): Derivation => {
+    const values = valuesIn(results);
+    if (values === undefined || length?.kind !== "number") {
+      return (reply) => reply.error(TOO_MUCH_TO_READ);
+    }
+    const contents = windows.map(({ first }, at) =>
+      bytesOf(values[at] ?? "", (written[at]?.last ?? -1) + 1 - first),
+    );
+    const numbers = execute(parts, windows, contents);
+    const writes = windows.flatMap(({ first }, at) => {
+      const span = written[at];
+      const value =
+        span && contents[at]?.toString("latin1", span.first - first, span.last + 1 - first);
+      return span === undefined || value === undefined ? [] : [{ offset: span.first, value }];
+    });
+    const whenMet = withOneGrowth(writes, length.value).map(
+      ({ offset, value }) => ({ kind: "set-range", key, offset, value, onlyLength }) as const,
+    );
+    return writeIf(unchanged([key], revision), whenMet, (reply) => answerAll(numbers, reply));
+  };
+  const reads = (["length", ...windows] as const).map(
+    (part) => ({ kind: "get", key, part }) as const,
+  );
+  return { kind: "derived", needs: toWrite(key), reads, then };
 }
 
 const bitmap = { group: "bitmap", keys: [1, 1, 1], arity: -2 } as const;

@@ -1,12 +1,14 @@
-/** Bit commands. The first bit is the highest one of the first byte. Reads need the whole value. */
+/** Bit commands. The first bit is the highest one of the first byte. */
 
 import type { ByteString } from "../../../kv/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type Action, fail, NOT_AN_INTEGER, SYNTAX_ERROR, TOO_MUCH_TO_READ } from "../action.ts";
+import type { Session } from "../connection/session.ts";
 import { placeIn, safeInteger } from "../wire/numbers.ts";
 import type { Commands } from "./command.ts";
 import { deletionOf, toWrite, unchanged, valuesIn, writeIf } from "./derived.ts";
 import { put } from "./strings.ts";
+import { readParts } from "./value-parts.ts";
 
 /** The limit of Redis. Values here are much shorter. */
 const OFFSET_MAX = 2 ** 32 - 1;
@@ -29,14 +31,13 @@ function setBit([key = "", at, to]: readonly ByteString[]): Action {
   };
 }
 
-function getBit([key = "", at]: readonly ByteString[]): Action {
+function getBit([key = "", at]: readonly ByteString[], session: Session): Action {
   const offset = offsetOf(at);
   if (offset === undefined) return BAD_OFFSET;
-  return {
-    kind: "read",
-    keys: [key],
-    answer: ([record], reply) => reply.integer(bitAt(record?.value ?? "", offset)),
-  };
+  const byte = Math.floor(offset / 8);
+  return readParts(session, key, [{ first: byte, last: byte }], ([record], reply) =>
+    reply.integer(bitAt(record?.value ?? "", offset % 8)),
+  );
 }
 
 /** Both ends are included. */

@@ -34,6 +34,7 @@ import {
 import { integer, safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Commands } from "./command.ts";
+import { knowsParts, readLength, readParts } from "./value-parts.ts";
 
 const NO_CONDITION: Condition = { kind: "none" };
 const NO_EXPIRY: Expiry = { kind: "none" };
@@ -296,40 +297,35 @@ function getAndExpire(words: readonly ByteString[], session: Session): Action {
   };
 }
 
-function getRange([key = "", first, last]: readonly ByteString[]): Action {
+function getRange([key = "", first, last]: readonly ByteString[], session: Session): Action {
   const start = integer(first);
   const end = integer(last);
   if (start === undefined || end === undefined) {
     return fail("ERR value is not an integer or out of range");
   }
-  return {
-    kind: "read",
-    keys: [key],
-    answer: ([record], reply) => {
-      const { value } = record ?? { value: "" };
-      const isBackwards = start < 0n && end < 0n && start > end;
-      // An end before the first byte is the first byte.
-      const [from, to] = [start, end].map((place) =>
-        Math.max(0, Number(place) < 0 ? value.length + Number(place) : Number(place)),
-      );
-      reply.bulk(isBackwards ? "" : value.slice(from, (to ?? 0) + 1));
-    },
-  };
+  const isBackwards = start < 0n && end < 0n && start > end;
+  const part = isBackwards ? "length" : { first: positionOf(start), last: positionOf(end) };
+  return readParts(session, key, [part], ([record], reply) => reply.bulk(record?.value ?? ""));
 }
 
-function setRange([key = "", at, value = ""]: readonly ByteString[]): Action {
+/** Positions beyond 2^32 in either direction are outside any value. */
+function positionOf(place: bigint): number {
+  return Math.max(-(2 ** 32), Math.min(Number(place), 2 ** 32));
+}
+
+function setRange([key = "", at, value = ""]: readonly ByteString[], session: Session): Action {
   const offset = safeInteger(at);
   if (offset === undefined) return fail("ERR value is not an integer or out of range");
   if (offset < 0) return fail("ERR offset is out of range");
   if (offset + value.length > 2 ** 32 - 1) return now((reply) => reply.error(TOO_LONG));
-  if (value === "") {
-    return {
-      kind: "read",
-      keys: [key],
-      answer: ([record], reply) => reply.integer(record?.value.length ?? 0),
-    };
-  }
-  const operation = { kind: "set-range", key, offset, value } as const;
+  if (value === "") return readLength(session, key);
+  const operation = {
+    kind: "set-range",
+    key,
+    offset,
+    value,
+    onlyLength: knowsParts(session),
+  } as const;
   return { kind: "write", step: { kind: "operation", operation }, answer: answerLength };
 }
 
@@ -337,7 +333,8 @@ export const TOO_LONG = "ERR string exceeds maximum allowed size (proto-max-bulk
 
 function answerLength(result: StepResult, reply: Reply): void {
   const record = result.kind === "record" ? result.record : undefined;
-  reply.integer(typeof record === "object" ? record.value.length : 0);
+  if (result.kind === "number") reply.integer(result.value);
+  else reply.integer(typeof record === "object" ? record.value.length : 0);
 }
 
 const RW = ["write", "denyoom"] as const;
@@ -448,8 +445,8 @@ export const STRING_COMMANDS: Commands = {
     arity: 3,
     flags: [...RW, "fast"],
     summary: "Appends to a value.",
-    compile: ([key = "", value = ""]) => {
-      const operation = { kind: "append", key, value } as const;
+    compile: ([key = "", value = ""], session) => {
+      const operation = { kind: "append", key, value, onlyLength: knowsParts(session) } as const;
       return { kind: "write", step: { kind: "operation", operation }, answer: answerLength };
     },
   },
@@ -458,11 +455,7 @@ export const STRING_COMMANDS: Commands = {
     arity: 2,
     flags: ["readonly", "fast"],
     summary: "Returns the length of a value in bytes.",
-    compile: ([key = ""]) => ({
-      kind: "read",
-      keys: [key],
-      answer: ([record], reply) => reply.integer(record?.value.length ?? 0),
-    }),
+    compile: ([key = ""], session) => readLength(session, key),
   },
   getrange: {
     ...string,

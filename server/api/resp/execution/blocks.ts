@@ -1,5 +1,6 @@
 /** EXEC with writes: one block of the log, which executes its reads at their positions, too. */
 import {
+  BLANK_RECORD,
   type Block,
   COLLECTIONS_LEVEL,
   type Compare,
@@ -58,7 +59,10 @@ function stepsOf(action: Queueable, featureLevel: number): readonly Step<Bytes>[
 function readsOf(action: Reading, featureLevel: number): readonly Step<Bytes>[] {
   const isDescribed = action.keysOnly === true && featureLevel >= COLLECTIONS_LEVEL;
   const kind = isDescribed ? "describe" : "get";
-  const reads = action.keys.map((key) => ({ kind, key }) as const);
+  const [first = ""] = action.keys;
+  const reads =
+    action.parts?.map((part) => ({ kind: "get", key: first, part }) as const) ??
+    action.keys.map((key) => ({ kind, key }) as const);
   if (isSplit(action)) return reads.map((operation) => ({ kind: "operation", operation }));
   return [{ kind: "transaction", transaction: { compares: [], whenMet: reads, otherwise: [] } }];
 }
@@ -128,7 +132,7 @@ export function answerFailure({ parts }: Write, text: string, reply: Reply): voi
 }
 
 function answerRead(
-  { answer, keys, collections }: Reading,
+  { answer, keys, parts, collections }: Reading,
   results: readonly StepResult[],
   reply: Reply,
   clocks: Gateway["clocks"],
@@ -147,10 +151,11 @@ function answerRead(
         : [result];
     for (const one of single) {
       if (one.kind === "refused" && one.reason === "wrong-type") found.push(undefined);
+      if (one.kind === "number") found.push({ ...BLANK_RECORD, wholeLength: one.value });
       if (one.kind === "described") found.push(one.record);
       if (one.kind === "record" && one.record !== "omitted") found.push(one.record);
     }
   }
-  if (found.length < keys.length) reply.error(TOO_MUCH_TO_READ);
+  if (found.length < (parts ?? keys).length) reply.error(TOO_MUCH_TO_READ);
   else finish(answer(found, reply, clocks));
 }

@@ -37,12 +37,12 @@ type Keys = Pick<PausableReader, "get" | "list">;
 export function* find(reader: Keys, action: Reading, limits: RespLimits): Steps<Found | string> {
   const found: (KvRecord | undefined)[] = [];
   let bytes = 0;
-  for (const key of action.keys) {
+  for (const [at, key] of keysOfRecords(action).entries()) {
     if (bytes >= limits.pageBytes) {
       yield bytes;
       bytes = 0;
     }
-    const shown = findOne(reader, key, action);
+    const shown = findOne(reader, key, action, at);
     if (shown === "wrong-type") return WRONG_TYPE;
     bytes += ITEM_BYTES + (shown?.value.length ?? 0);
     found.push(shown);
@@ -50,12 +50,19 @@ export function* find(reader: Keys, action: Reading, limits: RespLimits): Steps<
   return found;
 }
 
+/** Returns the key of each record that the action gets. */
+export function keysOfRecords({ keys, parts }: Reading): readonly ByteString[] {
+  return parts?.map(() => keys[0] ?? "") ?? keys;
+}
+
+/** `at` is the position of the record. */
 export function findOne(
   reader: Keys,
   key: ByteString,
   action: Reading,
+  at = 0,
 ): ReturnType<typeof shownOf> {
-  if (action.keysOnly !== true) return shownOf(reader.get(key), action);
+  if (action.keysOnly !== true) return shownOf(reader.get(key, action.parts?.[at]), action);
   const only = { ...rangeOfOne(key), limit: 1, bytesMax: 1, keysOnly: true };
   return reader.list(only).items[0]?.record;
 }

@@ -202,7 +202,7 @@ export class Runs {
     if (weightOf(action) > DUE_KEYS_MAX) return true;
     if (action.kind === "exec") return action.actions.some((each) => this.#isDue(each));
     return keysRead(action).some((key) => {
-      const { expiresAt } = reader.withCollections.get(key) ?? { expiresAt: 0 };
+      const { expiresAt } = reader.withCollections.get(key, "length") ?? { expiresAt: 0 };
       return expiresAt !== 0 && expiresAt <= now;
     });
   }
@@ -248,7 +248,8 @@ export class Runs {
     if (action.kind === "ask")
       return answerShort(this.#store.reader, action, reply, this.#parts.limits);
     if (action.kind === "now") action.answer(reply);
-    if (action.kind !== "read" || action.keys.length !== 1) return action.kind === "now";
+    if (action.kind !== "read" || (action.parts ?? action.keys).length !== 1)
+      return action.kind === "now";
     const { reader, clocks } = this.#store;
     const shown = findOne(reader.withCollections, action.keys[0] ?? "", action);
     this.#count(shown);

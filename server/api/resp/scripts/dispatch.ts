@@ -46,7 +46,7 @@ import { ChosenDatabase } from "../connection/chosen-database.ts";
 import type { Session } from "../connection/session.ts";
 import { answerWrite } from "../execution/blocks.ts";
 import { type Asking, nextOf } from "../execution/deriving.ts";
-import { answerAsked, shownOf } from "../execution/found.ts";
+import { answerAsked, keysOfRecords, shownOf } from "../execution/found.ts";
 import { inRanges } from "../execution/ranges-of-texts.ts";
 import { failureText, WRONG_TYPE } from "../execution/refusals.ts";
 import { finish } from "../execution/steps.ts";
@@ -238,9 +238,10 @@ export class Dispatcher {
     const draft = this.#draft;
     const found: (KvRecord | undefined)[] = [];
     let bytes = 0;
-    for (const key of action.keys) {
+    for (const [at, key] of keysOfRecords(action).entries()) {
+      const part = action.parts?.[at];
       const shown =
-        action.keysOnly === true ? draft.describe(key) : shownOf(draft.get(key), action);
+        action.keysOnly === true ? draft.describe(key) : shownOf(draft.get(key, part), action);
       if (shown === "wrong-type") {
         reply.error(WRONG_TYPE);
         return;

@@ -95,7 +95,7 @@ export class UnitRun {
   /** The log checks the rest: that the key is still the same as now. */
   #isUnchanged(key: ByteString, revision: number): boolean {
     const { draft, reader } = this.#parts;
-    draft.get(key);
+    draft.get(key, "length");
     return !draft.hasChanged(key) && isUnchanged(reader, key, revision);
   }
 

@@ -193,8 +193,8 @@ const NO_VIEW = viewOf(NO_BYTES);
 export class FieldReader {
   /** Whether fields may have the formats of feature level 6 (field-formats.ts). */
   isOfLevel6 = false;
-  /** Whether keys and bounds may have the format of feature level 8. */
-  hasLongKeys = false;
+  /** Whether keys, bounds and operations may have the formats of feature level 8. */
+  isOfLevel8 = false;
   #buffer: Buffer = NO_BYTES;
   #view: DataView = NO_VIEW;
   #at = 0;

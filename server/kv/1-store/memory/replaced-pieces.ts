@@ -3,8 +3,7 @@
  * through a `TreeOfItem`, so the tree can be freed wherever the item is, and before the item dies.
  * The garbage collector then frees the nodes that no later version shares.
  */
-import { InvariantError } from "../../../../raft/index.ts";
-import { bytesNotIn, type PieceNode } from "../pieces/piece-tree.ts";
+import { bytesNotIn, type PieceNode, rootWithoutPieces } from "../pieces/piece-tree.ts";
 import { HistorySizes } from "../records/history-sizes.ts";
 
 export interface TreeOfItem {
@@ -38,28 +37,8 @@ export class ReplacedPieces {
       if (replaced.revision > revision) return;
       this.#queue.delete(replaced);
       this.sizes.pass(replaced.revision, replaced.byteCount);
-      replaced.tree.root = new FreedRoot(replaced.tree.root);
+      const { length, checksum } = replaced.tree.root;
+      replaced.tree.root = rootWithoutPieces(length, checksum);
     }
-  }
-}
-
-/** Keeps what the hash of the item needs. */
-class FreedRoot implements PieceNode {
-  readonly length;
-  readonly checksum;
-  readonly transitions;
-
-  constructor(root: PieceNode) {
-    this.length = root.length;
-    this.checksum = root.checksum;
-    this.transitions = root.transitions;
-  }
-
-  get children(): never {
-    throw new InvariantError("a value that was freed is not read");
-  }
-
-  get piece(): never {
-    return this.children;
   }
 }

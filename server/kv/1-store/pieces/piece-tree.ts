@@ -115,6 +115,7 @@ function editedLeaf(
 
 /** Returns a copy of the bytes from `from` up to `to`, which must be within the value. */
 export function readTree(root: PieceNode, from: number, to: number): Buffer {
+  assert(root.children.length > 0, "a value that was dropped is not read");
   const bytes = Buffer.allocUnsafe(to - from);
   const read = (node: PieceNode, height: number, start: number): void => {
     if (height === 0) {
@@ -130,6 +131,11 @@ export function readTree(root: PieceNode, from: number, to: number): Buffer {
   };
   if (from < to) read(root, ROOT_HEIGHT, 0);
   return bytes;
+}
+
+/** Returns the root of a value that was dropped. The hash of a version needs its checksum. */
+export function rootWithoutPieces(length: number, checksum: Checksum): PieceNode {
+  return { length, checksum, transitions: 0, children: NO_CHILDREN, piece: NO_BYTES };
 }
 
 /** A node of one tree, and the node at the same position of another tree. */
@@ -159,6 +165,18 @@ export function* nodesNotIn(
       open.push({ node: child, other: others[at], height: height - 1, start: childStart });
     }
   }
+}
+
+/** Returns the leaves of `root` with other bytes than in `otherRoot`, however nodes are shared. */
+export function changedLeaves(
+  root: PieceNode,
+  otherRoot: PieceNode | undefined,
+): readonly NodePair[] {
+  return [...nodesNotIn(root, otherRoot)].filter(
+    ({ node, other, height }) =>
+      height === 0 &&
+      (node.checksum.crc !== other?.checksum.crc || !node.piece.equals(other.piece)),
+  );
 }
 
 /** Returns the size of the nodes of `root` that `otherRoot` does not share. */

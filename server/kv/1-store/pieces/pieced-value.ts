@@ -3,7 +3,13 @@
  * Its length and checksum cost nothing, but `bytes` copies the whole value.
  */
 import { type ByteRange, lengthOf, wholeOf } from "../bytes/byte-range.ts";
-import { type Edit, editedTree, type PieceNode, readTree } from "./piece-tree.ts";
+import {
+  type Edit,
+  editedTree,
+  type PieceNode,
+  readTree,
+  rootWithoutPieces,
+} from "./piece-tree.ts";
 
 export class PiecedValue implements ByteRange {
   readonly from = 0;
@@ -31,6 +37,11 @@ export class PiecedValue implements ByteRange {
 export function inPieces(value: ByteRange): PiecedValue {
   if (value instanceof PiecedValue) return value;
   return new PiecedValue(editedTree(undefined, { offset: 0, bytes: value }));
+}
+
+/** Returns a value of which only the length is left. Reading its bytes throws. */
+export function droppedValue(length: number): PiecedValue {
+  return new PiecedValue(rootWithoutPieces(length, { crc: 0, factor: 0 }));
 }
 
 export function rootOf(value: ByteRange | undefined): PieceNode | undefined {

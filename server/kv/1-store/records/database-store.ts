@@ -6,12 +6,17 @@
  * - Sizes are those of all databases together.
  * - Changes are those of database 0 unless another one is asked for, so a watch sees only one
  *   database.
+ * - Large values are cut into pieces here, and dropped ones are hidden, for all stores alike.
  */
 
 import { type ByteRange, isWholeDatabase, rangeIn } from "../bytes/byte-range.ts";
 import { addLanes, inDatabase, type Lanes, type Summing } from "../hashes/hash-sum.ts";
+import { inPieces } from "../pieces/pieced-value.ts";
 import { DATABASE_COUNT } from "./database.ts";
 import { changeIn, DatabaseView, namesOf, recordIn } from "./database-view.ts";
+import { DroppedValues } from "./dropped-values.ts";
+import { Holds } from "./holds.ts";
+import { LARGE_VALUE_BYTES } from "./large-value.ts";
 import type {
   ChangeScope,
   EndingRecords,
@@ -22,6 +27,7 @@ import type {
   RecordNumbers,
   RecordView,
   Removal,
+  ReplacedSizes,
   StoredRecord,
   VisitChange,
   VisitHeldChange,
@@ -36,8 +42,12 @@ export interface OtherStores {
 }
 
 export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedStore {
+  hasPieces = false;
+  droppedRevision = 0;
   readonly #source: OtherStores;
   readonly #others: LoadedStore[] = [];
+  /** For each held view, the revision after which replaced values are still readable in it. */
+  readonly #valueHolds = new Holds();
 
   constructor(zero: LoadedStore, source: OtherStores) {
     super([zero]);
@@ -79,6 +89,18 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     return this.#others.reduce((sum, store) => sum + store.historyBytes, this.zero.historyBytes);
   }
 
+  /** Divides the bytes among the stores like `revisionBefore`. */
+  get replacedPieces(): ReplacedSizes {
+    const all = this.views.flatMap((store) => store?.replacedPieces ?? []);
+    const total = all.reduce((sum, sizes) => sum + sizes.total, 0);
+    const revisionBefore = (bytes: number, last: number): number =>
+      all.reduce((most, sizes) => {
+        const share = (bytes * sizes.total) / Math.max(1, total);
+        return Math.max(most, sizes.revisionBefore(share, last));
+      }, 0);
+    return { total, revisionBefore };
+  }
+
   get compactedRevision(): number {
     return this.zero.compactedRevision;
   }
@@ -95,7 +117,9 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
     return record && recordIn(database, record);
   }
 
-  put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
+  put(key: ByteRange, given: ByteRange, written: Written): StoredRecord {
+    const isCut = this.hasPieces && given.to - given.from > LARGE_VALUE_BYTES;
+    const value = isCut ? inPieces(given) : given;
     const { database } = key;
     if (database === undefined) return this.zero.put(key, value, written);
     this.advance(written.revision);
@@ -112,23 +136,52 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
   }
 
   at(revision: number): RecordView {
+    const past = this.#at(revision);
+    return this.#droppedAfter(revision)?.view(past) ?? past;
+  }
+
+  #at(revision: number): RecordView {
     const others = this.views.slice(1).map((store) => store?.at(revision));
     return new DatabaseView([this.zero.at(revision), ...others]);
   }
 
+  /** Returns undefined if no value that was replaced after this revision is dropped. */
+  #droppedAfter(revision: number): DroppedValues | undefined {
+    if (revision >= this.droppedRevision) return undefined;
+    return new DroppedValues(this.#at(this.droppedRevision));
+  }
+
+  /** Values that are dropped later stay readable in the view. */
   hold(revision: number): HeldView {
+    const past = this.#hold(revision);
+    if (revision >= this.droppedRevision) return past;
+    const kept = this.#hold(this.droppedRevision);
+    const release = (): void => {
+      past.release();
+      kept.release();
+    };
+    return { ...new DroppedValues(kept).heldView(past), release };
+  }
+
+  #hold(revision: number): HeldView {
+    const valuesAfter = Math.max(revision, this.droppedRevision);
+    this.#valueHolds.add(valuesAfter);
     const others = this.views.slice(1).map((store) => store?.hold(revision));
-    return new HeldDatabases([this.zero.hold(revision), ...others]);
+    return new HeldDatabases([this.zero.hold(revision), ...others], () =>
+      this.#valueHolds.remove(valuesAfter),
+    );
   }
 
   changesAfter(revision: number, visit: VisitChange, scope: ChangeScope = {}): void {
     const { database = 0 } = scope;
-    this.views[database]?.changesAfter(revision, visitIn(database, visit), scope);
+    const shown = this.#droppedAfter(revision)?.visitor(visit) ?? visit;
+    this.views[database]?.changesAfter(revision, visitIn(database, shown), scope);
   }
 
   versionsOf(key: ByteRange, revision: number, visit: VisitChange): void {
     const { database = 0 } = key;
-    this.views[database]?.versionsOf(rangeIn(0, key), revision, visitIn(database, visit));
+    const shown = this.#droppedAfter(this.compactedRevision)?.visitor(visit) ?? visit;
+    this.views[database]?.versionsOf(rangeIn(0, key), revision, visitIn(database, shown));
   }
 
   isUnchanged(range: KeyRange, revision: number, left: KeysLeft): boolean | "unknown" {
@@ -150,8 +203,9 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
   }
 
   trim(versionsMax: number): void {
-    this.zero.trim(versionsMax);
-    for (const store of this.#others) store.trim(versionsMax);
+    const freed = this.droppedRevision && Math.min(this.droppedRevision, this.#valueHolds.oldest);
+    this.zero.trim(versionsMax, freed);
+    for (const store of this.#others) store.trim(versionsMax, freed);
   }
 
   tick(): void {
@@ -193,6 +247,13 @@ export class DatabaseStore extends DatabaseView<LoadedStore> implements LoadedSt
 }
 
 class HeldDatabases extends DatabaseView<HeldView> implements HeldView {
+  readonly #onRelease: () => void;
+
+  constructor(views: readonly [HeldView, ...(HeldView | undefined)[]], onRelease: () => void) {
+    super(views);
+    this.#onRelease = onRelease;
+  }
+
   changesBetween(
     after: number,
     last: number,
@@ -207,6 +268,7 @@ class HeldDatabases extends DatabaseView<HeldView> implements HeldView {
 
   release(): void {
     for (const view of this.views) view?.release();
+    this.#onRelease();
   }
 }
 

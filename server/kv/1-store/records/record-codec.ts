@@ -11,10 +11,10 @@ import { crc32 } from "node:zlib";
 import { unreachable } from "../../../../raft/index.ts";
 import { checksumStep, checksumWord } from "../../../../storage/index.ts";
 import { progressed, stepsFor } from "../../../platform/progress.ts";
-import type { ByteRange } from "../bytes/byte-range.ts";
+import { type ByteRange, isEqual, lengthOf } from "../bytes/byte-range.ts";
 import type { Reader, Writer } from "../bytes/format.ts";
 import type { DeletionCause, KvRecord, ValueType } from "./record.ts";
-import type { RecordNumbers } from "./record-store.ts";
+import type { RecordNumbers, StoredRecord } from "./record-store.ts";
 
 const ASCII_MAX = 0x7f;
 /** Bits that are never set in four ASCII characters. */
@@ -58,6 +58,16 @@ function checksumOfLong({ bytes, from, to }: ByteRange): number {
     sum = crc32(isAscii(slice) ? slice : slice.toString("latin1"), sum);
   }
   return sum | 0;
+}
+
+/** Compares values in pieces by their checksums, which is enough for a hint such as an event. */
+export function haveSameValue(one: StoredRecord, other: StoredRecord): boolean {
+  const { valueBytes: first } = one;
+  const { valueBytes: second } = other;
+  if (lengthOf(first) !== lengthOf(second)) return false;
+  if (one.isDropped === true || other.isDropped === true) return true;
+  if (first.checksum === undefined && second.checksum === undefined) return isEqual(first, second);
+  return checksumOf(first) === checksumOf(second);
 }
 
 /** The index of a type is its code in commands, snapshots and frames; 0 is not used. */

@@ -44,6 +44,8 @@ export interface Written extends Omit<RecordNumbers, "createRevision" | "version
   readonly isTouch?: boolean | undefined;
   /** The key certainly has no record, so a store need not look for one. */
   readonly isNew?: boolean;
+  /** For an edit of a value in pieces: the size that the meter counts instead of the value's. */
+  readonly editBytes?: number | undefined;
 }
 
 export interface KeyRange {
@@ -163,6 +165,10 @@ export interface RecordStore extends RecordView {
   readonly memoryBytes: number;
   /** The oldest revision whose records can be read. */
   readonly compactedRevision: number;
+  /** Set from feature level 8 on, for the store of values: large values are kept in pieces. */
+  hasPieces?: boolean;
+  /** Large values that were replaced up to this revision cannot be read (dropped-values.ts). */
+  droppedRevision?: number;
 
   /**
    * Announces that `count` elements will change. An overlay stops a command that would exceed a

@@ -50,4 +50,11 @@ export interface KvRecord {
    * collections return such records.
    */
   readonly collection?: CollectionView | undefined;
+  /**
+   * Set for an old version whose large value was dropped (dropped-values.ts); `value` is then
+   * empty. A reader of the past that needs the value must answer as for a compacted revision.
+   */
+  readonly isDropped?: true;
+  /** The length of the value, for a reader that asked for nothing else; `value` is then empty. */
+  readonly wholeLength?: number;
 }

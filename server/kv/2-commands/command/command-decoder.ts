@@ -112,6 +112,7 @@ export type ExecutableCommand =
           | "compact"
           | "compact-before"
           | "coordination"
+          | "drop-values"
           | "lease"
           | "nested"
           | "part"

@@ -112,7 +112,7 @@ export const BOUND: Format<ByteRange> = {
 /** Returns undefined for a length that no bound can have. Each length has only one form. */
 function readLength(reader: FieldReader, first: number): number | undefined {
   if (first <= SHORT_KEY_BYTES_MAX) return first;
-  if (first !== LENGTH_FOLLOWS || !reader.hasLongKeys) return undefined;
+  if (first !== LENGTH_FOLLOWS || !reader.isOfLevel8) return undefined;
   const length = reader.u16();
   return length > SHORT_KEY_BYTES_MAX && length <= LONG_KEY_BYTES_MAX + 1 ? length : undefined;
 }

@@ -23,6 +23,8 @@ import { ENCODINGS, LEVEL_FLAGS } from "./operation-encodings.ts";
 
 export function levelFlagOf(operation: Operation<Bytes>): number {
   if ("expiry" in operation && hasDeadline(operation.expiry)) return LEVEL_FLAGS[6];
+  if (operation.kind === "get" && operation.part !== undefined) return LEVEL_FLAGS[8];
+  if ("onlyLength" in operation && operation.onlyLength === true) return LEVEL_FLAGS[8];
   if (operation.kind === "change-stream") {
     if (operation.change.does === "set-pending") return LEVEL_FLAGS[6];
     if (operation.change.does === "set-deadline") return LEVEL_FLAGS[7];

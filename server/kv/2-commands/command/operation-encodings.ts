@@ -24,12 +24,15 @@ import type { Operation, OperationOf } from "./operation.ts";
 import { QUEUE_CHANGE } from "./queue-codec.ts";
 import { STREAM_CHANGE, STREAM_PART, STREAM_TIME } from "./stream-codec.ts";
 import {
+  APPEND,
   DELETE,
   DELETE_RANGE,
   type FlaggedFormat,
+  GET,
   PUT,
   READ_RANGE,
   SET_EXPIRY,
+  SET_RANGE,
 } from "./value-codec.ts";
 
 /**
@@ -53,12 +56,12 @@ export const ENCODINGS: { readonly [Kind in Operation["kind"]]: Encoding<Operati
   put: { code: 1, level: 3, format: PUT },
   delete: { code: 2, level: 3, format: DELETE },
   "delete-range": { code: 3, level: 3, format: DELETE_RANGE },
-  get: { code: 4, level: 3, format: { key: KEY } },
+  get: { code: 4, level: 3, format: GET },
   range: { code: 5, level: 3, format: READ_RANGE },
   add: { code: 6, level: 3, format: { key: KEY, by: BIGINT } },
-  append: { code: 7, level: 3, format: { key: KEY, value: VALUE } },
+  append: { code: 7, level: 3, format: APPEND },
   "add-decimal": { code: 8, level: 3, format: { key: KEY, by: VALUE } },
-  "set-range": { code: 9, level: 3, format: { key: KEY, offset: U32, value: VALUE } },
+  "set-range": { code: 9, level: 3, format: SET_RANGE },
   "set-expiry": { code: 10, level: 3, format: SET_EXPIRY },
   copy: { code: 11, level: 3, format: COPY_FORMAT },
   rename: { code: 12, level: 3, format: COPY_FORMAT },

@@ -71,9 +71,17 @@ export interface DeleteRangeOperation<Text> extends Range<Text> {
   readonly withCollections?: boolean | undefined;
 }
 
+/**
+ * Only the length of a value, or its bytes from `first` to `last`, both included. A negative
+ * position counts from the end, and one before the first byte means the first byte.
+ */
+export type ValuePart = "length" | { readonly first: number; readonly last: number };
+
 export interface GetOperation<Text> {
   readonly kind: "get";
   readonly key: Text;
+  /** From feature level 8 on. The result for `length` is a number, and 0 for an absent key. */
+  readonly part?: ValuePart | undefined;
 }
 
 export interface RangeOperation<Text> extends Range<Text> {
@@ -92,6 +100,8 @@ export interface AppendOperation<Text> {
   readonly kind: "append";
   readonly key: Text;
   readonly value: Text;
+  /** The result is the new length instead of the record. From feature level 8 on. */
+  readonly onlyLength?: boolean | undefined;
 }
 
 /** Adds a decimal fraction exactly. `by` consists of digits, with an optional exponent. */
@@ -107,6 +117,8 @@ export interface SetRangeOperation<Text> {
   readonly key: Text;
   readonly offset: number;
   readonly value: Text;
+  /** As for `append`. */
+  readonly onlyLength?: boolean | undefined;
 }
 
 /**

@@ -8,15 +8,18 @@ import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { FieldReader, FieldWriter } from "../../1-store/bytes/bytes.ts";
 import { choice, type Format, type Writable } from "../../1-store/bytes/format.ts";
 import { unsupportedCommand } from "../../1-store/errors.ts";
-import { KEY, RANGE, VALUE, VALUE_TYPE } from "./field-formats.ts";
+import { KEY, RANGE, VALUE, VALUE_TYPE, WHOLE } from "./field-formats.ts";
 import type {
+  AppendOperation,
   Condition,
   DeleteOperation,
   DeleteRangeOperation,
   Expiry,
+  GetOperation,
   PutOperation,
   RangeOperation,
   SetExpiryOperation,
+  SetRangeOperation,
 } from "./operation.ts";
 
 export interface FlaggedFormat<Operation> {
@@ -36,6 +39,9 @@ const WANT_PREVIOUS = 0b10_0000;
 const WITH_DEADLINE = 0b100_0000;
 /** The only flag of a `delete-range`. */
 const WITH_COLLECTIONS = 1;
+/** The flags of `get`. `append` and `set-range` have the first one. */
+const ONLY_LENGTH = 1;
+const WITH_POSITIONS = 2;
 
 export const PUT: FlaggedFormat<PutOperation<ByteRange>> = {
   flagsOf: ({ condition, expiry, wantPrevious }) => flagsOf(condition, expiry, wantPrevious),
@@ -82,6 +88,63 @@ export const SET_EXPIRY: FlaggedFormat<SetExpiryOperation<ByteRange>> = {
     return { kind: "set-expiry", key: KEY.read(reader), expiry, when };
   },
 };
+
+export const GET: FlaggedFormat<GetOperation<ByteRange>> = {
+  flagsOf: ({ part }) =>
+    part === undefined ? 0 : part === "length" ? ONLY_LENGTH : WITH_POSITIONS,
+  write(writer, { key, part }) {
+    KEY.write(writer, key);
+    if (typeof part !== "object") return;
+    WHOLE.write(writer, part.first);
+    WHOLE.write(writer, part.last);
+  },
+  read(reader, flags) {
+    const key = KEY.read(reader);
+    if (has(reader, flags, ONLY_LENGTH)) return { kind: "get", key, part: "length" };
+    if (!has(reader, flags, WITH_POSITIONS)) return { kind: "get", key };
+    return { kind: "get", key, part: { first: WHOLE.read(reader), last: WHOLE.read(reader) } };
+  },
+};
+
+export const APPEND: FlaggedFormat<AppendOperation<ByteRange>> = {
+  flagsOf: flagsOfEdit,
+  write(writer, { key, value }) {
+    KEY.write(writer, key);
+    VALUE.write(writer, value);
+  },
+  read(reader, flags) {
+    const append = { kind: "append", key: KEY.read(reader), value: VALUE.read(reader) } as const;
+    return has(reader, flags, ONLY_LENGTH) ? { ...append, onlyLength: true } : append;
+  },
+};
+
+export const SET_RANGE: FlaggedFormat<SetRangeOperation<ByteRange>> = {
+  flagsOf: flagsOfEdit,
+  write(writer, { key, offset, value }) {
+    KEY.write(writer, key);
+    writer.u32(offset);
+    VALUE.write(writer, value);
+  },
+  read(reader, flags) {
+    const key = KEY.read(reader);
+    const set = {
+      kind: "set-range",
+      key,
+      offset: reader.u32(),
+      value: VALUE.read(reader),
+    } as const;
+    return has(reader, flags, ONLY_LENGTH) ? { ...set, onlyLength: true } : set;
+  },
+};
+
+/** Commands of earlier levels ignore these flags. */
+function has({ isOfLevel8 }: FieldReader, flags: number, flag: number): boolean {
+  return isOfLevel8 && (flags & flag) !== 0;
+}
+
+function flagsOfEdit({ onlyLength }: { readonly onlyLength?: boolean | undefined }): number {
+  return onlyLength === true ? ONLY_LENGTH : 0;
+}
 
 export const READ_RANGE: Format<RangeOperation<ByteRange>> = {
   write: writeLimitedRange,

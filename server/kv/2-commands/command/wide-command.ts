@@ -149,7 +149,9 @@ type Body =
   | { readonly kind: "settle" }
   | { readonly kind: "system"; readonly write: SystemWrite }
   /** Removes the history before `revision`. `compact-before` is a client's request. */
-  | { readonly kind: "compact" | "compact-before"; readonly revision: number };
+  | { readonly kind: "compact" | "compact-before"; readonly revision: number }
+  /** Drops the large values that were overwritten or deleted up to `revision`. */
+  | { readonly kind: "drop-values"; readonly revision: number };
 
 export type WideCommand = Decoded & Body;
 
@@ -176,6 +178,7 @@ const BODIES: {
     level: LEVEL_6,
     fields: { length: U32, checksum: U32, offset: U32, bytes: VALUE },
   },
+  "drop-values": { code: 12, level: LEVEL_8, fields: { revision: UINT } },
 };
 
 const KINDS = new CaseTable(
@@ -292,6 +295,10 @@ export function encodeCompaction(revision: number): Buffer {
   return encode({ kind: "compact", revision }, {});
 }
 
+export function encodeDropValues(revision: number): Buffer {
+  return encode({ kind: "drop-values", revision }, {}, LEVEL_FLAGS[LEVEL_8]);
+}
+
 /** Encodes the request of a client to remove the history before a revision. */
 export function encodeCompactBefore(
   revision: number,
@@ -404,7 +411,7 @@ function decode(command: Buffer): WideCommand | undefined {
     level: levelOfFlags(flags),
   };
   reader.isOfLevel6 = decoded.level >= LEVEL_6 && kind !== "nested";
-  reader.hasLongKeys = (flags & LEVEL_FLAGS[LEVEL_8]) !== 0;
+  reader.isOfLevel8 = (flags & LEVEL_FLAGS[LEVEL_8]) !== 0;
   if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
   found.readInto(reader, decoded);
   if (hasRequestFingerprint) decoded.requestFingerprint = reader.uint();

@@ -33,7 +33,7 @@ export function historyOf({ records, collections: { heads } }: KeyStores): Histo
  */
 export function oldBytesOf({ records, collections }: KeyStores): number {
   const of = (store: RecordStore): number =>
-    store.oldBytes ?? store.historyBytes - store.recordBytes;
+    (store.oldBytes ?? store.historyBytes - store.recordBytes) + (store.replacedPieces?.total ?? 0);
   return of(records) + of(collections.heads) + of(collections.elements);
 }
 

@@ -22,6 +22,8 @@ import type {
   Visit,
   VisitChange,
 } from "../../1-store/records/record-store.ts";
+import type { ValuePart } from "../../2-commands/command/operation.ts";
+import { recordWithPart } from "../transaction/value-part.ts";
 import type { KeyStores } from "./collections.ts";
 import { describe } from "./described.ts";
 import { keyBehind } from "./element-key.ts";
@@ -50,9 +52,10 @@ export class MergedKeys implements Scanned {
   }
 
   /** Returns a copy, which costs less than `find`. */
-  get(key: ByteRange): KvRecord | undefined {
+  get(key: ByteRange, part?: ValuePart): KvRecord | undefined {
     const record = this.#records.find(key);
-    if (record !== undefined) return record.copy();
+    if (record !== undefined)
+      return part === undefined ? record.copy() : recordWithPart(record, part);
     const head = this.#heads.find(key);
     return head === undefined ? undefined : recordOfHead(head);
   }

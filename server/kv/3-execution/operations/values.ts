@@ -5,6 +5,7 @@
 
 import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import { weightOfKey } from "../../1-store/records/key-length.ts";
+import { costOfEdit } from "../../1-store/records/large-value.ts";
 import type {
   CopyOperation,
   OperationOf,
@@ -123,7 +124,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     },
     elementCost: NO_ELEMENTS,
     growth: noGrowth,
-    execute: ({ values }, { key }) => values.get(key),
+    execute: ({ values }, operation) => values.get(operation),
   },
   range: {
     rights: ({ start, end }) => [{ right: "read", keys: { start, end } }],
@@ -159,7 +160,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     valueCost: {
       inTransaction: ({ records, left }, operation) =>
         appendRefusal(records, operation, left.limits) ??
-        wouldWrite(lengthAfter(records, operation), left),
+        wouldEdit({ records, left }, operation.key, "end", lengthOf(operation.value)),
       inBlock: (size, { key, value }) => size.grows(key, size.lengthOf(key) + lengthOf(value)),
     },
     elementCost: NO_ELEMENTS,
@@ -189,7 +190,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     valueCost: {
       inTransaction: ({ records, left }, operation) =>
         setRangeRefusal(operation, left.limits) ??
-        wouldWrite(lengthWithRange(records, operation), left),
+        wouldEdit({ records, left }, operation.key, operation.offset, lengthOf(operation.value)),
       inBlock: (size, { key, offset, value }) => size.grows(key, offset + lengthOf(value)),
     },
     elementCost: NO_ELEMENTS,
@@ -202,7 +203,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
       head !== undefined && expiry.kind === "lease" ? "wrong-type" : undefined,
     bound: oneValue,
     valueCost: {
-      inTransaction: rewritesValue,
+      inTransaction: (check, { key }) => wouldEdit(check, key, 0, 0),
       inBlock(size, { key, when }) {
         size.writtenBytes += size.lengthOf(key);
         if (when !== "always") size.answeredBytes += size.lengthOf(key);
@@ -248,7 +249,7 @@ export const VALUE_ROWS: Rows<ValueOperation<unknown>["kind"]> = {
     valueCost: {
       inTransaction: ({ records, left }, operation) =>
         setBitRefusal(operation, left.limits) ??
-        wouldWrite(lengthWithBit(records, operation), left),
+        wouldEdit({ records, left }, operation.key, bytesUpTo(operation.offset) - 1, 1),
       inBlock: (size, { key, offset }) => size.grows(key, bytesUpTo(offset)),
     },
     elementCost: NO_ELEMENTS,
@@ -296,9 +297,19 @@ function attachRefusal(
 
 function rewritesValue(
   { records, left }: TransactionCheck,
-  { key }: OperationOf<"copy" | "set-expiry">,
+  { key }: OperationOf<"copy">,
 ): Reason | undefined {
   return wouldWrite(lengthOfRecord(records, key), left);
+}
+
+function wouldEdit(
+  { records, left }: Pick<TransactionCheck, "left" | "records">,
+  key: ByteRange,
+  offset: number | "end",
+  count: number,
+): Reason | undefined {
+  const length = lengthOfRecord(records, key);
+  return wouldWrite(costOfEdit(records, length, offset === "end" ? length : offset, count), left);
 }
 
 function grownByCopy(keys: KeyStores, { key, to }: CopyOperation<ByteRange>): Grown {

@@ -6,6 +6,7 @@
  *     token/NUMBER/HASH   rights (server/api/access/tokens.ts); the hash is that of the token
  *     setting/NAME        a setting of the whole cluster
  *     backup/PLACE        results of the backups there (server/api/access/backup-notes.ts)
+ *     history/dropped     the revision up to which old large values are dropped
  *
  * `apply` depends on which numbers have a token, whether a token is required, the limit on
  * sessions, the budget (budget.ts) and the quotas (usage.ts). The other settings are for the leader
@@ -32,7 +33,7 @@ export interface SystemRecord {
 
 /** Read access for protocols. */
 export interface SystemReader {
-  /** Changes whenever a record does, and at no other time. */
+  /** Changes whenever a record other than the dropped revision does, and at no other time. */
   readonly version: number;
   /** Whether requests without a token are refused. */
   readonly needsTokens: boolean;
@@ -58,6 +59,7 @@ const SETTINGS = "setting/";
 export const HISTORY_MS = "setting/history-ms";
 /** The maximum number of sessions. */
 export const SESSIONS_MAX = "setting/sessions-max";
+const DROPPED_REVISION = "history/dropped";
 const TOKEN = /^token\/(\d+)\/([0-9a-f]+)$/;
 const NONE: readonly ByteString[] = [];
 const FULL: Refused = { kind: "refused", reason: "no-room", at: 0 };
@@ -69,6 +71,7 @@ export class SystemSpace implements SystemReader {
   readonly #tokens = new Map<ByteString, ByteString>();
   readonly #numbers = new Set<number>();
   #needsTokens = false;
+  #version = 0;
   readonly #settings = new Map<ByteString, number>();
 
   constructor(sum = new HashSum()) {
@@ -80,7 +83,7 @@ export class SystemSpace implements SystemReader {
   }
 
   get version(): number {
-    return this.#store.revision;
+    return this.#version;
   }
 
   get needsTokens(): boolean {
@@ -152,6 +155,7 @@ export class SystemSpace implements SystemReader {
         const { wallMs: time, author: principal } = moment;
         const times = { revision, lease: 0, expiresAt, time, principal };
         this.#store.put(key, rangeOf(value), { type: "text", ...times });
+        this.#version = revision;
         this.#know(name, value);
       } else if (this.#store.find(key) !== undefined) this.#remove(key, revision);
     }
@@ -159,9 +163,21 @@ export class SystemSpace implements SystemReader {
     return true;
   }
 
+  get droppedRevision(): number {
+    return Number(this.find(DROPPED_REVISION)?.value ?? 0);
+  }
+
+  /** `revision` is the current one: like a compaction, this change has no revision of its own. */
+  setDroppedRevision(dropped: number, revision: number): void {
+    const times = { revision, lease: 0, expiresAt: 0, time: 0, principal: 0 };
+    this.#store.put(rangeOf(DROPPED_REVISION), rangeOf(`${dropped}`), { type: "text", ...times });
+    this.#store.forgetPast();
+  }
+
   #remove(key: ByteRange, revision: number): void {
     const name = textOf(key);
     this.#store.remove(key, revision);
+    this.#version = revision;
     this.#know(name, undefined);
     this.#store.forgetPast();
   }
@@ -202,6 +218,7 @@ export class SystemSpace implements SystemReader {
   /** Called after the last item of the snapshot was added. */
   begin(revision: number): void {
     this.#store.begin(revision);
+    this.#version = revision;
   }
 }
 

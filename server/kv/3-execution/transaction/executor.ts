@@ -5,7 +5,7 @@
 import { assert, unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { textOf } from "../../1-store/bytes/byte-range.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
@@ -165,6 +165,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#hasCollections = level >= COLLECTIONS_LEVEL;
     this.#editLimits = level >= LEVEL_6 ? withLargeValues(this.limits) : this.limits;
     this.#lessor.atLevel(level);
+    this.records.hasPieces = level >= LEVEL_8;
+    this.records.droppedRevision = this.system.droppedRevision;
   }
 
   /** The log raises the feature level with the entry at this index. */
@@ -412,6 +414,14 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** Makes older revisions unreadable on all replicas. */
   compact(revision: number): TransactionDone {
     compactAll(this, Math.min(revision, this.revision));
+    return { kind: "transaction", succeeded: true, revision: this.revision, results: [] };
+  }
+
+  /** Makes the large values unreadable that were replaced up to this revision. */
+  dropValues(revision: number): TransactionDone {
+    const dropped = Math.max(this.system.droppedRevision, Math.min(revision, this.revision));
+    this.system.setDroppedRevision(dropped, this.revision);
+    this.records.droppedRevision = dropped;
     return { kind: "transaction", succeeded: true, revision: this.revision, results: [] };
   }
 

@@ -232,7 +232,8 @@ export class NestedTransactions {
       case "read": {
         const isNewest = operation.revision === 0;
         const view = isNewest ? this.#records : this.#records.at(operation.revision);
-        this.#count(view, operation.keys, operation.wants, left, operation.limit);
+        const { keys, wants, limit } = operation;
+        if (!this.#count(view, keys, wants, left, limit)) return "compacted";
         if (operation.wants === "count" || !isNewest) break;
         left.answerBytes -= named?.weightIn(operation.keys) ?? 0;
         if (operation.wants !== "records") break;
@@ -248,18 +249,22 @@ export class NestedTransactions {
     return left.answerBytes < 0 || left.writtenBytes < 0 ? "too-large" : undefined;
   }
 
-  #count(view: RecordView, keys: Keys, wants: NestedRead["wants"], left: Left, limit = 0): void {
+  /** Returns false if a wanted value was dropped. */
+  #count(view: RecordView, keys: Keys, wants: NestedRead["wants"], left: Left, limit = 0): boolean {
+    let isReadable = true;
     let shownLeft = limit === 0 ? Number.POSITIVE_INFINITY : limit;
-    visit(view, keys, ({ key, valueBytes }) => {
+    visit(view, keys, ({ key, valueBytes, isDropped }) => {
       left.keys -= weightOfKey(key);
       if (wants !== "count" && shownLeft > 0) {
+        isReadable = isDropped !== true || wants !== "records";
         const bytes = wants === "records" ? lengthOf(valueBytes) : 0;
         left.answerBytes -= bytes + surplusBytesOf(key);
         keeps(lengthOf(key) + bytes);
       }
       shownLeft -= 1;
-      return left.keys >= 0 && left.answerBytes >= 0;
+      return isReadable && left.keys >= 0 && left.answerBytes >= 0;
     });
+    return isReadable;
   }
 
   #isOverQuota(operations: readonly Plain[]): boolean {

@@ -11,13 +11,18 @@ import type { Int64 } from "../../../../storage/index.ts";
 import {
   type ByteRange,
   copyRange,
+  lengthOf,
   rangeOf,
   textOf,
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
+import type { Edit } from "../../1-store/pieces/piece-tree.ts";
+import { editedValue, inPieces, sliceOf } from "../../1-store/pieces/pieced-value.ts";
+import { isText } from "../../1-store/pieces/utf8-transitions.ts";
 import { nameOf } from "../../1-store/records/database.ts";
 import { surplusBytesOf } from "../../1-store/records/key-length.ts";
 import { keysToRemove } from "../../1-store/records/keys-to-remove.ts";
+import { costOfEdit, LARGE_VALUE_BYTES } from "../../1-store/records/large-value.ts";
 import type { ValueType } from "../../1-store/records/record.ts";
 import type {
   KeyedRecord,
@@ -33,6 +38,7 @@ import type {
   DeleteOperation,
   DeleteRangeOperation,
   Expiry,
+  GetOperation,
   PutOperation,
   RangeOperation,
   SetBitOperation,
@@ -49,7 +55,8 @@ import type { Allowance } from "./allowance.ts";
 import { isMet } from "./compare.ts";
 import { addDecimals } from "./decimal.ts";
 import type { Moment } from "./moment.ts";
-import { keptItem, keptRecord } from "./result-room.ts";
+import { BLANK_RECORD, keeps, keptItem, keptRecord } from "./result-room.ts";
+import { boundsOfPart, resultOfPart } from "./value-part.ts";
 import { appendRefusal, bytesUpTo, setBitRefusal, setRangeRefusal, sumOf } from "./value-sizes.ts";
 
 /** A key has a value, a collection or nothing. */
@@ -79,8 +86,14 @@ export class ValueOperations {
     this.#moment = moment;
   }
 
-  get(key: ByteRange): OperationResult {
-    return { kind: "record", record: this.#shown(this.#records.find(key)) };
+  get({ key, part }: GetOperation<ByteRange>): OperationResult {
+    const record = this.#records.find(key);
+    if (part === undefined) return { kind: "record", record: this.#shown(record) };
+    if (part === "length" || record === undefined) return resultOfPart(record, part);
+    if (this.#left.answerBytes <= 0) return { kind: "record", record: "omitted" };
+    const [from, to] = boundsOfPart(part, lengthOf(record.valueBytes));
+    this.#left.answerBytes -= to - from;
+    return keeps(to - from) ? resultOfPart(record, part) : { kind: "record", record: BLANK_RECORD };
   }
 
   put(operation: PutOperation<ByteRange>, revision: number): OperationResult {
@@ -103,12 +116,13 @@ export class ValueOperations {
       expiry,
     }: Pick<PutOperation<ByteRange>, "key" | "value" | "type" | "expiry">,
     revision: number,
+    editBytes?: number,
   ): OperationResult {
     const ending = expiry.kind === "none" ? ENDLESS : this.#endingOf(key, expiry);
     if (typeof ending === "string") return { kind: "refused", reason: ending, at: 0 };
     const { wallMs: time, author: principal } = this.#moment;
     const { lease, expiresAt } = ending;
-    const written = { type, revision, time, principal, lease, expiresAt };
+    const written = { type, revision, time, principal, lease, expiresAt, editBytes };
     this.#whole.remove(key, revision, { cause: "write", time, principal });
     const record = this.#records.put(key, value, written);
     const { createRevision, version } = record;
@@ -206,10 +220,8 @@ export class ValueOperations {
     const reason = appendRefusal(this.#records, operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull()) return TOO_LARGE;
-    const { key, value } = operation;
-    const before = this.#records.find(key)?.value ?? "";
-    const whole = Buffer.from(before + textOf(value), "latin1");
-    return this.#grow(key, wholeOf(whole), isUtf8(whole) ? "text" : "binary", revision);
+    const before = this.#valueOf(operation.key);
+    return this.#writeBytes(operation, before, lengthOf(before), revision);
   }
 
   addDecimal(operation: AddDecimalOperation<ByteRange>, revision: number): OperationResult {
@@ -221,16 +233,21 @@ export class ValueOperations {
   }
 
   setRange(operation: SetRangeOperation<ByteRange>, revision: number): OperationResult {
-    const { key, offset, value } = operation;
     const reason = setRangeRefusal(operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull()) return TOO_LARGE;
-    const before = this.#records.find(key)?.value ?? "";
-    const length = value.to - value.from;
-    const whole = Buffer.alloc(Math.max(before.length, offset + length));
-    whole.write(before, "latin1");
-    copyRange(value, whole, offset);
-    return this.#grow(key, wholeOf(whole), isUtf8(whole) ? "text" : "binary", revision);
+    return this.#writeBytes(operation, this.#valueOf(operation.key), operation.offset, revision);
+  }
+
+  #writeBytes(
+    { key, value, onlyLength }: AppendOperation<ByteRange> | SetRangeOperation<ByteRange>,
+    before: ByteRange,
+    offset: number,
+    revision: number,
+  ): OperationResult {
+    const length = this.#edit(key, before, { offset, bytes: value }, revision);
+    if (onlyLength === true) return { kind: "number", value: length };
+    return { kind: "record", record: this.#shown(this.#records.find(key)) };
   }
 
   /** A bit that has the right value already changes nothing. */
@@ -239,16 +256,15 @@ export class ValueOperations {
     const reason = setBitRefusal(operation, this.#left.limits);
     if (reason !== undefined) return { kind: "refused", reason, at: 0 };
     if (this.#isFull()) return TOO_LARGE;
-    const before = this.#records.find(key)?.value ?? "";
-    const length = bytesUpTo(offset);
+    const before = this.#valueOf(key);
+    const at = bytesUpTo(offset) - 1;
     const mask = 0x80 >> (offset % 8);
-    const byte = length > before.length ? 0 : before.charCodeAt(length - 1);
+    const { bytes, from, to } = sliceOf(before, at, at + 1);
+    const byte = from === to ? 0 : (bytes[from] ?? 0);
     const value = (byte & mask) === 0 ? 0 : 1;
-    if (value !== bit || length > before.length) {
-      const whole = Buffer.alloc(Math.max(before.length, length));
-      whole.write(before, "latin1");
-      whole[length - 1] = bit === 1 ? byte | mask : byte & ~mask;
-      this.#replaceValue(key, wholeOf(whole), isUtf8(whole) ? "text" : "binary", revision);
+    if (value !== bit || from === to) {
+      const changed = wholeOf(Buffer.of(bit === 1 ? byte | mask : byte & ~mask));
+      this.#edit(key, before, { offset: at, bytes: changed }, revision);
     }
     return { kind: "number", value };
   }
@@ -260,8 +276,10 @@ export class ValueOperations {
     const current = found.current ?? head;
     const ending = this.#endingOf(key, expiry);
     if (typeof ending === "string") return { kind: "refused", reason: ending, at: 0 };
+    const isCheap =
+      found.current !== undefined && this.#isInPieces(lengthOf(found.current.valueBytes));
     if (current === undefined || !isChanging(when, current.expiresAt, ending.expiresAt)) {
-      return this.#conditionFailed(found);
+      return this.#conditionFailed(found, isCheap);
     }
     const { createRevision, version, type } = current;
     const isOver = expiry.kind === "ttl" && expiry.ttlMs === 0;
@@ -275,9 +293,11 @@ export class ValueOperations {
       return TOO_LARGE;
     } else {
       const { wallMs: time, author: principal } = this.#moment;
-      const value = rangeOf(current.value);
-      this.#left.writtenBytes -= value.to;
-      this.#records.put(key, value, { type, revision, time, principal, isTouch: true, ...ending });
+      const value = isCheap ? inPieces(current.valueBytes) : rangeOf(current.value);
+      const editBytes = costOfEdit(this.#records, lengthOf(value), 0, 0);
+      this.#left.writtenBytes -= editBytes;
+      const written = { type, revision, time, principal, isTouch: true, editBytes, ...ending };
+      this.#records.put(key, value, written);
     }
     return { kind: "put", revision, createRevision, version };
   }
@@ -313,13 +333,45 @@ export class ValueOperations {
   /** Changes a value and keeps its expiry. */
   #grow(key: ByteRange, value: ByteRange, type: ValueType, revision: number): OperationResult {
     if (this.#isFull()) return TOO_LARGE;
-    this.#replaceValue(key, value, type, revision);
+    this.#replaceValue(key, value, type, revision, lengthOf(value));
     return { kind: "record", record: this.#shown(this.#records.find(key)) };
   }
 
-  #replaceValue(key: ByteRange, value: ByteRange, type: ValueType, revision: number): void {
-    this.#left.writtenBytes -= value.to - value.from;
-    this.#write({ key, value, type, expiry: { kind: "keep" } }, revision);
+  #valueOf(key: ByteRange): ByteRange {
+    return this.#records.find(key)?.valueBytes ?? NO_VALUE;
+  }
+
+  #isInPieces(length: number): boolean {
+    return this.#records.hasPieces === true && length > LARGE_VALUE_BYTES;
+  }
+
+  /** Returns the new length of the value. */
+  #edit(key: ByteRange, before: ByteRange, edit: Edit, revision: number): number {
+    const { offset, bytes } = edit;
+    const length = Math.max(lengthOf(before), offset + lengthOf(bytes));
+    const cost = costOfEdit(this.#records, lengthOf(before), offset, lengthOf(bytes));
+    if (this.#isInPieces(length)) {
+      const value = editedValue(before, edit);
+      const type = isText(value.root.transitions) ? "text" : "binary";
+      this.#replaceValue(key, value, type, revision, cost);
+    } else {
+      const whole = Buffer.alloc(length);
+      copyRange(before, whole, 0);
+      copyRange(bytes, whole, offset);
+      this.#replaceValue(key, wholeOf(whole), isUtf8(whole) ? "text" : "binary", revision, cost);
+    }
+    return length;
+  }
+
+  #replaceValue(
+    key: ByteRange,
+    value: ByteRange,
+    type: ValueType,
+    revision: number,
+    cost: number,
+  ): void {
+    this.#left.writtenBytes -= cost;
+    this.#write({ key, value, type, expiry: { kind: "keep" } }, revision, cost);
   }
 
   /**
@@ -348,10 +400,10 @@ export class ValueOperations {
   }
 
   /** Most callers know no collections, so for a collection the record is reported as omitted. */
-  #conditionFailed({ current, head }: Found): OperationResult {
+  #conditionFailed({ current, head }: Found, isOmitted = false): OperationResult {
     const currentRevision = (current ?? head)?.revision ?? 0;
     const { revision } = this.#records;
-    const shown = head === undefined ? this.#shown(current) : "omitted";
+    const shown = head === undefined && !isOmitted ? this.#shown(current) : "omitted";
     return { kind: "condition-failed", revision, currentRevision, current: shown };
   }
 
@@ -371,6 +423,7 @@ interface Ending {
   readonly expiresAt: number;
 }
 
+const NO_VALUE = rangeOf("");
 const ENDLESS: Ending = { lease: 0, expiresAt: 0 };
 const NO_SUCH_KEY: Refused = { kind: "refused", reason: "no-such-key", at: 0 };
 const TOO_LARGE: Refused = { kind: "refused", reason: "too-large", at: 0 };

@@ -2,14 +2,18 @@
  * A record in an overlay, with its own copy of the key and the value. One command may create
  * 400,000 such records, so they share pooled buffers and equal `RecordNumbers`.
  */
+
 import {
   type ByteRange,
+  copyOf,
   copyRange,
   lengthOf,
   RangePool,
   rangeIn,
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
+import type { PieceNode } from "../../1-store/pieces/piece-tree.ts";
+import { PiecedValue } from "../../1-store/pieces/pieced-value.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type {
   KeyedRecord,
@@ -108,6 +112,29 @@ export class CopiedRecord extends DraftRecord {
 
   get valueLength(): number {
     return this.#end - this.#valueAt;
+  }
+}
+
+/** Shares the pieces of its value, which never change, with the base store. */
+export class PiecedRecord extends DraftRecord {
+  readonly key: ByteRange;
+  /** The memory of the pieces that the base store lacks, counted like that of a copied value. */
+  readonly heldBytes: number;
+  readonly #root: PieceNode;
+
+  constructor(key: ByteRange, root: PieceNode, numbers: RecordNumbers, heldBytes: number) {
+    super(numbers);
+    this.key = copyOf(key);
+    this.heldBytes = heldBytes;
+    this.#root = root;
+  }
+
+  get valueBytes(): ByteRange {
+    return new PiecedValue(this.#root);
+  }
+
+  get valueLength(): number {
+    return this.#root.length;
   }
 }
 

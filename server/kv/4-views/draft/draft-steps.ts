@@ -28,7 +28,7 @@ export class DraftSteps implements EncodedSteps {
 
   constructor() {
     this.#reader.isOfLevel6 = true;
-    this.#reader.hasLongKeys = true;
+    this.#reader.isOfLevel8 = true;
   }
 
   get bytes(): ByteRange {

@@ -14,6 +14,8 @@ import {
   lengthOf,
   pooledRangeOf,
 } from "../../1-store/bytes/byte-range.ts";
+import { PIECE_BYTES } from "../../1-store/pieces/piece-tree.ts";
+import { PiecedValue } from "../../1-store/pieces/pieced-value.ts";
 import { SHORT_KEY_BYTES_MAX, surplusBytesOf } from "../../1-store/records/key-length.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
 import {
@@ -34,7 +36,7 @@ import { WORK } from "../../3-execution/operations/work.ts";
 import type { Meter } from "../dry-run/meter.ts";
 import { type ChangeNode, growthOf, type Sums, sumsIn, type TextRange } from "./change-tree.ts";
 import { type DraftChange, DraftChanges } from "./draft-changes.ts";
-import { CopiedRecord, DraftRecord } from "./draft-record.ts";
+import { CopiedRecord, DraftRecord, PiecedRecord } from "./draft-record.ts";
 import { LastKey } from "./last-key.ts";
 import { MergedScan, textRangeOf } from "./merged-scan.ts";
 
@@ -51,6 +53,7 @@ const SEEN_COPIES = 6;
 export class DraftStore implements LoadedStore {
   readonly revision: number;
   readonly compactedRevision: number;
+  readonly hasPieces: boolean;
   readonly memoryBytes = 0;
   readonly historyBytes = 0;
   size: number;
@@ -95,6 +98,7 @@ export class DraftStore implements LoadedStore {
     this.#now = now;
     this.revision = base.revision;
     this.compactedRevision = base.compactedRevision;
+    this.hasPieces = base.hasPieces === true;
     this.size = base.size;
     this.recordBytes = base.recordBytes;
     this.#keptSize = this.size;
@@ -167,8 +171,18 @@ export class DraftStore implements LoadedStore {
   }
 
   put(key: ByteRange, value: ByteRange, written: Written): StoredRecord {
+    if (value instanceof PiecedValue) return this.#putPieces(key, value, written);
     this.meterChange(key, value);
     return this.write(key, written, (numbers) => new CopiedRecord(key, value, numbers));
+  }
+
+  #putPieces(key: ByteRange, { root }: PiecedValue, written: Written): StoredRecord {
+    const { editBytes = root.length } = written;
+    this.meter.keyChanged(lengthOf(key) + editBytes);
+    const { record } = this.#open(key);
+    const heldBefore = record === undefined ? 0 : memoryOf(record, valueLengthOf(record));
+    const heldBytes = Math.min(heldBefore + 2 * (editBytes + PIECE_BYTES), 2 * root.length);
+    return this.write(key, written, (numbers) => new PiecedRecord(key, root, numbers, heldBytes));
   }
 
   protected write(
@@ -359,5 +373,6 @@ function numbersOfRecord({ revision, createRevision, version }: StoredRecord) {
 
 /** The bytes count twice: the draft has one copy, and the store will get another. */
 function memoryOf(record: StoredRecord | undefined, length: number): number {
+  if (record instanceof PiecedRecord) return record.heldBytes;
   return record === undefined ? 0 : RECORD_BYTES + 2 * length;
 }

@@ -14,6 +14,7 @@ import type {
   Operation,
   Step,
   Transaction,
+  ValuePart,
 } from "../../2-commands/command/operation.ts";
 import type { StreamTime } from "../../2-commands/command/stream-operation.ts";
 import { encodeEffects } from "../../2-commands/command/wide-command.ts";
@@ -211,8 +212,8 @@ export class Draft {
     return step;
   }
 
-  get(key: ByteString): KvRecord | undefined {
-    return new MergedKeys(this.#store, this.#heads).get(this.#rangeOf(key));
+  get(key: ByteString, part?: ValuePart): KvRecord | undefined {
+    return new MergedKeys(this.#store, this.#heads).get(this.#rangeOf(key), part);
   }
 
   /** Returns what a key has, without its value or its elements. */

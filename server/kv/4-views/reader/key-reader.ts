@@ -32,7 +32,7 @@ export function keyReader(present: () => Present): KeyReader {
       return bothOf(expiring, collections.deadlines);
     },
     ...readerOf(merged),
-    get: (key) => merged().get(passingRangeOf(key)),
+    get: (key, part) => merged().get(passingRangeOf(key), part),
     countCollections: ({ start, end, revision, limit }) => {
       let count = 0;
       const { heads } = present().collections;

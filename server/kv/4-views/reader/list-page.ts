@@ -47,6 +47,11 @@ export function listPage(records: Scanned, query: ListQuery): ListPage {
   return { items, groups, next };
 }
 
+/** Whether a page of the past lacks a value (1-store/records/dropped-values.ts). */
+export function hasDroppedValue({ items }: Pick<ListPage, "items">): boolean {
+  return items.some(({ record }) => record.isDropped === true);
+}
+
 /** Returns how many elements a page without a size limit would have. */
 export function countPage(records: Scanned, query: WalkQuery): Counted {
   let count = 0;

@@ -15,7 +15,7 @@ import { KeyRanks } from "../../1-store/engine-store/key-ranks.ts";
 import { DATABASES, databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type { HeldView, KeyRange, Visit } from "../../1-store/records/record-store.ts";
-import type { Operation } from "../../2-commands/command/operation.ts";
+import type { Operation, ValuePart } from "../../2-commands/command/operation.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import {
   holdAll,
@@ -28,6 +28,7 @@ import { describe } from "../../3-execution/collections/described.ts";
 import { rangeOfCollection } from "../../3-execution/collections/element-key.ts";
 import { type Head, headIn, isOfKind } from "../../3-execution/collections/head.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
+import { boundsOfPart, resultOfPart } from "../../3-execution/transaction/value-part.ts";
 import { findItem, type OpenCollection, type Ranks, readCollection } from "./collection-reads.ts";
 import { listPage } from "./list-page.ts";
 import { ITEM_BYTES, pagesOf, type ReadResult, type Room, type Steps, scanOf } from "./pages.ts";
@@ -93,8 +94,8 @@ export class PausableReader {
     return held ?? this.#keys.count(keyRangeOf(start, end));
   }
 
-  get(key: ByteString): KvRecord | undefined {
-    return this.#keys.find(passingRangeOf(key))?.copy();
+  get(key: ByteString, part?: ValuePart): KvRecord | undefined {
+    return this.#keys.get(passingRangeOf(key), part);
   }
 
   list(query: ListQuery): ListPage {
@@ -141,9 +142,15 @@ export class PausableReader {
     const head = heads.find(key);
     const record = head ?? records.find(key);
     switch (operation.kind) {
-      case "get":
-        room.bytes -= record === undefined ? 0 : lengthOf(record.valueBytes);
-        return head === undefined ? { kind: "record", record: record?.copy() } : "wrong-type";
+      case "get": {
+        if (head !== undefined) return "wrong-type";
+        const { part } = operation;
+        const length = record === undefined ? 0 : lengthOf(record.valueBytes);
+        const [from, to] = part === undefined ? [0, length] : boundsOfPart(part, length);
+        room.bytes -= to - from;
+        if (part !== undefined) return resultOfPart(record, part);
+        return { kind: "record", record: record?.copy() };
+      }
       case "describe":
         return { kind: "described", record: record && describe(record, head) };
       case "elements":
@@ -207,7 +214,11 @@ export class PausableReader {
 }
 
 function historyBytesOf({ records, collections }: KeyStores): number {
-  return records.historyBytes + collections.heads.historyBytes + collections.elements.historyBytes;
+  const { heads, elements } = collections;
+  return [records, heads, elements].reduce(
+    (sum, store) => sum + store.historyBytes + (store.replacedPieces?.total ?? 0),
+    0,
+  );
 }
 
 /** Clamps an open-ended range to `whole`. */

@@ -6,7 +6,7 @@ import type { HeldChanges } from "../../1-store/records/held-changes.ts";
 import type { ByteString, KvRecord } from "../../1-store/records/record.ts";
 import type { ChangeScope, VisitChange } from "../../1-store/records/record-store.ts";
 import type { NestedTransaction } from "../../2-commands/command/nested-transaction.ts";
-import type { Transaction } from "../../2-commands/command/operation.ts";
+import type { Transaction, ValuePart } from "../../2-commands/command/operation.ts";
 import type { StreamTime } from "../../2-commands/command/stream-operation.ts";
 import type { NestedDone } from "../../2-commands/results/nested-result.ts";
 import type {
@@ -116,8 +116,10 @@ export interface CollectionRange {
 
 /** Reads keys of every type. A key that holds a collection has the value "" here. */
 export interface KeyReader
-  extends Pick<RevisionReader, "count" | "countKeys" | "get" | "list" | "pin">,
+  extends Pick<RevisionReader, "count" | "countKeys" | "list" | "pin">,
     Pick<KvReader, "changesAfter" | "expiring" | "isUnchanged" | "keyCount"> {
+  /** With `part`, the record has only that part of its value. */
+  get(key: ByteString, part?: ValuePart): KvRecord | undefined;
   /**
    * Returns how many keys of a range held a collection at a revision that is not compacted, up to
    * `limit`. Lists of plain values omit those keys.
@@ -191,6 +193,8 @@ export interface KvReader extends RevisionReader {
   fateOf(requestKey: ByteString): RequestFate | undefined;
   /** The oldest revision that can be read. Changes after it can be watched. */
   readonly compactedRevision: number;
+  /** A record of an earlier revision may lack its value: see `KvRecord.isDropped`. */
+  readonly droppedRevision: number;
   /** The oldest revision for etcd clients, whose watches include their start revision. */
   readonly keptFrom: number;
   /** From 0 to 1: how near the history is to being removed although no client compacted it. */

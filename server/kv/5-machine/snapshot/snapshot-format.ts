@@ -19,10 +19,14 @@ import { SnapshotFormatError } from "../../1-store/errors.ts";
 import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { hexadecimal } from "../../1-store/hashes/hash-sum.ts";
 import type { StateHash, StateNumbers } from "../../1-store/hashes/state-hash.ts";
+import { changedLeaves } from "../../1-store/pieces/piece-tree.ts";
+import { droppedValue, inPieces, PiecedValue } from "../../1-store/pieces/pieced-value.ts";
 import { DATABASE_COUNT } from "../../1-store/records/database.ts";
+import { LARGE_VALUE_BYTES } from "../../1-store/records/large-value.ts";
 import { readNumbers, writeNumbers } from "../../1-store/records/record-codec.ts";
 import type { RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
 import { COLLECTIONS_LEVEL } from "../../2-commands/command/collection-operation.ts";
+import type { ItemWriter } from "./item-writer.ts";
 
 /** "RKVS" in file order. */
 export const STATE_MAGIC = 0x53564b52;
@@ -152,14 +156,30 @@ export function readSummary(reader: FieldReader): StateSummary {
   };
 }
 
+/** Set in the length of a value that was dropped. No bytes follow. From level 8 on. */
+const IS_DROPPED = 2 ** 31;
+
 /** An item of the keys section: key length 2, key, record. */
-export function writeKeyItem(writer: FieldWriter, record: StoredRecord): void {
-  const { key, valueBytes } = record;
+export function writeKeyItem(writer: ItemWriter, record: StoredRecord): void {
+  const { valueBytes } = record;
+  const length = valueBytes.to - valueBytes.from;
+  writeKeyAndNumbers(writer, record);
+  if (!(valueBytes instanceof PiecedValue)) {
+    writer.u32(length);
+    writer.range(valueBytes);
+  } else if (record.isDropped === true) {
+    writer.u32(IS_DROPPED + length);
+  } else {
+    writer.u32(length);
+    writer.leaves = changedLeaves(valueBytes.root, undefined).map(({ node }) => node);
+  }
+}
+
+export function writeKeyAndNumbers(writer: FieldWriter, record: StoredRecord): void {
+  const { key } = record;
   writer.u16(key.to - key.from);
   writer.range(key);
   writeNumbers(writer, record);
-  writer.u32(valueBytes.to - valueBytes.from);
-  writer.range(valueBytes);
 }
 
 interface KeyItem {
@@ -168,9 +188,14 @@ interface KeyItem {
   readonly value: ByteRange;
 }
 
-/** The key and the value are views of the reader's buffer. */
-export function readKeyItem(reader: FieldReader): KeyItem {
+/** The key and a plain value are views of the reader's buffer. `hasPieces`: see `RecordStore`. */
+export function readKeyItem(reader: FieldReader, hasPieces: boolean): KeyItem {
   const key = reader.range(reader.u16());
   const numbers = readNumbers(reader);
-  return { key, numbers, value: reader.range(reader.u32()) };
+  const length = reader.u32();
+  if (!hasPieces || length <= LARGE_VALUE_BYTES)
+    return { key, numbers, value: reader.range(length) };
+  const isDropped = length >= IS_DROPPED;
+  const value = isDropped ? droppedValue(length - IS_DROPPED) : inPieces(reader.range(length));
+  return { key, numbers, value };
 }

@@ -14,8 +14,7 @@ import {
   rangeOf,
   textOf,
 } from "../../1-store/bytes/byte-range.ts";
-import { FieldWriter } from "../../1-store/bytes/bytes.ts";
-import { LEVEL_6 } from "../../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { addRecord, stateHash } from "../../1-store/hashes/state-hash.ts";
 import { DATABASES } from "../../1-store/records/database.ts";
@@ -31,6 +30,7 @@ import { writeSessionItem } from "../../3-execution/sessions/session-item.ts";
 import type { PinnedSessions } from "../../3-execution/sessions/sessions.ts";
 import type { HeldState } from "../../4-views/reader/reader.ts";
 import { hashChange, writeChange } from "./history-item.ts";
+import { ItemWriter } from "./item-writer.ts";
 import {
   CHUNK_BYTES,
   encodeSummary,
@@ -86,7 +86,7 @@ interface Section<Item> {
     passOver: (key: ByteRange) => boolean,
   ) => void;
   readonly keyOf: (item: Item) => ByteString;
-  readonly write: (writer: FieldWriter, item: Item) => void;
+  readonly write: (writer: ItemWriter, item: Item) => void;
   /** Hashes the current item, which is also what is written. */
   readonly hash: (item: Item) => void;
 }
@@ -132,7 +132,8 @@ export class KvStateCapture implements HeldState {
     const hasHistory = recordCount === "not counted";
     const last = summary.revision;
     const sum = this.#sumElsewhere();
-    const writer = new FieldWriter(2 * CHUNK_BYTES);
+    const writer = new ItemWriter(2 * CHUNK_BYTES);
+    writer.hasEdits = summary.featureLevel >= LEVEL_8;
     const lastDatabase = yield* this.#lastDatabase();
     writeHeader(writer, summary, lastDatabase);
     yield* this.#section(writer, recordSection(SECTION_KEYS, records, recordCount, sum));
@@ -161,7 +162,7 @@ export class KvStateCapture implements HeldState {
 
   /** Writes the values or the heads of a database, and then the section with their history. */
   *#withHistory(
-    writer: FieldWriter,
+    writer: ItemWriter,
     sum: HashSum,
     database: number,
     like: typeof SECTION_KEYS | typeof SECTION_HEADS,
@@ -187,7 +188,7 @@ export class KvStateCapture implements HeldState {
 
   /** Writes those sections after the sessions that exist at the feature level. */
   *#fromLeases(
-    writer: FieldWriter,
+    writer: ItemWriter,
     sum: HashSum,
     lastDatabase: number,
   ): IterableIterator<Uint8Array> {
@@ -215,7 +216,7 @@ export class KvStateCapture implements HeldState {
     this.#unpin();
   }
 
-  *#section<Item>(writer: FieldWriter, section: Section<Item>): IterableIterator<Uint8Array> {
+  *#section<Item>(writer: ItemWriter, section: Section<Item>): IterableIterator<Uint8Array> {
     writeSectionHeader(writer, section.type, section.version, section.size);
     let next: ByteString | undefined = "";
     while (next !== undefined) {
@@ -247,9 +248,13 @@ const STEP_ITEMS_MAX = 200;
 const UNCOUNTED = { version: HISTORY_VERSION, size: 0 } as const;
 
 /** Yields an empty chunk if there is nothing to write yet, so that the event loop still runs. */
-function* chunksOfStep(writer: FieldWriter, hasMore: boolean): IterableIterator<Uint8Array> {
+function* chunksOfStep(writer: ItemWriter, hasMore: boolean): IterableIterator<Uint8Array> {
   if (writer.length < CHUNK_BYTES && hasMore) yield NOTHING;
-  while (writer.length >= CHUNK_BYTES) yield writer.shift(CHUNK_BYTES);
+  yield* writer.chunks(CHUNK_BYTES);
+}
+
+function isStepFull(writer: ItemWriter): boolean {
+  return writer.length >= CHUNK_BYTES || writer.leaves.length > 0;
 }
 
 /** The records of a view, in the database that the type of the section names. */
@@ -276,7 +281,7 @@ function recordSection(
  * there are more.
  */
 function writeItems<Item>(
-  writer: FieldWriter,
+  writer: ItemWriter,
   { scan, keyOf, write, hash }: Section<Item>,
   from: ByteString,
 ): ByteString | undefined {
@@ -285,11 +290,11 @@ function writeItems<Item>(
   let passed = 0;
   const visit = (item: Item): boolean => {
     written += 1;
-    if (writer.length >= CHUNK_BYTES || written > STEP_ITEMS_MAX) {
+    if (isStepFull(writer) || written > STEP_ITEMS_MAX) {
       next = keyOf(item);
       return false;
     }
-    writeItem(writer, () => write(writer, item));
+    writer.item(() => write(writer, item));
     hash(item);
     return true;
   };
@@ -323,7 +328,7 @@ function* hasItems(view: HeldView, database: number, last: number): Generator<Ui
   return isFound;
 }
 
-function writeHeader(writer: FieldWriter, summary: StateSummary, lastDatabase: number): void {
+function writeHeader(writer: ItemWriter, summary: StateSummary, lastDatabase: number): void {
   writer.u32(STATE_MAGIC);
   writer.u8(STATE_FORMAT_VERSION);
   writeSummary(writer, summary);
@@ -331,7 +336,7 @@ function writeHeader(writer: FieldWriter, summary: StateSummary, lastDatabase: n
 }
 
 function writeSectionHeader(
-  writer: FieldWriter,
+  writer: ItemWriter,
   type: number,
   version: number,
   count: number,
@@ -343,7 +348,7 @@ function writeSectionHeader(
 
 /** Writes the changes after `records`, up to `last`. */
 function* historySection(
-  writer: FieldWriter,
+  writer: ItemWriter,
   sum: HashSum,
   type: number,
   records: HeldView,
@@ -367,7 +372,7 @@ interface Place {
 
 /** Writes the changes of one step. Returns where to continue; undefined at the end. */
 function writeChanges(
-  writer: FieldWriter,
+  writer: ItemWriter,
   sum: HashSum,
   records: HeldView,
   { after, behind, last, database }: Place & Readonly<Record<"last" | "database", number>>,
@@ -375,21 +380,13 @@ function writeChanges(
   let next: Place | undefined;
   let written = 0;
   const visit: VisitHeldChange = (change, isFinal) => {
-    writeItem(writer, () => writeChange(writer, change));
+    writer.item(() => writeChange(writer, change));
     hashChange(sum, change, records.revision, isFinal);
     written += 1;
-    if (writer.length >= CHUNK_BYTES || written >= STEP_ITEMS_MAX)
+    if (isStepFull(writer) || written >= STEP_ITEMS_MAX)
       next = { after: change.revision - 1, behind: copyOf(change.key) };
     return next === undefined;
   };
   records.changesBetween(after, last, visit, { database, behind });
   return next;
-}
-
-/** Writes an item with its length as a prefix. */
-function writeItem(writer: FieldWriter, write: () => void): void {
-  const lengthAt = writer.length;
-  writer.u32(0);
-  write();
-  writer.patchU32(lengthAt, writer.length - lengthAt - 4);
 }

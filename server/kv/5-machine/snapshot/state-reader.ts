@@ -9,6 +9,7 @@
 import { compareRanges } from "../../1-store/bytes/byte-range.ts";
 import { asBuffer, FieldReader } from "../../1-store/bytes/bytes.ts";
 import { SnapshotFormatError } from "../../1-store/errors.ts";
+import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { HASH_VERSION, stateHash } from "../../1-store/hashes/state-hash.ts";
 import type { DatabaseStore } from "../../1-store/records/database-store.ts";
@@ -107,6 +108,8 @@ export class StateReader {
   #itemsLeft = 0;
   /** Whether the keys section has the compacted revision, and a history of changes follows. */
   #hasHistory = false;
+  /** Whether the current section has values that their store keeps in pieces. */
+  #hasPieces = false;
 
   /** Throws if this build cannot use the state. Called before anything is read. */
   readonly #check: (summary: StateSummary) => void;
@@ -263,6 +266,8 @@ export class StateReader {
     if (type === SECTION_SESSIONS && version === 1) this.#sum1 = this.#sum.fork();
     this.#section = type;
     this.#parts = partsOfSection(type);
+    const isOfValues = this.#parts.like === SECTION_KEYS || this.#parts.like === SECTION_HISTORY;
+    this.#hasPieces = isOfValues && (this.#summary?.featureLevel ?? 0) >= LEVEL_8;
     this.#lastRecord = undefined;
     this.#version = version;
     this.#itemsLeft = isUncounted ? UNCOUNTED : count;
@@ -277,9 +282,9 @@ export class StateReader {
   #item(): void {
     const { database, like } = this.#parts;
     if (like === SECTION_HISTORY) {
-      replayChange(this.#reader, this.#records.storeOf(database));
+      replayChange(this.#reader, this.#records.storeOf(database), this.#hasPieces);
     } else if (like === SECTION_HEAD_HISTORY) {
-      replayChange(this.#reader, this.#heads.storeOf(database));
+      replayChange(this.#reader, this.#heads.storeOf(database), false);
     } else if (this.#section !== SECTION_SESSIONS) {
       this.#record();
     } else {
@@ -295,7 +300,7 @@ export class StateReader {
   }
 
   #record(): void {
-    const { key, numbers, value } = readKeyItem(this.#reader);
+    const { key, numbers, value } = readKeyItem(this.#reader, this.#hasPieces);
     const last = this.#lastRecord;
     if (last !== undefined && compareRanges(last.key, key) >= 0) throw notInOrder();
     this.#lastRecord = this.#store.load(key, value, numbers);

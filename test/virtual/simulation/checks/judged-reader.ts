@@ -166,6 +166,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.compactedRevision;
   }
 
+  get droppedRevision(): number {
+    return this.#reader.droppedRevision;
+  }
+
   at(revision: number): RevisionReader | "compacted" | "ahead" {
     return this.#reader.at(revision);
   }

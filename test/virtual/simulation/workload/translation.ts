@@ -118,6 +118,7 @@ export function intentOf(command: Command): Intent {
     case "run":
       return { kind: command.kind, run: runOf(command.run) };
     case "compact":
+    case "drop-values":
     case "part":
     case "malformed":
       throw new Violation(`a ${command.kind} command is submitted`);

@@ -1,0 +1,34 @@
+/** Reads of parts of a value, which do not copy the rest from feature level 8 on. */
+import { type ByteString, LEVEL_8, partOfRecord, type ValuePart } from "../../../kv/index.ts";
+import type { Action, Found } from "../action.ts";
+import type { Session } from "../connection/session.ts";
+import type { Reply } from "../wire/reply.ts";
+
+/** Whether the log knows reads of parts, and edits whose result is only a length. */
+export function knowsParts({ node }: Session): boolean {
+  return node.featureLevel >= LEVEL_8;
+}
+
+/** `answer` gets a record for each part, whose value is that part. */
+export function readParts(
+  session: Session,
+  key: ByteString,
+  parts: readonly ValuePart[],
+  answer: (found: Found, reply: Reply) => void,
+): Action {
+  if (knowsParts(session) && parts.length > 0) return { kind: "read", keys: [key], parts, answer };
+  return {
+    kind: "read",
+    keys: [key],
+    answer: ([record], reply) => {
+      const found = parts.map((part) => record && partOfRecord(record, part));
+      answer(found, reply);
+    },
+  };
+}
+
+export function readLength(session: Session, key: ByteString): Action {
+  return readParts(session, key, ["length"], ([record], reply) =>
+    reply.integer(record?.wholeLength ?? 0),
+  );
+}
