@@ -68,6 +68,7 @@ export class ClientPorts {
       const redis = this.#createRedis(redisListen.host);
       await completion((done) => redis.listen(redisListen.port, done));
       this.#redis = redis;
+      this.#announceRedis({ host: redisListen.host, port: redis.port });
     }
     if (etcdListen !== undefined) {
       const etcd = this.#createEtcd(etcdListen.host);
@@ -131,6 +132,15 @@ export class ClientPorts {
     // Nothing waits for these ports, because an idle client may take seconds to notice its end.
     this.#redis?.close(graceMs, undefined, clock);
     this.#etcd?.close(graceMs, undefined, clock);
+  }
+
+  /** A port that listens on all interfaces is announced with the host for clients. */
+  #announceRedis(listening: HostPort): void {
+    const { config, channels } = this.#parts;
+    const isEverywhere = listening.host === "0.0.0.0" || listening.host === "::";
+    const ownHost = isEverywhere ? parseHostPort(config.own.client)?.host : undefined;
+    const reached = { host: ownHost ?? listening.host, port: listening.port };
+    channels.others.announce(redisAddressOf(config, this.#certificate, reached));
   }
 
   #limitsOf(protocol: Protocol): PortLimits {

@@ -16,6 +16,7 @@ import type { Channels } from "./channels/channels.ts";
 import { Notifications } from "./channels/notifications.ts";
 import { CommandTable } from "./command-table.ts";
 import { infoText, runIdOf, type ServerFacts } from "./commands/info.ts";
+import { sentinelsOf } from "./commands/sentinel.ts";
 import { Accounts } from "./connection/accounts.ts";
 import { clientIdOf } from "./connection/client-ids.ts";
 import { Connection } from "./connection/connection.ts";
@@ -143,6 +144,7 @@ export class RespService {
         return gateway.status().holdings?.stateBytesMax;
       },
       advertised: options.advertised,
+      sentinels: () => sentinelsOf(gateway, options.channels.others),
       info: (sections, isVisible) => infoText(gateway, this.#facts, sections, isVisible),
     };
   }

@@ -28,6 +28,11 @@ const PROGRAMS: readonly Tried[] = [
     ...inPython("locks.py", "redis", "limits"),
   },
   { name: "Redisson", works: ["locks", "maps"], ...inJava("Redissons.java") },
+  {
+    name: "Redisson with Sentinels",
+    works: ["locks", "maps"],
+    ...inJava("Redissons.java", "-Dsentinel=true"),
+  },
   { name: "Spring Session", works: ["sessions"], ...inJava("Sessions.java") },
 ];
 

@@ -35,6 +35,10 @@ for (const prefix of ["fixedWindow", "slidingWindow", "tokenBucket"]) {
   counters[prefix] = async () => LIMIT - (await wide.limit("ben")).remaining;
 }
 
+await redis.sadd("typed", 1);
+const [, typed] = await redis.scan(0, { match: "typed", count: 1_000, withType: true });
+assert.deepEqual(typed, [{ key: "typed", type: "set" }]);
+
 let isOver = false;
 const lagging = new Set();
 const loops = Object.entries(counters).map(async ([name, add]) => {

@@ -246,3 +246,17 @@ test("a killed connection is answered, so that its client does not repeat it", a
   await post("", `["CLIENT","KILL","ID",${id}]`);
   assert.match(await answer, /^400 \{"error":"ERR outcome unknown/u);
 });
+
+test("SCAN can name the types, and a format other than JSON is refused", async (context) => {
+  const { post } = await start(context);
+  await post("/pipeline", '[["SET","a",1],["SADD","ab",1],["SET","b",1]]');
+  assert.equal(
+    await post("", '["scan",0,"withtype","match","a*"]', { "upstash-response-format": "json" }),
+    '200 {"result":["0",["a","string","ab","set"]]}',
+  );
+  assert.match(
+    await post("", '["SET","c",1]', { "upstash-response-format": "resp2" }),
+    /^400 .*must be json/u,
+  );
+  assert.equal(await post("", '["EXISTS","c"]'), '200 {"result":0}');
+});

@@ -30,6 +30,10 @@ const SHARED = {
         .literal("base64", "must be base64")
         .optional()
         .describe("Encodes the strings of results, except for the status OK."),
+      "Upstash-Response-Format": z
+        .literal("json", "must be json; for RESP, use the Redis port")
+        .optional()
+        .describe("Replies are always JSON."),
       "Idempotency-Key": refused,
       "If-Lock": refused,
       [SESSION_HEADER]: refused,

@@ -8,10 +8,12 @@
  * - A message that does not fit into the buffer for a node is lost. If that happens to a count, the
  *   node gets a new connection and all counts.
  *
- * The nodes also tell each other who waits for elements (waits.ts), and of SCRIPT FLUSH.
+ * The nodes also tell each other who waits for elements (waits.ts), of SCRIPT FLUSH, and where
+ * their Redis ports are.
  */
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
+import type { HostPort } from "../../../platform/address.ts";
 import type { AsideListener, AsideState, AsideTalk } from "../../../replica/peer/index.ts";
 import { NAME_KINDS, Names } from "./names.ts";
 import { type Count, decodeTalk, encodeTalk } from "./talk.ts";
@@ -32,6 +34,14 @@ interface OtherNode {
   /** The last question that the peer asked, and the last one that the peer answered. */
   asked: number;
   answered: number;
+  port?: OtherPort;
+}
+
+/** The Redis port of another node. Nodes of 0.4.0 do not announce theirs. */
+export interface OtherPort extends HostPort {
+  readonly id: number;
+  /** Whether the connection over which the node announced the port is still open. */
+  readonly isConnected: boolean;
 }
 
 /** Subscriptions that wait until this question is answered. */
@@ -57,6 +67,7 @@ export class OtherNodes implements AsideListener {
   ownWaits: () => readonly Wait[] = () => [];
   readonly #flushListeners: (() => void)[] = [];
   #talk: AsideTalk | undefined;
+  #address: HostPort | undefined;
   /** The number of the last question. */
   #asked = 0;
   #waiting: readonly Waiting[] = [];
@@ -77,6 +88,16 @@ export class OtherNodes implements AsideListener {
   /** The names to which the clients of other nodes subscribe. */
   get names(): readonly Names[] {
     return [...this.#nodes.values()].map(({ names }) => names);
+  }
+
+  get ports(): readonly OtherPort[] {
+    return [...this.#nodes.values()].flatMap(({ port }) => port ?? []);
+  }
+
+  /** Tells the other nodes, now and on each new connection, where clients find this one. */
+  announce(address: HostPort): void {
+    this.#address = address;
+    for (const [id, { state }] of this.#nodes) if (state === "open") this.#tellAddress(id);
   }
 
   /** Returns the number of subscriptions to which the message was sent. */
@@ -135,6 +156,7 @@ export class OtherNodes implements AsideListener {
     node.state = state;
     node.isAwaited = state !== "closed";
     if (state === "open") {
+      this.#tellAddress(id);
       this.#tell(id, countsOf(this.#own.names));
       this.#tellWaits(id, this.ownWaits(), []);
       this.#ask(id);
@@ -148,6 +170,7 @@ export class OtherNodes implements AsideListener {
     node.names.clear();
     this.waits.clear(id);
     node.asked = 0;
+    if (node.port !== undefined) node.port = { ...node.port, isConnected: false };
     node.isAwaited = isOpen && node.state !== "closed";
     this.#settle();
   }
@@ -184,6 +207,9 @@ export class OtherNodes implements AsideListener {
       case "script-flush":
         for (const listener of this.#flushListeners) listener();
         return;
+      case "address":
+        node.port = { id, host: talk.host, port: talk.port, isConnected: true };
+        return;
       case undefined:
     }
   }
@@ -216,6 +242,11 @@ export class OtherNodes implements AsideListener {
       this.#talk?.renew(id);
       return;
     }
+  }
+
+  #tellAddress(id: number): void {
+    if (this.#address === undefined) return;
+    if (!this.#send(id, encodeTalk({ kind: "address", ...this.#address }))) this.#talk?.renew(id);
   }
 
   #ask(id: number): void {

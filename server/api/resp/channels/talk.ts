@@ -32,7 +32,9 @@ export type Talk =
   /** Answers this question and all earlier ones. */
   | { readonly kind: "answer"; readonly number: number }
   | { readonly kind: "waits"; readonly begun: readonly Wait[]; readonly ended: readonly number[] }
-  | { readonly kind: "script-flush" };
+  | { readonly kind: "script-flush" }
+  /** Where clients find the Redis port of the node. */
+  | { readonly kind: "address"; readonly host: string; readonly port: number };
 
 export interface Count {
   readonly kind: NameKind;
@@ -76,6 +78,7 @@ const TALK: TalkFormat<Talk> = union("kind", {
   answer: [3, { number: UINT }],
   waits: [4, { begun: list(U32, WAIT), ended: list(U32, UINT) }],
   "script-flush": [5, {}],
+  address: [6, { host: STRING, port: U32 }],
 });
 
 class TalkError extends Error {}

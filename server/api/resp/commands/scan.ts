@@ -158,15 +158,23 @@ interface ScanOptions {
   readonly count: number;
   /** Only keys of this type. */
   readonly type: string | undefined;
+  /** WITHTYPE, an option of Upstash: each key is followed by its type. */
+  readonly showsTypes: boolean;
 }
 
 function parseScan(options: readonly ByteString[]): ScanOptions | Action {
   let pattern = "*";
   let count = COUNT_DEFAULT;
   let type: string | undefined;
-  for (let at = 0; at < options.length; at += 2) {
+  let showsTypes = false;
+  for (let at = 0; at < options.length; at += 1) {
     const name = options[at]?.toUpperCase();
-    const value = options[at + 1];
+    if (name === "WITHTYPE") {
+      showsTypes = true;
+      continue;
+    }
+    at += 1;
+    const value = options[at];
     if (value === undefined) return SYNTAX_ERROR;
     if (name === "MATCH") pattern = value;
     else if (name === "TYPE") type = value.toLowerCase();
@@ -177,7 +185,7 @@ function parseScan(options: readonly ByteString[]): ScanOptions | Action {
       count = Math.min(wanted, COUNT_MAX);
     } else return SYNTAX_ERROR;
   }
-  return { pattern, count: Math.min(count, keysFor(pattern, COUNT_MAX)), type };
+  return { pattern, count: Math.min(count, keysFor(pattern, COUNT_MAX)), type, showsTypes };
 }
 
 type Answer = Pick<Reply, "list" | "bulk" | "bulks" | "error">;
@@ -198,7 +206,7 @@ class Scans {
   }
 
   #answer(reader: Listing, start: ByteString, options: ScanOptions, reply: Answer): void {
-    const { pattern, count, type } = options;
+    const { pattern, count, type, showsTypes } = options;
     const { items, next } = keysIn(reader, { start, end: undefined }, count);
     const wanted = items.filter(({ record }) => type === undefined || typeOf(record) === type);
     const names = wanted.map(({ key }) => key);
@@ -209,7 +217,13 @@ class Scans {
     }
     reply.list(2);
     reply.bulk(next === undefined ? "0" : String(this.#cursors.cursorFor(next)));
-    reply.bulks(keys);
+    if (!showsTypes) {
+      reply.bulks(keys);
+      return;
+    }
+    const matched = new Set(keys);
+    const shown = wanted.filter(({ key }) => matched.has(key));
+    reply.bulks(shown.flatMap(({ key, record }) => [key, typeOf(record)]));
   }
 
   /** The cursor is old or from another node, so its key must be found. */

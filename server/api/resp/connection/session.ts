@@ -3,6 +3,7 @@ import type { Clocks, CommandLimits } from "../../../kv/index.ts";
 import type { HostPort } from "../../../platform/address.ts";
 import type { Principal } from "../../access/principal.ts";
 import type { Activity } from "../../insight/index.ts";
+import type { OtherPort } from "../channels/other-nodes.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { Subscriptions } from "../channels/subscriptions.ts";
 import type { ClockOffset } from "../keys/clock-offset.ts";
@@ -26,11 +27,18 @@ export interface ClientInfo {
   database?: number;
   library: string;
   libraryVersion: string;
+  /** How often the client has sent SENTINEL SENTINELS. */
+  sentinelPolls?: number;
   /** Set by the connection, for the commands that concern other clients. */
   session?: Pick<Session, "account" | "inbox" | "subscriptions" | "tracking">;
 }
 
 export type ReplyMode = "on" | "off" | "skip";
+
+export interface Sentinel extends OtherPort {
+  readonly runId: string;
+  readonly isLeader: boolean;
+}
 
 /** What commands can see of the node. */
 export interface NodeView extends NodeLimits {
@@ -54,6 +62,8 @@ export interface NodeView extends NodeLimits {
   /** `activity` and `stateBytesMax` are undefined in a script. */
   readonly activity?: Pick<Activity, "slow" | "forgetSlow"> | undefined;
   readonly stateBytesMax?: number | undefined;
+  /** The other nodes whose Redis port is known; undefined in a script. */
+  readonly sentinels?: () => readonly Sentinel[];
   /** Returns where clients find this node. The default is the address that was reached. */
   readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
 }

@@ -11,6 +11,7 @@ import type { Channels } from "../channels/channels.ts";
 import { Notifications } from "../channels/notifications.ts";
 import type { AllUnread } from "../channels/unread.ts";
 import { CommandTable } from "../command-table.ts";
+import { sentinelsOf } from "../commands/sentinel.ts";
 import { Accounts } from "../connection/accounts.ts";
 import { Connection } from "../connection/connection.ts";
 import { FirstLevelWait } from "../connection/opening.ts";
@@ -116,6 +117,7 @@ export class Talker {
         get hasLeader() {
           return gateway.leader() !== undefined;
         },
+        sentinels: () => sentinelsOf(gateway, this.channels.others),
         runId: "7".repeat(40),
         info: (_sections, isVisible) => DATABASES.filter(isVisible).join(),
       },

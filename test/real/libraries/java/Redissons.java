@@ -10,7 +10,7 @@ import org.redisson.config.Config;
 
 /**
  * Uses the locks and maps of Redisson until its input ends, as locks.py does it with libraries for
- * Python. Its arguments are the Redis ports.
+ * Python. Its arguments are the Redis ports; with `-Dsentinel=true`, they are its Sentinels.
  */
 public class Redissons {
   static final int THREADS = 3;
@@ -24,8 +24,12 @@ public class Redissons {
 
   public static void main(String[] ports) throws Exception {
     Config config = new Config();
-    var nodes = config.useReplicatedServers();
-    for (String port : ports) nodes.addNodeAddress("redis://127.0.0.1:" + port);
+    for (String port : ports) {
+      String address = "redis://127.0.0.1:" + port;
+      if (Boolean.getBoolean("sentinel")) {
+        config.useSentinelServers().setMasterName("mymaster").addSentinelAddress(address);
+      } else config.useReplicatedServers().addNodeAddress(address);
+    }
     RedissonClient redisson = Redisson.create(config);
     Map<String, AtomicInteger> rounds = new TreeMap<>();
     run("locks", name -> lock(redisson.getLock("redisson")), rounds);

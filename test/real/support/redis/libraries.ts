@@ -44,9 +44,10 @@ export function inGo(...words: readonly string[]): LibraryProgram {
   return { command: [GO, ...words], skip };
 }
 
-export function inJava(file: string): LibraryProgram {
+export function inJava(file: string, ...options: readonly string[]): LibraryProgram {
   const isInstalled =
     existsSync(JARS) && readdirSync(JARS).length > 0 && canRun("java", "-version");
   const skip = isInstalled ? false : `needs Java, Maven and ${INSTALL}`;
-  return { command: ["java", "-cp", join(JARS, "*"), join(LIBRARIES, "java", file)], skip };
+  const source = join(LIBRARIES, "java", file);
+  return { command: ["java", ...options, "-cp", join(JARS, "*"), source], skip };
 }
