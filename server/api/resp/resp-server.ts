@@ -70,6 +70,9 @@ export class RespServer {
 
   listen(port: number, done: (error: Error | undefined) => void): void {
     const { bindAddress: host, logger } = this.#options;
+    this.#server.once("listening", () => {
+      this.#options.service.port = this.port;
+    });
     listenAt(this.#server, { host, port }, done, (error) => {
       logger.error({ error: error.message }, "the server for Redis clients reported an error");
     });
@@ -110,6 +113,7 @@ export class RespServer {
     }
     const free = this.#places.take(socket.remoteAddress ?? "");
     if (typeof free === "string") {
+      this.#options.service.traffic.rejectedConnections += 1;
       socket.write(TOO_MANY);
       endSoon(socket, this.#options.clock);
       return;
@@ -127,7 +131,12 @@ export class RespServer {
       destroy: () => socket.destroy(),
     });
     this.#connections.set(socket, connection);
-    socket.on("data", (chunk) => service.receive(connection, chunk));
+    const { traffic } = service;
+    socket.on("data", (chunk) => {
+      traffic.reads += 1;
+      traffic.inputBytes += chunk.length;
+      service.receive(connection, chunk);
+    });
     socket.allowHalfOpen = true;
     socket.on("end", () => {
       connection.halfClosed();
@@ -142,14 +151,21 @@ export class RespServer {
   }
 }
 
-function portOf(socket: Socket, client: ClientInfo, { clock, logger }: RespServerOptions): Port {
+function portOf(socket: Socket, client: ClientInfo, options: RespServerOptions): Port {
+  const { clock, logger } = options;
+  const { traffic } = options.service;
   return {
-    write: (text) => socket.write(text, "latin1"),
+    write: (text) => {
+      traffic.writes += 1;
+      traffic.outputBytes += text.length;
+      return socket.write(text, "latin1");
+    },
     end: () => endSoon(socket, clock),
     cutOff: (unreadBytes) => {
       const advice = "read the replies while sending, or send shorter pipelines";
       const facts = { client: client.address, name: client.name, unreadBytes, advice };
       logger.warn(facts, "closed the connection of a Redis client that does not read its replies");
+      traffic.cutOffConnections += 1;
       socket.destroy();
     },
     pause: () => socket.pause(),

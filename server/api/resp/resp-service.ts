@@ -25,6 +25,7 @@ import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
 import { keepRequestsWithinMemory } from "./connection/request-size.ts";
 import type { ClientInfo, NodeView } from "./connection/session.ts";
+import type { Traffic } from "./connection/traffic.ts";
 import { ClockOffset } from "./keys/clock-offset.ts";
 import { budgetOf } from "./level-rules.ts";
 import { RESP_LIMITS } from "./limits.ts";
@@ -57,6 +58,8 @@ interface Transport {
 }
 
 export class RespService {
+  /** The number of the Redis port; 0 without one. */
+  port = 0;
   readonly #options: RespServiceOptions;
   readonly #table: CommandTable;
   readonly #meters: CommandMeters;
@@ -158,7 +161,18 @@ export class RespService {
       connections: this.#lastId,
       meters: this.#meters.activity.meters.of("redis").filter(({ count }) => count > 0),
       ...this.#accounts.lookups,
+      port: this.port,
+      traffic: this.traffic,
+      lastSecond: this.traffic.perSecond(this.activity.clock.now()),
+      scripts: this.#table.scripts.size,
+      channels: this.#options.channels.names,
+      tracked: this.#accounts.tracked.counts,
+      trackingClients: this.#node.clients.filter(({ session }) => session?.tracking).length,
     };
+  }
+
+  get traffic(): Traffic {
+    return this.#meters.traffic;
   }
 
   get activity(): Activity {

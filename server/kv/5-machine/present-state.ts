@@ -209,6 +209,10 @@ export class PresentState implements KvReader {
       : longNested(executor, evaluate);
   }
 
+  get expiredCount(): number {
+    return this.#state.executor.expiredCount;
+  }
+
   pin(): PinnedReader {
     return pinnedReader(this.#state.executor.records, this.revision);
   }

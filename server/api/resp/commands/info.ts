@@ -1,11 +1,18 @@
 /** The reply to INFO: the fields that tools expect, as far as they are true for this node. */
-import { totalmem } from "node:os";
 import { DATABASES, keyIn } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
 import type { Meter } from "../../insight/index.ts";
 import { REDIS_VERSION } from "../version.ts";
+import {
+  type Figures,
+  inMebibytes,
+  memoryFigures,
+  type Section,
+  serverFigures,
+  statsFigures,
+} from "./info-figures.ts";
 
-export interface ServerFacts {
+export interface ServerFacts extends Figures {
   /** The version of this software. */
   readonly version: string;
   readonly clients: number;
@@ -18,8 +25,6 @@ export interface ServerFacts {
   readonly hits: number;
   readonly misses: number;
 }
-
-type Section = Readonly<Record<string, string | number>>;
 
 const SOFTWARE = { redis_version: REDIS_VERSION, server_name: "raft-kv", redis_mode: "standalone" };
 const ALL = new Set(["", "all", "default", "everything"]);
@@ -61,20 +66,16 @@ export function runIdOf({
   return `${clusterId}-${nodeId}`.padEnd(40, "0").slice(0, 40);
 }
 
-function inMebibytes(bytes: number): string {
-  return `${(bytes / 2 ** 20).toFixed(2)}M`;
-}
-
 /** Alerts compare `used_memory` with `maxmemory`, so it is what counts against that limit. */
 function memoryOf({ holdings }: ReturnType<Gateway["status"]>): Section {
   const { stateBytes = 0, stateBytesPeak = 0, stateBytesMax = 0 } = holdings ?? {};
   return {
     used_memory: stateBytes,
     used_memory_human: inMebibytes(stateBytes),
-    used_memory_rss: process.memoryUsage.rss(),
+    used_memory_dataset: stateBytes,
     used_memory_peak: stateBytesPeak,
     used_memory_peak_human: inMebibytes(stateBytesPeak),
-    total_system_memory: totalmem(),
+    used_memory_peak_perc: `${(stateBytesPeak && (100 * stateBytes) / stateBytesPeak).toFixed(2)}%`,
     maxmemory: stateBytesMax,
     maxmemory_human: inMebibytes(stateBytesMax),
     maxmemory_policy: "noeviction",
@@ -103,16 +104,21 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
       run_id: runIdOf(status),
       uptime_in_seconds: Math.floor(status.uptimeMs / 1_000),
       uptime_in_days: Math.floor(status.uptimeMs / 86_400_000),
+      ...serverFigures(facts, gateway.clocks.wallTimeMs),
     },
     clients: {
       connected_clients: facts.clients,
       maxclients: facts.clientsMax,
       blocked_clients: facts.blocked,
+      tracking_clients: facts.trackingClients,
+      cluster_connections: 0,
     },
-    memory: memoryOf(status),
+    memory: { ...memoryOf(status), ...memoryFigures(facts) },
     persistence: { loading: status.caughtUp ? 0 : 1, aof_enabled: 1, rdb_bgsave_in_progress: 0 },
     stats: {
       total_connections_received: facts.connections,
+      ...statsFigures(facts),
+      expired_keys: gateway.reader.expiredCount,
       total_commands_processed: facts.meters.reduce((sum, { count }) => sum + count, 0),
       total_error_replies: facts.meters.reduce((sum, { errors }) => sum + errors, 0),
       keyspace_hits: facts.hits,

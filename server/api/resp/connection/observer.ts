@@ -12,6 +12,7 @@ import { keysAmong } from "../commands/description.ts";
 import type { WrittenKeys } from "../scripts/call-leader.ts";
 import { skipReplies } from "../wire/skip-replies.ts";
 import { writtenKeys } from "./accounts.ts";
+import { Traffic } from "./traffic.ts";
 
 /** A command as it was sent, and what it was compiled to. */
 export interface Sent {
@@ -39,6 +40,7 @@ const ENDS_TRANSACTION: ReadonlySet<string> = new Set(["exec", "discard", "reset
 /** The meters of a port, by the names in lower and in upper case. */
 export class CommandMeters {
   readonly activity: Activity;
+  readonly traffic = new Traffic();
   /** Undefined without an audit log. */
   readonly written: WrittenKeys | undefined;
   readonly #table: Pick<CommandTable, "named">;
@@ -111,6 +113,7 @@ export class Observer implements Finished {
     const startedMs = this.startedMs;
     const replies = text.startsWith("-") || text.includes("\n-") ? new Replies(text) : undefined;
     const nowMs = activity.clock.now();
+    this.#meters.traffic.finished(count, nowMs);
     this.#replies = "";
     this.token = token;
     for (let at = 0; at < count; at += 1) {

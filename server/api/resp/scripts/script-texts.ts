@@ -55,6 +55,10 @@ export class ScriptTexts {
     return text;
   }
 
+  get size(): number {
+    return this.#texts.size;
+  }
+
   clear(): void {
     this.#texts.clear();
     this.#newest = undefined;

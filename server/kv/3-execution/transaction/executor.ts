@@ -78,6 +78,8 @@ export const HISTORY_LEVEL = 3;
 const OVER_QUOTA: Refused = { kind: "refused", reason: "over-quota", at: 0 };
 
 export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> {
+  /** See `KvReader`. */
+  expiredCount = 0;
   readonly records: LoadedStore;
   readonly collections: Collections;
   readonly system: SystemSpace;
@@ -185,6 +187,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
       this.#forgetHistory();
     }
     const ending = this.#beginCollections(revision, EXPIRED_PER_ENTRY - due.length);
+    this.expiredCount += due.length + ending;
     const left = this.#coordinator.expire(
       moment,
       leasesEndBy,

@@ -140,6 +140,8 @@ export interface KeyReader
  * through `withCollections` and the operations given to `evaluate`.
  */
 export interface KvReader extends RevisionReader {
+  /** The keys whose time has run out since this state was loaded. It is no part of the state. */
+  readonly expiredCount: number;
   readonly withCollections: KeyReader;
   /** Pins the state for a backup. It must be released. */
   capture(): HeldState;

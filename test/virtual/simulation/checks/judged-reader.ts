@@ -130,6 +130,10 @@ export class JudgedReader implements KvReader {
     return this.#reader.featureLevel;
   }
 
+  get expiredCount(): number {
+    return this.#reader.expiredCount;
+  }
+
   get clusterTime(): number {
     return this.#reader.clusterTime;
   }
