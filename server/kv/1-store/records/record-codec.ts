@@ -55,9 +55,26 @@ function checksumOfLong({ bytes, from, to }: ByteRange): number {
   for (let at = from; at < to; at += SLICE_BYTES) {
     const slice = bytes.subarray(at, Math.min(to, at + SLICE_BYTES));
     progressed(stepsFor(slice.length));
-    sum = crc32(isAscii(slice) ? slice : slice.toString("latin1"), sum);
+    sum = crc32(isAscii(slice) ? slice : inUtf8(slice), sum);
   }
   return sum | 0;
+}
+
+/** The one or two bytes of each character, little-endian. */
+const UTF8 = Uint16Array.from({ length: 256 }, (_, code) =>
+  code <= ASCII_MAX ? code : 0xc0 | (code >>> 6) | ((0x80 | (code & 0x3f)) << 8),
+);
+const converted = new DataView(new ArrayBuffer(2 * SLICE_BYTES));
+
+/** Valid until the next call. Without a branch, random bytes take under half the time of V8's. */
+function inUtf8(slice: Buffer): Uint8Array {
+  let length = 0;
+  for (let at = 0; at < slice.length; at += 1) {
+    const code = slice[at] ?? 0;
+    converted.setUint16(length, UTF8[code] ?? 0, true);
+    length += 1 + (code >>> 7);
+  }
+  return new Uint8Array(converted.buffer, 0, length);
 }
 
 /** Compares values in pieces by their checksums, which is enough for a hint such as an event. */
