@@ -78,7 +78,11 @@ export function toKey(item: Pick<KeyRecord, "key" | "keyEncoding">): Key | undef
 
 export function fromBase64(text: string): Uint8Array | undefined {
   try {
-    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+    const binary = atob(text);
+    // `Uint8Array.from` would first collect every character in an array.
+    const bytes = new Uint8Array(binary.length);
+    for (let at = 0; at < bytes.length; at += 1) bytes[at] = binary.charCodeAt(at);
+    return bytes;
   } catch {
     return undefined;
   }

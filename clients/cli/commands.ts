@@ -336,7 +336,7 @@ export const COMMANDS = {
     usage: "[NAME=VALUE...]",
     summary: "show and change the settings of the whole cluster",
     about:
-      "Changes the given settings and prints all of them. NAME=off restores a default. tokens=on: every call needs a token; an admin's token must exist first. history=1h: how long overwritten values can be read, as far as memory allows (default 5m); history=kept: until a client compacts them. answers=1h: how long answers to requests with an Idempotency-Key are remembered (default: --answers-kept-ms of each node). value=2MiB: the largest value, up to 4MiB (default: --value-bytes-max of each node). sessions=5000: the number of client sessions, up to 400,000 (default 100,000). command-elements=500000 and command-bytes=64MiB: how much one command of a Redis or etcd client may change (default 200,000 and 32MiB).",
+      "Changes the given settings and prints all of them. NAME=off restores a default. tokens=on: every call needs a token; an admin's token must exist first. history=1h: how long overwritten values can be read, as far as memory allows (default 5m); history=kept: until a client compacts them. answers=1h: how long answers to requests with an Idempotency-Key are remembered (default: --answers-kept-ms of each node). value=2MiB: lowers the largest value, which command-bytes otherwise sets (default: --value-bytes-max of each node). sessions=5000: the number of client sessions, up to 400,000 (default 100,000). command-elements=500000 and command-bytes=64MiB: how much one command of a Redis or etcd client may change (default 200,000 and 32MiB).",
     options: {},
     examples: ["settings", "settings history=1h"],
   },

@@ -77,7 +77,7 @@ export interface Complaint {
 }
 
 /** No node accepts a larger value in any configuration. */
-const STDIN_BYTES_MAX = 4 * 1024 * 1024;
+const STDIN_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Reports a failure on standard error, as text or in the JSON format of the HTTP API. */
 export async function complain(

@@ -79,7 +79,7 @@ const settingsFields = {
    * How long answers to requests with an Idempotency-Key are remembered. Default: set by each node.
    */
   answersKeptMs: optional(whole),
-  /** The largest value. Default: set by each node. */
+  /** Lowers the largest value. Default: each node's option, or else `commandBytesMax`. */
   valueBytesMax: optional(whole),
   /** The maximum number of sessions; 100,000 by default. */
   sessionsMax: optional(whole),

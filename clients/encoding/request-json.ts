@@ -50,9 +50,9 @@ function checkJson(text: string): void {
 
 export function toBase64(bytes: Uint8Array): string {
   let binary = "";
-  // In pieces, because the number of arguments of a call is limited.
+  // In pieces, because the number of arguments of a call is limited. Spreading is far slower.
   for (let at = 0; at < bytes.length; at += 8_192) {
-    binary += String.fromCharCode(...bytes.subarray(at, at + 8_192));
+    binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 8_192));
   }
   return btoa(binary);
 }

@@ -11,7 +11,9 @@ export interface Element {
 }
 
 export class ArrayReader {
-  /** The text from the beginning of the current element. */
+  /** The examined beginning of the current element. Apart from `#text`, it is copied only once. */
+  #before = "";
+  /** The text that follows it. */
   #text = "";
   #line: number;
   /** The position up to which the text was examined. */
@@ -45,7 +47,11 @@ export class ArrayReader {
         if (element !== undefined) yield element;
       }
     }
-    if (this.#text.length <= RECORD_CHARACTERS_MAX || this.#isClosed) return;
+    if (this.#isClosed) return;
+    this.#before += this.#text;
+    this.#at -= this.#text.length;
+    this.#text = "";
+    if (this.#before.length <= RECORD_CHARACTERS_MAX) return;
     invalid(`line ${this.#line}: it is longer than any record`);
   }
 
@@ -59,7 +65,8 @@ export class ArrayReader {
   }
 
   #element(): Element | undefined {
-    const text = this.#text.slice(0, this.#at - 1);
+    const text = this.#before + this.#text.slice(0, this.#at - 1);
+    this.#before = "";
     const json = text.trim();
     const line = this.#line + linesIn(text.slice(0, text.length - text.trimStart().length));
     this.#line += linesIn(text);

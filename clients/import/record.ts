@@ -72,11 +72,11 @@ export const FORMS =
   "import takes what `raft-kv export`, `consul kv export`, `etcdctl get --prefix -w json` and " +
   "`redis-dump` print, a snapshot of Redis, and CSV with the columns key and value";
 
-/** No setting of a cluster allows a longer value. */
-export const VALUE_BYTES_CEILING = 4 * LIMITS.valueBytesMax;
+/** No setting of a cluster allows a longer value, or a longer element with its name. */
+export const VALUE_BYTES_CEILING = 64 * 1024 * 1024 + 64 * 1024;
 
 /** No record is longer: each byte of a value takes six characters at most. */
-export const RECORD_CHARACTERS_MAX = 6 * (4 * 1024 * 1024 + LIMITS.keyBytesMax) + 16 * 1024;
+export const RECORD_CHARACTERS_MAX = 6 * (VALUE_BYTES_CEILING + LIMITS.keyBytesMax) + 16 * 1024;
 
 export type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,4 +1,5 @@
 /** Decodes the text of a file in any common encoding, with any line ends. */
+import { joined } from "../encoding/bytes.ts";
 import { badPlace, invalid, type Place, RECORD_CHARACTERS_MAX } from "./record.ts";
 
 export type Bytes = AsyncIterable<Uint8Array>;
@@ -101,7 +102,9 @@ export function both(one: Uint8Array, other: Uint8Array): Uint8Array<ArrayBuffer
 
 /** Returns the lines without their ends. */
 export async function* linesOf(source: Bytes): AsyncGenerator<Uint8Array, void, undefined> {
-  let rest = new Uint8Array();
+  // The pieces of a long line are joined once.
+  let pieces: Uint8Array[] = [];
+  let length = 0;
   let number = 1;
   let lineEnd: number | undefined;
   for await (const bytes of source) {
@@ -109,16 +112,19 @@ export async function* linesOf(source: Bytes): AsyncGenerator<Uint8Array, void, 
     lineEnd ??= bytes.includes(RETURN) && !bytes.includes(LINE_END) ? RETURN : LINE_END;
     let start = 0;
     for (let end = bytes.indexOf(lineEnd); end !== -1; end = bytes.indexOf(lineEnd, start)) {
-      yield rest.length === 0 ? bytes.subarray(start, end) : both(rest, bytes.subarray(start, end));
-      rest = new Uint8Array();
+      const last = bytes.subarray(start, end);
+      yield length === 0 ? last : joined([...pieces, last]);
+      pieces = [];
+      length = 0;
       start = end + 1;
       number += 1;
     }
-    if (start < bytes.length) rest = both(rest, bytes.subarray(start));
-    if (rest.length > RECORD_CHARACTERS_MAX)
-      invalid(`line ${number}: it is longer than any record`);
+    // The source may reuse its memory.
+    if (start < bytes.length) pieces.push(new Uint8Array(bytes.subarray(start)));
+    length += bytes.length - start;
+    if (length > RECORD_CHARACTERS_MAX) invalid(`line ${number}: it is longer than any record`);
   }
-  if (rest.length > 0) yield rest;
+  if (length > 0) yield joined(pieces);
 }
 
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -39,6 +39,9 @@ import { withTunnel } from "./tunnel.ts";
 import { withClusterNames } from "./unnamed-nodes.ts";
 
 const TIMEOUT_MS = 10_000;
+/** The client's time limit grows by about a second for each MiB that a write has beyond this. */
+const USUAL_BYTES_MAX = 4 * 1024 * 1024;
+const LARGE_BYTES_PER_MS = 1024;
 const CLOSE_TIMEOUT_MS = 1_000;
 const SESSIONS_PATH = `${API_PREFIX}/sessions`;
 
@@ -210,7 +213,10 @@ export class ClusterCaller {
   async write(unguarded: Write, options: GuardedOptions): Promise<ReceivedAnswer | Refusal> {
     this.#checkOpen();
     const write = guard(unguarded, options);
-    const operation = this.#begin(options);
+    const hasOwnLimit = options.timeoutMs !== undefined || options.timeout !== undefined;
+    const largeBytes = hasOwnLimit ? 0 : Math.max(0, (write.body?.length ?? 0) - USUAL_BYTES_MAX);
+    const timeoutMs = this.#timeoutMs(options) + largeBytes / LARGE_BYTES_PER_MS;
+    const operation = new Operation(this.clock, timeoutMs, options.signal);
     this.#writesUnderWay += 1;
     try {
       const result = await this.#slots.run(operation, () =>

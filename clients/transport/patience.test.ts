@@ -53,6 +53,13 @@ function pause(clock: FakeClock, delayMs: number, { signal }: FetchInit): Promis
   });
 }
 
+test("the client's time limit grows with a large write, but a call's own limit does not", async () => {
+  const { clock, client } = slow(() => ({ answerMs: 11_500 }));
+  await clock.settle(client.put("a", MIB.repeat(6)));
+  const limited = client.put("a", MIB.repeat(6), { timeoutMs: 10_000 });
+  await assert.rejects(clock.settle(limited), /no answer within 10000 ms/u);
+});
+
 test("a large value takes the time that its line needs", async () => {
   const { clock, cluster, client } = slow(() => ({ answerMs: 20_000 }), { timeoutMs: 30_000 });
   await clock.settle(client.put("a", MIB));

@@ -185,6 +185,7 @@ export {
   budgetText,
   type CommandBudget,
   DEFAULT_BUDGET,
+  largestValueOf,
   namedMaxOf,
   REPLY_EXCESS,
 } from "./3-execution/system/budget.ts";
@@ -212,6 +213,7 @@ export { BLANK_RECORD } from "./3-execution/transaction/result-room.ts";
 export { partOfRecord } from "./3-execution/transaction/value-part.ts";
 export { Draft } from "./4-views/draft/draft.ts";
 export { namedIn } from "./4-views/dry-run/bounds.ts";
+export { mayMeetStreamLimit } from "./4-views/dry-run/stream-trial.ts";
 export { TrialRules } from "./4-views/dry-run/trial.ts";
 export { Level5Draft } from "./4-views/level-5/draft.ts";
 export type {

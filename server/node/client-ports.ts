@@ -5,7 +5,7 @@
 
 import type { MemberView, Protocol } from "../../clients/contract.ts";
 import type { Keyring } from "../api/access/keyring.ts";
-import { valueLimit } from "../api/access/settings.ts";
+import { valueAdvice, valueLimit } from "../api/access/value-limit.ts";
 import { type EtcdMember, EtcdServer } from "../api/etcd/index.ts";
 import { createApp, createHttpServer, type HttpServer, NodeHeaders } from "../api/http/index.ts";
 import type { Insight } from "../api/insight/index.ts";
@@ -181,6 +181,7 @@ export class ClientPorts {
       allowedHosts: config.allowedHosts,
       allowedOrigins: config.allowedOrigins,
       bodyBytesMax: valueLimit(gateway, valueBytesMax),
+      bodyAdvice: (most) => valueAdvice(most, gateway.reader),
       ...this.#limitsOf("http"),
       watchesMax: this.#shares.watches,
       certificate: this.#certificate,

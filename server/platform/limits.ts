@@ -1,13 +1,18 @@
 /**
- * Size limits between members. All follow from the largest possible value, with room for the data
- * around it: value < command < entry < frame. So everything that is appended to the log can also be
- * sent.
+ * Size limits between members. All follow from the largest value that fits into one entry, with
+ * room for the data around it: value < command < entry < frame. So everything that is appended to
+ * the log can also be sent.
  */
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The highest `--value-bytes-max`. Processing such a value in one step takes up to 20 ms. */
+/**
+ * The largest value below feature level 8. Processing it in one step takes up to 20 ms. A longer
+ * one is a large value (docs/design/large-values.md).
+ */
 export const VALUE_BYTES_CEILING = 4 * MIB;
+/** The room beside a large value for its key, the name of its element, and options. */
+export const NAMES_BYTES_MAX = 64 * KIB;
 /** The size of a value with its key, session and principal, and the command's header. */
 export const COMMAND_BYTES_MAX = VALUE_BYTES_CEILING + 20 * KIB;
 /** From feature level 6 on: the size of a command that is staged in several entries. */

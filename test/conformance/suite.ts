@@ -98,7 +98,7 @@ function valuesAndConditions(subject: () => Subject): void {
 
   test("what is beyond a limit is refused, with nothing done", async () => {
     const { kv } = subject();
-    const tooLong = "x".repeat(4 * 1024 * 1024 + 1);
+    const tooLong = "x".repeat(32 * 1024 * 1024 + 1);
     assert.equal(await codeOf(kv.put("l", tooLong)), "BODY_TOO_LARGE not_applied");
     assert.equal(await codeOf(kv.put("k".repeat(16_385), "")), "INVALID_ARGUMENT not_applied");
     assert.equal(await kv.get("l"), undefined);

@@ -50,7 +50,11 @@ const LARGE = historyLimits(STATE_BYTES_MAX);
 const FIXED: Readonly<Record<string, readonly number[]>> = {
   key: [LIMITS.keyBytesMax, LIMITS.shortKeyBytesMax],
   "name of a lock or a channel, prefix of a role": [LIMITS.nameBytesMax],
-  "value, or element with its name": [VALUE_BYTES_CEILING],
+  "value: a string, element, stream entry, job or message": [
+    DEFAULT_BUDGET.bytesMax,
+    BUDGET_CEILING.bytesMax,
+    VALUE_BYTES_CEILING,
+  ],
   "all data, as counted": [100 * STATE_SHARE, STATE_BYTES_MAX],
   stream: [GROUPS_MAX, CONSUMERS_MAX, LIMITS.groupBytesMax],
   leases: [COORDINATION_LIMITS.leasesMax],

@@ -71,6 +71,12 @@ function tokenWith(...may: readonly ("read" | "write")[]) {
   };
 }
 
+const MIB = 1024 * 1024;
+
+function limitOf(valueBytesMax: number): NonNullable<Case["prepare"]> {
+  return (kv) => kv.admin.changeSettings({ valueBytesMax });
+}
+
 const CASES: Readonly<Record<string, Case>> = {
   "a repeated key in CSV": { file: REPEATED, fault: /^line 1502: .* in line 9: k7\n--existing/u },
   "a repeated key that is skipped": { file: REPEATED, flags: "--existing skip" },
@@ -119,14 +125,20 @@ const CASES: Readonly<Record<string, Case>> = {
     prepare: (kv) => kv.admin.changeSettings({ valueBytesMax: 2_048 }),
     fault: /^line 2/u,
   },
-  "a value above 4 MiB": { file: `key,value\na,${"x".repeat(4_200_000)}\n`, fault: /^line 2/u },
+  "a large value above the cluster's limit": {
+    file: lines(value("a", { value: "x".repeat(4_200_000) })),
+    prepare: limitOf(4 * MIB),
+    fault: /^line 1/u,
+  },
   "a value that needs a call of its own": { file: `key,value\na,${"x".repeat(1_100_000)}\n` },
-  "an element above 4 MiB": {
-    file: lines(set("a", { elements: [{ name: "x".repeat(4 * 1024 * 1024 + 1) }] })),
-    fault: /^line 1: a value or element has at most/u,
+  "a large element above the cluster's limit": {
+    file: lines(set("a", { elements: [{ name: "x".repeat(5.5 * MIB) }] })),
+    prepare: limitOf(5 * MIB),
+    fault: /^line 1: An element can have at most/u,
   },
   "an element that exceeds the limit on requests": {
-    file: lines(set("a", { elements: [{ name: "x".repeat(4 * 1024 * 1024) }] })),
+    file: lines(set("a", { elements: [{ name: "x".repeat(4 * MIB) }] })),
+    prepare: limitOf(4 * MIB),
     fault: /^line 1: A body can have at most/u,
   },
   "a TTL above the limit": { file: lines(value("a", { ttlMs: 2 ** 50 })), fault: /^line 1/u },

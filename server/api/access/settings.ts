@@ -2,23 +2,16 @@
  * The settings of the whole cluster, as records of the system space. Without such a record, each
  * node uses its own option.
  */
-import { type ClusterSettings, LIMITS, type SettingsChange } from "../../../clients/contract.ts";
-import {
-  BUDGET_RECORDS,
-  HISTORY_MS,
-  type KvReader,
-  LEVEL_6,
-  SESSIONS_MAX,
-  type SystemReader,
-} from "../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import type { ClusterSettings, SettingsChange } from "../../../clients/contract.ts";
+import { BUDGET_RECORDS, HISTORY_MS, SESSIONS_MAX, type SystemReader } from "../../kv/index.ts";
 import type { Decide } from "./system-change.ts";
 import { requireTokens, type TokenRefusal } from "./tokens.ts";
 
+export const VALUE_RECORD = "setting/value-bytes-max";
 const RECORDS = {
   historyMs: HISTORY_MS,
   answersKeptMs: "setting/answers-kept-ms",
-  valueBytesMax: "setting/value-bytes-max",
+  valueBytesMax: VALUE_RECORD,
   sessionsMax: SESSIONS_MAX,
   commandElementsMax: BUDGET_RECORDS.elementsMax,
   commandBytesMax: BUDGET_RECORDS.bytesMax,
@@ -41,18 +34,6 @@ export function settingOr(
   own: number,
 ): () => number {
   return () => gateway.reader.system.setting(RECORDS[name]) ?? own;
-}
-
-/** Without a setting or an option, values have 4 MiB once all nodes take them. */
-export function valueLimit(
-  gateway: { readonly reader: Pick<KvReader, "system" | "featureLevel"> },
-  own: number | undefined,
-): () => number {
-  return () => {
-    const { system, featureLevel } = gateway.reader;
-    const byDefault = featureLevel >= LEVEL_6 ? VALUE_BYTES_CEILING : LIMITS.valueBytesMax;
-    return system.setting(RECORDS.valueBytesMax) ?? own ?? byDefault;
-  };
 }
 
 /** Changes all given settings atomically. */

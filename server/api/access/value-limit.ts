@@ -1,10 +1,63 @@
-/** The limit on the size of a value, and how to raise it. */
-import { LEVEL_6 } from "../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+/**
+ * The limit on the size of a value at one node, and how to raise it. The lowest of four applies:
+ * those of the feature level, the budget and the node's memory, and an explicit one.
+ */
+import { LIMITS } from "../../../clients/contract.ts";
+import {
+  type CommandBudget,
+  type KvReader,
+  LEVEL_6,
+  LEVEL_8,
+  largestValueOf,
+} from "../../kv/index.ts";
+import { BUDGET_CEILING, VALUE_BYTES_CEILING } from "../../platform/limits.ts";
+import { commandRoomOf, RESULT_BYTES_MAX } from "../../platform/memory.ts";
+import { VALUE_RECORD } from "./settings.ts";
+
+const MEMORY_BYTES_MAX = commandRoomOf(RESULT_BYTES_MAX).argumentBytes;
+
+interface Cluster {
+  readonly featureLevel: number;
+  /** Undefined below feature level 6. */
+  readonly budget: CommandBudget | undefined;
+}
+
+/** `own` is the node's option. The result may change with the state. */
+export function valueLimit(
+  gateway: { readonly reader: Pick<KvReader, "system" | "budget"> },
+  own: number | undefined,
+): () => number {
+  return () => {
+    const { system, budget } = gateway.reader;
+    const explicit = system.setting(VALUE_RECORD) ?? own;
+    if (budget === undefined)
+      return Math.min(explicit ?? LIMITS.valueBytesMax, VALUE_BYTES_CEILING);
+    return Math.min(explicit ?? Infinity, largestValueOf(budget), MEMORY_BYTES_MAX);
+  };
+}
+
+/** Returns the limit `most` if it is lower than the limit that the log applies by itself. */
+export function lowerLimitOf(most: number, budget: CommandBudget | undefined): number | undefined {
+  return budget !== undefined && most < largestValueOf(budget) ? most : undefined;
+}
+
+/** Returns the limit that a command must carry. Older levels have no field for it. */
+export function carriedLimitOf(
+  most: number,
+  { budget }: Pick<Cluster, "budget">,
+): number | undefined {
+  return budget?.hasLargeValues === true ? lowerLimitOf(most, budget) : undefined;
+}
 
 /** Says what to do about a value beyond the limit `most`. */
-export function valueAdvice(most: number, cluster: { readonly featureLevel: number }): string {
-  if (most >= VALUE_BYTES_CEILING) return "Split the value";
-  if (cluster.featureLevel < LEVEL_6) return "For larger values, run raft-kv upgrade finish";
+export function valueAdvice(most: number, { featureLevel, budget }: Cluster): string {
+  const isOfLevel =
+    most === VALUE_BYTES_CEILING || (most === LIMITS.valueBytesMax && featureLevel < LEVEL_6);
+  if (featureLevel < LEVEL_8 && isOfLevel) {
+    return "For larger values, upgrade all nodes, and then run raft-kv upgrade finish";
+  }
+  if (most >= BUDGET_CEILING.bytesMax) return "Split the value";
+  if (most === budget?.bytesMax) return "Raise the limit: raft-kv settings command-bytes=N";
+  if (most === MEMORY_BYTES_MAX) return "Split the value, or give the nodes more memory";
   return "Raise the limit: raft-kv settings value=N, or --value-bytes-max";
 }

@@ -66,6 +66,8 @@ export interface HttpServerOptions extends SiteOptions, Partial<PortLimits> {
   readonly logger: HttpLogger;
   readonly node: NodeHeaders;
   readonly bodyBytesMax?: (() => number) | undefined;
+  /** Says how to raise that limit. */
+  readonly bodyAdvice?: ((most: number) => string) | undefined;
   /** The limit for all arriving bodies together. */
   readonly arrivingBytesMax?: number | undefined;
   readonly timeouts?: HttpTimeouts | undefined;
@@ -137,7 +139,7 @@ export class HttpServer {
     this.#options = options;
     this.#origins = new Origins(options.allowedOrigins ?? []);
     const bodyBytesMax = options.bodyBytesMax ?? (() => LIMITS.valueBytesMax);
-    this.#gate = new RequestGate(new SiteCheck(options), bodyBytesMax);
+    this.#gate = new RequestGate(new SiteCheck(options), bodyBytesMax, options.bodyAdvice);
     const limits = {
       connectionsMax: options.connectionsMax ?? CONNECTIONS_MAX,
       connectionsPerAddressMax: options.connectionsPerAddressMax ?? CONNECTIONS_PER_ADDRESS_MAX,

@@ -99,6 +99,7 @@ export class RespService {
       allOutput: { bytes: 0 },
       limits: RESP_LIMITS,
       written: this.#meters.written,
+      valueBytesMax: options.valueBytesMax,
     });
     this.#notifications = new Notifications(gateway, work);
     this.#opening = new FirstLevelWait(gateway, clock);
@@ -202,7 +203,6 @@ export class RespService {
       notifications: this.#notifications,
       opening: this.#opening,
       allUnread: this.#allUnread,
-      valueBytesMax: this.#options.valueBytesMax,
     });
     this.#connections.set(connection, transport);
     return connection;

@@ -24,6 +24,8 @@ export const PROTOCOLS: readonly Protocol[] = ["http", "redis", "etcd"];
 export interface PortOptions extends Partial<PortLimits> {
   readonly certificate?: PortCertificate;
   readonly handshakeMs?: number;
+  /** For the routes of HTTP. */
+  readonly valueBytesMax?: number;
 }
 
 /** Its timers run, but its time only moves when a test says so. */

@@ -24,10 +24,10 @@ import type {
 import { plannedWritesOf } from "../3-execution/collections/head-cache.ts";
 import { BYTES_PER_WORK, WORK } from "../3-execution/operations/work.ts";
 import {
-  budgetIn,
   type CommandBudget,
   overBudget,
   REPLY_EXCESS,
+  withValueLimit,
 } from "../3-execution/system/budget.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
 import { limitMetInBlock } from "../3-execution/transaction/limit-met.ts";
@@ -37,7 +37,7 @@ import { Meter, shortWorkOf } from "../4-views/dry-run/meter.ts";
 import { tried } from "../4-views/dry-run/overlay.ts";
 
 export const NEEDS_LONG_ENTRY: Deferred = { kind: "deferred", isLong: true };
-const NEEDS_NEXT_ENTRY: Deferred = { kind: "deferred", isLong: false };
+export const NEEDS_NEXT_ENTRY: Deferred = { kind: "deferred", isLong: false };
 
 export class BudgetedCommands {
   /** The work of the current entry so far. */
@@ -57,8 +57,9 @@ export class BudgetedCommands {
   }
 
   /** Executes steps until the entry's work is used up. The connection resends the other steps. */
-  run({ run, author, isTried }: Extract<Command, { readonly kind: "run" }>): RunDone | Deferred {
-    const budget = budgetIn(this.#state.executor.system);
+  run(command: Extract<Command, { readonly kind: "run" }>): RunDone | Deferred {
+    const { run, author, isTried } = command;
+    const budget = withValueLimit(this.#state.executor.budget, command.valueBytesMax);
     if (isTried === true) return this.#tried(run, author, budget);
     if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
     const results: (StepResult | BlockDone)[] = [];
@@ -91,7 +92,7 @@ export class BudgetedCommands {
   /** A nested transaction checks its limits before its first change, so it needs no dry run. */
   nested(transaction: NestedTransaction, author: number): NestedDone | Refused | Deferred {
     const { executor } = this.#state;
-    const budget = budgetIn(executor.system);
+    const { budget } = executor;
     if (this.#isFull(budget)) return NEEDS_NEXT_ENTRY;
     const execute = (limits: CommandLimits): NestedDone | Refused =>
       executor.nested(transaction, author, limits);
@@ -119,7 +120,8 @@ export class BudgetedCommands {
     const { executor } = this.#state;
     // A quota could refuse one step of a block. The values in a long entry could be too large.
     const mayBeSmall = !this.isLong && !(part.kind === "block" && executor.usage.isLimited);
-    const bound = mayBeSmall ? boundOf(part) : Infinity;
+    const keys = budget.hasLargeValues === true ? executor : undefined;
+    const bound = mayBeSmall ? boundOf(part, keys) : Infinity;
     if (bound <= shortWorkOf(budget)) {
       this.work += bound;
       return undefined;
@@ -142,7 +144,7 @@ export function longNested(
   executor: RecordExecutor,
   execute: (limits: CommandLimits) => NestedDone | Refused,
 ): NestedDone | Refused {
-  const budget = budgetIn(executor.system);
+  const { budget } = executor;
   const result = execute(limitsOf(budget, true));
   if (!isBeyondLimits(result)) return result;
   const { elementsMax, bytesMax } = budget;

@@ -1,14 +1,16 @@
 /** Decodes one command, checks its author, and dispatches the command by its kind. */
 
 import { type CommandEntry, unreachable } from "../../../raft/index.ts";
+import { VALUE_BYTES_CEILING } from "../../platform/limits.ts";
 import { LEVEL_6, LEVEL_8 } from "../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../2-commands/command/command-decoder.ts";
 import type { Part } from "../2-commands/command/wide-command.ts";
 import type { KvResult } from "../2-commands/results/result.ts";
+import { BYTES_PER_WORK } from "../3-execution/operations/work.ts";
 import { executeOnce } from "../3-execution/sessions/exactly-once.ts";
 import { SESSIONS_MAX } from "../3-execution/system/system-space.ts";
 import { withBlanks, withRoom } from "../3-execution/transaction/result-room.ts";
-import { BudgetedCommands, NEEDS_LONG_ENTRY } from "./budgeted-commands.ts";
+import { BudgetedCommands, NEEDS_LONG_ENTRY, NEEDS_NEXT_ENTRY } from "./budgeted-commands.ts";
 import { Level5Commands } from "./level-5/commands.ts";
 import { hasBudget, type KvState } from "./present-state.ts";
 import { isLastPart, stage } from "./staging.ts";
@@ -19,6 +21,14 @@ const SESSION_EXPIRED: KvResult = { kind: "session-expired" };
 const SESSIONS_FULL: KvResult = { kind: "sessions-full" };
 const STAGED: KvResult = { kind: "run", results: [] };
 const SESSION_CLOSED: KvResult = { kind: "session-closed" };
+/** After commands without a meter have shown or copied this much, the entry defers further ones. */
+const ENTRY_SPENT_BYTES_MAX = 2 * VALUE_BYTES_CEILING;
+const UNMETERED: ReadonlySet<Command["kind"]> = new Set([
+  "put",
+  "delete",
+  "operation",
+  "transaction",
+]);
 
 export class Commands {
   readonly #state: Readonly<KvState>;
@@ -43,7 +53,7 @@ export class Commands {
   endEntry(): number {
     const { work } = this.#budgeted;
     this.#budgeted.work = 0;
-    return work;
+    return work + Math.floor(this.#state.executor.spentBytes / BYTES_PER_WORK);
   }
 
   apply(data: Uint8Array, entry: CommandEntry): KvResult {
@@ -52,6 +62,10 @@ export class Commands {
     if ("requestFingerprint" in command && this.#state.featureLevel < LEVEL_8) return MALFORMED;
     if (command.kind === "part") return this.#applyPart(command, entry);
     if (this.#budgeted.mustDefer(command)) return NEEDS_LONG_ENTRY;
+    const isFull = this.#state.executor.spentBytes > ENTRY_SPENT_BYTES_MAX;
+    if (isFull && this.#state.featureLevel >= LEVEL_8 && UNMETERED.has(command.kind)) {
+      return NEEDS_NEXT_ENTRY;
+    }
     if (this.#state.executor.system.needsTokens && !this.#isAuthorized(command)) return NO_TOKEN;
     if (!("requestKey" in command) || command.requestKey === undefined) {
       // The results of other commands may be remembered, which makes them a part of the state.

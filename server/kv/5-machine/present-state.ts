@@ -29,12 +29,7 @@ import {
 import type { Expiring } from "../3-execution/expiry/deadlines.ts";
 import type { KeyedAnswers } from "../3-execution/sessions/keyed-answers.ts";
 import type { Sessions } from "../3-execution/sessions/sessions.ts";
-import {
-  budgetIn,
-  type CommandBudget,
-  overBudget,
-  REPLY_EXCESS,
-} from "../3-execution/system/budget.ts";
+import { type CommandBudget, overBudget, REPLY_EXCESS } from "../3-execution/system/budget.ts";
 import { SESSIONS_MAX, type SystemReader } from "../3-execution/system/system-space.ts";
 import type { Used } from "../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
@@ -147,7 +142,7 @@ export class PresentState implements KvReader {
   }
 
   get budget(): CommandBudget | undefined {
-    return hasBudget(this.#state) ? budgetIn(this.system) : undefined;
+    return hasBudget(this.#state) ? this.#state.executor.budget : undefined;
   }
 
   get wallTimeMs(): number {

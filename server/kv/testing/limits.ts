@@ -4,5 +4,5 @@ import { type CommandLimits, FIXED_LIMITS } from "../3-execution/transaction/lim
 /** The limit on the size of removed elements equals the limit on the answer, as in production. */
 export function commandLimitsWith(changes: Partial<CommandLimits>): CommandLimits {
   const limits = { ...FIXED_LIMITS, ...changes };
-  return { ...limits, takenBytesMax: limits.answerBytesMax };
+  return { ...limits, takenBytesMax: limits.answerBytesMax, elementBytesMax: limits.valueBytesMax };
 }

@@ -260,11 +260,10 @@ test("a variable that is unknown stops no node, and is named", () => {
   ]);
 });
 
-test("values that are too large for the cluster are not promised", () => {
-  const most = load({ args: ["--id", "1", "--value-bytes-max", "4MiB"] });
-  assert.deepEqual([most.valueBytesMax, most.warnings], [4 * 1024 ** 2, []]);
-  const more = load({ args: ["--id", "1", "--value-bytes-max", "16MiB"] });
-  assert.deepEqual([more.valueBytesMax, more.warnings.length], [4 * 1024 ** 2, 1]);
+test("the limit on values may be as high as the highest budget", () => {
+  const most = load({ args: ["--id", "1", "--value-bytes-max", "64MiB"] });
+  assert.deepEqual([most.valueBytesMax, most.warnings], [64 * 1024 ** 2, []]);
+  assert.throws(() => load({ args: ["--id", "1", "--value-bytes-max", "65MiB"] }), /value-bytes/u);
 });
 
 test("names of hosts are taken as they stand in requests, and * is any", () => {

@@ -20,10 +20,10 @@ import {
   parseHostPort,
 } from "../../platform/address.ts";
 import {
+  BUDGET_CEILING,
   CONNECTIONS_MAX,
   CONNECTIONS_PER_ADDRESS_MAX,
   SLOW_MS,
-  VALUE_BYTES_CEILING,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
 import type { CertificateFiles } from "../../platform/tls/certificate.ts";
@@ -73,8 +73,6 @@ const GIB = 1024 * MIB;
 const SMALL_SEGMENTS_MAX = 32;
 /** Log that is held for followers on their way to the present, beyond its usual tail. */
 const HELD_BYTES_MAX = 256 * MIB;
-/** What may be asked for: more than is given. */
-const VALUE_BYTES_ASKED = 16 * MIB;
 const CLIENT_PORT_BASE = 8000;
 const PEER_PORT_BASE = 9000;
 /** Above this there is no default port. */
@@ -253,9 +251,10 @@ export const serverSchema = z.strictObject({
   segmentBytes: byteCount(64 * KIB, GIB)
     .default(8 * MIB)
     .meta({ title: "BYTES", description: "The size of a log file." }),
-  valueBytesMax: byteCount(1, VALUE_BYTES_ASKED).optional().meta({
+  valueBytesMax: byteCount(1, BUDGET_CEILING.bytesMax).optional().meta({
     title: "BYTES",
-    description: "The largest value; use the same for all nodes. Default: 4MiB, which is the most.",
+    description:
+      "Lowers the limit on a value, which is 32MiB by default; use the same for all nodes.",
   }),
   answersKeptMs: milliseconds(1_000, LIMITS.answersKeptMsMax)
     .default(LIMITS.answersKeptMsDefault)
@@ -398,15 +397,9 @@ export function loadServerConfig(sources: OptionSources): ServerConfig {
   const settled = settle(options, { listen, peerListen, founders, own: own ?? alone, secret });
   return {
     ...settled,
-    warnings: [...warnings, ...reducedValues(options)],
+    warnings,
     overriddenData: overridden.filter(({ key }) => key === "data"),
   };
-}
-
-/** Larger ones could be written to the log, and then not be sent to a follower. */
-function reducedValues({ valueBytesMax = 0 }: ServerOptions): readonly string[] {
-  if (valueBytesMax <= VALUE_BYTES_CEILING) return [];
-  return [`--value-bytes-max: the largest possible value has ${VALUE_BYTES_CEILING} bytes`];
 }
 
 function dataDirectoryOf({ data, id }: ServerOptions): string {
@@ -446,7 +439,7 @@ function settle(
     },
     peerEncryption: options.peerEncryption ?? (isLoopback(peerListen.host) ? "off" : "on"),
     certificate: certificateFiles(options),
-    valueBytesMax: options.valueBytesMax && Math.min(options.valueBytesMax, VALUE_BYTES_CEILING),
+    valueBytesMax: options.valueBytesMax,
   };
 }
 

@@ -9,6 +9,8 @@ import type { Value } from "./record.ts";
 
 /** Browsers are slow with longer texts. */
 const FIRST_BYTES = 64 * 1024;
+/** A larger value is neither laid out nor shown whole, but can be downloaded. */
+const SHOWN_BYTES_MAX = 4 * 1024 * 1024;
 const FIRST_ROWS = 256;
 const ROW_BYTES = 16;
 const DIFF_LINES_MAX = 2_000;
@@ -40,6 +42,7 @@ export function valueView({ value }: { readonly value: Value }): ComponentChild 
       h("span", { class: "note" }, bytesText(bytes.length)),
       isLong &&
         !isWhole &&
+        bytes.length <= SHOWN_BYTES_MAX &&
         h("button", { type: "button", onClick: () => setWhole(true) }, "Show all"),
       h("button", { type: "button", onClick: download }, "Download"),
     ),
@@ -48,7 +51,7 @@ export function valueView({ value }: { readonly value: Value }): ComponentChild 
 
 /** Returns formatted text, or undefined for binary values. */
 export function linesOf({ text, type }: Pick<Value, "text" | "type">): string | undefined {
-  return text === undefined ? undefined : laidOut(text, type).text;
+  return text === undefined || text.length > SHOWN_BYTES_MAX ? text : laidOut(text, type).text;
 }
 
 /** Formats sixteen bytes per row, in hexadecimal and as text. */

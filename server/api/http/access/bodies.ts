@@ -3,7 +3,7 @@
  */
 import * as z from "zod";
 import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
-import { BUDGET_CEILING, BUDGET_FLOOR, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { BUDGET_CEILING, BUDGET_FLOOR } from "../../../platform/limits.ts";
 import { text, whole } from "../request/field-schemas.ts";
 
 const MAY = `is a list of ${RIGHTS.join(", ")}`;
@@ -152,7 +152,9 @@ export const settingsWanted = z
     answersKeptMs: setting(1_000, LIMITS.answersKeptMsMax).describe(
       "How long the answer to an Idempotency-Key is remembered.",
     ),
-    valueBytesMax: setting(1, VALUE_BYTES_CEILING).describe("The maximum size of a value."),
+    valueBytesMax: setting(1, BUDGET_CEILING.bytesMax).describe(
+      "Lowers the maximum size of a value, which is commandBytesMax by default.",
+    ),
     sessionsMax: setting(1, SESSIONS_MAX).describe(
       "The maximum number of sessions; existing ones stay open.",
     ),

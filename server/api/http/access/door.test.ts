@@ -395,7 +395,8 @@ test("settings count for all nodes, and null takes one away", async () => {
   );
   assert.equal((await ask("PUT /v1/kv/kept", "root", "x".repeat(2_001))).status, 200);
   assert.equal((await ask("POST /v1/sessions", "root")).status, 201);
-  assert.equal((await patch('{"valueBytesMax":4194305}')).status, 400);
+  assert.equal((await patch('{"valueBytesMax":67108865}')).status, 400);
+  assert.equal((await patch('{"valueBytesMax":4194305}')).status, 503, "that needs level 8");
   assert.deepEqual(JSON.parse(away.body), { tokensRequired: true });
   assert.equal((await patch('{"historyMs":5}')).status, 400);
   assert.equal((await patch("{}")).status, 400);

@@ -1,5 +1,7 @@
 /** The settings of the cluster, for admins. */
-import { COMPACTION_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
+
+import { COMPACTION_LEVEL, LEVEL_6, LEVEL_8 } from "../../../kv/index.ts";
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { changeSettings, settingsIn } from "../../access/settings.ts";
 import * as schemas from "../openapi/answers.ts";
 import { json, READING, WRITING } from "../openapi/call.ts";
@@ -44,7 +46,12 @@ settingRoutes.add(
     const names = Object.keys(wanted);
     if (names.length === 0) return respondError("BAD_REQUEST", "The body changes nothing.");
     const isOfBudget = names.some((name) => name.startsWith("command"));
-    const level = isOfBudget ? LEVEL_6 : wanted.historyKept === true ? COMPACTION_LEVEL : 0;
+    const level = Math.max(
+      // An older member would obey a higher limit, but cannot store such values.
+      (wanted.valueBytesMax ?? 0) > VALUE_BYTES_CEILING ? LEVEL_8 : 0,
+      isOfBudget ? LEVEL_6 : 0,
+      wanted.historyKept === true ? COMPACTION_LEVEL : 0,
+    );
     const show = (): object => {
       // This node may not have applied the change yet.
       const { historyMs, historyKept, ...others } = settingsIn(gateway.reader.system);

@@ -2,9 +2,11 @@
  * Checks every request before it is routed: sizes, Host, origin, encoding of the body. This happens
  * before any byte of the body is read.
  */
+
 import type { IncomingMessage } from "node:http";
 import { LIMITS } from "../../../../clients/contract.ts";
 import { PATHS } from "../app.ts";
+import { bodyBytesMaxOf } from "../request/body.ts";
 import { pathMeant } from "../response/other-paths.ts";
 import {
   badRequest,
@@ -21,8 +23,11 @@ export type GatedRequest = Pick<IncomingMessage, "method" | "url" | "headers" | 
 export class RequestGate {
   readonly #sites: SiteCheck;
   readonly #bodyBytesMax: () => number;
+  readonly #advice: ((most: number) => string) | undefined;
 
-  constructor(sites: SiteCheck, bodyBytesMax: () => number) {
+  /** `advice` says how to raise the limit on a value. */
+  constructor(sites: SiteCheck, bodyBytesMax: () => number, advice?: (most: number) => string) {
+    this.#advice = advice;
     this.#sites = sites;
     this.#bodyBytesMax = bodyBytesMax;
   }
@@ -53,10 +58,9 @@ export class RequestGate {
     const length = headers["content-length"];
     const coding = headers["transfer-encoding"];
     if (length !== undefined) {
-      const bytesMax = this.#bodyBytesMax();
-      if (Number(length) > bytesMax && Number(length) > ownBodyBytesMax(incoming.url ?? "")) {
-        return tooLarge(bytesMax);
-      }
+      const most = this.#bodyBytesMax();
+      const bytesMax = Number(length) > most ? bytesMaxAt(incoming.url ?? "", most) : most;
+      if (Number(length) > bytesMax) return tooLarge(bytesMax, this.#advice?.(most));
     } else if (coding !== undefined) {
       if (/,\s*chunked$/i.test(coding)) return unsupportedCoding();
     } else if (incoming.method === "PUT" && pathMeant(incoming.url ?? "") === undefined) {
@@ -89,9 +93,10 @@ export class RequestGate {
   }
 }
 
-/** Returns the limit for paths whose bodies may exceed a value; 0 for all others. */
-function ownBodyBytesMax(target: string): number {
-  return PATHS.routesOf(target).find(({ body }) => body?.mayExceedValue)?.body?.bytesMax ?? 0;
+/** The bodies of some paths may exceed a value. */
+function bytesMaxAt(target: string, valueBytesMax: number): number {
+  const format = PATHS.routesOf(target).find(({ body }) => body?.mayExceedValue)?.body;
+  return Math.max(valueBytesMax, bodyBytesMaxOf(format ?? {}, valueBytesMax));
 }
 
 /**

@@ -1,4 +1,5 @@
 /** `POST /v1/collections/{key}`: one atomic change of a collection, as a transaction of the log. */
+
 import { assert } from "../../../../raft/index.ts";
 import {
   type ByteString,
@@ -20,6 +21,7 @@ import { refuse } from "../response/error-response.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import { type Compilation, parseChange } from "./change-body.ts";
+import { refusalOfLargeChange } from "./large-change.ts";
 import { COLLECTION_KEY } from "./read-routes.ts";
 
 export const changeRoutes = new Resource("Collections");
@@ -60,6 +62,8 @@ changeRoutes.add(
     };
     const command = compile("current");
     if (command instanceof RequestRefusal) return toResponse(refuse(request, command));
+    const excess = refusalOfLargeChange(command, c.var.deps);
+    if (excess !== undefined) return toResponse(refuse(request, excess));
     const earlierCommand = (): Buffer => {
       const earlier = compile("0.3.0");
       assert(!(earlier instanceof RequestRefusal), "both compilations accept the same bodies");

@@ -271,7 +271,7 @@ export const settings = described(clusterSettingsSchema, "The settings of the wh
   historyMs: "Five minutes if omitted.",
   historyKept: "History is kept until a client compacts it.",
   answersKeptMs: "Set by each node if omitted.",
-  valueBytesMax: "Set by each node if omitted.",
+  valueBytesMax: "If omitted, the option of each node applies, or else commandBytesMax.",
   sessionsMax: "100,000 if omitted.",
   commandElementsMax: "200,000 if omitted.",
   commandBytesMax: "32 MiB if omitted.",

@@ -11,7 +11,8 @@ import {
   type QueueChange,
   type QueueView,
 } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
@@ -119,7 +120,8 @@ async function claimJobs(
 ): Promise<PlainResponse | undefined> {
   const { deps, gateway, request } = call;
   const { key, forward, ...wanted } = claim;
-  const room = bytesMax > LARGE_BYTES ? deps.answers.begin(request, "value", bytesMax) : undefined;
+  const reserved = Math.min(bytesMax, RESULT_BYTES_MAX);
+  const room = reserved > LARGE_BYTES ? deps.answers.begin(request, "value", reserved) : undefined;
   if (room instanceof RequestRefusal) return refuse(request, room);
   const result = await takeJobs(
     gateway,
@@ -131,7 +133,8 @@ async function claimJobs(
     room?.end();
     if (isAnswer(result)) return result;
     // Other workers may have taken the jobs of the estimate, so that a larger job is next.
-    return result.isMore ? claimJobs(call, claim, VALUE_BYTES_CEILING, onlyPending) : undefined;
+    const moreBytes = Math.min(Math.max(2 * bytesMax, VALUE_BYTES_CEILING), REPLY_BYTES_MAX);
+    return result.isMore ? claimJobs(call, claim, moreBytes, onlyPending) : undefined;
   }
   const jobs = result.items
     .filter((entry) => entry !== undefined)

@@ -6,10 +6,12 @@
  * In a pipeline, an invalid argument fails only its own command, because clients join unrelated
  * calls in one request.
  */
+
 import * as z from "zod";
 import { assert } from "../../../../raft/index.ts";
 import { type ByteString, JsonReader } from "../../../kv/index.ts";
-import { type BodyFormat, inSlices, jsonText } from "../request/body.ts";
+import type { Deps } from "../deps.ts";
+import { type BodyFormat, inSlices, jsonText, withAdvice } from "../request/body.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { andThen } from "../routing/awaitable.ts";
 
@@ -32,7 +34,7 @@ interface CheckedCommand {
 }
 
 export const COMMANDS_MAX = 100_000;
-/** As much as Upstash takes. */
+/** As much as Upstash takes. A higher limit on values raises it. */
 export const BODY_BYTES_MAX = 10 * 1024 * 1024;
 const PORTION_BYTES = 32 * 1024;
 const PORTION_WORDS = 2_000;
@@ -71,7 +73,7 @@ function formatOf(schema: z.ZodType, form: Form): BodyFormat<Commands> {
       andThen(text.parse(bytes, deps, request), (json) =>
         json instanceof RequestRefusal
           ? json
-          : inSlices(deps.work, checkCommands(json, form, deps.valueBytesMax())),
+          : inSlices(deps.work, checkCommands(json, form, deps)),
       ),
   };
 }
@@ -79,12 +81,13 @@ function formatOf(schema: z.ZodType, form: Form): BodyFormat<Commands> {
 function* checkCommands(
   json: Buffer,
   form: Form,
-  valueBytesMax: number,
+  deps: Deps,
 ): Generator<undefined, Commands | RequestRefusal> {
   const reader = new JsonReader(json);
   const isList = form !== "command";
   const lengths: number[] = [];
   const errors = new Map<number, RequestRefusal>();
+  const valueBytesMax = deps.valueBytesMax();
   let words = 0;
   if (reader.kind !== "array") return NO_COMMAND;
   if (isList) reader.enter();
@@ -98,8 +101,8 @@ function* checkCommands(
       return badRequest(`${name.toUpperCase()} needs a connection. ${advice}`);
     }
     if (refusal !== undefined) {
-      if (form !== "pipeline") return refusal;
-      errors.set(lengths.length, refusal);
+      if (form !== "pipeline") return withAdvice(refusal, deps);
+      errors.set(lengths.length, withAdvice(refusal, deps));
     }
     if (lengths.push(length) > COMMANDS_MAX) return WRONG_COUNT;
   }

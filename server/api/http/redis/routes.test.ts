@@ -17,7 +17,10 @@ const INVALID_COMMANDS = [
 ];
 
 async function start(context: TestContext) {
-  const ports = await openPorts(context, { connectionsMax: 64 });
+  const ports = await openPorts(context, {
+    connectionsMax: 64,
+    valueBytesMax: VALUE_BYTES_CEILING,
+  });
   ports.gateway.raiseLevel(FEATURE_LEVEL_MAX);
   const url = `http://127.0.0.1:${ports.servers.http.port}/v1`;
   /** Resolves with the status and the body. */

@@ -1,8 +1,11 @@
 /** The formats of bodies whose exact bytes matter. json-fields.ts has that of all others. */
+
 import type * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
 import { classifyValue, JsonCheck, type ValueType } from "../../../kv/index.ts";
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
+import { valueAdvice } from "../../access/value-limit.ts";
 import type { Deps } from "../deps.ts";
 import { RequestRefusal } from "../response/refusal.ts";
 import { type Awaitable, andThen } from "../routing/awaitable.ts";
@@ -13,9 +16,31 @@ export interface BodyFormat<Body> {
   readonly schema?: z.ZodType | "bytes" | undefined;
   /** By default, the limit is that of a value. */
   readonly bytesMax?: number | undefined;
-  /** The port refuses other bodies that are longer than a value before it reads them. */
+  /**
+   * The body contains values, so its limit grows with theirs. The port refuses other bodies that
+   * are longer than a value before it reads them.
+   */
   readonly mayExceedValue?: true;
   parse(bytes: Buffer, deps: Deps, request: RequestView): Awaitable<Body | RequestRefusal>;
+}
+
+/** Base64 makes a value a third longer, and the rest is for the text around it. */
+const ENCODED_PER_BYTE = 1.5;
+
+export function bodyBytesMaxOf(
+  { bytesMax, mayExceedValue }: Omit<BodyFormat<unknown>, "parse">,
+  valueBytesMax: number,
+): number {
+  if (bytesMax === undefined) return valueBytesMax;
+  const isLarge = mayExceedValue === true && valueBytesMax > VALUE_BYTES_CEILING;
+  return isLarge ? Math.max(bytesMax, Math.ceil(ENCODED_PER_BYTE * valueBytesMax)) : bytesMax;
+}
+
+/** Adds to a refusal for size how to raise the limit on a value. */
+export function withAdvice(refusal: RequestRefusal, deps: Deps): RequestRefusal {
+  if (refusal.code !== "BODY_TOO_LARGE") return refusal;
+  const advice = valueAdvice(deps.valueBytesMax(), deps.gateway.reader);
+  return new RequestRefusal(refusal.code, `${refusal.message} ${advice}.`);
 }
 
 export function readBody<Body>(
@@ -23,9 +48,11 @@ export function readBody<Body>(
   deps: Deps,
   request: RequestView,
 ): Awaitable<Body | RequestRefusal> {
-  return andThen(request.body(format.bytesMax ?? deps.valueBytesMax()), (bytes) =>
-    bytes instanceof RequestRefusal ? bytes : format.parse(bytes, deps, request),
-  );
+  return andThen(request.body(bodyBytesMaxOf(format, deps.valueBytesMax())), (bytes) => {
+    if (!(bytes instanceof RequestRefusal)) return format.parse(bytes, deps, request);
+    const hasValues = format.bytesMax === undefined || format.mayExceedValue === true;
+    return hasValues ? withAdvice(bytes, deps) : bytes;
+  });
 }
 
 export function ignoredBody(bytesMax?: number): BodyFormat<undefined> {

@@ -38,7 +38,7 @@ test("a tunnel refuses an invalid line, and what the route within refuses", asyn
     [`POST /v1/queues/${"q".repeat(16_384)}/claim?maxDeliveries=1`, "BAD_KEY"],
     [`GET /v1/locks/${"k".repeat(1_025)}`, "BAD_KEY"],
     [`GET /v1/kv/${"k".repeat(256 * 1024)}`, "URL_TOO_LONG"],
-    [`PUT /v1/kv/a\n${"v".repeat(4 * 1024 * 1024 + 1)}`, "BODY_TOO_LARGE"],
+    [`PUT /v1/kv/a\n${"v".repeat(32 * 1024 * 1024 + 1)}`, "BODY_TOO_LARGE"],
   ] as const;
   for (const [body, code] of cases) {
     assert.equal(errorCode(await tunnel(body)), code, body.slice(0, 40));

@@ -5,7 +5,7 @@
  */
 import { ERRORS, type ErrorCode, REVISION_HEADER } from "../../../../clients/contract.ts";
 import { unreachable } from "../../../../raft/index.ts";
-import type { Refused } from "../../../kv/index.ts";
+import { budgetText, type Refused } from "../../../kv/index.ts";
 import type { ReadOutcome, WriteOutcome } from "../../../replica/outcome.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, type PlainResponse, plainHeaders, toResponse, type Used } from "./answer.ts";
@@ -262,8 +262,9 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
 };
 
 /** Answers a command that could not be executed, and changed nothing. */
-export function commandRefusedResponse({ reason }: Refused): PlainResponse {
+export function commandRefusedResponse({ reason, excess }: Refused): PlainResponse {
   const [code, message] = REFUSALS[reason];
+  if (excess !== undefined) return errorResponse(code, `Refused, because ${budgetText(excess)}.`);
   return errorResponse(code, `${message} Nothing changed.`);
 }
 

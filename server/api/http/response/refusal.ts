@@ -32,8 +32,9 @@ export function badKey(reason: string): RequestRefusal {
   return new RequestRefusal("BAD_KEY", `This is not a valid key: ${reason}.`);
 }
 
-export function tooLarge(bytesMax: number): RequestRefusal {
-  return new RequestRefusal("BODY_TOO_LARGE", `A body can have at most ${bytesMax} bytes here.`);
+export function tooLarge(bytesMax: number, advice?: string): RequestRefusal {
+  const message = `A body can have at most ${bytesMax} bytes here.`;
+  return new RequestRefusal("BODY_TOO_LARGE", advice ? `${message} ${advice}.` : message);
 }
 
 export function urlTooLong(): RequestRefusal {

@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from "node:net";
 import { SystemClock } from "../../../platform/clock.ts";
-import { valueLimit } from "../../access/settings.ts";
+import { valueAdvice, valueLimit } from "../../access/value-limit.ts";
 import type { Gateway } from "../../gateway.ts";
 import { RespService } from "../../resp/index.ts";
 import {
@@ -78,6 +78,7 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
     node: nodeHeadersOf(gateway),
     bindAddress: "127.0.0.1",
     bodyBytesMax: valueLimit(gateway, valueBytesMax),
+    bodyAdvice: (most) => valueAdvice(most, gateway.reader),
     ...serverOptions,
   });
   await new Promise<void>((resolve, reject) => {

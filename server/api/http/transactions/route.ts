@@ -2,9 +2,11 @@
  * POST /v1/txn. A transaction that writes is one command of the log; one that only reads is
  * evaluated on the state, confirmed like any other read.
  */
+
 import { encodeTransaction, type Transaction } from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import { keysOfTransaction, missingForTransaction } from "../../access/needs.ts";
+import { carriedLimitOf } from "../../access/value-limit.ts";
 import type { Deps } from "../deps.ts";
 import { type GuardedCall, guardsOf, unconditionalHeaders } from "../keys/conditions.ts";
 import { DEFAULT_READ, readOf, runRead } from "../keys/read.ts";
@@ -12,7 +14,7 @@ import { runWrite } from "../keys/write.ts";
 import * as schemas from "../openapi/answers.ts";
 import { GUARDED, json } from "../openapi/call.ts";
 import { transaction } from "../openapi/transaction-body.ts";
-import { inSlices, jsonText } from "../request/body.ts";
+import { inSlices, jsonText, withAdvice } from "../request/body.ts";
 import { QUERY, type ReadQuery, readQuery } from "../request/parameters.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { type Answering, readHeaders } from "../response/answer.ts";
@@ -61,7 +63,7 @@ transactionRoutes.addAccelerated(
     const { deps, request, query, header, body } = call;
     const parsing = parseTransaction(body, deps.valueBytesMax(), query.db);
     return andThen(inSlices(deps.work, parsing), (parsed) => {
-      if (parsed instanceof RequestRefusal) return refuse(request, parsed);
+      if (parsed instanceof RequestRefusal) return refuse(request, withAdvice(parsed, deps));
       noteKeys(request, parsed);
       const isPlainRead = isRead(parsed) && header["If-Lock"] === undefined;
       return isPlainRead ? read(deps, request, readOf(query), parsed) : write(call, parsed);
@@ -111,7 +113,8 @@ function write(
     const message = "consistency and minRevision are for transactions that only read.";
     return errorResponse("BAD_REQUEST", message);
   }
-  const command = encodeTransaction(parsed, guardsOf(call));
+  const valueBytesMax = carriedLimitOf(call.deps.valueBytesMax(), call.gateway.reader);
+  const command = encodeTransaction(parsed, { ...guardsOf(call), valueBytesMax });
   // Only the keys are kept until the answer, not the operations.
   return runWrite(call, command, { key: "", shownKeys: shownKeys(parsed) });
 }

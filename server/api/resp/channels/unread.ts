@@ -5,7 +5,9 @@
  * Messages wait here until the socket has room. All subscribers share the text of a message, so it
  * counts once towards the limit of the port.
  */
+
 import type { ByteString } from "../../../kv/index.ts";
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import type { Output } from "../connection/output.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { PIECE_BYTES } from "../wire/reply.ts";
@@ -32,6 +34,8 @@ export class Unread {
   readonly #send: (text: ByteString) => void;
   readonly #messages: Message[] = [];
   #bytes = 0;
+  /** One large message may wait in addition to the limit. This is at most its size. */
+  #largestBytes = 0;
   /** The number of messages that must be sent before the next reply. */
   #due = 0;
 
@@ -51,9 +55,12 @@ export class Unread {
     all.newest.holders += 1;
     all.bytes += PLACE_BYTES;
     this.#messages.push(all.newest);
+    const ownBytes = text.length > VALUE_BYTES_CEILING ? text.length : 0;
+    this.#largestBytes = Math.max(Math.min(this.#largestBytes, this.#bytes), ownBytes);
     this.#bytes += text.length;
     const { toldBytesMax, toldBytesMin, allToldBytesMax } = RESP_LIMITS;
-    return this.#bytes <= (all.bytes > allToldBytesMax ? toldBytesMin : toldBytesMax);
+    const isFull = all.bytes > allToldBytesMax;
+    return this.#bytes <= (isFull ? toldBytesMin : toldBytesMax + this.#largestBytes);
   }
 
   /** The replies before all present messages are sent, so the messages may follow. */

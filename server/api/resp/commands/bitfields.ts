@@ -4,7 +4,6 @@
  */
 
 import type { ByteString, ReadResult } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { progressed } from "../../../platform/progress.ts";
 import {
   type Action,
@@ -198,7 +197,7 @@ function change(
 ): Action {
   const written = writtenIn(windows, parts);
   const end = (written.findLast((span) => span !== undefined)?.last ?? 0) + 1;
-  if (end > VALUE_BYTES_CEILING) return beyondLimit(TOO_LONG);
+  if (end > session.node.valueBytesMax) return beyondLimit(TOO_LONG);
   const onlyLength = knowsParts(session);
   const then = ([length, ...results]: readonly ReadResult[], revision: number): Derivation => {
     const values = valuesIn(results);

@@ -66,6 +66,7 @@ export interface AccountParts extends LargeReadParts {
   /** The places of subscribed connections, if they are limited. */
   readonly watches?: Places | undefined;
   readonly written?: WrittenKeys | undefined;
+  readonly valueBytesMax: () => number;
 }
 
 /** The accounts of all connections of a port. */
@@ -92,7 +93,7 @@ export class Accounts {
 
   /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
   runsOf(caller: Caller | undefined, hasGone: () => boolean): Runs {
-    const { clock, workClock, waiting, written, limits } = this.parts;
+    const { clock, workClock, waiting, written, limits, valueBytesMax } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
     return new Runs({
       store,
@@ -101,6 +102,7 @@ export class Accounts {
       waiting,
       written,
       limits,
+      valueBytesMax,
       largeReads: this.#largeReads,
       executed: this.executed,
       hasGone,

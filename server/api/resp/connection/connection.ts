@@ -46,7 +46,6 @@ export interface ConnectionParts extends SessionParts {
   /** All connections of a port share this field and the following ones. */
   readonly opening: Pick<FirstLevelWait, "wait">;
   readonly allUnread: AllUnread;
-  readonly valueBytesMax: () => number;
 }
 
 export class Connection {
@@ -128,7 +127,7 @@ export class Connection {
   }
 
   #parserLimits(): ParserLimits {
-    return parserLimits(this.#parts.node, this.#parts.valueBytesMax());
+    return parserLimits(this.#parts.node, this.#parts.accounts.parts.valueBytesMax());
   }
 
   receive(chunk: Buffer): void {

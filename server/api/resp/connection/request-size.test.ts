@@ -52,7 +52,7 @@ test("a command beyond the budget is refused with its size, and the connection g
 test("an oversized argument is skipped, also in a pipeline and a transaction", async () => {
   const talker = talkerAt(LEVEL_6);
   const oversized = ["SET", "k", "x".repeat(1024 * 1024 + 1), "EX", "60"];
-  const refusal = "-ERR an argument has 1048577 bytes, and the limit is 1048576; .*value=N.*\r\n";
+  const refusal = "-ERR a value has 1048577 bytes, and the limit is 1048576; .*value=N.*\r\n";
   const pipeline = [["SET", "k", "old"], oversized, ["GET", "k"]].map(encode).join("");
   assert.match(await talker.say(pipeline), new RegExp(`^\\+OK\r\n${refusal}\\$3\r\nold\r\n$`, "u"));
   const transaction = [["MULTI"], ["DEL", "k"], oversized, ["EXEC"]].map(encode).join("");

@@ -9,7 +9,7 @@ import {
   namedIn,
   type Step,
 } from "../../../kv/index.ts";
-import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { NAMES_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { valueAdvice } from "../../access/value-limit.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
@@ -58,7 +58,36 @@ export function parserLimits(node: NodeLimits, bulkBytesMax: number): ParserLimi
   const { elementsMax, bytesMax } = requestBudget(node);
   const count = ARGUMENTS_PER_ELEMENT * elementsMax + OTHER_ARGUMENTS;
   const argumentsMax = Math.max(count, GUARANTEED_REQUEST.argumentsMax);
-  return { argumentsMax, bulkBytesMax, commandBytesMax: bytesMax };
+  return { argumentsMax, bulkBytesMax, commandBytesMax: bytesMax + namesBytesOf(node) };
+}
+
+/** How far a request may exceed its budget, so that a value may have the size of the budget. */
+export function namesBytesOf({ budget }: NodeLimits): number {
+  return budget.hasLargeValues === true ? NAMES_BYTES_MAX : 0;
+}
+
+/** Refuses an argument or a value of `bytes`, which is beyond the limit `most`. */
+export function refusalOfValue(
+  bytes: number,
+  most: number,
+  node: Pick<NodeLimits, "budget" | "featureLevel">,
+): Now {
+  const beyond = `a value has ${bytes} bytes, and the limit is ${most}`;
+  return beyondLimit(`ERR ${beyond}; nothing was done. ${valueAdvice(most, node)}`);
+}
+
+/** Refuses a derived write, such as that of PFADD, whose new value is beyond the limit `most`. */
+export function refusalOfPuts(
+  step: Step<Bytes>,
+  most: number,
+  node: Pick<NodeLimits, "budget" | "featureLevel">,
+): Now | undefined {
+  const operations = step.kind === "operation" ? [step.operation] : step.transaction.whenMet;
+  for (const operation of operations) {
+    const bytes = operation.kind === "put" ? operation.value.length : 0;
+    if (bytes > most) return refusalOfValue(bytes, most, node);
+  }
+  return undefined;
 }
 
 export function overBudget(excess: Excess): Now {
@@ -70,17 +99,14 @@ export function refusalOfDropped(
   { argumentsMax, bulkBytesMax, commandBytesMax }: ParserLimits,
   node: NodeLimits,
 ): Action {
-  if (oversizedBytes > 0) {
-    const beyond = `an argument has ${oversizedBytes} bytes, and the limit is ${bulkBytesMax}`;
-    return beyondLimit(`ERR ${beyond}; nothing was done. ${valueAdvice(bulkBytesMax, node)}`);
-  }
+  if (oversizedBytes > 0) return refusalOfValue(oversizedBytes, bulkBytesMax, node);
   if (count > argumentsMax) {
     const beyond = `the command has ${count} arguments, and the limit is ${argumentsMax}`;
     const advice = "Split it, or raise the limit: raft-kv settings command-elements=N";
     return beyondLimit(`ERR ${beyond}; nothing was done. ${advice}`);
   }
   if (bytes <= commandBytesMax) return beyondLimit(NO_MEMORY);
-  return refusalOfSize(bytes, commandBytesMax, node.limits);
+  return refusalOfSize(bytes, requestBudget(node).bytesMax, node.limits);
 }
 
 /** `most` is the size in `requestBudget`. A higher budget does not help a small node. */

@@ -22,6 +22,7 @@ import type { ChosenDatabase } from "./chosen-database.ts";
 import {
   NO_MEMORY,
   type NodeLimits,
+  namesBytesOf,
   overBudget,
   refusalOfSize,
   requestBudget,
@@ -159,7 +160,7 @@ export class TransactionState {
       : undefined;
     if (refusal !== undefined) return refusal;
     const { elementsMax, bytesMax } = requestBudget(node);
-    if (bytes > bytesMax) return refusalOfSize(bytes, bytesMax, node.limits);
+    if (bytes > bytesMax + namesBytesOf(node)) return refusalOfSize(bytes, bytesMax, node.limits);
     if (this.#arguments > ARGUMENTS_PER_ELEMENT * elementsMax) {
       return overBudget({ limit: "elements", most: elementsMax });
     }

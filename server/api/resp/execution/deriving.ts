@@ -1,4 +1,5 @@
 /** Executes writes that depend on reads: SMOVE, SUNIONSTORE and similar commands. */
+
 import {
   encodeRun,
   ITEM_BYTES,
@@ -6,6 +7,7 @@ import {
   type Refused,
   type Steps,
 } from "../../../kv/index.ts";
+import { carriedLimitOf } from "../../access/value-limit.ts";
 import {
   type Derivation,
   type Derived,
@@ -19,6 +21,7 @@ import {
   isLongToEncode,
   memoryOfStep,
   NO_MEMORY,
+  refusalOfPuts,
   refusalToStore,
 } from "../connection/request-size.ts";
 import { budgetOf, rulesAt } from "../level-rules.ts";
@@ -44,6 +47,7 @@ export interface DerivingParts {
   readonly largeReads: LargeReads;
   readonly executed: ExecutedRequests;
   readonly hasGone: () => boolean;
+  readonly valueBytesMax: () => number;
 }
 
 type Asked = readonly ReadResult[] | Refused;
@@ -100,7 +104,8 @@ export function derive(
   const { store, executed, limits } = parts;
   const fail = (text: string): void => done(errorOf(text));
   const submit = (write: Write, heldBytes: number): void => {
-    const command = encodeRun([write.step], {});
+    const valueBytesMax = carriedLimitOf(parts.valueBytesMax(), store.reader);
+    const command = encodeRun([write.step], { valueBytesMax });
     executed.bytes += command.length;
     store.submit(command, true, (written) => {
       executed.bytes -= heldBytes + command.length;
@@ -120,9 +125,10 @@ export function derive(
   };
   read(parts, action, reply, (next) => {
     if (typeof next === "function") return done(next);
-    const rules = rulesAt(store.reader.featureLevel);
+    const node = { featureLevel: store.reader.featureLevel, budget: budgetOf(store.reader) };
     const refusal =
-      rules.refusalOfStep(next.step, { budget: budgetOf(store.reader) }) ??
+      rulesAt(node.featureLevel).refusalOfStep(next.step, node) ??
+      refusalOfPuts(next.step, parts.valueBytesMax(), node) ??
       refusalToStore(next.step, limits);
     if (refusal !== undefined) return done(refusal.answer);
     const heldBytes = memoryOfStep(next.step);

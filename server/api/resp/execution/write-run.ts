@@ -2,6 +2,7 @@
 
 import { encodePut, encodeRun, type Run, type RunDone } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
+import { carriedLimitOf } from "../../access/value-limit.ts";
 import { type Bytes, TOO_MUCH_IN_ONE } from "../action.ts";
 import { rulesAt } from "../level-rules.ts";
 import type { RespLimits } from "../limits.ts";
@@ -21,6 +22,7 @@ const suspects = new WeakSet<Short>();
 interface WriteParts {
   readonly store: Store;
   readonly limits: RespLimits;
+  readonly valueBytesMax: () => number;
 }
 
 export function writeRun(
@@ -41,7 +43,7 @@ export function writeRun(
   const steps = stepsOf(run, featureLevel);
   const sending =
     first?.kind === "write" ? rulesAt(featureLevel).sendingOf(first, steps) : undefined;
-  store.submit(sending?.command ?? encodeSteps(steps), true, (outcome) => {
+  store.submit(sending?.command ?? encodeSteps(steps, parts), true, (outcome) => {
     const results = resultsOf(outcome);
     if (typeof results !== "string") {
       done(answerWrites(run, sending?.ofSteps(results) ?? results, reply, parts));
@@ -79,7 +81,7 @@ function stepsOf(run: readonly Short[], featureLevel: number): Run<Bytes> {
 }
 
 /** A single command in the oldest format, which every version supports, keeps this format. */
-function encodeSteps(steps: Run<Bytes>): Buffer {
+function encodeSteps(steps: Run<Bytes>, { store, valueBytesMax }: WriteParts): Buffer {
   const [first] = steps;
   if (steps.length === 1 && first?.kind === "operation") {
     const { operation } = first;
@@ -93,7 +95,7 @@ function encodeSteps(steps: Run<Bytes>): Buffer {
       return encodePut({ key, value, type });
     }
   }
-  return encodeRun(steps, {});
+  return encodeRun(steps, { valueBytesMax: carriedLimitOf(valueBytesMax(), store.reader) });
 }
 
 /** Returns the results, or one reply for all commands. */

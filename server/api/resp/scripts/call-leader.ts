@@ -1,6 +1,8 @@
 /** Sends scripts, and transactions with scripts, to the leader, and answers with its replies. */
+
 import { type ByteString, encodeCall, type Keys, textsOfAnswer } from "../../../kv/index.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
+import { lowerLimitOf } from "../../access/value-limit.ts";
 import type { Action, CallTransaction, LeaderCall } from "../action.ts";
 import { answerNow } from "../execution/found.ts";
 import type { Store } from "../execution/patience.ts";
@@ -30,7 +32,8 @@ export function isCalling(action: Action): action is LeaderCall | CallTransactio
 }
 
 interface CallParts {
-  readonly store: Pick<Store, "submit">;
+  readonly store: Pick<Store, "submit" | "reader">;
+  readonly valueBytesMax: () => number;
   readonly written: WrittenKeys | undefined;
   readonly limits: RespLimits;
 }
@@ -57,6 +60,7 @@ export function callLeader(
       units,
       wantsKeys: written !== undefined,
       wantsChanges: calls[0]?.onChanged !== undefined,
+      valueBytesMax: lowerLimitOf(parts.valueBytesMax(), store.reader.budget),
     });
     store.submit(encodeCall(text), true, (outcome) => {
       const answers = answersOf(outcome);

@@ -26,6 +26,8 @@ export interface CallText {
   readonly wantsKeys: boolean;
   /** For NOLOOP, from feature level 8 on: each answer begins with the keys that it changed. */
   readonly wantsChanges?: boolean;
+  /** The node's limit on a value, if it is below that of the log. It follows as a further word. */
+  readonly valueBytesMax?: number | undefined;
 }
 
 /** Begins an answer that has a line with the written keys before its reply. No reply begins so. */
@@ -65,7 +67,7 @@ export function partsOfAnswer(answer: ByteString): {
 export const NEEDS_SCRIPTS = "";
 
 export function encodeCallText(call: CallText): ByteString {
-  const { protocol, isLastTry, scripts, units, wantsKeys } = call;
+  const { protocol, isLastTry, scripts, units, wantsKeys, valueBytesMax } = call;
   const words: ByteString[] = [String(protocol), isLastTry ? "1" : "0", String(scripts.length)];
   for (const script of scripts) words.push(script);
   words.push(String(units.length));
@@ -81,7 +83,8 @@ export function encodeCallText(call: CallText): ByteString {
     }
   }
   const wishes = (wantsKeys ? KEYS : "") + (call.wantsChanges === true ? CHANGES : "");
-  if (wishes !== "") words.push(wishes);
+  if (valueBytesMax !== undefined) words.push(wishes, String(valueBytesMax));
+  else if (wishes !== "") words.push(wishes);
   return `${words.map(({ length }) => length).join()},;${words.join("")}`;
 }
 
@@ -134,6 +137,13 @@ export function decodeCallText(text: ByteString): CallText {
     };
   });
   const wishes = word();
-  const call = { protocol, isLastTry, scripts, units, wantsKeys: wishes.startsWith(KEYS) } as const;
-  return wishes.endsWith(CHANGES) ? { ...call, wantsChanges: true } : call;
+  const plain = {
+    protocol,
+    isLastTry,
+    scripts,
+    units,
+    wantsKeys: wishes.startsWith(KEYS),
+  } as const;
+  const call = wishes.endsWith(CHANGES) ? { ...plain, wantsChanges: true } : plain;
+  return digitAt < bodyAt - 1 ? { ...call, valueBytesMax: Number(word()) } : call;
 }

@@ -43,6 +43,7 @@ import {
   writtenKeys,
 } from "../connection/accounts.ts";
 import { ChosenDatabase } from "../connection/chosen-database.ts";
+import { refusalOfPuts, refusalOfValue } from "../connection/request-size.ts";
 import type { Session } from "../connection/session.ts";
 import { answerWrite } from "../execution/blocks.ts";
 import { type Asking, nextOf } from "../execution/deriving.ts";
@@ -161,6 +162,7 @@ export class Dispatcher {
     if (cached !== undefined) return cached;
     const action =
       this.#rules.refusalOfWords(words, command, this.#table.featureLevel, true) ??
+      this.#refusalOfValues(words, command) ??
       this.#compile(words, keyed, command);
     const mayWait = options.isIgnored === true && (this.#written ?? this.#onWrite) === undefined;
     if (mayWait && action.kind === "write" && this.#draft.postpone(action.step)) return OK;
@@ -184,6 +186,17 @@ export class Dispatcher {
     const keyed = withKeysIn(this.#session.database.number, words, command);
     const action = this.within(() => this.#compile(words, keyed, command));
     return action !== NO_KEYS && action !== NO_CHANNEL;
+  }
+
+  /** A script can build a longer argument than the parser of a connection takes. */
+  #refusalOfValues(words: readonly ByteString[], command: Command): Action | undefined {
+    const { node } = this.#session;
+    for (const { length } of words) {
+      if (length <= node.valueBytesMax) continue;
+      const isKept = command.flags.includes("write") || PUBLISHING.has(nameOf(words));
+      return isKept ? refusalOfValue(length, node.valueBytesMax, node) : undefined;
+    }
+    return undefined;
   }
 
   #compile(words: readonly ByteString[], keyed: readonly ByteString[], command: Command): Action {
@@ -320,6 +333,12 @@ export class Dispatcher {
     const isFree = caller === EVERYBODY || caller.isAdmin;
     if (!isFree && !steps.every((one) => mayWrite(caller, { step: one }))) {
       reply.error(NO_KEYS_TEXT);
+      return;
+    }
+    const { node } = this.#session;
+    const refusal = refusalOfPuts(step, node.valueBytesMax, node);
+    if (refusal !== undefined) {
+      this.#act(refusal, reply);
       return;
     }
     const { limitsMet } = this;

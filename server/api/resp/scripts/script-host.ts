@@ -202,6 +202,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     if (!call.isLastTry && !call.units.every((unit) => this.#knowsScripts(unit))) {
       return [{ text: NEEDS_SCRIPTS, end: draft.stepCount, outbox: undefined }];
     }
+    draft.limitValues(call.valueBytesMax);
     const answered: Answered[] = [];
     let replyBytes = 0;
     for (const unit of call.units) {

@@ -1,6 +1,5 @@
 /** What commands find instead of a connection when a script calls them. */
-import { LIMITS } from "../../../../clients/contract.ts";
-import type { Clocks, CommandLimits } from "../../../kv/index.ts";
+import { type Clocks, type CommandLimits, largestValueOf } from "../../../kv/index.ts";
 import type { PublishChannels } from "../channels/outbox.ts";
 import type { Subscriptions } from "../channels/subscriptions.ts";
 import { scriptInfoText } from "../commands/info.ts";
@@ -43,7 +42,7 @@ export function scriptSession(
       commandLimits,
       limits,
       budget,
-      valueBytesMax: LIMITS.valueBytesMax,
+      valueBytesMax: Math.min(largestValueOf(budget), budget.valueBytesMax ?? Infinity),
       clients: [],
       replicas: 0,
       hasLeader: true,

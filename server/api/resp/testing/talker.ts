@@ -125,7 +125,6 @@ export class Talker {
       notifications: new Notifications(gateway, work),
       opening: { wait: (again) => this.isClusterNew && opening.wait(again) },
       allUnread: this.allUnread,
-      valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
     });
   }
 
@@ -171,6 +170,7 @@ function accountsOf(gateway: FakeGateway, { others }: Channels, limits: RespLimi
     limits,
     longCalls: new LongCalls(keyring, clock),
     allOutput: { bytes: 0 },
+    valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
     waiting: new Waiting({ gateway, clock, others }),
   });
 }

@@ -15,9 +15,9 @@ import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "1fd49059e5a77a08" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "8e0eef6524382ed8" }],
-  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "e78b0898a8985980" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "fca3557f5f867421" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "44769751f1e7d6d7" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "cf272916e474c7dc" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "ba1cdd61fbf76379" }],
 ] as const;
 
 function decoded(command: Buffer): string {

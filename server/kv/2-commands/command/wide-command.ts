@@ -14,11 +14,12 @@
  *        128 nothing: the leader has tried this run, which has the effects of scripts
  *        then the body of its kind (`BODIES`)
  *
- * The byte of flags is full, so the three highest bits of the kind are flags, too:
+ * The byte of flags is full, so the four highest bits of the kind are flags, too:
  *
  *        128 nothing: some operation is of feature level 7
  *        64  nothing: the same for level 8, or some key or bound is long
  *        32  behind the body, from level 8 on: the fingerprint of the request 8
+ *        16  before the body, from level 8 on: a limit on the size of a value 4
  *
  * Plain writes keep the layout of command-layout.ts at all levels: a client that repeats one while
  * the level rises must send the same body, or its session would take the retry for another write.
@@ -73,12 +74,13 @@ const HAS_LOCK = 8;
 const HAS_REQUEST_KEY = 16;
 const IS_TRIED = 128;
 export const HAS_REQUEST_FINGERPRINT = 0x2000;
-const CODE_BITS = 0x1f;
+const HAS_VALUE_LIMIT = 0x1000;
+const CODE_BITS = 0x0f;
 const FLAGS_OF_FIELDS = HAS_REQUEST_ID | HAS_SESSION | HAS_PRINCIPAL | HAS_LOCK | HAS_REQUEST_KEY;
 const LEVELS = [
   ...Object.entries(LEVEL_FLAGS).map(([level, flag]) => ({ level: Number(level), flag })),
   { level: LEVEL_6, flag: IS_TRIED },
-  { level: LEVEL_8, flag: HAS_REQUEST_FINGERPRINT },
+  { level: LEVEL_8, flag: HAS_REQUEST_FINGERPRINT | HAS_VALUE_LIMIT },
 ];
 const KNOWN_FLAGS = LEVELS.reduce((flags, { flag }) => flags | flag, FLAGS_OF_FIELDS);
 /** Nested transactions and requests for leases have neither sessions nor locks. */
@@ -108,6 +110,8 @@ export interface WideContext {
   readonly principal?: number | undefined;
   readonly lock?: LockGuard<Bytes> | undefined;
   readonly requestKey?: RequestKey | undefined;
+  /** A limit on the strings that the command grows. It is no part of the fingerprint. */
+  readonly valueBytesMax?: number | undefined;
 }
 
 /** The fields of a command apart from its operations. */
@@ -122,6 +126,8 @@ interface Decoded {
   readonly fingerprint: number;
   /** See request-fingerprint.ts. */
   requestFingerprint?: number;
+  /** See `WideContext`. */
+  valueBytesMax?: number;
   /** The feature level that its flags demand; 0 for none. */
   readonly level: number;
   /** Set for the effects of scripts. */
@@ -317,7 +323,7 @@ function encode(body: Writable<Body>, context: WideContext, levelFlags = 0): Buf
 /** Writes the header of a command, and returns the writer. */
 function begin(
   code: number,
-  { requestId, session, principal, lock, requestKey }: WideContext,
+  { requestId, session, principal, lock, requestKey, valueBytesMax }: WideContext,
   levelFlags: number,
 ): FieldWriter {
   const writer = scratch;
@@ -325,7 +331,7 @@ function begin(
   writer.isOfLevel6 = false;
   writer.hasLongKeys = false;
   writer.u8(WIDE_VERSION);
-  writer.u8(code | (levelFlags >> 8));
+  writer.u8(code | ((levelFlags | (valueBytesMax === undefined ? 0 : HAS_VALUE_LIMIT)) >> 8));
   writer.u8(
     (levelFlags & 0xff) |
       (requestId === undefined ? 0 : HAS_REQUEST_ID) |
@@ -349,6 +355,7 @@ function begin(
     writer.u32(requestKey.source);
     writer.u32(requestKey.keepMs);
   }
+  if (valueBytesMax !== undefined) writer.u32(valueBytesMax);
   return writer;
 }
 
@@ -389,6 +396,7 @@ function decode(command: Buffer): WideCommand | undefined {
   const requestKey = (flags & HAS_REQUEST_KEY) === 0 ? undefined : readRequestKey(reader);
   const found = KINDS.byCode[code];
   if (found === undefined) throw unsupportedCommand("kind", kindByte);
+  const valueBytesMax = (flags & HAS_VALUE_LIMIT) === 0 ? undefined : reader.u32();
   const kind = found.name;
   if ((kind === "nested" || kind === "lease") && (flags & ~FLAGS_OF_NESTED) !== 0) return undefined;
   const isRepeatable = session !== undefined || requestKey !== undefined;
@@ -413,6 +421,7 @@ function decode(command: Buffer): WideCommand | undefined {
   reader.isOfLevel6 = decoded.level >= LEVEL_6 && kind !== "nested";
   reader.isOfLevel8 = (flags & LEVEL_FLAGS[LEVEL_8]) !== 0;
   if ((flags & IS_TRIED) !== 0) decoded.isTried = true;
+  if (valueBytesMax !== undefined) decoded.valueBytesMax = valueBytesMax;
   found.readInto(reader, decoded);
   if (hasRequestFingerprint) decoded.requestFingerprint = reader.uint();
   reader.end();
@@ -450,7 +459,10 @@ export function mayChangeStreamInSteps(command: Uint8Array): boolean {
   return ((command[2] ?? 0) & (LEVEL_FLAGS[5] | LEVEL_FLAGS[6])) !== 0;
 }
 
-/** Whether a command is a run that begins with a block. Runs have no session and no lock. */
+/**
+ * Whether a command is a run that begins with a block. Only asked below level 6, where a run has no
+ * other fields than a request id and an author.
+ */
 export function beginsWithBlock(command: Uint8Array): boolean {
   if (codeOf(command) !== BODIES.run.code) return false;
   const flags = command[2] ?? 0;

@@ -96,7 +96,7 @@ export const COLLECTION_ROWS: Rows<CollectionOperation<unknown>["kind"]> = {
     refusal(keys, operation, head, limits) {
       const { key, of, name } = operation;
       if (isOtherThan(of, keys, key, head) || !isWritableByName(operation)) return "wrong-type";
-      return lengthOf(name) > limits.valueBytesMax ? "too-large" : undefined;
+      return lengthOf(name) > limits.elementBytesMax ? "too-large" : undefined;
     },
     bound: oneRecord,
     valueCost: NO_VALUES,
@@ -160,7 +160,7 @@ function namesIn(pick: ElementPick<ByteRange>): number {
 }
 
 function isTooLarge({ name, value }: ElementOf<ByteRange>, limits: CommandLimits): boolean {
-  return lengthOf(name) + lengthOf(value) > limits.valueBytesMax;
+  return lengthOf(name) + lengthOf(value) > limits.elementBytesMax;
 }
 
 function effortOfRead(

@@ -161,7 +161,7 @@ function changing<One>(
 }
 
 function isTooLarge(value: ByteRange, limits: CommandLimits): boolean {
-  return lengthOf(value) > limits.valueBytesMax;
+  return lengthOf(value) > limits.elementBytesMax;
 }
 
 function allItems(collections: Collections, { key }: ListOperation<ByteRange>): number {

@@ -25,7 +25,7 @@ export function refusalInQueue(
   _head: unknown,
   limits: CommandLimits,
 ): Reason | undefined {
-  if (change.does === "add" && lengthOf(change.value) > limits.valueBytesMax) return "too-large";
+  if (change.does === "add" && lengthOf(change.value) > limits.elementBytesMax) return "too-large";
   if ("receipts" in change && change.receipts.length > JOBS_PER_COMMAND) return "too-many-keys";
   const to = targetOf(change);
   if (to !== undefined && isSameKey(key, to)) return "out-of-range";

@@ -57,7 +57,7 @@ function refusalOfSize(change: StreamChange<ByteRange>, limits: CommandLimits): 
   const idsMax = change.does === "claim" ? deliveredMax(limits) : limits.elementsMax;
   if ("ids" in change && change.ids.length > idsMax) return "too-many-keys";
   if (change.does === "add") {
-    return lengthOf(change.value) > limits.valueBytesMax ? "too-large" : undefined;
+    return lengthOf(change.value) > limits.elementBytesMax ? "too-large" : undefined;
   }
   const isLong =
     ("group" in change && lengthOf(change.group) > STREAM_NAME_BYTES_MAX) ||

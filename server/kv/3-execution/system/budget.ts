@@ -2,7 +2,8 @@
  * The budget: how much one command may do from feature level 6 on. It is a setting of the cluster,
  * so all replicas refuse the same commands.
  */
-import { REPLY_BYTES_MAX } from "../../../platform/limits.ts";
+import { REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { LEVEL_8 } from "../../1-store/feature-level.ts";
 import type { Excess, Refused } from "../../2-commands/results/result.ts";
 import type { SystemReader } from "./system-space.ts";
 
@@ -13,6 +14,10 @@ export interface CommandBudget {
   readonly elementsMax: number;
   /** The size of the keys, values and elements that a command may write. */
   readonly bytesMax: number;
+  /** From feature level 8 on, a single value may have `bytesMax`. */
+  readonly hasLargeValues?: boolean;
+  /** A lower limit on the strings that the current command grows. */
+  readonly valueBytesMax?: number;
 }
 
 export const BUDGET_RECORDS = {
@@ -29,6 +34,29 @@ export function budgetIn(system: Pick<SystemReader, "setting">): CommandBudget {
     elementsMax: elementsMax ?? DEFAULT_BUDGET.elementsMax,
     bytesMax: bytesMax ?? DEFAULT_BUDGET.bytesMax,
   };
+}
+
+const DEFAULT_WITH_LARGE_VALUES: CommandBudget = { ...DEFAULT_BUDGET, hasLargeValues: true };
+
+export function budgetAt(
+  featureLevel: number,
+  system: Pick<SystemReader, "setting">,
+): CommandBudget {
+  const budget = budgetIn(system);
+  if (featureLevel < LEVEL_8) return budget;
+  return budget === DEFAULT_BUDGET
+    ? DEFAULT_WITH_LARGE_VALUES
+    : { ...budget, hasLargeValues: true };
+}
+
+/** Adds the limit that a command or a call carries, if it has one. */
+export function withValueLimit(budget: CommandBudget, most: number | undefined): CommandBudget {
+  return most === undefined ? budget : { ...budget, valueBytesMax: most };
+}
+
+/** Returns the size of the largest value that the log takes. */
+export function largestValueOf({ hasLargeValues, bytesMax }: CommandBudget): number {
+  return Math.max(VALUE_BYTES_CEILING, hasLargeValues === true ? bytesMax : 0);
 }
 
 /**

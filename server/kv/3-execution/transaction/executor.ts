@@ -2,6 +2,7 @@
  * Executes commands on the records, and manages the store's revision, which increases by one with
  * every command that changes something, and with no other.
  */
+
 import { assert, unreachable } from "../../../../raft/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 import { textOf } from "../../1-store/bytes/byte-range.ts";
@@ -37,13 +38,20 @@ import type { Executor } from "../sessions/exactly-once.ts";
 import { recall, remember } from "../sessions/recall.ts";
 import type { WriteResult } from "../sessions/remembered-result.ts";
 import type { Remembered } from "../sessions/session.ts";
+import { budgetAt, type CommandBudget, withValueLimit } from "../system/budget.ts";
 import { SystemSpace } from "../system/system-space.ts";
 import { ALL_QUOTAS, type Grown, type Usage } from "../system/usage.ts";
 import type { Allowance } from "./allowance.ts";
 import { holds } from "./compare.ts";
 import { refusalOf } from "./feasible.ts";
 import { grownBy, grownTogether } from "./growth.ts";
-import { type CommandLimits, FIXED_LIMITS, withLargeValues } from "./limits.ts";
+import {
+  type CommandLimits,
+  FIXED_LIMITS,
+  type FixedLimits,
+  fixedLimitsOf,
+  isSameBudget,
+} from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
@@ -96,8 +104,10 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #canRebuild = false;
   #keepsHistory = false;
   #hasCollections = false;
-  /** The limits in `execute`, except for a plain put, whose value the protocol has checked. */
-  #editLimits: CommandLimits;
+  #featureLevel = 0;
+  #fixed: { readonly budget: CommandBudget; readonly limits: FixedLimits } | undefined;
+  /** The size of the values that `execute` has shown or copied in the current entry. */
+  spentBytes = 0;
 
   /** With `draftUsage`, the records are those of another executor, and changes are only tried. */
   constructor(
@@ -107,7 +117,6 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     draftUsage?: Usage,
   ) {
     this.limits = limits;
-    this.#editLimits = limits;
     const { records, collections, deadlines, leases, book, system } = state;
     this.records = records;
     this.collections = collections;
@@ -165,7 +174,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#canRebuild = level >= LEVEL_6;
     this.#keepsHistory = level >= HISTORY_LEVEL;
     this.#hasCollections = level >= COLLECTIONS_LEVEL;
-    this.#editLimits = level >= LEVEL_6 ? withLargeValues(this.limits) : this.limits;
+    this.#featureLevel = level;
     this.#lessor.atLevel(level);
     this.records.hasPieces = level >= LEVEL_8;
     this.records.droppedRevision = this.system.droppedRevision;
@@ -179,6 +188,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** Begins an entry. Expired records are removed before anything else happens. */
   begin(moment: Moment, leasesEndBy = moment.time): void {
     this.#moment = moment;
+    this.spentBytes = 0;
     const revision = this.revision + 1;
     const { wallMs: time, author: principal } = moment;
     const due = this.#deadlines.due(moment.time, EXPIRED_PER_ENTRY);
@@ -209,6 +219,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const draft = new RecordExecutor(state, () => {}, this.limits, usage);
     draft.#moment = moment;
     draft.#canRebuild = this.#canRebuild;
+    draft.#featureLevel = this.#featureLevel;
     draft.#keepsHistory = true;
     return draft;
   }
@@ -260,8 +271,32 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.usage.restart(this.system, this.records, this.collections.heads);
   }
 
+  get budget(): CommandBudget {
+    return budgetAt(this.#featureLevel, this.system);
+  }
+
+  /** Returns the limits of a command without a budget, which may carry a limit on values. */
+  fixedLimits(valueBytesMax: number | undefined): FixedLimits {
+    const budget = withValueLimit(this.budget, valueBytesMax);
+    if (this.#fixed === undefined || !isSameBudget(this.#fixed.budget, budget)) {
+      this.#fixed = { budget, limits: fixedLimitsOf(budget, this.limits) };
+    }
+    return this.#fixed.limits;
+  }
+
   execute(command: ExecutableCommand): WriteResult {
-    this.beginCommand(command.author, command.kind === "put" ? this.limits : this.#editLimits);
+    // The protocol has checked the value of a plain put.
+    const isPlain = command.kind === "put" || command.kind === "delete";
+    const fixed =
+      isPlain || this.#featureLevel < LEVEL_6 ? undefined : this.fixedLimits(command.valueBytesMax);
+    const limits = command.kind === "transaction" ? fixed?.ofTransaction : fixed?.ofOperation;
+    const left = this.beginCommand(command.author, limits ?? this.limits);
+    const result = this.#execute(command);
+    this.spentBytes += left.spentBytes;
+    return result;
+  }
+
+  #execute(command: ExecutableCommand): WriteResult {
     if (
       "lock" in command &&
       command.lock !== undefined &&

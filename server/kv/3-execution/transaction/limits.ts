@@ -6,8 +6,8 @@
  * Redis and etcd have the budget instead (system/budget.ts), which lifts the fixed limits.
  */
 import { LIMITS } from "../../../../clients/contract.ts";
-import { REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
-import type { CommandBudget } from "../system/budget.ts";
+import { NAMES_BYTES_MAX, REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import { type CommandBudget, largestValueOf } from "../system/budget.ts";
 
 const MIB = 1024 * 1024;
 
@@ -42,13 +42,31 @@ export const FIXED_LIMITS = {
   takenBytesMax: 4 * MIB,
   /** The size of a value after it grew. */
   valueBytesMax: LIMITS.valueBytesMax,
+  /** The size of an element with its name, of a stream entry, or of a job. */
+  elementBytesMax: LIMITS.valueBytesMax,
 } as const;
 
 export type CommandLimits = Readonly<Record<keyof typeof FIXED_LIMITS, number>>;
 
 /** From feature level 6 on, every protocol allows larger values. */
-export function withLargeValues(limits: CommandLimits): CommandLimits {
-  return { ...limits, valueBytesMax: VALUE_BYTES_CEILING };
+function withValuesOf(budget: CommandBudget, limits: CommandLimits): CommandLimits {
+  const largest = largestValueOf(budget);
+  const valueBytesMax = Math.min(largest, budget.valueBytesMax ?? largest);
+  const elementBytesMax = largest + (budget.hasLargeValues === true ? NAMES_BYTES_MAX : 0);
+  return { ...limits, valueBytesMax, elementBytesMax };
+}
+
+/** The limits of a command without a budget. Only a transaction adds up the values it writes. */
+export interface FixedLimits {
+  readonly ofOperation: CommandLimits;
+  readonly ofTransaction: CommandLimits;
+}
+
+export function fixedLimitsOf(budget: CommandBudget, limits: CommandLimits): FixedLimits {
+  const ofOperation = withValuesOf(budget, limits);
+  const writtenBytesMax =
+    budget.hasLargeValues === true ? ofOperation.elementBytesMax : limits.writtenBytesMax;
+  return { ofOperation, ofTransaction: { ...ofOperation, writtenBytesMax } };
 }
 
 /** Finite, so that what was spent can be computed from what is left. */
@@ -62,9 +80,9 @@ let known: readonly [CommandBudget, CommandLimits, CommandLimits] | undefined;
  */
 export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits {
   const { elementsMax, bytesMax } = budget;
-  if (known?.[0].elementsMax !== elementsMax || known[0].bytesMax !== bytesMax) {
+  if (known === undefined || (known[0] !== budget && !isSameBudget(known[0], budget))) {
     const long: CommandLimits = {
-      ...withLargeValues(FIXED_LIMITS),
+      ...withValuesOf(budget, FIXED_LIMITS),
       keysMax: LIFTED,
       elementsMax: LIFTED,
       comparedMax: LIFTED,
@@ -90,4 +108,13 @@ export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits 
     known = [budget, short, long];
   }
   return known[isLong ? 2 : 1];
+}
+
+export function isSameBudget(one: CommandBudget, other: CommandBudget): boolean {
+  return (
+    one.elementsMax === other.elementsMax &&
+    one.bytesMax === other.bytesMax &&
+    one.hasLargeValues === other.hasLargeValues &&
+    one.valueBytesMax === other.valueBytesMax
+  );
 }

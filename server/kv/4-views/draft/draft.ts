@@ -22,14 +22,15 @@ import type { BlockDone, OperationResult, StepResult } from "../../2-commands/re
 import { describe } from "../../3-execution/collections/described.ts";
 import { MergedKeys } from "../../3-execution/collections/merged-keys.ts";
 import { WORK } from "../../3-execution/operations/work.ts";
-import { type CommandBudget, namedMaxOf, REPLY_EXCESS } from "../../3-execution/system/budget.ts";
+import {
+  type CommandBudget,
+  namedMaxOf,
+  REPLY_EXCESS,
+  withValueLimit,
+} from "../../3-execution/system/budget.ts";
 import { Usage } from "../../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
-import {
-  type CommandLimits,
-  limitsOf,
-  withLargeValues,
-} from "../../3-execution/transaction/limits.ts";
+import { type CommandLimits, limitsOf } from "../../3-execution/transaction/limits.ts";
 import type { Moment } from "../../3-execution/transaction/moment.ts";
 import { withRoom } from "../../3-execution/transaction/result-room.ts";
 import { namedIn } from "../dry-run/bounds.ts";
@@ -78,6 +79,7 @@ export class Draft {
   protected bytes = 0;
   /** Whether the effects are marked as tried, so that the log skips its own dry run. */
   protected readonly isTried: boolean = true;
+  readonly #budget: CommandBudget;
   readonly #overlay: Overlay;
   readonly #store: DraftStore;
   readonly #heads: DraftStore;
@@ -112,6 +114,7 @@ export class Draft {
     const overlay = new Overlay(executor, moment, time, meter);
     this.#overlay = overlay;
     this.meter = meter;
+    this.#budget = meter.budget;
     this.#store = overlay.values;
     this.#heads = overlay.heads;
     this.executor = overlay.executor;
@@ -122,6 +125,11 @@ export class Draft {
   /** See `KvReader`. */
   get budget(): CommandBudget | undefined {
     return this.meter.budget;
+  }
+
+  /** Sets or removes a lower limit on the strings that the next steps grow. */
+  limitValues(most: number | undefined): void {
+    this.meter.budget = withValueLimit(this.#budget, most);
   }
 
   /** See `KvReader`. */
@@ -330,7 +338,7 @@ export class Draft {
 
   /** Executes a transaction as the log does for HTTP, without adding it to `effects`. */
   tryTransaction(transaction: Transaction): StepResult | BlockDone {
-    const limits = withLargeValues(this.limits);
+    const limits = this.executor.fixedLimits(undefined).ofTransaction;
     return this.executor.executeAlone({ kind: "transaction", transaction }, 0, limits);
   }
 

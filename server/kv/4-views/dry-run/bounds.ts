@@ -2,18 +2,24 @@
  * Recognizes steps that are small in any state of the store, such as `INCR` or `LPOP`. Such steps
  * need no dry run.
  */
+import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import type { Block, Operation, Step } from "../../2-commands/command/operation.ts";
+import type { KeyStores } from "../../3-execution/collections/collections.ts";
 import type { Bound } from "../../3-execution/operations/row.ts";
 import { rowOf } from "../../3-execution/operations/table.ts";
 import { WORK } from "../../3-execution/operations/work.ts";
+import { lengthOfRecord } from "../../3-execution/transaction/value-sizes.ts";
 
 /** A stored value may have 4 MiB, so a small step may return or copy only a few values. */
 const VALUES_MAX = 8;
 
 type Sum = { -readonly [Field in keyof Bound]: Bound[Field] };
 
-/** Returns an upper bound on the work of a step or block; Infinity if it needs a dry run. */
-export function boundOf(part: Step | Block): number {
+/**
+ * Returns an upper bound on the work of a step or block; Infinity if it needs a dry run. `keys` is
+ * given if they may have large values, of which a small step may return or copy only one.
+ */
+export function boundOf(part: Step | Block, keys?: KeyStores): number {
   const bound: Sum = { work: 0, values: 0, mayMeetLimit: false };
   if (part.kind !== "block") addStep(bound, part);
   else {
@@ -22,7 +28,24 @@ export function boundOf(part: Step | Block): number {
     // If one step met a limit, the other steps would still be executed.
     if (bound.mayMeetLimit && part.steps.length > 1) return Infinity;
   }
-  return bound.values > VALUES_MAX ? Infinity : bound.work;
+  if (bound.values > VALUES_MAX) return Infinity;
+  return bound.values > 1 && keys !== undefined && namesLarge(part, keys) ? Infinity : bound.work;
+}
+
+/** Whether a few values of the keys that a step or block shows may exceed their usual size. */
+function namesLarge(part: Step | Block, keys: KeyStores): boolean {
+  if (part.kind === "block") return part.steps.some((step) => namesLarge(step, keys));
+  const operations =
+    part.kind === "operation"
+      ? [part.operation]
+      : [...part.transaction.whenMet, ...part.transaction.otherwise];
+  return operations.some((operation) => {
+    if (!("key" in operation) || rowOf(operation).bound(operation).values === 0) return false;
+    const head = keys.collections.headOf(operation.key);
+    return head === undefined
+      ? lengthOfRecord(keys.records, operation.key) > VALUE_BYTES_CEILING
+      : head.bytes > VALUES_MAX * VALUE_BYTES_CEILING;
+  });
 }
 
 /** Returns how many keys and elements a step or block names, regardless of the store. */

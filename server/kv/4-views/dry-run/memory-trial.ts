@@ -8,7 +8,7 @@ import { LEVEL_7 } from "../../1-store/feature-level.ts";
 import { type Command, decodeCommand } from "../../2-commands/command/command-decoder.ts";
 import type { NestedTransaction } from "../../2-commands/command/nested-transaction.ts";
 import type { Excess, Refused, RunDone } from "../../2-commands/results/result.ts";
-import { budgetIn, overBudget } from "../../3-execution/system/budget.ts";
+import { overBudget, withValueLimit } from "../../3-execution/system/budget.ts";
 import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { limitsOf } from "../../3-execution/transaction/limits.ts";
 import { Meter } from "./meter.ts";
@@ -42,7 +42,7 @@ function excessOf(executor: RecordExecutor, command: Command, most: number): Exc
   if (command.kind === "nested") return ofReply(nestedBytes(executor, command.transaction));
   // Only the first step is tried: it made the command a long one, and it fills the entry.
   if (command.kind !== "run" || command.run[0] === undefined) return undefined;
-  const meter = new Meter(budgetIn(executor.system), "long");
+  const meter = new Meter(withValueLimit(executor.budget, command.valueBytesMax), "long");
   meter.heldBytesMax = commandRoomOf(most).changeBytes;
   const { bytes } = tried(executor, command.run[0], command.author, meter);
   const { stop } = meter;
@@ -50,6 +50,6 @@ function excessOf(executor: RecordExecutor, command: Command, most: number): Exc
 }
 
 export function nestedBytes(executor: RecordExecutor, transaction: NestedTransaction): number {
-  const limits = limitsOf(budgetIn(executor.system), true);
+  const limits = limitsOf(executor.budget, true);
   return executor.nesting.resultBytesOf(transaction, limits);
 }

@@ -64,7 +64,10 @@ class Recorder {
     const result =
       command.kind === "run" ? commands.run(command) : commands.nested(command.transaction, 0);
     executor.end(isLong);
-    const bounds = command.kind === "run" && [command.run.map(boundOf), command.run.map(namedIn)];
+    const bounds = command.kind === "run" && [
+      command.run.map((part) => boundOf(part)),
+      command.run.map(namedIn),
+    ];
     const texts = this.#texts.get(name) ?? [];
     texts.push(outcomeOf(() => [this.#calls.splice(0), commands.work, bounds, result]));
     this.#texts.set(name, texts);

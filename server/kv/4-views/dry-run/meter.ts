@@ -3,7 +3,7 @@
  * counts calls and never time, so every replica stops at the same place, on either engine. The
  * numbers of this file are part of the meaning of the log.
  */
-import { REPLY_BYTES_MAX } from "../../../platform/limits.ts";
+import { NAMES_BYTES_MAX, REPLY_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
 import { progressed } from "../../../platform/progress.ts";
 import { type ByteRange, lengthOf } from "../../1-store/bytes/byte-range.ts";
 import type { Visit } from "../../1-store/records/record-store.ts";
@@ -40,7 +40,8 @@ export class Meter {
   work = 0;
   /** The memory limit for a command's changes. Only the leader's dry runs set it, never the log. */
   heldBytesMax = Number.POSITIVE_INFINITY;
-  readonly budget: CommandBudget;
+  /** Only its limit on a value may change, between two commands. */
+  budget: CommandBudget;
   readonly extent: Extent;
   readonly #workMax: number;
   readonly #isOneStep: boolean;
@@ -171,8 +172,10 @@ export class Meter {
   }
 
   #changed(count: number, bytes: number): void {
-    const { elementsMax, bytesMax } = this.budget;
-    this.#bytes += bytes;
+    const { elementsMax, bytesMax, hasLargeValues } = this.budget;
+    // So a value may have the size of the whole budget, whatever its key.
+    const isLarge = bytes > VALUE_BYTES_CEILING && hasLargeValues === true;
+    this.#bytes += isLarge ? bytes - NAMES_BYTES_MAX : bytes;
     if (count > elementsMax) this.#end({ limit: "elements", most: elementsMax });
     if (this.#bytes > bytesMax) this.#end({ limit: "bytes", most: bytesMax });
     this.spend(WORK.change + Math.floor(bytes / BYTES_PER_WORK));

@@ -56,7 +56,7 @@ export class Overlay {
     // A stream delivery ends with the entry that fills the reply, and still counts as complete.
     const beyond = -executor.left.answerBytes;
     const met = limitMet(part, done);
-    if (beyond >= 0 && (beyond > 2 * limits.valueBytesMax || met !== undefined)) {
+    if (beyond >= 0 && (beyond > 2 * limits.elementBytesMax || met !== undefined)) {
       meter.stop ??= REPLY_EXCESS;
     }
     // SPOP and LMPOP check a limit before they do any work that the meter counts.

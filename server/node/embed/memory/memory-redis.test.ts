@@ -22,7 +22,9 @@ test("Redis commands and scripts use the keys and the time of a store in memory"
 test("an argument beyond the limit of a value fails only its own command", async () => {
   const kv = openKv(":memory:", { valueBytesMax: 10 });
   const answer = await pipeline(kv, ["INCR", "n"], ["SET", "a", "é".repeat(6)]);
-  const error = "BODY_TOO_LARGE An argument can have at most 10 bytes here.";
+  const error =
+    "BODY_TOO_LARGE An argument can have at most 10 bytes here. " +
+    "Raise the limit: raft-kv settings value=N, or --value-bytes-max.";
   assert.deepEqual(await answer.json(), [{ result: 1 }, { error }]);
   assert.equal(await kv.get("a"), undefined);
 });

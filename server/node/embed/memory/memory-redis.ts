@@ -1,6 +1,6 @@
 /** Redis commands for a store in memory, which also does the leader's part of running scripts. */
 import type { Clock } from "../../../../raft/index.ts";
-import { valueLimit } from "../../../api/access/settings.ts";
+import { valueLimit } from "../../../api/access/value-limit.ts";
 import type { NodeGateway } from "../../../api/gateway.ts";
 import { Channels, RespService } from "../../../api/resp/index.ts";
 import { ScriptHost } from "../../../api/resp/scripts/script-host.ts";

@@ -35,7 +35,7 @@ import { memoryRedis } from "./memory-redis.ts";
 import { MovedClock } from "./moved-clock.ts";
 
 export interface MemoryOptions {
-  /** The maximum size of a value in bytes. Default: 4 MiB. */
+  /** Lowers the maximum size of a value in bytes, which is 32 MiB by default. */
   readonly valueBytesMax?: number | undefined;
   /**
    * The maximum size of all records in bytes, above which writes are refused (507). Default: no

@@ -7,8 +7,10 @@
  *   to time, because it may have been upgraded.
  * - There is no fallback to POSTs: where a proxy refuses upgrades, asides do not arrive.
  */
+
 import type { Clock, Member, Random, Timer } from "../../../../raft/index.ts";
 import { ByteWriter } from "../../../../storage/index.ts";
+import { COMMAND_BYTES_MAX, LONG_FRAME_BYTES_MAX } from "../../../platform/limits.ts";
 import { beginFrame, endFrame, FRAME_KINDS } from "../encoding/frame.ts";
 import { CARRIER_PREFIX_BYTES } from "./carrier.ts";
 import { Dial, type DialOutcome } from "./dial.ts";
@@ -41,6 +43,8 @@ export class AsideLink {
   readonly #events: AsideLinkEvents;
   readonly #outbox = new ByteWriter(CARRIER_PREFIX_BYTES, OUTBOX_BYTES);
   #member: Member;
+  /** One large message may wait in addition to the limit. This is at most its size. */
+  #largestBytes = 0;
   #carrier: StreamCarrier | undefined;
   #dial: Dial | undefined;
   #retry: Timer | undefined;
@@ -71,11 +75,14 @@ export class AsideLink {
     const carrier = this.#carrier;
     if (carrier === undefined) return false;
     const waitingBytes = this.#outbox.length + carrier.queuedBytes;
-    if (waitingBytes + body.length > this.#context.outboxBytesMax) return false;
+    const ownBytes = body.length > COMMAND_BYTES_MAX ? body.length : 0;
+    const largestBytes = Math.max(Math.min(this.#largestBytes, waitingBytes), ownBytes);
+    if (waitingBytes + body.length > this.#context.outboxBytesMax + largestBytes) return false;
+    this.#largestBytes = largestBytes;
     if (this.#outbox.isEmpty) this.#events.filled(this);
     const start = beginFrame(this.#outbox, FRAME_KINDS.aside);
     this.#outbox.raw(body);
-    return endFrame(this.#outbox, start);
+    return endFrame(this.#outbox, start, LONG_FRAME_BYTES_MAX);
   }
 
   flush(): void {

@@ -81,6 +81,7 @@ export function partsOf(
       work,
       limits,
       allOutput: { bytes: 0 },
+      valueBytesMax: () => VALUE_BYTES_MAX,
       workClock: { now: () => clock.now(), cpuMs: () => 0 },
       waiting: new Waiting({ gateway, clock, others: channels.others, origin }),
     }),
@@ -108,6 +109,5 @@ export function partsOf(
     notifications: new Notifications(gateway, work),
     opening: new FirstLevelWait(gateway, clock),
     allUnread: { bytes: 0 },
-    valueBytesMax: () => VALUE_BYTES_MAX,
   };
 }

@@ -1,0 +1,113 @@
+/** The limits that the log puts on the size of a value. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decodeCommand } from "../2-commands/command/command-decoder.ts";
+import {
+  BUDGET_RECORDS,
+  type ByteString,
+  encodeOperation,
+  encodePut,
+  encodeRun,
+  encodeSystemWrite,
+  encodeTransaction,
+  inOnePart,
+  isSupportedCommand,
+  type KvResult,
+  KvStateMachine,
+  type Operation,
+} from "../index.ts";
+import { LogWriter } from "../testing/entries.ts";
+import { LongRules } from "./long-rules.ts";
+
+const MIB = 1024 * 1024;
+const BUDGET = 8 * MIB;
+const PLAIN = {
+  type: "binary",
+  condition: { kind: "none" },
+  expiry: { kind: "none" },
+  wantPrevious: false,
+} as const;
+
+type Written = Operation<ByteString>;
+
+function logAt(level: number): LogWriter {
+  const log = new LogWriter(new KvStateMachine());
+  log.raiseLevel(level);
+  const changes = [{ name: BUDGET_RECORDS.bytesMax, value: String(BUDGET), ttlMs: 0 }];
+  log.apply(encodeSystemWrite({ compares: [], changes }));
+  return log;
+}
+
+function run(operation: Written, valueBytesMax?: number): Buffer {
+  return encodeRun([{ kind: "operation", operation }], { valueBytesMax });
+}
+
+function transaction(operation: Written): Buffer {
+  return encodeTransaction({ compares: [], whenMet: [operation], otherwise: [] }, {});
+}
+
+function outcomeOf(result: KvResult): string {
+  const first = result.kind === "run" ? result.results[0] : result;
+  if (first?.kind === "refused") return first.reason;
+  return first?.kind === "malformed" || first?.kind === "deferred" ? first.kind : "done";
+}
+
+function writesOf(bytes: number): readonly Written[] {
+  const value = "v".repeat(bytes);
+  return [
+    { kind: "append", key: "k".repeat(1_000), value },
+    { kind: "set-range", key: "range", offset: bytes - 1, value: "v" },
+    { kind: "set-bit", key: "bits", offset: 8 * bytes - 1, bit: 1 },
+  ];
+}
+
+test("a string grows to 4 MiB below level 8, and to the whole budget from then on", () => {
+  const outcomes = (level: number, bytes: number, encode: (one: Written) => Buffer) =>
+    new Set(writesOf(bytes).map((one) => outcomeOf(logAt(level).apply(inOnePart(encode(one))))));
+  for (const encode of [run, transaction]) {
+    assert.deepEqual(outcomes(7, 4 * MIB + 1, encode), new Set(["too-large"]));
+    assert.deepEqual(outcomes(8, BUDGET, encode), new Set(["done"]));
+    assert.deepEqual(outcomes(8, BUDGET + 1, encode), new Set(["too-large"]));
+  }
+});
+
+test("a command carries a lower limit from level 8 on, outside its fingerprint", () => {
+  const append = { kind: "append", key: "k", value: "abc" } as const;
+  const limited = run(append, 5);
+  assert.equal(limited.toString("hex", 0, 7), "03130005000000");
+  assert.equal(isSupportedCommand(limited, 7), false);
+  assert.equal(outcomeOf(logAt(7).apply(limited)), "malformed");
+  const log = logAt(8);
+  const outcomes = [limited, limited, run(append)].map((one) => outcomeOf(log.apply(one)));
+  assert.deepEqual(outcomes, ["done", "too-large", "done"]);
+  const session = { id: "s", sequence: 1, lowestUnanswered: 1 };
+  const fingerprints = [undefined, 5, 6].map((valueBytesMax) => {
+    const command = decodeCommand(encodeOperation(append, { session, valueBytesMax }));
+    assert.ok(command.kind === "operation");
+    return command.fingerprint;
+  });
+  assert.equal(new Set(fingerprints).size, 1);
+});
+
+test("a write of any kind is staged from level 8 on if it exceeds 4 MiB", () => {
+  const put = encodePut({ key: "k", value: Buffer.alloc(4 * MIB), type: "binary" });
+  const isLargeAt = (level: number) => new LongRules(logAt(level).machine.reader).isLarge(put);
+  assert.deepEqual([7, 8].map(isLargeAt), [false, true]);
+});
+
+test("an ordinary entry shows few large values", () => {
+  const log = logAt(8);
+  log.apply(inOnePart(encodePut({ key: "k", value: Buffer.alloc(5 * MIB), type: "binary" })));
+  const absent = { ...PLAIN, condition: { kind: "absent" } } as const;
+  const failing = encodeOperation({ kind: "put", key: "k", value: "v", ...absent }, {});
+  assert.deepEqual(
+    log.applyTogether([failing, failing, failing]).map(({ kind }) => kind),
+    ["condition-failed", "condition-failed", "deferred"],
+  );
+  const twice = (key: string): KvResult => {
+    const step = { kind: "operation", operation: { kind: "get", key } } as const;
+    return log.apply(encodeRun([{ kind: "block", compares: [], steps: [step, step] }], {}));
+  };
+  assert.deepEqual(twice("k"), { kind: "deferred", isLong: true });
+  assert.equal(twice("other").kind, "run");
+});
