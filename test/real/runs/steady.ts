@@ -6,11 +6,13 @@ import { runSteady } from "./steady/run.ts";
 import { machineLine } from "./this-machine.ts";
 
 const FAILOVER_MS_MAX = 1_500;
+const P99_MS_MAX = 300;
 
 export const RUN = program({
   details:
     "Uses the default timeouts. Ends with code 1 after an election or an unknown outcome " +
-    "without a fault, or if a failover took more than 1.5 s.",
+    "without a fault, if a failover took more than 1.5 s, or if other clients have a p99 above " +
+    "300 ms beside the load of values, which writes 30 MiB at a time.",
   options: {
     engines: list(`the engines: ${ENGINES.join()}`, oneOf(ENGINES)),
     loads: list(`the loads: ${LOADS.join()}`, oneOf(LOADS)),
@@ -22,11 +24,14 @@ export const RUN = program({
   run: async ({ engines = ENGINES, loads = LOADS, ...options }) => {
     let problems = 0;
     for (const engine of engines) {
-      for (const load of loads) {
+      // Earlier releases refuse large values.
+      for (const load of loads.filter((one) => one !== "values" || !options.upgradeFrom)) {
         console.log(`${load} on the ${engine} engine, seed ${options.seed}`);
         const { calm, failoversMs } = await runSteady({ engine, load, ...options });
-        const { answered, elections, errors } = calm;
+        const { answered, elections, errors, p99Ms } = calm;
         console.log(`  without a fault: ${answered} answers, ${elections} elections`);
+        if (p99Ms !== undefined) console.log(`  p99 of other clients: ${Math.round(p99Ms)} ms`);
+        if (p99Ms !== undefined && p99Ms > P99_MS_MAX) problems += 1;
         for (const [error, times] of errors) console.log(`  ${times} times: ${error}`);
         console.log(`  failovers in ms: ${failoversMs.map(Math.round).join(" ")}`);
         problems +=

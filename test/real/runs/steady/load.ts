@@ -5,7 +5,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import type { Cluster } from "../../support/cluster-process.ts";
 
-export const LOADS = ["commands", "scripts"] as const;
+export const LOADS = ["commands", "scripts", "values"] as const;
 
 export type Report =
   | { readonly kind: "answer" }

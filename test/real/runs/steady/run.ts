@@ -1,10 +1,12 @@
 /** One cluster under one load: an upgrade if it is wanted, a calm time, and then the faults. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { createCluster } from "../../../../loadtest/cluster.ts";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { hasLevel7 } from "../../../releases/retries.ts";
 import { ask, type Cluster, clientOf, serverScript, until } from "../../support/cluster-process.ts";
 import { between, PeerNetwork } from "../../support/proxy/peer-network.ts";
+import { bystandersP99Ms } from "./bystanders.ts";
 import { type LOADS, Load } from "./load.ts";
 
 const PATIENCE_MS = 120_000;
@@ -26,6 +28,8 @@ interface Calm {
   readonly answered: number;
   readonly elections: number;
   readonly errors: ReadonlyMap<string, number>;
+  /** The latency of other clients, which is only measured beside large values. */
+  readonly p99Ms: number | undefined;
 }
 
 /** The elections that the nodes have logged. Busy nodes cannot be asked for their status. */
@@ -52,9 +56,12 @@ export async function runSteady(
   try {
     const before = wins.length;
     const handOvers = options.upgradeFrom === undefined ? 0 : await upgrade(cluster, load, wins);
-    await sleep(options.minutes * 60_000);
+    const calmMs = options.minutes * 60_000;
+    const p99Ms = await (options.load === "values"
+      ? bystandersP99Ms(cluster, calmMs)
+      : sleep(calmMs, undefined));
     const elections = wins.length - before - handOvers;
-    const calm = { answered: load.answered, elections, errors: new Map(load.errors) };
+    const calm = { answered: load.answered, elections, errors: new Map(load.errors), p99Ms };
     if (elections > 0) printCauses(cluster);
     const random = new SeededRandom(options.seed);
     const failoversMs: number[] = [];
