@@ -39,7 +39,10 @@ export function connectionSession(parts: SessionParts, connection: OfConnection)
     channels,
     reply,
     setReplies,
-    quit: () => inbox.quit(),
+    quit: () => {
+      session.setTracking(undefined);
+      inbox.quit();
+    },
     transaction: new TransactionState(node),
     subscriptions,
     inbox,

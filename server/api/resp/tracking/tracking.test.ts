@@ -158,7 +158,6 @@ test("a key stays tracked after a flush that has not removed it", async () => {
 for (const end of ["CLIENT TRACKING OFF", "RESET;HELLO 3", "QUIT"]) {
   test(`after ${end}, the node does nothing for tracking`, async () => {
     await send(`GET k;${end}`);
-    if (client.isEnded) client.connection.closed();
     client.gateway.lastRead = undefined;
     client.clock.advance(5_000);
     assert.equal(await write("SET k 1"), "");
