@@ -13,6 +13,7 @@ import { type Channels, RespServer, RespService } from "../api/resp/index.ts";
 import { formatHostPort, type HostPort, parseHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { PortLimits } from "../platform/places.ts";
 import { Certificate } from "../platform/tls/certificate.ts";
 import { completion } from "./completion.ts";
@@ -33,6 +34,7 @@ export interface ClientPortParts {
   readonly keyring: Keyring;
   readonly insight: Insight;
   readonly channels: Channels;
+  readonly memory: MemoryAccount;
   readonly log: Logger;
   readonly version: string;
   /** False: clients come through the program that the node is a part of. */
@@ -195,6 +197,7 @@ export class ClientPorts {
     return new RespService({
       gateway,
       channels,
+      memory: this.#parts.memory,
       keyring,
       clock: new SystemClock(),
       version,
@@ -221,6 +224,7 @@ export class ClientPorts {
     return new EtcdServer({
       version,
       gateway: modes.gateway,
+      memory: this.#parts.memory,
       keyring,
       clock: new SystemClock(),
       logger: log,

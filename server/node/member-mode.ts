@@ -19,12 +19,12 @@ import {
 import { formatCluster } from "../platform/address.ts";
 import { wallTimeMs } from "../platform/clock.ts";
 import { threadCpuMs } from "../platform/cpu-time.ts";
-import { memoryLimits } from "../platform/memory.ts";
+import { MEMORY_BYTES, memoryLimits } from "../platform/memory.ts";
 import { onProgress } from "../platform/progress.ts";
 import { type Quota, Replica, type ReplicatedMachine, type StateKeeper } from "../replica/index.ts";
 import { KeptState } from "./kept-state.ts";
 import { statusSource } from "./member-status.ts";
-import { stateBytesFor } from "./memory-share.ts";
+import { stateBytesFor, stateBytesForHeap } from "./memory-share.ts";
 import type { MemberEnds, Mode, NodeContext, Serve } from "./mode.ts";
 import { PeerPort } from "./peer-port.ts";
 import { endAsRemoved } from "./removal.ts";
@@ -137,12 +137,13 @@ export function serveMachine(
 }
 
 function scriptHostOf(
-  { channels, clock, log }: NodeContext,
+  { channels, memory, clock, log }: NodeContext,
   reader: KvReader,
   clocks: Clocks,
 ): ScriptHost {
   return new ScriptHost({
     channels,
+    memory,
     reader,
     clocks,
     workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
@@ -156,6 +157,16 @@ function stateLimit({ stateBytesMax, members, peerListen }: ServerConfig): numbe
   const own = `${peerListen.host}:`;
   const here = members.filter(({ peerAddress }) => peerAddress.startsWith(own)).length;
   return stateBytesFor(memoryLimits(), Math.max(1, here));
+}
+
+export function warnOfDefaultStateLimit(config: ServerConfig, log: NodeContext["log"]): void {
+  if (config.stateBytesMax !== undefined) return;
+  const stateBytesMax = stateLimit(config);
+  const nodeFlags = `${process.execArgv.join(" ")} ${process.env["NODE_OPTIONS"]}`;
+  const suitedBytes = stateBytesForHeap(stateBytesMax, MEMORY_BYTES, nodeFlags);
+  if (suitedBytes === undefined) return;
+  const advice = `if the node has only ${MEMORY_BYTES} bytes, set --state-bytes-max ${suitedBytes}`;
+  log.warn({ stateBytesMax, advice }, "the default limit on the data ignores --max-old-space-size");
 }
 
 /** Returns 48 random bits, which are never 0 and are safe as an integer. */

@@ -1,7 +1,7 @@
 /**
  * How many bytes of state a node may hold when nobody said: a share of the memory there is for it.
  * Without a limit the system would end the process, at the same entry on all nodes and again at
- * each start. The JavaScript heap sets none: records stand outside it.
+ * each start. The JavaScript heap sets none: records stand outside it, so a small heap only warns.
  */
 import type { MemoryLimits } from "../platform/memory.ts";
 
@@ -24,4 +24,20 @@ export const STATE_SHARE = 0.3;
 export function stateBytesFor(limits: MemoryLimits, nodes: number): number {
   const own = Math.min(limits.process, limits.machine) / nodes;
   return Math.min(Math.floor(own * STATE_SHARE), STATE_BYTES_MAX);
+}
+
+/**
+ * `--max-old-space-size` lowers the other limits to `memoryBytes`, but not the default limit on the
+ * state, with which a node may already hold more. Returns the limit that would suit the flag, if
+ * `nodeFlags` has the flag and the default is higher.
+ */
+export function stateBytesForHeap(
+  defaultBytes: number,
+  memoryBytes: number,
+  nodeFlags: string,
+): number | undefined {
+  const bytes = Math.floor(memoryBytes * STATE_SHARE);
+  return /--max[-_]old[-_]space[-_]size/u.test(nodeFlags) && defaultBytes > bytes
+    ? bytes
+    : undefined;
 }

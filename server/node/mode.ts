@@ -9,6 +9,7 @@ import type { Insight } from "../api/insight/index.ts";
 import type { Channels } from "../api/resp/index.ts";
 import type { KvResult } from "../kv/index.ts";
 import type { Logger } from "../platform/logger.ts";
+import type { MemoryAccount } from "../platform/memory-account.ts";
 import type { CalledBack, Divergence, Replica, StartDoubt } from "../replica/index.ts";
 import type { Claim } from "../replica/peer/index.ts";
 import type { ChosenStore } from "./kept-state.ts";
@@ -48,6 +49,7 @@ export interface NodeContext {
   };
   readonly insight: Insight;
   readonly channels: Channels;
+  readonly memory: MemoryAccount;
 }
 
 /** The functions of the replica that clients need. A node that is not a member has a substitute. */

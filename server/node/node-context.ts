@@ -29,7 +29,7 @@ export function nodeContext(
   config: ServerConfig,
   directory: string,
   surroundings: Surroundings,
-  { insight, channels }: Pick<NodeContext, "insight" | "channels">,
+  { insight, channels, memory }: Pick<NodeContext, "insight" | "channels" | "memory">,
 ): NodeContext {
   const { log, fail, removed = () => {}, serve: own = serve, hasClientPort = true } = surroundings;
   const clock = new SystemClock(insight.timerFired);
@@ -62,6 +62,7 @@ export function nodeContext(
     removed,
     insight,
     channels,
+    memory,
   };
 }
 

@@ -13,6 +13,7 @@ import { Channels, type RespService } from "../api/resp/index.ts";
 import { formatHostPort } from "../platform/address.ts";
 import { SystemClock } from "../platform/clock.ts";
 import type { Logger } from "../platform/logger.ts";
+import { MemoryAccount } from "../platform/memory-account.ts";
 import { restoreBackup } from "./backup/restore.ts";
 import { calledBack } from "./called-back.ts";
 import { ClientPorts } from "./client-ports.ts";
@@ -20,7 +21,7 @@ import { completion } from "./completion.ts";
 import { takeDataDirectory } from "./data-directory.ts";
 import { Discovering } from "./discovering.ts";
 import { chooseStore } from "./kept-state.ts";
-import { GRACE_MS } from "./member-mode.ts";
+import { GRACE_MS, warnOfDefaultStateLimit } from "./member-mode.ts";
 import type { NodeContext } from "./mode.ts";
 import { Modes } from "./modes.ts";
 import { nodeContext, type Surroundings } from "./node-context.ts";
@@ -57,8 +58,10 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   for (const problem of config.warnings) {
     log.warn({ problem }, "a setting has another effect than given");
   }
+  warnOfDefaultStateLimit(config, log);
   const channels = new Channels(clock);
-  const connected = { insight, channels };
+  const memory = new MemoryAccount(clock);
+  const connected = { insight, channels, memory };
   const discovering = new Discovering();
   const own = nodeContext(config, directory, { ...given, log }, connected);
   const context = calledBack(discovering.prepare(own));
@@ -67,7 +70,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   const modes = new Modes(context);
   const { gateway } = modes;
   const keyring = new Keyring(gateway, admin && markOf(admin));
-  const shared = { config, modes, keyring, insight, channels, log, version };
+  const shared = { config, modes, keyring, insight, channels, memory, log, version };
   const clients = new ClientPorts({ ...shared, hasHttp: hasClientPort });
   await completion((done) => modes.listen(done));
   discovering.start(context, modes);
@@ -76,6 +79,7 @@ export async function startNode(config: ServerConfig, given: Surroundings): Prom
   modes.onRecalled(() => clock.after(LAST_ANSWERS_MS, () => clients.hangUp()));
   insight.start({
     gateway,
+    memory,
     certificateEndsAt: () => clients.certificateEndsAt,
     etcdWatches: () => clients.etcdWatches,
     connections: () => clients.connections,

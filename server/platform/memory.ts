@@ -45,11 +45,11 @@ export function scaled(most: number, memoryBytes = MEMORY_BYTES): number {
 /** The size of the result of a write or a script, which is built in one piece. */
 export const RESULT_BYTES_MAX = scaled(REPLY_BYTES_MAX);
 
-/** Returns a limit that requests share, besides the largest one: an eighth of it with 512 MiB. */
-export function pooled(most: number): number {
-  const spareBytes = MEMORY_BYTES - 0.75 * SMALLEST_BYTES;
-  return Math.min(scaled(most), scaled(2 * most, spareBytes));
-}
+/** The memory that a small node needs besides its clients and scripts. */
+export const BASE_BYTES = 320 * MIB;
+
+/** The limit of the account of memory, without its reserve (docs/design/memory.md). */
+export const ACCOUNT_BYTES = Math.min(1024 * MIB, Math.floor((MEMORY_BYTES - BASE_BYTES) / 4));
 
 /** How much the disk engine keeps in memory of the changes since a checkpoint began. */
 export const UNSAVED_BYTES_MAX = (MEMORY_BYTES - SMALLEST_BYTES / 2) / 8;

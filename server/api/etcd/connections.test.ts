@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectSecurely } from "node:tls";
 import { SystemClock } from "../../platform/clock.ts";
 import { createLogger } from "../../platform/logger.ts";
+import { accountOf, heldUses } from "../../platform/testing/accounts.ts";
 import { Certificate } from "../../platform/tls/certificate.ts";
 import { OwnFiles, pem } from "../../platform/tls/testing/files.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
@@ -101,9 +102,12 @@ test("over TLS, clients that offer both versions of HTTP get HTTP/2", async () =
   assert.deepEqual(chosen, ["h2", "h2", "h2", "http/1.1"]);
 });
 
-test("a client that does not take its answers is closed before they fill the memory", async () => {
+const PATIENCE_MS = 200;
+
+test("a client that does not take its answers is closed when they fill the memory", async () => {
   const gateway = new FakeGateway();
-  const server = await startServer(gateway, { heldBytesMax: 8 * MIB });
+  const memory = accountOf(new SystemClock(), 4 * MIB, PATIENCE_MS);
+  const server = await startServer(gateway, { memory });
   const careless = new GrpcClient(server.port);
   const healthy = new GrpcClient(server.port);
   const put = [PUT_REQUEST, PUT_RESPONSE] as const;
@@ -121,11 +125,13 @@ test("a client that does not take its answers is closed before they fill the mem
   assert.ok("prev_kv" in (await healthy.call("KV/Put", put, { key: "b", value: "1" })));
   healthy.session.destroy();
   await closeServer(server);
+  await until(() => heldUses(memory).length === 0);
 });
 
 test("answers in JSON that a client does not read count, too", async () => {
   const gateway = new FakeGateway();
-  const server = await startServer(gateway, { heldBytesMax: 32 * MIB });
+  const memory = accountOf(new SystemClock(), 16 * MIB, PATIENCE_MS);
+  const server = await startServer(gateway, { memory });
   const url = `http://127.0.0.1:${server.port}`;
   const ask = (path: string, body: object): Promise<Response> =>
     fetch(url + path, { method: "POST", body: JSON.stringify(body) });
@@ -146,6 +152,7 @@ test("answers in JSON that a client does not read count, too", async () => {
   assert.ok((await ask("/v3/kv/range", { key: "YTA=" })).ok);
   for (const socket of careless) socket.destroy();
   await closeServer(server);
+  await until(() => heldUses(memory).length === 0);
 });
 
 test("a node that has not caught up with its cluster greets nobody yet", async () => {

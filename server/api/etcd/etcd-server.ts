@@ -7,6 +7,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { Socket } from "node:net";
 import type { Clock } from "../../../raft/index.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { MemoryAccount } from "../../platform/memory-account.ts";
 import {
   connectionPlaces,
   type Places,
@@ -24,17 +25,15 @@ import { Activity } from "../insight/index.ts";
 import { clientOf } from "./client-of.ts";
 import { Entrance } from "./entrance.ts";
 import { GrpcConnection } from "./grpc/grpc-connection.ts";
-import { HeldMemory } from "./held-memory.ts";
+import { type Held, heldBy } from "./held-memory.ts";
 import { Identity } from "./identity.ts";
 import { LeaderWatch } from "./leadership.ts";
-import { ETCD_LIMITS } from "./limits.ts";
 import { Methods } from "./methods.ts";
 import { Opening } from "./opening.ts";
 import type { RestParts } from "./rest/json-request.ts";
 import { StatusPages } from "./rest/pages.ts";
 import { serveHttp1, turnedAway } from "./rest/transports.ts";
 import type { EtcdMember } from "./services/cluster.ts";
-import { Turns } from "./services/turns.ts";
 import { type CertificateTokens, Visitors } from "./visitors.ts";
 import { EtcdWatchHub } from "./watch/watch-hub.ts";
 
@@ -53,8 +52,8 @@ export interface EtcdServerOptions extends SiteOptions, PortLimits {
   readonly handshakeMs?: number | undefined;
   /** How long a client may be silent while it speaks, or does not read. */
   readonly silenceMs?: number;
-  /** The memory for everything that waits on all connections. */
-  readonly heldBytesMax?: number;
+  /** By default, the port has an account of its own. */
+  readonly memory?: MemoryAccount | undefined;
   /** Undefined for a port without TLS. */
   readonly certificate?: PortCertificate | undefined;
   readonly members: (done: (members: readonly EtcdMember[]) => void) => void;
@@ -83,7 +82,9 @@ export class EtcdServer {
   readonly #hub: EtcdWatchHub;
   readonly #opening: Opening;
   readonly #entrance: Entrance;
-  readonly #memory: HeldMemory;
+  readonly #memory: MemoryAccount;
+  /** The buffers of each connection of HTTP/1.1. */
+  readonly #held = new WeakMap<Socket, Held>();
   readonly #sockets = new Map<Socket, GrpcConnection | undefined>();
   /** Sockets that have not shown their protocol yet, or wait for their greeting. */
   readonly #arriving = new Set<Socket>();
@@ -96,7 +97,7 @@ export class EtcdServer {
 
   constructor(options: EtcdServerOptions) {
     this.#options = options;
-    const { gateway, clock, members, metrics, heldBytesMax = ETCD_LIMITS.allBytesMax } = options;
+    const { gateway, clock, members, metrics, memory = new MemoryAccount(clock) } = options;
     const keyring = options.keyring ?? new Keyring(gateway);
     const identity = new Identity(gateway, clock);
     const work = new SlicedWork(clock);
@@ -104,18 +105,15 @@ export class EtcdServer {
     this.#hub = hub;
     this.#opening = new Opening(gateway, clock);
     this.#entrance = new Entrance(gateway, clock);
-    this.#memory = new HeldMemory(heldBytesMax);
+    this.#memory = memory;
     this.#visitors = new Visitors({ ...options, keyring, opening: this.#opening });
     const { logger, version } = options;
     const watches = watchPlaces(options);
-    const longReads = new Turns(ETCD_LIMITS.longAnswersMax, (start) =>
-      this.#memory.whenRoom(clock, start),
-    );
     const parts = {
       gateway,
       identity,
       work,
-      longReads,
+      memory,
       members,
       hub,
       watches,
@@ -146,7 +144,9 @@ export class EtcdServer {
     const answer: RequestListener = (request, response) => {
       const { socket } = request;
       response.on("timeout", () => this.#answering.add(socket));
-      serveHttp1(this.#partsFor(socket), this.#memory.of(socket), request, response);
+      const held = this.#held.get(socket) ?? heldBy(socket, this.#memory, "etcd-buffers");
+      this.#held.set(socket, held);
+      serveHttp1(this.#partsFor(socket), held, request, response);
     };
     if (certificate === undefined) {
       const server = createServer(answer);
@@ -267,7 +267,6 @@ export class EtcdServer {
 
   #speakGrpc(socket: Socket): void {
     const { clock } = this.#options;
-    const held = this.#memory.of(socket);
     const connection = new GrpcConnection({
       port: {
         write: (bytes) => {
@@ -280,7 +279,8 @@ export class EtcdServer {
         resume: () => socket.resume(),
       },
       ...this.#partsFor(socket),
-      held: (bytes) => held.add(bytes),
+      held: heldBy(socket, this.#memory, "etcd-buffers"),
+      heldByStreams: heldBy(socket, this.#memory, "etcd-calls"),
     });
     this.#sockets.set(socket, connection);
     const goOn = (): void => {

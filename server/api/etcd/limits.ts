@@ -26,10 +26,8 @@ export const ETCD_LIMITS = {
   watchesMax: 10_000,
   /** The size of the records in one answer. */
   answerBytesMax: ANSWER_BYTES_MAX,
-  /** The size of everything that waits on all connections, in both directions. */
-  allBytesMax: ANSWER_BYTES_MAX + scaled(384 * MIB),
-  /** The number of long answers that are read at the same time. */
-  longAnswersMax: scaled(4),
+  /** The size of everything that waits on one connection, in both directions. */
+  connectionBytesMax: ANSWER_BYTES_MAX + scaled(384 * MIB),
   /** On a node with less than 2 GiB, a write with a larger result counts as a long answer. */
   unpacedResultBytesMax: RESULT_BYTES_MAX < REPLY_BYTES_MAX ? 2 * MIB : Infinity,
 } as const;

@@ -7,6 +7,7 @@ import { BlockList } from "node:net";
 import { Hono } from "hono";
 import { LIMITS } from "../../../clients/contract.ts";
 import type { Clock } from "../../../raft/index.ts";
+import { MemoryAccount } from "../../platform/memory-account.ts";
 import { SlicedWork } from "../../platform/sliced-work.ts";
 import { type Caller, Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
@@ -121,6 +122,7 @@ export interface App {
   fetch(request: Request, view: RequestView): Awaitable<Response>;
   /** Undefined if the fast path is off. */
   readonly accelerator: Accelerator | undefined;
+  readonly memory: MemoryAccount;
 }
 
 export interface AppOptions {
@@ -137,6 +139,8 @@ export interface AppOptions {
   readonly trustedProxies?: BlockList | undefined;
   /** How long the answer to a write with an Idempotency-Key is remembered. */
   readonly answersKeptMs?: number | undefined;
+  /** By default, the account of `redis`, or else a new one. */
+  readonly memory?: MemoryAccount | undefined;
   readonly largeAnswers?: LargeAnswerLimits | undefined;
   /** If absent, the node serves no pages. */
   readonly readPage?: ReadPage | undefined;
@@ -153,14 +157,16 @@ const WATCH_BUDGET_MS = 2;
 
 export function createApp(options: AppOptions): App {
   const { logger, clock, fastPath } = options;
-  const services = { door: createDoor(options), audit: new Audit(logger, clock), logger };
+  const memory = options.memory ?? options.redis?.memory ?? new MemoryAccount(clock);
+  const services = { door: createDoor(options, memory), audit: new Audit(logger, clock), logger };
   return {
     fetch: (request, view) => api.fetch(request, { services, request: view }),
     accelerator: fastPath === "off" ? undefined : new Accelerator(PATHS, services),
+    memory,
   };
 }
 
-function createDoor(options: AppOptions): Door {
+function createDoor(options: AppOptions, memory: MemoryAccount): Door {
   const { gateway, clock, insight, version, trustedProxies = new BlockList() } = options;
   const { keyring = new Keyring(gateway), answersKeptMs: keptMs = LIMITS.answersKeptMsDefault } =
     options;
@@ -173,8 +179,8 @@ function createDoor(options: AppOptions): Door {
     valueBytesMax: valueLimit(gateway, options.valueBytesMax),
     redis: options.redis,
     isReady: () => gateway.isReady(),
-    answers: new LargeAnswers(clock, work, options.largeAnswers),
-    hub: new WatchHub({ gateway, clock, work: new SlicedWork(clock, WATCH_BUDGET_MS) }),
+    answers: new LargeAnswers(clock, work, memory, options.largeAnswers),
+    hub: new WatchHub({ gateway, clock, memory, work: new SlicedWork(clock, WATCH_BUDGET_MS) }),
     waits: new LockWaits(gateway, clock),
     queueWaits: new QueueWaits(gateway, clock),
     longCalls: new LongCalls(keyring, clock),

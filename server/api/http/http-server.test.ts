@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { test } from "node:test";
+import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import { SystemClock } from "../../platform/clock.ts";
+import { accountOf, fill, heldUses } from "../../platform/testing/accounts.ts";
 import { createApp, createHttpServer, HTTP_TIMEOUTS } from "./index.ts";
 import {
   errorCode,
@@ -121,18 +123,18 @@ test("requests that wait on a connection are bounded in bytes, too", async () =>
 });
 
 test("bodies that arrive slowly are bounded in all, and give their room back", async () => {
-  await withFixture({ arrivingBytesMax: 1_000_000 }, async (fixture) => {
+  const memory = accountOf(new SystemClock(), 500_000, Number.POSITIVE_INFINITY);
+  await withFixture({ memory }, async (fixture) => {
     const { port, gateway } = fixture;
     const value = "x".repeat(600_000);
     const slow = await openSocket(port);
     const answer = received(slow);
     const whole = put("slow", value, CLOSE);
     await new Promise((sent) => slow.write(whole.slice(0, -1), sent));
-    // Two bodies do not fit until the first one is complete. The test cannot know how much of it
-    // has arrived.
     const status = async (): Promise<number> =>
       (await request(port, "PUT /v1/kv/other", [], value)).status;
-    while ((await status()) !== 503);
+    while (!memory.isFull) await new Promise(setImmediate);
+    assert.equal(await status(), 503);
     slow.write("x");
     assert.equal(parseResponses(await answer)[0]?.status, 200);
     const submitted = gateway.submitted;
@@ -142,7 +144,8 @@ test("bodies that arrive slowly are bounded in all, and give their room back", a
 });
 
 test("a large body counts until it is answered, also while it waits for a commit", async () => {
-  await withFixture({ arrivingBytesMax: 1_000_000 }, async ({ port, gateway }) => {
+  const memory = accountOf(new SystemClock(), 500_000);
+  await withFixture({ memory }, async ({ port, gateway }) => {
     const value = "x".repeat(600_000);
     gateway.isHolding = true;
     const first = request(port, "PUT /v1/kv/first", [], value);
@@ -154,6 +157,55 @@ test("a large body counts until it is answered, also while it waits for a commit
     gateway.release();
     assert.equal((await first).status, 200);
     assert.equal((await request(port, "PUT /v1/kv/second", [], value)).status, 200);
+  });
+});
+
+test("a stalled body gives way to another one, and its refusal keeps the connection", async () => {
+  const clock = new ManualClock();
+  const memory = accountOf(clock, 500_000);
+  await withFixture({ memory }, async ({ port, gateway }) => {
+    const value = "x".repeat(600_000);
+    const slow = await openSocket(port);
+    const answer = received(slow);
+    slow.write(put("slow", value).slice(0, -1));
+    while (!memory.isFull) await new Promise(setImmediate);
+    clock.advance(memory.limits.patienceMs);
+    assert.equal((await request(port, "PUT /v1/kv/other", [], value)).status, 200);
+    slow.write(`x${put("next", "x", CLOSE)}`);
+    const statuses = parseResponses(await answer).map(({ status }) => status);
+    assert.deepEqual([statuses, gateway.submitted], [[503, 200], 2]);
+  });
+  assert.deepEqual(heldUses(memory), []);
+});
+
+test("a body returns its memory if its client leaves, also during the commit", async () => {
+  const memory = accountOf(new SystemClock());
+  await withFixture({ memory }, async ({ port, gateway }) => {
+    gateway.isHolding = true;
+    const whole = put("k", "x".repeat(600_000));
+    for (const sent of [whole.slice(0, -1), whole]) {
+      const socket = await openSocket(port);
+      socket.write(sent);
+      const isThere = (): boolean => (sent === whole ? gateway.submitted : memory.bytes) > 0;
+      while (!isThere()) await new Promise(setImmediate);
+      socket.resetAndDestroy();
+      while (heldUses(memory).length > 0) await new Promise(setImmediate);
+    }
+    gateway.release();
+    assert.deepEqual([heldUses(memory), gateway.reader.keyCount], [[], 1]);
+  });
+});
+
+test("small requests and other ports' shares are served while the memory is full", async () => {
+  const memory = accountOf(new SystemClock(), 6_000_000);
+  await withFixture({ memory, valueBytesMax: 2_000_000 }, async ({ port }) => {
+    const status = async (bytes: number): Promise<number> =>
+      (await request(port, "PUT /v1/kv/k", [], "x".repeat(bytes))).status;
+    fill(memory, "redis-replies");
+    assert.deepEqual([await status(2_000_000), await status(900_000)], [503, 200]);
+    fill(memory, "http-bodies");
+    assert.deepEqual([await status(900_000), await status(60_000)], [503, 200]);
+    assert.equal((await request(port, "GET /livez")).status, 200);
   });
 });
 
@@ -401,8 +453,8 @@ test("a client that does not read its answer is let go", async () => {
 });
 
 test("a client that does not read gives way when there is no room for others", async () => {
-  const largeAnswers = { lists: 1, bytes: 4_000_000, patienceMs: 20 };
-  await withFixture({ valueBytesMax: 4_000_000, largeAnswers }, async ({ port }) => {
+  const memory = accountOf(new SystemClock(), 4_000_000, 20);
+  await withFixture({ valueBytesMax: 4_000_000, memory }, async ({ port }) => {
     // JSON has six characters for each byte, which is much more than the socket buffers accept.
     await request(port, "PUT /v1/kv/a", [], "\u0001".repeat(4_000_000));
     const deaf = await openSocket(port);

@@ -24,13 +24,11 @@ import {
   CONNECTIONS_PER_ADDRESS_MAX,
   WATCHES_MAX,
 } from "../../platform/limits.ts";
-import { scaled } from "../../platform/memory.ts";
 import { type PortLimits, watchPlaces } from "../../platform/places.ts";
 import { closeIfSilent, listenAt, PortSockets } from "../../platform/port-sockets.ts";
 import type { PortCertificate } from "../../platform/tls/certificate.ts";
 import { sortByFirstByte } from "../../platform/tls/first-byte.ts";
 import { Activity } from "../insight/index.ts";
-import { ArrivingBodies } from "./admission/arriving-bodies.ts";
 import { Connections } from "./admission/connections.ts";
 import { Origins } from "./admission/origins.ts";
 import { type Listener, portListener } from "./admission/port-app.ts";
@@ -68,8 +66,6 @@ export interface HttpServerOptions extends SiteOptions, Partial<PortLimits> {
   readonly bodyBytesMax?: (() => number) | undefined;
   /** Says how to raise that limit. */
   readonly bodyAdvice?: ((most: number) => string) | undefined;
-  /** The limit for all arriving bodies together. */
-  readonly arrivingBytesMax?: number | undefined;
   readonly timeouts?: HttpTimeouts | undefined;
   /** Undefined for HTTP without TLS. */
   readonly certificate?: PortCertificate | undefined;
@@ -98,7 +94,6 @@ export const HTTP_TIMEOUTS: HttpTimeouts = {
 /** The interval at which clients are sent away. */
 const LOOK_MS = 10;
 const DISMISSAL_MS_MAX = 200;
-const ARRIVING_BYTES_MAX = scaled(256 * 1024 * 1024);
 /**
  * The maximum size of waiting requests behind an unfinished one on the same connection: 256 small
  * ones, or 28 with the largest possible URL and headers.
@@ -225,13 +220,13 @@ export class HttpServer {
   }
 
   #createListener(): Listener {
-    const { app, logger, arrivingBytesMax = ARRIVING_BYTES_MAX } = this.#options;
+    const { app, logger } = this.#options;
     return portListener({
       app,
       logger,
       gate: this.#gate,
       origins: this.#origins,
-      bodies: new ArrivingBodies(arrivingBytesMax),
+      memory: app.memory,
       streams: this.#streams,
       waiting: this.#waiting,
       checkCertificate: ({ socket, url }) => this.#checkCertificate(socket, url),

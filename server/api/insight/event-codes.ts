@@ -49,6 +49,7 @@ const CODES: readonly (readonly [text: string, code: string])[] = [
   ["accepting fewer client connections", "few-open-files"],
   ["limits on the connections", "connection-limits"],
   ["a setting has another effect", "setting"],
+  ["the default limit on the data ignores", "data-limit-default"],
   ["opening the data directory", "data-directory"],
   ["the setting of the data directory is overridden", "data-overridden"],
   ["waiting for the lock of the data directory", "lock-awaited"],

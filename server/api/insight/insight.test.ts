@@ -4,6 +4,7 @@ import { describe, test } from "node:test";
 import type { Clock } from "../../../raft/index.ts";
 import { ManualClock } from "../../../storage/testing/manual-clock.ts";
 import type { Logger } from "../../platform/logger.ts";
+import { MemoryAccount } from "../../platform/memory-account.ts";
 import { PATHS } from "../http/app.ts";
 import { RequestRecords } from "../http/request/request-record.ts";
 import { FakeGateway } from "../http/testing/fake-gateway.ts";
@@ -15,6 +16,7 @@ import { Recorder, recordingLogger } from "./recorder.ts";
 const SILENT: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 
 const NOTHING = {
+  memory: new MemoryAccount(new ManualClock()),
   etcdWatches: () => 0,
   connections: () => ({ http: 0, redis: 0, etcd: 0 }),
   etcdUrl: () => undefined,

@@ -43,7 +43,7 @@ export interface InsightOptions {
 const LOOK_MS = 30_000;
 
 /** The parts of a node that serves requests. */
-export interface Served extends Pick<Sources, "connections"> {
+export interface Served extends Pick<Sources, "connections" | "memory"> {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
   readonly certificateEndsAt: () => number | undefined;
   readonly admitsAdminsByName: () => boolean;
@@ -254,7 +254,7 @@ export class Insight {
     };
   }
 
-  #sources({ gateway, etcdWatches, connections, certificateEndsAt }: Served): Sources {
+  #sources({ gateway, memory, etcdWatches, connections, certificateEndsAt }: Served): Sources {
     const { version, openFilesMax, electionTimeoutMs } = this.#options;
     return {
       gateway,
@@ -262,6 +262,7 @@ export class Insight {
       openFilesMax,
       electionTimeoutMs,
       connections,
+      memory,
       certificateEndsAt,
       meters: this.activity.meters,
       audit: this.audit,

@@ -1,4 +1,5 @@
 /** Metrics of the process, with the names that dashboards for Node.js expect. */
+import { USES } from "../../platform/memory-account.ts";
 import type { Figure } from "./sources.ts";
 
 export const PROCESS_FIGURES: readonly Figure[] = [
@@ -52,6 +53,24 @@ export const PROCESS_FIGURES: readonly Figure[] = [
     type: "gauge",
     help: "Memory outside the heap that JavaScript objects use, such as the store and buffers.",
     read: () => process.memoryUsage().external,
+  },
+  {
+    name: "raft_kv_client_memory_bytes",
+    type: "gauge",
+    help: "Memory that the node holds for clients, by use.",
+    read: ({ memory }) => USES.map((use) => [{ use }, memory.bytesOf(use)] as const),
+  },
+  {
+    name: "raft_kv_client_memory_limit_bytes",
+    type: "gauge",
+    help: "Memory for clients beyond which large requests wait or are refused.",
+    read: ({ memory }) => memory.limits.bytes,
+  },
+  {
+    name: "raft_kv_client_memory_evictions_total",
+    type: "counter",
+    help: "Slow clients that were refused or disconnected to free their memory, by use.",
+    read: ({ memory }) => USES.map((use) => [{ use }, memory.evictionsOf(use)] as const),
   },
   {
     name: "process_open_fds",

@@ -1,5 +1,6 @@
 /** The sources of a node's metrics. A scrape only reads existing data. */
 import type { Protocol } from "../../../clients/contract.ts";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { NodeGateway, ReplicaStatus } from "../gateway.ts";
 import type { Histogram } from "./histogram.ts";
 import type { Meters } from "./meters.ts";
@@ -9,6 +10,7 @@ import type { Surroundings } from "./surroundings.ts";
 export interface Sources {
   readonly gateway: Pick<NodeGateway, "status" | "isReady" | "reader">;
   readonly version: string;
+  readonly memory: MemoryAccount;
   readonly meters: Meters;
   readonly audit: { readonly dropped: number } | undefined;
   readonly refusals: Readonly<Record<Protocol, number>>;

@@ -1,7 +1,10 @@
-/** The limits of one connection, and of all together. Some depend on the memory of the node. */
+/**
+ * The limits of one request or connection. Some depend on the memory of the node. What all of them
+ * hold together is limited by the node's account of memory.
+ */
 
 import { FRAME_BYTES_MAX } from "../../platform/limits.ts";
-import { commandRoomOf, pooled, RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
+import { commandRoomOf, RESULT_BYTES_MAX, scaled } from "../../platform/memory.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -17,28 +20,20 @@ export const RESP_LIMITS = {
   commandBytesMax: commandRoomOf(RESULT_BYTES_MAX).argumentBytes,
   /** The memory for one transaction, with its watched keys. */
   requestBytesMax: scaled(640 * MIB),
-  /** The memory for the commands of all connections that are parsed, besides the largest one. */
-  allRequestBytesMax: pooled(256 * MIB),
   /** The size of waiting commands during a run. Further ones stay in the client. */
   waitingBytesMax: 256 * KIB,
-  /** The size of the commands that wait on all connections. */
-  allBytesMax: scaled(128 * MIB),
-  /** The size of the replies that one client has not read yet, and of those of all clients. */
+  /** The size of the reply to one read. */
   replyBytesMax: 128 * MIB,
-  allReplyBytesMax: scaled(256 * MIB),
-  /** The memory of the large reads behind the oldest one. Further ones are refused. */
-  waitingReadBytesMax: pooled(256 * MIB),
+  /** The size of the replies that one client has not read yet. Further commands wait. */
+  unreadBytesMax: Math.min(128 * MIB, scaled(256 * MIB)),
   /** Once replies have no more room, a client that reads nothing for this long is disconnected. */
   stalledMs: 10_000,
   /** How long the commands of one connection may keep the node from other work. */
   sliceMs: 10,
-  /**
-   * The size of the messages that a client has not read yet, and of those of all clients. Beyond
-   * that limit, each client may only have `toldBytesMin`.
-   */
+  /** The size of the messages that a client has not read yet. */
   toldBytesMax: 32 * MIB,
-  toldBytesMin: 128 * KIB,
-  allToldBytesMax: scaled(128 * MIB),
+  /** The size of the messages that wait until a subscription is confirmed. */
+  earlyMessageBytesMax: 128 * KIB,
   /** The memory for the keys that all clients have in their caches. */
   trackedBytesMax: scaled(64 * MIB),
   /** The memory for the prefixes of all clients with BCAST. */
@@ -78,10 +73,8 @@ type PassedLimit =
   | "longWorkArguments"
   | "commandBytesMax"
   | "requestBytesMax"
-  | "allRequestBytesMax"
   | "replyBytesMax"
-  | "allReplyBytesMax"
-  | "waitingReadBytesMax"
+  | "unreadBytesMax"
   | "trackedBytesMax"
   | "trackedAtOnceMax"
   | "pageBytes"

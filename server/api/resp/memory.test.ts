@@ -5,7 +5,7 @@ import { Cell } from "../../kv/1-store/packed/cell.ts";
 import { LEVEL_6 } from "../../kv/index.ts";
 import { onProgress } from "../../platform/progress.ts";
 import { length } from "./dump/payload.ts";
-import { RESP_LIMITS, type RespLimits } from "./limits.ts";
+import type { RespLimits } from "./limits.ts";
 import { decodeCallText, encodeCallText } from "./scripts/call-text.ts";
 import { encode, Talker } from "./testing/talker.ts";
 import { PIECE_BYTES, Reply } from "./wire/reply.ts";
@@ -84,25 +84,6 @@ test("A transaction that needs more memory than the node has is refused", async 
   );
 });
 
-test("While other commands fill the memory, only large ones are refused", async () => {
-  const talker = client();
-  const { executed } = talker.accounts;
-  const large = (): Promise<string> => talker.command("SET", "k", "v".repeat(MIB));
-  executed.bytes += RESP_LIMITS.allRequestBytesMax;
-  assert.match(await large(), /^-TRYAGAIN other large commands fill the memory/u);
-  assert.equal(await talker.command("SET", "k", "v"), "+OK\r\n");
-  executed.bytes -= RESP_LIMITS.allRequestBytesMax;
-  assert.deepEqual([await large(), executed.bytes], ["+OK\r\n", 0]);
-});
-
-test("While unread replies fill the memory, only large reads are refused", async () => {
-  const talker = client();
-  await talker.command("MSET", "large", "v".repeat(MIB), "small", "v");
-  talker.allOutput.bytes += 2 * RESP_LIMITS.allReplyBytesMax;
-  const replies = await talker.say("GET large\r\nGET small\r\nMGET large large\r\nGET small\r\n");
-  assert.match(replies, /^(-TRYAGAIN the replies of other clients.*\r\n\$1\r\nv\r\n){2}$/u);
-});
-
 test("A long reply is kept outside the heap", () => {
   const reply = new Reply();
   const values = [...Array<string>(100_000).fill("v"), "w".repeat(MIB), "v"];
@@ -149,14 +130,6 @@ test("A small node refuses a large command or transaction, and names its memory"
   const writes = encode(["SET", "a", value]).repeat(2);
   assert.match(await talker.say(`MULTI\r\n${writes}EXEC\r\n`), refusal);
   assert.equal(await talker.command("DBSIZE"), ":0\r\n");
-});
-
-test("A RESTORE that is refused while its payload arrives keeps its connection", async () => {
-  const talker = client();
-  const request = encode(["RESTORE", "k", "0", "v".repeat(2 * MIB)]);
-  await talker.say(request.slice(0, MIB));
-  talker.connection.requests.refuse();
-  assert.match(await talker.say(`${request.slice(MIB)}PING\r\n`), /^-TRYAGAIN.*\r\n\+PONG/u);
 });
 
 /** More than one call of a function can take as its arguments. */
@@ -207,19 +180,6 @@ test("A small node refuses to store a large result before it encodes the write",
   assert.match(await talker.command("SUNIONSTORE", "d", "k"), /too large for the memory/u);
 });
 
-test("A large read is refused while other reads that wait fill their memory", async () => {
-  const first = client({ waitingReadBytesMax: MIB });
-  await first.command("SET", "k", "v".repeat(MIB));
-  // The oldest read then waits, too.
-  first.allOutput.bytes += MIB;
-  const replies: string[] = [];
-  for (let count = 0; count < 3; count += 1) {
-    const reply = await new Talker(first.gateway, first.accounts).say("MGET k k k\r\n");
-    replies.push(reply.slice(0, 9));
-  }
-  assert.deepEqual(replies, ["", "", "-TRYAGAIN"]);
-});
-
 test("COPY reads no more of a collection than the budget lets it write", async (context) => {
   const talker = client();
   for (let left = 100; left > 0; left -= 1) await talker.command("RPUSH", "k", "v".repeat(MIB));
@@ -236,14 +196,6 @@ test("COPY of many batches copies each element once", async () => {
   const same = "for _, m in ipairs(redis.call('zrange','d',0,-1)) do redis.call('zrem','k',m) end";
   await talker.command("EVAL", same, "0");
   assert.equal(await talker.say("ZLEXCOUNT d - +\r\nEXISTS k\r\n"), ":3000\r\n:0\r\n");
-});
-
-test("While other commands fill the memory, a large RESTORE is not unpacked", async () => {
-  const talker = client();
-  // Only unpacking would find that the last item is missing.
-  const payload = listPayload(100_001, "\x00".repeat(100_000));
-  talker.accounts.executed.bytes += RESP_LIMITS.allRequestBytesMax;
-  assert.match(await talker.command("RESTORE", "k", "0", payload, "REPLACE"), /^-TRYAGAIN/u);
 });
 
 test("Each entry of a restored stream counts as an operation", async () => {

@@ -135,7 +135,7 @@ export class RespServer {
     socket.on("data", (chunk) => {
       traffic.reads += 1;
       traffic.inputBytes += chunk.length;
-      service.receive(connection, chunk);
+      connection.receive(chunk);
     });
     socket.allowHalfOpen = true;
     socket.on("end", () => {

@@ -1,10 +1,11 @@
 /**
- * What all Redis connections of a node share: commands, scripts, waiting clients and the limits on
- * memory. A connection is a socket of the Redis port (resp-server.ts) or an HTTP request.
+ * What all Redis connections of a node share: commands, scripts and waiting clients.
+ * A connection is a socket of the Redis port (resp-server.ts) or an HTTP request.
  */
 import type { Clock } from "../../../raft/index.ts";
 import type { HostPort } from "../../platform/address.ts";
 import { threadCpuMs } from "../../platform/cpu-time.ts";
+import { MemoryAccount } from "../../platform/memory-account.ts";
 import { type PortLimits, watchPlaces } from "../../platform/places.ts";
 import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
 import { Keyring } from "../access/keyring.ts";
@@ -14,6 +15,7 @@ import { Activity, type Client } from "../insight/index.ts";
 import { Waiting } from "./blocking/waiting.ts";
 import type { Channels } from "./channels/channels.ts";
 import { Notifications } from "./channels/notifications.ts";
+import type { AllUnread } from "./channels/unread.ts";
 import { CommandTable } from "./command-table.ts";
 import { infoText, runIdOf, type ServerFacts } from "./commands/info.ts";
 import { sentinelsOf } from "./commands/sentinel.ts";
@@ -23,7 +25,6 @@ import { Connection } from "./connection/connection.ts";
 import { CommandMeters, Observer } from "./connection/observer.ts";
 import { FirstLevelWait } from "./connection/opening.ts";
 import type { Port } from "./connection/output.ts";
-import { keepRequestsWithinMemory } from "./connection/request-size.ts";
 import type { ClientInfo, NodeView } from "./connection/session.ts";
 import type { Traffic } from "./connection/traffic.ts";
 import { ClockOffset } from "./keys/clock-offset.ts";
@@ -40,6 +41,8 @@ export interface RespServiceOptions extends PortLimits {
   /** The version of this software. */
   readonly version: string;
   readonly valueBytesMax: () => number;
+  /** By default, the service has an account of its own. */
+  readonly memory?: MemoryAccount | undefined;
   /** Where commands are counted. */
   readonly activity?: Activity | undefined;
   /** Returns where clients find this node, given the address at which one has reached it. */
@@ -60,13 +63,14 @@ interface Transport {
 export class RespService {
   /** The number of the Redis port; 0 without one. */
   port = 0;
+  readonly memory: MemoryAccount;
   readonly #options: RespServiceOptions;
   readonly #table: CommandTable;
   readonly #meters: CommandMeters;
   readonly #accounts: Accounts;
   readonly #notifications: Notifications;
   readonly #opening: FirstLevelWait;
-  readonly #allUnread = { bytes: 0 };
+  readonly #allUnread: AllUnread = {};
   readonly #connections = new Map<Connection, Transport>();
   readonly #node: NodeView;
   readonly #waiting: Waiting;
@@ -76,6 +80,7 @@ export class RespService {
   constructor(options: RespServiceOptions) {
     this.#options = options;
     const { gateway, clock } = options;
+    this.memory = options.memory ?? new MemoryAccount(clock);
     this.#table = new CommandTable(() => gateway.reader.featureLevel);
     options.channels.others.onScriptFlush(() => this.#table.scripts.clear());
     this.#meters = new CommandMeters(options.activity ?? new Activity(clock), this.#table);
@@ -96,7 +101,7 @@ export class RespService {
       waiting,
       watches,
       work,
-      allOutput: { bytes: 0 },
+      memory: this.memory,
       limits: RESP_LIMITS,
       written: this.#meters.written,
       valueBytesMax: options.valueBytesMax,
@@ -188,7 +193,7 @@ export class RespService {
     return { id, address, localAddress, sinceMs, name: "", library: "", libraryVersion: "" };
   }
 
-  /** The transport must report its input to `receive`, and its end to `closed`. */
+  /** The transport must report its end to `closed`. */
   connect(transport: Transport): Connection {
     const { client, observed, port } = transport;
     observed.name = () => client.name;
@@ -208,29 +213,8 @@ export class RespService {
     return connection;
   }
 
-  receive(connection: Connection, chunk: Buffer): void {
-    connection.receive(chunk);
-    if (connection.pendingBytes > RESP_LIMITS.runBytesMax) this.#keepWithinMemory();
-    if (connection.requests.refusableBytes <= RESP_LIMITS.runBytesMax) return;
-    keepRequestsWithinMemory(
-      [...this.#connections.keys()].map(({ requests }) => requests),
-      RESP_LIMITS.allRequestBytesMax,
-    );
-  }
-
   closed(connection: Connection): void {
     if (this.#connections.delete(connection)) connection.closed();
-  }
-
-  /** If all waiting input is too large, closes the connection with the most. */
-  #keepWithinMemory(): void {
-    let all = 0;
-    let most: { readonly transport: Transport; readonly bytes: number } | undefined;
-    for (const [{ pendingBytes: bytes }, transport] of this.#connections) {
-      all += bytes;
-      if (most === undefined || bytes > most.bytes) most = { transport, bytes };
-    }
-    if (all > RESP_LIMITS.allBytesMax) most?.transport.destroy();
   }
 }
 

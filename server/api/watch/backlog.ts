@@ -1,39 +1,43 @@
-/** The watchers that cannot take more data now, and the size of their unsent data. */
-import type { Subscriber } from "./subscriber.ts";
+/** The watchers that cannot take more data now. Their unsent data counts in the account of memory. */
+import type { Holding, MemoryAccount } from "../../platform/memory-account.ts";
 import type { Watcher } from "./watcher.ts";
 
-interface Unsent extends Pick<Subscriber, "unsentBytes" | "held"> {
-  readonly watcher: Watcher;
-  readonly sinceMs: number;
+interface Unsent {
+  readonly holding: Holding;
+  readonly held: Buffer | undefined;
 }
 
 export class Backlog {
+  readonly #memory: MemoryAccount;
+  readonly #evict: (watcher: Watcher) => void;
   readonly #unsent = new Map<Watcher, Unsent>();
   /** The number of watchers that hold each buffer, whose size counts once. */
   readonly #holders = new Map<Buffer, number>();
-  #bytes = 0;
 
-  get bytes(): number {
-    return this.#bytes;
+  /** `evict` must delete the watcher. */
+  constructor(memory: MemoryAccount, evict: (watcher: Watcher) => void) {
+    this.#memory = memory;
+    this.#evict = evict;
   }
 
-  get slowestFirst(): Iterable<Unsent> {
-    return this.#unsent.values();
-  }
-
-  add(watcher: Watcher, sinceMs: number): void {
+  /** The watcher may be evicted at once. */
+  add(watcher: Watcher): void {
     const { unsentBytes, held } = watcher.subscriber;
     this.delete(watcher);
-    this.#unsent.set(watcher, { watcher, sinceMs, unsentBytes, held });
-    this.#bytes += unsentBytes;
-    if (held !== undefined) this.#countHolders(held, 1);
+    const holding = this.#memory.open("http-watches").waitsForClient(() => this.#evict(watcher));
+    this.#unsent.set(watcher, { holding, held });
+    if (held !== undefined) {
+      holding.addShared(held.length);
+      this.#countHolders(held, 1);
+    }
+    holding.add(unsentBytes);
   }
 
   delete(watcher: Watcher): void {
     const unsent = this.#unsent.get(watcher);
     if (unsent === undefined) return;
     this.#unsent.delete(watcher);
-    this.#bytes -= unsent.unsentBytes;
+    unsent.holding.close();
     if (unsent.held !== undefined) this.#countHolders(unsent.held, -1);
   }
 
@@ -41,6 +45,6 @@ export class Backlog {
     const before = this.#holders.get(held) ?? 0;
     if (before + more === 0) this.#holders.delete(held);
     else this.#holders.set(held, before + more);
-    if (before === 0 || before + more === 0) this.#bytes += more * held.length;
+    if (before === 0 || before + more === 0) this.#memory.count("http-watches", more * held.length);
   }
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { encodeCompaction, encodeTransaction } from "../../kv/2-commands/command/wide-command.ts";
 import { encodeDelete, encodePut, HISTORY_LEVEL, KvStateMachine } from "../../kv/index.ts";
 import { LogWriter } from "../../kv/testing/entries.ts";
+import { heldUses } from "../../platform/testing/accounts.ts";
 import { EVENT_FORMAT, EventStream, type Interest, type Start, type Wanted } from "./index.ts";
 import { Listener } from "./testing/listener.ts";
 import { WatchedNode } from "./testing/watched-node.ts";
@@ -187,8 +188,8 @@ test("who takes nothing is told nothing, and goes on where it was", () => {
   assert.deepEqual(slow.messages, fast.messages);
 });
 
-test("of the slow ones the slowest is let go when they hold too much", () => {
-  const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 35_000 });
+test("a slow watcher is disconnected when all of them exhaust the reserve", () => {
+  const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 25_000 });
   const listeners = [1, 2, 3, 4].map(() => listen(node, wantedOf({ prefixes: [""] })));
   for (const listener of listeners) listener.isSlow = true;
   put(node, "k", "v".repeat(9_900));
@@ -197,11 +198,13 @@ test("of the slow ones the slowest is let go when they hold too much", () => {
     listeners.map(({ hasEnded }) => hasEnded),
     [true, false, false, false],
   );
+  for (const listener of listeners) listener.drain();
+  assert.deepEqual(heldUses(node.memory), []);
 });
 
 const FROM_START: Start = { kind: "after", revision: 0, orSnapshot: false };
 
-/** Ten slow watchers that catch up on a change that takes more than half of the limit. */
+/** Ten slow watchers that catch up on a change that fills the account. */
 function catchingUp(start: Start): { node: WatchedNode; listeners: readonly Listener[] } {
   const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 15_000 });
   put(node, "k", "v".repeat(9_900));
@@ -281,11 +284,14 @@ test("a large revision counts once for all its watchers, whose sockets get it in
   }
 });
 
-test("a watcher that is closed for the size of a revision still gets all of it", () => {
+test("one watcher gets a revision that is larger than the account", () => {
   const node = new WatchedNode({ tailBytes: 1_000_000, unsentBytes: 500_000 });
   const [stream] = streamsBehindLargeChange(node, 1);
-  assert.equal(stream?.sink.hasEnded, true);
-  assert.ok(hasLargeChange(stream?.sink.text ?? ""));
+  assert.ok(stream !== undefined && !stream.sink.hasEnded);
+  while (!stream.events.writeRest());
+  assert.ok(hasLargeChange(stream.sink.text));
+  node.hub.leave(stream.watcher);
+  assert.deepEqual(heldUses(node.memory), []);
 });
 
 test("a snapshot comes first, and what is written meanwhile behind it", () => {

@@ -5,15 +5,15 @@
  *
  * - All work is done in steps of a few hundred microseconds.
  * - The size of encoded messages that were not delivered is limited: beyond it, the hub continues
- *   to read later. The size of delivered but unsent data is limited, too: beyond it, the slowest
- *   watcher is closed. Nothing is lost, since the history contains all changes.
- * - A watcher that catches up builds its own messages, so it pauses from half of that limit on.
+ *   to read later. Delivered but unsent data counts in the account of memory, which may evict a
+ *   slow watcher. Nothing is lost, since the history contains all changes.
+ * - A watcher that catches up builds its own messages, so it pauses while the account has no room.
  * - It only reads the state when the node may show it.
  */
 
 import type { Clock, Timer } from "../../../raft/index.ts";
 import { HISTORY_LEVEL, type KvReader } from "../../kv/index.ts";
-import { scaled } from "../../platform/memory.ts";
+import type { MemoryAccount } from "../../platform/memory-account.ts";
 import type { ReadOutcome, ReadRequest } from "../../replica/outcome.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Backlog } from "./backlog.ts";
@@ -30,22 +30,14 @@ export interface HubParts {
   readonly clock: Clock;
   /** Calls a step repeatedly, between other work, until it returns true. */
   readonly work: { add(step: () => boolean): void };
-  readonly limits?: HubLimits | undefined;
-}
-
-export interface HubLimits {
+  readonly memory: MemoryAccount;
   /** The size of encoded messages that were not delivered. */
-  readonly tailBytes: number;
-  /** The size of data that slow subscribers have not received yet. */
-  readonly unsentBytes: number;
+  readonly tailBytesMax?: number | undefined;
 }
 
-const MIB = 1024 * 1024;
-const LIMITS: HubLimits = { tailBytes: 16 * MIB, unsentBytes: scaled(128 * MIB) };
+const TAIL_BYTES_MAX = 16 * 1024 * 1024;
 /** The interval at which silent connections are checked. */
 const LOOK_MS = 1_000;
-/** How long a watcher may take to read one message while others wait for the memory. */
-const STALLED_MS = 10_000;
 /** The delay before the next attempt after the node refused a read. */
 const RETRY_MS = 250;
 /** How many watchers are served in one step. A write to a socket takes about 20 microseconds. */
@@ -55,14 +47,14 @@ const HERE: ReadRequest = { consistency: "stale", minRevision: 0, forward: true 
 
 export class WatchHub {
   readonly #parts: HubParts;
-  readonly #limits: HubLimits;
+  readonly #tailBytesMax: number;
   readonly #feeds = new Map<string, Feed>();
   readonly #index = new InterestIndex<Feed>();
   readonly #watchers = new Set<Watcher>();
   /** Watchers that can be served, in the order of their turns. */
   readonly #due = new Set<Watcher>();
-  readonly #backlog = new Backlog();
-  /** Watchers that would catch up, if the backlog had room. */
+  readonly #backlog: Backlog;
+  /** Watchers that would catch up, if the account had room. */
   readonly #paused = new Set<Watcher>();
   /** The feeds have all changes up to this place. */
   readonly #place = new Bookmark();
@@ -74,7 +66,11 @@ export class WatchHub {
 
   constructor(parts: HubParts) {
     this.#parts = parts;
-    this.#limits = parts.limits ?? LIMITS;
+    this.#tailBytesMax = parts.tailBytesMax ?? TAIL_BYTES_MAX;
+    this.#backlog = new Backlog(parts.memory, (watcher) => {
+      watcher.subscriber.abort?.();
+      this.#end(watcher);
+    });
     parts.gateway.onAdvance(this.#wake);
   }
 
@@ -208,7 +204,7 @@ export class WatchHub {
       this.#restart(reader);
       return true;
     }
-    if (!this.#isBehind || this.#tailBytes > this.#limits.tailBytes) return false;
+    if (!this.#isBehind || this.#tailBytes > this.#tailBytesMax) return false;
     const touched = new Set<Feed>();
     this.#place.readOn(reader, {
       change: (changed) => {
@@ -273,15 +269,14 @@ export class WatchHub {
       if (left === 0) return true;
       left -= 1;
       this.#due.delete(watcher);
-      const { isCatchingUp } = watcher;
-      const isPaused = isCatchingUp && !this.#hasRoomToCatchUp;
+      const isPaused = watcher.isCatchingUp && !this.#hasRoomToCatchUp;
       if (isPaused) this.#paused.add(watcher);
       const served = watcher.serve(isPaused ? { ...present, reader: undefined } : present);
       this.#leaveRound(watcher);
       if (served === "ended") this.#end(watcher);
       // A long poll ends with its first answer.
       else if (!this.#watchers.has(watcher)) continue;
-      else if (watcher.isBlocked) this.#block(watcher, isCatchingUp);
+      else if (watcher.isBlocked) this.#block(watcher);
       else if (served === "more") this.#due.add(watcher);
     }
     // Until now there was no room for new changes.
@@ -317,7 +312,7 @@ export class WatchHub {
 
   /** Sends a sign of life to watchers that were silent for long. */
   #beat(): void {
-    this.#abortStalled();
+    this.#resumePaused();
     const silentSinceMs = this.#parts.clock.now() - SILENCE_MS;
     for (const watcher of this.#watchers) {
       if (watcher.isSilentSince(silentSinceMs)) this.#due.add(watcher);
@@ -328,34 +323,24 @@ export class WatchHub {
   // ---- Slow watchers ----------------------------------------------------------------------------
 
   get #hasRoomToCatchUp(): boolean {
-    return this.#backlog.bytes <= this.#limits.unsentBytes / 2;
+    return this.#parts.memory.hasSpareRoom("http-watches");
   }
 
-  #block(watcher: Watcher, wasCatchingUp = false): void {
+  #block(watcher: Watcher): void {
     this.#paused.delete(watcher);
-    this.#backlog.add(watcher, this.#parts.clock.now());
-    if (wasCatchingUp) return;
-    for (const slowest of this.#backlog.slowestFirst) {
-      if (this.#backlog.bytes <= this.#limits.unsentBytes) return;
-      this.#end(slowest.watcher);
-    }
+    this.#backlog.add(watcher);
   }
 
   #unblock(watcher: Watcher): void {
     this.#backlog.delete(watcher);
+    this.#resumePaused();
+  }
+
+  #resumePaused(): void {
     if (this.#paused.size === 0 || !this.#hasRoomToCatchUp) return;
     for (const paused of this.#paused) this.#due.add(paused);
     this.#paused.clear();
     this.#wake();
-  }
-
-  #abortStalled(): void {
-    const stalledSinceMs = this.#parts.clock.now() - STALLED_MS;
-    for (const { watcher, sinceMs } of this.#backlog.slowestFirst) {
-      if (this.#paused.size === 0 || sinceMs > stalledSinceMs) return;
-      watcher.subscriber.abort?.();
-      this.#end(watcher);
-    }
   }
 
   #end(watcher: Watcher): void {

@@ -2,7 +2,7 @@
 export { Bookmark } from "./bookmark.ts";
 export { EVENT_FORMAT, EventStream, NOT_RESUMABLE } from "./event-stream.ts";
 export { type Place, readOn } from "./history.ts";
-export { type HubLimits, WatchHub } from "./hub.ts";
+export { WatchHub } from "./hub.ts";
 export { type Interest, InterestIndex, isOfInterest } from "./interest.ts";
 export { LongPoll, POLL_FORMAT, type Polled } from "./long-poll.ts";
 export type { Subscriber } from "./subscriber.ts";

@@ -13,7 +13,7 @@ import {
   LONG_COMMAND_BYTES_MAX,
   REPLY_BYTES_MAX,
 } from "../../platform/limits.ts";
-import { pooled } from "../../platform/memory.ts";
+import { ACCOUNT_BYTES } from "../../platform/memory.ts";
 import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Calls, Waiting } from "./calls.ts";
@@ -63,7 +63,8 @@ interface Staging<Result> {
   isWaiting: boolean;
 }
 
-const WAITING_BYTES_MAX = pooled(256 * 1024 * 1024);
+/** Commands that other nodes have forwarded are in no account of this node. */
+const WAITING_BYTES_MAX = Math.min(256 * 1024 * 1024, (2 / 3) * ACCOUNT_BYTES);
 /** Other writes may enlarge a result between its trial and its entry. */
 const ROOM_AFTER_TRIAL = 1.5;
 /** A slow disk needs a second for each part. */

@@ -1,6 +1,7 @@
 /**
  * Sends every request at its largest size to a follower of a cluster with little memory. Each has
- * to be answered or refused, and no node may end or pass its memory.
+ * to be answered or refused, and no node may end or pass its memory. The part `slow` has all kinds
+ * of slow clients at once.
  */
 import { count, list, one, oneOf, onOff, program, text } from "../../../loadtest/options.ts";
 import { type Cluster, PATIENCE_MS, serverScript, until } from "../support/cluster-process.ts";
@@ -9,12 +10,13 @@ import { type Attempt, type Outcome, WAYS } from "./memory/attempt.ts";
 import { samplePeakMiB, startWithMemories, takePeakMiB } from "./memory/nodes.ts";
 import { redisAttempts } from "./memory/redis.ts";
 import { GROUPS } from "./memory/redis-cases.ts";
+import { slowAttempts } from "./memory/slow-clients.ts";
 import { etcdAttempts, httpAttempts } from "./memory/web.ts";
 
 /** The memory of each node in MiB. The first one leads. */
 const CLUSTERS = { small: [512, 512, 512], mixed: [2048, 512, 512] } as const;
 const SHAPES = ["small", "mixed"] as const;
-const PARTS = [...Object.keys(GROUPS), "etcd", "http"];
+const PARTS = [...Object.keys(GROUPS), "etcd", "http", "slow"];
 const CROWD = 20;
 const LINES_SHOWN = 12;
 
@@ -72,7 +74,8 @@ async function runPart(
 ): Promise<void> {
   const cluster = await startWithMemories(script, memories, timeout, engine);
   const node = cluster.node(to);
-  const attempts = { etcd: etcdAttempts, http: httpAttempts }[part] ?? redisAttempts;
+  const attempts =
+    { etcd: etcdAttempts, http: httpAttempts, slow: slowAttempts }[part] ?? redisAttempts;
   const peakTakers = cluster.nodes.map(({ id }) => {
     const { pid } = cluster.process(id);
     return engine === "disk" ? samplePeakMiB(pid) : () => takePeakMiB(pid);

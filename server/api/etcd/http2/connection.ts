@@ -43,6 +43,8 @@ export interface ConnectionParts {
   readonly streamsMax: number;
   /** The memory that the connection holds has grown by so many bytes, or shrunk. */
   readonly held?: ((bytes: number) => void) | undefined;
+  /** The same for the open streams themselves, which may be idle for ever. */
+  readonly heldByStreams?: ((bytes: number) => void) | undefined;
 }
 
 /** The bytes that all streams of a connection may send before the server has read them. */
@@ -127,7 +129,7 @@ export class Http2Connection implements Carrier {
 
   /** The memory for requests that are not complete, and answers that the client cannot take. */
   get heldBytes(): number {
-    return this.#heldBytes;
+    return this.#heldBytes + this.#streams.size * STREAM_BYTES;
   }
 
   held(bytes: number): void {
@@ -274,7 +276,7 @@ export class Http2Connection implements Carrier {
     }
     const stream = new Stream(id, this);
     this.#streams.set(id, stream);
-    this.held(STREAM_BYTES);
+    this.#parts.heldByStreams?.(STREAM_BYTES);
     this.#working += 1;
     stream.input = receiver.open(stream);
     if (isLast) stream.finish();
@@ -434,7 +436,7 @@ export class Http2Connection implements Carrier {
   }
 
   #remove(stream: Stream): void {
-    if (this.#streams.delete(stream.id)) this.held(-STREAM_BYTES);
+    if (this.#streams.delete(stream.id)) this.#parts.heldByStreams?.(-STREAM_BYTES);
     this.#blocked.delete(stream);
   }
 

@@ -27,10 +27,10 @@ export function serveHttp1(
   request.on("data", (chunk: Buffer) => {
     const before = input.heldBytes;
     input.data(chunk);
-    held.add(input.heldBytes - before);
+    held(input.heldBytes - before);
   });
   request.on("end", () => {
-    held.add(-input.heldBytes);
+    held(-input.heldBytes);
     if (!response.destroyed) input.finished();
   });
   response.on("drain", () => input.drained());
@@ -47,8 +47,8 @@ function answerOnResponse(response: ServerResponse, held: Held): HttpAnswer {
     begin: (status, headers) => void response.writeHead(status, headers),
     write: (bytes) => {
       sentBytes += bytes.length;
-      held.add(bytes.length);
-      return response.write(bytes, () => held.add(-bytes.length));
+      held(bytes.length);
+      return response.write(bytes, () => held(-bytes.length));
     },
     end: () => {
       // After `end`, node:http takes the connection for idle, and a stop would close it before a

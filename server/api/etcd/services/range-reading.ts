@@ -41,6 +41,11 @@ export class RangeReading {
     return this.#refusal;
   }
 
+  /** The size of the records that were read so far. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** What was not taken. Complete once everything was read. */
   get rest(): Omit<RangeResponse, "header"> {
     return arranged(this.#kvs, this.#count, this.#request, this.#taken);
@@ -70,6 +75,7 @@ export class RangeReading {
     if (countOnly) return true;
     if (record.isDropped === true && !this.#request.keys_only) this.#refusal = COMPACTED;
     else this.#kvs.push(keyValueOf(key, record));
+    this.#bytes = record.value.length;
     return true;
   }
 

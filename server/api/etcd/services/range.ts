@@ -4,6 +4,7 @@
  * the leader's heartbeats do not wait for it.
  */
 import type { KvReader, RevisionReader } from "../../../kv/index.ts";
+import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
@@ -16,23 +17,25 @@ import {
   PERMISSION_DENIED,
   Status,
   statusOfRefusal,
+  TOO_MANY_REQUESTS,
 } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import { RANGE_RESPONSE, type RangeRequest, type RangeResponse } from "../wire/kv-messages.ts";
 import { keysOf, needOf } from "./keys.ts";
 import { refusalOfRange } from "./operations.ts";
 import { RangeReading } from "./range-reading.ts";
-import type { Turns } from "./turns.ts";
 
 const LINEARIZABLE: ReadRequest = { consistency: "linearizable", minRevision: 0, forward: true };
 /** The number of sorted records that are encoded in one step. */
 const ENCODED_PER_STEP = 500;
 const ENCODED_BYTES_PER_STEP = 1024 * 1024;
+/** A shorter answer uses the reserve of the account of memory. */
+const SMALL_BYTES = 64 * 1024;
 
 export interface RangeParts {
   readonly identity: Identity;
   readonly work: Pick<SlicedWork, "add">;
-  readonly longReads: Turns;
+  readonly memory: MemoryAccount;
 }
 
 export function range(
@@ -55,23 +58,29 @@ export function range(
   readAt(parts, gateway, request, (records) => {
     if (records instanceof Status) return answer(records);
     const reading = new RangeReading(request);
-    if (reading.step(records)) {
+    const { memory } = parts;
+    const isComplete = reading.step(records);
+    const { bytes } = reading;
+    if (isComplete && (bytes <= SMALL_BYTES || memory.hasRoom("etcd-buffers", bytes))) {
       return answer(reading.refusal ?? { header: parts.identity.header(), ...reading.rest });
     }
     // The records may only be read now, and this answer may have to wait for its turn.
-    const { longReads } = parts;
-    longReads.take(() => {
+    const start = (): void => {
       const ended = (answered: readonly Buffer[] | Status): void => {
         if (answered instanceof Status) answer(answered);
         else long.give({ pieces: answered });
-        longReads.ended();
+        memory.turns.ended();
       };
-      if (!long.caller.isWaiting) return ended(GIVEN_UP);
+      if (!long.caller.isWaiting) {
+        ended(GIVEN_UP);
+        return;
+      }
       readAt(parts, gateway, request, (again) => {
         if (again instanceof Status) ended(again);
         else readLong(parts, again, request, long, ended);
       });
-    });
+    };
+    memory.turns.take(start, () => answer(TOO_MANY_REQUESTS));
   });
 }
 
@@ -100,12 +109,17 @@ export function recordsAt(reader: KvReader, revision: number): RevisionReader | 
 }
 
 function readLong(
-  { identity, work }: RangeParts,
+  { identity, work, memory }: RangeParts,
   records: RevisionReader,
   request: RangeRequest,
   { form, caller }: LongAnswer,
-  done: (answer: readonly Buffer[] | Status) => void,
+  ended: (answer: readonly Buffer[] | Status) => void,
 ): void {
+  const holding = memory.open("etcd-buffers");
+  const done: typeof ended = (answer) => {
+    holding.close();
+    ended(answer);
+  };
   const pinned = records.pin();
   const reading = new RangeReading(request);
   const message = form.begin(RANGE_RESPONSE);
@@ -134,6 +148,7 @@ function readLong(
       return true;
     }
     const isComplete = reading.step(pinned);
+    holding.resize(reading.bytes);
     if (!isComplete) {
       message.add({ kvs: reading.take() });
       return false;

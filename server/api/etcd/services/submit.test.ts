@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeNested, encodePut, LEVEL_6 } from "../../../kv/index.ts";
+import { Turns } from "../../../platform/memory-turns.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { submit, submitInTurn } from "./submit.ts";
-import { Turns } from "./turns.ts";
 
 test("On a small node, only a write with a long result waits for room", async () => {
   const gateway = new FakeGateway();
   gateway.raiseLevel(LEVEL_6);
   const put = encodePut({ key: "long", value: "v".repeat(1_000), type: "text" });
   await new Promise((done) => submit(gateway, put, done));
-  const waiting: (() => void)[] = [];
-  const turns = new Turns(1, (start) => waiting.push(start));
+  let hasRoom = false;
+  const turns = new Turns(1, gateway.clock, () => hasRoom);
   const take = (start: string): Promise<unknown> => {
     const keys = { start, end: `${start}~` };
     const whenMet = [{ kind: "delete", keys, wantPrevious: true }] as const;
@@ -20,8 +20,9 @@ test("On a small node, only a write with a long result waits for room", async ()
   };
   const long = take("long");
   await take("short");
-  assert.deepEqual([waiting.length, gateway.reader.keyCount], [1, 1]);
-  waiting[0]?.();
+  assert.deepEqual([turns.isBlocked, gateway.reader.keyCount], [true, 1]);
+  hasRoom = true;
+  gateway.clock.advance(10);
   await long;
   assert.equal(gateway.reader.keyCount, 0);
 });

@@ -1,10 +1,16 @@
 /** Sends a command to the log, and turns every way in which it can fail into a status. */
 
 import type { KvResult } from "../../../kv/index.ts";
+import type { Turns } from "../../../platform/memory-turns.ts";
 import type { Gateway } from "../../gateway.ts";
 import { ETCD_LIMITS } from "../limits.ts";
-import { REQUEST_TOO_LARGE, type Status, statusOfFailure, statusOfWrite } from "../status.ts";
-import type { Turns } from "./turns.ts";
+import {
+  REQUEST_TOO_LARGE,
+  type Status,
+  statusOfFailure,
+  statusOfWrite,
+  TOO_MANY_REQUESTS,
+} from "../status.ts";
 
 type Applied = Exclude<KvResult, { kind: "refused" }>;
 
@@ -35,7 +41,7 @@ export function unexpected({ kind }: { readonly kind: string }): Error {
  * earlier ones, so on a small node, a write with a long result waits for its turn like a long read.
  */
 export function submitInTurn(
-  longReads: Turns,
+  turns: Turns,
   gateway: Gateway,
   command: Buffer,
   done: Parameters<typeof submit>[2],
@@ -48,10 +54,10 @@ export function submitInTurn(
     submit(gateway, command, done);
     return;
   }
-  longReads.take(() =>
+  const start = (): void =>
     submit(gateway, command, (result) => {
       done(result);
-      longReads.ended();
-    }),
-  );
+      turns.ended();
+    });
+  turns.take(start, () => done(TOO_MANY_REQUESTS));
 }

@@ -21,6 +21,7 @@ import {
   Status,
   statusOfFailure,
   statusOfRefusal,
+  TOO_MANY_REQUESTS,
 } from "../status.ts";
 import type { Visitor } from "../visitors.ts";
 import type { TransactionRequest, TransactionResponse } from "../wire/kv-messages.ts";
@@ -31,7 +32,7 @@ import { submitInTurn, unexpected } from "./submit.ts";
 import { refusalOfCost } from "./transaction-cost.ts";
 
 export function transact(
-  { identity, longReads }: RangeParts,
+  { identity, memory }: RangeParts,
   { gateway }: Visitor,
   request: TransactionRequest,
   answer: Respond<TransactionResponse>,
@@ -60,7 +61,7 @@ export function transact(
     answer({ ...responseOf(request, result), header: identity.header(result.revision) });
   };
   if (!readsOnly(transaction)) {
-    submitInTurn(longReads, gateway, encodeNested(transaction), (result) => {
+    submitInTurn(memory.turns, gateway, encodeNested(transaction), (result) => {
       if (!(result instanceof Status) && result.kind !== "nested") throw unexpected(result);
       done(result);
     });
@@ -77,26 +78,26 @@ export function transact(
   const minRevision = consistency === "stale" ? identity.revision : 0;
   gateway.read({ consistency, minRevision, forward: true }, (outcome) => {
     if (outcome.kind === "refused") done(statusOfRefusal(outcome.reason));
-    else evaluate(gateway, longReads, transaction, done);
+    else evaluate(gateway, memory, transaction, done);
   });
 }
 
 /** A large read is repeated as long work, which needs level 6. A newer state is no less valid. */
 function evaluate(
   gateway: Gateway,
-  longReads: RangeParts["longReads"],
+  { turns }: RangeParts["memory"],
   transaction: NestedTransaction,
-  done: (result: NestedDone | Refused) => void,
+  done: (result: NestedDone | Refused | Status) => void,
 ): void {
   const result = gateway.reader.evaluateNested(transaction);
   if (!isBeyondLimits(result) || gateway.reader.featureLevel < LEVEL_6) {
     done(result);
     return;
   }
-  longReads.take(() =>
+  const start = (): void =>
     gateway.doLongWork(() => {
       done(gateway.reader.evaluateNested(transaction, RESULT_BYTES_MAX));
-      longReads.ended();
-    }),
-  );
+      turns.ended();
+    });
+  turns.take(start, () => done(TOO_MANY_REQUESTS));
 }

@@ -12,7 +12,6 @@ import type { Port } from "../http2/connection.ts";
 import { Identity } from "../identity.ts";
 import { LeaderWatch } from "../leadership.ts";
 import { Methods } from "../methods.ts";
-import { Turns } from "../services/turns.ts";
 import { Visitors } from "../visitors.ts";
 import { EtcdWatchHub } from "../watch/watch-hub.ts";
 
@@ -32,7 +31,7 @@ export function openInnerPort(gateway = new FakeGateway()) {
     work,
     hub,
     visitors,
-    longReads: new Turns(1, (start) => start()),
+    memory: gateway.memory,
     watches: watchPlaces({}),
   };
   const about = { clock, logger: { info: () => {} }, version: "0.0.0" };

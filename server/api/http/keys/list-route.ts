@@ -155,7 +155,7 @@ function answerStream({ gateway, answers }: Deps, granted: Granted): Answering {
   const answer = answers.begin(request, "value", STREAM_BYTES);
   if (answer instanceof RequestRefusal) return refuse(request, answer);
   const type = { "Content-Type": "application/x-ndjson" };
-  const lines = streamList(gateway, granted, (bytes) => answers.reserveValues(answer, bytes));
+  const lines = streamList(gateway, granted, (bytes) => answer.reserveValues(bytes));
   return answer.send({ ...headers, ...type }, lines);
 }
 

@@ -1,6 +1,6 @@
 /**
  * The Redis connection of one HTTP request. Like a socket, it has back pressure in both directions,
- * so unread replies wait in the connection, within the limits for all Redis clients.
+ * so unread replies wait in the connection, within the account of memory.
  */
 import { assert } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
@@ -61,7 +61,7 @@ export class RequestConnection {
 
   send(text: ByteString): void {
     if (this.#state !== "open") return;
-    this.#service.receive(this.#connection, Buffer.from(text, "latin1"));
+    this.#connection.receive(Buffer.from(text, "latin1"));
   }
 
   sendAll(portions: Iterator<ByteString, ByteString>): void {

@@ -2,7 +2,7 @@
  * A request of node:http for the handlers. Nothing is copied, so it costs only one small object.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { ArrivingBodies } from "../admission/arriving-bodies.ts";
+import type { Holding, MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Streams } from "../admission/streams.ts";
 import { openStream } from "../response/open-stream.ts";
 import { badRequest, RequestRefusal, tooLarge } from "../response/refusal.ts";
@@ -12,7 +12,7 @@ import type { OpenedStream, RequestView, StreamEvents } from "./request-view.ts"
 
 /** Data that all requests of a server share. */
 export interface Shared {
-  readonly bodies: ArrivingBodies;
+  readonly memory: MemoryAccount;
   readonly streams: Streams;
   /** Functions to call when the server is about to stop. */
   readonly waiting: Set<() => void>;
@@ -21,6 +21,12 @@ export interface Shared {
 type RecordedResponse = ServerResponse & { readonly record?: RequestRecord };
 
 const INCOMPLETE = badRequest("The body is incomplete.");
+const NO_ROOM = new RequestRefusal(
+  "OVERLOADED",
+  "Other requests fill the memory of this node. Try again.",
+);
+/** A body up to this size uses the reserve, in however many chunks it arrives. */
+const SMALL_BYTES = 64 * 1024;
 const EMPTY = Buffer.alloc(0);
 /** The interval at which the system checks whether a silent client still exists. */
 const ALIVE_MS = 10_000;
@@ -116,28 +122,32 @@ export class NodeRequest implements RequestView {
   /**
    * Bodies are counted from their arrival, because a chunked one does not say its length, until
    * they are answered, because the operation may wait. The rest of a body that is too large is
-   * dropped.
+   * dropped. A body without room is dropped, too, but refused only at its end, so that the
+   * connection can be used again.
    */
   #read(bytesMax: number, done: (body: Buffer | RequestRefusal) => void): void {
     const incoming = this.#incoming;
-    const { bodies } = this.#shared;
+    const { memory } = this.#shared;
     let chunks: Buffer[] | undefined;
     let first: Buffer = EMPTY;
     let bytes = 0;
     /** All chunks but the first. Most bodies have only one. */
-    let taken = 0;
+    let holding: Holding | undefined;
     let isDone = false;
+    let isDropped = false;
 
+    const drop = (): void => {
+      isDropped = true;
+      chunks = undefined;
+      holding?.close();
+    };
     const finish = (body: Buffer | RequestRefusal): void => {
       if (isDone) return;
       isDone = true;
       this.#bodyBytes = bytes;
       chunks = undefined;
       first = EMPTY;
-      if (taken > 0) {
-        if (body instanceof RequestRefusal) bodies.release(taken);
-        else this.#outgoing.once("close", () => bodies.release(taken));
-      }
+      if (holding !== undefined) this.#holdUntilAnswered(holding, body);
       done(body);
     };
     incoming.on("data", (chunk: Buffer) => {
@@ -147,17 +157,18 @@ export class NodeRequest implements RequestView {
         finish(tooLarge(bytesMax));
       } else if (first.length === 0) {
         first = chunk;
-      } else if (bodies.take(chunk.length)) {
-        taken += chunk.length;
+      } else if (!isDropped) {
+        holding ??= memory.open("http-bodies").waitsForClient(drop);
         chunks ??= [first];
         chunks.push(chunk);
-      } else {
-        finish(
-          new RequestRefusal("OVERLOADED", "This node is receiving many large bodies. Try again."),
-        );
+        if (bytes <= SMALL_BYTES) holding.add(chunk.length);
+        else if (!holding.reserve(chunk.length)) drop();
       }
     });
-    incoming.on("end", () => finish(chunks === undefined ? first : Buffer.concat(chunks)));
+    incoming.on("end", () => {
+      if (isDropped) finish(NO_ROOM);
+      else finish(chunks === undefined ? first : Buffer.concat(chunks));
+    });
     // "close" always occurs. It occurs before "end" only if the request was cut off.
     incoming.on("close", () => finish(INCOMPLETE));
 
@@ -165,6 +176,12 @@ export class NodeRequest implements RequestView {
     if (incoming.headers.expect !== undefined && incoming.httpVersionMinor > 0) {
       this.#outgoing.writeContinue();
     }
+  }
+
+  #holdUntilAnswered(holding: Holding, body: Buffer | RequestRefusal): void {
+    holding.waitsForNode();
+    if (body instanceof RequestRefusal || this.#incoming.socket.destroyed) holding.close();
+    else this.#outgoing.once("close", () => holding.close());
   }
 }
 

@@ -9,11 +9,12 @@ import {
 } from "../../../../clients/contract.ts";
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
 import { encodeDelete, encodePut, HISTORY_LEVEL, LEVEL_7 } from "../../../kv/index.ts";
+import { accountOf, fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { type App, answerFetch, createApp } from "../index.ts";
 import { FakeGateway } from "../testing/fake-gateway.ts";
 import { nodeHeadersOf } from "../testing/http-fixture.ts";
 
-const LIMITED = { lists: 2, bytes: 9_000_000, patienceMs: 1_000 };
+const LIMITED = { lists: 2, patienceMs: 1_000 };
 
 let gateway: FakeGateway;
 let clock: ManualClock;
@@ -21,9 +22,14 @@ let app: App;
 beforeEach(() => {
   gateway = new FakeGateway();
   clock = new ManualClock(0.25);
-  const logger = { error: (_fields: object, message: string) => assert.fail(message) };
-  app = createApp({ gateway, clock, logger, version: "0.0.0", largeAnswers: LIMITED });
+  useAccountOf(7_000_000);
 });
+
+function useAccountOf(bytes: number): void {
+  const logger = { error: (_fields: object, message: string) => assert.fail(message) };
+  const memory = accountOf(clock, bytes, LIMITED.patienceMs);
+  app = createApp({ gateway, clock, logger, memory, version: "0.0.0", largeAnswers: LIMITED });
+}
 
 const PLAIN = { condition: { kind: "none" }, session: undefined, wantPrevious: false } as const;
 
@@ -168,6 +174,8 @@ test("values on their way are bounded in bytes, and HEAD and aborts hold nothing
   }
   const [body] = await play((await get("/a?raw")).text());
   assert.equal(body.length, 3_000_000);
+  for (const answer of answers) await answer.body?.cancel();
+  assert.deepEqual(heldUses(app.memory), []);
 });
 
 test("the record that a write shows goes out in pieces, or is omitted for want of room", async () => {
@@ -203,6 +211,7 @@ async function ask(target: string, init: RequestInit = {}): Promise<Response> {
 
 for (const target of ["/watch?from=0&wait=30s", "/export"]) {
   test(`the answer of ${target} counts as memory until its client has read it`, async () => {
+    useAccountOf(1_000_000);
     const value = "\x01é".repeat(600_000);
     gateway.raiseLevel(HISTORY_LEVEL);
     await put("k", value);
@@ -245,10 +254,8 @@ type Reader = ReadableStreamDefaultReader<Uint8Array>;
 
 /** Returns three streamed lists of one value. The first two have begun it, and fill the room. */
 async function streamsOfLargeValue(): Promise<readonly [Reader, Reader, Reader]> {
-  await put("large", "x".repeat(1_000_000));
-  const largeAnswers = { ...LIMITED, bytes: 2_000_000 };
-  const logger = { error: (_fields: object, message: string) => assert.fail(message) };
-  app = createApp({ gateway, clock, logger, version: "0.0.0", largeAnswers });
+  await put("large", "x".repeat(4_000_000));
+  useAccountOf(8_400_000);
   const open = async (): Promise<Reader> => {
     const headers = { Accept: "application/x-ndjson" };
     const request = new Request("http://embedded/v1/kv", { headers });
@@ -265,6 +272,11 @@ async function restOf(reader: Reader): Promise<string> {
   return done ? "" : Buffer.from(value).toString() + (await restOf(reader));
 }
 
+/** Reads enough not to count as stalled. */
+async function readSome(reader: Reader): Promise<void> {
+  for (let bytes = 0; bytes < 1_100_000; ) bytes += (await reader.read()).value?.length ?? Infinity;
+}
+
 test("a streamed list waits for room behind clients that read slowly", async () => {
   const [first, second, third] = await streamsOfLargeValue();
   let hasBegun = false;
@@ -272,41 +284,48 @@ test("a streamed list waits for room behind clients that read slowly", async () 
     hasBegun = true;
     return Buffer.from(value).toString();
   });
-  for (let round = 0; round < 5; round += 1) {
+  for (let round = 0; round < 3; round += 1) {
     clock.advance(LIMITED.patienceMs / 2);
-    await play(Promise.all([first.read(), second.read()]));
+    await play(Promise.all([readSome(first), readSome(second)]));
   }
   assert.equal(hasBegun, false);
   await play(restOf(first));
   clock.advance(LIMITED.patienceMs / 2);
   const [parts] = await play(Promise.all([waiting, restOf(third)]));
-  assert.equal(JSON.parse(parts.join("")).value, "x".repeat(1_000_000));
+  assert.equal(JSON.parse(parts.join("")).value, "x".repeat(4_000_000));
   await play(restOf(second));
 });
 
 test("a streamed list takes the room of a client that has stopped reading", async () => {
   const [first, second, third] = await streamsOfLargeValue();
   clock.advance(LIMITED.patienceMs);
-  await play(first.read());
+  await play(readSome(first));
   const [line] = await play(restOf(third));
-  assert.equal(JSON.parse(line).value, "x".repeat(1_000_000));
+  assert.equal(JSON.parse(line).value, "x".repeat(4_000_000));
   await assert.rejects(play(restOf(second)), /given up/u);
   await play(restOf(first));
 });
 
-test("the values of streamed lists take no room from other answers", async () => {
-  const [first, second] = await streamsOfLargeValue();
-  clock.advance(LIMITED.patienceMs);
-  assert.equal((await get("/large")).status, 200);
-  await play(Promise.all([restOf(first), restOf(second)]));
+test("a streamed list that waits for room holds none, also when its client leaves", async () => {
+  await put("large", "x".repeat(4_000_000));
+  const response = await ask("/kv", { headers: { Accept: "application/x-ndjson" } });
+  const other = fill(app.memory, "http-answers");
+  const reader = response.body?.getReader() ?? assert.fail("no body");
+  void reader.read();
+  while (!app.memory.turns.isBlocked) await play(Promise.resolve());
+  assert.equal(app.memory.bytes, other.bytes);
+  await reader.cancel();
+  other.close();
+  clock.advance(100);
+  assert.deepEqual([heldUses(app.memory), app.memory.turns.isBlocked], [[], false]);
 });
 
 test("streamed lists take turns with their large values", async () => {
-  await put("later", "y".repeat(1_000_000));
+  await put("later", "y".repeat(4_000_000));
   const [first, , third] = await streamsOfLargeValue();
   const waiting = third.read().then(() => "third");
   const rest = restOf(first).then(() => "first");
-  for (let pass = 0; pass < 200; pass += 1) await play(Promise.resolve());
+  for (let pass = 0; pass < 600; pass += 1) await play(Promise.resolve());
   clock.advance(100);
   assert.equal((await play(Promise.race([rest, waiting])))[0], "third");
 });

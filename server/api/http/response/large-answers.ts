@@ -3,17 +3,16 @@
  * previous one. So every client reads at its own pace, the event loop never waits for one, and only
  * one piece of each answer is in memory besides the values themselves.
  *
- * - The memory of all answers in progress is limited, since overwritten values must stay in memory
- *   until they are sent.
- * - If there is no room, the answer with the longest waiting time for its client is ended, if that
- *   time was not short. Otherwise the new answer is refused.
- * - A stream meets large values when it cannot be refused any more. Such values have as much room
- *   again. Streams take turns in it, and only displace those whose clients have stopped reading.
+ * - An answer reserves its values in the account of memory, since overwritten values must stay in
+ *   memory until they are sent. Without room, the answer is refused.
+ * - A stream meets large values when it cannot be refused any more, so it waits for a turn.
+ * - If too many lists are in progress, the one with the longest waiting time for its client is
+ *   ended, if that time was not short. Otherwise the new list is refused.
  * - A client that reads nothing at all is closed by the server's timeout (http-server.ts).
  */
 
 import type { Clock } from "../../../../raft/index.ts";
-import { MEMORY_BYTES } from "../../../platform/memory.ts";
+import type { Holding, MemoryAccount } from "../../../platform/memory-account.ts";
 import type { SlicedWork } from "../../../platform/sliced-work.ts";
 import { BACKUPS_MAX } from "../../backup.ts";
 import type { RequestView } from "../request/request-view.ts";
@@ -29,17 +28,11 @@ export interface LargeAnswerLimits {
    * expensive.
    */
   readonly lists: number;
-  /** The memory of all answers in progress. */
-  readonly bytes: number;
-  /** How long an answer may have waited for its client before it can be ended. */
+  /** How long a list may have waited for its client before it can be ended. */
   readonly patienceMs: number;
 }
 
-const LARGE_ANSWER_LIMITS: LargeAnswerLimits = {
-  lists: 16,
-  bytes: Math.min(256 * 1024 * 1024, MEMORY_BYTES / 16),
-  patienceMs: 2_000,
-};
+const LARGE_ANSWER_LIMITS: LargeAnswerLimits = { lists: 16, patienceMs: 2_000 };
 
 type Kind = "list" | "value" | "backup";
 
@@ -59,22 +52,20 @@ interface Habits {
   readonly pauseMs?: ((tookMs: number) => number) | undefined;
 }
 
+interface AnswerParts {
+  readonly clock: Clock;
+  readonly work: SlicedWork;
+  readonly memory: MemoryAccount;
+}
+
 export class LargeAnswers {
-  readonly #clock: Clock;
-  readonly #work: SlicedWork;
+  readonly #parts: AnswerParts;
   readonly #limits: LargeAnswerLimits;
   readonly #underWay = new Set<LargeAnswer>();
-  /** The bytes that streams hold or wait for, in the order of their turns. */
-  readonly #valuesOfStreams = new Map<LargeAnswer, number>();
 
-  constructor(clock: Clock, work: SlicedWork, limits = LARGE_ANSWER_LIMITS) {
-    this.#clock = clock;
-    this.#work = work;
+  constructor(clock: Clock, work: SlicedWork, memory: MemoryAccount, limits = LARGE_ANSWER_LIMITS) {
+    this.#parts = { clock, work, memory };
     this.#limits = limits;
-  }
-
-  get size(): number {
-    return this.#underWay.size;
   }
 
   /** Reserves room for an answer of `bytes`, which must be sent or ended. */
@@ -84,73 +75,28 @@ export class LargeAnswers {
     bytes: number,
     habits: Habits = {},
   ): LargeAnswer | RequestRefusal {
-    while (!this.#hasRoom(kind, bytes)) {
-      const slowest = this.#slowest(kind);
-      if (slowest === undefined) return noRoom(kind);
-      slowest.giveUp();
-    }
+    const hasRoom = bytes === 0 || this.#parts.memory.hasRoom("http-answers", bytes);
+    if (!hasRoom || !this.#makePlace(kind)) return noRoom(kind);
     const { ended, pauseMs } = habits;
     const over = (): void => {
       this.#underWay.delete(answer);
-      this.#valuesOfStreams.delete(answer);
       ended?.();
     };
-    const kept = { ended: over, pauseMs };
-    const answer = new LargeAnswer(request, kind, bytes, this.#clock, this.#work, kept);
+    const answer = new LargeAnswer(request, kind, bytes, this.#parts, { ended: over, pauseMs });
     this.#underWay.add(answer);
     return answer;
   }
 
-  /**
-   * Puts a stream in line for `bytes` of large values, and returns whether its turn has come. A
-   * repeated call keeps the place in the line, and 0 bytes give it up.
-   */
-  reserveValues(stream: LargeAnswer, bytes: number): boolean {
-    const line = this.#valuesOfStreams;
-    if (line.get(stream) !== bytes) line.delete(stream);
-    if (bytes === 0) return true;
-    line.set(stream, bytes);
-    let held = 0;
-    let stalled: LargeAnswer | undefined;
-    for (const [answer, wanted] of line) {
-      if (held > 0 && held + wanted > this.#limits.bytes) break;
-      if (answer === stream) return true;
-      if (answer.stalledMs >= this.#limits.patienceMs) stalled ??= answer;
-      held += wanted;
-    }
-    stalled?.giveUp();
-    return stalled !== undefined && this.reserveValues(stream, bytes);
-  }
-
-  #hasRoom(kind: Kind, bytes: number): boolean {
-    if (kind === "backup") return this.#count(kind) < BACKUPS_MAX;
-    let held = 0;
-    for (const answer of this.#underWay) held += answer.bytes;
-    // The largest value must fit, however small the memory is.
-    const hasBytes = held === 0 || held + bytes <= this.#limits.bytes;
-    return hasBytes && (kind === "value" || this.#count(kind) < this.#limits.lists);
-  }
-
-  #count(kind: Kind): number {
-    return [...this.#underWay].filter((answer) => answer.kind === kind).length;
-  }
-
-  /**
-   * Returns the answer that has waited longest for its client, among those whose end would free
-   * room.
-   */
-  #slowest(kind: Kind): LargeAnswer | undefined {
-    if (kind === "backup") return undefined;
-    let slowest: LargeAnswer | undefined;
-    let longestMs = this.#limits.patienceMs;
-    for (const answer of this.#underWay) {
-      const { waitedMs } = answer;
-      if (waitedMs < longestMs || answer.kind === "backup") continue;
-      if (kind === "list" && answer.kind !== "list") continue;
-      slowest = answer;
-      longestMs = waitedMs;
-    }
-    return slowest;
+  /** Returns false if there are too many answers of this kind, and none can be ended. */
+  #makePlace(kind: Kind): boolean {
+    if (kind === "value") return true;
+    const others = [...this.#underWay].filter((answer) => answer.kind === kind);
+    if (kind === "backup") return others.length < BACKUPS_MAX;
+    if (others.length < this.#limits.lists) return true;
+    const [slowest] = others.sort((one, other) => other.waitedMs - one.waitedMs);
+    if (slowest === undefined || slowest.waitedMs < this.#limits.patienceMs) return false;
+    slowest.giveUp();
+    return true;
   }
 }
 
@@ -176,42 +122,65 @@ function noRoom(kind: Kind): RequestRefusal {
 
 export class LargeAnswer {
   readonly kind: Kind;
-  readonly bytes: number;
+  readonly #bytes: number;
   readonly #request: RequestView;
-  readonly #clock: Clock;
-  readonly #work: SlicedWork;
+  readonly #parts: AnswerParts;
+  readonly #holding: Holding;
   readonly #habits: Habits;
   #isOver = false;
   #pauseMs = 0;
   /** When the answer began to wait for its client to read the next piece. */
   #readySinceMs: number | undefined;
   #waitedMs = 0;
+  #isWaitingForTurn = false;
+  /** The size of the large values of a stream that have room. */
+  #valueBytes = 0;
 
-  constructor(
-    request: RequestView,
-    kind: Kind,
-    bytes: number,
-    clock: Clock,
-    work: SlicedWork,
-    habits: Habits,
-  ) {
+  constructor(request: RequestView, kind: Kind, bytes: number, parts: AnswerParts, habits: Habits) {
     this.#request = request;
     this.kind = kind;
-    this.bytes = bytes;
-    this.#clock = clock;
-    this.#work = work;
+    this.#bytes = bytes;
+    this.#parts = parts;
     this.#habits = habits;
+    this.#holding = parts.memory.open("http-answers");
+    this.#holding.add(bytes);
   }
 
   /** How long this answer has waited for its client in total. */
   get waitedMs(): number {
-    return this.#waitedMs + this.stalledMs;
+    const sinceMs = this.#readySinceMs;
+    return this.#waitedMs + (sinceMs === undefined ? 0 : this.#parts.clock.now() - sinceMs);
   }
 
-  /** How long the client has not asked for the next piece. */
-  get stalledMs(): number {
-    const sinceMs = this.#readySinceMs;
-    return sinceMs === undefined ? 0 : this.#clock.now() - sinceMs;
+  /**
+   * Returns whether a stream may hold `bytes` of large values instead of its earlier ones. If not,
+   * the stream waits for a turn, must hold nothing meanwhile, and asks again.
+   */
+  reserveValues(bytes: number): boolean {
+    if (this.#isWaitingForTurn) return false;
+    const moreBytes = bytes - this.#valueBytes;
+    if (moreBytes <= 0 || this.#holding.hasRoomFor(moreBytes)) {
+      this.#holdValues(bytes);
+      return true;
+    }
+    const { turns } = this.#parts.memory;
+    const start = (): void => {
+      this.#isWaitingForTurn = false;
+      this.#holdValues(bytes);
+      turns.ended();
+    };
+    this.#isWaitingForTurn = true;
+    this.#valueBytes = 0;
+    this.#holding.resize(0);
+    turns.take(start, () => {
+      this.#isWaitingForTurn = false;
+    });
+    return false;
+  }
+
+  #holdValues(bytes: number): void {
+    this.#valueBytes = bytes;
+    this.#holding.resize(this.#bytes + this.#valueBytes);
   }
 
   send(headers: Record<string, string>, pieces: Pieces, status = 200): PlainResponse {
@@ -223,7 +192,8 @@ export class LargeAnswer {
       pull: (controller: Controller) => this.#nextPiece(controller, pieces),
       cancel: () => this.end(),
     };
-    this.#readySinceMs = this.#clock.now();
+    this.#readySinceMs = this.#parts.clock.now();
+    this.#holding.waitsForClient(() => this.giveUp());
     // Pieces are only created on request.
     const body = new ReadableStream(source, { highWaterMark: 0 });
     return { status, headers, body };
@@ -233,6 +203,7 @@ export class LargeAnswer {
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#holding.close();
     this.#habits.ended?.();
   }
 
@@ -245,30 +216,33 @@ export class LargeAnswer {
   #nextPiece(controller: Controller, pieces: Pieces): Promise<void> {
     this.#waitedMs = this.waitedMs;
     this.#readySinceMs = undefined;
+    const { clock, work } = this.#parts;
     return new Promise((resolve) => {
       const step = (): boolean => {
         if (this.#isOver) this.#break(controller);
         else if (!this.#give(controller, pieces)) {
-          this.#clock.after(NO_ROOM_PAUSE_MS, () => this.#work.add(step));
+          clock.after(NO_ROOM_PAUSE_MS, () => work.add(step));
           return true;
         }
         resolve();
         return true;
       };
-      if (this.#pauseMs === 0) this.#work.add(step);
-      else this.#clock.after(this.#pauseMs, () => this.#work.add(step));
+      if (this.#pauseMs === 0) work.add(step);
+      else clock.after(this.#pauseMs, () => work.add(step));
     });
   }
 
   /** Returns false if the next piece has to wait for room. */
   #give(controller: Controller, pieces: Pieces): boolean {
+    const { clock } = this.#parts;
     const { pauseMs } = this.#habits;
-    const startMs = pauseMs === undefined ? 0 : this.#clock.now();
+    const startMs = pauseMs === undefined ? 0 : clock.now();
     const { done, value } = pieces.next();
-    if (pauseMs !== undefined) this.#pauseMs = pauseMs(this.#clock.now() - startMs);
+    if (pauseMs !== undefined) this.#pauseMs = pauseMs(clock.now() - startMs);
     if (done !== true) {
       if (value === "no-room") return false;
-      this.#readySinceMs = this.#clock.now();
+      this.#readySinceMs = clock.now();
+      this.#holding.progressed(value.length);
       controller.enqueue(value);
     } else if (value === "cut") {
       this.giveUp();

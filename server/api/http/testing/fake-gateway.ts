@@ -13,6 +13,7 @@ import {
   LEVEL_8,
   mayHaveLongKeys,
 } from "../../../kv/index.ts";
+import { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { MemberAnswer, MemberQuestion } from "../../../replica/index.ts";
 import type { ReadOutcome, ReadRequest, WriteOutcome } from "../../../replica/outcome.ts";
 import type { HandOverListener, NodeGateway, ReplicaStatus } from "../../gateway.ts";
@@ -76,6 +77,8 @@ export class FakeGateway implements NodeGateway {
   /** The clock only advances when a test tells it to. */
   readonly clock = new ManualClock();
   readonly channels = new Channels(this.clock);
+  /** For the scripts, and for the Redis clients without a socket. */
+  readonly memory = new MemoryAccount(this.clock);
   readonly #calls: ScriptHost;
   readonly #held: (() => void)[] = [];
   readonly #listeners: (() => void)[] = [];
@@ -90,6 +93,7 @@ export class FakeGateway implements NodeGateway {
       reader: this.reader,
       clocks: clocksOf(this),
       limits: scriptLimits,
+      memory: this.memory,
       log: (text) => this.logged.push(text),
     });
   }

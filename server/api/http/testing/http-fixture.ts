@@ -30,7 +30,7 @@ export interface Fixture {
 
 export type FixtureOptions = Partial<Omit<HttpServerOptions, "app" | "logger" | "node">> & {
   readonly valueBytesMax?: number;
-  readonly largeAnswers?: AppOptions["largeAnswers"];
+  readonly memory?: AppOptions["memory"];
   readonly fastPath?: AppOptions["fastPath"];
 };
 
@@ -46,16 +46,11 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
       errors.push(`${message} ${JSON.stringify(fields)}`);
     },
   };
-  const {
-    valueBytesMax,
-    largeAnswers,
-    fastPath,
-    clock = new SystemClock(),
-    ...serverOptions
-  } = options;
+  const { valueBytesMax, memory, fastPath, clock = new SystemClock(), ...serverOptions } = options;
   const redis = new RespService({
     gateway,
     clock,
+    memory,
     channels: gateway.channels,
     version: "0.0.0",
     connectionsMax: 0,
@@ -68,7 +63,6 @@ export async function startFixture(options: FixtureOptions = {}): Promise<Fixtur
     logger,
     version: "0.0.0",
     valueBytesMax,
-    largeAnswers,
     fastPath,
   });
   const server = createHttpServer({

@@ -57,7 +57,7 @@ test("each counted subscriber gets the message, after the answer to its subscrip
 
   const subscriber = new Talker(two.gateway, two.accounts, two.channels);
   assert.equal(await subscriber.command("SUBSCRIBE", "news"), "");
-  const text = "x".repeat(RESP_LIMITS.toldBytesMin);
+  const text = "x".repeat(RESP_LIMITS.earlyMessageBytesMax);
   assert.equal(await publisher.command("PUBLISH", "news", text), ":1\r\n");
   wires.deliver();
   await Promise.resolve();
@@ -102,13 +102,9 @@ test("a client that does not read its messages is disconnected", async () => {
   assert.ok(slow.isEnded);
 });
 
-function subscriberBeside({ gateway, accounts, channels, allUnread }: Talker): Talker {
-  return new Talker(gateway, accounts, channels, allUnread);
-}
-
 test("a burst of 12 MB reaches each of twenty subscribers that read", async () => {
   const one = new Talker();
-  const subscribers = Array.from({ length: 20 }, () => subscriberBeside(one));
+  const subscribers = Array.from({ length: 20 }, () => one.beside());
   for (const subscriber of subscribers) await subscriber.command("SUBSCRIBE", "news");
   for (const subscriber of subscribers) Object.assign(subscriber, { isTaking: false, sent: "" });
   const text = "x".repeat(100_000);
@@ -119,12 +115,12 @@ test("a burst of 12 MB reaches each of twenty subscribers that read", async () =
     assert.equal(subscriber.sent.length, 120 * encode(["message", "news", text]).length);
     subscriber.sent = "";
   }
-  assert.equal(one.allUnread.bytes, 0);
+  assert.equal(one.memory.bytes, 0);
 });
 
 test("a subscriber that keeps reading stays connected, although it never catches up", async () => {
   const one = new Talker();
-  const slow = subscriberBeside(one);
+  const slow = one.beside();
   await slow.command("SUBSCRIBE", "news");
   slow.isTaking = false;
   const text = "x".repeat(PIECE_BYTES - 100);
@@ -136,13 +132,13 @@ test("a subscriber that keeps reading stays connected, although it never catches
   }
   assert.ok(!slow.isEnded);
   slow.connection.closed();
-  assert.equal(one.allUnread.bytes, 0);
+  assert.equal(one.memory.bytes, 0);
 });
 
 test("a reply does not overtake the messages that wait for the socket", async () => {
   const one = new Talker();
   one.gateway.raiseLevel(3);
-  const slow = subscriberBeside(one);
+  const slow = one.beside();
   await slow.say("HELLO 3\r\nSUBSCRIBE news\r\n");
   one.gateway.isHolding = true;
   await slow.command("INCR", "n");

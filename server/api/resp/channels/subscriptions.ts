@@ -165,7 +165,7 @@ export class Subscriptions implements EventSubscriber {
   #hold(prepared: Prepared, push: Push): void {
     prepared.heldBytes += push.in(this.#reply.protocol).length;
     prepared.held.push(push);
-    if (prepared.heldBytes <= RESP_LIMITS.toldBytesMin) return;
+    if (prepared.heldBytes <= RESP_LIMITS.earlyMessageBytesMax) return;
     prepared.held = [];
     prepared.heldBytes = 0;
   }

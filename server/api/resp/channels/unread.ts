@@ -3,11 +3,12 @@
  * disconnected: messages are never left out in the middle.
  *
  * Messages wait here until the socket has room. All subscribers share the text of a message, so it
- * counts once towards the limit of the port.
+ * counts once in the account of memory.
  */
 
 import type { ByteString } from "../../../kv/index.ts";
 import { VALUE_BYTES_CEILING } from "../../../platform/limits.ts";
+import type { Holding, MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Output } from "../connection/output.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { PIECE_BYTES } from "../wire/reply.ts";
@@ -18,20 +19,25 @@ interface Message {
   holders: number;
 }
 
-/** The unread messages of all clients of a port. */
+/** What the subscribers of a port share. */
 export interface AllUnread {
-  bytes: number;
   /** A message is given to one subscriber after the other. */
   newest?: Message | undefined;
+}
+
+export interface UnreadParts {
+  readonly all: AllUnread;
+  readonly memory: MemoryAccount;
+  readonly output: Pick<Output, "isFull" | "cutOff">;
+  readonly send: (text: ByteString) => void;
 }
 
 /** The memory of a place in the queue of one client. */
 const PLACE_BYTES = 8;
 
 export class Unread {
-  readonly #all: AllUnread;
-  readonly #output: Pick<Output, "isFull">;
-  readonly #send: (text: ByteString) => void;
+  readonly #parts: UnreadParts;
+  readonly #holding: Holding;
   readonly #messages: Message[] = [];
   #bytes = 0;
   /** One large message may wait in addition to the limit. This is at most its size. */
@@ -39,28 +45,27 @@ export class Unread {
   /** The number of messages that must be sent before the next reply. */
   #due = 0;
 
-  constructor(all: AllUnread, output: Pick<Output, "isFull">, send: (text: ByteString) => void) {
-    this.#all = all;
-    this.#output = output;
-    this.#send = send;
+  constructor(parts: UnreadParts) {
+    this.#parts = parts;
+    this.#holding = parts.memory.open("redis-messages").waitsForClient(() => {
+      this.clear();
+      parts.output.cutOff();
+    });
   }
 
   /** Returns false if the client has to be disconnected. */
   add(text: ByteString): boolean {
-    const all = this.#all;
-    if (all.newest?.text !== text) {
-      all.newest = { text, holders: 0 };
-      all.bytes += text.length;
-    }
-    all.newest.holders += 1;
-    all.bytes += PLACE_BYTES;
-    this.#messages.push(all.newest);
+    const { all, memory } = this.#parts;
+    const message = all.newest?.text === text ? all.newest : { text, holders: 0 };
+    all.newest = message;
+    message.holders += 1;
+    this.#messages.push(message);
     const ownBytes = text.length > VALUE_BYTES_CEILING ? text.length : 0;
     this.#largestBytes = Math.max(Math.min(this.#largestBytes, this.#bytes), ownBytes);
     this.#bytes += text.length;
-    const { toldBytesMax, toldBytesMin, allToldBytesMax } = RESP_LIMITS;
-    const isFull = all.bytes > allToldBytesMax;
-    return this.#bytes <= (isFull ? toldBytesMin : toldBytesMax + this.#largestBytes);
+    this.#holding.addShared(PLACE_BYTES + text.length);
+    memory.count("redis-messages", PLACE_BYTES + (message.holders === 1 ? text.length : 0));
+    return this.#bytes <= RESP_LIMITS.toldBytesMax + this.#largestBytes;
   }
 
   /** The replies before all present messages are sent, so the messages may follow. */
@@ -71,7 +76,7 @@ export class Unread {
 
   /** Sends as much as the socket has room for. */
   sendDue(): void {
-    while (this.#due > 0 && !this.#output.isFull) this.#sendPiece();
+    while (this.#due > 0 && !this.#parts.output.isFull) this.#sendPiece();
   }
 
   /** Must be called before a reply is sent. */
@@ -93,17 +98,23 @@ export class Unread {
       count += 1;
     }
     this.#remove(count);
-    this.#send(text);
+    this.#parts.send(text);
   }
 
   #remove(count: number): void {
-    const all = this.#all;
+    const { all, memory } = this.#parts;
     this.#due -= count;
+    let textBytes = 0;
+    let freedBytes = 0;
     for (const message of this.#messages.splice(0, count)) {
-      this.#bytes -= message.text.length;
+      textBytes += message.text.length;
       message.holders -= 1;
-      all.bytes -= PLACE_BYTES + (message.holders === 0 ? message.text.length : 0);
-      if (message.holders === 0 && all.newest === message) all.newest = undefined;
+      if (message.holders > 0) continue;
+      freedBytes += message.text.length;
+      if (all.newest === message) all.newest = undefined;
     }
+    this.#bytes -= textBytes;
+    this.#holding.addShared(-count * PLACE_BYTES - textBytes);
+    memory.count("redis-messages", -count * PLACE_BYTES - freedBytes);
   }
 }

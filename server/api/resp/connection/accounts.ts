@@ -12,6 +12,7 @@ import {
   type Operation,
   prefixEnd,
 } from "../../../kv/index.ts";
+import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Places } from "../../../platform/places.ts";
 import { LATE_MS, type RateAllowance } from "../../access/allowances.ts";
 import { GuardedGateway } from "../../access/guarded-gateway.ts";
@@ -32,7 +33,7 @@ import { literalPrefix } from "../keys/glob.ts";
 import type { WrittenKeys } from "../scripts/call-leader.ts";
 import type { WorkClock } from "../scripts/work-limit.ts";
 import { TrackingTable } from "../tracking/tracking-table.ts";
-import { ExecutedRequests } from "./request-size.ts";
+import type { RequestMemory } from "./request-memory.ts";
 
 const NO_AUTH = fail("NOAUTH Authentication required.");
 export const NO_KEYS_TEXT =
@@ -60,6 +61,7 @@ export interface AccountParts extends LargeReadParts {
   readonly gateway: NodeGateway;
   readonly clock: Pick<Clock, "after" | "now">;
   readonly workClock: WorkClock;
+  readonly memory: MemoryAccount;
   readonly keyring: Keyring;
   readonly longCalls: LongCalls;
   readonly waiting: Waiting;
@@ -74,25 +76,21 @@ export class Accounts {
   readonly parts: AccountParts;
   /** How many keys that were read existed, and how many did not. */
   readonly lookups = { hits: 0, misses: 0 };
-  readonly executed: ExecutedRequests;
   readonly tracked: TrackingTable;
   readonly #outage: Outage;
-  readonly #largeReads: LargeReads;
   readonly #gateways = new WeakMap<Principal, Gateway>();
   readonly #everybodys: Gateway;
 
   constructor(parts: AccountParts) {
     this.parts = parts;
     const { gateway, keyring, clock } = parts;
-    this.executed = new ExecutedRequests(parts.limits.allRequestBytesMax);
     this.tracked = new TrackingTable(parts);
     this.#outage = new Outage(gateway, clock);
-    this.#largeReads = new LargeReads(parts);
     this.#everybodys = new GuardedGateway(gateway, keyring, EVERYBODY);
   }
 
   /** `caller` is undefined until it has authenticated. `hasGone`: see `PatientStore`. */
-  runsOf(caller: Caller | undefined, hasGone: () => boolean): Runs {
+  runsOf(caller: Caller | undefined, memory: RequestMemory, hasGone: () => boolean): Runs {
     const { clock, workClock, waiting, written, limits, valueBytesMax } = this.parts;
     const store = new PatientStore(this.#gatewayOf(caller), this.#outage, hasGone);
     return new Runs({
@@ -103,8 +101,8 @@ export class Accounts {
       written,
       limits,
       valueBytesMax,
-      largeReads: this.#largeReads,
-      executed: this.executed,
+      largeReads: new LargeReads(this.parts, memory),
+      memory,
       hasGone,
       lookups: this.lookups,
     });
@@ -123,6 +121,7 @@ export class Accounts {
 /** The account of one connection. */
 export class Account {
   readonly #accounts: Accounts;
+  readonly #memory: RequestMemory;
   readonly #address: string;
   readonly #end: () => void;
   #principal: Principal | undefined;
@@ -134,8 +133,15 @@ export class Account {
   #runs: { readonly caller: Caller | undefined; readonly runs: Runs } | undefined;
 
   /** `end` closes the connection when its token becomes invalid. `address` has no port. */
-  constructor(accounts: Accounts, address: string, end: () => void, principal?: Principal) {
+  constructor(
+    accounts: Accounts,
+    memory: RequestMemory,
+    address: string,
+    end: () => void,
+    principal?: Principal,
+  ) {
     this.#accounts = accounts;
+    this.#memory = memory;
     this.#address = address;
     this.#end = end;
     const { keyring, longCalls } = accounts.parts;
@@ -199,7 +205,8 @@ export class Account {
   get runs(): Runs {
     const caller = this.#caller;
     if (this.#runs === undefined || this.#runs.caller !== caller) {
-      this.#runs = { caller, runs: this.#accounts.runsOf(caller, () => this.#hasGone) };
+      const runs = this.#accounts.runsOf(caller, this.#memory, () => this.#hasGone);
+      this.#runs = { caller, runs };
     }
     return this.#runs.runs;
   }

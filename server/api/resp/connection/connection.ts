@@ -22,11 +22,12 @@ import { connectionSession, type SessionParts } from "./connection-session.ts";
 import type { Observer, Sent } from "./observer.ts";
 import type { FirstLevelWait } from "./opening.ts";
 import { Output, type Port } from "./output.ts";
+import { RequestMemory } from "./request-memory.ts";
 import {
   isLongToCompile,
+  memoryToUnpack,
   NO_MEMORY,
   parserLimits,
-  type Requests,
   refusalOfDropped,
   unpackedMemoryOf,
 } from "./request-size.ts";
@@ -56,7 +57,9 @@ export class Connection {
   readonly #account: Account;
   /** Parsed commands that were not executed yet, in their order. */
   #waiting: Waiting[] = [];
-  #heldBytes = 0;
+  readonly #memory: RequestMemory;
+  /** The size of the input that the account knows, besides that of parsed commands. */
+  #arrivedBytes = 0;
   /** The command that waits for the first feature level, or until long work is announced. */
   #early: Understood | undefined;
   #isAnnounced = false;
@@ -83,7 +86,6 @@ export class Connection {
   #leaveQueue: ((isThere: boolean) => boolean) | undefined;
   #isPaused = false;
   #isOver = false;
-  #isClosed = false;
   #isStopping = false;
   /** The client has closed its sending side, so it may have gone. */
   #isHalfClosed = false;
@@ -94,11 +96,19 @@ export class Connection {
     const { client, port } = parts;
     this.#parser = new CommandParser(() => this.#parserLimits());
     const address = client.address.slice(0, client.address.lastIndexOf(":"));
-    const { clock, allOutput: all } = parts.accounts.parts;
+    const { clock, memory } = parts.accounts.parts;
+    this.#memory = new RequestMemory(memory, {
+      refuse: () => this.#refuseArriving(),
+      cutOff: () => this.#output.cutOff(),
+    });
+    const holding = this.#memory.open("redis-replies");
     const retry = (): void => this.#useRoom();
-    this.#output = new Output({ port, clock, all, retry, limits: parts.node.limits });
-    this.#unread = new Unread(parts.allUnread, this.#output, (text) => this.#send(text));
-    this.#account = new Account(parts.accounts, address, () => this.stop(), client.principal);
+    const output = new Output({ port, clock, holding, retry, limits: parts.node.limits });
+    this.#output = output;
+    const send = (text: ByteString): void => this.#send(text);
+    this.#unread = new Unread({ all: parts.allUnread, memory, output, send });
+    const stop = (): void => this.stop();
+    this.#account = new Account(parts.accounts, this.#memory, address, stop, client.principal);
     this.#session = connectionSession(parts, {
       account: this.#account,
       reply: this.#reply,
@@ -110,20 +120,14 @@ export class Connection {
     });
   }
 
-  /** The size of the input that waits behind other commands. */
-  get pendingBytes(): number {
-    return this.#mayStart() ? 0 : this.#parser.pendingBytes;
-  }
-
-  get requests(): Requests {
-    const { transaction } = this.#session;
-    const refusableBytes = this.#parser.unfinishedBytes + transaction.heldBytes;
-    const refuse = (): void => {
-      this.#parser.drop();
-      transaction.drop();
+  /** The client learns of it when the rest of its command, or its EXEC, has arrived. */
+  #refuseArriving(): void {
+    this.#parser.drop();
+    this.#session.transaction.drop();
+    this.#parts.accounts.parts.work(() => {
       this.#advance();
-    };
-    return { bytes: this.#heldBytes + refusableBytes, refusableBytes, refuse };
+      return true;
+    });
   }
 
   #parserLimits(): ParserLimits {
@@ -176,8 +180,7 @@ export class Connection {
   closed(): void {
     this.#leaveQueue?.(false);
     this.#account.close();
-    this.#hold(-this.#heldBytes);
-    this.#isClosed = true;
+    this.#memory.close();
     this.#isOver = true;
     this.#pieces?.return?.();
     this.#pieces = undefined;
@@ -213,7 +216,8 @@ export class Connection {
 
   #mayStart(): boolean {
     if (this.#isBusy || this.#isOver) return false;
-    return !this.#output.isFull || (this.#hasMuchInput() && this.#output.hasRoom);
+    if (!this.#output.isFull) return true;
+    return (this.#hasMuchInput() || !this.#memory.mayWait) && this.#output.hasRoom;
   }
 
   #advance(): void {
@@ -259,12 +263,24 @@ export class Connection {
   /** An unfinished command may grow, but further input stays in the client. */
   #pace(): void {
     const isWaiting = !this.#mayStart() || this.#early !== undefined;
+    this.#countInput(isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.
     const isMuch = isWaiting && this.#hasMuchInput() && !this.#isOver;
     if (isMuch === this.#isPaused) return;
     this.#isPaused = isMuch;
     if (isMuch) this.#parts.port.pause();
     else this.#parts.port.resume();
+  }
+
+  /** While the connection waits, its input belongs to later commands. */
+  #countInput(isWaiting: boolean): void {
+    const { pendingBytes, unfinishedBytes } = this.#parser;
+    const { heldBytes } = this.#session.transaction;
+    const bytes = heldBytes + Math.max(unfinishedBytes, pendingBytes);
+    if (bytes === 0 && this.#arrivedBytes === 0) return;
+    this.#arrivedBytes = bytes;
+    const inputBytes = isWaiting || unfinishedBytes === 0 ? pendingBytes : 0;
+    this.#memory.arrived(bytes - inputBytes, inputBytes);
   }
 
   #start(run: readonly Short[]): void {
@@ -291,7 +307,7 @@ export class Connection {
   #done(answered: number): void {
     this.#session.tracking?.endRun();
     this.#parts.observer?.finished(this.#waiting, answered, this.#account.tokenName);
-    for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#hold(-heldBytes);
+    for (const { heldBytes } of this.#waiting.splice(0, answered)) this.#memory.hold(-heldBytes);
     this.#isBusy = false;
     if (this.#replies === "skip" && answered > 0) {
       this.#skipsLeft -= 1;
@@ -308,10 +324,13 @@ export class Connection {
       const leave = this.#account.runs.slow(action, this.#reply, (answered) => {
         isOver = true;
         this.#leaveQueue = undefined;
+        this.#memory.setBlocked(false);
         this.#sendReplies();
         this.#done(answered);
       });
-      if (!isOver) this.#leaveQueue = leave;
+      if (isOver) return;
+      this.#leaveQueue = leave;
+      this.#memory.setBlocked(isBlocking(action));
     });
   }
 
@@ -404,8 +423,7 @@ export class Connection {
     const { transaction, database, tracking } = this.#session;
     this.#account.spend(bytes);
     const queuedBytes = transaction.heldBytes;
-    const { executed } = this.#parts.accounts;
-    if (!executed.hasRoomToUnpack(words)) {
+    if (!this.#memory.hasRoomFor(memoryToUnpack(words))) {
       return this.#keep(transaction.refuse(fail(NO_MEMORY)), 0, words.slice(0, 1));
     }
     const plain = compile(command, this.#session, this.#parts.table);
@@ -414,23 +432,16 @@ export class Connection {
     const ownBytes = memoryOf(words.length, bytes) + unpackedMemoryOf(action);
     const heldBytes = released < 0 ? 0 : released + ownBytes;
     // An immediate reply may stand for something that is done already, such as DISCARD.
-    const fits = action.kind === "now" || executed.hasRoomFor(heldBytes);
+    const fits = action.kind === "now" || this.#memory.hasRoomFor(heldBytes);
     if (!fits) return this.#keep(fail(NO_MEMORY), 0, words.slice(0, 1));
     return this.#keep(action, bytes, words, heldBytes);
   }
 
   #keep(action: Action, bytes: number, words: Sent["words"], heldBytes = 0): Waiting {
     const next = { action, bytes, words, heldBytes, database: databaseOfSession(this.#session) };
-    this.#hold(heldBytes);
     this.#waiting.push(next);
+    this.#memory.hold(heldBytes);
     return next;
-  }
-
-  /** A closed connection counts nothing, although its last run may still end. */
-  #hold(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#heldBytes += bytes;
-    this.#parts.accounts.executed.bytes += bytes;
   }
 
   #sendReplies(): void {
@@ -439,7 +450,7 @@ export class Connection {
     if (pieces[0] !== undefined) this.#parts.observer?.replied(pieces[0].toString("latin1"));
     if (pieces.length > 0 && this.#replies === "on" && !this.#isOver) {
       for (const { length } of pieces) this.#account.spend(length);
-      if (!this.#output.writePieces(pieces)) this.#isOver = true;
+      this.#output.writePieces(pieces);
     }
     this.#sendReply(this.#reply.take());
   }

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { fill } from "../../../platform/testing/accounts.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
 
-const { allReplyBytesMax, replyBytesMax, stalledMs, waitingBytesMax } = RESP_LIMITS;
+const { unreadBytesMax, stalledMs, waitingBytesMax } = RESP_LIMITS;
 const VALUE = "x".repeat(1024 * 1024);
 const GET = encode(["GET", "a"]);
 const FOUND = `$${VALUE.length}\r\n${VALUE}\r\n`;
@@ -43,7 +44,7 @@ test("a short pipeline waits for its client, however large the replies are", asy
   const talker = await stalled();
   assert.equal(await talker.say(GET.repeat(3)), "");
   talker.clock.advance(stalledMs);
-  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [0, false]);
+  assert.deepEqual([talker.memory.bytesOf("redis-replies"), talker.isCutOff], [0, false]);
   assert.ok((await readAll(talker)) === FOUND.repeat(3));
 });
 
@@ -57,14 +58,14 @@ test("a client can write a long pipeline before it reads the first reply", async
   assert.equal(talker.isEnded, false);
   const replies = [1, 2, 3, 4, 5].map((n) => `:${n}\r\n${FOUND}${ECHOED}`);
   assert.ok((await readAll(talker)) === `${replies.join("")}+OK\r\n`);
-  assert.deepEqual([talker.allOutput.bytes, talker.isEnded], [0, true]);
+  assert.deepEqual([talker.memory.bytesOf("redis-replies"), talker.isEnded], [0, true]);
 });
 
 test("beyond the limit a slow client is waited for, and a stalled one is cut off", async () => {
   const talker = await stalled();
   await talker.say(GET.repeat(200) + ECHO + ECHO);
   assert.equal(talker.isPaused, true);
-  assert.ok(Math.abs(talker.allOutput.bytes - replyBytesMax) < 2 * VALUE.length);
+  assert.ok(Math.abs(talker.memory.bytesOf("redis-replies") - unreadBytesMax) < 2 * VALUE.length);
   for (let left = 3; left > 0; left -= 1) {
     talker.connection.drained();
     await talker.say("");
@@ -72,35 +73,25 @@ test("beyond the limit a slow client is waited for, and a stalled one is cut off
     assert.equal(talker.isCutOff, false);
   }
   talker.clock.advance(stalledMs);
-  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [0, true]);
+  assert.deepEqual([talker.memory.bytesOf("redis-replies"), talker.isCutOff], [0, true]);
 });
 
 test("a pipeline goes on when other clients have made room", async () => {
   const talker = await stalled();
-  talker.allOutput.bytes += allReplyBytesMax;
+  const other = fill(talker.memory, "redis-replies");
   await talker.say(GET + ECHO);
   assert.equal(talker.isPaused, true);
-  talker.allOutput.bytes -= allReplyBytesMax;
+  other.close();
   talker.clock.advance(stalledMs);
   await talker.say("");
   assert.deepEqual([talker.isPaused, talker.isCutOff], [false, false]);
-});
-
-test("the large reply of a write ends its connection if others fill the memory twice", async () => {
-  const talker = new Talker();
-  talker.gateway.raiseLevel(6);
-  await talker.command("RPUSH", "a", ...Array<string>(10).fill(VALUE));
-  talker.isTaking = false;
-  talker.allOutput.bytes += 2 * allReplyBytesMax;
-  await talker.command("LPOP", "a", "9");
-  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [2 * allReplyBytesMax, true]);
 });
 
 test("a client that quits without reading its replies is cut off", async () => {
   const talker = await stalled();
   await talker.say(GET + encode(["QUIT"]) + ECHO);
   talker.clock.advance(stalledMs);
-  assert.deepEqual([talker.allOutput.bytes, talker.isCutOff], [0, true]);
+  assert.deepEqual([talker.memory.bytesOf("redis-replies"), talker.isCutOff], [0, true]);
 });
 
 test("KEYS pins no revision for a client that does not read", async (context) => {
@@ -116,7 +107,7 @@ test("KEYS without room for its reply ends with the connection", async (context)
   const talker = await stalled();
   const pinned = await withKeys(talker, context);
   talker.connection.drained();
-  talker.allOutput.bytes += allReplyBytesMax;
+  fill(talker.memory, "redis-replies");
   await talker.command("KEYS", "key *");
   assert.equal(pinned(), 1);
   talker.clock.advance(stalledMs);

@@ -6,6 +6,7 @@
 
 import type { Clock, Timer } from "../../../../raft/index.ts";
 import type { ByteString } from "../../../kv/index.ts";
+import type { Holding } from "../../../platform/memory-account.ts";
 import { RESP_LIMITS, type RespLimits } from "../limits.ts";
 import { PIECE_BYTES } from "../wire/reply.ts";
 
@@ -21,22 +22,14 @@ export interface Port {
   resume(): void;
 }
 
-/** The waiting replies of all connections of a port. */
-export interface AllOutput {
-  bytes: number;
-}
-
 export interface OutputParts {
   readonly port: Port;
   readonly clock: Pick<Clock, "after">;
-  readonly all: AllOutput;
+  readonly holding: Holding;
   readonly limits: RespLimits;
   /** Called when other connections may have made room. */
   readonly retry: () => void;
 }
-
-/** A run of small commands ends before its replies are this long. */
-const LONG_BYTES = 2 * 1024 * 1024;
 
 export class Output {
   readonly #parts: OutputParts;
@@ -46,12 +39,14 @@ export class Output {
   #bytes = 0;
   #isFull = false;
   #isEnding = false;
+  #isCutOff = false;
   #timer: Timer | undefined;
   /** Whether the client has read something since the timer was set. */
   #hasRead = false;
 
   constructor(parts: OutputParts) {
     this.#parts = parts;
+    parts.holding.waitsForClient(() => this.cutOff());
   }
 
   /** Whether the socket waits for the client to read. */
@@ -62,38 +57,33 @@ export class Output {
   /** Whether more replies may be created. */
   get hasRoom(): boolean {
     if (!this.#isFull) return true;
-    const { replyBytesMax, allReplyBytesMax } = this.#parts.limits;
-    return this.#bytes < replyBytesMax && this.#parts.all.bytes < allReplyBytesMax;
+    const { limits, holding } = this.#parts;
+    return !this.#isCutOff && this.#bytes < limits.unreadBytesMax && holding.hasSpareRoom();
   }
 
   write(text: ByteString): void {
-    for (let at = 0; at < text.length; at += PIECE_BYTES) {
+    for (let at = 0; at < text.length && !this.#isCutOff; at += PIECE_BYTES) {
       const piece = text.slice(at, at + PIECE_BYTES);
       if (this.#isFull) this.#keep(piece);
       else this.#send(piece);
     }
   }
 
-  /** Writes a large reply without copying it. Returns false if the client was cut off. */
-  writePieces(pieces: readonly Buffer[]): boolean {
-    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
-    // Reads wait for room, but the size of a write's reply is known only when it is there.
-    if (bytes > LONG_BYTES && this.#parts.all.bytes >= 2 * this.#parts.limits.allReplyBytesMax) {
-      this.#parts.port.cutOff(this.#bytes + bytes);
-      return false;
-    }
+  /** Writes a large reply without copying it. */
+  writePieces(pieces: readonly Buffer[]): void {
     for (const piece of pieces) {
+      if (this.#isCutOff) return;
       if (this.#isFull) {
         this.#closeNewest();
         this.#pieces.push(piece);
         this.#count(piece.length);
       } else this.#send(piece.toString("latin1"));
     }
-    return true;
   }
 
   /** The client has read what the socket had. */
   drained(): void {
+    if (this.#isCutOff) return;
     this.#isFull = false;
     this.#hasRead = true;
     while (!this.#isFull && this.#bytes > 0) {
@@ -120,6 +110,16 @@ export class Output {
     this.#count(-this.#bytes);
   }
 
+  /** Closes the connection at once. Until the port reports that, the output stays full. */
+  cutOff(): void {
+    if (this.#isCutOff) return;
+    const unreadBytes = this.#bytes;
+    this.#isCutOff = true;
+    this.#isFull = true;
+    this.clear();
+    this.#parts.port.cutOff(unreadBytes);
+  }
+
   #keep(piece: ByteString): void {
     this.#newest += piece;
     this.#count(piece.length);
@@ -134,7 +134,7 @@ export class Output {
 
   #count(bytes: number): void {
     this.#bytes += bytes;
-    this.#parts.all.bytes += bytes;
+    this.#parts.holding.add(bytes);
   }
 
   #send(piece: ByteString): void {
@@ -143,7 +143,7 @@ export class Output {
   }
 
   #watch(): void {
-    const { clock, port, retry } = this.#parts;
+    const { clock, retry } = this.#parts;
     this.#hasRead = false;
     this.#timer = clock.after(RESP_LIMITS.stalledMs, () => {
       this.#timer = undefined;
@@ -151,7 +151,7 @@ export class Output {
       if (this.#hasRead || (this.hasRoom && !this.#isEnding)) {
         this.#watch();
         retry();
-      } else port.cutOff(this.#bytes);
+      } else this.cutOff();
     });
   }
 }

@@ -3,7 +3,6 @@ import { test } from "node:test";
 import { COLLECTIONS_LEVEL, LEVEL_6 } from "../../../kv/index.ts";
 import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
-import { keepRequestsWithinMemory } from "./request-size.ts";
 
 function talkerAt(level: number, limits: Partial<RespLimits> = {}): Talker {
   const talker = Talker.withLimits(limits);
@@ -36,7 +35,7 @@ test("a command beyond the budget is refused with its size, and the connection g
   const value = Buffer.from(`$1000000\r\n${"x".repeat(1_000_000)}\r\n`);
   talker.connection.receive(Buffer.from("*42\r\n$5\r\nRPUSH\r\n$1\r\nk\r\n"));
   for (let left = 39; left > 0; left -= 1) talker.connection.receive(value);
-  assert.equal(talker.connection.requests.bytes, 0);
+  assert.equal(talker.memory.bytes, 0);
   assert.match(
     await talker.say(value),
     /40000006 bytes, and the limit is 33554432.*command-bytes/u,
@@ -70,27 +69,5 @@ test("a large command is compiled as long work, after the earlier commands", asy
   ];
   assert.equal(await talker.say(commands.map(encode).join("")), ":1\r\n:202\r\n:202\r\n");
   assert.equal(mock.callCount(), 1);
-  assert.equal(talker.connection.requests.bytes, 0);
-});
-
-test("when requests fill the memory, the largest ones are refused and do nothing", async () => {
-  const command = talkerAt(LEVEL_6);
-  const transaction = new Talker(command.gateway);
-  const last = new Talker(command.gateway);
-  const push = (key: string, count: number): string =>
-    encode(["RPUSH", key, ...Array<string>(count).fill("x".repeat(1_000))]);
-  await command.say(push("a", 300).slice(0, -10));
-  await transaction.say(encode(["MULTI"]) + push("b", 200));
-  await last.say(push("c", 100).slice(0, -10));
-  for (let times = 0; times < 5; times += 1) {
-    keepRequestsWithinMemory(
-      [command, transaction, last].map((one) => one.connection.requests),
-      80_000,
-    );
-  }
-  assert.match(await command.say(push("a", 300).slice(-10)), /^-TRYAGAIN other large commands/u);
-  assert.equal(await transaction.command("RPUSH", "b", "x"), "+QUEUED\r\n");
-  assert.match(await transaction.command("EXEC"), /^-EXECABORT .* other large commands/u);
-  assert.equal(await last.say(push("c", 100).slice(-10)), ":100\r\n");
-  assert.equal(await command.command("EXISTS", "a", "b"), ":0\r\n");
+  assert.equal(talker.memory.bytes, 0);
 });

@@ -13,7 +13,7 @@ import { NAMES_BYTES_MAX, VALUE_BYTES_CEILING } from "../../../platform/limits.t
 import { valueAdvice } from "../../access/value-limit.ts";
 import { type Action, type Bytes, beyondLimit, type Now } from "../action.ts";
 import { packedElementsMax } from "../dump/payload.ts";
-import { RESP_LIMITS, type RespLimits } from "../limits.ts";
+import type { RespLimits } from "../limits.ts";
 import { memoryOf, type Parsed, type ParserLimits } from "../wire/parser.ts";
 
 /** The limits that hold on this node at the moment. */
@@ -167,46 +167,7 @@ export function unpackedMemoryOf(action: Action): number {
   return memoryOfStep(action.step) + action.unpackedBytes;
 }
 
-/** The memory of the commands of all connections that have arrived and are not answered. */
-export class ExecutedRequests {
-  bytes = 0;
-  readonly #bytesMax: number;
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
-  }
-
-  /** Small commands always fit, and so does one large command alone. */
-  hasRoomFor(bytes: number): boolean {
-    return bytes <= 4 * RESP_LIMITS.runBytesMax || this.bytes < this.#bytesMax;
-  }
-
-  /** Whether the command may be compiled, which unpacks the payload of a RESTORE. */
-  hasRoomToUnpack(words: readonly ByteString[]): boolean {
-    return this.hasRoomFor(memoryOf(packedElementsMax(words), 0));
-  }
-}
-
-/** The memory of the commands that a connection has received and not answered. */
-export interface Requests {
-  readonly bytes: number;
-  /** The bytes that `refuse` frees: an unfinished command, a transaction, and watched keys. */
-  readonly refusableBytes: number;
-  refuse(): void;
-}
-
-/**
- * If the requests of all connections use too much memory, refuses the largest one that is not being
- * executed. One request alone always fits.
- */
-export function keepRequestsWithinMemory(connections: Iterable<Requests>, bytesMax: number): void {
-  let all = 0;
-  let most: Requests | undefined;
-  for (const requests of connections) {
-    all += requests.bytes;
-    if (requests.refusableBytes > (most?.refusableBytes ?? RESP_LIMITS.runBytesMax)) {
-      most = requests;
-    }
-  }
-  if (most !== undefined && all - most.bytes > bytesMax) most.refuse();
+/** Returns the memory that compiling needs, which unpacks the payload of a RESTORE. */
+export function memoryToUnpack(words: readonly ByteString[]): number {
+  return memoryOf(packedElementsMax(words), 0);
 }

@@ -7,6 +7,7 @@ import {
   type Refused,
   type Steps,
 } from "../../../kv/index.ts";
+import type { Holding } from "../../../platform/memory-account.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
 import {
   type Derivation,
@@ -16,8 +17,8 @@ import {
   type Write,
 } from "../action.ts";
 import type { WriteReply } from "../blocking/pending-reply.ts";
+import type { RequestMemory } from "../connection/request-memory.ts";
 import {
-  type ExecutedRequests,
   isLongToEncode,
   memoryOfStep,
   NO_MEMORY,
@@ -30,7 +31,7 @@ import type { WorkClock } from "../scripts/work-limit.ts";
 import type { Reply } from "../wire/reply.ts";
 import { answerWrite } from "./blocks.ts";
 import { evaluate } from "./found.ts";
-import type { LargeReads } from "./large-reads.ts";
+import { type LargeReads, NO_ROOM } from "./large-reads.ts";
 import type { Store } from "./patience.ts";
 import { failureText, refusalText, UNKNOWN } from "./refusals.ts";
 import { stepsOf } from "./steps.ts";
@@ -45,7 +46,7 @@ export interface DerivingParts {
   readonly workClock: WorkClock;
   readonly limits: RespLimits;
   readonly largeReads: LargeReads;
-  readonly executed: ExecutedRequests;
+  readonly memory: RequestMemory;
   readonly hasGone: () => boolean;
   readonly valueBytesMax: () => number;
 }
@@ -101,14 +102,14 @@ export function derive(
   done: (answer: WriteReply | undefined) => void,
   timesLeft = TIMES_MAX,
 ): void {
-  const { store, executed, limits } = parts;
+  const { store, memory, limits } = parts;
   const fail = (text: string): void => done(errorOf(text));
-  const submit = (write: Write, heldBytes: number): void => {
+  const submit = (write: Write, holding: Holding): void => {
     const valueBytesMax = carriedLimitOf(parts.valueBytesMax(), store.reader);
     const command = encodeRun([write.step], { valueBytesMax });
-    executed.bytes += command.length;
+    holding.add(command.length);
     store.submit(command, true, (written) => {
-      executed.bytes -= heldBytes + command.length;
+      holding.close();
       if (written.kind === "unknown") return fail(UNKNOWN);
       if (written.kind === "not-applied") return fail(refusalText(written.reason));
       const [result] = written.result.kind === "run" ? written.result.results : [];
@@ -132,10 +133,11 @@ export function derive(
       refusalToStore(next.step, limits);
     if (refusal !== undefined) return done(refusal.answer);
     const heldBytes = memoryOfStep(next.step);
-    if (!executed.hasRoomFor(heldBytes)) return fail(NO_MEMORY);
-    executed.bytes += heldBytes;
-    if (isLongToEncode(next.step, limits)) store.doLongWork(() => submit(next, heldBytes));
-    else submit(next, heldBytes);
+    if (!memory.hasRoomFor(heldBytes)) return fail(NO_MEMORY);
+    const holding = memory.open("redis-commands");
+    holding.add(heldBytes);
+    if (isLongToEncode(next.step, limits)) store.doLongWork(() => submit(next, holding));
+    else submit(next, holding);
   });
 }
 
@@ -150,6 +152,11 @@ function read(
   done: (next: Derivation) => void,
 ): void {
   const { store, workClock, largeReads, hasGone, limits } = parts;
+  const repeat = (): void =>
+    largeReads.repeatInTurn(
+      (endTurn) => read(parts, action, reply, (next) => endTurn(() => done(next))),
+      () => done(errorOf(NO_ROOM)),
+    );
   store.read(READ, (outcome) => {
     if (outcome.kind === "refused") return done(errorOf(refusalText(outcome.reason)));
     const reader = store.reader.withCollections.pausable(limits);
@@ -161,7 +168,10 @@ function read(
       else if (typeof derived === "function") yield* derived(reply) ?? [];
       else next = derived;
     }
-    const end = (error?: string): void => done(error === undefined ? next : errorOf(error));
+    const end = (error?: string): void => {
+      if (error === NO_ROOM) repeat();
+      else done(error === undefined ? next : errorOf(error));
+    };
     const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
     if (largeReads.begin({ reader, steps: steps(), reply, hasGone }, untilMs, end)) end();
   });

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SkipListEngine } from "../../../kv/1-store/engines/skip-list.ts";
-import { Leaf } from "../../../kv/1-store/packed/leaf.ts";
 import {
   COLLECTIONS_LEVEL,
   EngineStore,
@@ -10,6 +9,7 @@ import {
   type OpenStore,
   openMemoryStore,
 } from "../../../kv/index.ts";
+import { fill, heldUses } from "../../../platform/testing/accounts.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import type { RespLimits } from "../limits.ts";
 import { encode, Talker } from "../testing/talker.ts";
@@ -232,34 +232,26 @@ test("the state of a read is released when its client goes", async () => {
 
 test("large reads wait while unread replies fill the memory, and small ones do not", async () => {
   const plain = await filled();
-  const expected = await repliesTo(plain, ["HGETALL h"]);
-  const [talker, slow] = paged(plain, { allReplyBytesMax: 1_000 });
-  slow.isTaking = false;
-  await slow.command("LRANGE", "l", "0", "-1");
-  await slow.say("");
-  assert.ok(slow.allOutput.bytes > 1_000);
+  await plain.command("HSET", "h", "large", "v".repeat(100_000));
+  const [talker] = paged(plain);
+  const other = fill(talker.memory, "redis-replies");
   const reply = repliesTo(talker, ["HGETALL h"]);
-  for (let round = 0; round < 3; round += 1) await talker.say("");
-  assert.equal(talker.sent, "");
-  assert.equal(await new Talker(talker.gateway, talker.accounts).command("HLEN", "h"), ":600\r\n");
-  slow.isTaking = true;
-  slow.connection.drained();
+  while (!talker.memory.turns.isBlocked) await talker.say("");
+  assert.deepEqual([talker.sent, talker.memory.bytesOf("redis-replies")], ["", other.bytes]);
+  assert.equal(await talker.beside().command("HLEN", "h"), ":601\r\n");
+  await assertNothingIsHeld(plain);
+  other.close();
   talker.clock.advance(100);
-  assert.equal(await reply, expected);
+  assert.equal(await reply, await repliesTo(plain, ["HGETALL h"]));
 });
 
 for (const read of ["SORT_RO l ALPHA", "XINFO STREAM x FULL COUNT 0", "GEORADIUS z 0 0 30000 km"]) {
-  test(`${read} is answered before the next read collects its elements`, async (context) => {
-    const plain = await filled();
-    const expected = await repliesTo(plain, [read]);
-    const [talker, other] = paged(plain, { allReplyBytesMax: 10_000 });
-    const visits = context.mock.method(Leaf.prototype, "at").mock;
-    const first = repliesTo(talker, [read]);
-    const second = repliesTo(other, [read]);
-    assert.equal(await first, expected);
-    const untilFirst = visits.callCount();
-    talker.clock.advance(100);
-    assert.equal(await second, expected);
-    assert.ok(untilFirst < 0.75 * visits.callCount(), `${untilFirst} of ${visits.callCount()}`);
+  test(`${read} counts the elements that it collects`, async (context) => {
+    const [talker] = paged(await filled());
+    const { mock } = context.mock.method(talker.memory, "count");
+    await repliesTo(talker, [read]);
+    const counted = mock.calls.filter((call) => call.arguments[0] === "redis-replies");
+    assert.ok(-Math.min(...counted.map((call) => call.arguments[1])) > 10_000);
+    assert.deepEqual(heldUses(talker.memory), []);
   });
 }

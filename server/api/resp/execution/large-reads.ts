@@ -3,20 +3,21 @@
  * slices. Its reply is collected outside the heap and sent when it is complete, so the state is
  * not held for a slow client, and a read that fails has sent nothing.
  *
- * While the replies of all clients fill the memory, only the oldest read goes on.
+ * A read that finds no room in the account of memory drops its reply, and ends with `NO_ROOM`. Its
+ * caller can repeat it in a turn, where it is not refused.
  */
 import type { Clock } from "../../../../raft/index.ts";
 import type { PausableReader, Steps } from "../../../kv/index.ts";
+import type { Holding } from "../../../platform/memory-account.ts";
 import type { Step } from "../../../platform/sliced-work.ts";
-import type { AllOutput } from "../connection/output.ts";
+import type { RequestMemory } from "../connection/request-memory.ts";
 import type { RespLimits } from "../limits.ts";
 import { PIECE_BYTES, type Reply } from "../wire/reply.ts";
 
 export interface LargeReadParts {
-  readonly clock: Pick<Clock, "after" | "now">;
+  readonly clock: Pick<Clock, "now">;
   readonly workClock: Pick<Clock, "now">;
   readonly work: (step: Step) => void;
-  readonly allOutput: AllOutput;
   readonly limits: RespLimits;
 }
 
@@ -26,10 +27,13 @@ export interface Read {
   /** The steps write to this buffer, which may already have earlier replies. */
   readonly reply: Reply;
   readonly hasGone: () => boolean;
+  /** The steps answer a write that is done, so they are never refused for want of room. */
+  readonly isCommitted?: boolean | undefined;
 }
 
 interface Paused extends Read {
   readonly pieces: Buffer[];
+  readonly holding: Holding;
   readonly deadlineMs: number;
   readonly end: (error: string | undefined) => void;
   replyBytes: number;
@@ -39,20 +43,21 @@ interface Paused extends Read {
 const MIB = 1024 * 1024;
 const FIRST_SLICE_BYTES = MIB;
 const LATER_SLICE_MS = 1;
-const WAIT_MS = 10;
+/** A shorter reply uses the reserve. */
+export const SMALL_REPLY_BYTES = 64 * 1024;
 const IN_PARTS = "read it in parts, with a range, COUNT or a SCAN command";
 
 export const NO_ROOM = "TRYAGAIN the replies of other clients fill the memory of this node";
 
+/** The reads of one connection. */
 export class LargeReads {
   readonly #parts: LargeReadParts;
-  /** The oldest first. */
-  readonly #paused = new Set<Paused>();
-  /** The memory of the paused reads. */
-  #bytes = 0;
+  readonly #memory: RequestMemory;
+  #hasTurn = false;
 
-  constructor(parts: LargeReadParts) {
+  constructor(parts: LargeReadParts, memory: RequestMemory) {
     this.#parts = parts;
+    this.#memory = memory;
   }
 
   /**
@@ -69,42 +74,58 @@ export class LargeReads {
       earlierLength + FIRST_SLICE_BYTES,
       FIRST_SLICE_BYTES,
     );
-    if (keptBytes === undefined) return true;
-    if (this.isFull && reply.length - earlierLength + keptBytes > PIECE_BYTES) {
-      reply.addPieces([Buffer.concat(reply.takeAllPieces(), earlierLength)]);
+    const replyBytes = reply.length - earlierLength;
+    const bytes = replyBytes + (keptBytes ?? 0);
+    if (bytes > SMALL_REPLY_BYTES && !this.#hasRoomFor(bytes, read.isCommitted)) {
+      reply.truncate(earlierLength);
       done(NO_ROOM);
       return false;
     }
+    if (keptBytes === undefined) return true;
     reader.hold();
-    const replyBytes = reply.length - earlierLength;
+    const holding = this.#memory.open("redis-replies");
+    holding.add(bytes);
     const pieces = [...reply.takeAllPieces()];
     const end = (error: string | undefined): void => {
       reader.release();
-      this.#paused.delete(paused);
-      this.#bytes -= paused.replyBytes + paused.keptBytes;
-      reply.addPieces(error === undefined ? pieces : [Buffer.concat(pieces, earlierLength)]);
+      holding.close();
+      reply.addPieces(pieces);
+      if (error !== undefined) reply.truncate(earlierLength);
       done(error);
     };
     const deadlineMs = this.#parts.clock.now() + this.#parts.limits.heldMsMax;
-    const paused: Paused = { ...read, pieces, deadlineMs, end, replyBytes, keptBytes };
-    this.#paused.add(paused);
-    this.#bytes += replyBytes + keptBytes;
-    this.#resume(paused);
+    const paused: Paused = { ...read, pieces, holding, deadlineMs, end, replyBytes, keptBytes };
+    this.#parts.work(() => this.#slice(paused));
     return false;
   }
 
-  /** Whether the memory has no room even for the beginning of another large reply. */
-  get isFull(): boolean {
-    if (this.#waitingBytes >= this.#parts.limits.waitingReadBytesMax) return true;
-    return (
-      this.#parts.allOutput.bytes + this.#waitingBytes >= 2 * this.#parts.limits.allReplyBytesMax
-    );
+  /** Drops a large reply behind `earlierLength` that does not fit, and returns whether it did. */
+  dropIfNoRoom(reply: Reply, earlierLength: number): boolean {
+    if (this.#hasRoomFor(reply.length - earlierLength)) return false;
+    reply.truncate(earlierLength);
+    return true;
   }
 
-  /** The oldest read has limits of its own. */
-  get #waitingBytes(): number {
-    const [oldest] = this.#paused;
-    return oldest === undefined ? 0 : this.#bytes - oldest.replyBytes - oldest.keptBytes;
+  /**
+   * Repeats a read after `NO_ROOM`. The read must pass its last step to `end`, which ends the turn
+   * once the reply is counted. A connection that holds a large command cannot wait, and is refused.
+   */
+  repeatInTurn(read: (end: (lastStep: () => void) => void) => void, refuse: () => void): void {
+    const { turns } = this.#memory.account;
+    const start = (): void => {
+      this.#hasTurn = true;
+      read((lastStep) => {
+        this.#hasTurn = false;
+        lastStep();
+        turns.ended();
+      });
+    };
+    if (this.#memory.mayWait) turns.take(start, refuse);
+    else refuse();
+  }
+
+  #hasRoomFor(bytes: number, isCommitted = false): boolean {
+    return isCommitted || this.#hasTurn || this.#memory.hasRoomForReply(bytes);
   }
 
   /** Returns the size of what the read keeps; undefined at its end. */
@@ -126,37 +147,28 @@ export class LargeReads {
     return kept;
   }
 
-  #resume(read: Paused): void {
-    const { clock, work } = this.#parts;
-    work(() => {
-      const error = this.#errorOf(read);
-      if (error !== undefined) read.end(error);
-      else if (this.#hasRoom(read)) return this.#slice(read);
-      else clock.after(WAIT_MS, () => this.#resume(read));
-      return true;
-    });
-  }
-
   /** Returns true at the end of the read. */
   #slice(read: Paused): boolean {
+    const error = this.#errorOf(read);
+    if (error !== undefined) {
+      read.end(error);
+      return true;
+    }
     const untilMs = this.#parts.workClock.now() + LATER_SLICE_MS;
     const kept = this.#advance(read, read.keptBytes, untilMs, PIECE_BYTES);
-    const { length } = read.reply;
-    read.pieces.push(...read.reply.takeAllPieces());
-    this.#bytes += length + (kept ?? 0) - read.keptBytes;
-    read.replyBytes += length;
+    read.replyBytes += read.reply.length;
     read.keptBytes = kept ?? 0;
+    read.pieces.push(...read.reply.takeAllPieces());
+    const bytes = read.replyBytes + read.keptBytes;
+    const moreBytes = bytes - read.holding.bytes;
+    const isAsking = moreBytes > 0 && bytes > SMALL_REPLY_BYTES;
     if (kept === undefined) read.end(undefined);
-    return kept === undefined;
-  }
-
-  #hasRoom(read: Paused): boolean {
-    const [oldest] = this.#paused;
-    // The other reads share half of the memory, since the oldest one may still grow.
-    const used = this.#parts.allOutput.bytes + (read === oldest ? 0 : 2 * this.#bytes);
-    return (
-      used < Math.min(this.#parts.limits.allReplyBytesMax, this.#parts.limits.waitingReadBytesMax)
-    );
+    else if (isAsking && !this.#hasRoomFor(moreBytes, read.isCommitted)) read.end(NO_ROOM);
+    else {
+      read.holding.resize(bytes);
+      return false;
+    }
+    return true;
   }
 
   #errorOf({ reader, replyBytes, keptBytes, deadlineMs, hasGone }: Paused): string | undefined {

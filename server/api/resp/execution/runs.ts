@@ -26,10 +26,10 @@ import { TakeCall, type TakeParts } from "../blocking/takes.ts";
 import { RESP_LIMITS } from "../limits.ts";
 import { callLeader, isCalling, type WrittenKeys } from "../scripts/call-leader.ts";
 import { FollowCall } from "../streams/follow-call.ts";
-import { PIECE_BYTES, Reply } from "../wire/reply.ts";
+import { Reply } from "../wire/reply.ts";
 import { type DerivingParts, derive } from "./deriving.ts";
 import { answerRefused, answerShort, evaluate, find, findOne, isUnchanged } from "./found.ts";
-import { NO_ROOM } from "./large-reads.ts";
+import { NO_ROOM, SMALL_REPLY_BYTES } from "./large-reads.ts";
 import type { PatientStore } from "./patience.ts";
 import { refusalText, WRONG_TYPE } from "./refusals.ts";
 import { finish, NOTHING_KEPT, type Rest } from "./steps.ts";
@@ -86,6 +86,16 @@ function writesExpired(action: Action): boolean {
 /** Whether the reply does not depend on the records. */
 function isKnown(action: Action): boolean {
   return action.kind === "now" && action.isCurrent !== true;
+}
+
+/** Whether the reply follows a write. Other derived actions are answered within their read. */
+function isWritingSlowly(action: Slow): boolean {
+  return action.kind !== "follow" || action.attempt().isWriting;
+}
+
+/** In a transaction, a command with an immediate reply may have an effect, such as PUBLISH. */
+function isRepeatable(action: Short): boolean {
+  return action.kind !== "exec" || action.actions.every(({ kind }) => kind !== "now");
 }
 
 interface RunParts extends TakeParts, DerivingParts {
@@ -146,8 +156,14 @@ export class Runs {
     const reader = this.#store.reader.withCollections.pausable(this.#parts.limits);
     const end = (answer: (to: Reply) => Rest): void => {
       const steps = answer(reply);
-      const untilMs = this.#parts.workClock.now() + RESP_LIMITS.sliceMs;
-      if (steps === undefined || this.#begin(reader, steps, reply, untilMs, () => done(1))) done(1);
+      const { workClock, largeReads, hasGone } = this.#parts;
+      const answered = (error?: string): void => {
+        if (error !== undefined) reply.error(error);
+        done(1);
+      };
+      const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
+      const read = steps && { reader, steps, reply, hasGone, isCommitted: isWritingSlowly(action) };
+      if (read === undefined || largeReads.begin(read, untilMs, answered)) answered();
     };
     if (action.kind === "derived") {
       const { call } = action;
@@ -190,7 +206,7 @@ export class Runs {
         return;
       }
       begin?.();
-      this.#answerAll(run, reply, done);
+      this.#answerAll(run, reply, done, begin);
     });
   }
 
@@ -208,39 +224,61 @@ export class Runs {
   }
 
   /** Called within a granted read, or if nothing is read. */
-  #answerAll(run: readonly Short[], reply: Reply, done: Done): void {
+  #answerAll(run: readonly Short[], reply: Reply, done: Done, begin?: () => void): void {
     let answered = 0;
     let reader: PausableReader | undefined;
-    const { workClock } = this.#parts;
+    const { workClock, largeReads, hasGone } = this.#parts;
     const untilMs = workClock.now() + RESP_LIMITS.sliceMs;
-    const end = (): void => done(answered);
+    const end = (error?: string): void => {
+      const last = run[answered - 1];
+      if (error === NO_ROOM && last !== undefined && isRepeatable(last)) {
+        // The earlier replies are sent first, and the connection starts the rest again.
+        if (answered > 1) done(answered - 1);
+        else this.#repeatInTurn(last, reply, done, begin);
+        return;
+      }
+      if (error !== undefined) reply.error(error);
+      done(answered);
+    };
+    let length = reply.length;
     for (const action of run) {
-      if (answered > 0 && (reply.length > REPLY_BYTES_MAX || workClock.now() > untilMs)) break;
+      if (answered > 0 && (workClock.now() > untilMs || this.#isEnough(length))) break;
       answered += 1;
-      if (isCalling(action) || this.#answerAtOnce(action, reply)) continue;
+      const earlierLength = length;
+      if (isCalling(action) || this.#answerAtOnce(action, reply)) {
+        length = reply.length;
+        const isLarge = length - earlierLength > SMALL_REPLY_BYTES && action.kind !== "now";
+        if (!isLarge || !largeReads.dropIfNoRoom(reply, earlierLength)) continue;
+        end(NO_ROOM);
+        return;
+      }
       reader ??= this.#store.reader.withCollections.pausable(this.#parts.limits);
       const steps =
         action.kind === "exec"
           ? this.#readTogether(reader, action, reply)
           : this.#answer(reader, action, reply);
-      if (!this.#begin(reader, steps, reply, untilMs, end)) return;
+      if (!largeReads.begin({ reader, steps, reply, hasGone }, untilMs, end)) return;
+      length = reply.length;
     }
-    end();
+    done(answered);
   }
 
-  /** Returns false if the read goes on in later turns, and calls `end` then. */
-  #begin(
-    reader: PausableReader,
-    steps: Steps,
-    reply: Reply,
-    untilMs: number,
-    end: () => void,
-  ): boolean {
-    const { largeReads, hasGone } = this.#parts;
-    return largeReads.begin({ reader, steps, reply, hasGone }, untilMs, (error) => {
-      if (error !== undefined) reply.error(error);
-      end();
-    });
+  /** Whether a run should end once its replies have this length. */
+  #isEnough(length: number): boolean {
+    if (length <= SMALL_REPLY_BYTES) return false;
+    return length > REPLY_BYTES_MAX || this.#parts.memory.account.isFull;
+  }
+
+  #repeatInTurn(action: Short, reply: Reply, done: Done, begin?: () => void): void {
+    const refuse = (): void => {
+      reply.error(NO_ROOM);
+      done(1);
+    };
+    this.#parts.largeReads.repeatInTurn((endTurn) => {
+      const end: Done = (answered) => endTurn(() => done(answered));
+      if (this.#parts.hasGone()) end(1);
+      else this.#read([action], reply, end, DUE_TIMES_MAX, begin);
+    }, refuse);
   }
 
   /** The most frequent commands have one key, one element or none, and are spared the steps. */
@@ -254,13 +292,8 @@ export class Runs {
     const shown = findOne(reader.withCollections, action.keys[0] ?? "", action);
     this.#count(shown);
     if (shown === "wrong-type") reply.error(WRONG_TYPE);
-    else if (this.#lacksRoomFor(shown?.value)) reply.error(NO_ROOM);
     else finish(action.answer([shown], reply, clocks));
     return true;
-  }
-
-  #lacksRoomFor(value: ByteString = ""): boolean {
-    return value.length > PIECE_BYTES && this.#parts.largeReads.isFull;
   }
 
   #count(record: unknown): void {

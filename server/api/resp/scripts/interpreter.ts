@@ -14,7 +14,7 @@ import { MESSAGE_PACK_LIBRARY } from "./lua/message-pack.ts";
 import { PRELUDE } from "./lua/prelude.ts";
 import { RedisLibrary, type Surroundings } from "./lua/redis-library.ts";
 import { inOneLine, ResultWriter } from "./lua/reply-values.ts";
-import { STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
+import { KEPT_BYTES_MAX, STEPS_MAX, TOO_LONG } from "./lua/step-counter.ts";
 import { STRING_FUNCTIONS } from "./lua/strings.ts";
 import { STRUCT_LIBRARY } from "./lua/struct.ts";
 
@@ -42,8 +42,6 @@ const LIBRARIES = {
   cmsgpack: MESSAGE_PACK_LIBRARY,
   struct: STRUCT_LIBRARY,
 } as const;
-/** A state that has grown beyond this is replaced. */
-const KEPT_BYTES_MAX = 24 * 1024 * 1024;
 const COMPILED_MAX = 1_000;
 const BROKEN = "ERR the script ended with an error of the interpreter; nothing was done";
 
@@ -63,6 +61,12 @@ export class Interpreter {
   #loaded: Loaded | undefined;
   /** How much the last script did. */
   steps = 0;
+  readonly #hasRoom: () => boolean;
+
+  /** `hasRoom` says whether a script may take much memory now. */
+  constructor(hasRoom = (): boolean => true) {
+    this.#hasRoom = hasRoom;
+  }
 
   get isLoaded(): boolean {
     return this.#loaded !== undefined;
@@ -70,7 +74,7 @@ export class Interpreter {
 
   /** Loads Lua, unless that was done before. This takes longer than most scripts. */
   load(): void {
-    this.#loaded ??= load();
+    this.#loaded ??= load(this.#hasRoom);
   }
 
   /** Returns why the text is no program, or undefined. */
@@ -113,7 +117,7 @@ export class Interpreter {
     steps: number,
     isLate: () => boolean,
   ): Result {
-    this.#loaded ??= load();
+    this.#loaded ??= load(this.#hasRoom);
     const loaded = this.#loaded;
     try {
       loaded.lua.restart(steps, isLate);
@@ -130,8 +134,9 @@ export class Interpreter {
   }
 }
 
-function load(): Loaded {
+function load(hasRoom: () => boolean): Loaded {
   const lua = new Lua();
+  lua.counter.hasRoom = hasRoom;
   const redis = new RedisLibrary();
   lua.restart(STEPS_MAX, () => false);
   const { api } = lua;

@@ -20,6 +20,7 @@ import {
   type StepResult,
 } from "../../../kv/index.ts";
 import { RESULT_BYTES_MAX } from "../../../platform/memory.ts";
+import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Call, CallRunner, CallsRun } from "../../../replica/index.ts";
 import { type Caller, Keyring } from "../../access/keyring.ts";
 import type { Channels } from "../channels/channels.ts";
@@ -54,6 +55,8 @@ export interface ScriptHostParts {
   readonly channels: Channels;
   /** `RESP_LIMITS` by default. */
   readonly limits?: RespLimits | undefined;
+  /** If absent, only the limits of one script apply. */
+  readonly memory?: MemoryAccount | undefined;
   /** Gets what scripts log. */
   readonly log: (text: ByteString) => void;
 }
@@ -92,7 +95,7 @@ export class ScriptHost implements CallRunner<KvResult> {
   readonly #limits: RespLimits;
   readonly #keyring: Keyring;
   readonly #table: CommandTable;
-  readonly #interpreter = new Interpreter();
+  readonly #interpreter = new Interpreter(() => this.#parts.memory?.hasRoomForScript !== false);
   readonly #scripts = new ScriptTexts();
   readonly #limit: WorkLimit;
   readonly #limitTogether: WorkLimit;

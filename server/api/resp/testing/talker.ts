@@ -2,6 +2,7 @@
 
 import type { ManualClock } from "../../../../storage/testing/manual-clock.ts";
 import { DATABASES } from "../../../kv/index.ts";
+import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import { Keyring } from "../../access/keyring.ts";
 import { LongCalls } from "../../access/long-calls.ts";
 import { settingOr } from "../../access/settings.ts";
@@ -46,7 +47,7 @@ export class Talker {
   /** Whether commands wait for the first feature level, which many tests never set. */
   isClusterNew = false;
 
-  readonly allOutput: { bytes: number };
+  readonly memory: MemoryAccount;
   readonly allUnread: AllUnread;
   readonly accounts: Accounts;
   readonly channels: Channels;
@@ -63,7 +64,7 @@ export class Talker {
     gateway = new FakeGateway(),
     accounts?: Accounts,
     channels?: Channels,
-    allUnread: AllUnread = { bytes: 0 },
+    allUnread: AllUnread = {},
   ) {
     this.allUnread = allUnread;
     this.gateway = gateway;
@@ -73,7 +74,7 @@ export class Talker {
     this.accounts = accounts ?? accountsOf(gateway, this.channels, RESP_LIMITS);
     const table = new CommandTable(() => gateway.reader.featureLevel);
     this.channels.others.onScriptFlush(() => table.scripts.clear());
-    this.allOutput = this.accounts.parts.allOutput;
+    this.memory = this.accounts.parts.memory;
     const opening = new FirstLevelWait(gateway, clock);
     this.connection = new Connection({
       port: {
@@ -128,6 +129,11 @@ export class Talker {
     });
   }
 
+  /** Returns another client of the same port. */
+  beside(): Talker {
+    return new Talker(this.gateway, this.accounts, this.channels, this.allUnread);
+  }
+
   /** Sends bytes. Resolves with the replies when no work is left. */
   async say(bytes: string | Buffer): Promise<string> {
     const before = this.sent.length;
@@ -169,7 +175,7 @@ function accountsOf(gateway: FakeGateway, { others }: Channels, limits: RespLimi
     work,
     limits,
     longCalls: new LongCalls(keyring, clock),
-    allOutput: { bytes: 0 },
+    memory: gateway.memory,
     valueBytesMax: settingOr(gateway, "valueBytesMax", 1024 * 1024),
     waiting: new Waiting({ gateway, clock, others }),
   });

@@ -19,6 +19,7 @@ import {
   textOf,
   type VisitChange,
 } from "../../../kv/index.ts";
+import type { MemoryAccount } from "../../../platform/memory-account.ts";
 import type { Step } from "../../../platform/sliced-work.ts";
 import type { NodeGateway } from "../../gateway.ts";
 import { rangeOfOne } from "../commands/derived.ts";
@@ -51,6 +52,7 @@ interface TableParts {
   readonly clock: Pick<Clock, "after" | "now">;
   readonly work: (step: Step) => void;
   readonly limits: RespLimits;
+  readonly memory: MemoryAccount;
 }
 
 /** The revision after which a key may have changed, or `unknown` if history cannot tell. */
@@ -120,13 +122,15 @@ export class TrackingTable {
     if (this.#isEmpty) this.#start();
     const own = this.#byCache.get(cache) ?? new Set<TrackedKey>();
     this.#byCache.set(cache, own);
+    let bytes = 0;
     for (const key of keys) {
       const tracked = this.#keys.get(key) ?? this.#insert(key);
       if (own.has(tracked)) continue;
       own.add(tracked);
       tracked.caches.add(cache);
-      this.#bytes += ENTRY_BYTES + key.length;
+      bytes += ENTRY_BYTES + key.length;
     }
+    this.#count(bytes);
     if (this.#bytes > this.#parts.limits.trackedBytesMax) this.#invalidate(this.#oldest());
   }
 
@@ -135,7 +139,7 @@ export class TrackingTable {
     const tracked = this.#keys.get(key);
     if (tracked === undefined || !tracked.caches.delete(cache)) return false;
     this.#byCache.get(cache)?.delete(tracked);
-    this.#bytes -= ENTRY_BYTES + key.length;
+    this.#count(-ENTRY_BYTES - key.length);
     if (tracked.caches.size === 0) this.#keys.delete(key);
     if (this.#isEmpty) this.#timer?.cancel();
     return true;
@@ -147,6 +151,11 @@ export class TrackingTable {
     for (const { key } of own) this.remove(cache, key);
     this.prefixes.removeAll(cache);
     if (this.#isEmpty) this.#timer?.cancel();
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    this.#parts.memory.count("redis-tracking", bytes);
   }
 
   #insert(key: ByteString): TrackedKey {

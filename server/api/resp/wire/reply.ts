@@ -59,6 +59,12 @@ export class Reply {
     return this.takePieces();
   }
 
+  /** Drops everything behind the first `length` bytes. */
+  truncate(length: number): void {
+    const pieces = this.takeAllPieces();
+    if (length > 0) this.addPieces([Buffer.concat(pieces, length)]);
+  }
+
   #add(text: ByteString): void {
     // To join a long text with others would copy it within the heap.
     if (text.length >= PIECE_BYTES) this.#close();

@@ -6,13 +6,22 @@
 import { ManualClock } from "../../../../storage/testing/manual-clock.ts";
 import { HISTORY_LEVEL, KvStateMachine } from "../../../kv/index.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../../kv/testing/entries.ts";
+import type { MemoryAccount } from "../../../platform/memory-account.ts";
+import { accountOf } from "../../../platform/testing/accounts.ts";
 import type { ReadOutcome, ReadRequest } from "../../../replica/outcome.ts";
 import type { NodeGateway } from "../../gateway.ts";
-import { type HubLimits, WatchHub } from "../index.ts";
+import { WatchHub } from "../index.ts";
+
+interface HubLimits {
+  readonly tailBytes: number;
+  /** The limit of the account of memory and its reserve together. */
+  readonly unsentBytes: number;
+}
 
 export class WatchedNode {
   readonly clock = new ManualClock();
   readonly hub: WatchHub;
+  readonly memory: MemoryAccount;
   readonly machine = new KvStateMachine();
   log: LogWriter;
   /** If set, every read gets this outcome and is not granted. */
@@ -23,11 +32,13 @@ export class WatchedNode {
   constructor(limits?: HubLimits) {
     this.log = new LogWriter(this.machine);
     this.log.raiseLevel(HISTORY_LEVEL);
+    this.memory = accountOf(this.clock, limits && limits.unsentBytes / 2);
     this.hub = new WatchHub({
       gateway: this.#gateway(),
       clock: this.clock,
       work: { add: (step) => this.#work(step) },
-      limits,
+      memory: this.memory,
+      tailBytesMax: limits?.tailBytes,
     });
   }
 

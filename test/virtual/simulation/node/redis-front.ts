@@ -18,6 +18,7 @@ import type { Port } from "../../../../server/api/resp/connection/output.ts";
 import { ClockOffset } from "../../../../server/api/resp/keys/clock-offset.ts";
 import { budgetOf } from "../../../../server/api/resp/level-rules.ts";
 import { RESP_LIMITS, type RespLimits } from "../../../../server/api/resp/limits.ts";
+import { MemoryAccount } from "../../../../server/platform/memory-account.ts";
 import type { Cluster } from "../cluster.ts";
 import { fork } from "../environment/chance.ts";
 import type { Process } from "./node-parts.ts";
@@ -80,7 +81,7 @@ export function partsOf(
       longCalls,
       work,
       limits,
-      allOutput: { bytes: 0 },
+      memory: new MemoryAccount(clock),
       valueBytesMax: () => VALUE_BYTES_MAX,
       workClock: { now: () => clock.now(), cpuMs: () => 0 },
       waiting: new Waiting({ gateway, clock, others: channels.others, origin }),
@@ -108,6 +109,6 @@ export function partsOf(
     channels,
     notifications: new Notifications(gateway, work),
     opening: new FirstLevelWait(gateway, clock),
-    allUnread: { bytes: 0 },
+    allUnread: {},
   };
 }

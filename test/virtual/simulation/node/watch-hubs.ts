@@ -1,9 +1,11 @@
 /** The production watch hub of each simulated process, which is created for its first watch. */
-import { type HubLimits, WatchHub } from "../../../../server/api/watch/index.ts";
+import { WatchHub } from "../../../../server/api/watch/index.ts";
+import { ACCOUNT_LIMITS, MemoryAccount } from "../../../../server/platform/memory-account.ts";
 import type { Process } from "./node-parts.ts";
 
 /** The limits are small, so that slow clients reach both. */
-const LIMITS: HubLimits = { tailBytes: 2_000, unsentBytes: 20_000 };
+const TAIL_BYTES_MAX = 2_000;
+const LIMITS = { ...ACCOUNT_LIMITS, bytes: 10_000, reserveBytes: 10_000 };
 
 export class WatchHubs {
   readonly #hubs = new WeakMap<Process, WatchHub>();
@@ -37,6 +39,7 @@ function create(process: Process): WatchHub {
     },
     clock,
     work: { add: work },
-    limits: LIMITS,
+    memory: new MemoryAccount(clock, LIMITS),
+    tailBytesMax: TAIL_BYTES_MAX,
   });
 }

@@ -3,7 +3,7 @@
  * place wherever it runs. Work that is done in one step, such as copying a long text, counts as
  * many. The time is checked as well, for work whose cost cannot be known before.
  */
-import { MEMORY_BYTES } from "../../../../platform/memory.ts";
+import { BASE_BYTES, MEMORY_BYTES } from "../../../../platform/memory.ts";
 
 /** About a tenth of a second. Meanwhile the node does nothing else. */
 export const STEPS_MAX = 5_000_000;
@@ -13,10 +13,10 @@ const BYTES_PER_STEP = 32;
 /** A function that counts its work checks the time after so many steps. */
 const STEPS_UNTIMED_MAX = 20_000;
 const MIB = 1024 * 1024;
-/** The memory that a small node needs besides its scripts. */
-const OTHER_BYTES = 320 * MIB;
 /** Room for the largest reply of a command, and for the garbage that Lua has not collected yet. */
-export const MEMORY_BYTES_MAX = Math.min(512 * MIB, Math.floor((MEMORY_BYTES - OTHER_BYTES) / 3));
+export const MEMORY_BYTES_MAX = Math.min(512 * MIB, Math.floor((MEMORY_BYTES - BASE_BYTES) / 3));
+/** A state of Lua keeps up to so much memory between scripts. A script that needs more asks. */
+export const KEPT_BYTES_MAX = 24 * MIB;
 /** V8 collects its own garbage whenever the memory grows, so the memory grows in large steps. */
 const GROWTH = 1.5;
 /** The bytes that one function, or the script's result, may copy out of Lua's memory. */
@@ -24,6 +24,7 @@ const COPIED_BYTES_MAX = MEMORY_BYTES_MAX / 2;
 
 export const TOO_LONG = "ERR the script runs too long; nothing was done";
 export const TOO_LARGE = "ERR the script needs too much memory; nothing was done";
+const NO_ROOM = "TRYAGAIN other clients fill the memory of this node; nothing was done";
 
 export class StepCounter {
   #most = STEPS_MAX;
@@ -32,6 +33,9 @@ export class StepCounter {
   #isLate: () => boolean = () => false;
   /** The error with which the script must end. It stays set even if the script catches it. */
   excess: string | undefined;
+
+  /** Whether the account of memory has room for a large script. */
+  hasRoom: () => boolean = () => true;
 
   /** `isLate` says whether the script has taken too long, whatever its steps were. */
   restart(steps: number, isLate: () => boolean): void {
@@ -80,6 +84,7 @@ export class StepCounter {
   /** Returns the size for a memory that needs this many bytes, or 0 if the script must end. */
   memoryFor(bytes: number): number {
     if (bytes > MEMORY_BYTES_MAX) this.end(TOO_LARGE);
+    if (bytes > KEPT_BYTES_MAX && !this.hasRoom()) this.end(NO_ROOM);
     return this.excess === undefined ? Math.min(GROWTH * bytes, MEMORY_BYTES_MAX) : 0;
   }
 

@@ -1,0 +1,332 @@
+/**
+ * The memory that a node holds for its clients, on all ports (docs/design/memory.md).
+ *
+ * - A request fits while all other clients together hold less than the limit.
+ * - Beyond the limit lies a reserve, for small requests and for memory that cannot be refused.
+ * - Stalled clients are evicted for a request that does not fit. Once the reserve is exhausted,
+ *   the largest ones are, too.
+ */
+import type { Clock } from "../../raft/index.ts";
+import { ACCOUNT_BYTES, scaled } from "./memory.ts";
+import { Turns } from "./memory-turns.ts";
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+/** The clients of these uses return their memory soon, or are evicted. */
+const PASSING_USES = [
+  "redis-commands",
+  "redis-replies",
+  "redis-messages",
+  "http-bodies",
+  "http-answers",
+  "http-watches",
+  "etcd-buffers",
+] as const;
+/** These uses may keep their memory, so nothing waits for them: they count against the reserve. */
+const LASTING_USES = ["redis-pipelines", "redis-tracking", "etcd-calls"] as const;
+export const USES = [...PASSING_USES, ...LASTING_USES] as const;
+export type Use = (typeof USES)[number];
+
+export interface AccountLimits {
+  readonly bytes: number;
+  readonly reserveBytes: number;
+  /** A client is stalled if it has not transferred `PROGRESS_BYTES` within this time. */
+  readonly patienceMs: number;
+}
+
+export const ACCOUNT_LIMITS: AccountLimits = {
+  bytes: ACCOUNT_BYTES,
+  reserveBytes: scaled(192 * MIB),
+  patienceMs: 10_000,
+};
+
+/** The part of the reserve that each use may take, however much the others hold. */
+const OWN_SHARE = 1 / 6;
+const PROGRESS_BYTES = MIB;
+/** A smaller holding takes less than its connection does, and is never evicted. */
+const LISTED_BYTES = 4 * KIB;
+/** The pause after a search for stalled clients that did not help. */
+const SEARCH_PAUSE_MS = 100;
+
+/** The sum of the holdings of one client. */
+interface Client {
+  bytes: number;
+}
+
+export class MemoryAccount {
+  readonly limits: AccountLimits;
+  readonly clock: Pick<Clock, "after" | "now">;
+  readonly turns: Turns;
+  readonly #byUse = zeroForEachUse();
+  readonly #evictions = zeroForEachUse();
+  readonly #listed = new Set<Holding>();
+  #bytes = 0;
+  /** The client with the most at the last search. */
+  #largest: Client = { bytes: 0 };
+  #refusedMs = Number.NEGATIVE_INFINITY;
+  #nextSearchMs = Number.NEGATIVE_INFINITY;
+  #isEvicting = false;
+
+  constructor(clock: Pick<Clock, "after" | "now">, limits = ACCOUNT_LIMITS) {
+    this.clock = clock;
+    this.limits = limits;
+    this.turns = new Turns(scaled(4), clock, () => this.#admits(undefined));
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  bytesOf(use: Use): number {
+    return this.#byUse[use];
+  }
+
+  evictionsOf(use: Use): number {
+    return this.#evictions[use];
+  }
+
+  get isFull(): boolean {
+    return this.#passingBytes >= this.limits.bytes;
+  }
+
+  /** A script cannot tell its own command from those of other clients, so it ignores all. */
+  get hasRoomForScript(): boolean {
+    return this.#passingBytes - this.#byUse["redis-commands"] < this.#ceilingBytes;
+  }
+
+  /** Returns an empty holding of a new client. */
+  open(use: Use): Holding {
+    return new Holding(this, use, { bytes: 0 });
+  }
+
+  /** Counts memory without asking. `bytes` is negative for memory that is returned. */
+  count(use: Use, bytes: number): void {
+    this.#byUse[use] += bytes;
+    this.#bytes += bytes;
+    if (bytes <= 0 || this.#bytes <= this.limits.bytes) return;
+    if (this.#isOverdrawn()) this.#evictBeyondReserve();
+  }
+
+  /** Whether a large request may take `bytes` more. Stalled clients may be evicted for it. */
+  hasRoom(use: Use, bytes: number, client?: Client): boolean {
+    if (this.#isWithinShare(use, bytes)) return true;
+    const isNew = (client?.bytes ?? 0) <= OWN_SHARE * this.limits.reserveBytes;
+    return !(isNew && this.turns.isBlocked) && this.#admits(client);
+  }
+
+  /** Whether work that can pause may go on. It leaves half of the limit to refused requests. */
+  hasSpareRoom(use: Use, client?: Client): boolean {
+    if (this.#isWithinShare(use, 1)) return true;
+    const isContended = this.clock.now() - this.#refusedMs < this.limits.patienceMs;
+    const ownBytes = isContended ? 0 : (client?.bytes ?? 0);
+    return this.#makeRoom(this.limits.bytes / (isContended ? 2 : 1) + ownBytes, client);
+  }
+
+  /** Only for `Holding`: whether it is large enough to be considered for an eviction. */
+  list(holding: Holding, isListed: boolean): void {
+    if (isListed) this.#listed.add(holding);
+    else this.#listed.delete(holding);
+  }
+
+  get #passingBytes(): number {
+    return LASTING_USES.reduce((left, use) => left - this.#byUse[use], this.#bytes);
+  }
+
+  get #ceilingBytes(): number {
+    return this.limits.bytes + this.limits.reserveBytes;
+  }
+
+  #isWithinShare(use: Use, bytes: number): boolean {
+    return this.#byUse[use] + bytes <= OWN_SHARE * this.limits.reserveBytes;
+  }
+
+  #admits(client: Client | undefined): boolean {
+    const fits = this.#makeRoom(this.limits.bytes + (client?.bytes ?? 0), client);
+    if (!fits) this.#refusedMs = this.clock.now();
+    return fits;
+  }
+
+  /** Evicts stalled clients if that brings the account below `bytesMax`. Returns whether it is. */
+  #makeRoom(bytesMax: number, spared: Client | undefined): boolean {
+    const isFull = (): boolean => this.#passingBytes >= bytesMax;
+    if (!isFull()) return true;
+    if (this.#isEvicting || this.clock.now() < this.#nextSearchMs) return false;
+    const stalled = this.#evictable().filter((one) => one.client !== spared && one.isStalled);
+    const freedBytes = stalled.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (this.#passingBytes - freedBytes < bytesMax) this.#evictWhile(stalled, isFull);
+    if (!isFull()) return true;
+    this.#nextSearchMs = this.clock.now() + SEARCH_PAUSE_MS;
+    return false;
+  }
+
+  /** One client may exceed the reserve, since its request has limits of its own. */
+  #isOverdrawn(): boolean {
+    if (this.#bytes - this.#largest.bytes <= this.#ceilingBytes) return false;
+    for (const { client } of this.#listed) {
+      if (client.bytes > this.#largest.bytes) this.#largest = client;
+    }
+    return this.#bytes - this.#largest.bytes > this.#ceilingBytes;
+  }
+
+  #evictBeyondReserve(): void {
+    if (this.#isEvicting) return;
+    const all = this.#evictable();
+    const stalledFirst = new Set([...all.filter(({ isStalled }) => isStalled), ...all]);
+    this.#evictWhile(stalledFirst, () => this.#isOverdrawn());
+  }
+
+  /** The largest first. */
+  #evictable(): readonly Holding[] {
+    const evictable = [...this.#listed].filter(({ isEvictable }) => isEvictable);
+    return evictable.sort((one, other) => other.bytes - one.bytes);
+  }
+
+  #evictWhile(holdings: Iterable<Holding>, isNeeded: () => boolean): void {
+    this.#isEvicting = true;
+    try {
+      for (const holding of holdings) {
+        if (!isNeeded()) return;
+        if (holding.evict()) this.#evictions[holding.use] += 1;
+      }
+    } finally {
+      this.#isEvicting = false;
+    }
+  }
+}
+
+/** The memory of one client for one use. */
+export class Holding {
+  readonly use: Use;
+  readonly client: Client;
+  readonly #account: MemoryAccount;
+  #bytes = 0;
+  #sharedBytes = 0;
+  #isClosed = false;
+  #giveUp: (() => void) | undefined;
+  #progressBytes = 0;
+  #progressMs = 0;
+
+  constructor(account: MemoryAccount, use: Use, client: Client) {
+    this.#account = account;
+    this.use = use;
+    this.client = client;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get isEvictable(): boolean {
+    return this.#giveUp !== undefined && this.#bytes > LISTED_BYTES;
+  }
+
+  get isStalled(): boolean {
+    const { clock, limits } = this.#account;
+    const isWaiting = clock.now() - this.#progressMs >= limits.patienceMs;
+    return isWaiting && PASSING_USES.some((use) => use === this.use);
+  }
+
+  /** Returns another empty holding of the same client. */
+  sibling(use: Use): Holding {
+    return new Holding(this.#account, use, this.client);
+  }
+
+  /**
+   * From now on the holding waits for its client, and can be evicted. `giveUp` must return the
+   * memory at once. It is called within the work for other clients, so it must start no work.
+   */
+  waitsForClient(giveUp: () => void): this {
+    this.#giveUp = giveUp;
+    if (this.#bytes > LISTED_BYTES) this.#restartPatience();
+    return this;
+  }
+
+  /** From now on the node works on the request, which therefore cannot be evicted. */
+  waitsForNode(): void {
+    this.#giveUp = undefined;
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return this.#account.hasRoom(this.use, bytes, this.client);
+  }
+
+  hasSpareRoom(): boolean {
+    return this.#account.hasSpareRoom(this.use, this.client);
+  }
+
+  /** Grows by `bytes` if they fit. */
+  reserve(bytes: number): boolean {
+    const fits = this.hasRoomFor(bytes);
+    if (fits) this.add(bytes);
+    return fits;
+  }
+
+  /** Grows without asking, or shrinks. A holding that grows may itself be evicted. */
+  add(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#change(bytes);
+    this.#account.count(this.use, bytes);
+  }
+
+  resize(bytes: number): void {
+    if (bytes !== this.#bytes) this.add(bytes - this.#bytes);
+  }
+
+  /** Like `add`, for memory that several clients keep alive. The caller counts it, once. */
+  addShared(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#sharedBytes += bytes;
+    this.#change(bytes);
+  }
+
+  /** The client has read so many bytes. Shrinking counts as such progress by itself. */
+  progressed(bytes: number): void {
+    this.#progressBytes += bytes;
+    if (this.#progressBytes >= PROGRESS_BYTES) this.#restartPatience();
+  }
+
+  /** Returns all memory. Later changes are ignored, so the order of a client's end is free. */
+  close(): void {
+    this.addShared(-this.#sharedBytes);
+    this.add(-this.#bytes);
+    this.#isClosed = true;
+  }
+
+  /** Only for the account. An earlier eviction may have emptied this holding, too. */
+  evict(): boolean {
+    if (!this.isEvictable) return false;
+    this.#giveUp?.();
+    return true;
+  }
+
+  #change(bytes: number): void {
+    const wasListed = this.#bytes > LISTED_BYTES;
+    this.#bytes += bytes;
+    this.client.bytes += bytes;
+    if (wasListed !== this.#bytes > LISTED_BYTES) {
+      this.#account.list(this, !wasListed);
+      if (!wasListed) this.#restartPatience();
+    } else if (wasListed && bytes < 0) this.progressed(-bytes);
+  }
+
+  #restartPatience(): void {
+    this.#progressBytes = 0;
+    this.#progressMs = this.#account.clock.now();
+  }
+}
+
+function zeroForEachUse(): Record<Use, number> {
+  return {
+    "redis-commands": 0,
+    "redis-replies": 0,
+    "redis-messages": 0,
+    "http-bodies": 0,
+    "http-answers": 0,
+    "http-watches": 0,
+    "etcd-buffers": 0,
+    "redis-pipelines": 0,
+    "redis-tracking": 0,
+    "etcd-calls": 0,
+  };
+}
