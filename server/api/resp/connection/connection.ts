@@ -217,7 +217,7 @@ export class Connection {
   #mayStart(): boolean {
     if (this.#isBusy || this.#isOver) return false;
     if (!this.#output.isFull) return true;
-    return (this.#hasMuchInput() || !this.#memory.mayWait) && this.#output.hasRoom;
+    return (this.#hasMuchInput() || !this.#memory.mayWait) && this.#output.askForRoom();
   }
 
   #advance(): void {
@@ -347,7 +347,7 @@ export class Connection {
     this.#pieces = pieces;
     this.#needsRoom = false;
     this.#parts.accounts.parts.work(() => {
-      this.#needsRoom = !this.#output.hasRoom;
+      this.#needsRoom = !this.#output.askForRoom();
       if (this.#isOver || this.#needsRoom) return true;
       const { done, value } = pieces.next();
       if (done !== true) {

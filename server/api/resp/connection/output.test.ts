@@ -43,7 +43,9 @@ async function withKeys(talker: Talker, context: TestContext): Promise<() => num
 test("a short pipeline waits for its client, however large the replies are", async () => {
   const talker = await stalled();
   assert.equal(await talker.say(GET.repeat(3)), "");
+  const other = fill(talker.memory, "redis-replies");
   talker.clock.advance(stalledMs);
+  other.close();
   assert.deepEqual([talker.memory.bytesOf("redis-replies"), talker.isCutOff], [0, false]);
   assert.ok((await readAll(talker)) === FOUND.repeat(3));
 });

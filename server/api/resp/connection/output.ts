@@ -40,6 +40,7 @@ export class Output {
   #isFull = false;
   #isEnding = false;
   #isCutOff = false;
+  #isWaitingForRoom = false;
   #timer: Timer | undefined;
   /** Whether the client has read something since the timer was set. */
   #hasRead = false;
@@ -54,11 +55,15 @@ export class Output {
     return this.#isFull;
   }
 
-  /** Whether more replies may be created. */
-  get hasRoom(): boolean {
-    if (!this.#isFull) return true;
-    const { limits, holding } = this.#parts;
-    return !this.#isCutOff && this.#bytes < limits.unreadBytesMax && holding.hasSpareRoom();
+  /** Returns whether more replies may be created. If not, the client must read, or is cut off. */
+  askForRoom(): boolean {
+    this.#isWaitingForRoom =
+      this.#isFull && (this.#isAtLimit || !this.#parts.holding.hasSpareRoom());
+    return !this.#isWaitingForRoom;
+  }
+
+  get #isAtLimit(): boolean {
+    return this.#isCutOff || this.#bytes >= this.#parts.limits.unreadBytesMax;
   }
 
   write(text: ByteString): void {
@@ -85,6 +90,7 @@ export class Output {
   drained(): void {
     if (this.#isCutOff) return;
     this.#isFull = false;
+    this.#isWaitingForRoom = false;
     this.#hasRead = true;
     while (!this.#isFull && this.#bytes > 0) {
       const oldest = this.#pieces.shift();
@@ -148,7 +154,8 @@ export class Output {
     this.#timer = clock.after(RESP_LIMITS.stalledMs, () => {
       this.#timer = undefined;
       if (!this.#isFull) return;
-      if (this.#hasRead || (this.hasRoom && !this.#isEnding)) {
+      const lacksRoom = this.#isAtLimit || (this.#isWaitingForRoom && !this.askForRoom());
+      if (this.#hasRead || !(lacksRoom || this.#isEnding)) {
         this.#watch();
         retry();
       } else this.cutOff();
