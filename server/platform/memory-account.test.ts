@@ -98,22 +98,39 @@ test("A task that waits for room goes before new requests", () => {
   const { clock, account } = start();
   const other = fill(account, "redis-replies");
   let hasStarted = false;
-  account.turns.take(() => {
-    hasStarted = true;
-  }, assert.fail);
+  account.turns.take(
+    "redis-replies",
+    () => {
+      hasStarted = true;
+    },
+    assert.fail,
+  );
   other.close();
   assert.equal(account.hasRoom("redis-replies", 20 * MIB), false);
   clock.advance(10);
   assert.deepEqual([hasStarted, account.hasRoom("redis-replies", 20 * MIB)], [true, true]);
 });
 
+test("The next turn goes to the use that holds the least", () => {
+  const { clock, account } = start();
+  const slow = fill(account, "etcd-buffers");
+  const started: Use[] = [];
+  for (const use of ["etcd-buffers", "etcd-buffers", "redis-replies"] as const) {
+    account.turns.take(use, () => started.push(use), assert.fail);
+  }
+  slow.add(-MIB);
+  clock.advance(10);
+  assert.equal(started[0], "redis-replies");
+});
+
 test("Tasks take turns in their order, and are refused if no room comes", () => {
   const clock = new ManualClock();
   const events: string[] = [];
   let hasRoom = true;
-  const turns = new Turns(1, clock, () => hasRoom);
+  const turns = new Turns(1, clock, { hasRoom: () => hasRoom, bytesOf: () => 0 });
   for (const name of "abc") {
     turns.take(
+      "reads",
       () => events.push(name),
       () => events.push(`no ${name}`),
     );

@@ -57,7 +57,7 @@ interface Client {
 export class MemoryAccount {
   readonly limits: AccountLimits;
   readonly clock: Pick<Clock, "after" | "now">;
-  readonly turns: Turns;
+  readonly turns: Turns<Use>;
   readonly #byUse = zeroForEachUse();
   readonly #evictions = zeroForEachUse();
   readonly #listed = new Set<Holding>();
@@ -71,7 +71,10 @@ export class MemoryAccount {
   constructor(clock: Pick<Clock, "after" | "now">, limits = ACCOUNT_LIMITS) {
     this.clock = clock;
     this.limits = limits;
-    this.turns = new Turns(scaled(4), clock, () => this.#admits(undefined));
+    this.turns = new Turns(scaled(4), clock, {
+      hasRoom: () => this.#admits(undefined),
+      bytesOf: (use) => this.#byUse[use],
+    });
   }
 
   get bytes(): number {

@@ -1,7 +1,9 @@
 /**
- * A queue for tasks whose size is known only afterwards, such as long reads. A few run at a time, in
- * the order they came, and each begins only when the account has room. A task holds no large memory
- * while it waits.
+ * A queue for tasks whose size is known only afterwards, such as long reads. A few run at a time,
+ * and each begins only when the account has room. A task holds no large memory while it waits.
+ *
+ * The next task is the oldest one of the use that holds the least, so that slow clients of one port
+ * do not keep the other ports waiting.
  */
 import type { Clock } from "../../raft/index.ts";
 
@@ -9,25 +11,32 @@ const LOOK_MS = 10;
 /** By then, stalled clients have been evicted, so a longer wait is unlikely to help. */
 export const WAIT_MS_MAX = 30_000;
 
-interface Task {
+/** What the queue asks of the account. */
+interface Room<Use> {
+  readonly hasRoom: () => boolean;
+  readonly bytesOf: (use: Use) => number;
+}
+
+interface Task<Use> {
+  readonly use: Use;
   readonly start: () => void;
   readonly refuse: () => void;
   readonly untilMs: number;
 }
 
-export class Turns {
+export class Turns<Use> {
   readonly #atOnce: number;
   readonly #clock: Pick<Clock, "after" | "now">;
-  readonly #hasRoom: () => boolean;
-  readonly #waiting: Task[] = [];
+  readonly #room: Room<Use>;
+  readonly #waiting: Task<Use>[] = [];
   #running = 0;
   #isBlocked = false;
   #isAdvancing = false;
 
-  constructor(atOnce: number, clock: Pick<Clock, "after" | "now">, hasRoom: () => boolean) {
+  constructor(atOnce: number, clock: Pick<Clock, "after" | "now">, room: Room<Use>) {
     this.#atOnce = atOnce;
     this.#clock = clock;
-    this.#hasRoom = hasRoom;
+    this.#room = room;
   }
 
   /** Whether the next task waits only for memory. */
@@ -36,8 +45,8 @@ export class Turns {
   }
 
   /** Calls one of both functions, now or later. After `start`, the task must call `ended`. */
-  take(start: () => void, refuse: () => void): void {
-    this.#waiting.push({ start, refuse, untilMs: this.#clock.now() + WAIT_MS_MAX });
+  take(use: Use, start: () => void, refuse: () => void): void {
+    this.#waiting.push({ use, start, refuse, untilMs: this.#clock.now() + WAIT_MS_MAX });
     this.#advance();
   }
 
@@ -59,15 +68,20 @@ export class Turns {
 
   /** Returns false if no task waits. */
   #serveNext(): boolean {
-    const [task] = this.#waiting;
-    if (task === undefined) return false;
-    if (this.#hasRoom()) {
-      this.#waiting.shift();
+    const waiting = this.#waiting;
+    const { hasRoom, bytesOf } = this.#room;
+    const [oldest] = waiting;
+    if (oldest === undefined) return false;
+    if (hasRoom()) {
+      const next = waiting.reduce((one, other) =>
+        bytesOf(other.use) < bytesOf(one.use) ? other : one,
+      );
+      waiting.splice(waiting.indexOf(next), 1);
       this.#running += 1;
-      task.start();
-    } else if (this.#clock.now() >= task.untilMs) {
-      this.#waiting.shift();
-      task.refuse();
+      next.start();
+    } else if (this.#clock.now() >= oldest.untilMs) {
+      waiting.shift();
+      oldest.refuse();
     } else {
       this.#isBlocked = true;
       this.#clock.after(LOOK_MS, () => {

@@ -80,7 +80,7 @@ export function range(
         else readLong(parts, again, request, long, ended);
       });
     };
-    memory.turns.take(start, () => answer(TOO_MANY_REQUESTS));
+    memory.turns.take("etcd-buffers", start, () => answer(TOO_MANY_REQUESTS));
   });
 }
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeNested, encodePut, LEVEL_6 } from "../../../kv/index.ts";
-import { Turns } from "../../../platform/memory-turns.ts";
+import { fill } from "../../../platform/testing/accounts.ts";
 import { FakeGateway } from "../../http/testing/fake-gateway.ts";
 import { submit, submitInTurn } from "./submit.ts";
 
@@ -10,8 +10,8 @@ test("On a small node, only a write with a long result waits for room", async ()
   gateway.raiseLevel(LEVEL_6);
   const put = encodePut({ key: "long", value: "v".repeat(1_000), type: "text" });
   await new Promise((done) => submit(gateway, put, done));
-  let hasRoom = false;
-  const turns = new Turns(1, gateway.clock, () => hasRoom);
+  const other = fill(gateway.memory, "redis-replies");
+  const { turns } = gateway.memory;
   const take = (start: string): Promise<unknown> => {
     const keys = { start, end: `${start}~` };
     const whenMet = [{ kind: "delete", keys, wantPrevious: true }] as const;
@@ -21,7 +21,7 @@ test("On a small node, only a write with a long result waits for room", async ()
   const long = take("long");
   await take("short");
   assert.deepEqual([turns.isBlocked, gateway.reader.keyCount], [true, 1]);
-  hasRoom = true;
+  other.close();
   gateway.clock.advance(10);
   await long;
   assert.equal(gateway.reader.keyCount, 0);

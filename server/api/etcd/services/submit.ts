@@ -1,6 +1,7 @@
 /** Sends a command to the log, and turns every way in which it can fail into a status. */
 
 import type { KvResult } from "../../../kv/index.ts";
+import type { Use } from "../../../platform/memory-account.ts";
 import type { Turns } from "../../../platform/memory-turns.ts";
 import type { Gateway } from "../../gateway.ts";
 import { ETCD_LIMITS } from "../limits.ts";
@@ -41,7 +42,7 @@ export function unexpected({ kind }: { readonly kind: string }): Error {
  * earlier ones, so on a small node, a write with a long result waits for its turn like a long read.
  */
 export function submitInTurn(
-  turns: Turns,
+  turns: Turns<Use>,
   gateway: Gateway,
   command: Buffer,
   done: Parameters<typeof submit>[2],
@@ -59,5 +60,5 @@ export function submitInTurn(
       done(result);
       turns.ended();
     });
-  turns.take(start, () => done(TOO_MANY_REQUESTS));
+  turns.take("etcd-buffers", start, () => done(TOO_MANY_REQUESTS));
 }

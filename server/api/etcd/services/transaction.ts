@@ -99,5 +99,5 @@ function evaluate(
       done(gateway.reader.evaluateNested(transaction, RESULT_BYTES_MAX));
       turns.ended();
     });
-  turns.take(start, () => done(TOO_MANY_REQUESTS));
+  turns.take("etcd-buffers", start, () => done(TOO_MANY_REQUESTS));
 }

@@ -172,7 +172,7 @@ export class LargeAnswer {
     this.#isWaitingForTurn = true;
     this.#valueBytes = 0;
     this.#holding.resize(0);
-    turns.take(start, () => {
+    turns.take("http-answers", start, () => {
       this.#isWaitingForTurn = false;
     });
     return false;

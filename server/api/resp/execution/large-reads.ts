@@ -120,7 +120,7 @@ export class LargeReads {
         turns.ended();
       });
     };
-    if (this.#memory.mayWait) turns.take(start, refuse);
+    if (this.#memory.mayWait) turns.take("redis-replies", start, refuse);
     else refuse();
   }
 

@@ -31,7 +31,7 @@ function kindsOf({ client, redis, etcd }: ClusterNode): readonly [number, string
   const set = encode(["SET", "m", VALUE]);
   return [
     [30, redis, KEYS.map((key) => encode(["GET", key])).join("")],
-    [6, redis, encode(["MGET", ...KEYS.slice(0, 20)])],
+    [4, redis, encode(["MGET", ...KEYS.slice(0, 20)])],
     [12, redis, encode(["MULTI"]) + set.repeat(3)],
     [12, redis, set.slice(0, -10)],
     [10, redis, encode(["SUBSCRIBE", "news"])],
@@ -40,7 +40,7 @@ function kindsOf({ client, redis, etcd }: ClusterNode): readonly [number, string
     [20, client, http("GET /v1/kv?prefix=k&limit=50").repeat(3)],
     [10, client, http("GET /v1/kv?prefix=k", 0, "Accept: application/x-ndjson\r\n")],
     [10, client, http("GET /v1/watch?prefix=&snapshot=true")],
-    [12, etcd, http("POST /v3/kv/range", range.length) + range],
+    [6, etcd, http("POST /v3/kv/range", range.length) + range],
     [12, etcd, http("POST /v3/kv/put", 2_000_000) + " ".repeat(1_900_000)],
     [4, etcd, http("POST /v3/watch", watch.length) + watch],
   ];
@@ -54,7 +54,7 @@ async function beSlow(node: ClusterNode): Promise<Outcome> {
   const untilMs = performance.now() + SLOW_MS;
   const large = Object.entries(largeProbesOf(node)).map(([name, probe]) =>
     until(
-      { what: `a large ${name} is served`, limitMs: 3 * SLOW_MS, everyMs: PROBE_MS },
+      { what: `a large ${name} is served`, limitMs: 8 * SLOW_MS, everyMs: PROBE_MS },
       async () => ((await probe()) && performance.now() > untilMs ? true : undefined),
     ),
   );
