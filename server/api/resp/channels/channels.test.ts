@@ -118,6 +118,22 @@ test("a burst of 12 MB reaches each of twenty subscribers that read", async () =
   assert.equal(one.memory.bytes, 0);
 });
 
+test("a large message is in memory once, however many subscribers have not read it", async () => {
+  const one = new Talker();
+  const subscribers = Array.from({ length: 5 }, () => one.beside());
+  for (const subscriber of subscribers) await subscriber.command("SUBSCRIBE", "news");
+  for (const subscriber of subscribers) Object.assign(subscriber, { isTaking: false, sent: "" });
+  const text = "0123456789".repeat(100_000);
+  await one.command("PUBLISH", "news", text);
+  assert.ok(one.memory.bytes < 1.1 * text.length, `${one.memory.bytes} bytes`);
+  for (const subscriber of subscribers) {
+    subscriber.isTaking = true;
+    subscriber.connection.drained();
+    assert.ok(subscriber.sent === encode(["message", "news", text]));
+  }
+  assert.equal(one.memory.bytes, 0);
+});
+
 test("a subscriber that keeps reading stays connected, although it never catches up", async () => {
   const one = new Talker();
   const slow = one.beside();

@@ -44,6 +44,8 @@ export class Unread {
   #largestBytes = 0;
   /** The number of messages that must be sent before the next reply. */
   #due = 0;
+  /** A large message is sent in pieces, so it is not copied for each subscriber. */
+  #sentOfFirst = 0;
 
   constructor(parts: UnreadParts) {
     this.#parts = parts;
@@ -65,7 +67,8 @@ export class Unread {
     this.#bytes += text.length;
     this.#holding.addShared(PLACE_BYTES + text.length);
     memory.count("redis-messages", PLACE_BYTES + (message.holders === 1 ? text.length : 0));
-    return this.#bytes <= RESP_LIMITS.toldBytesMax + this.#largestBytes;
+    const begunBytes = this.#sentOfFirst > 0 ? (this.#messages[0]?.text.length ?? 0) : 0;
+    return this.#bytes - begunBytes <= RESP_LIMITS.toldBytesMax + this.#largestBytes;
   }
 
   /** The replies before all present messages are sent, so the messages may follow. */
@@ -86,6 +89,7 @@ export class Unread {
 
   clear(): void {
     this.#due = this.#messages.length;
+    this.#sentOfFirst = 0;
     this.#remove(this.#due);
   }
 
@@ -94,10 +98,14 @@ export class Unread {
     let count = 0;
     for (const message of this.#messages) {
       if (count === this.#due || text.length >= PIECE_BYTES) break;
-      text += message.text;
-      count += 1;
+      const end = this.#sentOfFirst + PIECE_BYTES;
+      const isWhole = end >= message.text.length;
+      text += message.text.slice(this.#sentOfFirst, end);
+      this.#sentOfFirst = isWhole ? 0 : end;
+      if (isWhole) count += 1;
     }
     this.#remove(count);
+    if (count === 0) this.#holding.progressed(text.length);
     this.#parts.send(text);
   }
 
