@@ -267,6 +267,10 @@ export class EtcdServer {
 
   #speakGrpc(socket: Socket): void {
     const { clock } = this.#options;
+    const held = {
+      buffers: heldBy(socket, this.#memory, "etcd-buffers"),
+      streams: heldBy(socket, this.#memory, "etcd-calls"),
+    };
     const connection = new GrpcConnection({
       port: {
         write: (bytes) => {
@@ -279,8 +283,7 @@ export class EtcdServer {
         resume: () => socket.resume(),
       },
       ...this.#partsFor(socket),
-      held: heldBy(socket, this.#memory, "etcd-buffers"),
-      heldByStreams: heldBy(socket, this.#memory, "etcd-calls"),
+      held: (bytes, what) => held[what](bytes),
     });
     this.#sockets.set(socket, connection);
     const goOn = (): void => {

@@ -1,4 +1,4 @@
-/** The watchers that cannot take more data now. Their unsent data counts in the account of memory. */
+/** The watchers that cannot take more data now, and their unsent data in the account of memory. */
 import type { Holding, MemoryAccount } from "../../platform/memory-account.ts";
 import type { Watcher } from "./watcher.ts";
 

@@ -8,10 +8,8 @@ import { GrpcRequest } from "./grpc-request.ts";
 
 export interface GrpcConnectionParts extends Omit<RestParts, "released"> {
   readonly port: Port;
-  /** The memory that the connection holds has grown by so many bytes, or shrunk. */
-  readonly held?: ((bytes: number) => void) | undefined;
-  /** The same for the open streams themselves, which may be idle for ever. */
-  readonly heldByStreams?: ((bytes: number) => void) | undefined;
+  /** The memory of the connection's buffers or open streams has grown, or shrunk. */
+  readonly held?: ((bytes: number, what: "buffers" | "streams") => void) | undefined;
 }
 
 /** Further calls wait in the client. */
@@ -20,13 +18,12 @@ const CALLS_MAX = 4_096;
 export class GrpcConnection {
   readonly #connection: Http2Connection;
 
-  constructor({ port, held, heldByStreams, ...parts }: GrpcConnectionParts) {
+  constructor({ port, held, ...parts }: GrpcConnectionParts) {
     const released = (): void => this.#connection.released();
     const shared = { ...parts, released };
     this.#connection = new Http2Connection({
       port,
       held,
-      heldByStreams,
       streamsMax: CALLS_MAX,
       receive: () => new Request(shared),
     });

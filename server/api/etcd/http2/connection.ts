@@ -41,10 +41,8 @@ export interface ConnectionParts {
   /** Called for each request. */
   readonly receive: () => Receiver;
   readonly streamsMax: number;
-  /** The memory that the connection holds has grown by so many bytes, or shrunk. */
-  readonly held?: ((bytes: number) => void) | undefined;
-  /** The same for the open streams themselves, which may be idle for ever. */
-  readonly heldByStreams?: ((bytes: number) => void) | undefined;
+  /** The memory of the connection's buffers or open streams has grown, or shrunk. */
+  readonly held?: ((bytes: number, what: "buffers" | "streams") => void) | undefined;
 }
 
 /** The bytes that all streams of a connection may send before the server has read them. */
@@ -134,7 +132,7 @@ export class Http2Connection implements Carrier {
 
   held(bytes: number): void {
     this.#heldBytes += bytes;
-    this.#parts.held?.(bytes);
+    this.#parts.held?.(bytes, "buffers");
   }
 
   // ---- From the client --------------------------------------------------------------------------
@@ -276,7 +274,7 @@ export class Http2Connection implements Carrier {
     }
     const stream = new Stream(id, this);
     this.#streams.set(id, stream);
-    this.#parts.heldByStreams?.(STREAM_BYTES);
+    this.#parts.held?.(STREAM_BYTES, "streams");
     this.#working += 1;
     stream.input = receiver.open(stream);
     if (isLast) stream.finish();
@@ -436,7 +434,7 @@ export class Http2Connection implements Carrier {
   }
 
   #remove(stream: Stream): void {
-    if (this.#streams.delete(stream.id)) this.#parts.heldByStreams?.(-STREAM_BYTES);
+    if (this.#streams.delete(stream.id)) this.#parts.held?.(-STREAM_BYTES, "streams");
     this.#blocked.delete(stream);
   }
 

@@ -1,6 +1,6 @@
 /**
- * All kinds of slow clients at once, on the three ports of a node that holds 100 MB. Meanwhile small
- * requests must be served at once, and large ones after a while. Afterwards the account is empty.
+ * All kinds of slow clients at once, on the three ports of a node that holds 100 MB. Meanwhile
+ * small requests must be served, and large ones after a while. Afterwards the account is empty.
  */
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
