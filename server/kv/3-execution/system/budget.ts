@@ -36,17 +36,12 @@ export function budgetIn(system: Pick<SystemReader, "setting">): CommandBudget {
   };
 }
 
-const DEFAULT_WITH_LARGE_VALUES: CommandBudget = { ...DEFAULT_BUDGET, hasLargeValues: true };
-
 export function budgetAt(
   featureLevel: number,
   system: Pick<SystemReader, "setting">,
 ): CommandBudget {
   const budget = budgetIn(system);
-  if (featureLevel < LEVEL_8) return budget;
-  return budget === DEFAULT_BUDGET
-    ? DEFAULT_WITH_LARGE_VALUES
-    : { ...budget, hasLargeValues: true };
+  return featureLevel < LEVEL_8 ? budget : { ...budget, hasLargeValues: true };
 }
 
 /** Adds the limit that a command or a call carries, if it has one. */

@@ -45,13 +45,7 @@ import type { Allowance } from "./allowance.ts";
 import { holds } from "./compare.ts";
 import { refusalOf } from "./feasible.ts";
 import { grownBy, grownTogether } from "./growth.ts";
-import {
-  type CommandLimits,
-  FIXED_LIMITS,
-  type FixedLimits,
-  fixedLimitsOf,
-  isSameBudget,
-} from "./limits.ts";
+import { type CommandLimits, FIXED_LIMITS, type FixedLimits, fixedLimitsOf } from "./limits.ts";
 import type { Moment } from "./moment.ts";
 import { NestedTransactions } from "./nested-transactions.ts";
 import { Operations } from "./operations.ts";
@@ -105,6 +99,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   #keepsHistory = false;
   #hasCollections = false;
   #featureLevel = 0;
+  /** Follows the settings and the feature level. It is read several times for each command. */
+  budget: CommandBudget;
   #fixed: { readonly budget: CommandBudget; readonly limits: FixedLimits } | undefined;
   /** The size of the values that `execute` has shown or copied in the current entry. */
   spentBytes = 0;
@@ -121,6 +117,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.records = records;
     this.collections = collections;
     this.system = system;
+    this.budget = budgetAt(0, system);
     this.#deadlines = deadlines;
     this.#isDraft = draftUsage !== undefined;
     this.usage = draftUsage ?? deadlines.usage;
@@ -175,6 +172,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.#keepsHistory = level >= HISTORY_LEVEL;
     this.#hasCollections = level >= COLLECTIONS_LEVEL;
     this.#featureLevel = level;
+    this.budget = budgetAt(level, this.system);
     this.#lessor.atLevel(level);
     this.records.hasPieces = level >= LEVEL_8;
     this.records.droppedRevision = this.system.droppedRevision;
@@ -220,6 +218,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     draft.#moment = moment;
     draft.#canRebuild = this.#canRebuild;
     draft.#featureLevel = this.#featureLevel;
+    draft.budget = this.budget;
     draft.#keepsHistory = true;
     return draft;
   }
@@ -264,6 +263,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   /** A changed quota applies at once, as it does after a start. */
   #changedSystem(names: readonly ByteString[], revision: number): void {
     this.records.advance(revision);
+    this.budget = budgetAt(this.#featureLevel, this.system);
     if (names.some((name) => name.startsWith(ALL_QUOTAS))) this.#countUsage();
   }
 
@@ -271,14 +271,10 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     this.usage.restart(this.system, this.records, this.collections.heads);
   }
 
-  get budget(): CommandBudget {
-    return budgetAt(this.#featureLevel, this.system);
-  }
-
   /** Returns the limits of a command without a budget, which may carry a limit on values. */
   fixedLimits(valueBytesMax: number | undefined): FixedLimits {
     const budget = withValueLimit(this.budget, valueBytesMax);
-    if (this.#fixed === undefined || !isSameBudget(this.#fixed.budget, budget)) {
+    if (this.#fixed?.budget !== budget) {
       this.#fixed = { budget, limits: fixedLimitsOf(budget, this.limits) };
     }
     return this.#fixed.limits;

@@ -110,7 +110,7 @@ export function limitsOf(budget: CommandBudget, isLong: boolean): CommandLimits 
   return known[isLong ? 2 : 1];
 }
 
-export function isSameBudget(one: CommandBudget, other: CommandBudget): boolean {
+function isSameBudget(one: CommandBudget, other: CommandBudget): boolean {
   return (
     one.elementsMax === other.elementsMax &&
     one.bytesMax === other.bytesMax &&
