@@ -33,6 +33,7 @@ import type { RecordExecutor } from "../3-execution/transaction/executor.ts";
 import { limitMetInBlock } from "../3-execution/transaction/limit-met.ts";
 import { type CommandLimits, limitsOf } from "../3-execution/transaction/limits.ts";
 import { boundOf, namedIn } from "../4-views/dry-run/bounds.ts";
+import { writesLargeValue } from "../4-views/dry-run/large-copies.ts";
 import { Meter, shortWorkOf } from "../4-views/dry-run/meter.ts";
 import { tried } from "../4-views/dry-run/overlay.ts";
 
@@ -121,6 +122,7 @@ export class BudgetedCommands {
     // A quota could refuse one step of a block. The values in a long entry could be too large.
     const mayBeSmall = !this.isLong && !(part.kind === "block" && executor.usage.isLimited);
     const keys = budget.hasLargeValues === true ? executor : undefined;
+    if (!this.isLong && keys !== undefined && writesLargeValue(part, keys)) return "long";
     const bound = mayBeSmall ? boundOf(part, keys) : Infinity;
     if (bound <= shortWorkOf(budget)) {
       this.work += bound;

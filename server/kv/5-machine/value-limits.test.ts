@@ -111,3 +111,24 @@ test("an ordinary entry shows few large values", () => {
   assert.deepEqual(twice("k"), { kind: "deferred", isLong: true });
   assert.equal(twice("other").kind, "run");
 });
+
+test("a short command that copies a large value or fills a large gap needs a long entry", () => {
+  const log = logAt(8);
+  const value = "v".repeat(5 * MIB);
+  log.apply(inOnePart(encodePut({ key: "large", value, type: "binary" })));
+  const push = { kind: "push", end: "last", onlyExisting: false } as const;
+  log.apply(inOnePart(run({ ...push, key: "list", values: ["small", value] })));
+  const move = { kind: "move-item", key: "list", to: "other", end: "last" } as const;
+  const cases: readonly (readonly [Written, string])[] = [
+    [{ kind: "rename", key: "large", to: "new", isReplacing: true }, "deferred"],
+    [{ kind: "set-bit", key: "new", offset: 8 * 5 * MIB, bit: 1 }, "deferred"],
+    [{ kind: "set-range", key: "new", offset: 5 * MIB, value: "v" }, "deferred"],
+    [{ ...move, from: "last" }, "deferred"],
+    [{ ...move, from: "first" }, "done"],
+    [{ ...move, key: "large", from: "first" }, "wrong-type"],
+    [{ kind: "set-bit", key: "large", offset: 8 * 5 * MIB, bit: 1 }, "done"],
+  ];
+  for (const [operation, outcome] of cases) {
+    assert.equal(outcomeOf(log.apply(run(operation))), outcome, operation.kind);
+  }
+});
