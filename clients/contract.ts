@@ -22,6 +22,8 @@ export {
   type BackupInfo,
   type ClusterSettings,
   clusterSettingsSchema,
+  EVICTION_POLICIES,
+  type EvictionPolicy,
   type NewToken,
   type QuotaInfo,
   type QuotaLimits,
@@ -283,7 +285,7 @@ export const countResponseSchema = object({
 const deletionFields = {
   ...keyFields,
   type: oneOf("deleted"),
-  cause: wordLike("write", "expired", "lease"),
+  cause: wordLike("write", "expired", "lease", "evicted"),
   revision: whole,
   ...originFields,
 } as const;

@@ -41,6 +41,7 @@ export type {
   BackupInfo,
   ClusterSettings,
   CollectionType,
+  EvictionPolicy,
   NewToken,
   Outcome,
   QueueCounts,

@@ -24,6 +24,7 @@ const DELETIONS = {
   write: "deleted",
   expired: "expired",
   lease: "deleted with its lease",
+  evicted: "evicted",
 } as const satisfies Record<DeletedVersion["cause"], string>;
 
 export function shownValue(entry: Entry): string {

@@ -54,6 +54,7 @@ export const OPTIONS = {
   backup: { type: "boolean" },
   role: { type: "string", multiple: true, value: "NAME" },
   "max-bytes": { type: "string", value: "N" },
+  evict: { type: "string", value: "POLICY" },
   "max-keys": { type: "string", value: "N" },
   "warn-bytes": { type: "string", value: "N" },
   "warn-keys": { type: "string", value: "N" },

@@ -1,4 +1,5 @@
 /** The commands for the history: the changes since a revision, and reverting one. */
+import type { WatchedChange } from "../calls/watch-message.ts";
 import { LIMITS } from "../contract.ts";
 import { afterKey, type Key, keyBytes } from "../encoding/key.ts";
 import type { Entry } from "../entry.ts";
@@ -105,12 +106,16 @@ export async function undo(
 ): Promise<number> {
   const { client, io, isJson, signal } = context;
   const revision = wholeNumber("revision", typedRevision) ?? 0;
-  const keys = await keysOf(context, revision);
+  const changes = await changesOf(context, revision);
+  const keys = changes.map((change) => (change.type === "put" ? change.entry.key : change.key));
   const refuse = async (message: string) => {
     await complain(context, { code: "CONDITION_FAILED", message, outcome: "not_applied" });
     return EXIT.absent;
   };
   if (keys.length === 0) return await refuse(`no key was written in revision ${revision}`);
+  if (changes.some((change) => change.type === "delete" && change.cause === "evicted")) {
+    return await refuse(`revision ${revision} evicted its keys, which stay away; nothing changed`);
+  }
   const batches = await batchesBefore(context, keys, revision);
   for (const { key, entry } of batches.flat()) {
     const before = { start: key, end: afterKey(key), revision: revision - 1, signal };
@@ -196,11 +201,14 @@ function textOf({ value }: Entry): string | Uint8Array {
   return value instanceof Uint8Array ? value : String(value);
 }
 
-async function keysOf({ client, signal }: Context, revision: number): Promise<readonly Key[]> {
+async function changesOf(
+  { client, signal }: Context,
+  revision: number,
+): Promise<readonly WatchedChange[]> {
   if (revision === 0) return [];
   for await (const event of client.watch({ from: revision - 1, signal })) {
     if (event.kind !== "change" || event.revision !== revision) return [];
-    return event.changes.map((change) => (change.type === "put" ? change.entry.key : change.key));
+    return event.changes;
   }
   return [];
 }

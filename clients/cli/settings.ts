@@ -1,7 +1,13 @@
 /** The commands for settings and quotas. */
 
 import { durationText } from "../contract/duration.ts";
-import type { ClusterSettings, QuotaInfo, SettingsChange } from "../contract.ts";
+import {
+  type ClusterSettings,
+  EVICTION_POLICIES,
+  type EvictionPolicy,
+  type QuotaInfo,
+  type SettingsChange,
+} from "../contract.ts";
 import { UsageError, type Values, wholeNumber } from "./arguments.ts";
 import { type Context, EXIT } from "./context.ts";
 import { intervalMs } from "./durations.ts";
@@ -68,7 +74,11 @@ export async function quota(
     keysMax: wholeNumber("max-keys", values["max-keys"]),
     bytesWarn: wholeNumber("warn-bytes", values["warn-bytes"]),
     keysWarn: wholeNumber("warn-keys", values["warn-keys"]),
+    evict: policyOf(values.evict),
   };
+  if (limits.evict !== undefined && (limits.bytesMax ?? limits.keysMax) === undefined) {
+    throw new UsageError("--evict needs --max-bytes or --max-keys");
+  }
   const db = wholeNumber("db", values.db);
   const hasLimits = Object.values(limits).some((each) => each !== undefined);
   if (hasLimits && values.off) throw new UsageError("give either limits or --off");
@@ -86,6 +96,12 @@ export async function quota(
   return EXIT.ok;
 }
 
+function policyOf(typed: string | undefined): EvictionPolicy | undefined {
+  const policy = EVICTION_POLICIES.find((known) => known === typed);
+  if (policy !== undefined || typed === undefined) return policy;
+  throw new UsageError(`--evict must be ${EVICTION_POLICIES.join(" or ")}, not ${shown(typed)}`);
+}
+
 function quotaLine(quota: QuotaInfo): string {
   const { prefix, bytes, keys, bytesMax, keysMax, bytesWarn, keysWarn, warned } = quota;
   const where = quota.db === undefined ? "" : ` in database ${quota.db}`;
@@ -95,5 +111,6 @@ function quotaLine(quota: QuotaInfo): string {
     ...(keysWarn === undefined ? [] : [`${keysWarn} keys`]),
   ].join(", ");
   const warning = warns === "" ? "" : `\t${warned === true ? "beyond" : "warns at"} ${warns}`;
-  return `${name}\t${bytes}/${bytesMax ?? "-"} bytes\t${keys}/${keysMax ?? "-"} keys${warning}`;
+  const policy = quota.evict === undefined ? "" : `\tevicts ${quota.evict}`;
+  return `${name}\t${bytes}/${bytesMax ?? "-"} bytes\t${keys}/${keysMax ?? "-"} keys${policy}${warning}`;
 }

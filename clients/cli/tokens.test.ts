@@ -201,6 +201,18 @@ test("quota shows what keys take, and changes what they may", async () => {
   assert.equal((await run("quota a --max-keys 5 --off"))[0], EXIT.usage);
 });
 
+test("a quota can evict, if it has a maximum", async () => {
+  const { run, cluster } = commandLine();
+  const quotas = [{ prefix: "c/", keysMax: 6, evict: "volatile", bytes: 0, keys: 0 }];
+  cluster.fault = () => ({ status: 200, body: { quotas, revision: 7 } });
+  await run("quota c/ --max-keys 6 --evict volatile");
+  assert.equal(cluster.seen.at(-1)?.body, '{"keysMax":6,"evict":"volatile"}');
+  assert.equal((await run("quota"))[1], "c/\t0/- bytes\t0/6 keys\tevicts volatile\n");
+  for (const wrong of ["--warn-keys 6 --evict allkeys", "--max-keys 6 --evict lru"]) {
+    assert.equal((await run(`quota c/ ${wrong}`))[0], EXIT.usage, wrong);
+  }
+});
+
 test("every request carries the token, from a file or from the environment", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "raft-kv-token-"));
   context.after(() => rmSync(directory, { recursive: true }));

@@ -137,6 +137,10 @@ export interface BackupInfo extends Infer<typeof backupFields> {}
 const backupSchema: Schema<BackupInfo> = object(backupFields);
 export const backupListSchema = object({ backups: listOf(backupSchema) });
 
+/** Which keys a full quota evicts: any, or only those with an expiry. */
+export const EVICTION_POLICIES = ["allkeys", "volatile"] as const;
+export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
+
 const quotaLimitFields = {
   /** Keys, values, and 256 bytes for each key. */
   bytesMax: optional(whole),
@@ -144,6 +148,8 @@ const quotaLimitFields = {
   /** Beyond these limits a warning is reported; nothing is refused. */
   bytesWarn: optional(whole),
   keysWarn: optional(whole),
+  /** Evicts keys to stay within `bytesMax` and `keysMax`. Without it, writes are refused. */
+  evict: optional(wordLike("allkeys", "volatile")),
 } as const;
 export interface QuotaLimits extends Infer<typeof quotaLimitFields> {}
 

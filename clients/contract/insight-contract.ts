@@ -46,6 +46,13 @@ const reportFields = {
   keys: optional(amount),
   stateBytes: optional(amount),
   stateBytesMax: optional(amount),
+  /**
+   * Set if a quota evicts. The counts are since the node's start, and hits and misses only its own.
+   * `bytes` is the size of these quotas, and `bytesMax` what they may grow to.
+   */
+  cache: optional(
+    object({ hits: amount, misses: amount, evictions: amount, bytes: amount, bytesMax: amount }),
+  ),
   diskFreeBytes: optional(amount),
   diskBytes: optional(amount),
   /** The time until the disk is full, at the rate of the last hour. */

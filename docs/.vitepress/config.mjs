@@ -12,7 +12,16 @@ const docs = new URL("../", import.meta.url);
 const sourceUrl = process.env.SOURCE_URL;
 
 /** The order of the sidebar. Every page that is not named here is under "Look up". */
-const USE = ["index", "guarantees", "limits", "recipes", "embedding", "coming-from", "moving"];
+const USE = [
+  "index",
+  "guarantees",
+  "limits",
+  "recipes",
+  "cache",
+  "embedding",
+  "coming-from",
+  "moving",
+];
 const RUN = [
   "three-machines",
   "kubernetes",

@@ -114,6 +114,7 @@ export type {
 } from "./2-commands/command/operation.ts";
 export type { DeadLetter, QueueChange, Receipt } from "./2-commands/command/queue-operation.ts";
 export { withRequestFingerprint } from "./2-commands/command/request-fingerprint.ts";
+export type { RequestKey } from "./2-commands/command/request-key.ts";
 export { mayHaveLongKeys, withShortEnds } from "./2-commands/command/short-ends.ts";
 export { SortedPuts } from "./2-commands/command/sorted-puts.ts";
 export type {
@@ -134,7 +135,6 @@ export {
   encodeSettle,
   encodeSystemWrite,
   encodeTransaction,
-  type RequestKey,
 } from "./2-commands/command/wide-command.ts";
 export { writesTwice } from "./2-commands/command/written-twice.ts";
 export type { NestedDone, NestedResult } from "./2-commands/results/nested-result.ts";
@@ -190,6 +190,13 @@ export {
   REPLY_EXCESS,
 } from "./3-execution/system/budget.ts";
 export {
+  ALL_QUOTAS,
+  isWithin,
+  QUOTAS,
+  quotaToName,
+  quotaToValue,
+} from "./3-execution/system/quota-record.ts";
+export {
   HISTORY_MS,
   NODE_AUTHOR,
   SESSIONS_MAX,
@@ -197,14 +204,7 @@ export {
   type SystemRecord,
   TOKENS_NEEDED,
 } from "./3-execution/system/system-space.ts";
-export {
-  ALL_QUOTAS,
-  isWarned,
-  QUOTAS,
-  quotaToName,
-  quotaToValue,
-  type Used,
-} from "./3-execution/system/usage.ts";
+export { isWarned, type Used } from "./3-execution/system/usage.ts";
 export { HISTORY_LEVEL } from "./3-execution/transaction/executor.ts";
 export { parseInteger } from "./3-execution/transaction/integer.ts";
 export { limitMetBy } from "./3-execution/transaction/limit-met.ts";
@@ -245,6 +245,7 @@ export type {
   WalkQuery,
 } from "./4-views/reader/reader.ts";
 export { isBeyondLimits } from "./5-machine/budgeted-commands.ts";
+export { EXCESS_PART_MAX } from "./5-machine/eviction/evictor.ts";
 export { type HistoryLimits, historyLimits } from "./5-machine/history-window.ts";
 export { FEATURE_LEVEL_MAX, KvStateMachine } from "./5-machine/kv-state-machine.ts";
 export { LongRules } from "./5-machine/long-rules.ts";

@@ -9,7 +9,6 @@ import {
   FEATURE_LEVEL_MAX,
   historyLimits,
   isSupportedCommand,
-  type KvReader,
   type KvResult,
   KvStateMachine,
   LongRules,
@@ -111,7 +110,8 @@ export function serveMachine(
     quota,
     trials: machine === store ? new TrialRules(store.reader, clocks) : undefined,
     longRules: machine === store ? new LongRules(store.reader, keeper !== undefined) : undefined,
-    calls: scriptHostOf(context, store.reader, clocks),
+    eviction: machine === store ? store.evictor : undefined,
+    calls: scriptHostOf(context, store, clocks),
     openTransport: port.open,
     log,
     promotesLearners: true,
@@ -138,13 +138,14 @@ export function serveMachine(
 
 function scriptHostOf(
   { channels, memory, clock, log }: NodeContext,
-  reader: KvReader,
+  { reader, evictor }: KvStateMachine,
   clocks: Clocks,
 ): ScriptHost {
   return new ScriptHost({
     channels,
     memory,
     reader,
+    evictor,
     clocks,
     workClock: { now: () => clock.now(), cpuMs: threadCpuMs },
     log: (text) => log.info({ text }, "a script logs a warning"),

@@ -179,6 +179,9 @@ export class Inbox<Result> implements TransportEvents<Result>, TickedReplica {
       case "busy-noted":
         this.#parts.longWork.announcements.noted(message);
         return;
+      case "keys-read":
+        if (!isGuest) requests.writes.evictions.heard(message);
+        return;
       case "repair-answer":
         // A late answer: this node asked before it became a replica again.
         return;

@@ -18,6 +18,7 @@ import type { Divergence } from "./health/state-guard.ts";
 import type { CalledBack } from "./members/recall.ts";
 import type { Caller, Claim, Membership, Transport, TransportEvents } from "./peer/index.ts";
 import type { CallRunner } from "./requests/calls.ts";
+import type { EvictionRules } from "./requests/eviction-rules.ts";
 import type { LongRules } from "./requests/long-commands.ts";
 import type { TrialRunner } from "./requests/trials.ts";
 
@@ -181,6 +182,8 @@ export interface ReplicaOptions<Result> {
   readonly trials?: TrialRunner | undefined;
   /** Undefined for a state machine without long commands. */
   readonly longRules?: LongRules<Result> | undefined;
+  /** Undefined for a state machine that evicts nothing. */
+  readonly eviction?: EvictionRules | undefined;
   /** Subscribes to the steps of this node's work (platform/progress.ts). */
   readonly onProgress?: ((listener: ProgressListener) => () => void) | undefined;
   /** The CPU time of this thread. Undefined: the clock stands for it. */

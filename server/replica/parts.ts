@@ -77,11 +77,7 @@ export function buildParts<Result>(options: ReplicaOptions<Result>, owner: Owner
   const checkpoints =
     keeper && new Checkpoints({ keeper, node, log, now, everyCommands: policy.everyEntries });
   const longWork = buildLongWork(options, owner, { node, linked, checkpoints });
-  const requests = buildRequests(
-    options,
-    { node, restored, longWork, linked, checkpoints },
-    askTurn,
-  );
+  const requests = buildRequests(options, { node, restored, longWork, linked, checkpoints }, owner);
   const isLinked = (id: NodeId): boolean => linked.has(id);
   const submit = (command: Uint8Array, done: () => void): void => {
     requests.writes.submit(command, false, done);
@@ -233,7 +229,7 @@ function buildLongWork<Result>(
 function buildRequests<Result>(
   options: ReplicaOptions<Result>,
   parts: Pick<Parts<Result>, "node" | "restored" | "longWork" | "linked" | "checkpoints">,
-  askTurn: () => void,
+  { askTurn, tell }: Owner,
 ): Requests<Result> {
   const { storage, machine, clock, wallClock, timing } = options;
   const { node, restored, longWork, linked, checkpoints } = parts;
@@ -253,6 +249,8 @@ function buildRequests<Result>(
     calls: options.calls,
     trials: options.trials,
     longRules: options.longRules,
+    eviction: options.eviction,
+    tell,
     longWork,
     checkpoints,
     isLinked: (id) => linked.has(id),

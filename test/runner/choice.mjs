@@ -113,6 +113,7 @@ const SLOW = [
   "test/virtual/failover.test.ts",
   "test/virtual/lagging.test.ts",
   "test/virtual/import-dry-run.test.ts",
+  "test/virtual/limits/cache.test.ts",
   "test/virtual/limits/long-work-expiry.test.ts",
   "test/virtual/limits/long-work.test.ts",
   "test/virtual/limits/snapshots.test.ts",

@@ -16,6 +16,7 @@ import { locksView } from "./locks.ts";
 import { membersView } from "./members/view.ts";
 import type { World } from "./model.ts";
 import { otherNodes, overview } from "./overview.ts";
+import { quotasView } from "./quotas.ts";
 import { keysHash, type Route, routeOf, shownDatabase, watchHash } from "./route.ts";
 import { plainKey } from "./shortcut.ts";
 import { signIn } from "./sign-in.ts";
@@ -27,6 +28,7 @@ const VIEWS = [
   ["keys", "Keys", keysHash("", undefined, 0), "k"],
   ["watch", "Watch", watchHash(""), "w"],
   ["locks", "Leases and locks", "#/locks", "l"],
+  ["quotas", "Quotas", "#/quotas", "q"],
   ["clients", "Clients", "#/clients", "c"],
   ["timeline", "Timeline", "#/timeline", "t"],
   ["members", "Members", "#/members", "m"],
@@ -188,6 +190,8 @@ function viewOf(route: Route, world: World, verdict: Verdict, look: () => void):
       return h(watchView, { prefix: route.prefix });
     case "locks":
       return h(locksView, {});
+    case "quotas":
+      return h(quotasView, { world });
     case "clients":
       return h(clientsView, {});
     case "timeline":

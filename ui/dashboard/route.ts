@@ -5,7 +5,16 @@
 import { type ByteString, escaped, unescaped } from "./bytes.ts";
 
 export type Route =
-  | { readonly view: "overview" | "timeline" | "clients" | "locks" | "members" | "backup" }
+  | {
+      readonly view:
+        | "overview"
+        | "timeline"
+        | "clients"
+        | "locks"
+        | "quotas"
+        | "members"
+        | "backup";
+    }
   | { readonly view: "keys"; readonly prefix: ByteString; readonly key: ByteString | undefined }
   | { readonly view: "watch"; readonly prefix: ByteString };
 
@@ -21,6 +30,7 @@ export function routeOf(hash: string): Route {
     case "timeline":
     case "clients":
     case "locks":
+    case "quotas":
     case "members":
     case "backup":
       return { view };

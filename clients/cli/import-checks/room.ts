@@ -33,7 +33,9 @@ export async function readRooms({ admin }: KvClient, options: CallOptions): Prom
     keys: Number.POSITIVE_INFINITY,
   };
   const quotas = await admin.quotas(options).catch(ifHidden([]));
-  const ofQuotas = quotas.map((quota): Room => {
+  // A quota that evicts makes room.
+  const refusing = quotas.filter(({ evict }) => evict === undefined);
+  const ofQuotas = refusing.map((quota): Room => {
     const prefix = inOrder(keyBytes(quota.prefix));
     return {
       name: `the quota of ${JSON.stringify(quota.prefix)}`,

@@ -49,6 +49,7 @@ export function unmetNeed(command: Command, isMet: Visit): Need | undefined {
       return first([isBackupNote(command.write) ? "backup" : "admin"], isMet);
     case "compact":
     case "drop-values":
+    case "evict":
     case "part":
       return first(["admin"], isMet);
     case "open-session":

@@ -8,6 +8,7 @@
 import { isWarned } from "../../kv/index.ts";
 import { wallTimeMs } from "../../platform/clock.ts";
 import { backupsIn, isMissed } from "../access/backup-notes.ts";
+import { CACHE_FIGURES } from "./cache.ts";
 import type { Meter } from "./meters.ts";
 import { PROCESS_FIGURES } from "./process-figures.ts";
 import type { Figure, Labels } from "./sources.ts";
@@ -325,6 +326,7 @@ export const FIGURES: readonly Figure[] = [
   ...CONSENSUS,
   ...STORAGE,
   ...STATE,
+  ...CACHE_FIGURES,
   ...PROCESS_FIGURES,
 ];
 

@@ -74,6 +74,17 @@ function codes(
   );
 }
 
+test("quotas that evict must leave room below the limit on the state, also for other keys", () => {
+  const of = (bytesMax: number, stateBytes: number) => {
+    const cache = { hits: 0, misses: 0, evictions: 0, bytes: 100, bytesMax };
+    return codes({}, { cache, stateBytes, stateBytesMax: 1_000 });
+  };
+  assert.deepEqual(
+    [of(800, 150), of(950, 100), of(800, 300)],
+    [[], ["cache-room 3"], ["cache-room 3"]],
+  );
+});
+
 test("a healthy cluster has nothing to look at, and each trouble has its finding", () => {
   assert.deepEqual(codes({}), []);
   const unheard = { isHeard: false, reason: "ECONNREFUSED" };

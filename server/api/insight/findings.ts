@@ -104,6 +104,18 @@ const RULES: readonly Rule[] = [
       text: `Node ${id} has used ${percent(stateBytes / stateBytesMax)} of the limit on the state.`,
       advice: `raft-kv server … --state-bytes-max ${2 * stateBytesMax}`,
     },
+  ({ id }, { cache, stateBytes = 0, stateBytesMax = Infinity }) => {
+    if (cache === undefined) return false;
+    const others = Math.max(0, stateBytes - cache.bytes);
+    return (
+      cache.bytesMax + others > NEAR * stateBytesMax && {
+        level: "warning",
+        code: "cache-room",
+        text: `The quotas that evict may grow to ${cache.bytesMax} bytes, and other keys use ${others}. That leaves too little of the ${stateBytesMax} bytes that node ${id} allows; at that limit, all writes are refused and nothing is evicted.`,
+        advice: "Lower --max-bytes with `raft-kv quota`, or raise --state-bytes-max.",
+      }
+    );
+  },
   ({ id }, { openFiles = 0, openFilesMax = 1 }) =>
     openFiles > NEAR * openFilesMax && {
       level: "warning",

@@ -12,6 +12,7 @@ import { backupsIn } from "../access/backup-notes.ts";
 import type { NodeGateway } from "../gateway.ts";
 import { Activity } from "./activity.ts";
 import { AuditLog } from "./audit-log.ts";
+import { cacheReport } from "./cache.ts";
 import { Causes } from "./causes.ts";
 import { type ClusterView, ClusterWatch } from "./cluster-view.ts";
 import { Histogram } from "./histogram.ts";
@@ -242,6 +243,7 @@ export class Insight {
       keys: holdings?.keys,
       stateBytes: holdings?.stateBytes,
       stateBytesMax: holdings?.stateBytesMax,
+      cache: cacheReport(gateway.reader),
       diskFreeBytes: disk?.freeBytes,
       diskBytes: disk?.bytes,
       diskLeftMs: this.#runway.leftMs,

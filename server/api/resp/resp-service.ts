@@ -11,7 +11,7 @@ import { SlicedWork, type Step } from "../../platform/sliced-work.ts";
 import { Keyring } from "../access/keyring.ts";
 import { LongCalls } from "../access/long-calls.ts";
 import type { Gateway, NodeGateway } from "../gateway.ts";
-import { Activity, type Client } from "../insight/index.ts";
+import { Activity, type Client, policyOf } from "../insight/index.ts";
 import { Waiting } from "./blocking/waiting.ts";
 import type { Channels } from "./channels/channels.ts";
 import { Notifications } from "./channels/notifications.ts";
@@ -154,7 +154,9 @@ export class RespService {
       },
       advertised: options.advertised,
       sentinels: () => sentinelsOf(gateway, options.channels.others),
-      info: (sections, isVisible) => infoText(gateway, this.#facts, sections, isVisible),
+      evictionIn: (database) => policyOf(gateway.reader.quotas, database),
+      info: (sections, isVisible, selected) =>
+        infoText(gateway, this.#facts, sections, { isVisible, selected }),
     };
   }
 

@@ -97,7 +97,8 @@ export class Commands {
    */
   #isAuthorized(command: Command): boolean {
     const { kind } = command;
-    if (kind === "compact" || kind === "drop-values" || kind === "malformed") return true;
+    const isOfLeader = kind === "compact" || kind === "drop-values" || kind === "evict";
+    if (isOfLeader || kind === "malformed") return true;
     return this.#state.executor.system.hasToken(command.author);
   }
 
@@ -132,6 +133,11 @@ export class Commands {
         return this.#state.executor.compactBefore(command.revision);
       case "drop-values":
         return this.#state.executor.dropValues(command.revision);
+      case "evict": {
+        const deleted = this.#state.executor.evict(command.victims);
+        this.#state.cache.evictions += deleted;
+        return { kind: "deleted", deleted, revision: this.#state.executor.revision };
+      }
       case "coordination":
         return this.#state.executor.coordinate(command.request, command.author);
       case "system":

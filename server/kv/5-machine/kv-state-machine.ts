@@ -54,6 +54,8 @@ import { nextJobDeadline } from "../4-views/reader/job-deadlines.ts";
 import { HeldKeys } from "../4-views/reader/key-view.ts";
 import type { HeldState, KvReader } from "../4-views/reader/reader.ts";
 import { Commands } from "./commands.ts";
+import { CacheUse } from "./eviction/cache-use.ts";
+import { Evictor } from "./eviction/evictor.ts";
 import { type HistoryLimits, HistoryWindow, historyLimits } from "./history-window.ts";
 import { Holders } from "./holders.ts";
 import { hasBudget, type KvState, PresentState } from "./present-state.ts";
@@ -88,6 +90,7 @@ export interface MachineOptions {
 export class KvStateMachine implements StateMachine<KvResult> {
   /** The protocols' read access to the state. */
   readonly reader: KvReader;
+  readonly evictor: Evictor;
   /** Only affects `stateBytes`. */
   peers: { readonly hasUnpackedPeer: boolean } = { hasUnpackedPeer: false };
   readonly #sessionLimits: SessionLimits;
@@ -124,7 +127,9 @@ export class KvStateMachine implements StateMachine<KvResult> {
       featureLevel: 0,
       clusterTime: 0,
       wallTimeMs: 0,
+      cache: new CacheUse(),
     };
+    this.evictor = new Evictor(this.#state);
     this.#commands = new Commands(this.#state);
     this.reader = new PresentState(this.#state, {
       capture: () => this.#captureForReader(),

@@ -42,6 +42,7 @@ import { keyReader } from "../4-views/reader/key-reader.ts";
 import type { HeldKeys } from "../4-views/reader/key-view.ts";
 import { countPage, listPage } from "../4-views/reader/list-page.ts";
 import type {
+  CacheCounts,
   Counted,
   HeldState,
   KvReader,
@@ -55,6 +56,7 @@ import type {
 } from "../4-views/reader/reader.ts";
 import { pinnedReader, revisionReader } from "../4-views/reader/revision-reader.ts";
 import { longNested } from "./budgeted-commands.ts";
+import type { CacheUse } from "./eviction/cache-use.ts";
 
 /** The state that applying the log has produced. Installing a snapshot replaces its fields. */
 export interface KvState {
@@ -65,6 +67,8 @@ export interface KvState {
   clusterTime: number;
   /** The latest wall-clock time of a leader among the applied entries. */
   wallTimeMs: number;
+  /** Belongs to this node alone, and stays when a snapshot is installed. */
+  readonly cache: CacheUse;
 }
 
 export function hasBudget({ featureLevel }: Readonly<KvState>): boolean {
@@ -164,6 +168,19 @@ export class PresentState implements KvReader {
   /** The use of each quota, in the order of their prefixes. */
   get quotas(): readonly Used[] {
     return this.#state.executor.usage.used;
+  }
+
+  get evicts(): boolean {
+    return this.#state.executor.usage.evicting.length > 0;
+  }
+
+  get cache(): CacheCounts {
+    return this.#state.cache;
+  }
+
+  noteRead(key: ByteString, isFound?: boolean): void {
+    const { evicting } = this.#state.executor.usage;
+    if (evicting.length > 0) this.#state.cache.read(evicting, key, isFound);
   }
 
   get system(): SystemReader {

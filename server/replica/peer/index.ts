@@ -10,6 +10,7 @@ export type {
   Forward,
   ForwardResults,
   HelperState,
+  KeysRead,
   LeaderAnswer,
   LeaderQuestion,
   PeerMessage,

@@ -138,6 +138,14 @@ export interface BusyNoted {
   readonly number: number;
 }
 
+/** The hashes of keys that were read at a member, for the leader's choice of what to evict. */
+export interface KeysRead {
+  readonly kind: "keys-read";
+  readonly from: number;
+  readonly to: number;
+  readonly hashes: Uint8Array;
+}
+
 /** Messages between replicas that do not belong to Raft. Like an envelope, they may get lost. */
 export type ReplicaMessage =
   | RepairRequest
@@ -147,7 +155,8 @@ export type ReplicaMessage =
   | LeaderQuestion
   | LeaderAnswer
   | Busy
-  | BusyNoted;
+  | BusyNoted
+  | KeysRead;
 
 export type PeerMessage<Result = KvResult> =
   | { readonly kind: "raft"; readonly envelope: Envelope }

@@ -23,6 +23,7 @@ function setUp() {
     },
   };
   const calls = new Calls<number>({
+    hold: () => assert.fail("no call waits for evictions"),
     room: { bytes: Number.POSITIVE_INFINITY },
     ...NOTHING_LONG,
     runner,
@@ -102,6 +103,7 @@ test("calls without effects that do not fit together run in turns of their own",
   let answered = 0;
   let turns = 0;
   const calls = new Calls({
+    hold: () => assert.fail("no call waits for evictions"),
     room: { bytes: Number.POSITIVE_INFINITY },
     ...NOTHING_LONG,
     runner,

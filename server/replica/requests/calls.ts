@@ -21,6 +21,8 @@ import type { ResultRoom } from "./result-room.ts";
 export interface CallsRun<Result> {
   /** The positions of the calls that ran. The others have to run another time. */
   readonly ran: readonly number[];
+  /** The positions of the calls that did nothing, and must wait for evictions (evictions.ts). */
+  readonly held?: readonly number[];
   /** The effects. Undefined if the calls neither changed nor saw anything. */
   readonly command: Uint8Array | undefined;
   /**
@@ -75,6 +77,8 @@ interface Deps<Result> {
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
   /** Gets a call that is long work. */
   readonly defer: (command: Uint8Array, waiter: Waiter<Result>) => void;
+  /** Gets a call that must wait for evictions. */
+  readonly hold: (call: Waiting<Result>) => void;
   readonly askTurn: () => void;
 }
 
@@ -167,8 +171,10 @@ export class Calls<Result> {
       return undefined;
     }
     const calls = run.ran.flatMap((at) => first[at] ?? []);
-    const ran = new Set(calls);
-    this.#waiting = this.#waiting.filter((call) => !ran.has(call));
+    const held = run.held?.flatMap((at) => first[at] ?? []) ?? [];
+    const gone = new Set(calls.concat(held));
+    this.#waiting = this.#waiting.filter((call) => !gone.has(call));
+    for (const call of held) this.#deps.hold(call);
     if (run.command !== undefined) return this.#effects(run.command, run, calls);
     if (this.#waiting.length > 0) this.#deps.askTurn();
     this.#settle(calls, run.answers(undefined) ?? []);

@@ -1,9 +1,10 @@
 /**
  * Decides when a command that the leader has accepted goes to the proposer. Most commands go at
- * once. The others wait in one of three places:
+ * once. The others wait in one of four places:
  *
  * - with the calls (calls.ts), if the leader must run or try the command first;
  * - with the long commands (long-commands.ts), which take turns;
+ * - for evictions (evictions.ts), if the command adds to a quota that is far beyond its limit;
  * - behind the calls, while a call needs a state that no write changes.
  */
 import type { LogIndex, MonotonicMs, RaftNode } from "../../../raft/index.ts";
@@ -12,6 +13,8 @@ import type { LongWork } from "../long-work/long-work.ts";
 import type { Refusal, WriteOutcome } from "../outcome.ts";
 import type { Transport } from "../peer/index.ts";
 import { type CallRunner, Calls, type Waiting } from "./calls.ts";
+import type { EvictionRules } from "./eviction-rules.ts";
+import { Evictions, type EvictionsDeps } from "./evictions.ts";
 import { LongCommands, type LongRules } from "./long-commands.ts";
 import type { Waiter } from "./pending-proposals.ts";
 import type { Proposer, ProposerDeps, Unproposed } from "./proposer.ts";
@@ -19,8 +22,9 @@ import type { ResultRoom } from "./result-room.ts";
 import type { Trials } from "./trials.ts";
 
 export interface LeaderQueueDeps<Result>
-  extends Pick<ProposerDeps, "requestClock" | "requestTimeoutMs" | "service" | "askTurn"> {
-  readonly node: Pick<RaftNode, "term" | "lastIndex">;
+  extends Pick<ProposerDeps, "requestClock" | "requestTimeoutMs" | "service" | "askTurn">,
+    EvictionsDeps {
+  readonly node: Pick<RaftNode, "term" | "lastIndex" | "role" | "leaderId">;
   readonly calls?: CallRunner<Result> | undefined;
   readonly longRules?: LongRules<Result> | undefined;
   readonly longWork: Pick<LongWork, "attempt" | "isRested" | "beganAt">;
@@ -33,11 +37,12 @@ interface Parts<Result> {
   readonly answer: (waiter: Waiter<Result>, outcome: WriteOutcome<Result>) => void;
 }
 
-/** A long command is refused before its origin gives up, so the client learns a certain outcome. */
-const LONG_PATIENCE_PART = 3 / 4;
+/** A command is refused before its origin gives up, so that the client learns a certain outcome. */
+const PATIENCE_PART = 3 / 4;
 
 export class LeaderQueue<Result> {
   readonly long: LongCommands<Result>;
+  readonly evictions: Evictions<Result>;
   readonly #deps: LeaderQueueDeps<Result>;
   readonly #parts: Parts<Result>;
   readonly #calls: Calls<Result>;
@@ -49,11 +54,13 @@ export class LeaderQueue<Result> {
     this.#parts = parts;
     const { longWork, room, service, askTurn } = deps;
     const { proposer, answer } = parts;
+    this.evictions = new Evictions(deps, proposer);
     this.#calls = new Calls({
       runner: deps.calls,
       longWork,
       room,
       answer,
+      hold: (call) => this.#hold(call),
       defer: (command, waiter) => this.addLong(command, waiter),
       askTurn,
     });
@@ -65,6 +72,11 @@ export class LeaderQueue<Result> {
       service,
       answer,
       askTurn,
+      holds: (write) => {
+        const mustWait = deps.eviction?.mustWait(write.command) === true;
+        if (mustWait) this.#hold(write);
+        return mustWait;
+      },
       refusalOf: (command) =>
         service.distrust ?? proposer.refusalOf(command, LONG_COMMAND_BYTES_MAX),
       propose: (part, done, asOf) =>
@@ -73,15 +85,24 @@ export class LeaderQueue<Result> {
   }
 
   get size(): number {
-    return this.#calls.size + this.#behindCalls.length + this.long.size;
+    return this.#calls.size + this.#behindCalls.length + this.long.size + this.evictions.size;
   }
 
   add(command: Uint8Array, waiter: Waiter<Result>): void {
-    const { node, requestClock: clock, requestTimeoutMs, service, longRules } = this.#deps;
+    const {
+      node,
+      requestClock: clock,
+      requestTimeoutMs,
+      service,
+      longRules,
+      eviction,
+    } = this.#deps;
     const { trials, proposer } = this.#parts;
     const isCall = this.#calls.isCall(command);
     if (longRules?.isLarge(command) === true) this.addLong(command, waiter);
-    else if (isCall || trials.isNeeded(command, node.term)) {
+    else if (!isCall && eviction?.isOn === true && eviction.mustWait(command)) {
+      this.#hold({ command, waiter });
+    } else if (isCall || trials.isNeeded(command, node.term)) {
       const patientUntilMs = clock.now() + requestTimeoutMs;
       this.#calls.add({ command, waiter, patientUntilMs, needsTrial: !isCall });
     } else if (this.#calls.needsAlone) {
@@ -92,17 +113,34 @@ export class LeaderQueue<Result> {
 
   addLong(command: Uint8Array, waiter: Waiter<Result>): void {
     const { requestClock, requestTimeoutMs } = this.#deps;
-    const patientUntilMs = requestClock.now() + LONG_PATIENCE_PART * requestTimeoutMs;
+    const patientUntilMs = requestClock.now() + PATIENCE_PART * requestTimeoutMs;
     this.long.add({ command, waiter, patientUntilMs });
   }
 
   /** Called in each turn in which this node may propose. */
   advance(appliedIndex: LogIndex, transport: Pick<Transport<Result>, "isBehindWithResults">): void {
+    const { eviction } = this.#deps;
+    const isEvicting = eviction !== undefined && (eviction.isOn || this.evictions.size > 0);
+    // Otherwise scripts would run only to find that they must wait.
+    if (isEvicting && this.#calls.size > 0 && eviction.isBehind) this.#evict(eviction);
     if (this.long.size > 0) this.long.advance();
     // While results wait, the loop asks for another turn.
     if (this.#calls.size > 0 && transport.isBehindWithResults?.() !== true) {
       this.#runCalls(appliedIndex);
     }
+    if (isEvicting) this.#evict(eviction);
+  }
+
+  /** Like any write, an eviction waits while a call needs a state that nothing changes. */
+  #evict(rules: EvictionRules): void {
+    if (this.#calls.needsAlone) return;
+    for (const { command, waiter } of this.evictions.advance(rules)) this.add(command, waiter);
+  }
+
+  #hold({ command, waiter }: Unproposed<Result>): void {
+    const { requestClock, requestTimeoutMs } = this.#deps;
+    const patientUntilMs = requestClock.now() + PATIENCE_PART * requestTimeoutMs;
+    this.evictions.hold({ command, waiter, patientUntilMs });
   }
 
   /** Whether a call has waited for the state at this index. */
@@ -112,7 +150,13 @@ export class LeaderQueue<Result> {
 
   tick(nowMs: MonotonicMs): void {
     const { service, askTurn } = this.#deps;
-    for (const { waiter } of [...this.#calls.take(nowMs), ...this.long.take(nowMs)]) {
+    this.evictions.tick();
+    const late = [
+      ...this.#calls.take(nowMs),
+      ...this.long.take(nowMs),
+      ...this.evictions.take(nowMs),
+    ];
+    for (const { waiter } of late) {
       this.#parts.answer(waiter, service.writeRefusal("overloaded"));
     }
     if (this.#behindCalls.some(({ patientUntilMs }) => patientUntilMs <= nowMs)) this.#goOn();
@@ -130,7 +174,13 @@ export class LeaderQueue<Result> {
   take(): readonly Unproposed<Result>[] {
     const batch = this.#parts.proposer.take();
     const behind = this.#behindCalls.splice(0);
-    return [...this.long.take(), ...this.#calls.take(), ...batch, ...behind];
+    return [
+      ...this.long.take(),
+      ...this.#calls.take(),
+      ...batch,
+      ...behind,
+      ...this.evictions.take(),
+    ];
   }
 
   /** Runs calls. If a call needs it, other writes wait until everything in the log is applied. */

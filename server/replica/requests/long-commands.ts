@@ -49,6 +49,8 @@ interface Deps<Result> {
   readonly service: Pick<Service, "writeRefusal">;
   /** Why the leader does not append a long command. */
   readonly refusalOf: (command: Uint8Array) => Refusal | undefined;
+  /** Takes the command, and returns true, if it must wait for evictions (evictions.ts). */
+  readonly holds: (write: Waiting<Result>) => boolean;
   readonly room: Pick<ResultRoom, "bytes">;
   /** Appends an entry with this part alone. */
   readonly propose: (part: Uint8Array, done: Done<Result>, asOf?: ClusterTime) => void;
@@ -182,6 +184,7 @@ export class LongCommands<Result> {
   #begin(write: Waiting<Result>): void {
     const { rules, refusalOf, room, answer, service } = this.#deps;
     this.#waiting.shift();
+    if (this.#deps.holds(write)) return;
     const refusal = refusalOf(write.command);
     const needsTrial = refusal === undefined && this.#needsTrial;
     const result = needsTrial ? rules?.refusalByMemory(write.command, room.bytes) : undefined;

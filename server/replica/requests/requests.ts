@@ -11,6 +11,7 @@ import type { Quota, ReplicatedMachine } from "../options.ts";
 import type { Transport } from "../peer/index.ts";
 import type { Checkpoints } from "../snapshots/checkpoints.ts";
 import type { CallRunner } from "./calls.ts";
+import type { EvictionsDeps } from "./evictions.ts";
 import type { LongRules } from "./long-commands.ts";
 import { Reads } from "./reads.ts";
 import { ResultRoom } from "./result-room.ts";
@@ -18,7 +19,7 @@ import { Service } from "./service.ts";
 import type { TrialRunner } from "./trials.ts";
 import { Writes } from "./writes.ts";
 
-interface Deps<Result> {
+interface Deps<Result> extends Pick<EvictionsDeps, "eviction" | "tell"> {
   readonly node: RaftNode;
   readonly storage: Storage;
   readonly machine: Pick<ReplicatedMachine<unknown>, "revision" | "featureLevel">;

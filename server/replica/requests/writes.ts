@@ -21,6 +21,7 @@ import {
 } from "../../../raft/index.ts";
 import type { Milestones, WriteOutcome } from "../outcome.ts";
 import type { Forward, ForwardResults, Transport } from "../peer/index.ts";
+import type { Evictions } from "./evictions.ts";
 import { ExplainedWrites } from "./explained-writes.ts";
 import { ForwardIntake, ForwardOrigin } from "./forwarder.ts";
 import { HeldWrites } from "./held-writes.ts";
@@ -82,6 +83,10 @@ export class Writes<Result> {
   /** The number of processes whose forwarded writes are counted. */
   get remembered(): number {
     return this.#intake.remembered;
+  }
+
+  get evictions(): Pick<Evictions<Result>, "heard"> {
+    return this.#accepted.evictions;
   }
 
   get longRoomBytes(): number {

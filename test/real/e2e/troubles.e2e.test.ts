@@ -151,8 +151,11 @@ test("a quota that is nearly used up, and a backup that failed", async () => {
     const kv = clientOf(cluster);
     await kv.admin.setQuota("shop/", { keysWarn: 1 });
     for (const key of ["shop/a", "shop/b"]) await kv.put(key, "");
-    await kv.close();
     await complains(cluster.endpoints, "quota");
+    await kv.admin.setQuota("cache/", { bytesMax: 2 ** 40, evict: "allkeys" });
+    await complains(cluster.endpoints, "cache-room");
+    await kv.admin.setQuota("cache/", undefined);
+    await kv.close();
     await alerts(cluster, calm, "RaftKvQuota");
     const [endpoint = ""] = cluster.endpoints;
     const place = join(cluster.node(1).directory, "identity");

@@ -204,6 +204,7 @@ export class GuardedNode {
       machine: this.machine,
       acceptsCommand: isSupportedCommand,
       calls: this.#scriptHost(clock),
+      eviction: this.machine.evictor,
       trials: new TrialRules(this.machine.reader, this.clocks),
       longRules: new LongRules(this.machine.reader),
       keeper: this.#cluster.keeperFor(this),
@@ -252,6 +253,7 @@ export class GuardedNode {
   /** Scripts do not see time pass here, so only their other limits end them. */
   #scriptHost(clock: SimulatedClock): CallRunner<KvResult> {
     const host = new ScriptHost({
+      evictor: this.machine.evictor,
       reader: this.machine.reader,
       channels: new Channels(clock),
       clocks: this.clocks,

@@ -9,7 +9,7 @@ import {
   type CommandBudget,
   type CommandLimits,
   encodeSystemWrite,
-  QUOTAS,
+  quotaToName,
   quotaToValue,
 } from "../../../server/kv/index.ts";
 import { commandLimitsWith } from "../../../server/kv/testing/limits.ts";
@@ -145,7 +145,7 @@ export class RedisCluster extends GuardedCluster {
   /** Hands a quota to the leader, or its removal, and does not wait for the log. */
   setQuota(prefix: string, limits: Parameters<typeof quotaToValue>[0] | undefined): void {
     const value = limits === undefined ? undefined : quotaToValue(limits);
-    const changes = [{ name: `${QUOTAS}${prefix}`, value, ttlMs: 0 }];
+    const changes = [{ name: quotaToName(prefix), value, ttlMs: 0 }];
     const { clock, replica } = this.leader;
     const command = encodeSystemWrite({ compares: [], changes });
     clock.deliver(() => replica.submit(command, true, () => {}));

@@ -38,6 +38,7 @@ const STORE_USES = [
   "past read: compacted",
   "past read: ahead",
   "records expired",
+  "keys evicted",
   "lock handed over",
   "watch events",
   "watch snapshots",

@@ -97,6 +97,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   tally.count("traces judged", traces.traces);
   tally.count("steps judged", traces.steps);
   tally.count("records expired", ledger.expired);
+  tally.count("keys evicted", ledger.specification.evicted);
   tally.count("items popped", cluster.queues.popped);
   tally.count("entries delivered", cluster.groups.delivered);
   tally.count("lock handed over", ledger.specification.handOvers);

@@ -51,6 +51,10 @@ export class RangeReading {
     return arranged(this.#kvs, this.#count, this.#request, this.#taken);
   }
 
+  get hasFound(): boolean {
+    return this.#count > 0;
+  }
+
   /** Returns the records since the last call, if no later one can come before them. */
   take(): readonly KeyValue[] {
     if (!this.#isInOrder) return [];

@@ -50,7 +50,8 @@ export function range(
     answer(refusal);
     return;
   }
-  const missing = gateway.guard?.missing(needOf("read", keysOf(request)));
+  const keys = keysOf(request);
+  const missing = gateway.guard?.missing(needOf("read", keys));
   if (missing !== undefined) {
     answer(PERMISSION_DENIED);
     return;
@@ -61,6 +62,7 @@ export function range(
     const { memory } = parts;
     const isComplete = reading.step(records);
     const { bytes } = reading;
+    if ("key" in keys) records.noteRead?.(keys.key, reading.hasFound);
     if (isComplete && (bytes <= SMALL_BYTES || memory.hasRoom("etcd-buffers", bytes))) {
       return answer(reading.refusal ?? { header: parts.identity.header(), ...reading.rest });
     }

@@ -2,7 +2,7 @@
  * The bodies of the admin calls. These schemas check them and describe them in the API document.
  */
 import * as z from "zod";
-import { LIMITS, RIGHTS } from "../../../../clients/contract.ts";
+import { EVICTION_POLICIES, LIMITS, RIGHTS } from "../../../../clients/contract.ts";
 import { BUDGET_CEILING, BUDGET_FLOOR } from "../../../platform/limits.ts";
 import { text, whole } from "../request/field-schemas.ts";
 
@@ -100,6 +100,12 @@ export const quotaWanted = z
     keysWarn: amount
       .optional()
       .describe("Beyond this number of keys a warning is reported; nothing is refused."),
+    evict: z
+      .enum(EVICTION_POLICIES, { error: `is ${EVICTION_POLICIES.join(" or ")}` })
+      .optional()
+      .describe(
+        "Evicts keys to stay within bytesMax and keysMax, instead of refusing writes: any keys, or only those with an expiry.",
+      ),
   })
   .describe("The limits for all keys with a prefix.");
 

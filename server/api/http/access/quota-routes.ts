@@ -8,6 +8,7 @@ import {
   isWarned,
   keyIn,
   LEVEL_6,
+  LEVEL_8,
   nameOf,
   quotaToName,
   quotaToValue,
@@ -29,6 +30,8 @@ const QUOTAS_MAX = 100;
 const PREFIX_BYTES_MAX = 1_000;
 
 const NO_LIMIT = "Give bytesMax, keysMax, bytesWarn or keysWarn; DELETE removes a quota.";
+
+const NO_MAXIMUM = "A quota that evicts needs bytesMax or keysMax.";
 
 const quotaQuery = forwardQuery.extend({
   db: QUERY.db,
@@ -76,7 +79,10 @@ quotaRoutes.add(
       );
     }
     if (Object.keys(body).length === 0) return respondError("BAD_REQUEST", NO_LIMIT);
-    const level = query.db === 0 ? 0 : LEVEL_6;
+    if (body.evict !== undefined && (body.bytesMax ?? body.keysMax) === undefined) {
+      return respondError("BAD_REQUEST", NO_MAXIMUM);
+    }
+    const level = Math.max(query.db === 0 ? 0 : LEVEL_6, body.evict === undefined ? 0 : LEVEL_8);
     return writeSystem(c.var, put(keyIn(query.db, query.prefix), quotaToValue(body)), { level });
   },
 );
@@ -108,7 +114,7 @@ function put(prefix: ByteString, value: ByteString | undefined): Decide<"too-man
 }
 
 function shown(used: Used): QuotaInfo {
-  const { prefix, bytesMax, keysMax, bytesWarn, keysWarn, bytes, keys } = used;
+  const { prefix, bytesMax, keysMax, bytesWarn, keysWarn, evict, bytes, keys } = used;
   return {
     ...(databaseOf(prefix) === 0 ? {} : { db: databaseOf(prefix) }),
     prefix: Buffer.from(nameOf(prefix), "latin1").toString(),
@@ -116,6 +122,7 @@ function shown(used: Used): QuotaInfo {
     ...(keysMax === 0 ? {} : { keysMax }),
     ...(bytesWarn === 0 ? {} : { bytesWarn }),
     ...(keysWarn === 0 ? {} : { keysWarn }),
+    ...(evict === undefined ? {} : { evict }),
     bytes,
     keys,
     ...(isWarned(used) ? { warned: true } : {}),

@@ -127,9 +127,11 @@ collectionRoutes.add(
     const { gateway, param, query } = c.var;
     const key = keyIn(query.db, param);
     const asked = { from: query.cursor, limit: query.limit, reverse: query.reverse === true };
-    const answer = await runRead(gateway, readOf(query), ({ withCollections, revision }, used) => {
+    const answer = await runRead(gateway, readOf(query), (reader, used) => {
+      const { withCollections, revision } = reader;
       const view = withCollections.view();
       const record = view.get(key);
+      reader.noteRead(key, record !== undefined);
       const extras = { used, revision };
       const absent = (message: string) => errorResponse("NOT_FOUND", message, extras);
       if (record === undefined) return absent("There is no such key.");

@@ -195,6 +195,7 @@ function getKey({ deps, request, param, query, header }: RouteCall<Get>): Answer
   return runReadAt(deps.gateway, read, at, (reader, used) => {
     const { revision } = reader;
     const record = reader.get(key);
+    reader.noteRead?.(key, record !== undefined);
     if (record === undefined) {
       const message = absentText(deps.gateway.reader, key, revision);
       return errorResponse("NOT_FOUND", message, { used, revision });

@@ -2,8 +2,13 @@
  * POST /v1/txn. A transaction that writes is one command of the log; one that only reads is
  * evaluated on the state, confirmed like any other read.
  */
-
-import { encodeTransaction, type Transaction } from "../../../kv/index.ts";
+import {
+  byteStringOf,
+  encodeTransaction,
+  type KvReader,
+  type Transaction,
+  type TransactionDone,
+} from "../../../kv/index.ts";
 import type { ReadRequest } from "../../../replica/outcome.ts";
 import { keysOfTransaction, missingForTransaction } from "../../access/needs.ts";
 import { carriedLimitOf } from "../../access/value-limit.ts";
@@ -95,6 +100,7 @@ function read(
   return runRead(gateway, asked, (reader, used) => {
     const result = reader.evaluate(transaction);
     if (result.kind === "refused") return commandRefusedResponse(result);
+    noteReads(reader, transaction, result);
     const headers = readHeaders(reader.revision, used);
     return transactionAnswer(result, shownKeys(transaction), headers, {
       request,
@@ -102,6 +108,15 @@ function read(
       clocks: gateway.clocks,
     });
   });
+}
+
+function noteReads(reader: KvReader, transaction: Transaction, done: TransactionDone): void {
+  const operations = done.succeeded ? transaction.whenMet : transaction.otherwise;
+  for (const [at, operation] of operations.entries()) {
+    const result = done.results === "omitted" ? undefined : done.results[at];
+    if (operation.kind !== "get" || result?.kind !== "record") continue;
+    reader.noteRead(byteStringOf(operation.key), result.record !== undefined);
+  }
 }
 
 function write(

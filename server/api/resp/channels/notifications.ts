@@ -42,6 +42,7 @@ const LETTERS = [...`${ALL_CLASSES}nKEm`];
 const CLASSES: Readonly<Record<string, string>> = {
   set: "$",
   expired: "x",
+  evicted: "e",
   hset: "h",
   hdel: "h",
   rpush: "l",
@@ -248,9 +249,16 @@ const OF_COLLECTIONS = {
   stream: ["xadd", "xdel", "xadd"],
 } as const;
 
+const OF_DELETIONS = {
+  write: "del",
+  expired: "expired",
+  lease: "expired",
+  evicted: "evicted",
+} as const;
+
 /** History has what became of a key, and not by which command. */
 function eventsOf(change: RecordChange): string[] {
-  if (change.kind === "delete") return [change.cause === "write" ? "del" : "expired"];
+  if (change.kind === "delete") return [OF_DELETIONS[change.cause]];
   const { record } = change;
   // A key that was deleted and created again in one revision has nothing to do with its past.
   const previous = record.createRevision === record.revision ? undefined : change.previous;

@@ -47,7 +47,7 @@ test("INFO has the fields that tools expect, on every node", async () => {
   const commands = ["SET a 1", "SET b 1 EX 100", "SET c 1 EX 100", "PERSIST c"];
   await talker.say(commands.map((command) => encode(command.split(" "))).join(""));
   gateway.statusOverrides = { uptimeMs: 49 * 3_600_000 };
-  const info = tableOf(infoText(gateway, FACTS, [], () => true));
+  const info = tableOf(infoText(gateway, FACTS, [], { isVisible: () => true, selected: 0 }));
   assert.equal(info.get("role"), "master");
   assert.equal(info.get("raft_role"), "follower");
   assert.equal(info.get("cluster_enabled"), "0");
@@ -62,7 +62,10 @@ test("the keyspace has a line for each visible database with keys", async () => 
   talker.gateway.raiseLevel(LEVEL_6);
   const commands = ["SELECT 1", "SET a 1", "SADD b 1", "EXPIRE b 9", "SELECT 2", "SET a 1"];
   await talker.say(commands.map((command) => encode(command.split(" "))).join(""));
-  const info = infoText(talker.gateway, FACTS, ["keyspace"], (database) => database < 2);
+  const info = infoText(talker.gateway, FACTS, ["keyspace"], {
+    isVisible: (database) => database < 2,
+    selected: 0,
+  });
   assert.equal(info, "# Keyspace\r\ndb1:keys=2,expires=1,avg_ttl=0\r\n");
 });
 

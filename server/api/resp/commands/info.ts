@@ -1,7 +1,8 @@
 /** The reply to INFO: the fields that tools expect, as far as they are true for this node. */
+import type { EvictionPolicy } from "../../../../clients/contract.ts";
 import { DATABASES, keyIn } from "../../../kv/index.ts";
 import type { Gateway } from "../../gateway.ts";
-import type { Meter } from "../../insight/index.ts";
+import { type Meter, policyOf } from "../../insight/index.ts";
 import { REDIS_VERSION } from "../version.ts";
 import {
   type Figures,
@@ -26,6 +27,11 @@ export interface ServerFacts extends Figures {
   readonly misses: number;
 }
 
+interface Databases {
+  readonly isVisible: (database: number) => boolean;
+  readonly selected: number;
+}
+
 const SOFTWARE = { redis_version: REDIS_VERSION, server_name: "raft-kv", redis_mode: "standalone" };
 const ALL = new Set(["", "all", "default", "everything"]);
 
@@ -34,13 +40,13 @@ export function infoText(
   gateway: Gateway,
   facts: ServerFacts,
   wanted: readonly string[],
-  isVisible: (database: number) => boolean,
+  { isVisible, selected }: Databases,
 ): string {
   const keyspace = keyspaceOf(gateway, DATABASES.filter(isVisible));
   // As in Redis, this long section is not among the default ones.
   const isAsked = wanted.some((name) => ["all", "everything", "commandstats"].includes(name));
   const more = isAsked ? { commandstats: Object.fromEntries(facts.meters.map(statsOf)) } : {};
-  return textOf({ ...sectionsOf(gateway, facts), ...more, keyspace }, wanted);
+  return textOf({ ...sectionsOf(gateway, facts, selected), ...more, keyspace }, wanted);
 }
 
 /** A script runs on the leader, whichever node was asked, so it learns what holds for all nodes. */
@@ -66,8 +72,16 @@ export function runIdOf({
   return `${clusterId}-${nodeId}`.padEnd(40, "0").slice(0, 40);
 }
 
+/** Returns the name of the nearest policy of Redis. */
+export function policyName(policy: EvictionPolicy | undefined): string {
+  return policy === undefined ? "noeviction" : `${policy}-lfu`;
+}
+
 /** Alerts compare `used_memory` with `maxmemory`, so it is what counts against that limit. */
-function memoryOf({ holdings }: ReturnType<Gateway["status"]>): Section {
+function memoryOf(
+  { holdings }: ReturnType<Gateway["status"]>,
+  policy: EvictionPolicy | undefined,
+): Section {
   const { stateBytes = 0, stateBytesPeak = 0, stateBytesMax = 0 } = holdings ?? {};
   return {
     used_memory: stateBytes,
@@ -78,7 +92,7 @@ function memoryOf({ holdings }: ReturnType<Gateway["status"]>): Section {
     used_memory_peak_perc: `${(stateBytesPeak && (100 * stateBytes) / stateBytesPeak).toFixed(2)}%`,
     maxmemory: stateBytesMax,
     maxmemory_human: inMebibytes(stateBytesMax),
-    maxmemory_policy: "noeviction",
+    maxmemory_policy: policyName(policy),
   };
 }
 
@@ -92,7 +106,11 @@ function statsOf({ command, count, seconds, errors, failures }: Meter): readonly
   ];
 }
 
-function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<string, Section>> {
+function sectionsOf(
+  gateway: Gateway,
+  facts: ServerFacts,
+  selected: number,
+): Readonly<Record<string, Section>> {
   const status = gateway.status();
   const isLeader = status.role === "leader";
   return {
@@ -113,7 +131,10 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
       tracking_clients: facts.trackingClients,
       cluster_connections: 0,
     },
-    memory: { ...memoryOf(status), ...memoryFigures(facts) },
+    memory: {
+      ...memoryOf(status, policyOf(gateway.reader.quotas, selected)),
+      ...memoryFigures(facts),
+    },
     persistence: { loading: status.caughtUp ? 0 : 1, aof_enabled: 1, rdb_bgsave_in_progress: 0 },
     stats: {
       total_connections_received: facts.connections,
@@ -123,7 +144,7 @@ function sectionsOf(gateway: Gateway, facts: ServerFacts): Readonly<Record<strin
       total_error_replies: facts.meters.reduce((sum, { errors }) => sum + errors, 0),
       keyspace_hits: facts.hits,
       keyspace_misses: facts.misses,
-      evicted_keys: 0,
+      evicted_keys: gateway.reader.cache.evictions,
     },
     // Every node accepts writes, so tools that look for a master find one at each node.
     replication: { role: "master", connected_slaves: isLeader ? status.progress.length : 0 },

@@ -1,12 +1,14 @@
 /** Commands for the node, and for the commands themselves. */
+import { EVICTION_POLICIES } from "../../../../clients/contract.ts";
 import { type ByteString, DATABASE_COUNT, nameOf, recordBytes } from "../../../kv/index.ts";
 import { type Action, fail, NOT_AN_INTEGER, now, SYNTAX_ERROR, unknownPart } from "../action.ts";
-import type { Session } from "../connection/session.ts";
+import { databaseOfSession, type Session } from "../connection/session.ts";
 import { matches } from "../keys/glob.ts";
 import { integer, safeInteger } from "../wire/numbers.ts";
 import type { Reply } from "../wire/reply.ts";
 import type { Command, Commands } from "./command.ts";
 import { keysAmong } from "./description.ts";
+import { policyName } from "./info.ts";
 
 /** Settings that tools read before they measure or connect. The values are always correct. */
 const SETTINGS: Readonly<Record<string, string>> = {
@@ -24,8 +26,11 @@ function config([what = "", ...rest]: readonly ByteString[], session: Session): 
     case "GET": {
       const maxmemory = String(session.node.stateBytesMax ?? 0);
       const events = { "notify-keyspace-events": session.subscriptions.events.setting };
-      const found = Object.entries({ ...SETTINGS, maxmemory, ...events }).filter(([name]) =>
-        rest.some((pattern) => matches(pattern.toLowerCase(), name)),
+      const policy = {
+        "maxmemory-policy": policyName(session.node.evictionIn?.(databaseOfSession(session))),
+      };
+      const found = Object.entries({ ...SETTINGS, maxmemory, ...policy, ...events }).filter(
+        ([name]) => rest.some((pattern) => matches(pattern.toLowerCase(), name)),
       );
       return now((reply) => {
         reply.map(found.length);
@@ -40,12 +45,24 @@ function config([what = "", ...rest]: readonly ByteString[], session: Session): 
           reply.ok();
         });
       }
-      return fail("ERR settings are given at the start of a node: see raft-kv server --help");
+      return fail(
+        evictionAdvice(rest, databaseOfSession(session)) ??
+          "ERR settings are given at the start of a node: see raft-kv server --help",
+      );
     case "RESETSTAT":
       return now((reply) => reply.ok());
     default:
       return unknownPart("CONFIG", what);
   }
+}
+
+/** Returns the error for arguments of CONFIG SET that choose a policy that evicts. */
+function evictionAdvice(words: readonly ByteString[], database: number): string | undefined {
+  const lower = words.map((word) => word.toLowerCase());
+  const wanted = lower.find((_, at) => at % 2 === 1 && lower[at - 1] === "maxmemory-policy");
+  const policy = EVICTION_POLICIES.find((known) => wanted?.startsWith(`${known}-`));
+  const command = `raft-kv quota '' --db ${database} --max-bytes BYTES --evict ${policy}`;
+  return policy && `ERR only a quota evicts, so that other keys are safe: ${command}`;
 }
 
 function wait([count, timeout]: readonly ByteString[], { node }: Session): Action {
@@ -211,6 +228,7 @@ export function serverCommands(all: AllCommands): Commands {
               sections.map((name) => name.toLowerCase()),
               // A script has no account, and its INFO has no databases.
               (database) => session.account.uses(database),
+              databaseOfSession(session),
             ),
           ),
         ),

@@ -1,4 +1,5 @@
 /** The state of a connection, apart from its commands. */
+import type { EvictionPolicy } from "../../../../clients/contract.ts";
 import type { Clocks, CommandLimits } from "../../../kv/index.ts";
 import type { HostPort } from "../../../platform/address.ts";
 import type { Principal } from "../../access/principal.ts";
@@ -45,7 +46,11 @@ export interface NodeView extends NodeLimits {
   readonly clocks: Clocks;
   readonly clockOffset: ClockOffset;
   /** Returns the text of `INFO` for these sections. */
-  info(sections: readonly string[], isVisible: (database: number) => boolean): string;
+  info(
+    sections: readonly string[],
+    isVisible: (database: number) => boolean,
+    selected: number,
+  ): string;
   readonly clients: readonly ClientInfo[];
   /** Closes a connection at once. Returns false if there is none with this id. */
   kill(id: number): boolean;
@@ -64,6 +69,8 @@ export interface NodeView extends NodeLimits {
   readonly stateBytesMax?: number | undefined;
   /** The other nodes whose Redis port is known; undefined in a script. */
   readonly sentinels?: () => readonly Sentinel[];
+  /** Returns the policy of a quota that covers all of the database. Undefined in a script. */
+  readonly evictionIn?: ((database: number) => EvictionPolicy | undefined) | undefined;
   /** Returns where clients find this node. The default is the address that was reached. */
   readonly advertised?: ((reached: HostPort) => HostPort) | undefined;
 }

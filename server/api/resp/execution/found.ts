@@ -111,6 +111,10 @@ export function answerShort(reader: KvReader, ask: Ask, reply: Reply, limits: Re
   if (pick.by === "name" ? pick.names.length > 1 : shows !== "count") return false;
   const read = inRanges(operation);
   const found = reader.withCollections.pausable(limits).readOne(read);
+  const { key } = operation;
+  if (reader.evicts && typeof key === "string") {
+    reader.noteRead(key, reader.withCollections.get(key) !== undefined);
+  }
   if (found !== undefined) finish(ask.answer([found], reply));
   else answerAsked(ask, reader.evaluate({ compares: [], whenMet: [read], otherwise: [] }), reply);
   return true;

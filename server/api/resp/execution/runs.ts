@@ -9,7 +9,7 @@
  * - A read that needs more than that slice is the last one of its run (large-reads.ts).
  */
 import type { Clock } from "../../../../raft/index.ts";
-import type { ByteString, PausableReader, Steps } from "../../../kv/index.ts";
+import type { ByteString, KvReader, PausableReader, Steps } from "../../../kv/index.ts";
 import {
   type Action,
   type Derived,
@@ -289,14 +289,16 @@ export class Runs {
     if (action.kind !== "read" || (action.parts ?? action.keys).length !== 1)
       return action.kind === "now";
     const { reader, clocks } = this.#store;
-    const shown = findOne(reader.withCollections, action.keys[0] ?? "", action);
-    this.#count(shown);
+    const key = action.keys[0] ?? "";
+    const shown = findOne(reader.withCollections, key, action);
+    this.#count(reader, key, shown);
     if (shown === "wrong-type") reply.error(WRONG_TYPE);
     else finish(action.answer([shown], reply, clocks));
     return true;
   }
 
-  #count(record: unknown): void {
+  #count(reader: KvReader, key: ByteString, record: unknown): void {
+    reader.noteRead(key, record !== undefined);
     if (record === undefined) this.#parts.lookups.misses += 1;
     else this.#parts.lookups.hits += 1;
   }
@@ -309,14 +311,16 @@ export class Runs {
       case "read": {
         const found = yield* find(reader, action, this.#parts.limits);
         if (typeof found === "string") return reply.error(found);
-        for (const record of found) this.#count(record);
+        const present = this.#store.reader;
+        for (const [at, key] of action.keys.entries()) this.#count(present, key, found[at]);
         yield* action.answer(found, reply, this.#store.clocks) ?? [];
         return;
       }
       case "ask": {
         const [first] = action.operations;
         const key = first !== undefined && "key" in first ? first.key : undefined;
-        if (typeof key === "string") this.#count(this.#store.reader.withCollections.get(key));
+        const present = this.#store.reader;
+        if (typeof key === "string") this.#count(present, key, present.withCollections.get(key));
         const found = yield* evaluate(reader, action.operations);
         if ("kind" in found) answerRefused(action, found, reply);
         else yield* action.answer(found, reply) ?? [];

@@ -53,6 +53,8 @@ export interface ScriptHostParts {
   readonly workClock: WorkClock;
   /** Where the messages of scripts go. */
   readonly channels: Channels;
+  /** Without it, no script waits for evictions. */
+  readonly evictor?: { isBehindIn(prefixes: readonly ByteString[]): boolean } | undefined;
   /** `RESP_LIMITS` by default. */
   readonly limits?: RespLimits | undefined;
   /** If absent, only the limits of one script apply. */
@@ -153,6 +155,7 @@ export class ScriptHost implements CallRunner<KvResult> {
           : SHORT_RULES;
     const batch: Batch = { draft, rules, replies: new ReplyCache(draft) };
     const ran: number[] = [];
+    const held: number[] = [];
     const answers: (readonly Answered[])[] = [];
     this.#steps = 0;
     this.#work = 0;
@@ -160,7 +163,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     for (const [at, call] of decoded.entries()) {
       // The log has one author for all effects.
       if (call !== undefined && call.author !== author) continue;
-      if (ran.length > 0 && (this.#isMuch() || draft.isFull)) break;
+      if (ran.length + held.length > 0 && (this.#isMuch() || draft.isFull)) break;
       const payload = call?.payload ?? "";
       const room = rules.replyBytesMax(roomBytes, calls[at]?.isForwarded === true);
       // A node with more memory may have accepted the call.
@@ -169,11 +172,16 @@ export class ScriptHost implements CallRunner<KvResult> {
           ? [{ text: `-${TOO_LARGE_FOR_NODE}\r\n`, end: draft.stepCount, outbox: undefined }]
           : this.#answer(decodeCallText(payload), batch, caller, ran.length === 0, room);
       if (draft.needsAlone && !isAlone) return "alone";
-      if (answered === undefined && ran.length === 0) return "long";
+      if (answered === undefined && ran.length + held.length === 0) return "long";
       if (answered === undefined) break;
-      ran.push(at);
-      answers.push(answered);
+      if (answered === "held") held.push(at);
+      else {
+        ran.push(at);
+        answers.push(answered);
+      }
     }
+    if (ran.length === 0) return { ran, held, command: undefined, answers: () => [] };
+    if (reader.evicts) for (const key of draft.seenKeys()) reader.noteRead(key);
     // Without an entry, the scripts would count as not run if this node fails, and publish again.
     const hasMessages = answers.some((units) => units.some(({ outbox }) => outbox?.hasMessages));
     const effects = draft.effects(hasMessages, isAlone && !isLong);
@@ -181,13 +189,15 @@ export class ScriptHost implements CallRunner<KvResult> {
     assert(!isEarly || this.#table.featureLevel >= LEVEL_8, "every member can read the effects");
     return {
       ran,
+      held,
       command: effects?.command,
       answers: (result) => answersFor(answers, effects?.kinds ?? [], result),
     };
   }
 
   /**
-   * Undefined if the call is long work, or does not fit in the batch. `room` limits the replies.
+   * Undefined if the call is long work, or does not fit in the batch; "held" if it must wait for
+   * evictions. `room` limits the replies.
    */
   #answer(
     call: CallText,
@@ -195,7 +205,7 @@ export class ScriptHost implements CallRunner<KvResult> {
     caller: Caller | undefined,
     isFirst: boolean,
     room: number,
-  ): readonly Answered[] | undefined {
+  ): readonly Answered[] | "held" | undefined {
     const { draft, rules, replies } = batch;
     if (call.wantsChanges === true && batch.changes === undefined) {
       if (!isFirst) return undefined;
@@ -219,12 +229,14 @@ export class ScriptHost implements CallRunner<KvResult> {
       this.#work += draft.meter.work;
       const problem = rules.problemOf(draft, text, replyBytes > room ? room : undefined);
       const isKept = problem === undefined && !isUndone;
-      if (!isKept) {
+      const isHeld = isKept && this.#mustWait(draft);
+      if (!isKept || isHeld) {
         draft.undo();
         replies.clear();
         outbox.clear();
         keys = "";
       }
+      if (isHeld) return answered.length > 0 ? answered : "held";
       if (problem !== undefined) {
         if (answered.length > 0) break;
         if (problem === "long" || (!isFirst && draft.isFull)) return undefined;
@@ -236,6 +248,11 @@ export class ScriptHost implements CallRunner<KvResult> {
       answered.push({ text: keys + text, end: draft.stepCount, outbox, changes });
     }
     return answered;
+  }
+
+  #mustWait(draft: Draft): boolean {
+    const { reader, evictor } = this.#parts;
+    return reader.evicts && evictor?.isBehindIn(draft.grownQuotas) === true;
   }
 
   /** Later scripts run another time, so that the node can do other work in between. */

@@ -123,12 +123,19 @@ export function deletionCode(cause: DeletionCause): number {
       return 65;
     case "lease":
       return 66;
+    case "evicted":
+      return 67;
     default:
       return unreachable(cause);
   }
 }
 
-const DELETION_CAUSES: readonly (DeletionCause | undefined)[] = ["write", "expired", "lease"];
+const DELETION_CAUSES: readonly (DeletionCause | undefined)[] = [
+  "write",
+  "expired",
+  "lease",
+  "evicted",
+];
 
 export function deletionCauseOf(code: number): DeletionCause | undefined {
   return DELETION_CAUSES[code - DELETION_CODE_MIN];

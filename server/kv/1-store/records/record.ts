@@ -9,7 +9,7 @@ export type ValueType = "json" | "text" | "binary";
 export type CollectionKind = "hash" | "set" | "sorted-set" | "list" | "stream";
 
 /** Why a key was deleted: by a command, by its own deadline, or with its lease. */
-export type DeletionCause = "write" | "expired" | "lease";
+export type DeletionCause = "write" | "expired" | "lease" | "evicted";
 
 /**
  * Keys and values are latin1 strings with one character per byte, so that `<` is byte order and a

@@ -113,6 +113,7 @@ export type ExecutableCommand =
           | "compact-before"
           | "coordination"
           | "drop-values"
+          | "evict"
           | "lease"
           | "nested"
           | "part"

@@ -7,17 +7,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
+import { keyIn } from "../../1-store/records/database.ts";
 import { QueueDraws } from "../../3-execution/queues/testing/queue-draws.ts";
 import { encodeDelete, encodeOperation, encodeRun, withRequestFingerprint } from "../../index.ts";
 import { digestOf, outcomeOf, Samples } from "../../testing/samples.ts";
 import { decodeCommand } from "./command-decoder.ts";
 import { SAMPLE_COMMANDS } from "./testing/sample-commands.ts";
+import { encodeEviction } from "./wide-command.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "1fd49059e5a77a08" }],
   [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "44769751f1e7d6d7" }],
-  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "cf272916e474c7dc" }],
-  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "ba1cdd61fbf76379" }],
+  [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "19da516565f81d6f" }],
+  [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "5848d124d8825a89" }],
 ] as const;
 
 function decoded(command: Buffer): string {
@@ -71,6 +73,11 @@ test("the operations on queues keep their format of feature level 7 (seed 7)", (
     [digestOf(commands), digestOf(commands.map(decoded))],
     ["ed671313a31d6a17", "9353e96a07d9eeb6"],
   );
+});
+
+test("an eviction keeps its format of feature level 8", () => {
+  const command = encodeEviction([{ key: keyIn(1, "k"), revision: 7 }]);
+  assert.equal(command.toString("hex"), "034d40010001086b0700000000000000");
 });
 
 test("the fingerprint of a request keeps its format of feature level 8", () => {

@@ -41,16 +41,17 @@ import {
 } from "../../1-store/bytes/format.ts";
 import { SnapshotFormatError, unsupportedCommand } from "../../1-store/errors.ts";
 import { LEVEL_6, LEVEL_8 } from "../../1-store/feature-level.ts";
-import type { ByteString } from "../../1-store/records/record.ts";
 import type { SessionStamp } from "./command.ts";
 import { AUTHOR_BYTES, fingerprintOf, REQUEST_FINGERPRINT_BYTES } from "./command-layout.ts";
 import { COORDINATION, type Coordination } from "./coordination.ts";
+import { VICTIMS, type Victim } from "./eviction.ts";
 import { KEY, VALUE } from "./field-formats.ts";
 import { LEASE_REQUEST, type LeaseRequest, QUIET_LEASES_LEVEL } from "./lease-request.ts";
 import { NESTED_LEVEL, NESTED_TRANSACTION, type NestedTransaction } from "./nested-transaction.ts";
 import type { Compare, LockGuard, Operation, Run, Transaction } from "./operation.ts";
 import { levelFlagOf, OPERATION } from "./operation-codec.ts";
 import { LEVEL_FLAGS } from "./operation-encodings.ts";
+import { type RequestKey, readRequestKey } from "./request-key.ts";
 import { SYSTEM_WRITE, type SystemWrite } from "./system-write.ts";
 import {
   BLOCK_CODE,
@@ -89,19 +90,6 @@ const FLAGS_OF_NESTED = HAS_REQUEST_ID | HAS_PRINCIPAL | LEVEL_FLAGS[LEVEL_8];
 const HEADER_BYTES = 3;
 const NUMBER_BYTES = 8;
 const COUNT_BYTES = 2;
-
-/**
- * The Idempotency-Key of a write, which makes retries safe without a session; see
- * 3-execution/sessions/keyed-answers.ts.
- */
-export interface RequestKey {
-  /** 1 to 255 bytes. */
-  readonly name: ByteString;
-  /** Identifies the address of the client; 0 if unknown. */
-  readonly source: number;
-  /** How long the answer is remembered. */
-  readonly keepMs: number;
-}
 
 /** Optional header fields. */
 export interface WideContext {
@@ -153,6 +141,7 @@ type Body =
   | { readonly kind: "nested"; readonly transaction: NestedTransaction }
   | { readonly kind: "lease"; readonly request: LeaseRequest }
   | { readonly kind: "settle" }
+  | { readonly kind: "evict"; readonly victims: readonly Victim[] }
   | { readonly kind: "system"; readonly write: SystemWrite }
   /** Removes the history before `revision`. `compact-before` is a client's request. */
   | { readonly kind: "compact" | "compact-before"; readonly revision: number }
@@ -185,6 +174,7 @@ const BODIES: {
     fields: { length: U32, checksum: U32, offset: U32, bytes: VALUE },
   },
   "drop-values": { code: 12, level: LEVEL_8, fields: { revision: UINT } },
+  evict: { code: 13, level: LEVEL_8, fields: { victims: VICTIMS } },
 };
 
 const KINDS = new CaseTable(
@@ -303,6 +293,10 @@ export function encodeCompaction(revision: number): Buffer {
 
 export function encodeDropValues(revision: number): Buffer {
   return encode({ kind: "drop-values", revision }, {}, LEVEL_FLAGS[LEVEL_8]);
+}
+
+export function encodeEviction(victims: readonly Victim<Bytes>[]): Buffer {
+  return encode({ kind: "evict", victims }, {}, LEVEL_FLAGS[LEVEL_8]);
 }
 
 /** Encodes the request of a client to remove the history before a revision. */
@@ -486,12 +480,4 @@ function readSession(reader: FieldReader): SessionStamp {
   const lowestUnanswered = reader.uint();
   if (sequence >= 1 && lowestUnanswered >= 1) return { id, sequence, lowestUnanswered };
   throw new SnapshotFormatError("sequences count from 1");
-}
-
-function readRequestKey(reader: FieldReader): RequestKey {
-  const name = reader.rawLatin1(reader.u8());
-  const source = reader.u32();
-  const keepMs = reader.u32();
-  if (name.length > 0 && keepMs > 0) return { name, source, keepMs };
-  throw new SnapshotFormatError("a request has a key, and is remembered");
 }

@@ -31,7 +31,7 @@ import {
   leftoverOf,
   rangeOfLeftover,
 } from "./element-key.ts";
-import { bytesOfCollection, type ChangingHead, type Head, headIn, writeHead } from "./head.ts";
+import { type ChangingHead, type Head, headIn, writeHead } from "./head.ts";
 
 import { HeadCache, type PlannedWrite } from "./head-cache.ts";
 
@@ -62,7 +62,7 @@ export interface OpenKeys extends KeyStores {
 /** `sum` covers the records of all stores. The elements of all databases share one store. */
 export function openKeys(open: OpenStore, sum: HashSum): OpenKeys {
   const deadlines = new Deadlines();
-  const ofHeads = new Deadlines(deadlines.usage, bytesOfCollection);
+  const ofHeads = new Deadlines(deadlines.usage, "head");
   const first = open(sum, deadlines);
   // Each database has two places in the engine, behind those of database 0.
   const others = (offset: number, ends: Deadlines): OtherStores => ({

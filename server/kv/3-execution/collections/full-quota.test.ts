@@ -9,7 +9,7 @@ import type { Operation } from "../../2-commands/command/operation.ts";
 import { encodeOperation, encodeSystemWrite } from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { QUOTAS, quotaToValue } from "../system/usage.ts";
+import { QUOTAS, quotaToValue } from "../system/quota-record.ts";
 
 const LEVEL = 5;
 

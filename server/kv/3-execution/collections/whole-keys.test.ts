@@ -19,7 +19,7 @@ import {
 import type { OperationResult, StepResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { bytes, captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
-import { QUOTAS, quotaToValue } from "../system/usage.ts";
+import { QUOTAS, quotaToValue } from "../system/quota-record.ts";
 
 const STORES: readonly OpenStore[] = [
   openMemoryStore,

@@ -9,8 +9,7 @@ import { type ByteRange, rangeIn } from "../../1-store/bytes/byte-range.ts";
 import { weightOfKey } from "../../1-store/records/key-length.ts";
 import { type NumberedKeys, NumberedKeysInMemory } from "../../1-store/records/numbered-keys.ts";
 import type { EndingRecords, StoredRecord } from "../../1-store/records/record-store.ts";
-import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
-import { Usage } from "../system/usage.ts";
+import { type RecordRole, Usage } from "../system/usage.ts";
 
 /** The records that expire. */
 export interface Expiring {
@@ -23,7 +22,7 @@ export interface Expiring {
 export class Deadlines implements EndingRecords, Expiring {
   /** The usage of quotas, which counts all records, whether they expire or not. */
   readonly usage: Usage;
-  readonly #bytesOf: BytesOf;
+  readonly #role: RecordRole;
   #byDeadline: NumberedKeys = new NumberedKeysInMemory();
   #byLease: NumberedKeys = new NumberedKeysInMemory();
   readonly #countByLease = new Map<Int64, number>();
@@ -36,15 +35,15 @@ export class Deadlines implements EndingRecords, Expiring {
   /** The indexes of the other databases, sorted by database, so all replicas use the same order. */
   readonly #others: Deadlines[] = [];
 
-  constructor(usage = new Usage(), bytesOf = bytesOfRecord, database = 0) {
+  constructor(usage = new Usage(), role: RecordRole = "value", database = 0) {
     this.#database = database;
     this.usage = usage;
-    this.#bytesOf = bytesOf;
+    this.#role = role;
   }
 
   /** Returns the deadlines for the new store of another database. */
   open(database: number): Deadlines {
-    const other = new Deadlines(this.usage, this.#bytesOf, database);
+    const other = new Deadlines(this.usage, this.#role, database);
     this.#others.push(other);
     this.#others.sort((a, b) => a.#database - b.#database);
     return other;
@@ -82,7 +81,7 @@ export class Deadlines implements EndingRecords, Expiring {
   }
 
   add(record: StoredRecord): void {
-    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), this.#bytesOf(record), 1);
+    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), record, this.#role, 1);
     const { key, expiresAt, lease } = record;
     if (expiresAt !== 0) {
       this.#byDeadline.add(expiresAt, key);
@@ -95,7 +94,7 @@ export class Deadlines implements EndingRecords, Expiring {
   }
 
   remove(record: StoredRecord): void {
-    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), this.#bytesOf(record), -1);
+    if (this.usage.isLimited) this.usage.count(this.#keyOf(record.key), record, this.#role, -1);
     const { key, expiresAt, lease } = record;
     if (expiresAt !== 0) {
       this.#byDeadline.remove(expiresAt, key);

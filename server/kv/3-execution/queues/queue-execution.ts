@@ -237,7 +237,7 @@ class QueueExecution {
     const pendingBytes = queue.group.deliveryOf(id) === undefined ? 0 : PENDING_JOB_BYTES;
     const freedBytes = this.#freedBytes + entryBytes(value) + pendingBytes;
     const freed = { key: queue.key, bytes: -freedBytes, keys: 0 };
-    if (keys.usage.refusesGrowth([freed, grownByJobs(keys, to, bytes)])) return false;
+    if (keys.usage.refusesGrowth(keys, [freed, grownByJobs(keys, to, bytes)])) return false;
     this.#movedBytes = bytes;
     this.#freedBytes = freedBytes;
     this.#target ??= this.#open(to);

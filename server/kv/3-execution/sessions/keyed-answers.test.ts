@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import type { Bytes } from "../../1-store/bytes/byte-range.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";
+import type { RequestKey } from "../../2-commands/command/request-key.ts";
 import {
   encodeOperation,
   encodeSettle,
   encodeTransaction,
-  type RequestKey,
 } from "../../2-commands/command/wide-command.ts";
 import type { KvResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";

@@ -12,7 +12,7 @@ import type { StepResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { StateQuota } from "../../5-machine/quota.ts";
 import { LogWriter } from "../../testing/entries.ts";
-import { QUOTAS, quotaToValue } from "../system/usage.ts";
+import { QUOTAS, quotaToValue } from "../system/quota-record.ts";
 import { ZERO_ID } from "./stream-id.ts";
 import { packFields } from "./stream-records.ts";
 

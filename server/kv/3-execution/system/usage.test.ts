@@ -15,7 +15,8 @@ import {
 import type { KvResult } from "../../2-commands/results/result.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
-import { isWarned, QUOTAS, quotaToValue } from "./usage.ts";
+import { QUOTAS, quotaToValue } from "./quota-record.ts";
+import { isWarned } from "./usage.ts";
 
 const OVER: KvResult = { kind: "refused", reason: "over-quota", at: 0 };
 const NO_CONDITION = { condition: { kind: "none" }, wantPrevious: false } as const;
@@ -60,8 +61,11 @@ test("a write that grows beyond a quota is refused, and a write that frees space
       keysMax: 3,
       bytesWarn: 0,
       keysWarn: 0,
+      evict: undefined,
       bytes: 256 + 6 + 100,
       keys: 1,
+      protectedBytes: 0,
+      protectedKeys: 0,
     },
   ]);
   assert.deepEqual(run(put("shop/b", 700)), OVER);

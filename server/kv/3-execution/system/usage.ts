@@ -1,40 +1,35 @@
 /**
- * Tracks the usage of quotas, and decides whether a write would exceed one. The usage is updated
- * with each record, so that `apply` knows it at once; a new quota counts the existing records.
+ * Tracks the usage of quotas, and decides whether a write would exceed one, and whether a key may
+ * be evicted. The usage is updated with each record, so that `apply` knows it at once; a new quota
+ * counts the existing records.
  *
  * Only growth is refused: deletes, expiry, and writes of shorter values always succeed, so that
- * clients can free space.
+ * clients can free space. A quota that evicts refuses only the growth for which no eviction could
+ * make room (docs/design/eviction.md).
  */
 
-import type { QuotaLimits } from "../../../../clients/contract.ts";
-import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
-import { rangeOf } from "../../1-store/bytes/byte-range.ts";
-import { databaseOf, keyIn, nameOf } from "../../1-store/records/database.ts";
+import type { EvictionPolicy } from "../../../../clients/contract.ts";
+import { type ByteRange, keyRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import { nameOf } from "../../1-store/records/database.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { RecordStore } from "../../1-store/records/record-store.ts";
-import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
+import type { RecordStore, StoredRecord } from "../../1-store/records/record-store.ts";
+import { bytesOfRecord } from "../../1-store/records/version.ts";
 import { prefixEnd } from "../../1-store/text/key.ts";
-import { bytesOfCollection } from "../collections/head.ts";
+import type { KeyStores } from "../collections/collections.ts";
+import { bytesOfCollection, headIn } from "../collections/head.ts";
+import { isWithin, type Quota, quotasIn } from "./quota-record.ts";
 import type { SystemReader } from "./system-space.ts";
 
-/** The records of quotas are `quota/PREFIX`, and `quota3/PREFIX` for database 3. */
-export const ALL_QUOTAS = "quota";
-export const QUOTAS = `${ALL_QUOTAS}/`;
-
-/** The limits for all keys with a prefix; 0 for none. */
-export interface Quota {
-  readonly prefix: ByteString;
-  readonly bytesMax: number;
-  readonly keysMax: number;
-  /** Beyond these limits a warning is reported; nothing is refused. */
-  readonly bytesWarn: number;
-  readonly keysWarn: number;
-}
-
-export interface Used extends Quota {
+export interface Size {
   /** Keys, values, and 256 bytes for each of them. */
   readonly bytes: number;
   readonly keys: number;
+}
+
+export interface Used extends Quota, Size {
+  /** The part that the quota must not evict; 0 for a quota that does not evict. */
+  readonly protectedBytes: number;
+  readonly protectedKeys: number;
 }
 
 /** The effect of an operation on the size of a key. */
@@ -49,16 +44,29 @@ export interface Grown {
   readonly isWork?: boolean;
 }
 
-interface Counted extends Quota {
+/** Whether a record is a value, or the head of a collection. */
+export type RecordRole = "value" | "head";
+
+interface Rule {
   readonly start: ByteRange;
-  bytes: number;
-  keys: number;
+  readonly evict: EvictionPolicy | undefined;
 }
 
+/** A quota with its current usage. It is replaced whenever any quota changes. */
+export interface LiveQuota extends Used, Rule {
+  /** The policies that must all allow an eviction: its own, and those of the narrower quotas. */
+  readonly rules: readonly Rule[];
+}
+
+type Counted = { -readonly [Field in keyof LiveQuota]: LiveQuota[Field] };
 type Records = Pick<RecordStore, "count" | "scan" | "size" | "recordBytes">;
 
+const NONE: readonly never[] = [];
+
 export class Usage {
-  #counted: readonly Counted[] = [];
+  #counted: readonly Counted[] = NONE;
+  /** The quotas that evict. Reads look here, so this is no getter. */
+  evicting: readonly LiveQuota[] = NONE;
   /** Whether a write was allowed that a fuller quota would have refused. */
   hasAllowedGrowth = false;
 
@@ -67,47 +75,137 @@ export class Usage {
   }
 
   get used(): readonly Used[] {
-    return this.#counted.map(({ start: _start, ...used }) => used);
+    return this.#counted.map(({ start: _start, rules: _rules, ...used }) => used);
   }
 
-  /** Counts everything again, after the quotas or the records were replaced. */
+  /** Reads the quotas again. Only those whose keys or protected keys may differ are counted. */
   restart(system: SystemReader, records: Records, heads: Records): void {
-    this.#counted = quotasIn(system).map((quota) => {
-      const counted = countedIn(quota, records);
-      addScanned(counted, heads, bytesOfCollection);
-      return counted;
+    const quotas = quotasIn(system);
+    const before = this.#counted;
+    this.#counted = quotas.map((quota) => {
+      const counted = uncounted(quota, quotas);
+      const known = before.find(({ prefix }) => prefix === quota.prefix);
+      if (known === undefined || rulesText(known) !== rulesText(counted)) {
+        return countedIn(counted, records, heads);
+      }
+      return { ...known, ...quota };
     });
+    this.evicting = this.#counted.filter(({ evict }) => evict !== undefined);
   }
 
-  /** Copies the quotas and their usage from `other`. */
+  /** Copies the quotas and their usage from `other`, for an overlay, which evicts nothing. */
   copyFrom(other: Usage): this {
     this.#counted = other.#counted.map((quota) => ({ ...quota }));
     return this;
   }
 
-  /** A key with `bytes` was added or removed. */
-  count(key: ByteRange, bytes: number, sign: 1 | -1): void {
+  /** Returns the prefixes of the quotas that use more than in `before`, a copy of this. */
+  grownSince(before: Usage): readonly ByteString[] {
+    return this.#counted.flatMap(({ prefix, bytes, keys }, at) => {
+      const old = before.#counted[at];
+      return old !== undefined && (bytes > old.bytes || keys > old.keys) ? [prefix] : [];
+    });
+  }
+
+  /** A record was added or removed. `key` has the database, which the record's may lack. */
+  count(key: ByteRange, record: StoredRecord, role: RecordRole, sign: 1 | -1): void {
     for (const quota of this.#counted) {
-      if (!beginsWith(key, quota.start)) continue;
-      quota.bytes += sign * bytes;
-      quota.keys += sign;
+      if (beginsWith(key, quota.start)) add(quota, key, record, role, sign);
     }
   }
 
-  refusesGrowth(grown: readonly Grown[]): boolean {
-    const isRefused = this.#counted.some((quota) => isBeyond(quota, grown));
+  refusesGrowth(stores: KeyStores, grown: readonly Grown[]): boolean {
+    const isRefused = this.#counted.some((quota) =>
+      isBeyond(quota, leastOf(quota, stores, grown), grown),
+    );
     this.hasAllowedGrowth ||=
-      !isRefused && this.#counted.some((quota) => isBeyond({ ...quota, ...USED_UP }, grown));
+      !isRefused && this.#counted.some((quota) => isBeyond(quota, USED_UP, grown));
     return isRefused;
+  }
+
+  /** Whether some quota is exceeded, and may evict this record. */
+  mayEvict(key: ByteRange, record: StoredRecord, role: RecordRole): boolean {
+    return this.evicting.some(
+      (quota) =>
+        isExceeded(quota, quota) &&
+        beginsWith(key, quota.start) &&
+        !isProtected(quota, key, record, role),
+    );
   }
 }
 
 /** Deliveries from streams are refused once the usage exceeds this multiple of the quota. */
 const WORK_TIMES_MAX = 4;
 
-const USED_UP = { bytes: Number.POSITIVE_INFINITY, keys: Number.POSITIVE_INFINITY };
+const USED_UP: Size = { bytes: Number.POSITIVE_INFINITY, keys: Number.POSITIVE_INFINITY };
 
-function isBeyond({ start, bytesMax, keysMax, bytes, keys }: Counted, grown: readonly Grown[]) {
+export function bytesIn(record: StoredRecord, role: RecordRole): number {
+  return role === "value" ? bytesOfRecord(record) : bytesOfCollection(record);
+}
+
+export function isExceeded({ bytesMax, keysMax }: Quota, { bytes, keys }: Size): boolean {
+  return (bytesMax !== 0 && bytes > bytesMax) || (keysMax !== 0 && keys > keysMax);
+}
+
+/** Whether a quota must not evict this key of its own. */
+export function isProtected(
+  { rules }: LiveQuota,
+  key: ByteRange,
+  record: StoredRecord,
+  role: RecordRole,
+): boolean {
+  if (record.lease !== 0) return true;
+  if (role === "head" && headIn(record.valueBytes).kind === "stream") return true;
+  for (const { start, evict } of rules) {
+    const isAllowed = evict === "allkeys" || (evict === "volatile" && record.expiresAt !== 0);
+    if (!isAllowed && beginsWith(key, start)) return true;
+  }
+  return false;
+}
+
+function add(
+  quota: Counted,
+  key: ByteRange,
+  record: StoredRecord,
+  role: RecordRole,
+  sign: 1 | -1,
+): void {
+  const bytes = sign * bytesIn(record, role);
+  quota.bytes += bytes;
+  quota.keys += sign;
+  if (quota.evict === undefined || !isProtected(quota, key, record, role)) return;
+  quota.protectedBytes += bytes;
+  quota.protectedKeys += sign;
+}
+
+/** Returns the usage if everything were evicted that may be, except for the keys of a write. */
+function leastOf(
+  quota: LiveQuota,
+  { records, collections }: KeyStores,
+  grown: readonly Grown[],
+): Size {
+  if (quota.evict === undefined) return quota;
+  let bytes = quota.protectedBytes;
+  let keys = quota.protectedKeys;
+  const seen = grown.length > 1 ? new Set<ByteString>() : undefined;
+  for (const { key } of grown) {
+    if (!beginsWith(key, quota.start) || seen?.has(textOf(key)) === true) continue;
+    seen?.add(textOf(key));
+    const value = records.find(key);
+    const record = value ?? collections.find(key);
+    const role = value === undefined ? "head" : "value";
+    if (record === undefined || isProtected(quota, key, record, role)) continue;
+    bytes += bytesIn(record, role);
+    keys += 1;
+  }
+  return { bytes, keys };
+}
+
+function isBeyond(
+  { start, bytesMax, keysMax }: LiveQuota,
+  { bytes, keys }: Size,
+  grown: readonly Grown[],
+): boolean {
   let moreBytes = 0;
   let moreKeys = 0;
   for (const { key, bytes: by, keys: count, isWork } of grown) {
@@ -120,44 +218,31 @@ function isBeyond({ start, bytesMax, keysMax, bytes, keys }: Counted, grown: rea
   return isHeavy || (keysMax !== 0 && moreKeys > 0 && keys + moreKeys > keysMax);
 }
 
-function countedIn(quota: Quota, records: Records): Counted {
+function uncounted(quota: Quota, all: readonly Quota[]): Counted {
+  const within = quota.evict === undefined ? NONE : all.filter((other) => isWithin(other, quota));
+  const rules = within.map(({ prefix, evict }) => ({ start: rangeOf(prefix), evict }));
   const start = rangeOf(quota.prefix);
-  if (nameOf(quota.prefix) === "" && records.count({ start, end: undefined }) === records.size) {
-    return { ...quota, start, bytes: records.recordBytes, keys: records.size };
-  }
-  const counted = { ...quota, start, bytes: 0, keys: 0 };
-  addScanned(counted, records, bytesOfRecord);
-  return counted;
+  return { ...quota, start, rules, bytes: 0, keys: 0, protectedBytes: 0, protectedKeys: 0 };
 }
 
-function addScanned(counted: Counted, records: Pick<Records, "scan">, bytesOf: BytesOf): void {
-  const last = prefixEnd(counted.prefix);
-  const end = last === undefined ? undefined : rangeOf(last);
-  records.scan({ start: counted.start, end }, (record) => {
-    counted.bytes += bytesOf(record);
-    counted.keys += 1;
-    return true;
-  });
+function rulesText({ rules }: LiveQuota): string {
+  return JSON.stringify(rules.map(({ start, evict }) => [textOf(start), evict]));
 }
 
-/** Reads the records that `quotaToValue` wrote. */
-function quotasIn(system: SystemReader): readonly Quota[] {
-  return system.list(ALL_QUOTAS).map(({ name, value }) => {
-    const [bytesMax = 0, keysMax = 0, bytesWarn = 0, keysWarn = 0] = value.split(" ").map(Number);
-    const slashAt = name.indexOf("/");
-    const prefix = keyIn(Number(name.slice(ALL_QUOTAS.length, slashAt)), name.slice(slashAt + 1));
-    return { prefix, bytesMax, keysMax, bytesWarn, keysWarn };
-  });
-}
-
-export function quotaToName(prefix: ByteString): ByteString {
-  const database = databaseOf(prefix);
-  return database === 0 ? QUOTAS + prefix : `${ALL_QUOTAS}${database}/${nameOf(prefix)}`;
-}
-
-export function quotaToValue(limits: QuotaLimits): ByteString {
-  const { bytesMax = 0, keysMax = 0, bytesWarn = 0, keysWarn = 0 } = limits;
-  return `${bytesMax} ${keysMax} ${bytesWarn} ${keysWarn}`;
+function countedIn(quota: Counted, records: Records, heads: Records): Counted {
+  const range = keyRangeOf(quota.prefix, prefixEnd(quota.prefix));
+  const addAll = (store: Records, role: RecordRole): void =>
+    store.scan(range, (record) => {
+      add(quota, record.key, record, role, 1);
+      return true;
+    });
+  const mayHaveAll = quota.evict === undefined && nameOf(quota.prefix) === "";
+  if (mayHaveAll && records.count({ start: quota.start, end: undefined }) === records.size) {
+    quota.bytes = records.recordBytes;
+    quota.keys = records.size;
+  } else addAll(records, "value");
+  addAll(heads, "head");
+  return quota;
 }
 
 /** Whether a warning limit is exceeded. */
@@ -165,7 +250,7 @@ export function isWarned({ bytes, bytesWarn, keys, keysWarn }: Used): boolean {
   return (bytesWarn !== 0 && bytes > bytesWarn) || (keysWarn !== 0 && keys > keysWarn);
 }
 
-function beginsWith(key: ByteRange, start: ByteRange): boolean {
+export function beginsWith(key: ByteRange, start: ByteRange): boolean {
   const length = start.to - start.from;
   if (key.database !== start.database || key.to - key.from < length) return false;
   for (let at = 0; at < length; at += 1) {

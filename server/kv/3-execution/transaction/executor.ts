@@ -14,6 +14,7 @@ import { keptFrom } from "../../1-store/records/version.ts";
 import { COLLECTIONS_LEVEL } from "../../2-commands/command/collection-operation.ts";
 import type { ExecutableCommand } from "../../2-commands/command/command-decoder.ts";
 import type { Coordination } from "../../2-commands/command/coordination.ts";
+import type { Victim } from "../../2-commands/command/eviction.ts";
 import { type LeaseRequest, QUIET_LEASES_LEVEL } from "../../2-commands/command/lease-request.ts";
 import { type NestedTransaction, readsOnly } from "../../2-commands/command/nested-transaction.ts";
 import type { Block, Operation, Step, Transaction } from "../../2-commands/command/operation.ts";
@@ -39,8 +40,10 @@ import { recall, remember } from "../sessions/recall.ts";
 import type { WriteResult } from "../sessions/remembered-result.ts";
 import type { Remembered } from "../sessions/session.ts";
 import { budgetAt, type CommandBudget, withValueLimit } from "../system/budget.ts";
+import { evictFrom } from "../system/evict.ts";
+import { ALL_QUOTAS } from "../system/quota-record.ts";
 import { SystemSpace } from "../system/system-space.ts";
-import { ALL_QUOTAS, type Grown, type Usage } from "../system/usage.ts";
+import type { Grown, Usage } from "../system/usage.ts";
 import type { Allowance } from "./allowance.ts";
 import { holds } from "./compare.ts";
 import { refusalOf } from "./feasible.ts";
@@ -280,6 +283,13 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     return this.#fixed.limits;
   }
 
+  /** Returns the number of evicted keys. */
+  evict(victims: readonly Victim[]): number {
+    const count = evictFrom(this, victims, this.#moment.wallMs);
+    this.#forgetHistory(count);
+    return count;
+  }
+
   execute(command: ExecutableCommand): WriteResult {
     // The protocol has checked the value of a plain put.
     const isPlain = command.kind === "put" || command.kind === "delete";
@@ -390,7 +400,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
   }
 
   #do(operation: Operation, revision: number): OperationResult {
-    return this.usage.isLimited && this.usage.refusesGrowth(grownBy(this, operation))
+    return this.usage.isLimited && this.usage.refusesGrowth(this, grownBy(this, operation))
       ? OVER_QUOTA
       : this.#operations.do(operation, revision);
   }
@@ -431,7 +441,7 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     const operations = succeeded ? whenMet : otherwise;
     const refusal = refusalOf(this, this.#lessor, operations, left, this.#canRebuild);
     if (refusal !== undefined) return refusal;
-    if (this.usage.isLimited && this.usage.refusesGrowth(this.#growthOf(operations)))
+    if (this.usage.isLimited && this.usage.refusesGrowth(this, this.#growthOf(operations)))
       return OVER_QUOTA;
     const results = this.#operations.asWhole(() =>
       operations.map((operation) => this.#operations.do(operation, revision)),

@@ -4,7 +4,7 @@
  * operations write no key twice, the result is never too low.
  */
 import { unreachable } from "../../../../raft/index.ts";
-import { lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import { type ByteRange, lengthOf, textOf } from "../../1-store/bytes/byte-range.ts";
 import type { Command } from "../../2-commands/command/command-decoder.ts";
 import type {
   NestedOperation,
@@ -20,10 +20,12 @@ import type { Grown } from "../system/usage.ts";
 interface CountedKeys extends KeyStores {
   /** How much less the record of an element counts against the limit than against quotas. */
   readonly savedBytes: number;
+  /** Whether the growth of a key counts; by default that of every key. */
+  readonly counts?: (key: ByteRange) => boolean;
 }
 
-function bytesOf({ savedBytes }: CountedKeys, { bytes, elements = 0 }: Grown): number {
-  return bytes - elements * savedBytes;
+function bytesOf({ savedBytes, counts }: CountedKeys, { key, bytes, elements = 0 }: Grown): number {
+  return counts?.(key) === false ? 0 : bytes - elements * savedBytes;
 }
 
 export function growthOfCommand(keys: CountedKeys, command: Command): number {

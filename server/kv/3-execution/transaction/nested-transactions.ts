@@ -278,7 +278,7 @@ export class NestedTransactions {
       const isSingle = operation.kind === "delete" && "key" in operation.keys;
       return isSingle ? grownByRemoval(this.#keys, operation.keys.key) : [];
     });
-    return usage.refusesGrowth(grown);
+    return usage.refusesGrowth(this.#keys, grown);
   }
 
   // ---- 3. Execution ----------------------------------------------------------------------------

@@ -156,6 +156,17 @@ export class Draft {
     return this.#store.seen.size + this.#heads.seen.size;
   }
 
+  /** The prefixes of the quotas to which the steps since `keep` have added. */
+  get grownQuotas(): readonly ByteString[] {
+    return this.#overlay.usage.grownSince(this.#keptUsage);
+  }
+
+  /** Returns the keys that were read, with or without a record. */
+  *seenKeys(): Iterable<ByteString> {
+    yield* this.#store.seen.keys();
+    for (const key of this.#heads.seen.keys()) if (!this.#store.seen.has(key)) yield key;
+  }
+
   hasChanged(key: ByteString): boolean {
     if (this.#postponed.lastOf(key) !== undefined) return true;
     return this.#store.hasChanged(key) || this.#heads.hasChanged(key);

@@ -1,12 +1,10 @@
 /** An executor for dry runs: its changes go to temporary stores above the stores of the state. */
 
 import type { StoredRecord } from "../../1-store/records/record-store.ts";
-import { type BytesOf, bytesOfRecord } from "../../1-store/records/version.ts";
 import type { Block, Step } from "../../2-commands/command/operation.ts";
 import type { BlockDone, StepResult } from "../../2-commands/results/result.ts";
-import { bytesOfCollection } from "../../3-execution/collections/head.ts";
 import { REPLY_EXCESS } from "../../3-execution/system/budget.ts";
-import { Usage } from "../../3-execution/system/usage.ts";
+import { type RecordRole, Usage } from "../../3-execution/system/usage.ts";
 import type { RecordExecutor } from "../../3-execution/transaction/executor.ts";
 import { limitMetBy, limitMetInBlock } from "../../3-execution/transaction/limit-met.ts";
 import { limitsOf } from "../../3-execution/transaction/limits.ts";
@@ -33,13 +31,13 @@ export class Overlay {
     this.#meter = meter;
     const { heads, elements, deadlines } = base.collections;
     const usage = new Usage().copyFrom(base.usage);
-    const counting = (bytesOf: BytesOf) =>
+    const counting = (role: RecordRole) =>
       usage.isLimited
-        ? (record: StoredRecord, sign: 1 | -1) => usage.count(record.key, bytesOf(record), sign)
+        ? (record: StoredRecord, sign: 1 | -1) => usage.count(record.key, record, role, sign)
         : undefined;
     this.usage = usage;
-    this.values = new DraftStore(base.records, dueBy, counting(bytesOfRecord), meter, this.lastKey);
-    this.heads = new DraftHeads(heads, dueBy, counting(bytesOfCollection), meter, this.lastKey);
+    this.values = new DraftStore(base.records, dueBy, counting("value"), meter, this.lastKey);
+    this.heads = new DraftHeads(heads, dueBy, counting("head"), meter, this.lastKey);
     this.elements = new DraftElements(elements, meter, base.revision);
     const collections = new DraftCollections(this.heads, this.elements, deadlines);
     this.executor = base.draft({ records: this.values, collections }, usage, moment);

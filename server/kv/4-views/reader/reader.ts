@@ -80,6 +80,8 @@ export interface RevisionReader {
    * any size.
    */
   countKeys(start: ByteString, end: ByteString | undefined): number;
+  /** Absent for an earlier revision, whose reads say nothing about a cache. See `KvReader`. */
+  noteRead?(key: ByteString, isFound?: boolean): void;
   /** Pins the revision, to read it over several turns. */
   pin(): PinnedReader;
 }
@@ -101,6 +103,14 @@ export interface LeaseView {
 export interface HeldState extends StateCapture {
   /** Releases the state. Further requests for chunks fail with this reason. */
   giveUp(reason: string): void;
+}
+
+/** What happened to keys in quotas that evict, since this node started. */
+export interface CacheCounts {
+  /** Only the reads at this node count. */
+  readonly hits: number;
+  readonly misses: number;
+  readonly evictions: number;
 }
 
 export interface ListedLease extends Pick<LeaseView, "ttlMs" | "expiresAt"> {
@@ -152,6 +162,14 @@ export interface KvReader extends RevisionReader {
   /** The tokens and settings of the cluster. */
   readonly system: SystemReader;
   readonly quotas: readonly Used[];
+  /** Whether any quota evicts. */
+  readonly evicts: boolean;
+  readonly cache: CacheCounts;
+  /**
+   * Records that a client has used a key, which makes its eviction less likely. Without `isFound`,
+   * this counts neither as a hit nor as a miss.
+   */
+  noteRead(key: ByteString, isFound?: boolean): void;
   /** From 0 to 1: how near the cluster, or any one source, is to its limit on sessions. */
   readonly sessionCrowdedness: number;
   readonly expiring: Expiring;

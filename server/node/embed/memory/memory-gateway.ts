@@ -101,6 +101,16 @@ export class MemoryGateway implements NodeGateway {
         this.#propose([inOnePart(command)], done);
       } else done(outcome);
     });
+    this.#evict();
+  }
+
+  /** Evicts at once, so that no write has to wait. */
+  #evict(): void {
+    const { evictor } = this.#machine;
+    for (let next = evictor.next(); next !== undefined; next = evictor.next()) {
+      if (next.command !== undefined) this.#propose([next.command]);
+      next.ended();
+    }
   }
 
   doLongWork(work: () => void): void {

@@ -13,6 +13,17 @@ test("time passes to the millisecond, and only when it is moved", async () => {
   assert.equal(await kv.get("a"), undefined);
 });
 
+test("a quota evicts at once, and spares the key that is read", async () => {
+  const kv = openKv(":memory:");
+  await kv.admin.setQuota("c/", { keysMax: 5, evict: "allkeys" });
+  await kv.put("c/0", "");
+  for (let at = 1; at < 50; at += 1) {
+    assert.ok(await kv.get("c/0"));
+    await kv.put(`c/${at}`, "");
+    assert.equal(await kv.count("c/"), Math.min(5, at + 1));
+  }
+});
+
 test("an update that loses several times succeeds while time stands still", async () => {
   const kv = openKv(":memory:");
   let attempts = 0;

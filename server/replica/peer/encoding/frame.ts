@@ -53,6 +53,8 @@ export const FRAME_KINDS = {
   aside: 20,
   busy: 21,
   "busy-noted": 22,
+  /** Only sent while a quota evicts, which needs feature level 8. */
+  "keys-read": 23,
 } as const satisfies Record<Message["kind"], number> & Record<string, number>;
 
 export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];

@@ -238,4 +238,5 @@ export const OTHER_MESSAGES = framesOf<Forward | ForwardResults | ReplicaMessage
   "leader-answer": OF_TALK,
   busy: { ...BETWEEN, number: UINT, forMs: UINT, leadsIn: UINT },
   "busy-noted": { ...BETWEEN, number: UINT },
+  "keys-read": { ...BETWEEN, hashes: BYTES },
 });

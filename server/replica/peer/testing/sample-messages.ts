@@ -146,4 +146,5 @@ export const PEER_MESSAGES: readonly PeerMessage[] = [
   { kind: "leader-answer", from: 1, to: 2, id: 1, text: "" },
   { kind: "busy", from: 1, to: 2, number: 3, forMs: 15_000, leadsIn: MAX },
   { kind: "busy-noted", from: 2, to: 1, number: 3 },
+  { kind: "keys-read", from: 2, to: 1, hashes: Buffer.of(1, 2, 3, 4) },
 ];

@@ -55,6 +55,18 @@ export class JudgedReader implements KvReader {
     return this.#reader.quotas;
   }
 
+  get evicts(): boolean {
+    return this.#reader.evicts;
+  }
+
+  get cache(): KvReader["cache"] {
+    return this.#reader.cache;
+  }
+
+  noteRead(key: string, isFound?: boolean): void {
+    this.#reader.noteRead(key, isFound);
+  }
+
   get sessionCrowdedness(): number {
     return this.#reader.sessionCrowdedness;
   }

@@ -16,6 +16,7 @@ import {
   wallClockOf,
 } from "../../../../raft/index.ts";
 import { decodeCommand } from "../../../../server/kv/2-commands/command/command-decoder.ts";
+import type { Victim } from "../../../../server/kv/2-commands/command/eviction.ts";
 import {
   decodePart,
   requestIdOf,
@@ -27,6 +28,7 @@ import {
   KvStateMachine,
   LEVEL_7,
   type SessionLimits,
+  textOf,
 } from "../../../../server/kv/index.ts";
 import type { WriteOutcome } from "../../../../server/replica/outcome.ts";
 import { entryChecksum } from "../../../../storage/index.ts";
@@ -207,7 +209,9 @@ export class Ledger {
   #execute(nodeId: number, entry: CommandEntry, command: Uint8Array, result: KvResult): void {
     const compaction = compactionIn(command);
     const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
+    const victims = victimsIn(command);
     if (compaction !== undefined) this.specification.compact(compaction);
+    else if (victims !== undefined) this.#evict(entry, victims, result);
     else if (closed === undefined) this.#judge(nodeId, entry, command, result);
     else {
       const intent = { kind: "close-session", session: closed } as const;
@@ -219,6 +223,16 @@ export class Ledger {
           `a leader closes a session at ${entry.index}: ${show(result)}, right is ${show(expected)}`,
       );
     }
+  }
+
+  /** The specification decides which victims go, so any other loss makes the states differ. */
+  #evict({ index }: CommandEntry, victims: readonly Victim<string>[], result: KvResult): void {
+    const expected = this.specification.evict(victims);
+    promised(
+      "lost-write",
+      isSameResult(expected, result),
+      () => `a leader evicts at ${index}: ${show(result)}, right is ${show(expected)}`,
+    );
   }
 
   /**
@@ -512,6 +526,13 @@ function compactionIn(command: Uint8Array): number | undefined {
   if (command[0] !== WIDE_VERSION || requestIdOf(command) !== undefined) return undefined;
   const decoded = decodeCommand(command);
   return decoded.kind === "compact" ? decoded.revision : undefined;
+}
+
+function victimsIn(command: Uint8Array): readonly Victim<string>[] | undefined {
+  if (command[0] !== WIDE_VERSION || requestIdOf(command) !== undefined) return undefined;
+  const decoded = decodeCommand(command);
+  if (decoded.kind !== "evict") return undefined;
+  return decoded.victims.map(({ key, revision }) => ({ key: textOf(key), revision }));
 }
 
 /** Returns the session that a command closes. Leaders propose that to make room for others. */

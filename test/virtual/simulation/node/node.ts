@@ -348,6 +348,7 @@ export class SimulatedNode {
       }),
       longRules: longRulesOf(machine.reader, long),
       calls: long && scriptRunner(() => longSteps.work("script", this.id, clock)),
+      eviction: machine.evictor,
       onProgress: clock.onProgress,
       featureLevelMax: this.featureLevelMax,
       promotesLearners: this.settings.promotesLearners,

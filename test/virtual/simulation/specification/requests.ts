@@ -2,7 +2,7 @@
  * Writes with a request key that the client chose, implemented a second time. Each key is executed
  * once.
  */
-import type { RequestKey } from "../../../../server/kv/2-commands/command/wide-command.ts";
+import type { RequestKey } from "../../../../server/kv/2-commands/command/request-key.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 
 interface Remembered {

@@ -4,7 +4,9 @@
  * every command. This file has the sessions. The effects of commands on records are in
  * specification/.
  */
+
 import { unreachable } from "../../../../raft/index.ts";
+import type { Victim } from "../../../../server/kv/2-commands/command/eviction.ts";
 import type { Run } from "../../../../server/kv/2-commands/command/operation.ts";
 import type {
   KvRecord,
@@ -163,6 +165,15 @@ export class Specification {
   /** Drops the history before this revision. */
   compact(revision: number): void {
     this.#versions.compact(revision);
+  }
+
+  /** The number of keys that were evicted. */
+  get evicted(): number {
+    return this.#system.evicted;
+  }
+
+  evict(victims: readonly Victim<string>[]): KvResult {
+    return this.#system.evict(victims);
   }
 
   /** Begins an entry with this stamp. Returns the number of records that expire with it. */
@@ -387,7 +398,7 @@ export class Specification {
     }
     switch (intent.kind) {
       case "put": {
-        // Quotas only apply to keys that are written in this way.
+        // Quotas only apply to keys that are written by single puts.
         if (!this.#system.hasRoomFor(intent.key, intent.value)) {
           return { kind: "refused", reason: "over-quota", at: 0 };
         }
@@ -399,8 +410,13 @@ export class Specification {
         const { stamp: _stamp, ...operation } = intent;
         return this.#executor.operation(operation, stamp);
       }
-      case "operation":
-        return this.#executor.operation(intent.operation, stamp);
+      case "operation": {
+        const { operation } = intent;
+        const isFull =
+          operation.kind === "put" && !this.#system.hasRoomFor(operation.key, operation.value);
+        if (isFull) return { kind: "refused", reason: "over-quota", at: 0 };
+        return this.#executor.operation(operation, stamp);
+      }
       case "transaction":
         return this.#executor.transaction(intent.transaction, stamp);
       default:

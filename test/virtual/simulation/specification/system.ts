@@ -1,4 +1,5 @@
 /** The cluster's data about itself, implemented a second time as a map of names. */
+import type { Victim } from "../../../../server/kv/2-commands/command/eviction.ts";
 import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import { RECORD_BYTES, type Versions } from "./versions.ts";
@@ -10,9 +11,17 @@ interface Noted {
   readonly expiresAt: number;
 }
 
+interface PlainQuota {
+  readonly prefix: string;
+  readonly bytesMax: number;
+  readonly keysMax: number;
+  readonly policy: string | undefined;
+}
+
 const QUOTA = "quota/";
 
 export class PlainSystem {
+  evicted = 0;
   readonly #versions: Versions;
   readonly #notes = new Map<string, Noted>();
 
@@ -43,21 +52,53 @@ export class PlainSystem {
     return [...this.#notes.keys()].some((name) => name.startsWith(`token/${author}/`));
   }
 
-  /** Whether the quotas on prefixes of the key allow this value. */
+  get #quotas(): readonly PlainQuota[] {
+    return [...this.#notes].flatMap(([name, { value }]) => {
+      if (!name.startsWith(QUOTA)) return [];
+      const [bytes = 0, keys = 0, , , policy] = value.split(" ");
+      const limits = { bytesMax: Number(bytes) || Infinity, keysMax: Number(keys) || Infinity };
+      return { prefix: name.slice(QUOTA.length), ...limits, policy };
+    });
+  }
+
+  /** Whether the quotas of the key allow this value, if they evict all that they may. */
   hasRoomFor(key: string, value: string): boolean {
-    for (const [name, { value: limits }] of this.#notes) {
-      const prefix = name.startsWith(QUOTA) ? name.slice(QUOTA.length) : undefined;
-      if (prefix === undefined || !key.startsWith(prefix)) continue;
-      const [bytesMax = 0, keysMax = 0] = limits.split(" ").map(Number);
-      const before = this.#versions.sizeOf(prefix);
-      const own = this.#versions.find(key);
-      const moreBytes = value.length - (own?.value.length ?? -(key.length + RECORD_BYTES));
-      const moreKeys = own === undefined ? 1 : 0;
-      const isHeavy = bytesMax > 0 && moreBytes > 0 && before.bytes + moreBytes > bytesMax;
-      if (isHeavy || (keysMax > 0 && moreKeys > 0 && before.keys + moreKeys > keysMax))
-        return false;
+    const own = this.#versions.find(key);
+    const moreBytes = value.length - (own?.value.length ?? -(key.length + RECORD_BYTES));
+    const moreKeys = own === undefined ? 1 : 0;
+    return this.#quotas.every((quota) => {
+      if (!key.startsWith(quota.prefix)) return true;
+      const stays = (other: string): boolean => other === key || !this.#mayEvict(quota, other);
+      const before = this.#versions.sizeOf(quota.prefix, stays);
+      const isHeavy = moreBytes > 0 && before.bytes + moreBytes > quota.bytesMax;
+      return !isHeavy && !(moreKeys > 0 && before.keys + moreKeys > quota.keysMax);
+    });
+  }
+
+  /** The quota and all narrower quotas of the key must agree. */
+  #mayEvict(quota: PlainQuota, key: string): boolean {
+    const record = this.#versions.find(key);
+    if (record === undefined || record.lease !== 0 || !key.startsWith(quota.prefix)) return false;
+    return this.#quotas
+      .filter(({ prefix }) => key.startsWith(prefix) && prefix.length >= quota.prefix.length)
+      .every(
+        ({ policy }) => policy === "allkeys" || (policy === "volatile" && record.expiresAt > 0),
+      );
+  }
+
+  evict(victims: readonly Victim<string>[]): KvResult {
+    const next = this.#versions.revision + 1;
+    const before = this.evicted;
+    for (const { key, revision } of victims) {
+      const isWanted = this.#quotas.some((quota) => {
+        const { bytes, keys } = this.#versions.sizeOf(quota.prefix);
+        return (bytes > quota.bytesMax || keys > quota.keysMax) && this.#mayEvict(quota, key);
+      });
+      if (!isWanted || this.#versions.find(key)?.revision !== revision) continue;
+      this.#versions.remove(key, next, "evicted");
+      this.evicted += 1;
     }
-    return true;
+    return { kind: "deleted", deleted: this.evicted - before, revision: this.#versions.revision };
   }
 
   /** Begins an entry with this stamp. All notes that are due expire at this revision. */

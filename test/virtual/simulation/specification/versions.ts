@@ -8,7 +8,7 @@
 import { databaseOf, type KvRecord, nameOf } from "../../../../server/kv/index.ts";
 import type { Int64 } from "../../../../storage/index.ts";
 
-type Cause = "write" | "expired" | "lease";
+type Cause = "write" | "expired" | "lease" | "evicted";
 
 interface Version {
   readonly revision: number;
@@ -217,11 +217,14 @@ export class Versions {
   }
 
   /** Returns the size of all records with a prefix, as quotas count it. */
-  sizeOf(prefix: string): { readonly bytes: number; readonly keys: number } {
+  sizeOf(
+    prefix: string,
+    counts = (_key: string): boolean => true,
+  ): { readonly bytes: number; readonly keys: number } {
     let bytes = 0;
     let keys = 0;
     for (const key of this.#keys) {
-      const record = hasPrefix(key, prefix) ? this.find(key) : undefined;
+      const record = hasPrefix(key, prefix) && counts(key) ? this.find(key) : undefined;
       if (record === undefined) continue;
       bytes += nameOf(key).length + record.value.length + RECORD_BYTES;
       keys += 1;

@@ -9,6 +9,7 @@ import { chance, fork, pick } from "../environment/chance.ts";
 import { HttpFront } from "../node/http-front.ts";
 import { WatchHubs } from "../node/watch-hubs.ts";
 import { BareClient, type Habits, type Manners } from "./bare-client.ts";
+import { CacheClient } from "./cache-client.ts";
 import { LargeClient } from "./large-client.ts";
 import { LibraryClient } from "./library-client.ts";
 import { Onlooker } from "./onlooker.ts";
@@ -46,11 +47,14 @@ export interface Clientele {
   readonly habits: Habits;
   /** Whether each client needs a token, which may be revoked. In that case all are bare clients. */
   readonly usesTokens: boolean;
+  /** Whether a further client fills a quota that evicts. */
+  readonly hasCache?: boolean;
 }
 
 /** About every second seed has one such client. More of them would make runs noticeably slower. */
 const LIBRARY_CHANCE = 1 / 6;
 const TOKENS_CHANCE = 0.15;
+const CACHE_CHANCE = 0.12;
 const LARGE_CLIENTS = 2;
 /** On average values are half as long, so that 2,000 of them make a snapshot of five chunks. */
 const PIPED_BYTES_MAX = 1024;
@@ -62,6 +66,7 @@ export function drawClientele(seed: number, clients: number): Clientele {
   const usesTokens = chance(fork(seed, "tokens"), TOKENS_CHANCE);
   return {
     usesTokens,
+    hasCache: !usesTokens && chance(fork(seed, "cache"), CACHE_CHANCE),
     habits: {
       lists: pick(random, [0, 0.1, 0.3]),
       store: pick(store, [0.2, 0.4, 0.6, 0.8]),
@@ -135,5 +140,7 @@ export function createClients(
     { length: usesTokens || cluster.shape.long === undefined ? 0 : LARGE_CLIENTS },
     (_, at) => new LargeClient(officeId + 1 + redisWorkers + at, cluster),
   );
-  return [others, pipes, watching, redis, contenders, offices, workers, large].flat();
+  const cacheId = officeId + 1 + redisWorkers + LARGE_CLIENTS;
+  const caches = clientele.hasCache === true ? [new CacheClient(cacheId, cluster)] : [];
+  return [others, pipes, watching, redis, contenders, offices, workers, large, caches].flat();
 }

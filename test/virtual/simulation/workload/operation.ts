@@ -8,8 +8,8 @@ import type {
   Run,
   Transaction,
 } from "../../../../server/kv/2-commands/command/operation.ts";
+import type { RequestKey } from "../../../../server/kv/2-commands/command/request-key.ts";
 import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
-import type { RequestKey } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import type { PlainCondition, SessionStamp } from "../../../../server/kv/index.ts";
 
 /** The meaning of a command. */

@@ -22,8 +22,8 @@ import type {
   Operation,
   Transaction,
 } from "../../../../server/kv/2-commands/command/operation.ts";
+import type { RequestKey } from "../../../../server/kv/2-commands/command/request-key.ts";
 import type { SystemWrite } from "../../../../server/kv/2-commands/command/system-write.ts";
-import type { RequestKey } from "../../../../server/kv/2-commands/command/wide-command.ts";
 import type { KvResult } from "../../../../server/kv/index.ts";
 import type { AppendHistory, AppendOperation } from "../../../judges/appends/append-history.ts";
 import { promised } from "../checks/violation.ts";

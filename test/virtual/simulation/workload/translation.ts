@@ -119,6 +119,7 @@ export function intentOf(command: Command): Intent {
       return { kind: command.kind, run: runOf(command.run) };
     case "compact":
     case "drop-values":
+    case "evict":
     case "part":
     case "malformed":
       throw new Violation(`a ${command.kind} command is submitted`);

@@ -10,6 +10,7 @@ import type {
   NestedTransaction,
 } from "../nested-transaction.ts";
 import type { Compare, Operation, Run, Step, Transaction } from "../operation.ts";
+import type { RequestKey } from "../request-key.ts";
 import {
   encodeCompactBefore,
   encodeCompaction,
@@ -21,7 +22,6 @@ import {
   encodeSettle,
   encodeSystemWrite,
   encodeTransaction,
-  type RequestKey,
   type WideContext,
 } from "../wide-command.ts";
 import { sampleKey, sampleOnValue, sampleOperation, sampleRange } from "./sample-operations.ts";

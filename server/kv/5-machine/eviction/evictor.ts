@@ -1,0 +1,208 @@
+/**
+ * The leader's side of eviction: how much each quota must evict, the commands that do it, and which
+ * writes must wait for them (server/replica/requests/evictions.ts). `apply` checks every victim
+ * again, so nothing here affects safety or the meaning of the log.
+ */
+import { type ByteRange, textOf } from "../../1-store/bytes/byte-range.ts";
+import { asBuffer } from "../../1-store/bytes/bytes.ts";
+import { weightOfKey } from "../../1-store/records/key-length.ts";
+import type { ByteString } from "../../1-store/records/record.ts";
+import type { StoredRecord } from "../../1-store/records/record-store.ts";
+import { decodeCommand } from "../../2-commands/command/command-decoder.ts";
+import type { Victim } from "../../2-commands/command/eviction.ts";
+import { encodeEviction } from "../../2-commands/command/wide-command.ts";
+import {
+  beginsWith,
+  bytesIn,
+  isExceeded,
+  type LiveQuota,
+  type RecordRole,
+} from "../../3-execution/system/usage.ts";
+import { growthOfCommand } from "../../3-execution/transaction/growth.ts";
+import type { KvState } from "../present-state.ts";
+import { HASH_BYTES } from "./cache-use.ts";
+import { Sketch } from "./sketch.ts";
+import { type Search, Victims } from "./victims.ts";
+
+/** By this part of its limits a quota may be exceeded before writes wait. */
+export const EXCESS_PART_MAX = 1 / 20;
+/** The limits for one command. A long key counts as several. */
+const VICTIMS_MAX = 500;
+const EXAMINED_MAX = 4_096;
+
+export interface Eviction {
+  /** Undefined if the search has not found a victim yet. */
+  readonly command: Uint8Array | undefined;
+  /** Must be called once the command is applied or has failed. */
+  ended(): void;
+}
+
+/** What one quota has still to evict. */
+class Backlog {
+  readonly quota: LiveQuota;
+  /** The victims whose command has not ended, and their size. */
+  readonly #named = new Map<ByteString, number>();
+  #namedBytes = 0;
+  /** The lowest usage so far, but at least the limit. A lowered quota begins far above it. */
+  #lowestBytes = Number.POSITIVE_INFINITY;
+  #lowestKeys = Number.POSITIVE_INFINITY;
+  /** Created for the first search, since it adapts to the keys of the full quota. */
+  victims: Victims | undefined;
+
+  constructor(quota: LiveQuota) {
+    this.quota = quota;
+  }
+
+  get bytes(): number {
+    return this.quota.bytes - this.#namedBytes;
+  }
+
+  get keys(): number {
+    return this.quota.keys - this.#named.size;
+  }
+
+  /** Whether more victims are needed, and exist. */
+  get isDue(): boolean {
+    return isExceeded(this.quota, this) && this.keys > this.quota.protectedKeys;
+  }
+
+  isBehind(): boolean {
+    const { bytesMax, keysMax, bytes, keys } = this.quota;
+    this.#lowestBytes = Math.max(bytesMax, Math.min(this.#lowestBytes, bytes));
+    this.#lowestKeys = Math.max(keysMax, Math.min(this.#lowestKeys, keys));
+    const isHeavy = bytesMax !== 0 && this.bytes > this.#lowestBytes + EXCESS_PART_MAX * bytesMax;
+    const isLong = keysMax !== 0 && this.keys > this.#lowestKeys + EXCESS_PART_MAX * keysMax;
+    return (isHeavy || isLong) && this.isDue;
+  }
+
+  /** Returns false if the key is a victim already. */
+  name(key: ByteString, bytes: number): boolean {
+    if (this.#named.has(key)) return false;
+    this.#named.set(key, bytes);
+    this.#namedBytes += bytes;
+    return true;
+  }
+
+  release(victims: readonly Victim<ByteString>[]): void {
+    for (const { key } of victims) {
+      this.#namedBytes -= this.#named.get(key) ?? 0;
+      this.#named.delete(key);
+    }
+  }
+}
+
+/** Collects the victims of one command. */
+class Collector implements Search {
+  readonly victims: Victim<ByteString>[] = [];
+  keysLeft = EXAMINED_MAX;
+  isDone = false;
+  readonly #backlog: Backlog;
+  #weight = 0;
+
+  constructor(backlog: Backlog) {
+    this.#backlog = backlog;
+  }
+
+  take(record: StoredRecord, role: RecordRole): boolean {
+    const key = textOf(record.key);
+    if (!this.#backlog.name(key, bytesIn(record, role))) return false;
+    this.victims.push({ key, revision: record.revision });
+    this.#weight += weightOfKey(record.key);
+    this.isDone = this.#weight >= VICTIMS_MAX || !this.#backlog.isDue;
+    return true;
+  }
+}
+
+/** Its members are described in server/replica/requests/eviction-rules.ts. */
+export class Evictor {
+  readonly #state: Readonly<KvState>;
+  #quotas: readonly LiveQuota[] = [];
+  #backlogs: Backlog[] = [];
+  #sketch: Sketch | undefined;
+
+  constructor(state: Readonly<KvState>) {
+    this.#state = state;
+  }
+
+  get isOn(): boolean {
+    return this.#state.executor.usage.evicting.length > 0;
+  }
+
+  get isDue(): boolean {
+    return this.#current().some((backlog) => backlog.isDue);
+  }
+
+  get isBehind(): boolean {
+    return this.#current().filter((backlog) => backlog.isBehind()).length > 0;
+  }
+
+  /** Whether one of the quotas with these prefixes is behind. */
+  isBehindIn(prefixes: readonly ByteString[]): boolean {
+    return this.#current().some((one) => prefixes.includes(one.quota.prefix) && one.isBehind());
+  }
+
+  mustWait(command: Uint8Array): boolean {
+    const { records, collections } = this.#state.executor;
+    return this.#current().some((backlog) => {
+      if (!backlog.isBehind()) return false;
+      const counts = (key: ByteRange): boolean => beginsWith(key, backlog.quota.start);
+      const keys = { records, collections, savedBytes: 0, counts };
+      return growthOfCommand(keys, decodeCommand(command)) > 0;
+    });
+  }
+
+  next(): Eviction | undefined {
+    const backlogs = this.#current();
+    const backlog = backlogs.find(({ isDue }) => isDue);
+    if (backlog === undefined) return undefined;
+    // The quotas take turns.
+    this.#backlogs = [...backlogs.filter((other) => other !== backlog), backlog];
+    const { executor } = this.#state;
+    const collector = new Collector(backlog);
+    this.noteReads(this.takeReads());
+    backlog.victims ??= new Victims(backlog.quota, executor.revision);
+    backlog.victims.find(executor, this.#fittedSketch(), collector);
+    const { victims } = collector;
+    return {
+      command: victims.length === 0 ? undefined : encodeEviction(victims),
+      ended: () => backlog.release(victims),
+    };
+  }
+
+  takeReads(): Uint8Array | undefined {
+    return this.#state.cache.takeReads();
+  }
+
+  noteReads(reads: Uint8Array | undefined): void {
+    if (reads === undefined) return;
+    const sketch = this.#fittedSketch();
+    const hashes = asBuffer(reads);
+    for (let at = 0; at + HASH_BYTES <= hashes.length; at += HASH_BYTES) {
+      sketch.add(hashes.readInt32LE(at));
+    }
+  }
+
+  forget(): void {
+    if (this.#sketch === undefined && this.#quotas.length === 0) return;
+    this.#sketch = undefined;
+    this.#quotas = [];
+    this.#backlogs = [];
+  }
+
+  #fittedSketch(): Sketch {
+    const { evicting } = this.#state.executor.usage;
+    this.#sketch ??= new Sketch();
+    this.#sketch.fit(evicting.reduce((sum, quota) => sum + quota.keys - quota.protectedKeys, 0));
+    return this.#sketch;
+  }
+
+  #current(): readonly Backlog[] {
+    const { evicting } = this.#state.executor.usage;
+    if (evicting !== this.#quotas) {
+      this.#quotas = evicting;
+      // Narrower quotas come first, because their victims also make room in the wider ones.
+      this.#backlogs = evicting.map((quota) => new Backlog(quota)).reverse();
+    }
+    return this.#backlogs;
+  }
+}
