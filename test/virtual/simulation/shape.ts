@@ -46,6 +46,8 @@ export interface Shape {
   readonly pipedKeys: number;
   /** Whether most keys of the clients are long, and share their first 15,000 bytes. */
   readonly hasLongKeys?: boolean;
+  /** Whether clients grow some values beyond 64 KiB, and edit them. */
+  readonly hasLargeValues?: boolean;
   /** Undefined means the budget and the parts of production, which no client reaches. */
   readonly long?: LongShape | undefined;
 }
@@ -75,6 +77,10 @@ const TIGHT: FlowLimits = {
 
 export function drawsLongKeys(seed: number): boolean {
   return chance(fork(seed, "long keys"), 0.1);
+}
+
+export function drawsLargeValues(seed: number): boolean {
+  return chance(fork(seed, "large values"), 0.1);
 }
 
 export function drawLongShape(seed: number): LongShape {

@@ -15,7 +15,7 @@ import { promised, require, Violation, type ViolationKind } from "./checks/viola
 import { Cluster } from "./cluster.ts";
 import { fork } from "./environment/chance.ts";
 import { drawFaults, drawManners, type FaultKind, Faults } from "./faults/faults.ts";
-import { drawLongShape, drawShape, drawsLongKeys } from "./shape.ts";
+import { drawLongShape, drawShape, drawsLargeValues, drawsLongKeys } from "./shape.ts";
 import type { Tally } from "./tally.ts";
 import {
   type Clientele,
@@ -77,7 +77,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRu
   const nodes = options.nodes ?? (faults.includes("wiped-founder") ? 1 : drawn.nodes);
   const hasLong = faults.includes("long-commands") || faults.includes("interrupted-work");
   const long = hasLong ? drawLongShape(seed) : undefined;
-  const shape = { ...drawn, nodes, mixesEngines, long, hasLongKeys: drawsLongKeys(seed) };
+  const sizes = { hasLongKeys: drawsLongKeys(seed), hasLargeValues: drawsLargeValues(seed) };
+  const shape = { ...drawn, ...sizes, nodes, mixesEngines, long };
   const plainClients = options.plainClients ?? false;
   const clientele = plainClients
     ? plainClientele(shape.clients)

@@ -3,8 +3,11 @@
  * checksums of its pieces. A CRC-32 is a remainder of polynomials, so two of them can be joined
  * without their bytes, as in zlib's `crc32_combine`.
  */
+
 import { isAscii } from "node:buffer";
 import { crc32 } from "node:zlib";
+import { progressed, stepsFor } from "../../../platform/progress.ts";
+import type { ByteRange } from "../bytes/byte-range.ts";
 
 export interface Checksum {
   /** The CRC-32 of the bytes as characters in UTF-8, as a signed integer. */
@@ -18,8 +21,39 @@ const POLYNOMIAL = 0xedb88320 | 0;
 const ONE = 1 << 31;
 const ONE_BYTE = ONE >>> 8;
 
-export function checksumOfPiece(bytes: Buffer): Checksum {
-  const encoded = isAscii(bytes) ? bytes : Buffer.from(bytes.toString("latin1"), "utf8");
+/** Bytes beyond ASCII are converted in slices, so that a large value is not copied as a whole. */
+const SLICE_BYTES = 64 * 1024;
+/** The one or two bytes of each character, little-endian. */
+const UTF8 = Uint16Array.from({ length: 256 }, (_, code) =>
+  code < 0x80 ? code : 0xc0 | (code >>> 6) | ((0x80 | (code & 0x3f)) << 8),
+);
+const converted = new DataView(new ArrayBuffer(2 * SLICE_BYTES));
+
+/** Valid until the next call. Without a branch, random bytes take under half the time of V8's. */
+function inUtf8(slice: Buffer): Uint8Array {
+  if (isAscii(slice)) return slice;
+  let length = 0;
+  for (let at = 0; at < slice.length; at += 1) {
+    const code = slice[at] ?? 0;
+    converted.setUint16(length, UTF8[code] ?? 0, true);
+    length += 1 + (code >>> 7);
+  }
+  return new Uint8Array(converted.buffer, 0, length);
+}
+
+/** Returns the `crc` of a value without pieces. */
+export function crcOf({ bytes, from, to }: ByteRange): number {
+  let crc = 0;
+  for (let at = from; at < to; at += SLICE_BYTES) {
+    const slice = bytes.subarray(at, Math.min(to, at + SLICE_BYTES));
+    progressed(stepsFor(slice.length));
+    crc = crc32(inUtf8(slice), crc);
+  }
+  return crc | 0;
+}
+
+export function checksumOfPiece(piece: Buffer): Checksum {
+  const encoded = inUtf8(piece);
   return { crc: crc32(encoded) | 0, factor: factorOf(encoded.length) };
 }
 

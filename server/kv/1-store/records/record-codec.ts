@@ -6,13 +6,11 @@
  * records from below feature level 3 do not have them.
  */
 
-import { isAscii } from "node:buffer";
-import { crc32 } from "node:zlib";
 import { unreachable } from "../../../../raft/index.ts";
 import { checksumStep, checksumWord } from "../../../../storage/index.ts";
-import { progressed, stepsFor } from "../../../platform/progress.ts";
 import { type ByteRange, isEqual, lengthOf } from "../bytes/byte-range.ts";
 import type { Reader, Writer } from "../bytes/format.ts";
+import { crcOf } from "../pieces/checksum.ts";
 import type { DeletionCause, KvRecord, ValueType } from "./record.ts";
 import type { RecordNumbers, StoredRecord } from "./record-store.ts";
 
@@ -21,15 +19,13 @@ const ASCII_MAX = 0x7f;
 const BEYOND_ASCII = 0x80808080;
 /** Up to this length, a loop is faster than calls of native code. */
 const SHORT_BYTES = 240;
-/** Bytes beyond ASCII are converted in slices, so that a large value is not copied as a whole. */
-const SLICE_BYTES = 64 * 1024;
 
 /**
  * The checksum of a value in the hash of the state: the CRC-32 of its bytes as characters in UTF-8,
  * where those above 127 take two bytes. The result is a signed integer, which needs no heap number.
  */
 export function checksumOf(value: ByteRange): number {
-  if (value.to - value.from > SHORT_BYTES) return value.checksum ?? checksumOfLong(value);
+  if (value.to - value.from > SHORT_BYTES) return value.checksum ?? crcOf(value);
   const { bytes, from, to } = value;
   let sum = -1;
   let at = from;
@@ -48,33 +44,6 @@ export function checksumOf(value: ByteRange): number {
     else sum = checksumStep(checksumStep(sum, 0xc0 | (code >>> 6)), 0x80 | (code & 0x3f));
   }
   return ~sum;
-}
-
-function checksumOfLong({ bytes, from, to }: ByteRange): number {
-  let sum = 0;
-  for (let at = from; at < to; at += SLICE_BYTES) {
-    const slice = bytes.subarray(at, Math.min(to, at + SLICE_BYTES));
-    progressed(stepsFor(slice.length));
-    sum = crc32(isAscii(slice) ? slice : inUtf8(slice), sum);
-  }
-  return sum | 0;
-}
-
-/** The one or two bytes of each character, little-endian. */
-const UTF8 = Uint16Array.from({ length: 256 }, (_, code) =>
-  code <= ASCII_MAX ? code : 0xc0 | (code >>> 6) | ((0x80 | (code & 0x3f)) << 8),
-);
-const converted = new DataView(new ArrayBuffer(2 * SLICE_BYTES));
-
-/** Valid until the next call. Without a branch, random bytes take under half the time of V8's. */
-function inUtf8(slice: Buffer): Uint8Array {
-  let length = 0;
-  for (let at = 0; at < slice.length; at += 1) {
-    const code = slice[at] ?? 0;
-    converted.setUint16(length, UTF8[code] ?? 0, true);
-    length += 1 + (code >>> 7);
-  }
-  return new Uint8Array(converted.buffer, 0, length);
 }
 
 /** Compares values in pieces by their checksums, which is enough for a hint such as an event. */

@@ -102,13 +102,14 @@ export async function compareReplies(
 ): Promise<readonly Difference[]> {
   const random = new SeededRandom(seed);
   const talker = new Talker();
-  // Odd seeds run at level 6, or with long keys at level 8, and even ones at the first level that
-  // has the commands.
+  // Odd seeds run at level 6, or with long keys or large values at level 8, and even ones at the
+  // first level that has the commands.
   const firstLevel = family === undefined ? FEATURE_LEVEL : COLLECTIONS_LEVEL;
   const level = seed % 2 === 1 || family === "derived" ? LEVEL_6 : firstLevel;
   const hasLongKeys = seed % 4 === 3;
   const keys = hasLongKeys ? LONG_KEYS : KEYS;
-  talker.gateway.raiseLevel(hasLongKeys ? LEVEL_8 : level);
+  const hasLargeValues = seed % 8 === 5 && family === undefined;
+  talker.gateway.raiseLevel(hasLongKeys || hasLargeValues ? LEVEL_8 : level);
   await redis.ask(["RESET"]);
   await redis.ask(["FLUSHALL"]);
   const isOld = await redis.isOld();
@@ -119,7 +120,7 @@ export async function compareReplies(
   const queued: Words[] = [];
   let isOpen = false;
   const draw = (now: number): readonly Words[] => {
-    const drawing = new Drawing(random, Math.floor(now / 1_000), keys);
+    const drawing = new Drawing(random, Math.floor(now / 1_000), keys, hasLargeValues);
     const drawn = drawCommand(drawing, family);
     if (inScripts && NOT_IN_SCRIPTS.has(drawn[0] ?? "")) return [];
     if (isOld ? inScripts && WAITING.test(drawn.join(" ")) : isLowestIndex(drawn)) return [];

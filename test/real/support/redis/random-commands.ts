@@ -36,6 +36,8 @@ const VALUES = [
 ];
 const NUMBERS = ["0", "1", "-1", "2", "5", "-3", "100", "-100", "x", "9223372036854775807"];
 const OFFSETS = ["0", "3", "-1", "x", "10", "7", "100"];
+/** Where a piece ends, where a value becomes large, and beyond. */
+const EDGES = [8_160, 65_536, 73_440, 80_000];
 /** Times in seconds or milliseconds. None of them expires during the comparison. */
 const TIMES = ["900000", "100000", "800000", "0", "-1", "x", "700000"];
 const PATTERNS = ["*", "a*", "[a-b]", "?", "[^a]", "k{*", "\\a", "[b-a]", "k*1}", "[a", "a\\"];
@@ -44,8 +46,10 @@ export class Drawing {
   readonly #random: SeededRandom;
   readonly #seconds: number;
   readonly #keys: Words;
+  readonly #hasLargeValues: boolean;
 
-  constructor(random: SeededRandom, seconds: number, keys: Words = KEYS) {
+  constructor(random: SeededRandom, seconds: number, keys: Words = KEYS, hasLargeValues = false) {
+    this.#hasLargeValues = hasLargeValues;
     this.#keys = keys;
     this.#random = random;
     this.#seconds = seconds;
@@ -65,6 +69,12 @@ export class Drawing {
 
   get number(): string {
     return this.one(NUMBERS);
+  }
+
+  /** Returns a position in a value, in units of which a byte has `perByte`. */
+  offset(perByte: 1 | 8, small: Words = OFFSETS): string {
+    if (!this.#hasLargeValues || this.#random.below(3) === 0) return this.one(small);
+    return String(perByte * (this.one(EDGES) - 2) + this.#random.below(4 * perByte));
   }
 
   get time(): string {
@@ -127,7 +137,7 @@ function set(draw: Drawing): Words {
 const key: Draw = (draw) => [draw.key];
 const twoKeys: Draw = (draw) => [draw.key, draw.key];
 const nothing: Draw = () => NOTHING;
-const range: Draw = (draw) => [draw.key, draw.number, draw.number];
+const range: Draw = (draw) => [draw.key, draw.offset(1, NUMBERS), draw.offset(1, NUMBERS)];
 const pairs: Draw = (draw) => [
   draw.key,
   draw.value,
@@ -140,7 +150,7 @@ function fieldParts(draw: Drawing, names: Words): Words {
   const part = (): Words => {
     const name = draw.one(names);
     const type = draw.one(["u8", "i8", "u4", "i5", "u13", "i64", "u63", "u1", "u64", "x"]);
-    const place = draw.one(["0", "1", "#1", "#2", "7", "30", "x"]);
+    const place = draw.offset(8, ["0", "1", "#1", "#2", "7", "30", "x"]);
     const overflow = draw.one([NOTHING, ["OVERFLOW", draw.one(["SAT", "FAIL", "wrap", "x"])]]);
     const isRead = name === "GET";
     return isRead ? [name, type, place] : [...overflow, name, type, place, draw.number];
@@ -196,7 +206,7 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
   flushall: (draw) => draw.one([NOTHING, ["SYNC"], ["x"]]),
   flushdb: (draw) => draw.one([NOTHING, ["ASYNC"], ["x"]]),
   get: key,
-  getbit: (draw) => [draw.key, draw.one(OFFSETS)],
+  getbit: (draw) => [draw.key, draw.offset(8)],
   getdel: key,
   getex: (draw) => [
     draw.key,
@@ -244,10 +254,10 @@ export const DRAWS: Readonly<Record<string, Draw>> = {
   ],
   select: () => ["0"],
   set,
-  setbit: (draw) => [draw.key, draw.one(OFFSETS), draw.one(["0", "1", "2"])],
+  setbit: (draw) => [draw.key, draw.offset(8), draw.one(["0", "1", "2"])],
   setex: (draw) => [draw.key, draw.time, draw.value],
   setnx: (draw) => [draw.key, draw.value],
-  setrange: (draw) => [draw.key, draw.one(OFFSETS), draw.value],
+  setrange: (draw) => [draw.key, draw.offset(1), draw.value],
   strlen: key,
   substr: range,
   touch: twoKeys,

@@ -50,6 +50,8 @@ interface Line {
    */
   revision: number;
   compacted: number;
+  /** Large values that were replaced up to this revision are gone. */
+  dropped: number;
   /** The hash of the whole state after this entry, if a node computed it. */
   hash: string | undefined;
   /** The results of its commands, in order. */
@@ -172,6 +174,7 @@ export class Ledger {
       checksum,
       revision: 0,
       compacted: 0,
+      dropped: 0,
       hash: undefined,
       results: [],
     });
@@ -210,7 +213,8 @@ export class Ledger {
     const compaction = compactionIn(command);
     const closed = attemptIdOf(command) === 0 ? sessionClosedIn(command) : undefined;
     const victims = victimsIn(command);
-    if (compaction !== undefined) this.specification.compact(compaction);
+    if (compaction?.kind === "compact") this.specification.compact(compaction.revision);
+    else if (compaction !== undefined) this.specification.dropValues(compaction.revision);
     else if (victims !== undefined) this.#evict(entry, victims, result);
     else if (closed === undefined) this.#judge(nodeId, entry, command, result);
     else {
@@ -294,6 +298,7 @@ export class Ledger {
   #mark(line: Line): void {
     line.revision = this.specification.revision;
     line.compacted = this.specification.compactedRevision;
+    line.dropped = this.specification.droppedRevision;
   }
 
   #momentOf(entry: Entry): Moment {
@@ -388,16 +393,23 @@ export class Ledger {
   /**
    * Checks a range of keys that a client received. All of it must be the state at the one revision
    * that the page names. This checks the keys together, which a search by key cannot do. Returns
-   * the correct page.
+   * the correct page. `point` is the last entry that the node had applied, for a page of the past.
    */
-  listed(request: PageRequest, page: ShownPage, revision: number, revisionMin: number): Page {
+  listed(
+    request: PageRequest,
+    page: ShownPage,
+    revision: number,
+    revisionMin: number,
+    point?: number,
+  ): Page {
     const newest = this.specification.revision;
     promised(
       "not-linearizable",
       revision >= revisionMin && revision <= newest,
       () => `a list is of revision ${revision}, right is from ${revisionMin} to ${newest}`,
     );
-    const expected = this.specification.pageAt(request, revision);
+    const dropped = point === undefined ? 0 : this.#lineAt(point).dropped;
+    const expected = this.specification.pageAt(request, revision, dropped);
     promised(
       "not-linearizable",
       isSamePage(expected, page),
@@ -519,13 +531,15 @@ function commandAt({ index, data }: CommandEntry, wanted: number): Uint8Array {
 }
 
 /**
- * Returns the revision up to which the history is to be compacted. Only leaders propose such
- * commands.
+ * Returns the revision up to which the history is to be compacted, or its large values dropped.
+ * Only leaders propose such commands.
  */
-function compactionIn(command: Uint8Array): number | undefined {
+function compactionIn(
+  command: Uint8Array,
+): { readonly kind: string; readonly revision: number } | undefined {
   if (command[0] !== WIDE_VERSION || requestIdOf(command) !== undefined) return undefined;
   const decoded = decodeCommand(command);
-  return decoded.kind === "compact" ? decoded.revision : undefined;
+  return decoded.kind === "compact" || decoded.kind === "drop-values" ? decoded : undefined;
 }
 
 function victimsIn(command: Uint8Array): readonly Victim<string>[] | undefined {

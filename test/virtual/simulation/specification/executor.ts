@@ -3,6 +3,7 @@
  * strings, one step at a time. It shares only types with the production executor. The limits are
  * repeated here, because they are part of the log's meaning.
  */
+
 import { isUtf8 } from "node:buffer";
 import { unreachable } from "../../../../raft/index.ts";
 import type {
@@ -15,10 +16,10 @@ import type {
   Step,
   Transaction,
 } from "../../../../server/kv/2-commands/command/operation.ts";
-import type { KvRecord, KvResult } from "../../../../server/kv/index.ts";
+import type { KvRecord, KvResult, ValuePart } from "../../../../server/kv/index.ts";
 import type { PlainCollections } from "./collections.ts";
 import type { PlainCoordinator } from "./coordinator.ts";
-import { named, type Span, type Versions } from "./versions.ts";
+import { isLarge, named, type Span, type Versions } from "./versions.ts";
 
 type Done = Extract<KvResult, { readonly kind: "transaction" }>;
 type OperationResult = Exclude<Done["results"], "omitted">[number];
@@ -186,7 +187,7 @@ export class PlainExecutor {
         return { kind: "deleted", deleted: keys.length, revision: versions.revision, isMore };
       }
       case "get":
-        return { kind: "record", record: versions.find(operation.key) };
+        return resultOfGet(versions.find(operation.key), operation.part);
       case "range": {
         const { keys, isMore } = this.#first(operation, operation.limit);
         return { kind: "range", items: keys.map(named), isMore };
@@ -201,7 +202,9 @@ export class PlainExecutor {
         if (typeof reason === "string") return { kind: "refused", reason, at: 0 };
         const { lease, expiresAt } = current ?? ENDLESS;
         const content = { ...reason, lease, expiresAt, time: stamp.wallMs };
-        return { kind: "record", record: versions.put(operation.key, content, revision) };
+        const record = versions.put(operation.key, content, revision);
+        const isLength = "onlyLength" in operation && operation.onlyLength === true;
+        return resultOfGet(record, isLength ? "length" : undefined);
       }
       case "set-bit":
         return this.#setBit(operation, revision, stamp);
@@ -290,16 +293,21 @@ export class PlainExecutor {
   ): OperationResult {
     if (offset >= 8 * VALUE_BYTES_MAX) return { kind: "refused", reason: "too-large", at: 0 };
     const current = this.#versions.find(key);
-    const length = 8 * Math.ceil((offset + 1) / 8);
-    const before = bitsOf(current?.value ?? "");
-    const bits = before.padEnd(length, "0");
-    const after = `${bits.slice(0, offset)}${bit}${bits.slice(offset + 1)}`;
+    const before = current?.value ?? "";
+    const at = Math.floor(offset / 8);
+    const padded = before.padEnd(at + 1, "\0");
+    const bits = padded.charCodeAt(at).toString(2).padStart(8, "0");
+    const byte = Number.parseInt(
+      `${bits.slice(0, offset % 8)}${bit}${bits.slice((offset % 8) + 1)}`,
+      2,
+    );
+    const after = padded.slice(0, at) + String.fromCharCode(byte) + padded.slice(at + 1);
     if (after !== before) {
       const { lease, expiresAt } = current ?? ENDLESS;
-      const content = { ...typed(textOfBits(after)), lease, expiresAt, time: stamp.wallMs };
+      const content = { ...typed(after), lease, expiresAt, time: stamp.wallMs };
       this.#versions.put(key, content, revision);
     }
-    return { kind: "number", value: Number(bits[offset]) };
+    return { kind: "number", value: Number(bits[offset % 8]) };
   }
 
   #setExpiry(
@@ -325,7 +333,7 @@ export class PlainExecutor {
       earlier: after < before,
       "set-earlier": after < before && before !== Number.POSITIVE_INFINITY,
     }[when];
-    if (current === undefined || !isWanted) return this.#conditionFailed(current);
+    if (current === undefined || !isWanted) return this.#conditionFailed(current, isLarge(current));
     const { createRevision, version } = current;
     if (expiry.kind === "ttl" && expiry.ttlMs === 0) this.#versions.remove(key, revision);
     else this.#versions.touch(key, { ...current, ...ending, time: stamp.wallMs }, revision);
@@ -355,9 +363,10 @@ export class PlainExecutor {
     return { kind: "put", revision, createRevision, version };
   }
 
-  #conditionFailed(current: KvRecord | undefined): OperationResult {
+  #conditionFailed(record: KvRecord | undefined, isOmitted = false): OperationResult {
     const { revision } = this.#versions;
-    return { kind: "condition-failed", revision, currentRevision: current?.revision ?? 0, current };
+    const current = isOmitted ? "omitted" : record;
+    return { kind: "condition-failed", revision, currentRevision: record?.revision ?? 0, current };
   }
 }
 
@@ -460,13 +469,12 @@ function grow(
   }
 }
 
-function bitsOf(value: string): string {
-  return Array.from(value, (byte) => byte.charCodeAt(0).toString(2).padStart(8, "0")).join("");
-}
-
-function textOfBits(bits: string): string {
-  const bytes = bits.match(/.{8}/gu) ?? [];
-  return bytes.map((byte) => String.fromCharCode(Number.parseInt(byte, 2))).join("");
+function resultOfGet(record: KvRecord | undefined, part: ValuePart | undefined): OperationResult {
+  if (part === "length") return { kind: "number", value: record?.value.length ?? 0 };
+  if (part === undefined || record === undefined) return { kind: "record", record };
+  // Clients ask for no position that counts from the end.
+  const value = record.value.slice(part.first, part.last + 1);
+  return { kind: "record", record: { ...record, value } };
 }
 
 function typed(value: string): Pick<KvRecord, "value" | "type"> {

@@ -56,7 +56,13 @@ export class PlainNested {
     for (const step of steps) {
       if (step.kind === "put") continue;
       const revision = step.kind === "read" ? step.revision : 0;
-      this.#keys += this.#at(step.keys, revision || this.#versions.revision).length;
+      const found = this.#at(step.keys, revision || this.#versions.revision);
+      this.#keys += found.length;
+      if (step.kind !== "read" || step.wants !== "records") continue;
+      const shown = found.slice(0, step.limit || found.length);
+      if (shown.some((item) => this.#versions.isDropped(item))) {
+        return { kind: "refused", reason: "compacted", at: 0 };
+      }
     }
     if (this.#keys > KEYS_MAX) return TOO_MANY_KEYS;
     return this.#run(branch, this.#versions.revision + 1, stamp);

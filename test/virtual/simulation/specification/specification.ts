@@ -144,8 +144,15 @@ export class Specification {
   }
 
   /** Returns the page of a list at a revision of the store. */
-  pageAt(request: PageRequest, revision: number): Page {
-    return this.#versions.pageAt(request, revision);
+  /** The values that were replaced up to `dropped` are empty if they are large. */
+  pageAt(request: PageRequest, revision: number, dropped = 0): Page {
+    const page = this.#versions.pageAt(request, revision);
+    const items = page.items.map((item) =>
+      this.#versions.isDropped(item, dropped)
+        ? { ...item, record: { ...item.record, value: "" } }
+        : item,
+    );
+    return { ...page, items };
   }
 
   /** Returns all changes of keys at a revision. */
@@ -163,6 +170,14 @@ export class Specification {
   }
 
   /** Drops the history before this revision. */
+  get droppedRevision(): number {
+    return this.#versions.droppedRevision;
+  }
+
+  dropValues(revision: number): void {
+    this.#versions.dropValues(revision);
+  }
+
   compact(revision: number): void {
     this.#versions.compact(revision);
   }

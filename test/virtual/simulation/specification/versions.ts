@@ -73,6 +73,11 @@ const EXPIRED_PER_ENTRY = 500;
 /** The size that is added to each record's key and value. */
 export const RECORD_BYTES = 256;
 
+/** Clients write such values only from feature level 8 on. */
+export function isLarge(record: KvRecord | undefined): boolean {
+  return (record?.value.length ?? 0) > 64 * 1024;
+}
+
 export class Versions {
   /** The number of the token that the current command uses. */
   author = 0;
@@ -86,6 +91,7 @@ export class Versions {
   #nextDeadline = Number.POSITIVE_INFINITY;
   #revision = 0;
   #compactedRevision = 0;
+  #droppedRevision = 0;
   /** By key, the maximum size of its record so far. */
   readonly #heaviest = new Map<string, number>();
   #heaviestBytes = 0;
@@ -214,6 +220,20 @@ export class Versions {
   compact(revision: number): void {
     const newest = Math.min(revision, this.#revision);
     this.#compactedRevision = Math.max(this.#compactedRevision, newest);
+  }
+
+  get droppedRevision(): number {
+    return this.#droppedRevision;
+  }
+
+  dropValues(revision: number): void {
+    this.#droppedRevision = Math.max(this.#droppedRevision, Math.min(revision, this.#revision));
+  }
+
+  /** Whether the record's value is large, and was replaced up to the dropped revision. */
+  isDropped({ key, record }: ShownItem<KvRecord>, dropped = this.#droppedRevision): boolean {
+    if (!isLarge(record) || record.revision > dropped) return false;
+    return this.recordAt(key, dropped)?.revision !== record.revision;
   }
 
   /** Returns the size of all records with a prefix, as quotas count it. */

@@ -12,6 +12,7 @@ import {
   type KvResult,
   LEVEL_6,
   LEVEL_7,
+  LEVEL_8,
   type PlainCondition,
   type SessionStamp,
 } from "../../../../server/kv/index.ts";
@@ -24,7 +25,7 @@ import type { Client } from "./clientele.ts";
 import { CollectionWishes } from "./collection-wishes.ts";
 import type { Intent } from "./operation.ts";
 import { Standing } from "./standing.ts";
-import { additionOf, concludeAppend, StoreWishes } from "./store-wishes.ts";
+import { additionOf, concludeAppend, type StoreWish, StoreWishes } from "./store-wishes.ts";
 import { drawCondition, drawValue, keysOf, NO_CONDITION } from "./wishes.ts";
 
 /** How often a client misbehaves, by the kind of violation. */
@@ -133,14 +134,20 @@ export class BareClient implements Client {
   }
 
   #begin(): void {
-    const { ledger } = this.#cluster;
+    const { ledger, shape } = this.#cluster;
     const hasCollections = ledger.featureLevel >= COLLECTIONS_LEVEL;
     if (hasCollections && chance(this.#collectionRandom, this.#habits.collections)) {
       this.#askForCollection();
       return;
     }
+    const hasLargeValues = shape.hasLargeValues === true && ledger.featureLevel >= LEVEL_8;
+    if (hasLargeValues && chance(this.#storeRandom, 0.4)) {
+      if (chance(this.#storeRandom, 0.3)) this.#reads.list("stale");
+      else this.#askStore(this.#storeWishes.drawEdit());
+      return;
+    }
     if (chance(this.#storeRandom, this.#habits.store)) {
-      this.#askStore();
+      this.#askStore(this.#storeWishes.draw(ledger.featureLevel >= LEVEL_6));
       return;
     }
     if (chance(this.#listRandom, this.#habits.lists)) {
@@ -226,8 +233,7 @@ export class BareClient implements Client {
   }
 
   /** Most requests use the client's session, if it has one. Leases and locks need none. */
-  #askStore(): void {
-    const wish = this.#storeWishes.draw(this.#cluster.ledger.featureLevel >= LEVEL_6);
+  #askStore(wish: StoreWish): void {
     const { appends } = this.#cluster;
     const added = additionOf(wish);
     const append = added === undefined ? undefined : appends.begin(added.list, added.element);

@@ -5,7 +5,7 @@
 
 import { LIMITS } from "../../../../clients/contract.ts";
 import type { SeededRandom } from "../../../../raft/index.ts";
-import { prefixEnd } from "../../../../server/kv/index.ts";
+import { hasDroppedValue, prefixEnd } from "../../../../server/kv/index.ts";
 import type { RecordedCall } from "../../../judges/linearizability/index.ts";
 import { promised } from "../checks/violation.ts";
 import type { Cluster } from "../cluster.ts";
@@ -13,8 +13,12 @@ import { chance } from "../environment/chance.ts";
 import type { Process } from "../node/node-parts.ts";
 import type { PageRequest } from "../specification/versions.ts";
 import type { Standing } from "./standing.ts";
+import { FREE } from "./store-wishes.ts";
 import { drawPrefix, observed } from "./translation.ts";
 import { keysOf } from "./wishes.ts";
+
+/** The keys whose values may be large. */
+const LARGE_VALUES: PageRequest = { prefix: FREE, start: FREE, limit: 3 };
 
 interface Reading {
   readonly key: string;
@@ -96,7 +100,11 @@ export class BareReads {
       tally.count(`${consistency} list ${outcome.kind}`);
       if (outcome.kind !== "granted" || process === undefined) return;
       const { appliedIndex, revision, reader } = process.machine;
-      if (chance(this.#dice.past, PAST_CHANCE)) this.#readPast(process, request);
+      if (chance(this.#dice.past, PAST_CHANCE))
+        this.#readPast(
+          process,
+          this.#cluster.shape.hasLargeValues === true ? LARGE_VALUES : request,
+        );
       const query = { ...request, end: prefixEnd(prefix), bytesMax: LIMITS.listBytesMax };
       const { items, next } = reader.list(query);
       ledger.listed(request, { items, isLast: next === undefined }, revision, revisionMin);
@@ -117,6 +125,7 @@ export class BareReads {
     if (typeof view === "string") return;
     const query = { ...request, end: prefixEnd(request.prefix), bytesMax: LIMITS.listBytesMax };
     const { items, next } = view.list(query);
-    ledger.listed(request, { items, isLast: next === undefined }, past, 0);
+    ledger.listed(request, { items, isLast: next === undefined }, past, 0, appliedIndex);
+    if (hasDroppedValue({ items })) tally.count("past read: dropped value");
   }
 }

@@ -29,11 +29,11 @@ import type { AppendHistory, AppendOperation } from "../../../judges/appends/app
 import { promised } from "../checks/violation.ts";
 import { chance, pick } from "../environment/chance.ts";
 import { drawEtcdWish, type EtcdWish } from "./etcd-wishes.ts";
-import { drawKeyIn, type KeyOf } from "./wishes.ts";
+import { drawEdit, drawKeyIn, type KeyOf } from "./wishes.ts";
 
 export const BANK = "bank ";
 export const LIST = "list ";
-const FREE = "free ";
+export const FREE = "free ";
 /** Sorts after all keys with the prefixes above, which continue with a digit. */
 const LAST = "~";
 
@@ -97,6 +97,12 @@ export class StoreWishes {
     this.#keyOf = keyOf;
     this.#client = client;
     this.#random = random;
+  }
+
+  /** Other requests meet the large values, too, since these keys are among theirs. */
+  drawEdit(): StoreWish {
+    const key = this.#keyOf(FREE, this.#random.below(2));
+    return { kind: "operation", operation: drawEdit(this.#random, key) };
   }
 
   draw(hasDatabases: boolean): StoreWish {

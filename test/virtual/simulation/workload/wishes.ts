@@ -1,6 +1,7 @@
 /** Requests that all kinds of clients use. */
 
 import type { SeededRandom } from "../../../../raft/index.ts";
+import type { Operation, ValuePart } from "../../../../server/kv/index.ts";
 import { keyIn, type PlainCondition } from "../../../../server/kv/index.ts";
 import { pick } from "../environment/chance.ts";
 import type { Shape } from "../shape.ts";
@@ -28,6 +29,26 @@ export function drawValue(
   bytesMax: number,
 ): string {
   return `${client}/${count} `.padEnd(random.below(bytesMax + 1), ".");
+}
+
+/** The end of the first piece, and the length from which a value is large. */
+const EDGES = [8_160, 65_536, 65_536] as const;
+
+/** Returns a small operation that may make the key's value large, or works on a part of it. */
+export function drawEdit(random: SeededRandom, key: string): Operation<string> {
+  const offset = pick(random, EDGES) - 2 + random.below(4);
+  const value = pick(random, ["ab", "\xe2\x82\xac", "\xff", "\0\0\0"]);
+  return pick<Operation<string>>(random, [
+    { kind: "set-range", key, offset, value, onlyLength: true },
+    { kind: "set-range", key, offset, value, onlyLength: true },
+    { kind: "set-bit", key, offset: 8 * offset + random.below(8), bit: pick(random, [0, 1]) },
+    { kind: "append", key, value, onlyLength: true },
+    {
+      kind: "get",
+      key,
+      part: pick<ValuePart>(random, ["length", { first: offset, last: offset + 3 }]),
+    },
+  ]);
 }
 
 /** Most keys stay in database 0, where more kinds of requests meet. */
