@@ -166,6 +166,32 @@ for (const [name, openStore] of Object.entries(ENGINES)) {
     }
   });
 
+  test(`edits within one revision leave one old version: ${name}`, () => {
+    const log = logAt(8, openStore);
+    log.apply(put("bits", "\0".repeat(100 * KIB)));
+    const { memoryBytes } = log.machine;
+    log.apply(together(...Array.from({ length: 200 }, (_, n) => setBit("bits", n * 4_000))));
+    assert.equal(log.machine.revision, 2);
+    const addedBytes = log.machine.memoryBytes - memoryBytes;
+    assert.ok(addedBytes > 100 * KIB && addedBytes < 120 * KIB, `${addedBytes} bytes`);
+    assert.equal(recordAt(log, "bits", 1)?.value, "\0".repeat(100 * KIB));
+  });
+
+  test(`a large value can be renamed and copied in the revision that edits it: ${name}`, () => {
+    const log = logAt(8, openStore);
+    const other = keyIn(1, "a");
+    log.apply(put("a", "\0".repeat(100 * KIB)));
+    log.apply(put(other, "o".repeat(100 * KIB)));
+    const copy = { kind: "copy", key: "a", to: other, isReplacing: true } as const;
+    log.apply(together(setBit("a", 7), copy, { ...copy, kind: "rename", to: "b" }, setBit("b", 6)));
+    log.apply(encodeCompaction(3));
+    log.machine.tidy();
+    for (const { machine } of [log, restored(log)]) {
+      assert.ok(machine.reader.get(other)?.value === "\x01".padEnd(100 * KIB, "\0"));
+      assert.ok(machine.reader.get("b")?.value === "\x03".padEnd(100 * KIB, "\0"));
+    }
+  });
+
   test(`large overwrites drop old large values, and leave the other history: ${name}`, () => {
     const log = logAt(8, openStore);
     log.apply(put("small", "first"));
@@ -198,6 +224,19 @@ for (const [name, openStore] of Object.entries(ENGINES)) {
     assert.ok(log.machine.memoryBytes < memoryBytes - 200 * KIB);
   });
 }
+
+test("a snapshot that has begun misses a later drop at the same revision", () => {
+  const first = logAt(8);
+  for (const letter of "abc") first.apply(put("large", letter.repeat(70_000)));
+  // A restored system space is at the current revision, as after a drop.
+  const log = restored(first);
+  for (const revision of [2, 3]) {
+    const expected = snapshotOf(log);
+    const capture = log.machine.capture();
+    log.apply(encodeDropValues(revision));
+    assert.ok(Buffer.concat([...capture.chunks()]).equals(expected));
+  }
+});
 
 test("deleted large values stay in the history until their memory is used again", () => {
   const log = logAt(8);

@@ -80,6 +80,8 @@ export class StoredPieces {
   #oldestRevision = 0;
   /** The number of nodes that were replaced since the last `free`. */
   #newlyReplaced = 0;
+  /** The revision of the last write, and the first id that it took. */
+  #newest = { revision: 0, firstId: Number.POSITIVE_INFINITY };
 
   constructor(engine: Engine, replaced: readonly HistoryPart[] | undefined) {
     this.#engine = engine;
@@ -91,15 +93,25 @@ export class StoredPieces {
   }
 
   /** Stores the nodes that the key's newest version, `before`, lacks. Returns the root's row. */
-  write(root: PieceNode, before: PieceNode | undefined): ByteRange {
+  write(root: PieceNode, before: PieceNode | undefined, revision: number): ByteRange {
+    if (revision !== this.#newest.revision) this.#newest = { revision, firstId: this.#peekId() };
     const row = Buffer.allocUnsafe(ROW_BYTES);
     writeRow(row, 0, root, this.#write(root, before, ROOT_HEIGHT));
     return wholeOf(row);
   }
 
-  /** Notes the nodes of `before` that the key's next version does not share. */
+  /**
+   * Notes the nodes of `before` that the key's next version does not share. Those that the same
+   * revision wrote are deleted at once, since nobody can read them.
+   */
   replace(before: PieceNode, after: PieceNode | undefined, revision: number): void {
-    const nodes = [...nodesNotIn(before, after)];
+    const firstId = revision === this.#newest.revision ? this.#newest.firstId : Infinity;
+    const all = [...nodesNotIn(before, after)];
+    for (const {
+      node: { id = 0 },
+    } of all)
+      if (id >= firstId) this.#engine.delete(nodeKey(id));
+    const nodes = all.filter(({ node: { id = 0 } }) => id < firstId);
     for (let from = 0; from < nodes.length; from += IDS_PER_ENTRY) {
       const some = nodes.slice(from, from + IDS_PER_ENTRY);
       const byteCount = some.reduce((sum, pair) => sum + bytesOfNode(pair), 0);
@@ -137,10 +149,16 @@ export class StoredPieces {
   #write(node: PieceNode, before: PieceNode | undefined, height: number): number {
     if (node.id !== undefined && isSameNode(node, before)) return node.id;
     const entry = height === 0 ? node.piece : this.#writeChildren(node, before, height);
-    this.#nextId ??= (this.#outermost(NODE, true)?.[0].readUIntBE(1, ID_BYTES) ?? 0) + 1;
+    const id = this.#peekId();
     progressed();
-    this.#engine.put(nodeKey(this.#nextId), entry);
-    return this.#nextId++;
+    this.#engine.put(nodeKey(id), entry);
+    this.#nextId = id + 1;
+    return id;
+  }
+
+  #peekId(): number {
+    this.#nextId ??= (this.#outermost(NODE, true)?.[0].readUIntBE(1, ID_BYTES) ?? 0) + 1;
+    return this.#nextId;
   }
 
   #writeChildren({ children }: PieceNode, before: PieceNode | undefined, height: number): Buffer {

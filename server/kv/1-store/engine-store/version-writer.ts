@@ -47,7 +47,7 @@ export class VersionWriter {
   ): StoredVersion {
     const pieces = this.#pieces;
     const root = rootOf(lengthOf(value) > ENTRY_BYTES_MAX ? inPieces(value) : value);
-    const stored = root === undefined ? value : pieces.write(root, before);
+    const stored = root === undefined ? value : pieces.write(root, before, numbers.revision);
     if (before !== undefined) pieces.replace(before, root, numbers.revision);
     const version = newVersion(key, stored, code, numbers, places, root && pieces);
     setHash(version);

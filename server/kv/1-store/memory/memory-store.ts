@@ -389,7 +389,11 @@ export class MemoryStore implements LoadedStore {
     if (before === undefined && root === undefined) return;
     this.#replaced ??= new ReplacedPieces();
     this.#piecedBytes += (root?.length ?? 0) - (before?.root.length ?? 0);
-    if (before !== undefined) this.#replaced.add(before, root, item.revision);
+    if (newest === undefined || before === undefined) return;
+    const { revision } = item;
+    const older = this.#items.previousOf(newest)?.tree;
+    if (newest.revision < revision) this.#replaced.add(before, root, revision);
+    else if (older !== undefined) this.#replaced.addWithin(older, before.root, root, revision);
   }
 
   /** Also returns a deletion, as long as the key has a slot. */

@@ -3,7 +3,14 @@
  * through a `TreeOfItem`, so the tree can be freed wherever the item is, and before the item dies.
  * The garbage collector then frees the nodes that no later version shares.
  */
-import { bytesNotIn, type PieceNode, rootWithoutPieces } from "../pieces/piece-tree.ts";
+import {
+  bytesNotIn,
+  bytesOfNode,
+  hasNode,
+  nodesNotIn,
+  type PieceNode,
+  rootWithoutPieces,
+} from "../pieces/piece-tree.ts";
 import { HistorySizes } from "../records/history-sizes.ts";
 
 export interface TreeOfItem {
@@ -26,7 +33,27 @@ export class ReplacedPieces {
 
   /** `after` is the root of the key's next version, if that version has pieces. */
   add(tree: TreeOfItem, after: PieceNode | undefined, revision: number): void {
-    const byteCount = ENTRY_BYTES + bytesNotIn(tree.root, after);
+    this.#enqueue(tree, revision, ENTRY_BYTES + bytesNotIn(tree.root, after));
+  }
+
+  /**
+   * For a further write within one revision. Nobody can read the version in between, so only the
+   * nodes count that it shared with `older`, the tree of the earlier revision.
+   */
+  addWithin(
+    older: TreeOfItem,
+    between: PieceNode,
+    after: PieceNode | undefined,
+    revision: number,
+  ): void {
+    let byteCount = 0;
+    for (const pair of nodesNotIn(between, after)) {
+      if (hasNode(older.root, pair)) byteCount += bytesOfNode(pair);
+    }
+    if (byteCount > 0) this.#enqueue(older, revision, ENTRY_BYTES + byteCount);
+  }
+
+  #enqueue(tree: TreeOfItem, revision: number, byteCount: number): void {
     this.#queue.add({ tree, revision, byteCount });
     this.sizes.add(revision, byteCount);
   }

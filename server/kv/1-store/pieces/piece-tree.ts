@@ -179,6 +179,26 @@ export function changedLeaves(
   );
 }
 
+/** Whether `root` has the node of the pair at the same position. */
+export function hasNode(root: PieceNode, { node, height, start }: NodePair): boolean {
+  let found: PieceNode | undefined = root;
+  for (let above = ROOT_HEIGHT; above > height; above -= 1) {
+    found = found?.children[Math.floor(start / spanOf(above - 1)) % CHILDREN_MAX];
+  }
+  return isSameNode(node, found);
+}
+
+/** Returns a tree that no write to an engine affects, with the checksums that are known. */
+export function detachedTree(node: PieceNode, height = ROOT_HEIGHT): PieceNode {
+  if (height === 0 && node.id === undefined) return node;
+  progressed();
+  const { length, checksum, transitions } = node;
+  const children =
+    height === 0 ? NO_CHILDREN : node.children.map((child) => detachedTree(child, height - 1));
+  const piece = height === 0 ? Buffer.from(node.piece) : NO_BYTES;
+  return { length, checksum, transitions, children, piece };
+}
+
 /** Returns the size of the nodes of `root` that `otherRoot` does not share. */
 export function bytesNotIn(root: PieceNode, otherRoot: PieceNode | undefined): number {
   let bytes = 0;

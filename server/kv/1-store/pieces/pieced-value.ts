@@ -2,8 +2,9 @@
  * A value in pieces as a `ByteRange`, so that stores and operations pass it like any other value.
  * Its length and checksum cost nothing, but `bytes` copies the whole value.
  */
-import { type ByteRange, lengthOf, wholeOf } from "../bytes/byte-range.ts";
+import { type ByteRange, copyOf, lengthOf, wholeOf } from "../bytes/byte-range.ts";
 import {
+  detachedTree,
   type Edit,
   editedTree,
   type PieceNode,
@@ -37,6 +38,11 @@ export class PiecedValue implements ByteRange {
 export function inPieces(value: ByteRange): PiecedValue {
   if (value instanceof PiecedValue) return value;
   return new PiecedValue(editedTree(undefined, { offset: 0, bytes: value }));
+}
+
+/** Returns a value that stays valid after writes, and that may be written to another key. */
+export function keptValueOf(value: ByteRange): ByteRange {
+  return value instanceof PiecedValue ? new PiecedValue(detachedTree(value.root)) : copyOf(value);
 }
 
 /** Returns a value of which only the length is left. Reading its bytes throws. */

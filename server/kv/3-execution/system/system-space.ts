@@ -13,11 +13,22 @@
  * and for the code that serves clients.
  */
 
-import { type ByteRange, passingRangeOf, rangeOf, textOf } from "../../1-store/bytes/byte-range.ts";
+import {
+  type ByteRange,
+  isEqual,
+  passingRangeOf,
+  rangeOf,
+  textOf,
+} from "../../1-store/bytes/byte-range.ts";
 import { HashSum } from "../../1-store/hashes/hash-sum.ts";
 import { MemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { ByteString } from "../../1-store/records/record.ts";
-import type { HeldView, RecordNumbers, StoredRecord } from "../../1-store/records/record-store.ts";
+import type {
+  HeldView,
+  RecordNumbers,
+  StoredRecord,
+  Visit,
+} from "../../1-store/records/record-store.ts";
 import type { SystemWrite } from "../../2-commands/command/system-write.ts";
 import type { Refused } from "../../2-commands/results/result.ts";
 import { Deadlines } from "../expiry/deadlines.ts";
@@ -204,8 +215,25 @@ export class SystemSpace implements SystemReader {
 
   // ---- Snapshots -------------------------------------------------------------------------------
 
+  /** The dropped revision may change again within the held revision, so the view has a copy. */
   hold(): HeldView {
-    return this.#store.hold(this.#store.revision);
+    const held = this.#store.hold(this.#store.revision);
+    const key = rangeOf(DROPPED_REVISION);
+    const record = this.#store.find(key)?.copy();
+    const copy = record && {
+      ...record,
+      key,
+      valueBytes: rangeOf(record.value),
+      copy: () => record,
+      copyWithKey: () => ({ key: DROPPED_REVISION, record }),
+    };
+    const visitHeld = (visit: Visit, stored: StoredRecord): boolean =>
+      isEqual(stored.key, key) ? copy === undefined || visit(copy) : visit(stored);
+    return {
+      ...held,
+      find: (sought) => (isEqual(sought, key) ? copy : held.find(sought)),
+      scan: (range, visit, passOver) => held.scan(range, (one) => visitHeld(visit, one), passOver),
+    };
   }
 
   /** Adds an item of a snapshot. Items arrive in the order of their keys. */

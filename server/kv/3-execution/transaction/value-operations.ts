@@ -17,7 +17,7 @@ import {
   wholeOf,
 } from "../../1-store/bytes/byte-range.ts";
 import type { Edit } from "../../1-store/pieces/piece-tree.ts";
-import { editedValue, inPieces, sliceOf } from "../../1-store/pieces/pieced-value.ts";
+import { editedValue, inPieces, keptValueOf, sliceOf } from "../../1-store/pieces/pieced-value.ts";
 import { isText } from "../../1-store/pieces/utf8-transitions.ts";
 import { nameOf } from "../../1-store/records/database.ts";
 import { surplusBytesOf } from "../../1-store/records/key-length.ts";
@@ -47,6 +47,7 @@ import type {
 } from "../../2-commands/command/operation.ts";
 import type { AnsweredRecord, OperationResult, Refused } from "../../2-commands/results/result.ts";
 import type { Collections, KeyStores } from "../collections/collections.ts";
+import { describe } from "../collections/described.ts";
 import { WholeKeys } from "../collections/whole-keys.ts";
 import type { Leases } from "../coordination/limits.ts";
 import { deadlineOf, isChanging } from "../expiry/expiry-change.ts";
@@ -306,7 +307,10 @@ export class ValueOperations {
     const { kind, key, to, isReplacing } = operation;
     if (this.#isFull()) return TOO_LARGE;
     const { current, head } = this.#at(key);
-    const source = current?.copy();
+    const source = current && {
+      ...describe(current, undefined),
+      value: keptValueOf(current.valueBytes),
+    };
     if (source === undefined && head === undefined) return NO_SUCH_KEY;
     const target = this.#at(to);
     const isTaken = target.current !== undefined || target.head !== undefined;
@@ -325,8 +329,8 @@ export class ValueOperations {
     // A lease has a limited number of keys, so a renamed key keeps its lease, and a copy has none.
     const lease = kind === "rename" ? source.lease : 0;
     const written = { type, revision, time, principal, lease, expiresAt };
-    this.#left.writtenBytes -= value.length;
-    const { createRevision, version } = this.#records.put(to, rangeOf(value), written);
+    this.#left.writtenBytes -= lengthOf(value);
+    const { createRevision, version } = this.#records.put(to, value, written);
     return { kind: "put", revision, createRevision, version };
   }
 

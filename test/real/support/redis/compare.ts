@@ -122,6 +122,8 @@ export async function compareReplies(
   const draw = (now: number): readonly Words[] => {
     const drawing = new Drawing(random, Math.floor(now / 1_000), keys, hasLargeValues);
     const drawn = drawCommand(drawing, family);
+    // Both refuse to compare values of this length, each in its own words.
+    if (hasLargeValues && drawn[0] === "LCS") return [];
     if (inScripts && NOT_IN_SCRIPTS.has(drawn[0] ?? "")) return [];
     if (isOld ? inScripts && WAITING.test(drawn.join(" ")) : isLowestIndex(drawn)) return [];
     const words = inScripts ? drawScript(drawing, drawn) : drawn;
