@@ -19,7 +19,7 @@ import { notHttp, type RequestRefusal, requestTimeout } from "../response/refusa
 import type { AddedRoute } from "../routing/resource.ts";
 import type { Accelerator } from "./accelerator.ts";
 import type { AnswerHeads } from "./answer-head.ts";
-import { type DirectRequest, type Fields, readRequest } from "./direct-request.ts";
+import { type DirectRequest, type Fields, readRequest, requestLineOf } from "./direct-request.ts";
 import { sendPieces } from "./pieces.ts";
 
 interface WaitingLimits {
@@ -114,8 +114,7 @@ export class DirectConnection {
     this.#begun = undefined;
     const request = readRequest(bytes, socket, this.#fields);
     if (request === "incomplete") {
-      this.#begun = bytes;
-      this.#parts.connections.receive(socket);
+      this.#awaitRest(bytes);
       return;
     }
     const { accelerator, gate } = this.#parts;
@@ -127,6 +126,18 @@ export class DirectConnection {
     this.#fields = request.fields;
     this.#serve(route, request);
   };
+
+  /** Only an accelerated route is worth the wait: node:http may answer before the body arrives. */
+  #awaitRest(bytes: Buffer): void {
+    const { accelerator, connections } = this.#parts;
+    const line = requestLineOf(bytes);
+    if (line !== undefined && accelerator.routeOf(line.method, line.target) === undefined) {
+      this.#handOver(bytes);
+      return;
+    }
+    this.#begun = bytes;
+    connections.receive(this.#socket);
+  }
 
   #serve(route: AddedRoute, request: DirectRequest): void {
     const { accelerator, clock, connections, requests } = this.#parts;

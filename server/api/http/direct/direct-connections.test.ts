@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { Socket } from "node:net";
 import { test } from "node:test";
 import { Activity } from "../../insight/index.ts";
+import { ROUTES } from "../app.ts";
 import { HTTP_TIMEOUTS } from "../index.ts";
 import {
   exchange,
@@ -11,6 +13,7 @@ import {
   startFixture,
 } from "../testing/http-fixture.ts";
 import { Accelerator } from "./accelerator.ts";
+import { readRequest } from "./direct-request.ts";
 
 const GET = "GET /v1/kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
@@ -121,3 +124,24 @@ for (const [fastPath, calls] of [
     assert.equal(answer.mock.callCount(), calls);
   });
 }
+
+test("the parser of the fast path reads a request for each accelerated route", () => {
+  const accelerated = ROUTES.filter(({ shortCut }) => shortCut !== undefined);
+  assert.ok(accelerated.some(({ id }) => id === "addJob"));
+  for (const { method, path } of accelerated) {
+    const text = `${method} ${path.replace(/:\w+/u, "1")} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
+    assert.equal(typeof readRequest(Buffer.from(text), new Socket(), undefined), "object", path);
+  }
+});
+
+test("a new job takes the fast path, and so does the next request of its connection", async (t) => {
+  const answer = t.mock.method(Accelerator.prototype, "answer");
+  const fixture = await startFixture();
+  t.after(() => fixture.close());
+  const socket = await openSocket(fixture.port);
+  socket.write("POST /v1/queues/q HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1");
+  await once(socket, "data");
+  socket.end(GET);
+  await once(socket, "data");
+  assert.equal(answer.mock.callCount(), 2);
+});

@@ -1,7 +1,6 @@
 /**
  * A request of the one simple form that nearly all clients send, read from the bytes of its
- * connection. Its path is that of keys, transactions, sessions or leases, whose handlers always
- * answer soon and need no more than this.
+ * connection. The accelerator decides by the declared routes whether this form is enough.
  *
  * This parser refuses nothing. What it does not know exactly, it leaves to node:http, so that no
  * request is understood in two ways.
@@ -18,9 +17,8 @@ import { type RequestRefusal, tooLarge } from "../response/refusal.ts";
 const HEAD_BYTES_MAX = 4 * 1024;
 const BODY_BYTES_MAX = 32 * 1024;
 const HEAD_END = Buffer.from("\r\n\r\n");
-const BEGINNING = /^(?:GET|PUT|POST|DELETE) \/v1\/(?:kv|txn|sess|leas)/u;
-const REQUEST_LINE =
-  /^(GET|PUT|POST|DELETE) (\/v1\/(?:kv|txn|sessions|leases)(?:[/?][\w.~!$&'()*+,;=:@%/?-]*)?) HTTP\/1\.1$/u;
+const BEGINNING = /^(?:GET|PUT|POST|DELETE) \/v1\//u;
+const REQUEST_LINE = /^(GET|PUT|POST|DELETE) (\/v1\/[\w.~!$&'()*+,;=:@%/?-]*) HTTP\/1\.1$/u;
 /** A token of RFC 9110, and visible ASCII characters. */
 const FIELD = /^([\w!#$%&'*+.^`|~-]+):[\t ]*((?:[!-~](?:[\t -~]*[!-~])?)?)[\t ]*$/u;
 /** Other requests are answered before their body has arrived, if they have one. */
@@ -125,6 +123,15 @@ export function readRequest(
   const missing = bodyAt + fields.bodyBytes - bytes.length;
   if (missing !== 0) return missing > 0 && WITH_BODY.has(method) ? "incomplete" : undefined;
   return new DirectRequest(method, target, fields, bytes.subarray(bodyAt), socket);
+}
+
+/** Returns the method and the target of an incomplete request, once its first line has arrived. */
+export function requestLineOf(bytes: Buffer): { method: string; target: string } | undefined {
+  const lineEnd = bytes.indexOf("\r\n");
+  if (lineEnd === -1) return undefined;
+  const [, method = "", target = ""] =
+    REQUEST_LINE.exec(bytes.toString("latin1", 0, lineEnd)) ?? [];
+  return { method, target };
 }
 
 function isBeginning(bytes: Buffer): boolean {
