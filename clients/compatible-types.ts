@@ -14,9 +14,9 @@ type Right = TokenRole["may"][number];
 
 /**
  * Like every word in an answer, a right may be newer than its type. This list may also contain
- * `"compact"`: ask for it with `includes`, or assign the role to a `TokenRole`.
+ * `"compact"` and `"add"`: ask for them with `includes`, or assign the role to a `TokenRole`.
  */
-interface ListedRights extends ReadonlyArray<Exclude<Right, "compact">> {
+interface ListedRights extends ReadonlyArray<Exclude<Right, "compact" | "add">> {
   includes(right: Right, fromIndex?: number): boolean;
 }
 

@@ -22,7 +22,12 @@ export type { ClaimedJob, Job } from "./calls/jobs.ts";
 export type { Lease, Lock } from "./calls/lock.ts";
 export type { MemberAddresses, MemberOptions, Members, NewMember } from "./calls/members.ts";
 export type { Queue } from "./calls/queue.ts";
-export type { JobHandler, QueueWorker, WorkOptions } from "./calls/queue-worker.ts";
+export type {
+  JobHandler,
+  QueueWorker,
+  TransactionHandler,
+  WorkOptions,
+} from "./calls/queue-worker.ts";
 export type { StandardSchema } from "./calls/standard-schema.ts";
 export type { Committed, Done, DoneElse, Transaction } from "./calls/transaction.ts";
 export type { WatchEvent, WatchedChange } from "./calls/watch-message.ts";

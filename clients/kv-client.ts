@@ -52,7 +52,7 @@ import { acquireLock, type Holding, type Lease, type Lock, openLease } from "./c
 import { Members } from "./calls/members.ts";
 import { Queue } from "./calls/queue.ts";
 import type { StandardSchema } from "./calls/standard-schema.ts";
-import { Transaction } from "./calls/transaction.ts";
+import { Transaction, transactionWrite } from "./calls/transaction.ts";
 import { type Changer, update } from "./calls/update.ts";
 import { watch } from "./calls/watch.ts";
 import type { WatchEvent } from "./calls/watch-message.ts";
@@ -489,8 +489,6 @@ export class KvClient {
 
   #transact(body: string, options: GuardedOptions, expects: "json" | "bytes") {
     Check.CALL.check(options);
-    const headers = { "content-type": CONTENT_TYPES.json };
-    const path = `${API_PREFIX}/txn`;
-    return this.#caller.write({ method: "POST", path, body, headers, expects }, options);
+    return this.#caller.write({ ...transactionWrite(body), expects }, options);
   }
 }

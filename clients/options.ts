@@ -329,6 +329,14 @@ export interface DelayOptions extends GuardedOptions {
   readonly delay?: Duration | undefined;
 }
 
+/** When a new job is due: after a delay, or at a date. */
+export interface DueOptions extends Pick<DelayOptions, "delayMs" | "delay"> {
+  /** A date, or milliseconds since 1970. The leader's clock decides when it has come. */
+  readonly at?: Date | number | undefined;
+}
+
+export interface AddOptions extends DelayOptions, DueOptions {}
+
 export interface RenewOptions
   extends CallOptions,
     Pick<QueueOptions, "visibilityMs" | "visibility"> {}
@@ -336,6 +344,8 @@ export interface RenewOptions
 export interface ReceiveOptions extends ClaimOptions {
   /** The maximum number of jobs, up to 100; 1 by default. */
   readonly limit?: number | undefined;
+  /** Up to 15 more queues, in order of priority. Each is used if the earlier ones have no job. */
+  readonly or?: readonly string[] | undefined;
 }
 
 export interface ClaimOptions extends CallOptions {

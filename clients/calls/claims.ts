@@ -6,7 +6,7 @@
 import { jobReadySchema } from "../contract/queue-contract.ts";
 import { API_PREFIX, jobsSchema } from "../contract.ts";
 import { decode } from "../encoding/decode.ts";
-import { type QueryParameters, withQuery } from "../encoding/key.ts";
+import { type QueryParameters, wellFormed, withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
 import { fromBase64 } from "../entry.ts";
 import { RefusedError } from "../errors.ts";
@@ -31,6 +31,14 @@ export function deadLetterParameters({ maxDeliveries, deadLetter }: QueueTarget)
   ];
 }
 
+export function queuePath(name: string): string {
+  return `${API_PREFIX}/queues/${encodeURIComponent(wellFormed(name))}`;
+}
+
+function otherQueues({ or = [] }: QueueTarget): QueryParameters {
+  return or.map((name) => ["or", wellFormed(name)]);
+}
+
 export function jobsPath(queue: QueueTarget, action: string, parameters: QueryParameters): string {
   return withQuery(`${API_PREFIX}/jobs/${encodeURIComponent(queue.name)}/${action}`, parameters);
 }
@@ -45,6 +53,7 @@ export async function claimNow<Value>(
     ...deadLetterParameters(queue),
     ["receipts", hasReceipts ? "true" : undefined],
     ["limit", decimal(limit)],
+    ...otherQueues(queue),
   ]);
   const call = { method: "POST", path, needsAnswer: true, onDoubt } as const;
   const body = await queue.caller.call(call, options);
@@ -63,6 +72,7 @@ export async function waitForJob(
   const path = jobsPath(queue, "ready", [
     ["waitMs", decimal(waitMs)],
     ["visibilityMs", decimal(queue.visibilityMs)],
+    ...otherQueues(queue),
   ]);
   try {
     const body = await queue.caller.call({ method: "GET", path, waitMs }, options);

@@ -8,6 +8,8 @@ export interface Job<Value> {
   readonly value: Value;
   /** 1 for the first delivery. A job that fails again and again has a high number. */
   readonly deliveries: number;
+  /** The name of the job's queue, if the option `or` named more queues. */
+  readonly queue?: string | undefined;
 }
 
 /** The methods reject with CLAIM_LOST once the job is gone or another worker has it. */
@@ -25,4 +27,6 @@ export interface QueueTarget extends Omit<QueueOptions, "visibility"> {
   readonly caller: ClusterCaller;
   readonly name: string;
   readonly path: string;
+  /** The queues of lower priority from which a claim also takes jobs. */
+  readonly or?: readonly string[] | undefined;
 }

@@ -5,13 +5,13 @@ import {
   receiptsUsedSchema,
 } from "../contract/queue-contract.ts";
 import { jobsCountedSchema, LIMITS } from "../contract.ts";
-import { ADD, CALL, RECEIVE, RENEW } from "../encoding/arguments.ts";
+import { CALL, RECEIVE, RELEASE, RENEW } from "../encoding/arguments.ts";
 import { decode } from "../encoding/decode.ts";
 import { withQuery } from "../encoding/key.ts";
 import { decimal, inMs } from "../encoding/request-options.ts";
 import { OutcomeUnknownError, RefusedError } from "../errors.ts";
 import type { CallOptions, ReceiveOptions } from "../options.ts";
-import { claimOrWait, deadLetterParameters, jobsPath } from "./claims.ts";
+import { claimOrWait, deadLetterParameters, jobsPath, queuePath } from "./claims.ts";
 import type { ClaimedJob, QueueTarget } from "./jobs.ts";
 
 export type ReceiptUse =
@@ -25,13 +25,14 @@ export async function receive<Value>(
 ): Promise<readonly ClaimedJob<Value>[]> {
   RECEIVE.check(options);
   const jobs = await claimOrWait<Value>(
-    queue,
+    { ...queue, or: options.or },
     { hasReceipts: true, limit: options.limit },
     options,
   );
   return jobs.map(({ receipt = "", ...job }) => {
     const use = async (how: ReceiptUse, given: CallOptions): Promise<void> => {
-      if ((await useReceipts(queue, how, [receipt], given)).length > 0) throw claimLost(job.id);
+      if ((await useReceipts(queueNamed(queue, job.queue), how, [receipt], given)).length > 0)
+        throw claimLost(job.id);
     };
     return {
       ...job,
@@ -46,11 +47,16 @@ export async function receive<Value>(
         await use({ action: "renew", visibilityMs }, given);
       },
       release: async (given = {}) => {
-        ADD.check(given);
+        RELEASE.check(given);
         await use({ action: "release", delayMs: inMs(given.delayMs, given.delay) }, given);
       },
     };
   });
+}
+
+/** Returns the queue of a job from a claim on several queues. */
+export function queueNamed(first: QueueTarget, name = first.name): QueueTarget {
+  return { ...first, name, path: queuePath(name) };
 }
 
 export function claimLost(id: string): RefusedError {

@@ -2,25 +2,47 @@
  * The worker behind `queue.work`. It claims only as many jobs as it can start at once, so no job
  * waits here while another worker is idle. Loaded on demand.
  */
+import type { Duration } from "../contract/duration.ts";
 import { VISIBILITY_MS_DEFAULT } from "../contract/queue-contract.ts";
 import { LIMITS } from "../contract.ts";
 import { WORK } from "../encoding/arguments.ts";
+import { inMs } from "../encoding/request-options.ts";
 import {
   AbortedError,
   ClientClosedError,
   InvalidArgumentError,
   OutcomeUnknownError,
+  TimeoutError,
 } from "../errors.ts";
+import type { ReceiveOptions } from "../options.ts";
 import { onAbort } from "../transport/aborts.ts";
 import { claimNow, waitForJob } from "./claims.ts";
+import { JobTransaction } from "./job-transaction.ts";
 import type { Job, QueueTarget } from "./jobs.ts";
-import { claimLost, type ReceiptUse } from "./queue-calls.ts";
+import { claimLost, queueNamed, type ReceiptUse } from "./queue-calls.ts";
 import { ReceiptBatches } from "./receipt-batches.ts";
+import type { Transaction } from "./transaction.ts";
 
-/** `signal` fires when another worker may have the job. A handler that throws has failed. */
+/**
+ * `signal` fires when another worker may have the job, or at the time limit. A handler that throws
+ * has failed.
+ */
 export type JobHandler<Value> = (job: Job<Value>, signal: AbortSignal) => unknown;
 
-export interface WorkOptions<Value = unknown> {
+/**
+ * The worker commits the operations that the handler adds to `txn` together with the job's
+ * acknowledgement. So they happen exactly once, however often the job is delivered.
+ */
+export type TransactionHandler<Value> = (
+  job: Job<Value>,
+  signal: AbortSignal,
+  txn: Transaction,
+) => unknown;
+
+export interface WorkOptions<Value = unknown> extends Pick<ReceiveOptions, "or"> {
+  /** After this time, the handler's signal fires and the job has failed; no limit by default. */
+  readonly timeLimitMs?: number | undefined;
+  readonly timeLimit?: Duration | undefined;
   /** How many handlers run at once; 1 by default. */
   readonly concurrency?: number | undefined;
   /** The delay after a failure. By default a second, which doubles up to an hour. */
@@ -54,20 +76,23 @@ function doubling(deliveries: number): number {
 /** Rejects if the first claim fails, so that a wrong name or token is noticed at the start. */
 export async function work<Value>(
   queue: QueueTarget,
-  handler: JobHandler<Value>,
+  handler: TransactionHandler<Value>,
   options: WorkOptions<Value>,
 ): Promise<QueueWorker> {
   WORK.check(options);
   if (typeof handler !== "function") throw new InvalidArgumentError("work needs a function");
   if (options.concurrency === 0) throw new InvalidArgumentError("concurrency must be at least 1");
-  return new Worker(queue, handler, options).start();
+  if (inMs(options.timeLimitMs, options.timeLimit) === 0)
+    throw new InvalidArgumentError("a time limit must be at least 1 ms; omit it for no limit");
+  return new Worker({ ...queue, or: options.or }, handler, options).start();
 }
 
 class Worker<Value> {
   readonly #queue: QueueTarget;
-  readonly #handler: JobHandler<Value>;
+  readonly #handler: TransactionHandler<Value>;
   readonly #options: WorkOptions<Value>;
-  readonly #batches: ReceiptBatches;
+  /** By the name of the queue. */
+  readonly #batches = new Map<string, ReceiptBatches>();
   readonly #stopping = new AbortController();
   /** One for each running handler. */
   readonly #running = new Set<AbortController>();
@@ -76,11 +101,10 @@ class Worker<Value> {
   #lastError: unknown;
   #onProgress = (): void => {};
 
-  constructor(queue: QueueTarget, handler: JobHandler<Value>, options: WorkOptions<Value>) {
+  constructor(queue: QueueTarget, handler: TransactionHandler<Value>, options: WorkOptions<Value>) {
     this.#queue = queue;
     this.#handler = handler;
     this.#options = options;
-    this.#batches = new ReceiptBatches(queue);
   }
 
   async start(): Promise<QueueWorker> {
@@ -150,8 +174,10 @@ class Worker<Value> {
     this.#unfinished += 1;
     try {
       const use = await this.#handle(job, receipt);
-      if (!(await this.#batches.use(use, receipt))) throw claimLost(job.id);
-      if (use.action === "ack") this.#options.onAcknowledged?.(job);
+      const isHeld =
+        typeof use === "string" ? use === "acknowledged" : await this.#use(job, use, receipt);
+      if (!isHeld) throw claimLost(job.id);
+      if (typeof use === "string" || use.action === "ack") this.#options.onAcknowledged?.(job);
     } catch (error) {
       this.#report(error, job);
     } finally {
@@ -160,13 +186,27 @@ class Worker<Value> {
     }
   }
 
-  async #handle(job: Job<Value>, receipt: string): Promise<ReceiptUse> {
+  /** Returns whether the receipt was still valid. */
+  #use(
+    { queue = this.#queue.name }: Job<Value>,
+    use: ReceiptUse,
+    receipt: string,
+  ): Promise<boolean> {
+    const batches = this.#batches.get(queue) ?? new ReceiptBatches(queueNamed(this.#queue, queue));
+    this.#batches.set(queue, batches);
+    return batches.use(use, receipt);
+  }
+
+  /** Returns what to do with the receipt, unless the handler's transaction has used it. */
+  async #handle(job: Job<Value>, receipt: string): Promise<ReceiptUse | "acknowledged" | "lost"> {
     const lost = new AbortController();
     const endRenewals = this.#keepClaimed(job, receipt, lost);
     this.#running.add(lost);
     try {
-      await this.#handler(job, lost.signal);
-      return { action: "ack" };
+      const result = new JobTransaction(this.#queue.caller);
+      await this.#runInTime(job, lost, result.txn);
+      const outcome = await result.commit(job.queue ?? this.#queue.name, receipt);
+      return outcome === "unused" ? { action: "ack" } : outcome;
     } catch (error) {
       this.#report(error, job);
       const { backoffMs = doubling } = this.#options;
@@ -179,6 +219,22 @@ class Worker<Value> {
       this.#running.delete(lost);
       this.#onProgress();
     }
+  }
+
+  /** A handler that ignores its signal runs on after the limit, but nobody waits for it. */
+  #runInTime(job: Job<Value>, lost: AbortController, txn: Transaction): unknown {
+    const limitMs = inMs(this.#options.timeLimitMs, this.#options.timeLimit);
+    const running = this.#handler(job, lost.signal, txn);
+    if (limitMs === undefined) return running;
+    return new Promise((resolve, reject) => {
+      const cancel = this.#queue.caller.clock.after(limitMs, () => {
+        const message = `job ${job.id} exceeded its time limit of ${limitMs} ms`;
+        const error = new TimeoutError(message, { outcome: "not_applied" });
+        reject(error);
+        lost.abort(error);
+      });
+      void Promise.resolve(running).then(resolve, reject).finally(cancel);
+    });
   }
 
   /** Renews a claim until the returned function is called. */
@@ -196,7 +252,7 @@ class Worker<Value> {
     const renew = async (): Promise<void> => {
       const deadline = clock.now() + visibilityMs;
       try {
-        const isHeld = await this.#batches.use({ action: "renew", visibilityMs }, receipt);
+        const isHeld = await this.#use(job, { action: "renew", visibilityMs }, receipt);
         if (isOver) return;
         if (!isHeld) return lose();
         cancelDeadline();

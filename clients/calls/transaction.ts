@@ -16,20 +16,33 @@
  * values are copied at the call.
  */
 
-import { listOf, nullable, object, oneOf, type Schema, whole } from "../contract/schema.ts";
 import {
+  listOf,
+  nullable,
+  object,
+  oneOf,
+  type Schema,
+  text,
+  whole,
+  yes,
+} from "../contract/schema.ts";
+import {
+  API_PREFIX,
   recordSchema,
   transactionResponseSchema,
   type Versions,
   versionsSchema,
 } from "../contract.ts";
+import { DUE } from "../encoding/arguments.ts";
 import { decode, decodeEntry } from "../encoding/decode.ts";
 import type { Key } from "../encoding/key.ts";
 import { keyMember, rangeMembers, valueMembers } from "../encoding/request-json.ts";
 import { inMs } from "../encoding/request-options.ts";
+import { bytesIn, CONTENT_TYPES, toJson } from "../encoding/value-body.ts";
 import type { Entry } from "../entry.ts";
 import { UnexpectedResponseError } from "../errors.ts";
-import type { GuardedOptions, PutOptions, Range, Value } from "../options.ts";
+import type { DueOptions, GuardedOptions, PutOptions, Range, Value } from "../options.ts";
+import type { Write } from "../transport/caller.ts";
 
 export type Operator = "=" | "!=" | "<" | ">" | "<=" | ">=";
 
@@ -75,6 +88,11 @@ interface Step {
 /** Sends the JSON of a transaction and returns the JSON of its answer. */
 type Send = (json: string, options: GuardedOptions) => Promise<unknown>;
 
+export function transactionWrite(body: string): Write {
+  const headers = { "content-type": CONTENT_TYPES.json };
+  return { method: "POST", path: `${API_PREFIX}/txn`, body, headers };
+}
+
 export class Transaction<
   Then extends List = [],
   Else extends List = never,
@@ -88,6 +106,17 @@ export class Transaction<
 
   constructor(send: Send) {
     this.#send = send;
+  }
+
+  /**
+   * For `queue.work`: acknowledges a job in both branches. Returns false, and adds nothing, if the
+   * transaction has no operation.
+   */
+  static finishJob(txn: Transaction, queue: string, receipt: string): boolean {
+    if (txn.#then.length + txn.#else.length === 0) return false;
+    txn.#steps = txn.#then;
+    txn.acknowledge(queue, receipt).else().acknowledge(queue, receipt);
+    return true;
   }
 
   // ---- Conditions; all of them must hold --------------------------------------------------------
@@ -186,6 +215,22 @@ export class Transaction<
     return this.#add("append", `${keyMember(key)},${valueMembers(value)}`, readWritten);
   }
 
+  /** Adds a job to the queue with this name, like `queue.add`. Returns the job's id. */
+  enqueue<Job>(queue: string, job: Job, due: DueOptions = {}): Grown<Then, Else, At, string> {
+    DUE.check(due);
+    const bytes = bytesIn(job);
+    const value = bytes ? valueMembers(bytes) : `"value":${toJson(job)},"type":"json"`;
+    const delayMs = inMs(due.delayMs, due.delay);
+    const delay = delayMs === undefined ? "" : `,"delayMs":${delayMs}`;
+    const date = due.at === undefined ? "" : `,"atMs":${Number(due.at)}`;
+    return this.#add("enqueue", `${keyMember(queue)},${value}${delay}${date}`, readId);
+  }
+
+  /** Deletes a claimed job. If the receipt is lost, `commit` rejects with CLAIM_LOST. */
+  acknowledge(queue: string, receipt: string): Grown<Then, Else, At, true> {
+    return this.#add("ack", `${keyMember(queue)},"receipt":${toJson(receipt)}`, readAcknowledged);
+  }
+
   /** Executes all operations atomically as one revision, exactly once, however often it is sent. */
   async commit(options: GuardedOptions = {}): Promise<Committed<Then, Else>> {
     const [done, others] = [this.#then, this.#else].map((steps) => steps.map(({ json }) => json));
@@ -251,6 +296,8 @@ const readRecord = reader(nullable(recordSchema), (record) =>
 );
 const readWritten = reader(recordSchema, decodeEntry);
 const readDeleted = reader(object({ deleted: whole }), ({ deleted }) => deleted);
+const readId = reader(object({ id: text }), ({ id }) => id);
+const readAcknowledged = reader(object({ acknowledged: yes }), ({ acknowledged }) => acknowledged);
 const readItems = reader(object({ items: listOf(recordSchema) }), ({ items }) =>
   items.map(decodeEntry),
 );

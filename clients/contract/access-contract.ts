@@ -12,7 +12,7 @@ import {
   yes,
 } from "./schema.ts";
 
-export const RIGHTS = ["read", "write", "lock", "compact"] as const;
+export const RIGHTS = ["read", "write", "lock", "compact", "add"] as const;
 
 const tokenRoleFields = {
   /** The database of the keys; by default 0, which also has locks and channels. */

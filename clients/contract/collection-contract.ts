@@ -158,6 +158,8 @@ export const jobsSchema = object({
       type: valueType,
       deliveries: whole,
       receipt: optional(text),
+      /** Only if the claim names several queues. */
+      queue: optional(text),
     }),
   ),
 });

@@ -8,12 +8,14 @@ import type { WorkOptions } from "../calls/queue-worker.ts";
 import { A_DURATION, durationMs } from "../contract/duration.ts";
 import { InvalidArgumentError } from "../errors.ts";
 import type {
+  AddOptions,
   AnyCondition,
   BackupOptions,
   CallOptions,
   ChangeOptions,
   ClaimOptions,
   DelayOptions,
+  DueOptions,
   ElementsOptions,
   ExportOptions,
   GuardedOptions,
@@ -89,11 +91,17 @@ const signal: Rule = {
   what: "an AbortSignal",
   accepts: (value) => typeof value === "object" && value !== null && "aborted" in value,
 };
+const date: Rule = {
+  what: "a Date or milliseconds since 1970",
+  accepts: (value) => whole.accepts(value instanceof Date ? Number(value) : value),
+};
+const names: Rule = {
+  what: "a list of strings",
+  accepts: (value) => Array.isArray(value) && value.every(text.accepts),
+};
 const addresses: Rule = {
   what: "a string or a list of strings",
-  accepts: (value) =>
-    typeof value === "string" ||
-    (Array.isArray(value) && value.every((each) => typeof each === "string")),
+  accepts: (value) => text.accepts(value) || names.accepts(value),
 };
 
 function oneOf(...values: readonly string[]): Rule {
@@ -279,12 +287,19 @@ export const QUEUE = new OptionCheck<QueueOptions>({
   maxDeliveries: whole,
   deadLetter: text,
 });
-export const ADD = new OptionCheck<DelayOptions>({ ...guarded, delayMs: whole, delay: duration });
+const delayed = { delayMs: whole, delay: duration };
+const due: Table<DueOptions> = { ...delayed, at: date };
+export const DUE = new OptionCheck<DueOptions>(due);
+export const ADD = new OptionCheck<AddOptions>({ ...guarded, ...due });
+export const RELEASE = new OptionCheck<DelayOptions>({ ...guarded, ...delayed });
 export const CLAIM = new OptionCheck<ClaimOptions>(claim);
-export const RECEIVE = new OptionCheck<ReceiveOptions>({ ...claim, limit: whole });
+export const RECEIVE = new OptionCheck<ReceiveOptions>({ ...claim, limit: whole, or: names });
 export const RENEW = new OptionCheck<RenewOptions>({ ...call, ...visible });
 export const WORK = new OptionCheck<WorkOptions<never>>({
   concurrency: whole,
+  or: names,
+  timeLimitMs: whole,
+  timeLimit: duration,
   backoffMs: callable,
   onError: callable,
   onAcknowledged: callable,

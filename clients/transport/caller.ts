@@ -52,7 +52,7 @@ export interface Read {
   readonly isList?: boolean;
 }
 
-export interface Write {
+export interface Write extends Pick<Request, "hasFallback"> {
   readonly method: "PUT" | "POST" | "DELETE";
   readonly path: string;
   readonly body?: Body;
@@ -210,27 +210,36 @@ export class ClusterCaller {
    * Returns the answer, or the result of a condition that did not hold. Rejects with any other
    * error.
    */
-  async write(unguarded: Write, options: GuardedOptions): Promise<ReceivedAnswer | Refusal> {
+  write(write: Write, options: GuardedOptions): Promise<ReceivedAnswer | Refusal> {
+    return this.keepOpen((send) => send(write, options));
+  }
+
+  /** `close` waits for `work`, which may still write meanwhile. */
+  async keepOpen<Result>(work: (send: ClusterCaller["write"]) => Promise<Result>): Promise<Result> {
     this.#checkOpen();
-    const write = guard(unguarded, options);
-    const hasOwnLimit = options.timeoutMs !== undefined || options.timeout !== undefined;
-    const largeBytes = hasOwnLimit ? 0 : Math.max(0, (write.body?.length ?? 0) - USUAL_BYTES_MAX);
-    const timeoutMs = this.#timeoutMs(options) + largeBytes / LARGE_BYTES_PER_MS;
-    const operation = new Operation(this.clock, timeoutMs, options.signal);
     this.#writesUnderWay += 1;
     try {
-      const result = await this.#slots.run(operation, () =>
-        this.#options.session === false
-          ? this.#writeOnce(write, operation)
-          : this.#writeInSession(write, operation),
-      );
-      if (result.kind === "answer" || result.code === "CONDITION_FAILED") return result;
-      throw refusalError(result, operation);
+      return await work(this.#write);
     } finally {
       this.#writesUnderWay -= 1;
       if (this.#writesUnderWay === 0) this.#onDrained?.();
     }
   }
+
+  readonly #write: ClusterCaller["write"] = async (unguarded, options) => {
+    const write = guard(unguarded, options);
+    const hasOwnLimit = options.timeoutMs !== undefined || options.timeout !== undefined;
+    const largeBytes = hasOwnLimit ? 0 : Math.max(0, (write.body?.length ?? 0) - USUAL_BYTES_MAX);
+    const timeoutMs = this.#timeoutMs(options) + largeBytes / LARGE_BYTES_PER_MS;
+    const operation = new Operation(this.clock, timeoutMs, options.signal);
+    const result = await this.#slots.run(operation, () =>
+      this.#options.session === false
+        ? this.#writeOnce(write, operation)
+        : this.#writeInSession(write, operation),
+    );
+    if (result.kind === "answer" || result.code === "CONDITION_FAILED") return result;
+    throw refusalError(result, operation);
+  };
 
   /** Calls without a session, as for locks, leases and claims. They are repeated until answered. */
   async call(call: ApiCall, options: CallOptions): Promise<unknown> {

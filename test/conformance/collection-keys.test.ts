@@ -6,7 +6,12 @@ import { KvClient } from "../../clients/kv-client.ts";
 import { Collected } from "../../clients/testing/command-line.ts";
 import { type Fixture, request, startFixture } from "../../server/api/http/testing/http-fixture.ts";
 import { Talker } from "../../server/api/resp/testing/talker.ts";
-import { COLLECTIONS_LEVEL, encodeOperation, type Operation } from "../../server/kv/index.ts";
+import {
+  COLLECTIONS_LEVEL,
+  encodeOperation,
+  LEVEL_8,
+  type Operation,
+} from "../../server/kv/index.ts";
 
 let fixture: Fixture;
 let client: KvClient;
@@ -158,4 +163,16 @@ test("an import ends at a key with a collection, or leaves it out", {
   await assert.rejects(progress({ timeoutMs: 5_000 }), refused);
   const skipping = { existing: "skip", timeoutMs: 5_000 } as const;
   assert.deepEqual(await progress(skipping), { written: 2, skipped: 1 });
+});
+
+test("undo refuses a transaction that added or acknowledged a job", async () => {
+  fixture.gateway.raiseLevel(LEVEL_8);
+  const refused = [1, "", `that revision also changed ${OTHERS}; nothing changed\n`];
+  const ordered = await client.txn().put("order", "new").enqueue("orders", 1).commit();
+  assert.deepEqual(await type("undo", String(ordered.revision)), refused);
+  const [job] = await client.queue("orders").receive();
+  const txn = client.txn().put("order", "done");
+  const finished = await txn.acknowledge("orders", job?.receipt ?? "").commit();
+  assert.deepEqual(await type("undo", String(finished.revision)), refused);
+  assert.equal((await client.get("order"))?.value, "done");
 });

@@ -156,3 +156,14 @@ export const WRITES_OF_LEVEL_7: readonly Write[] = [
     "dueInMs":3600000,"deliveries":1}]}`,
   ),
 ];
+
+/** The writes that need feature level 8. */
+export const WRITES_OF_LEVEL_8: readonly Write[] = [
+  { line: "POST /v1/queues/<at>later?at=2099-01-31T09:00:00Z", body: "c" },
+  { line: "POST /v1/queues/<at>later?atMs=4102444800000", body: "d" },
+  transaction(`{"then":[
+    {"op":"enqueue","key":"<at>mails","value":{"to":"ann"}},
+    {"op":"enqueue","key":"<at>mails","value":"later","delay":"1h"},
+    {"op":"ack","key":"<at>jobs","receipt":"<receipt>"}]}`),
+  { ...transaction('{"then":[{"op":"ack","key":"<at>jobs","receipt":"1-0.1"}]}'), status: 412 },
+];

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { PATHS, ROUTES } from "../../server/api/http/app.ts";
 import { shapeOf, unwrapped } from "../../server/api/http/routing/schemas.ts";
 import { type Cluster, everybodyReady } from "../real/support/cluster-process.ts";
-import { WRITES_OF_LEVEL_6, WRITES_OF_LEVEL_7 } from "./every-write.ts";
+import { WRITES_OF_LEVEL_6, WRITES_OF_LEVEL_7, WRITES_OF_LEVEL_8 } from "./every-write.ts";
 import {
   conflictProblems,
   type Exchange,
@@ -39,7 +39,7 @@ const OTHER_PARAMETERS = ["forward", "explain", "consistency", "minRevision", "i
 
 test("the writes cover every route that remembers answers, with all its parameters", () => {
   const covered = new Set<string>();
-  for (const { line } of [...WRITES_OF_LEVEL_6, ...WRITES_OF_LEVEL_7]) {
+  for (const { line } of [...WRITES_OF_LEVEL_6, ...WRITES_OF_LEVEL_7, ...WRITES_OF_LEVEL_8]) {
     const [method, target = ""] = line.split(" ");
     const [path, query] = target.split("?");
     // A key in the query has a route of its own in the API document.

@@ -3,7 +3,12 @@ import assert from "node:assert/strict";
 import * as z from "zod";
 import { jobsSchema, sessionResponseSchema } from "../../clients/contract.ts";
 import { PATIENCE_MS, until } from "../real/support/cluster-process.ts";
-import { WRITES_OF_LEVEL_6, WRITES_OF_LEVEL_7, type Write } from "./every-write.ts";
+import {
+  WRITES_OF_LEVEL_6,
+  WRITES_OF_LEVEL_7,
+  WRITES_OF_LEVEL_8,
+  type Write,
+} from "./every-write.ts";
 
 export const exchangeSchema = z.object({
   line: z.string(),
@@ -40,8 +45,12 @@ export async function send(url: string, write: Write): Promise<Answer> {
 }
 
 /** Whether the cluster has feature level 7, which release 0.3.0 lacks. Adds a job if it has. */
-export async function hasLevel7(url: string): Promise<boolean> {
-  const write = { line: "POST /v1/queues/level-7?delay=1h", body: "a delayed job" };
+export function hasLevel7(url: string): Promise<boolean> {
+  return acceptsJob(url, "level-7?delay=1h");
+}
+
+async function acceptsJob(url: string, queueAndQuery: string): Promise<boolean> {
+  const write = { line: `POST /v1/queues/${queueAndQuery}`, body: "a delayed job" };
   return await until({ what: "a delayed job is decided", limitMs: PATIENCE_MS }, async () => {
     const { status, body } = await sendOnce(url, write);
     if (status === 400 || body.includes('"UPGRADING"')) return false;
@@ -70,7 +79,11 @@ async function newReceipt(url: string, queue: string): Promise<string> {
 
 /** Sends each write once with an Idempotency-Key and once in a session, to keys below `prefix`. */
 export async function sendEveryWrite(url: string, prefix: string): Promise<readonly Exchange[]> {
-  const writes = [...WRITES_OF_LEVEL_6, ...((await hasLevel7(url)) ? WRITES_OF_LEVEL_7 : [])];
+  const writes = [
+    ...WRITES_OF_LEVEL_6,
+    ...((await hasLevel7(url)) ? WRITES_OF_LEVEL_7 : []),
+    ...((await acceptsJob(url, "level-8?atMs=1")) ? WRITES_OF_LEVEL_8 : []),
+  ];
   const session = sessionResponseSchema.parse(await prepared(url, "POST /v1/sessions", ""));
   const lease = await prepared(url, "POST /v1/leases", '{"ttl":"1h"}');
   const lock = await prepared(url, `POST /v1/locks/${prefix}`, '{"ttl":"1h","owner":"retries"}');
@@ -78,7 +91,8 @@ export async function sendEveryWrite(url: string, prefix: string): Promise<reado
   for (const header of RETRY_HEADERS) {
     const at = `${prefix}/${header}/`;
     for (const [index, { status = 200, ...write }] of writes.entries()) {
-      const receipt = write.line.includes("<receipt>") ? await newReceipt(url, `${at}jobs`) : "";
+      const needsReceipt = JSON.stringify(write).includes("<receipt>");
+      const receipt = needsReceipt ? await newReceipt(url, `${at}jobs`) : "";
       const text = JSON.stringify(write)
         .replaceAll("<at>", at)
         .replaceAll("<lease>", `${z.object({ id: z.int() }).parse(lease).id}`)

@@ -18,7 +18,7 @@ async function run(part: string, given: Readonly<Record<string, unknown>>): Prom
 }
 
 test("each program in docs/recipes.md is run below", () => {
-  assert.equal(PROGRAMS.length, 7);
+  assert.equal(PROGRAMS.length, 10);
 });
 
 test("one at a time: what is written under the lock arrives, and the signal goes along", async () => {
@@ -97,6 +97,35 @@ test("a queue: each job is done once, and one that always fails becomes a dead l
   await stops[0]?.();
   assert.deepEqual(done, ["cat.png"]);
   assert.equal((await kv.queue("images").counts()).dead, 1);
+  await kv.close();
+});
+
+test("a job and its data: an order that is placed twice is billed once", async () => {
+  const kv = openKv(":memory:");
+  for (const _ of [1, 2]) await run('.enqueue("billing"', { kv, id: 17, cents: 25 });
+  await run('("billing").work(', { kv });
+  await kv.advance(60_000);
+  const values = ["order/17", "revenue"].map(async (key) => (await kv.get(key))?.value);
+  assert.deepEqual(await Promise.all(values), ["billed", "25"]);
+  await kv.close();
+});
+
+test("an hourly job: many workers add one job for each hour, which is due then", async () => {
+  const kv = openKv(":memory:");
+  const hourMs = 3_600_000;
+  let nowMs = Number((await kv.queue("clock").add(0))?.split("-")[0]);
+  const firstMs = nowMs - (nowMs % hourMs) + hourMs;
+  const schedule = () => run("scheduled/report/", { kv, Date: { now: () => nowMs } });
+  for (let round = 0; round < 4; round += 1) {
+    await Promise.all([schedule(), schedule(), schedule()]);
+    await kv.advance(hourMs / 2);
+    nowMs += hourMs / 2;
+  }
+  const jobs = await kv.queue("reports").receive({ limit: 9 });
+  assert.deepEqual(
+    jobs.map(({ value }) => value),
+    [{ hour: firstMs }, { hour: firstMs + hourMs }],
+  );
   await kv.close();
 });
 

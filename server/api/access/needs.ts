@@ -82,7 +82,7 @@ export function missingForNested(guard: Guard, transaction: NestedTransaction): 
   return missing;
 }
 
-/** Returns the first keys for which a transaction needs this right. */
+/** Returns the first keys for which a transaction needs this right. New jobs count as writes. */
 export function keysOfTransaction(
   transaction: Transaction,
   right: Right,
@@ -90,7 +90,8 @@ export function keysOfTransaction(
 ): readonly Keys<string>[] {
   const found: Keys<string>[] = [];
   ofTransaction(transaction, byteStringOf, (need) => {
-    if (typeof need === "object" && need.right === right) found.push(need);
+    if (typeof need !== "object") return true;
+    if ((need.right === "add" ? "write" : need.right) === right) found.push(need);
     return found.length < most;
   });
   return found;

@@ -40,12 +40,17 @@ export type Need =
   | "backup"
   | "admin";
 
-export function may({ isAdmin, mayBackUp, roles }: Principal, need: Need): boolean {
+/** These rights together allow every call of a queue, and so include `add`. */
+export const OF_QUEUES = ["read", "write"] as const;
+
+export function may(principal: Principal, need: Need): boolean {
+  const { isAdmin, mayBackUp, roles } = principal;
   if (isAdmin) return true;
   if (need === "admin") return false;
   if (need === "backup") return mayBackUp === true;
   if (need === "some-writes") return roles.some((role) => role.may.includes("write"));
-  return roles.some((role) => role.may.includes(need.right) && covers(role.prefix, need));
+  if (roles.some((role) => role.may.includes(need.right) && covers(role.prefix, need))) return true;
+  return need.right === "add" && OF_QUEUES.every((right) => may(principal, { ...need, right }));
 }
 
 function covers(prefix: ByteString, need: Exclude<Need, string>): boolean {
@@ -66,7 +71,8 @@ export function missingText({ name }: Principal, need: Need): string {
   const { right } = need;
   const database = databaseOf("key" in need ? need.key : need.start);
   const where = database === 0 ? "" : ` in database ${database}`;
-  if ("key" in need) return `${name} may not ${right} {${keyToJsonFields(need.key)}}${where}.`;
+  const verb = right === "add" ? "add jobs to" : right;
+  if ("key" in need) return `${name} may not ${verb} {${keyToJsonFields(need.key)}}${where}.`;
   const isAll = nameOf(need.start) === "" && need.end === undefined;
   const what = isAll ? "all keys" : `all keys from {${keyToJsonFields(need.start)}} on`;
   return `${name} may not ${right} ${what}${where}. Use a prefix that a role of the token covers.`;

@@ -242,6 +242,7 @@ const FAILURES: Readonly<Record<Refused["reason"], Status>> = {
   "too-many-keys": TOO_MANY_KEYS,
   "over-budget": TOO_MANY_KEYS,
   "lock-lost": PERMISSION_DENIED,
+  "claim-lost": KEY_NOT_FOUND,
   "no-such-lease": LEASE_NOT_FOUND,
   compacted: COMPACTED,
   "lease-full": invalid("raft-kv: the lease has the maximum number of keys"),

@@ -44,9 +44,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
     edits: [
       {
         file: "server/api/http/transactions/written-twice.ts",
-        find: "doOverlap(operations.flatMap(spanOf))",
-        replace:
-          "doOverlap(operations.filter(({ kind }) => kind === 'delete-range').flatMap(spanOf))",
+        find: "operations.flatMap(spanOf)",
+        replace: "operations.filter(({ kind }) => kind === 'delete-range').flatMap(spanOf)",
       },
     ],
     finders: [testFile("server/api/http/transactions/route.test.ts")],

@@ -10,6 +10,7 @@ import {
   type KvResult,
   KvStateMachine,
   LEVEL_7,
+  LEVEL_8,
   SESSION_LIMITS,
 } from "../../../server/kv/index.ts";
 import { GroupHistory } from "../../judges/queues/group-history.ts";
@@ -38,6 +39,18 @@ test("queues do what the specification says, whatever Redis clients do to their 
   assert.ok(kinds.has("change-queue"));
 });
 
+test("transactions add and acknowledge jobs as the specification says", () => {
+  const kinds = new Set<string>();
+  for (let seed = 1; seed <= SEEDS; seed += 1) compare(seed, kinds, LEVEL_8);
+  for (const outcome of ["added", "held", "claim-lost"]) assert.ok(kinds.has(outcome), outcome);
+});
+
+function outcomesOf(answer: KvResult): readonly string[] {
+  if (answer.kind === "refused") return [answer.reason];
+  if (answer.kind !== "transaction" || answer.results === "omitted") return [];
+  return answer.results.flatMap((one) => (one.kind === "elements" && one.items[0]?.value) || []);
+}
+
 function compare(seed: number, kinds: Set<string>, level: number): void {
   const random = fork(seed, "collections alone");
   const histories = { queues: new QueueHistory(), groups: new GroupHistory() };
@@ -61,11 +74,15 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
     // Several entries have the same time, and another leader's clock may be behind.
     if (chance(random, 0.5)) time += random.below(300);
     if (chance(random, 0.5)) wallMs += random.below(60) - 10;
-    const wish = pickAny(random, clients)?.draw(level >= LEVEL_7);
-    assert.ok(wish);
-    const { operation } = wish;
-    kinds.add(operation.kind === "change-stream" ? operation.change.does : operation.kind);
-    const intent: Intent = { kind: "operation", operation, stamp: undefined };
+    const client = pickAny(random, clients) ?? assert.fail("there are clients");
+    const wish =
+      level >= LEVEL_8 && chance(random, 0.1) ? undefined : client.draw(level >= LEVEL_7);
+    const operation = wish?.operation;
+    if (operation)
+      kinds.add(operation.kind === "change-stream" ? operation.change.does : operation.kind);
+    const intent: Intent = operation
+      ? { kind: "operation", operation, stamp: undefined }
+      : { kind: "transaction", transaction: client.drawJobTransaction(), stamp: undefined };
     const data = encodeCommands([encode(intent, index, random)], wallMs);
     const answers: KvResult[] = [];
     const entry = { ...place, type: "command", index, time, data } as const;
@@ -75,10 +92,11 @@ function compare(seed: number, kinds: Set<string>, level: number): void {
     const moment = { time, wallMs, level };
     specification.begin(moment);
     const expected = specification.execute(intent, moment, answer);
-    const said = `seed ${seed}, ${index}: ${jsonOf(operation)} is answered ${jsonOf(answer)}`;
+    const said = `seed ${seed}, ${index}: ${jsonOf(intent)} is answered ${jsonOf(answer)}`;
     assert.ok(isSameResult(expected, answer), `${said}, right is ${jsonOf(expected)}`);
     assert.equal(machine.revision, specification.revision, said);
-    wish.finish(answer);
+    if (wish) wish.finish(answer);
+    else for (const outcome of outcomesOf(answer)) kinds.add(outcome);
   }
   requireWholeQueues(histories, machine.reader);
   requireWholeGroups(histories, machine.reader);

@@ -1,6 +1,6 @@
 /** Common parts of the admin calls: reads and changes of the system space. */
 import type { TokenRole } from "../../../../clients/contract.ts";
-import { COMPACTION_LEVEL, type KvReader, LEVEL_6 } from "../../../kv/index.ts";
+import { COMPACTION_LEVEL, type KvReader, LEVEL_6, LEVEL_8 } from "../../../kv/index.ts";
 import { type Changed, changeSystem, type Decide } from "../../access/system-change.ts";
 import type { TokenRefusal } from "../../access/tokens.ts";
 import { readOf, runRead } from "../keys/read.ts";
@@ -35,6 +35,7 @@ export function readSystem(
 
 /** Returns the feature level from which on all nodes can read these rights. */
 export function levelOfRights(roles: readonly TokenRole[] = []): number {
+  if (roles.some(({ may }) => may.includes("add"))) return LEVEL_8;
   if (roles.some(({ db }) => db !== undefined)) return LEVEL_6;
   return roles.some(({ may }) => may.includes("compact")) ? COMPACTION_LEVEL : 0;
 }

@@ -11,7 +11,7 @@ import {
 } from "../../../kv/index.ts";
 import { COMMAND_BYTES_MAX } from "../../../platform/limits.ts";
 import type { WriteOutcome } from "../../../replica/outcome.ts";
-import { receiptsAnswer } from "../queues/jobs.ts";
+import { jobResultJson, receiptsAnswer } from "../queues/jobs.ts";
 import { jsonAnswer, type PlainResponse, writeHeaders } from "../response/answer.ts";
 import {
   commandRefusedResponse,
@@ -19,6 +19,9 @@ import {
   errorJson,
   errorResponse,
 } from "../response/error-response.ts";
+
+/** A change of a collection, a new job, a use of receipts, or a transaction that adds jobs. */
+export type Changes = "collection" | "queue" | "receipts" | "jobs";
 
 const OF_COLLECTIONS: ReadonlySet<OperationResult["kind"]> = new Set([
   "elements",
@@ -43,14 +46,14 @@ export function trialAnswer(outcome: WriteOutcome, command: Uint8Array): PlainRe
 /** Returns undefined if the result is not that of a collection. */
 export function changeAnswer(
   result: KvResult,
-  changes: "collection" | "queue" | "receipts" | undefined,
+  changes: Changes | undefined,
 ): PlainResponse | undefined {
   switch (result.kind) {
     case "transaction": {
+      if (changes === "jobs") return undefined;
       const { results } = result;
       const isOwn =
-        changes !== undefined ||
-        (results !== "omitted" && results.some(({ kind }) => OF_COLLECTIONS.has(kind)));
+        changes !== undefined || (results !== "omitted" && results.some(isOfCollection));
       return isOwn ? changedAnswer(result) : undefined;
     }
     // Only the calls of a queue are single operations.
@@ -60,10 +63,16 @@ export function changeAnswer(
       if (changes === "receipts") return errorResponse("OUTCOME_UNKNOWN", FORGOTTEN);
       return changes === "queue" ? jsonAnswer('{"omitted":"id"}') : undefined;
     case "refused":
+      // Other limits may be those of the transaction's values.
+      if (changes === "jobs" && result.reason !== "wrong-type") return undefined;
       return changes === undefined ? undefined : collectionRefusedResponse(result);
     default:
       return undefined;
   }
+}
+
+function isOfCollection(result: OperationResult): boolean {
+  return OF_COLLECTIONS.has(result.kind) && jobResultJson(result) === undefined;
 }
 
 function changedAnswer({ succeeded, revision, results }: TransactionDone): PlainResponse {

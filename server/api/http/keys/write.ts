@@ -15,7 +15,7 @@ import {
 } from "../../../kv/index.ts";
 import type { Milestones, WriteOutcome } from "../../../replica/outcome.ts";
 import type { Gateway } from "../../gateway.ts";
-import { changeAnswer, trialAnswer } from "../collections/change-answer.ts";
+import { type Changes, changeAnswer, trialAnswer } from "../collections/change-answer.ts";
 import type { SentValue } from "../request/body.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, type PlainResponse, plainHeaders, writeHeaders } from "../response/answer.ts";
@@ -41,8 +41,7 @@ interface Writer {
   readonly key: ByteString;
   /** For a transaction. */
   readonly shownKeys?: ShownKeys | undefined;
-  /** Whether the command is a change of a collection, a new job, or a use of receipts. */
-  readonly changes?: "collection" | "queue" | "receipts" | undefined;
+  readonly changes?: Changes | undefined;
 }
 
 const NO_KEYS: ShownKeys = { whenMet: [], otherwise: [] };

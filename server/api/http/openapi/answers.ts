@@ -146,11 +146,13 @@ const result = z
     record,
     z.strictObject({ deleted: whole }),
     z.strictObject({ items: z.array(record), more: z.boolean().optional() }),
+    z.strictObject({ id: z.string() }),
+    z.strictObject({ acknowledged: z.literal(true) }),
     z.strictObject({ omitted: z.literal("record") }),
     z.null(),
   ])
   .describe(
-    "The result of a put, get, add, append, delete or range. A long record may be omitted.",
+    "The result of a put, get, add, append, delete, range, enqueue or ack. A long record may be omitted.",
   );
 
 export const transactionDone = described(

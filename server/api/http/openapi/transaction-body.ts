@@ -5,6 +5,8 @@
 
 import * as z from "zod";
 import { LIMITS } from "../../../../clients/contract.ts";
+import { RECEIPT } from "../queues/jobs.ts";
+import { DATE_MS_MAX, dateText } from "../request/dates.ts";
 import { BOUND_BYTES_MAX } from "../request/parameters.ts";
 
 const keyPart = z.string().max(LIMITS.keyBytesMax);
@@ -91,6 +93,21 @@ const operation = z.union([
     .strictObject({ op: z.literal("add"), ...oneKey, by: z.int() })
     .describe("Adds to a 64-bit integer; an absent key counts as 0."),
   z.strictObject({ op: z.literal("append"), ...oneKey, value: z.string() }).describe("To a text."),
+  z
+    .strictObject({
+      op: z.literal("enqueue"),
+      ...oneKey,
+      value,
+      type: z.enum(["text", "json", "binary"]).optional(),
+      delay: z.string().optional().describe("Deliver only after this time: `5m`."),
+      delayMs: whole.max(LIMITS.ttlMsMax).optional(),
+      at: dateText.optional().describe("Deliver only from this date on."),
+      atMs: whole.max(DATE_MS_MAX).optional(),
+    })
+    .describe("Adds a job to the queue with this key, with at most one delay or date."),
+  z
+    .strictObject({ op: z.literal("ack"), ...oneKey, receipt: z.string().regex(RECEIPT) })
+    .describe("Deletes a claimed job. If the receipt is lost, neither branch is executed."),
 ]);
 
 const operations = z.array(operation).max(LIMITS.transactionStepsMax).optional();
@@ -101,4 +118,6 @@ export const transaction = z
     then: operations.describe("Executed if all conditions hold."),
     else: operations.describe("Executed if a condition does not hold."),
   })
-  .describe("Executed atomically, as one revision. It can write each key only once.");
+  .describe(
+    "Executed atomically, as one revision. It can write each key only once, but many jobs of a queue.",
+  );

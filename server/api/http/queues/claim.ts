@@ -78,7 +78,7 @@ async function lookAndClaim(
 ): Promise<PlainResponse | undefined> {
   const { gateway } = call;
   if (gateway.reader.featureLevel < LEVEL_7) {
-    return claim.hasReceipts || claim.deadLetter !== undefined
+    return claim.hasReceipts || claim.deadLetter !== undefined || claim.showsQueue
       ? writeFailedResponse({ kind: "not-applied", reason: "upgrading", leader: undefined })
       : claimInStream(gateway, claim, isDue);
   }
@@ -119,7 +119,7 @@ async function claimJobs(
   onlyPending: boolean,
 ): Promise<PlainResponse | undefined> {
   const { deps, gateway, request } = call;
-  const { key, forward, ...wanted } = claim;
+  const { key, forward, showsQueue, ...wanted } = claim;
   const reserved = Math.min(bytesMax, RESULT_BYTES_MAX);
   const room = reserved > LARGE_BYTES ? deps.answers.begin(request, "value", reserved) : undefined;
   if (room instanceof RequestRefusal) return refuse(request, room);
@@ -140,7 +140,7 @@ async function claimJobs(
     .filter((entry) => entry !== undefined)
     .map((entry) => {
       const receipt = wanted.hasReceipts ? receiptText(entry.name, result.count) : undefined;
-      return { entry, deliveries: entry.score, receipt };
+      return { entry, deliveries: entry.score, receipt, queue: showsQueue ? key : undefined };
     });
   return jobsAnswer(jobs, room);
 }

@@ -7,6 +7,8 @@ import {
   type DeadLetter,
   type Element,
   idFrom,
+  nameOf,
+  type OperationResult,
   packFields,
   QUEUE_CONSUMERS,
   QUEUE_GROUP,
@@ -35,6 +37,8 @@ export interface Claim {
   readonly hasReceipts: boolean;
   readonly deadLetter: DeadLetter<ByteString> | undefined;
   readonly forward: boolean;
+  /** Whether the request names several queues, so that each job must name its own. */
+  readonly showsQueue: boolean;
 }
 
 export const RECEIPT = /^(\d{1,20}-\d{1,20})\.([1-9]\d{0,14})$/;
@@ -63,10 +67,19 @@ export function receiptsAnswer(items: readonly (Element | undefined)[]): PlainRe
   );
 }
 
+/** For the results of a transaction. Returns undefined if the operation was not one on a job. */
+export function jobResultJson(result: OperationResult): string | undefined {
+  const job = result.kind === "elements" ? result.items[0] : undefined;
+  if (job?.value === "added") return `{"id":"${textOfId(job.name)}"}`;
+  return job?.value === "held" ? '{"acknowledged":true}' : undefined;
+}
+
 export interface Job {
   readonly entry: Element;
   readonly deliveries: number;
   readonly receipt?: string | undefined;
+  /** The key of the queue, if the answer shows it. */
+  readonly queue?: ByteString | undefined;
 }
 
 /** With reserved `room`, the answer is sent in pieces. */
@@ -97,8 +110,9 @@ export function entryOf(value: ByteString, type: ValueType): ByteString {
 }
 
 /** Returns the value of a job, between the JSON before and after the value. */
-function partsOf({ entry, deliveries, receipt }: Job, at: number) {
-  const before = `${at > 0 ? "," : ""}{"id":"${textOfId(entry.name)}",`;
+function partsOf({ entry, deliveries, receipt, queue }: Job, at: number) {
+  const first = queue === undefined ? "" : `"queue":${JSON.stringify(textOf(nameOf(queue)))},`;
+  const before = `${at > 0 ? "," : ""}{${first}"id":"${textOfId(entry.name)}",`;
   const last = receipt === undefined ? "" : `,"receipt":"${receipt}"`;
   return [before, valueIn(entry.value), `,"deliveries":${deliveries}${last}}`] as const;
 }

@@ -9,6 +9,7 @@ import {
   nameOf,
   type Receipt,
 } from "../../../kv/index.ts";
+import { DATE_MS_MAX, dateMs, dateText } from "../request/dates.ts";
 import {
   atMostOne,
   duration,
@@ -26,6 +27,8 @@ import type { Input } from "../routing/route.ts";
 import { RECEIPT, receiptFrom } from "./jobs.ts";
 
 const DELIVERIES_MAX = 1_000_000;
+/** A claim reads each queue in turn. */
+const OTHER_QUEUES_MAX = 15;
 
 const VISIBILITY = {
   visibility: duration("visibility", 1, LIMITS.ttlMsMax).describe(
@@ -67,13 +70,28 @@ function needs<Name extends string>(name: Name, other: Name) {
 
 const queueQuery = forwardQuery.extend({ db: QUERY.db });
 
-export const addQuery = queueQuery.extend(DELAY).check(atMostOne("delay", "delayMs"));
+const delayQuery = queueQuery.extend(DELAY).check(atMostOne("delay", "delayMs"));
+
+export const addQuery = delayQuery
+  .safeExtend({
+    at: dateText
+      .transform(dateMs)
+      .optional()
+      .describe("Deliver only from this date on: `2030-01-31T09:00:00Z`."),
+    atMs: integer(0, DATE_MS_MAX).optional().describe("The same in milliseconds since 1970."),
+  })
+  .check(atMostOne("delay", "delayMs", "at", "atMs"));
 
 export const waitQuery = queueQuery
   .extend({
     wait: duration("wait", 0, LIMITS.claimWaitMsMax).describe("How long to wait for a job: `30s`."),
     waitMs: inMilliseconds(0, LIMITS.claimWaitMsMax),
     ...VISIBILITY,
+    or: z
+      .array(keyInQuery)
+      .max(OTHER_QUEUES_MAX, `can name at most ${OTHER_QUEUES_MAX} queues`)
+      .optional()
+      .describe("A queue to use if the earlier ones have no job. Repeat it for more queues."),
   })
   .check(atMostOne("wait", "waitMs"), atMostOne("visibility", "visibilityMs"));
 
@@ -104,7 +122,7 @@ export const renewQuery = ackQuery
     needs("visibilityMs", "receipt"),
   );
 
-export const releaseQuery = addQuery
+export const releaseQuery = delayQuery
   .safeExtend({ receipt: receipts.describe(A_RECEIPT), maxDeliveries, deadLetter })
   .check(needs("deadLetter", "maxDeliveries"));
 
@@ -115,13 +133,24 @@ export const redriveQuery = queueQuery.extend({
 export const countsQuery = readQuery.extend({ db: QUERY.db, deadLetter });
 
 type ClaimQuery = z.output<typeof claimQuery>;
-type WithDeadLetter = Input<ByteString, Pick<ClaimQuery, "db" | "deadLetter" | "maxDeliveries">>;
+type WithDeadLetter = Pick<
+  Input<ByteString, Pick<ClaimQuery, "db" | "deadLetter" | "maxDeliveries">>,
+  "param" | "query"
+>;
+
+/** Returns the call as it applies to each of its queues, in order of priority. */
+export function forEachQueue<Query extends Pick<ClaimQuery, "or">>({
+  param,
+  query,
+}: Pick<Input<ByteString, Query>, "param" | "query">): { param: ByteString; query: Query }[] {
+  return [...new Set([param, ...(query.or ?? [])])].map((name) => ({ param: name, query }));
+}
 
 export function visibilityOf(query: Pick<ClaimQuery, keyof typeof VISIBILITY>): number {
   return query.visibilityMs ?? query.visibility ?? VISIBILITY_MS_DEFAULT;
 }
 
-export function delayOf(query: z.output<typeof addQuery>): number {
+export function delayOf(query: z.output<typeof delayQuery>): number {
   return query.delayMs ?? query.delay ?? 0;
 }
 

@@ -16,10 +16,10 @@ import {
   encodeOperation,
   encodeTransaction,
   keyIn,
-  type Operation,
   type QueueChange,
   type StreamChange,
 } from "../../../kv/index.ts";
+import { OF_QUEUES } from "../../access/principal.ts";
 import { collectionRefusedResponse } from "../collections/change-answer.ts";
 import { type GuardedCall, guardsOf, unconditionalHeaders } from "../keys/conditions.ts";
 import { readOf, runRead, toReadKey } from "../keys/read.ts";
@@ -35,9 +35,10 @@ import { refuse, writeFailedResponse } from "../response/error-response.ts";
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Resource } from "../routing/resource.ts";
 import type { Input, RouteCall } from "../routing/route.ts";
+import { addJob } from "./add.ts";
 import { takeJobs } from "./claim.ts";
 import { countsAnswer } from "./counts.ts";
-import { entryOf, WORKERS } from "./jobs.ts";
+import { type Claim, entryOf, WORKERS } from "./jobs.ts";
 import {
   ackQuery,
   addQuery,
@@ -46,6 +47,7 @@ import {
   deadKeyOf,
   deadLetterOf,
   delayOf,
+  forEachQueue,
   redriveQuery,
   refusalOfDeadKey,
   releaseQuery,
@@ -53,7 +55,7 @@ import {
   visibilityOf,
   waitQuery,
 } from "./queue-queries.ts";
-import { claimOf, ensureGroup, NO_QUEUE } from "./stream-claim.ts";
+import { claimOf, NO_QUEUE } from "./stream-claim.ts";
 import { claimOrWait, waitForJob } from "./waiting.ts";
 
 /** A misspelled /claim would otherwise add an empty job to a new queue. */
@@ -98,13 +100,14 @@ queueRoutes.addAccelerated(
     answers: [json(described(jobAddedSchema, "The new job."), "The job is durable on a majority.")],
     errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "WRITE_TOO_LARGE", "NO_ROOM", ...GUARDED],
   },
-  async (call) => {
-    const { gateway, param, query, body } = call;
-    const key = keyIn(query.db, param);
-    const command = encodeOperation(additionOf(key, body, delayOf(query)), guardsOf(call));
-    const answer = await runWrite(call, command, { key, changes: "queue" });
-    if (answer.status === 200) ensureGroup(gateway, key, query.forward);
-    return answer;
+  (call) => {
+    const { param, query, body } = call;
+    return addJob(call, {
+      key: keyIn(query.db, param),
+      value: entryOf(body.value.toString("latin1"), body.type),
+      delayMs: delayOf(query),
+      atMs: query.atMs ?? query.at,
+    });
   },
 );
 
@@ -116,11 +119,11 @@ queueRoutes.add(
     summary: "Claim jobs",
     right: (call) => {
       const { db, maxDeliveries } = call.query;
-      const keys = [
-        keyIn(db, call.param),
-        ...(maxDeliveries === undefined ? [] : [deadKeyOf(call)]),
-      ];
-      return keys.flatMap((key) => (["read", "write"] as const).map((right) => ({ right, key })));
+      const keys = forEachQueue(call).flatMap((queue) => [
+        keyIn(db, queue.param),
+        ...(maxDeliveries === undefined ? [] : [deadKeyOf(queue)]),
+      ]);
+      return keys.flatMap((key) => OF_QUEUES.map((right) => ({ right, key })));
     },
     param: queueName,
     query: claimQuery,
@@ -130,13 +133,18 @@ queueRoutes.add(
     errors: ["BAD_KEY", "BAD_JSON", "WRONG_TYPE", "NO_ROOM", "READ_TIMEOUT", ...WRITING],
   },
   (c) => {
-    const { db, limit, receipts, forward, wait, waitMs = wait ?? 0 } = c.var.query;
-    const deadLetter = deadLetterOf(c.var);
-    if (deadLetter instanceof RequestRefusal) return toResponse(refuse(c.var.request, deadLetter));
-    const key = keyIn(db, c.var.param);
-    const visibilityMs = visibilityOf(c.var.query);
-    const claim = { key, limit, visibilityMs, hasReceipts: receipts, deadLetter, forward };
-    return respond(claimOrWait(c.var, claim, waitMs));
+    const { query, request } = c.var;
+    const { db, limit, receipts: hasReceipts, forward, wait, waitMs = wait ?? 0 } = query;
+    const visibilityMs = visibilityOf(query);
+    const showsQueue = query.or !== undefined;
+    const claims: Claim[] = [];
+    for (const queue of forEachQueue(c.var)) {
+      const deadLetter = deadLetterOf(queue);
+      if (deadLetter instanceof RequestRefusal) return toResponse(refuse(request, deadLetter));
+      const key = keyIn(db, queue.param);
+      claims.push({ key, limit, visibilityMs, hasReceipts, deadLetter, forward, showsQueue });
+    }
+    return respond(claimOrWait(c.var, claims, waitMs));
   },
 );
 
@@ -146,7 +154,8 @@ queueRoutes.add(
     path: "/v1/jobs/:name/ready",
     id: "waitForJob",
     summary: "Wait for a job, without claiming it",
-    right: toReadKey,
+    right: (call) =>
+      forEachQueue(call).map(({ param }) => ({ right: "read", key: keyIn(call.query.db, param) })),
     param: queueName,
     query: waitQuery,
     answers: [
@@ -158,9 +167,12 @@ queueRoutes.add(
     errors: ["BAD_KEY", "WRONG_TYPE", ...READING],
   },
   (c) => {
-    const { param, query } = c.var;
-    const { db, forward, wait, waitMs = wait ?? 0 } = query;
-    const wanted = { key: keyIn(db, param), visibilityMs: visibilityOf(query), forward };
+    const { db, forward, wait, waitMs = wait ?? 0 } = c.var.query;
+    const wanted = forEachQueue(c.var).map(({ param, query }) => ({
+      key: keyIn(db, param),
+      visibilityMs: visibilityOf(query),
+      forward,
+    }));
     return respond(waitForJob(c.var, wanted, waitMs));
   },
 );
@@ -274,14 +286,6 @@ async function useReceipts(call: JobsCall, change: QueueChange<ByteString>): Pro
   const key = keyIn(call.query.db, call.param);
   const command = encodeOperation({ kind: "change-queue", key, change }, guardsOf(call));
   return toResponse(await runWrite(call, command, { key, changes: "receipts" }));
-}
-
-function additionOf(key: ByteString, job: SentValue, delayMs: number): Operation<ByteString> {
-  const value = entryOf(job.value.toString("latin1"), job.type);
-  if (delayMs > 0) return { kind: "change-queue", key, change: { does: "add", value, delayMs } };
-  const id = { kind: "now" } as const;
-  const change = { does: "add", id, value, onlyExisting: false, trim: undefined } as const;
-  return { kind: "change-stream", key, change };
 }
 
 /** The answer has the count of the last change. */

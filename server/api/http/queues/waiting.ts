@@ -12,7 +12,7 @@ import { type Claim, jobsAnswer } from "./jobs.ts";
 
 /** The attempts resolve with undefined if there is no job. */
 interface Wait {
-  readonly key: ByteString;
+  readonly keys: readonly ByteString[];
   readonly waitMs: number;
   readonly takesJobs: boolean;
   readonly first: () => Promise<PlainResponse | undefined>;
@@ -22,30 +22,47 @@ interface Wait {
 
 type Wanted = Pick<Claim, "forward" | "key" | "visibilityMs">;
 
-export function claimOrWait(call: RouteCall, claim: Claim, waitMs: number): Promise<PlainResponse> {
+export function claimOrWait(
+  call: RouteCall,
+  claims: readonly Claim[],
+  waitMs: number,
+): Promise<PlainResponse> {
   return answerOrWait(call, {
-    key: claim.key,
+    keys: claims.map(({ key }) => key),
     waitMs,
     takesJobs: true,
-    first: () => firstAttempt(call, claim),
-    again: (isDue) => tryClaim(call, claim, "stale", isDue),
+    first: () => firstAnswer(claims, (claim) => firstAttempt(call, claim)),
+    again: (isDue) => firstAnswer(claims, (claim) => tryClaim(call, claim, "stale", isDue)),
     none: () => jobsAnswer([]),
   });
 }
 
 export function waitForJob(
   call: RouteCall,
-  wanted: Wanted,
+  queues: readonly Wanted[],
   waitMs: number,
 ): Promise<PlainResponse> {
   return answerOrWait(call, {
-    key: wanted.key,
+    keys: queues.map(({ key }) => key),
     waitMs,
     takesJobs: false,
-    first: () => lookForJob(call, wanted, "linearizable", waitMs === 0),
-    again: (isDue) => lookForJob(call, wanted, "stale", isDue),
+    first: () =>
+      firstAnswer(queues, (wanted) => lookForJob(call, wanted, "linearizable", waitMs === 0)),
+    again: (isDue) => firstAnswer(queues, (wanted) => lookForJob(call, wanted, "stale", isDue)),
     none: () => readyAnswer(false),
   });
+}
+
+/** Tries the queues in order of priority. */
+async function firstAnswer<Queue>(
+  queues: readonly Queue[],
+  attempt: (queue: Queue) => Promise<PlainResponse | undefined>,
+): Promise<PlainResponse | undefined> {
+  for (const queue of queues) {
+    const answer = await attempt(queue);
+    if (answer !== undefined) return answer;
+  }
+  return undefined;
 }
 
 function lookForJob(
@@ -73,7 +90,7 @@ function readyAnswer(ready: boolean): PlainResponse {
 }
 
 async function answerOrWait({ deps, request }: RouteCall, wait: Wait): Promise<PlainResponse> {
-  const { key, waitMs, takesJobs } = wait;
+  const { keys, waitMs, takesJobs } = wait;
   let gone: "client" | "server" | undefined;
   let leave = (): void => {};
   if (waitMs > 0) {
@@ -89,12 +106,29 @@ async function answerOrWait({ deps, request }: RouteCall, wait: Wait): Promise<P
   const first = await wait.first();
   if (first !== undefined || waitMs === 0 || gone !== undefined) return first ?? none();
   return new Promise((resolve) => {
-    const attempt = async (isDue: boolean): Promise<boolean> => {
+    const attemptNow = async (isDue: boolean): Promise<boolean> => {
       const answer = await wait.again(isDue);
-      if (answer !== undefined) resolve(answer);
-      return answer !== undefined;
+      if (answer === undefined) return false;
+      resolve(answer);
+      leave();
+      return true;
     };
-    const giveUp = (): void => resolve(none());
-    leave = deps.queueWaits.add(key, waitMs, { attempt, giveUp, takesJobs });
+    // The worker waits in the line of each queue. Two attempts at once could both take jobs.
+    let latest = Promise.resolve(false);
+    const attempt = (isDue: boolean): Promise<boolean> => {
+      latest = latest.then((isAnswered) => isAnswered || attemptNow(isDue));
+      return latest;
+    };
+    let lines = keys.length;
+    const giveUp = (): void => {
+      lines -= 1;
+      if (lines === 0) resolve(none());
+    };
+    const ends = keys.map((key) =>
+      deps.queueWaits.add(key, waitMs, { attempt, giveUp, takesJobs }),
+    );
+    leave = () => {
+      for (const end of ends) end();
+    };
   });
 }

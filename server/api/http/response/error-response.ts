@@ -241,6 +241,7 @@ const REFUSALS: Readonly<Record<Refused["reason"], readonly [ErrorCode, string]>
   "too-many-keys": ["TOO_MANY_KEYS", "The ranges contain more keys than one call may read."],
   "over-budget": ["WRITE_TOO_LARGE", "The call exceeds the budget of one command."],
   "lock-lost": ["LOCK_LOST", "The lock in If-Lock is not held under this token."],
+  "claim-lost": ["CLAIM_LOST", "The job is gone, was given back, or belongs to another claim."],
   "no-such-lease": ["NO_SUCH_LEASE", "The lease is unknown, has expired or was revoked."],
   "lease-exists": ["NO_ROOM", "Another lease has this id."],
   "lease-full": ["LEASE_FULL", "The lease has the maximum number of keys."],

@@ -14,6 +14,7 @@ import {
   type Transaction,
   type TransactionDone,
 } from "../../../kv/index.ts";
+import { jobResultJson } from "../queues/jobs.ts";
 import type { RequestView } from "../request/request-view.ts";
 import { jsonAnswer, jsonLine, type PlainResponse } from "../response/answer.ts";
 import { LARGE_BYTES, LargeAnswer, type LargeAnswers } from "../response/large-answers.ts";
@@ -126,14 +127,15 @@ function resultToJson(result: Exclude<OperationResult, { kind: "record" | "range
     }
     case "deleted":
       return `{"deleted":${result.deleted}}`;
+    case "elements":
+      return jobResultJson(result) ?? "null";
     case "condition-failed":
     case "refused":
     case "number":
-    case "elements":
     case "changed":
     case "described":
       // The operations have no conditions of their own, a transaction that cannot be executed is
-      // refused as a whole, and none of them returns a number or concerns a collection.
+      // refused as a whole, and none of them returns a number or describes a collection.
       return "null";
     default:
       return unreachable(result);

@@ -37,6 +37,11 @@ const NAMES = [
   "ttl",
   "ttlMs",
   "lease",
+  "delay",
+  "delayMs",
+  "at",
+  "atMs",
+  "receipt",
 ];
 export type FieldName = (typeof NAMES)[number];
 
@@ -136,12 +141,24 @@ export class Fields {
     return min;
   }
 
-  /** Returns a string such as "30s" in milliseconds. */
-  time(name: FieldName, max: number): number {
+  /** Returns an empty string for a field that is absent or no string. */
+  text(name: FieldName): string {
     const span = this.#take(name);
     const isString = span !== undefined && kindOf(span.bytes[span.from]) === "string";
-    const ms = isString ? durationMs(textOf(this.#reader.text(span) ?? EMPTY)) : undefined;
-    if (ms !== undefined && ms >= 1 && ms <= max) return ms;
+    return isString ? textOf(this.#reader.text(span) ?? EMPTY) : "";
+  }
+
+  /** Returns the one of these fields that is given, if any. */
+  oneOf<Name extends FieldName>(names: readonly Name[]): Name | undefined {
+    const given = names.filter((name) => this.has(name));
+    if (given.length > 1) this.refuse(`It can have one of ${given.join(" and ")}.`);
+    return given[0];
+  }
+
+  /** Returns a string such as "30s" in milliseconds. */
+  time(name: FieldName, min: number, max: number): number {
+    const ms = durationMs(this.text(name));
+    if (ms !== undefined && ms >= min && ms <= max) return ms;
     this.refuse(`Its ${name} must be ${A_DURATION}, up to ${durationText(max)}.`);
     return 1;
   }

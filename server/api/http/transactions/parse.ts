@@ -7,7 +7,7 @@ import { type Compare, JsonReader, type Operation, type Transaction } from "../.
 import { badRequest, RequestRefusal } from "../response/refusal.ts";
 import { Fields, shownName, type Words, wordAt } from "./fields.ts";
 import { compareFrom, operationFrom } from "./steps.ts";
-import { isWrittenTwice } from "./written-twice.ts";
+import { isAcknowledgedTwice, isWrittenTwice } from "./written-twice.ts";
 
 type ListName = "compare" | "then" | "else";
 const LISTS: Words<ListName> = ["compare", "then", "else"];
@@ -46,6 +46,8 @@ export function* parseTransaction(
   for (const operations of [whenMet, otherwise]) {
     if (isWrittenTwice(operations))
       return badRequest("A transaction can write each key only once.");
+    if (isAcknowledgedTwice(operations))
+      return badRequest("A transaction can acknowledge each job only once.");
   }
   return { compares, whenMet, otherwise };
 }

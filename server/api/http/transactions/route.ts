@@ -59,6 +59,9 @@ transactionRoutes.addAccelerated(
       "NO_SUCH_LEASE",
       "LEASE_FULL",
       "COMPACTED",
+      "CLAIM_LOST",
+      "WRONG_TYPE",
+      "NO_ROOM",
       ...GUARDED,
       "READ_TIMEOUT",
       "UNKNOWN_REVISION",
@@ -131,5 +134,10 @@ function write(
   const valueBytesMax = carriedLimitOf(call.deps.valueBytesMax(), call.gateway.reader);
   const command = encodeTransaction(parsed, { ...guardsOf(call), valueBytesMax });
   // Only the keys are kept until the answer, not the operations.
-  return runWrite(call, command, { key: "", shownKeys: shownKeys(parsed) });
+  const changes = addsJob(parsed.whenMet) || addsJob(parsed.otherwise) ? "jobs" : undefined;
+  return runWrite(call, command, { key: "", shownKeys: shownKeys(parsed), changes });
+}
+
+function addsJob(operations: Transaction["whenMet"]): boolean {
+  return operations.some(({ kind }) => kind === "add-job");
 }

@@ -3,6 +3,7 @@ import { LIMITS } from "../../../../clients/contract.ts";
 import { unreachable } from "../../../../raft/index.ts";
 import type { Compare, CompareOperator, Condition, Expiry, Operation } from "../../../kv/index.ts";
 import type { Fields, Words } from "./fields.ts";
+import { acknowledgementFrom, additionFrom } from "./job-steps.ts";
 
 const TARGETS: Words<"revision" | "createRevision" | "version" | "value" | "exists" | "changed"> = [
   "revision",
@@ -14,14 +15,7 @@ const TARGETS: Words<"revision" | "createRevision" | "version" | "value" | "exis
 ];
 const OPERATORS: Words<CompareOperator> = ["=", "!=", "<", ">", "<=", ">="];
 const EQUALITY: Words<"=" | "!="> = ["=", "!="];
-const OPERATIONS: Words<"put" | "get" | "delete" | "range" | "add" | "append"> = [
-  "put",
-  "get",
-  "delete",
-  "range",
-  "add",
-  "append",
-];
+const OPERATIONS = ["put", "get", "delete", "range", "add", "append", "enqueue", "ack"] as const;
 
 const UNCONDITIONAL: Condition = { kind: "none" };
 const ENDLESS: Expiry = { kind: "none" };
@@ -82,6 +76,10 @@ export function operationFrom(fields: Fields): Operation {
       if (type === "json") fields.refuse("Only text and binary values can be appended.");
       return { kind, key, value };
     }
+    case "enqueue":
+      return additionFrom(fields);
+    case "ack":
+      return acknowledgementFrom(fields);
     default:
       return unreachable(kind);
   }
@@ -98,11 +96,9 @@ function deleteRangeFrom(fields: Fields): Operation {
 }
 
 function expiryFrom(fields: Fields): Expiry {
-  const ends = (["ttl", "ttlMs", "lease"] as const).filter((name) => fields.has(name));
-  if (ends.length > 1) fields.refuse(`It can have one of ${ends.join(" and ")}.`);
-  switch (ends[0]) {
+  switch (fields.oneOf(["ttl", "ttlMs", "lease"])) {
     case "ttl":
-      return { kind: "ttl", ttlMs: fields.time("ttl", LIMITS.ttlMsMax) };
+      return { kind: "ttl", ttlMs: fields.time("ttl", 1, LIMITS.ttlMsMax) };
     case "ttlMs":
       return { kind: "ttl", ttlMs: fields.whole("ttlMs", 1, LIMITS.ttlMsMax) };
     case "lease":

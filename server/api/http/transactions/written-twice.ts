@@ -1,6 +1,7 @@
 /**
  * Checks whether operations write a key twice. The result would depend on their order in unexpected
- * ways, and the store checks each operation against the state before all of them.
+ * ways, and the store checks each operation against the state before all of them. All
+ * operations on the jobs of one queue count as one write.
  */
 import { type ByteString, KeySet, type Operation, textOf } from "../../../kv/index.ts";
 
@@ -13,6 +14,7 @@ interface Span {
 export function isWrittenTwice(operations: readonly Operation[]): boolean {
   const keys = new KeySet(operations.length);
   let hasRanges = false;
+  let queues: Set<ByteString> | undefined;
   for (const operation of operations) {
     switch (operation.kind) {
       case "get":
@@ -21,19 +23,45 @@ export function isWrittenTwice(operations: readonly Operation[]): boolean {
       case "delete-range":
         hasRanges = true;
         break;
+      case "add-job":
+      case "acknowledge-job": {
+        const queue = textOf(operation.key);
+        queues ??= new Set();
+        if (!queues.has(queue) && !keys.add(operation.key)) return true;
+        queues.add(queue);
+        break;
+      }
       default:
         if (!keys.add(operation.key)) return true;
     }
   }
-  return hasRanges && doOverlap(operations.flatMap(spanOf));
+  return (
+    hasRanges && doOverlap([...operations.flatMap(spanOf), ...Array.from(queues ?? [], spanOfKey)])
+  );
+}
+
+/** The second acknowledgement would fail after the first change. */
+export function isAcknowledgedTwice(operations: readonly Operation[]): boolean {
+  let jobs: Set<ByteString> | undefined;
+  for (const operation of operations) {
+    if (operation.kind !== "acknowledge-job") continue;
+    // An id has a fixed length.
+    const job = operation.receipt.id + textOf(operation.key);
+    jobs ??= new Set();
+    if (jobs.has(job)) return true;
+    jobs.add(job);
+  }
+  return false;
+}
+
+function spanOfKey(key: ByteString): Span {
+  return { start: key, end: `${key}\0` };
 }
 
 function spanOf(operation: Operation): readonly Span[] {
   if (operation.kind === "get" || operation.kind === "range") return [];
-  if (operation.kind !== "delete-range") {
-    const key = textOf(operation.key);
-    return [{ start: key, end: `${key}\0` }];
-  }
+  if (operation.kind === "add-job" || operation.kind === "acknowledge-job") return [];
+  if (operation.kind !== "delete-range") return [spanOfKey(textOf(operation.key))];
   const start = textOf(operation.start);
   const end = operation.end === undefined ? undefined : textOf(operation.end);
   return end === undefined || start < end ? [{ start, end }] : [];

@@ -49,6 +49,7 @@ const FAILURES: Readonly<Record<Refused["reason"], string>> = {
     "nothing was done",
   "over-budget": "ERR the command exceeds the budget; nothing was done",
   "lock-lost": "ERR the lock is lost",
+  "claim-lost": "ERR the claim is lost",
   "no-such-lease": "ERR no such lease",
   "lease-exists": "ERR the lease exists",
   "lease-full": "ERR the lease is full",

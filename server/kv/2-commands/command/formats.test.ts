@@ -17,7 +17,7 @@ import { encodeEviction } from "./wide-command.ts";
 
 const DIGESTS = [
   [0, { bytes: "bc9c14f61941d7e2", decoded: "f17614d7e80e9047", damaged: "1fd49059e5a77a08" }],
-  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "44769751f1e7d6d7" }],
+  [3, { bytes: "54971337a852de12", decoded: "0b219f15b283adb7", damaged: "59513f6be22a05f0" }],
   [4, { bytes: "1312d3f5866c07bd", decoded: "6bdddcd8cc8404ba", damaged: "19da516565f81d6f" }],
   [5, { bytes: "91de8b5e20ee218f", decoded: "5a9ccf42568367a0", damaged: "5848d124d8825a89" }],
 ] as const;
@@ -91,6 +91,21 @@ test("the fingerprint of a request keeps its format of feature level 8", () => {
     [
       "0102040100000000000000000000000000000000000000000000000000730100000000000000010000000000000000000000000000000001006b0f0e0d0c0b0a0000",
       "032102017301000000000000000100000000000000040001006b0f0e0d0c0b0a0000",
+    ],
+  );
+});
+
+test("the operations on single jobs keep their format, and have the flag of feature level 8", () => {
+  const receipt = { id: "0123456789abcdef", revision: 9 };
+  const commands = [
+    encodeOperation({ kind: "add-job", key: "k", value: "v", delayMs: 5, atMs: 7 }, {}),
+    encodeOperation({ kind: "acknowledge-job", key: "k", receipt }, {}),
+  ];
+  assert.deepEqual(
+    commands.map((command) => command.toString("hex")),
+    [
+      "034100200001006b010000007605000000000000000700000000000000",
+      "034100210001006b303132333435363738396162636465660900000000000000",
     ],
   );
 });

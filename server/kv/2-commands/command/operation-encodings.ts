@@ -8,6 +8,7 @@ import {
   list,
   optional,
   U32,
+  UINT,
 } from "../../1-store/bytes/format.ts";
 import {
   AMOUNT,
@@ -21,7 +22,7 @@ import {
 } from "./collection-codec.ts";
 import { BIGINT, KEY, LENIENT_FLAG, VALUE, WHOLE } from "./field-formats.ts";
 import type { Operation, OperationOf } from "./operation.ts";
-import { QUEUE_CHANGE } from "./queue-codec.ts";
+import { QUEUE_CHANGE, RECEIPT } from "./queue-codec.ts";
 import { STREAM_CHANGE, STREAM_PART, STREAM_TIME } from "./stream-codec.ts";
 import {
   APPEND,
@@ -101,4 +102,6 @@ export const ENCODINGS: { readonly [Kind in Operation["kind"]]: Encoding<Operati
   },
   "read-stream": { code: 27, level: 5, format: { key: KEY, part: STREAM_PART } },
   "change-queue": { code: 28, level: 7, format: { key: KEY, change: QUEUE_CHANGE } },
+  "add-job": { code: 32, level: 8, format: { key: KEY, value: VALUE, delayMs: UINT, atMs: UINT } },
+  "acknowledge-job": { code: 33, level: 8, format: { key: KEY, receipt: RECEIPT } },
 };

@@ -10,6 +10,7 @@ import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
 import type { CaseOf } from "../../1-store/bytes/format.ts";
 import type { ByteString, ValueType } from "../../1-store/records/record.ts";
 import type { CollectionOperation } from "./collection-operation.ts";
+import type { JobOperation } from "./job-operation.ts";
 import type { ListOperation } from "./list-operation.ts";
 import type { QueueOperation } from "./queue-operation.ts";
 import type { StreamOperation } from "./stream-operation.ts";
@@ -169,6 +170,7 @@ export type ValueOperation<Text> =
 export type Operation<Text = ByteRange> =
   | ValueOperation<Text>
   | CollectionOperation<Text>
+  | JobOperation<Text>
   | ListOperation<Text>
   | QueueOperation<Text>
   | StreamOperation<Text>;

@@ -15,7 +15,7 @@ import { KEY, VALUE } from "./field-formats.ts";
 import type { DeadLetter, QueueChange, Receipt } from "./queue-operation.ts";
 import { ID } from "./stream-codec.ts";
 
-const RECEIPT: Format<Receipt> = struct({ id: ID, revision: UINT });
+export const RECEIPT: Format<Receipt> = struct({ id: ID, revision: UINT });
 const DEAD_LETTER: Format<DeadLetter<ByteRange>> = struct({ to: KEY, maxDeliveries: U32 });
 const receipts = list(U32, RECEIPT);
 const deadLetter = optional(DEAD_LETTER);

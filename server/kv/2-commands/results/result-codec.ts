@@ -113,6 +113,7 @@ const REASON = choice(
   "out-of-range",
   "no-such-group",
   "over-budget",
+  "claim-lost",
 );
 const LIMIT = choice("elements", "bytes", "examined", "reply", "memory");
 

@@ -140,6 +140,7 @@ export type Element = ElementOf<ByteString>;
  *   other way around.
  * - `out-of-range`: the list has no item with this rank.
  * - `no-such-group`: the stream has no group with this name.
+ * - `claim-lost`: the job of a receipt is gone, was released, or belongs to another claim.
  * - `no-token`: the author has no token any more, or needs one now.
  */
 export interface Refused {
@@ -150,6 +151,7 @@ export interface Refused {
     | "too-large"
     | "too-many-keys"
     | "lock-lost"
+    | "claim-lost"
     | "no-such-lease"
     | "compacted"
     | "lease-full"

@@ -21,6 +21,8 @@ export function shownKey(operation: Operation): ByteString {
 /** Returns one key for each result of the answer. */
 export function shownKeysOf(command: WideCommand, answer: KeyedAnswer): readonly ByteString[] {
   if (command.kind === "operation") {
+    // The id of a new job is shown without the right to read the queue.
+    if (command.operation.kind === "add-job") return [];
     return "key" in command.operation ? [nameOf(textOf(command.operation.key))] : [];
   }
   if (command.kind !== "transaction" || answer.kind !== "transaction") return [];

@@ -5,7 +5,7 @@
 import type { Keys } from "../../2-commands/command/nested-transaction.ts";
 
 export interface Access<Text> {
-  readonly right: "read" | "write";
+  readonly right: "read" | "write" | "add";
   readonly keys: Keys<Text>;
 }
 

@@ -1,6 +1,7 @@
 /** The rows of all operations (row.ts). */
 import type { Operation } from "../../2-commands/command/operation.ts";
 import { COLLECTION_ROWS } from "./collections.ts";
+import { JOB_ROWS } from "./jobs.ts";
 import { LIST_ROWS } from "./lists.ts";
 import { QUEUE_ROWS } from "./queues.ts";
 import type { Access } from "./rights.ts";
@@ -16,6 +17,7 @@ const ROWS: Rows<Kind> = {
   ...LIST_ROWS,
   ...STREAM_ROWS,
   ...QUEUE_ROWS,
+  ...JOB_ROWS,
 };
 
 /** The functions of the row must only be called with this operation. */

@@ -52,6 +52,13 @@ export class OpenQueue {
     this.group.give(id, this.#members[state], time + forMs, deliveries, receipt);
   }
 
+  /** Delays a job that was just added. */
+  delayNew(id: EntryId, forMs: number): void {
+    this.hide(id, "delayed", forMs, 0);
+    // Pass the job now if it is the next unread one. Otherwise a later claim skips it.
+    if (this.view().unread().next().value?.id === id) this.group.advance([id]);
+  }
+
   delete(id: EntryId): void {
     this.group.release(id);
     this.stream.deleteEntry(id);

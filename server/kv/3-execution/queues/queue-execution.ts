@@ -96,9 +96,7 @@ class QueueExecution {
     const queue = this.#queue;
     const id = this.#append(queue, value);
     queue.group.orderByTime(JOBS_PER_COMMAND);
-    queue.hide(id, "delayed", delayMs, 0);
-    // Pass the job now if it is the next unread one. Otherwise a later claim skips it.
-    if (queue.view().unread().next().value?.id === id) queue.group.advance([id]);
+    queue.delayNew(id, delayMs);
     this.#isChanged = true;
     return elementsOf(queue.stream.length, 1, [{ name: id, value: "", score: 0 }]);
   }

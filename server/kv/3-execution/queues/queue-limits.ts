@@ -2,9 +2,9 @@
 
 import { type ByteRange, isSameKey, lengthOf, rangeOf } from "../../1-store/bytes/byte-range.ts";
 import { type QueueOperation, targetOf } from "../../2-commands/command/queue-operation.ts";
+import type { Refused } from "../../2-commands/results/result.ts";
 import type { KeyStores } from "../collections/collections.ts";
 import { isOtherThan } from "../collections/head.ts";
-import type { Reason } from "../operations/row.ts";
 import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
 import { LAST_IDS, ZERO_ID } from "../streams/stream-id.ts";
 import { consumerKey } from "../streams/stream-key.ts";
@@ -15,6 +15,8 @@ import type { Grown } from "../system/usage.ts";
 import type { CommandLimits } from "../transaction/limits.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "./job-state.ts";
 import { queueGroupOf } from "./queue-view.ts";
+
+type Reason = Refused["reason"];
 
 /** How many jobs one command delivers, moves or discards. */
 export const JOBS_PER_COMMAND = 500;
@@ -32,7 +34,11 @@ export function refusalInQueue(
   return refusalOfKey(keys, key, change.does === "add") ?? (to && refusalOfKey(keys, to, true));
 }
 
-function refusalOfKey(keys: KeyStores, key: ByteRange, getsJobs: boolean): Reason | undefined {
+export function refusalOfKey(
+  keys: KeyStores,
+  key: ByteRange,
+  getsJobs: boolean,
+): Reason | undefined {
   const { elements } = keys.collections;
   const head = keys.collections.headOf(key);
   if (isOtherThan("stream", keys, key, head)) return "wrong-type";

@@ -4,12 +4,16 @@ import { test } from "node:test";
 import { SeededRandom } from "../../../../raft/index.ts";
 import { EngineStore } from "../../1-store/engine-store/engine-store.ts";
 import { SkipListEngine } from "../../1-store/engines/index.ts";
-import { LEVEL_6, LEVEL_7 } from "../../1-store/feature-level.ts";
+import { LEVEL_6, LEVEL_7, LEVEL_8 } from "../../1-store/feature-level.ts";
 import { openMemoryStore } from "../../1-store/memory/memory-store.ts";
 import type { LoadedStore, OpenStore } from "../../1-store/records/record-store.ts";
 import type { QueueChange } from "../../2-commands/command/queue-operation.ts";
 import type { StreamChange } from "../../2-commands/command/stream-operation.ts";
-import { encodeOperation, isKnownWide } from "../../2-commands/command/wide-command.ts";
+import {
+  encodeOperation,
+  encodeTransaction,
+  isKnownWide,
+} from "../../2-commands/command/wide-command.ts";
 import { KvStateMachine } from "../../5-machine/kv-state-machine.ts";
 import { captureChunks, LogWriter, restoreFrom } from "../../testing/entries.ts";
 import { ZERO_ID } from "../streams/stream-id.ts";
@@ -35,7 +39,7 @@ const LATER = { does: "add", value: "later", delayMs: 5_000 } as const;
 const onEngine: OpenStore = (...parts) => new EngineStore(new SkipListEngine(), ...parts);
 
 function opened(open: OpenStore = openMemoryStore, level = LEVEL_7) {
-  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL_7, openStore: open }));
+  const log = new LogWriter(new KvStateMachine({ featureLevelMax: LEVEL_8, openStore: open }));
   log.raiseLevel(level);
   const stream = (change: StreamChange<string>) =>
     log.apply(encodeOperation({ kind: "change-stream", key: "q", change }, {}));
@@ -132,4 +136,31 @@ test("a replica on an engine that restarts from snapshots equals one in memory (
     restoreFrom(machine, captureChunks(other.machine));
     other = new LogWriter(machine, log.time, log.index);
   }
+});
+
+test("transactions with jobs do the same in memory and on an engine that restarts (seed 2)", () => {
+  const draws = new QueueDraws(new SeededRandom(2));
+  const { log } = opened(openMemoryStore, LEVEL_8);
+  let other = opened(onEngine, LEVEL_8).log;
+  for (let step = 0; step < 400; step += 1) {
+    const operation = step % 2 === 0 ? undefined : draws.draw();
+    const command = operation
+      ? encodeOperation(operation, {})
+      : encodeTransaction(draws.drawTransaction(), {});
+    const result = log.apply(command);
+    assert.deepEqual(other.apply(command), result, `step ${step}`);
+    assert.equal(other.machine.hash.value, log.machine.hash.value, `step ${step}`);
+    if (operation) draws.learn(operation, result);
+    for (const each of [log, other]) each.wait(30);
+    if (step > 20 && step % 25 > 0) continue;
+    const { machine } = opened(onEngine, LEVEL_8).log;
+    restoreFrom(machine, captureChunks(other.machine));
+    other = new LogWriter(machine, log.time, log.index);
+  }
+});
+
+test("a transaction with a job is not executed below level 8", () => {
+  const job = { kind: "add-job", key: "q", value: "job", delayMs: 0, atMs: 0 } as const;
+  const command = encodeTransaction({ compares: [], whenMet: [], otherwise: [job] }, {});
+  assert.equal(opened().log.apply(command).kind, "malformed");
 });

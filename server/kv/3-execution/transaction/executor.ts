@@ -35,6 +35,7 @@ import { Coordinator, type HandOver } from "../coordination/coordinator.ts";
 import { LeaseTable } from "../coordination/lease-table.ts";
 import { Lessor } from "../coordination/lessor.ts";
 import type { Deadlines, Expiring } from "../expiry/deadlines.ts";
+import { lostReceiptIn } from "../queues/job-operations.ts";
 import type { Executor } from "../sessions/exactly-once.ts";
 import { recall, remember } from "../sessions/recall.ts";
 import type { WriteResult } from "../sessions/remembered-result.ts";
@@ -431,6 +432,8 @@ export class RecordExecutor implements Executor<ExecutableCommand, WriteResult> 
     { compares, whenMet, otherwise }: Transaction,
     revision = this.revision + 1,
   ): TransactionDone | Refused {
+    const lost = lostReceiptIn(this, whenMet) ?? lostReceiptIn(this, otherwise);
+    if (lost !== undefined) return lost;
     const left = allLeft(this.left.limits);
     let succeeded = true;
     for (const [at, compare] of compares.entries()) {

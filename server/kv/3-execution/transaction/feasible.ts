@@ -3,9 +3,10 @@
  * undone.
  *
  * Each operation is checked against the state before the transaction. That is sufficient, since
- * such a transaction writes no key twice. There is one exception from feature level 6 on: a
- * transaction that begins by deleting a key may build a list or a stream there. The caller must
- * then make sure that these operations are possible, as RESTORE does.
+ * such a transaction writes no key twice; new jobs and different receipts of one queue do not
+ * affect each other's checks. There is one exception from feature level 6 on: a transaction that
+ * begins by deleting a key may build a list or a stream there. The caller must then make sure that
+ * these operations are possible, as RESTORE does.
  */
 import { type ByteRange, compareRanges } from "../../1-store/bytes/byte-range.ts";
 import type { Operation } from "../../2-commands/command/operation.ts";

@@ -14,6 +14,7 @@ import type { Operation, Run, Transaction } from "../../2-commands/command/opera
 import type { KeyStores } from "../collections/collections.ts";
 import { grownByPut, grownByRemoval } from "../operations/grown.ts";
 import { rowOf } from "../operations/table.ts";
+import { grownByJobs } from "../queues/queue-limits.ts";
 import { emptyStreamBytes } from "../streams/stream-sizes.ts";
 import type { Grown } from "../system/usage.ts";
 
@@ -75,9 +76,13 @@ export function grownTogether(keys: KeyStores, operations: readonly Operation[])
   const created = new Set<string>();
   return operations.flatMap((operation) =>
     grownBy(keys, operation).map((grown) => {
-      if (operation.kind !== "change-stream" || grown.keys === 0) return grown;
+      const isJob = operation.kind === "add-job";
+      if (!(isJob || operation.kind === "change-stream") || grown.keys === 0) return grown;
       const { key, bytes } = grown;
-      if (created.has(textOf(key))) return { key, bytes: bytes - emptyStreamBytes(key), keys: 0 };
+      if (created.has(textOf(key))) {
+        const sharedBytes = isJob ? grownByJobs(keys, key, 0).bytes : emptyStreamBytes(key);
+        return { key, bytes: bytes - sharedBytes, keys: 0 };
+      }
       created.add(textOf(key));
       return grown;
     }),

@@ -9,11 +9,12 @@ import type {
   ElementPick,
   SetElementsOperation,
 } from "../../../../server/kv/2-commands/command/collection-operation.ts";
+import type {
+  AcknowledgeJobOperation,
+  JobOperation,
+} from "../../../../server/kv/2-commands/command/job-operation.ts";
 import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
-import {
-  type QueueOperation,
-  targetOf,
-} from "../../../../server/kv/2-commands/command/queue-operation.ts";
+import { targetOf } from "../../../../server/kv/2-commands/command/queue-operation.ts";
 import type {
   ChangeStreamOperation,
   ReadStreamOperation,
@@ -21,7 +22,7 @@ import type {
   StreamTime,
 } from "../../../../server/kv/2-commands/command/stream-operation.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
-import { PlainQueue } from "./queues.ts";
+import { type PlainChange, PlainQueue } from "./queues.ts";
 import { PlainStream } from "./streams.ts";
 import type { Versions } from "./versions.ts";
 
@@ -161,7 +162,32 @@ export class PlainCollections {
   }
 
   /** The keys of the simulated queues never have another type. */
-  doOnQueue({ key, change }: QueueOperation<string>, revision: number, now: StreamTime): Result {
+  isLost({ key, receipt }: AcknowledgeJobOperation<string>, now: StreamTime): boolean {
+    const stream = this.#all.get(key)?.stream;
+    return stream === undefined || !new PlainQueue(stream, now).holds(receipt);
+  }
+
+  doOnJob(operation: JobOperation<string>, revision: number, now: StreamTime): Result {
+    const { key } = operation;
+    if (operation.kind === "acknowledge-job") {
+      if (this.isLost(operation, now)) return refused("claim-lost");
+      const change = { does: "acknowledge", receipts: [operation.receipt] } as const;
+      return this.doOnQueue({ key, change }, revision, now);
+    }
+    const { value } = operation;
+    const delayMs = Math.max(operation.delayMs, operation.atMs - now.wallMs);
+    const change: PlainChange =
+      delayMs > 0 ? { does: "add", value, delayMs } : { does: "append", value };
+    const result = this.doOnQueue({ key, change }, revision, now);
+    if (result.kind !== "elements") return result;
+    return { ...result, items: result.items.map((job) => job && { ...job, value: "added" }) };
+  }
+
+  doOnQueue(
+    { key, change }: { readonly key: string; readonly change: PlainChange },
+    revision: number,
+    now: StreamTime,
+  ): Result {
     const open = (name: string) => {
       const before: Collection = this.#all.get(name) ?? { kind: "stream", ...NOTHING };
       const stream = before.stream ?? new PlainStream();
@@ -171,7 +197,7 @@ export class PlainCollections {
     const { stream, queue, save } = open(key);
     const { isChanged, items, count } = queue.do(change, revision);
     if (isChanged) save();
-    const to = targetOf(change);
+    const to = change.does === "append" ? undefined : targetOf(change);
     if (to !== undefined && queue.moved.length > 0) {
       const target = open(to);
       for (const value of queue.moved) target.queue.append(value);

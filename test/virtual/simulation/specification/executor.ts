@@ -81,6 +81,12 @@ export class PlainExecutor {
     revision = this.#versions.revision + 1,
   ): Done | Refused {
     const { compares, whenMet, otherwise } = transaction;
+    for (const branch of [whenMet, otherwise]) {
+      const at = branch.findIndex(
+        (one) => one.kind === "acknowledge-job" && this.#collections.isLost(one, stamp),
+      );
+      if (at !== -1) return { kind: "refused", reason: "claim-lost", at };
+    }
     this.#keys = 0;
     const answers = compares.map((compare) => this.#holds(compare));
     const unanswered = answers.findIndex((answer) => typeof answer === "string");
@@ -230,6 +236,9 @@ export class PlainExecutor {
       case "remove-items":
       case "trim":
         return this.#collections.do(operation, revision);
+      case "add-job":
+      case "acknowledge-job":
+        return this.#collections.doOnJob(operation, revision, stamp);
       case "change-queue":
         return this.#collections.doOnQueue(operation, revision, stamp);
       case "change-stream":

@@ -20,6 +20,9 @@ import {
 
 type Of<Does> = Extract<QueueChange<string>, { readonly does: Does }>;
 
+/** `append` adds a job without a delay, which is not pending. */
+export type PlainChange = QueueChange<string> | { readonly does: "append"; readonly value: string };
+
 interface Waiting {
   readonly id: bigint;
   readonly since: number;
@@ -42,7 +45,7 @@ export class PlainQueue {
     this.#now = now;
   }
 
-  do(change: QueueChange<string>, revision: number): Done {
+  do(change: PlainChange, revision: number): Done {
     const done = this.#execute(change, revision);
     if (this.#isChanged) this.#changed().isQueue = true;
     this.#stream.releaseDeleted();
@@ -57,7 +60,13 @@ export class PlainQueue {
     return done.items[0];
   }
 
-  #execute(change: QueueChange<string>, revision: number): Omit<Done, "isChanged"> {
+  holds(receipt: Receipt): boolean {
+    const id = idOf(receipt.id);
+    return this.#pending(id)?.receipt === receipt.revision && this.#valueOf(id) !== undefined;
+  }
+
+  #execute(change: PlainChange, revision: number): Omit<Done, "isChanged"> {
+    if (change.does === "append") return { count: 1, items: [this.append(change.value)] };
     if (change.does === "claim") return this.#claim(change, revision);
     if (change.does === "move") {
       for (const { id, value } of this.#taken(

@@ -72,6 +72,7 @@ export class BareClient implements Client {
   readonly #storeWishes: StoreWishes;
   /** A separate generator, so that collections do not change the other requests. */
   readonly #collectionRandom: SeededRandom;
+  readonly #jobRandom: SeededRandom;
   readonly #collectionWishes: CollectionWishes;
   readonly #random: SeededRandom;
   /** A separate generator, so that invalid requests do not change the other requests. */
@@ -94,6 +95,7 @@ export class BareClient implements Client {
     const keyOf = keysOf(cluster.shape);
     this.#storeWishes = new StoreWishes(id, this.#storeRandom, keyOf);
     this.#collectionRandom = fork(cluster.seed, `collections ${id}`);
+    this.#jobRandom = fork(cluster.seed, `jobs ${id}`);
     this.#collectionWishes = new CollectionWishes(id, this.#collectionRandom, cluster, keyOf);
     this.#random = fork(cluster.seed, `client ${id}`);
     this.#mannersRandom = fork(cluster.seed, `manners ${id}`);
@@ -254,6 +256,16 @@ export class BareClient implements Client {
   #askForCollection(): void {
     const isBare = chance(this.#collectionRandom, 0.3);
     if (!isBare && this.#freeSession() === undefined) return;
+    if (!isBare && this.#cluster.ledger.featureLevel >= LEVEL_8 && chance(this.#jobRandom, 0.1)) {
+      const transaction = this.#collectionWishes.drawJobTransaction();
+      const intentOf = (stamp: SessionStamp): Intent => ({
+        kind: "transaction",
+        transaction,
+        stamp,
+      });
+      this.#writeOnce(intentOf, undefined, () => this.#cluster.tally.count("jobs in transactions"));
+      return;
+    }
     const { operation, finish } = this.#collectionWishes.draw(
       this.#cluster.ledger.featureLevel >= LEVEL_7,
     );

@@ -13,7 +13,7 @@ import type {
   ElementOf,
   ElementPick,
 } from "../../../../server/kv/2-commands/command/collection-operation.ts";
-import type { Operation } from "../../../../server/kv/2-commands/command/operation.ts";
+import type { Operation, Transaction } from "../../../../server/kv/2-commands/command/operation.ts";
 import { QueueDraws } from "../../../../server/kv/3-execution/queues/testing/queue-draws.ts";
 import type { CollectionKind, KvResult } from "../../../../server/kv/index.ts";
 import type { GroupHistory } from "../../../judges/queues/group-history.ts";
@@ -79,6 +79,11 @@ export class CollectionWishes {
     if (dice < 0.3) return this.#push();
     if (dice < 0.55) return this.#pop();
     return { operation: this.#anything(), finish: () => {} };
+  }
+
+  /** From feature level 8 on. */
+  drawJobTransaction(): Transaction<string> {
+    return this.#jobs.drawTransaction();
   }
 
   #push(): CollectionWish {

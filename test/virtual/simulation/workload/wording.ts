@@ -110,6 +110,8 @@ export function operationOf(operation: Operation): Operation<string> {
     case "trim":
     case "read-stream":
     case "change-queue":
+    case "add-job":
+    case "acknowledge-job":
       throw new Error(`the clients with a protocol do not ask to ${operation.kind}`);
     default:
       return unreachable(operation);

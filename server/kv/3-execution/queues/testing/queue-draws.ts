@@ -1,11 +1,11 @@
 /** Random operations on two queues, mixed with the stream commands of Redis clients. */
 import type { SeededRandom } from "../../../../../raft/index.ts";
 import { pick } from "../../../../../raft/testing/dice.ts";
-import type { Operation } from "../../../2-commands/command/operation.ts";
+import type { Operation, Transaction } from "../../../2-commands/command/operation.ts";
 import type { QueueChange, Receipt } from "../../../2-commands/command/queue-operation.ts";
 import type { StreamChange } from "../../../2-commands/command/stream-operation.ts";
 import type { KvResult } from "../../../2-commands/results/result.ts";
-import { LAST_ID, ZERO_ID } from "../../streams/stream-id.ts";
+import { LAST_ID, millisecondsOf, ZERO_ID } from "../../streams/stream-id.ts";
 import { QUEUE_CONSUMERS, QUEUE_GROUP } from "../job-state.ts";
 
 const KEYS = ["some queue", "some queue:dead"] as const;
@@ -33,6 +33,30 @@ export class QueueDraws {
       key,
       part: { part: "pending", group: QUEUE_GROUP, consumer: undefined, ...all },
     };
+  }
+
+  /** From feature level 8 on. The receipts are recent ones, so that many are still valid. */
+  drawTransaction(): Transaction<string> {
+    const random = this.#random;
+    const recent = this.#receipts.slice(-2);
+    const addition = (): Operation<string> => {
+      const dateMs = millisecondsOf(pick(random, recent).id) + pick(random, TIMES_MS);
+      return {
+        kind: "add-job",
+        key: pick(random, KEYS),
+        value: `${random.below(1_000)}`,
+        delayMs: pick(random, [0, 0, 0, 50]),
+        atMs: pick(random, [0, 0, dateMs]),
+      };
+    };
+    const branch = (): readonly Operation<string>[] => [
+      ...Array.from({ length: random.below(3) }, addition),
+      ...recent
+        .filter(({ id }, at) => random.below(4) === 0 && id !== recent[at + 1]?.id)
+        .map((receipt) => ({ kind: "acknowledge-job", key: KEYS[0], receipt }) as const),
+    ];
+    const compare = { kind: "exists", key: KEYS[1], operand: random.below(4) > 0 } as const;
+    return { compares: [compare], whenMet: branch(), otherwise: branch() };
   }
 
   /** Keeps the receipts of a claim for later operations. */

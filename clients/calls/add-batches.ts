@@ -1,0 +1,70 @@
+/**
+ * Joins the jobs that are added to a queue in one tick into one transaction. If the transaction is
+ * refused, each job is sent alone, so that a refused job fails no other.
+ */
+import { transactionResponseSchema } from "../contract.ts";
+import { decode } from "../encoding/decode.ts";
+import { keyMember } from "../encoding/request-json.ts";
+import { KvClientError, TimeoutError } from "../errors.ts";
+import type { ClusterCaller } from "../transport/caller.ts";
+import type { QueueTarget } from "./jobs.ts";
+import { transactionWrite } from "./transaction.ts";
+
+/** A larger body would leave the server's fast path. So a batch has under 1,000 jobs, too. */
+const BATCH_LENGTH_MAX = 30_000;
+/** The usual reason for a refusal lasts: a cluster that has not finished its upgrade. */
+const PAUSE_MS = 60_000;
+
+type Send = ClusterCaller["write"];
+
+interface Batch {
+  readonly steps: string[];
+  length: number;
+  /** Undefined if each job must be sent alone. */
+  readonly results: Promise<readonly unknown[] | undefined>;
+}
+
+export class AddBatches {
+  readonly #queue: QueueTarget;
+  #open: Batch | undefined;
+  #pausedUntilMs = -Infinity;
+
+  constructor(queue: QueueTarget) {
+    this.#queue = queue;
+  }
+
+  /** Returns the job's result, or undefined if the caller must send the job alone. */
+  async add(json: string, send: Send): Promise<unknown> {
+    const step = `{"op":"enqueue",${keyMember(this.#queue.name)},"value":${json},"type":"json"}`;
+    if (this.#open === undefined || this.#open.length + step.length > BATCH_LENGTH_MAX) {
+      const steps: string[] = [];
+      this.#open = {
+        steps,
+        length: 0,
+        results: Promise.resolve().then(() => this.#send(steps, send)),
+      };
+    }
+    const batch = this.#open;
+    const at = batch.steps.push(step) - 1;
+    batch.length += step.length;
+    const results = await batch.results;
+    // A retry may come too late for the results.
+    return results && (results[at] ?? {});
+  }
+
+  async #send(steps: readonly string[], send: Send): Promise<readonly unknown[] | undefined> {
+    const { clock } = this.#queue.caller;
+    this.#open = undefined;
+    if (steps.length === 1 || clock.now() < this.#pausedUntilMs) return undefined;
+    try {
+      const write = { ...transactionWrite(`{"then":[${steps}]}`), hasFallback: true };
+      const { body } = await send(write, {});
+      return decode(transactionResponseSchema, body, "unknown").results ?? [];
+    } catch (error) {
+      const isRefused = error instanceof KvClientError && error.outcome === "not_applied";
+      if (!isRefused || error instanceof TimeoutError) throw error;
+      this.#pausedUntilMs = clock.now() + PAUSE_MS;
+      return undefined;
+    }
+  }
+}

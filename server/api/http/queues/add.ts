@@ -1,0 +1,45 @@
+/** Adds one job. */
+import { type ByteString, encodeOperation, type Operation } from "../../../kv/index.ts";
+import { OF_QUEUES } from "../../access/principal.ts";
+import type { Gateway } from "../../gateway.ts";
+import { type GuardedCall, guardsOf } from "../keys/conditions.ts";
+import { runWrite, type WriteCall } from "../keys/write.ts";
+import type { PlainResponse } from "../response/answer.ts";
+import { ensureGroup } from "./stream-claim.ts";
+
+interface NewJob {
+  readonly key: ByteString;
+  readonly value: ByteString;
+  readonly delayMs: number;
+  readonly atMs: number | undefined;
+}
+
+export async function addJob(call: GuardedCall & WriteCall, job: NewJob): Promise<PlainResponse> {
+  const { gateway, query } = call;
+  const { key } = job;
+  const operation = additionOf(gateway, job);
+  const command = encodeOperation(operation, guardsOf(call));
+  const answer = await runWrite(call, command, { key, changes: "queue" });
+  if (answer.status === 200 && operation.kind === "change-stream")
+    ensureGroup(gateway, key, query.forward);
+  return answer;
+}
+
+/** A request that release 0.4.0 allows keeps that release's command, which a retry must match. */
+function additionOf(
+  gateway: Gateway,
+  { key, value, delayMs, atMs }: NewJob,
+): Operation<ByteString> {
+  if (atMs !== undefined || mayOnlyAdd(gateway, key))
+    return { kind: "add-job", key, value, delayMs, atMs: atMs ?? 0 };
+  if (delayMs > 0) return { kind: "change-queue", key, change: { does: "add", value, delayMs } };
+  const id = { kind: "now" } as const;
+  const change = { does: "add", id, value, onlyExisting: false, trim: undefined } as const;
+  return { kind: "change-stream", key, change };
+}
+
+function mayOnlyAdd({ guard }: Gateway, key: ByteString): boolean {
+  if (guard === undefined) return false;
+  const may = (right: "read" | "write" | "add") => guard.missing({ right, key }) === undefined;
+  return !OF_QUEUES.every(may) && may("add");
+}

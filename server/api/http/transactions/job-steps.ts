@@ -1,0 +1,45 @@
+/** Converts the fields of the operations on jobs. */
+import { LIMITS } from "../../../../clients/contract.ts";
+import { type Operation, rangeOf, textOf } from "../../../kv/index.ts";
+import { entryOf, receiptFrom } from "../queues/jobs.ts";
+import { A_DATE, DATE_MS_MAX, dateMs, dateText } from "../request/dates.ts";
+import type { Fields } from "./fields.ts";
+
+const AT_ONCE = { delayMs: 0, atMs: 0 } as const;
+const NO_RECEIPT = { id: "", revision: 0 } as const;
+
+export function additionFrom(fields: Fields): Operation {
+  const key = fields.key();
+  const { value, type } = fields.value();
+  if (value.from === value.to) fields.refuse("A job cannot be empty.");
+  const { delayMs, atMs } = dueFrom(fields);
+  return { kind: "add-job", key, value: rangeOf(entryOf(textOf(value), type)), delayMs, atMs };
+}
+
+export function acknowledgementFrom(fields: Fields): Operation {
+  const key = fields.key();
+  const receipt = receiptFrom(fields.text("receipt"));
+  if (receipt === undefined) {
+    fields.refuse("It needs the receipt that a claim with ?receipts returned, not the job's id.");
+  }
+  return { kind: "acknowledge-job", key, receipt: receipt ?? NO_RECEIPT };
+}
+
+function dueFrom(fields: Fields): { readonly delayMs: number; readonly atMs: number } {
+  switch (fields.oneOf(["delay", "delayMs", "at", "atMs"])) {
+    case "delay":
+      return { ...AT_ONCE, delayMs: fields.time("delay", 0, LIMITS.ttlMsMax) };
+    case "delayMs":
+      return { ...AT_ONCE, delayMs: fields.whole("delayMs", 0, LIMITS.ttlMsMax) };
+    case "atMs":
+      return { ...AT_ONCE, atMs: fields.whole("atMs", 0, DATE_MS_MAX) };
+    case "at": {
+      const { data } = dateText.safeParse(fields.text("at"));
+      if (data !== undefined) return { ...AT_ONCE, atMs: dateMs(data) };
+      fields.refuse(`Its at must be ${A_DATE}.`);
+      return AT_ONCE;
+    }
+    default:
+      return AT_ONCE;
+  }
+}

@@ -1,0 +1,42 @@
+/** The rows of the operations on single jobs. */
+
+import { lengthOf } from "../../1-store/bytes/byte-range.ts";
+import type { JobOperation } from "../../2-commands/command/job-operation.ts";
+import {
+  acknowledgeJob,
+  addJob,
+  grownByAcknowledgement,
+  grownByAddition,
+  heldJob,
+  mayBeDelayed,
+} from "../queues/job-operations.ts";
+import { refusalOfKey } from "../queues/queue-limits.ts";
+import { ELEMENTS_PER_DELIVERY } from "../streams/stream-sizes.ts";
+import { unbounded } from "./bound.ts";
+import { writesAndReadsKey } from "./rights.ts";
+import { NO_ELEMENTS, NO_VALUES, type Rows } from "./row.ts";
+
+export const JOB_ROWS: Rows<JobOperation<unknown>["kind"]> = {
+  "add-job": {
+    rights: ({ key }) => [{ right: "add", keys: { key } }],
+    refusal: (keys, { key, value }, _head, limits) =>
+      lengthOf(value) > limits.valueBytesMax ? "too-large" : refusalOfKey(keys, key, true),
+    bound: unbounded,
+    valueCost: NO_VALUES,
+    elementCost: {
+      ...NO_ELEMENTS,
+      changed: (_collections, job) => (mayBeDelayed(job) ? ELEMENTS_PER_DELIVERY : 1),
+    },
+    growth: (keys, job) => [grownByAddition(keys, job)],
+    execute: addJob,
+  },
+  "acknowledge-job": {
+    rights: writesAndReadsKey,
+    refusal: (keys, operation) => (heldJob(keys, operation) ? undefined : "claim-lost"),
+    bound: unbounded,
+    valueCost: NO_VALUES,
+    elementCost: { ...NO_ELEMENTS, changed: () => ELEMENTS_PER_DELIVERY },
+    growth: (keys, operation) => [grownByAcknowledgement(keys, operation)],
+    execute: acknowledgeJob,
+  },
+};

@@ -1,0 +1,101 @@
+/** Checks and executes the operations on single jobs (2-commands/command/job-operation.ts). */
+import { LIMITS } from "../../../../clients/contract.ts";
+import { assert } from "../../../../raft/index.ts";
+import type { ByteRange } from "../../1-store/bytes/byte-range.ts";
+import type {
+  AcknowledgeJobOperation,
+  AddJobOperation,
+} from "../../2-commands/command/job-operation.ts";
+import type { Operation } from "../../2-commands/command/operation.ts";
+import type { OperationResult, Refused } from "../../2-commands/results/result.ts";
+import type { KeyStores } from "../collections/collections.ts";
+import { elementsOf } from "../streams/executed.ts";
+import { PENDING_JOB_BYTES } from "../streams/open-group.ts";
+import { entryBytes } from "../streams/stream-sizes.ts";
+import type { Grown } from "../system/usage.ts";
+import type { Allowance } from "../transaction/allowance.ts";
+import type { Moment } from "../transaction/moment.ts";
+import { OpenQueue } from "./open-queue.ts";
+import { grownByJobs, JOBS_PER_COMMAND } from "./queue-limits.ts";
+import { queueGroupOf } from "./queue-view.ts";
+
+type Addition = AddJobOperation<ByteRange>;
+type Acknowledgement = AcknowledgeJobOperation<ByteRange>;
+
+interface JobExecution {
+  readonly keys: KeyStores;
+  readonly revision: number;
+  readonly moment: Moment;
+  readonly allowance: Allowance;
+}
+
+/** For a queue that is opened only to read a receipt. */
+const NO_MOMENT = { time: 0, wallMs: 0, index: 0, author: 0 } as const;
+
+export function addJob(
+  { keys, revision, moment, allowance }: JobExecution,
+  { key, value, delayMs, atMs }: Addition,
+): OperationResult {
+  const queue = new OpenQueue(keys, key, revision, moment);
+  const id = queue.stream.addEntry({ kind: "now" }, value, moment.wallMs);
+  assert(id !== undefined, "a queue without enough ids is refused");
+  // The jobs of one transaction share the work of indexing older pending entries.
+  allowance.elements -= queue.group.orderByTime(allowance.isExhausted ? 1 : JOBS_PER_COMMAND);
+  const forMs = Math.min(Math.max(delayMs, atMs - moment.wallMs), LIMITS.ttlMsMax);
+  if (forMs > 0) queue.delayNew(id, forMs);
+  queue.save();
+  return elementsOf(queue.stream.length, 1, [{ name: id, value: "added", score: 0 }]);
+}
+
+export function acknowledgeJob(
+  { keys, revision, moment }: JobExecution,
+  { key, receipt }: Acknowledgement,
+): OperationResult {
+  const queue = new OpenQueue(keys, key, revision, moment);
+  queue.delete(receipt.id);
+  queue.save();
+  const held = { name: receipt.id, value: "held", score: receipt.revision };
+  return elementsOf(queue.stream.length, 1, [held]);
+}
+
+/** Returns the job's entry if the receipt is valid. The entry is valid until the next change. */
+export function heldJob(keys: KeyStores, { key, receipt }: Acknowledgement): ByteRange | undefined {
+  const { collections } = keys;
+  const head = collections.headOf(key);
+  if (head?.kind !== "stream" || queueGroupOf(collections.elements, head.id) === undefined)
+    return undefined;
+  const queue = new OpenQueue(keys, key, 0, NO_MOMENT);
+  return queue.group.receiptOf(receipt.id) === receipt.revision
+    ? queue.find(receipt.id)
+    : undefined;
+}
+
+/** Returns the refusal for the first lost receipt in a branch of a transaction. */
+export function lostReceiptIn(
+  keys: KeyStores,
+  operations: readonly Operation[],
+): Refused | undefined {
+  for (let at = 0; at < operations.length; at += 1) {
+    const operation = operations[at];
+    if (operation?.kind === "acknowledge-job" && heldJob(keys, operation) === undefined)
+      return { kind: "refused", reason: "claim-lost", at };
+  }
+  return undefined;
+}
+
+/** A date counts as a delay, even if the date has passed. */
+export function mayBeDelayed({ delayMs, atMs }: Addition): boolean {
+  return delayMs > 0 || atMs > 0;
+}
+
+export function grownByAddition(keys: KeyStores, job: Addition): Grown {
+  const pendingBytes = mayBeDelayed(job) ? PENDING_JOB_BYTES : 0;
+  return grownByJobs(keys, job.key, entryBytes(job.value) + pendingBytes);
+}
+
+/** The freed space counts, so that a worker can replace a job by its result under a full quota. */
+export function grownByAcknowledgement(keys: KeyStores, operation: Acknowledgement): Grown {
+  const job = heldJob(keys, operation);
+  const bytes = job === undefined ? 0 : -(entryBytes(job) + PENDING_JOB_BYTES);
+  return { key: operation.key, bytes, keys: 0 };
+}

@@ -1,0 +1,135 @@
+/** Priorities and time limits of workers, on the store in memory, whose time the tests move. */
+import assert from "node:assert/strict";
+import { afterEach, beforeEach, describe, test } from "node:test";
+import { type MemoryKv, openKv } from "../../server/node/embed/memory/memory.ts";
+
+let kv: MemoryKv;
+let token: string;
+beforeEach(() => {
+  token = "";
+  kv = openKv(":memory:", { client: { token: () => token } });
+});
+afterEach(() => kv.close());
+
+async function claim(query: string): Promise<readonly string[]> {
+  const url = `http://localhost/v1/queues/high/claim?receipts&${query}`;
+  const { jobs } = Object(await (await kv.fetch(url, { method: "POST" })).json());
+  return jobs.map(({ queue, value }: Record<string, unknown>) => `${queue} ${value}`);
+}
+
+describe("with several queues", () => {
+  test("a claim takes the jobs of the first queue that has any", async () => {
+    for (const name of ["low", "mitte ü", "high"]) await kv.queue(name).add(1);
+    const claims = [];
+    for (const _ of [1, 2, 3, 4]) claims.push(await claim("or=mitte%20%C3%BC&or=low&limit=9"));
+    assert.deepEqual(claims, [["high 1"], ["mitte ü 1"], ["low 1"], []]);
+  });
+
+  test("a waiting claim takes one job if all queues get one at once", async () => {
+    const waiting = claim("or=low&wait=30s");
+    await kv.advance(1);
+    await kv.txn().enqueue("low", 1).enqueue("high", 2).commit();
+    assert.deepEqual(await waiting, ["high 2"]);
+    await kv.advance(1_000);
+    assert.equal((await kv.queue("low").counts()).waiting, 1);
+  });
+
+  test("a waiting claim is woken by the last queue, or ends after its time", async () => {
+    const claims = [claim("or=low&wait=30s"), claim("or=low&wait=30s")];
+    await kv.advance(1);
+    await kv.queue("low").add(1);
+    assert.deepEqual(await claims[0], ["low 1"]);
+    await kv.advance(30_000);
+    assert.deepEqual(await claims[1], []);
+  });
+
+  test("a worker renews, acknowledges and dead-letters each job in its own queue", async () => {
+    await kv.queue("low").addMany(["fails", "writes"]);
+    await kv.queue("high").add("urgent");
+    const seen: string[] = [];
+    let finish = (): void => {};
+    const worker = await kv.queue("high", { maxDeliveries: 1 }).work(
+      async ({ queue, value }, _signal, txn) => {
+        seen.push(`${queue} ${value}`);
+        if (value === "fails") throw new Error("it fails");
+        if (value === "writes") txn.put("result", "done");
+        if (value !== "slow") return;
+        await new Promise<void>((resolve) => {
+          finish = resolve;
+        });
+      },
+      { or: ["low"] },
+    );
+    await kv.advance(1_000);
+    await kv.queue("low").add("slow");
+    await kv.advance(90_000);
+    assert.equal((await kv.queue("low").counts()).claimed, 1);
+    finish();
+    await worker.stop();
+    assert.deepEqual(seen, ["high urgent", "low fails", "low writes", "low slow"]);
+    const lengths = ["high", "low", "low:dead"].map(
+      async (key) => (await kv.elements(key))?.length,
+    );
+    assert.deepEqual(await Promise.all(lengths), [0, 0, 1]);
+  });
+
+  test("receive returns jobs that know their queue", async () => {
+    await kv.queue("low").add(1);
+    const [job] = await kv.queue("high").receive({ or: ["low"] });
+    await job?.acknowledge();
+    assert.deepEqual([job?.queue, (await kv.elements("low"))?.length], ["low", 0]);
+  });
+
+  test("a claim and a wait need the rights for every queue", async () => {
+    await kv.admin.createToken({ name: "admin", admin: true });
+    const roles = [{ prefix: "high", may: ["read", "write"] }] as const;
+    const own = await kv.admin.createToken({ name: "worker", roles });
+    await kv.admin.changeSettings({ tokensRequired: true });
+    token = own.token;
+    await assert.rejects(kv.queue("high").receive({ or: ["low"] }), { code: "FORBIDDEN" });
+    const headers = { Authorization: `Bearer ${token}` };
+    const ready = await kv.fetch("http://localhost/v1/jobs/high/ready?or=low", { headers });
+    assert.equal(ready.status, 403);
+  });
+});
+
+describe("at its time limit", () => {
+  test("a handler that hangs gets its signal, fails its job, and does not block stop", async () => {
+    const queue = kv.queue("q", { maxDeliveries: 1 });
+    await queue.addMany(["hangs", "quick"]);
+    const signals: AbortSignal[] = [];
+    const worker = await queue.work(
+      async ({ value }, signal, txn) => {
+        signals.push(signal);
+        txn.add(`${value}`, 1);
+        if (value === "hangs") await new Promise(() => {});
+      },
+      { timeLimit: "1m" },
+    );
+    await kv.advance(59_999);
+    assert.deepEqual(
+      signals.map(({ aborted }) => aborted),
+      [false],
+    );
+    await kv.advance(120_000);
+    await worker.stop();
+    assert.deepEqual(
+      signals.map(({ reason }) => reason?.code),
+      ["TIMEOUT", undefined],
+    );
+    assert.deepEqual([await kv.get("hangs"), (await kv.get("quick"))?.value], [undefined, "1"]);
+    assert.equal((await queue.counts()).dead, 1);
+  });
+
+  test("a handler that returns on its signal has still failed", async () => {
+    const queue = kv.queue("q", { maxDeliveries: 1 });
+    await queue.add("job");
+    const worker = await queue.work(
+      (_job, signal) => new Promise((resolve) => signal.addEventListener("abort", resolve)),
+      { timeLimitMs: 10 },
+    );
+    await kv.advance(10);
+    await worker.stop();
+    assert.equal((await queue.counts()).dead, 1);
+  });
+});
