@@ -12,7 +12,7 @@ import { machineLine } from "./machine.ts";
 import { count, path, program, text, UsageError, unknown } from "./options.ts";
 import { startRedis } from "./peers.ts";
 import { outputOf } from "./program.ts";
-import { timeWork } from "./queue-work.ts";
+import { type Adding, timeWork } from "./queue-work.ts";
 import { encoded, RedisLine } from "./redis-line.ts";
 import { type System, startSystem } from "./systems.ts";
 
@@ -23,6 +23,11 @@ const LARGE = 100_000;
 const SMALL_REPEATS = 4;
 const QUIET_MS = 40;
 const QUEUE_SECONDS_MAX = 600;
+const QUEUE_LOADS: readonly (readonly [Adding, string])[] = [
+  ["backlog", "waiting; goal: 1"],
+  ["live", "by add; goal: 1.5"],
+  ["bulk", "by addMany; goal: 0.7"],
+];
 
 /** `cpuMs` is that of the busiest process: the leader, or the primary. */
 interface Cost {
@@ -36,7 +41,7 @@ export const RUN = program({
   details:
     "scripts: 10,000 calls against redis-server with AOF always\n" +
     "growth: 100,000 elements against 10,000\n" +
-    "work: queue.work against BullMQ on redis-server with a replica\n" +
+    "work: add, addMany and queue.work against BullMQ on redis-server with a replica\n" +
     "bullmq: against redis-server with a replica; needs test/real/libraries/install.sh\n\n" +
     "A ratio is the median of the rounds, with the least and the most. CPU time is the leader's.",
   words: "[PART ...]",
@@ -115,18 +120,17 @@ async function compareQueues(ours: System, baseline: System, jobs: number, round
 }
 
 async function compareWork(ours: System, jobs: number, rounds: number) {
-  printHeading("queue.work; goal: 1 times", "raft-kv", "BullMQ");
+  printHeading(`queue.work, ${jobs.toLocaleString("en-US")} jobs`, "raft-kv", "BullMQ");
   await using(startRedis({ hasReplica: true }), async (redis) => {
-    for (const isBacklog of [true, false]) {
+    for (const [adding, name] of QUEUE_LOADS) {
       const own: Measure = async () => {
         let ms = 0;
         const { cpuMs } = await costOf(ours, async () => {
-          ms = await timeWork(await ours.address("http"), jobs, isBacklog);
+          ms = await timeWork(await ours.address("http"), jobs, adding);
         });
         return { ms, cpuMs };
       };
-      const name = `${jobs.toLocaleString("en-US")} jobs ${isBacklog ? "done" : "added and done"}`;
-      await compare(name, own, queueOf(redis, jobs, isBacklog), rounds);
+      await compare(name, own, queueOf(redis, jobs, adding), rounds);
     }
   });
 }
@@ -182,13 +186,13 @@ function measureOf(system: System, { before, commands }: LargeCase, n: number): 
   };
 }
 
-function queueOf(system: System, jobs: number, isBacklog = false): Measure {
+function queueOf(system: System, jobs: number, adding: Adding = "live"): Measure {
   return async () => {
     const [, port = ""] = (await system.address("redis")).split(":");
     const directory = join(ROOT, "test", "real", "libraries");
     const command = {
       file: process.execPath,
-      args: ["bullmq-time.mjs", port, `${jobs}`, isBacklog ? "backlog" : "live"],
+      args: ["bullmq-time.mjs", port, `${jobs}`, adding],
       directory,
     };
     let output = "";

@@ -2,24 +2,30 @@
 import { KvClient } from "../clients/index.ts";
 
 const CONCURRENCY = 50;
+const JOBS_PER_BULK = 500;
+const JOB = { to: "somebody@example.com" };
+
+/** How the jobs are added: one by one before the timed part or within it, or many in each call. */
+export type Adding = "backlog" | "live" | "bulk";
 
 /** Returns the milliseconds until two workers have done the jobs. Adding a backlog is not timed. */
-export async function timeWork(
-  endpoints: string,
-  jobs: number,
-  isBacklog: boolean,
-): Promise<number> {
+export async function timeWork(endpoints: string, jobs: number, adding: Adding): Promise<number> {
   const kv = new KvClient({ endpoints });
   const queue = kv.queue("jobs");
   let added = 0;
   let done = 0;
-  const addAll = () =>
+  const addInBulk = async (): Promise<void> => {
+    for (; added < jobs; added += JOBS_PER_BULK)
+      await queue.addMany(Array(Math.min(JOBS_PER_BULK, jobs - added)).fill(JOB));
+  };
+  const addSingly = () =>
     Promise.all(
       Array.from({ length: CONCURRENCY }, async () => {
-        while (added++ < jobs) await queue.add({ to: "somebody@example.com" });
+        while (added++ < jobs) await queue.add(JOB);
       }),
     );
-  if (isBacklog) await addAll();
+  const addAll: () => Promise<unknown> = adding === "bulk" ? addInBulk : addSingly;
+  if (adding === "backlog") await addAll();
   const startedMs = performance.now();
   try {
     await new Promise<void>((resolve, onError) => {

@@ -1,7 +1,7 @@
 /**
  * Adds jobs to a queue of BullMQ while two workers do them, and prints how long that took. The
- * arguments are the Redis port, the number of jobs, and `backlog` to add them untimed.
- * `npm run bench -- large` starts it.
+ * arguments are the Redis port, the number of jobs, and `backlog` to add them untimed or `bulk` to
+ * add them with `addBulk`. `npm run bench -- large` starts it.
  */
 import { Queue, Worker } from "bullmq";
 
@@ -12,6 +12,12 @@ process.on("uncaughtException", (error) => {
 });
 
 const CONCURRENCY = 50;
+const JOBS_PER_BULK = 500;
+const JOB = {
+  name: "mail",
+  data: { to: "somebody@example.com" },
+  opts: { removeOnComplete: true },
+};
 const [port, jobs] = process.argv.slice(2).map(Number);
 const options = { connection: { host: "127.0.0.1", port } };
 const queue = new Queue("jobs", options);
@@ -37,8 +43,14 @@ for (const worker of workers) {
 async function addJobs() {
   while (added < jobs) {
     added += 1;
-    await queue.add("mail", { to: "somebody@example.com" }, { removeOnComplete: true });
+    await queue.add(JOB.name, JOB.data, JOB.opts);
   }
 }
 
-await Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
+async function addInBulk() {
+  for (; added < jobs; added += JOBS_PER_BULK)
+    await queue.addBulk(Array(Math.min(JOBS_PER_BULK, jobs - added)).fill(JOB));
+}
+
+if (process.argv[4] === "bulk") await addInBulk();
+else await Promise.all(Array.from({ length: CONCURRENCY }, addJobs));
