@@ -75,11 +75,8 @@ export class GuardedGateway implements Gateway {
     }
     if (mayHaveLongKeys(command) && this.reader.featureLevel < LEVEL_8) {
       this.#submitWithShortEnds(command, forward, done, milestones);
-    } else this.#gateway.submit(this.#signed(command), forward, done, milestones);
-  }
-
-  #signed(command: Uint8Array): Uint8Array {
-    return this.caller === EVERYBODY ? command : withAuthor(command, this.caller.number);
+    } else if (caller === EVERYBODY) this.#gateway.submit(command, forward, done, milestones);
+    else this.#gateway.submit(withAuthor(command, caller.number), forward, done, milestones);
   }
 
   /** If the guard of short-ends.ts fails, this node catches up and submits the command again. */
@@ -103,7 +100,8 @@ export class GuardedGateway implements Gateway {
       if (result?.kind === "nested") done({ ...outcome, result });
       else this.#gateway.read({ consistency: "linearizable", minRevision: 0, forward }, again);
     };
-    this.#gateway.submit(this.#signed(command), forward, isGuarded ? unwrap : done, milestones);
+    const signed = this.caller === EVERYBODY ? command : withAuthor(command, this.caller.number);
+    this.#gateway.submit(signed, forward, isGuarded ? unwrap : done, milestones);
   }
 
   #unmet(principal: Principal, data: Uint8Array): Need | undefined {

@@ -121,7 +121,8 @@ export function refusalOfKeys(
   featureLevel: number,
   isLogged: boolean,
 ): Action | undefined {
-  const ofStored = refusalOfStoredKey(words, command, featureLevel);
+  const ofStored =
+    command.storesAt === undefined ? undefined : refusalOfStoredKey(words, command, featureLevel);
   const [first, , step] = command.keys;
   // A script need not use its KEYS as keys. The keys of its commands are checked when they run.
   if (ofStored !== undefined || first === 0 || command.group === "scripting") return ofStored;

@@ -16,6 +16,10 @@ export class Prefixes<Listener> {
     return this.#listeners.size;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   get listeners(): readonly Listener[] {
     return [...this.#byListener.keys()];
   }

@@ -113,7 +113,9 @@ export class TrackingTable {
   addPrefixes(cache: ClientCache, prefixes: readonly ByteString[]): void {
     this.#catchUp();
     if (this.#isEmpty) this.#start();
+    const { bytes } = this.prefixes;
     for (const prefix of prefixes) this.prefixes.add(cache, prefix);
+    this.#parts.memory.count("redis-tracking", this.prefixes.bytes - bytes);
   }
 
   /** Tracks the changes after the present state, so the keys must not have been read earlier. */
@@ -149,7 +151,9 @@ export class TrackingTable {
     const own = this.#byCache.get(cache) ?? [];
     this.#byCache.delete(cache);
     for (const { key } of own) this.remove(cache, key);
+    const { bytes } = this.prefixes;
     this.prefixes.removeAll(cache);
+    this.#parts.memory.count("redis-tracking", this.prefixes.bytes - bytes);
     if (this.#isEmpty) this.#timer?.cancel();
   }
 
