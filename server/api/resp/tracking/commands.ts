@@ -9,7 +9,6 @@ import type { Reply } from "../wire/reply.ts";
 import type { Tracking, TrackingMode, TrackingOptions } from "./tracking.ts";
 
 const FLAGS: ReadonlySet<string> = new Set(["BCAST", "NOLOOP", "OPTIN", "OPTOUT"]);
-/** Each prefix of a connection is compared with all others. */
 const PREFIXES_MAX = 1_000;
 
 const IN_TRANSACTION = fail("ERR CLIENT TRACKING cannot be part of a transaction");
@@ -92,15 +91,21 @@ function refusalOfPrefixes(
 ): Action | undefined {
   const isLong = added.some(({ length }) => length > LIMITS.nameBytesMax);
   if (isLong || added.length + existing.length > PREFIXES_MAX) return MANY_PREFIXES;
-  for (const [at, prefix] of added.entries()) {
-    const overlaps = (other: ByteString): boolean =>
-      prefix.startsWith(other) || other.startsWith(prefix);
-    const old = existing.find(overlaps);
-    const other = old ?? added.slice(at + 1).find(overlaps);
-    if (other === undefined) continue;
-    const which = old === undefined ? "another provided" : "an existing";
+  // In sorted order, a prefix comes right before all that begin with it.
+  const sorted = [...added, ...existing]
+    .map((text, at) => ({ text, at }))
+    .sort((a, b) => (a.text < b.text ? -1 : 1));
+  let stem: (typeof sorted)[number] | undefined;
+  for (const next of sorted) {
+    if (stem === undefined || !next.text.startsWith(stem.text)) {
+      stem = next;
+      continue;
+    }
+    const [first, second] = stem.at < next.at ? [stem, next] : [next, stem];
+    if (first.at >= added.length) continue;
+    const which = second.at < added.length ? "another provided" : "an existing";
     return fail(
-      `ERR Prefix '${prefix}' overlaps with ${which} prefix '${other}'. ` +
+      `ERR Prefix '${first.text}' overlaps with ${which} prefix '${second.text}'. ` +
         "Prefixes for a single client must not overlap.",
     );
   }

@@ -53,6 +53,14 @@ test("BCAST names every change below a prefix, in one message for each prefix", 
   assert.equal(await write("SET a:1 3"), "");
 });
 
+test("many long prefixes are not compared in pairs", async (context) => {
+  const prefixes = Array.from({ length: 1_000 }, (_, n) => String(n).padStart(1_024, "p"));
+  const startsWith = context.mock.method(String.prototype, "startsWith");
+  const options = prefixes.flatMap((prefix) => ["PREFIX", prefix]);
+  assert.equal(await client.command("CLIENT", "TRACKING", "ON", "BCAST", ...options), "+OK\r\n");
+  assert.ok(startsWith.mock.callCount() < 2 * prefixes.length);
+});
+
 test("BCAST names no key that the token may not read", async () => {
   const { root, shop } = await requireToken(client.gateway);
   await send(`AUTH ${root}`, writer);
@@ -146,6 +154,13 @@ const NO_PROOFS = [
   ["PING", "EXPIRE k 100"],
   ["PING", "MULTI;SET k 1;DEL k;EXEC"],
   ["PING", "MULTI;SET k 1;RENAME k l;EXEC"],
+  ["PING", "MULTI;SET k 1;EXPIRE k 0;EXEC"],
+  ["PING", "MULTI;HSET k f 1;EXPIRE k -1;EXEC"],
+  ["PING", "MULTI;INCR k;GETEX k PXAT 1;EXEC"],
+  ["PING", "MULTI;SADD k a;SPOP k;EXEC"],
+  ["PING", "MULTI;RPUSH k a;LTRIM k 1 0;EXEC"],
+  ["PING", "MULTI;SET k 1;GETDEL k;EXEC"],
+  ["PING", script("redis.call('set', KEYS[1], 1) redis.call('expire', KEYS[1], 0)")],
   ["HSET k f 1", "HSET k f 1"],
   ["HSET k f 1", "INCR k"],
   ["SET k 1", "PERSIST k"],

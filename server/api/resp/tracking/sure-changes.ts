@@ -63,7 +63,13 @@ export class SureChanges {
   }
 }
 
-function effectOf({ kind }: Operation<Bytes>, result: OperationResult): Effect {
+function effectOf(operation: Operation<Bytes>, result: OperationResult): Effect {
+  const { kind } = operation;
+  // A ttl of 0 removes the key, although the result is that of a write.
+  const expiry = "expiry" in operation ? operation.expiry : undefined;
+  if (expiry?.kind === "ttl" && expiry.ttlMs === 0) {
+    return kind === "set-expiry" ? "removed" : "unknown";
+  }
   switch (result.kind) {
     case "put":
       return "stored";
