@@ -32,7 +32,14 @@ export type { StandardSchema } from "./calls/standard-schema.ts";
 export type { Committed, Done, DoneElse, Transaction } from "./calls/transaction.ts";
 export type { WatchEvent, WatchedChange } from "./calls/watch-message.ts";
 export { type ClientClock, systemClock } from "./clock.ts";
-export type { ImportProgress } from "./compatible-types.ts";
+export type {
+  GrantedRole,
+  ImportProgress,
+  NewToken,
+  TokenGrant,
+  TokenInfo,
+  TokenRole,
+} from "./compatible-types.ts";
 export type { BackupTold } from "./contract/access-contract.ts";
 export type { Duration } from "./contract/duration.ts";
 export type { Finding } from "./contract/findings.ts";
@@ -47,15 +54,11 @@ export type {
   ClusterSettings,
   CollectionType,
   EvictionPolicy,
-  NewToken,
   Outcome,
   QueueCounts,
   QuotaInfo,
   QuotaLimits,
   StatusResponse,
-  TokenGrant,
-  TokenInfo,
-  TokenRole,
 } from "./contract.ts";
 export type { Key } from "./encoding/key.ts";
 export type { DeletedVersion, Entry, Version } from "./entry.ts";

@@ -1,6 +1,6 @@
 /** Tokens, settings and backups of the cluster, for admins. All calls can be repeated safely. */
 
-import type { Listed } from "../compatible-types.ts";
+import type { GrantedRole, Listed, TokenGrant, WithRoles } from "../compatible-types.ts";
 import {
   type BackupInfo,
   type BackupTold,
@@ -15,10 +15,8 @@ import {
   type RoleInfo,
   roleListSchema,
   type SettingsChange,
-  type TokenGrant,
   type TokenInfo,
   type TokenLimits,
-  type TokenRole,
   tokenListSchema,
 } from "../contract/access-contract.ts";
 import { clientsResponseSchema, type NodeClients } from "../contract/client-contract.ts";
@@ -54,7 +52,7 @@ export class Admin {
 
   /** Creates a token. Only this answer contains `token`: the cluster stores its hash. */
   async createToken(
-    { ttlMs, ttl, ...grant }: TokenWanted,
+    { ttlMs, ttl, ...grant }: WithRoles<TokenWanted, GrantedRole>,
     options: CallOptions = {},
   ): Promise<Listed<NewToken>> {
     CALL.check(options);
@@ -94,7 +92,7 @@ export class Admin {
   /** Sets the rights of all tokens with this role. Without `roles`, the role is removed. */
   async setRole(
     name: string,
-    roles: readonly TokenRole[] | undefined,
+    roles: readonly GrantedRole[] | undefined,
     options: CallOptions = {},
   ): Promise<void> {
     CALL.check(options);
