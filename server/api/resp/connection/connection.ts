@@ -49,6 +49,9 @@ export interface ConnectionParts extends SessionParts {
   readonly allUnread: AllUnread;
 }
 
+/** Small commands are spared counting their input each time. */
+const UNCOUNTED_BYTES_MAX = 1024;
+
 export class Connection {
   readonly #parts: ConnectionParts;
   readonly #parser: CommandParser;
@@ -58,8 +61,8 @@ export class Connection {
   /** Parsed commands that were not executed yet, in their order. */
   #waiting: Waiting[] = [];
   readonly #memory: RequestMemory;
-  /** The size of the input that the account knows, besides that of parsed commands. */
-  #arrivedBytes = 0;
+  /** The input since the connection last held none. Infinite while it holds some. */
+  #uncountedBytes = 0;
   /** The command that waits for the first feature level, or until long work is announced. */
   #early: Understood | undefined;
   #isAnnounced = false;
@@ -137,6 +140,7 @@ export class Connection {
   receive(chunk: Buffer): void {
     if (this.#isOver) return;
     this.#parser.push(chunk);
+    this.#uncountedBytes += chunk.length;
     this.#advance();
   }
 
@@ -263,7 +267,7 @@ export class Connection {
   /** An unfinished command may grow, but further input stays in the client. */
   #pace(): void {
     const isWaiting = !this.#mayStart() || this.#early !== undefined;
-    this.#countInput(isWaiting);
+    if (this.#uncountedBytes > UNCOUNTED_BYTES_MAX) this.#countInput(isWaiting);
     // After the end, input is dropped, since the client may read only when it has written all.
     const isMuch = isWaiting && this.#hasMuchInput() && !this.#isOver;
     if (isMuch === this.#isPaused) return;
@@ -277,8 +281,7 @@ export class Connection {
     const { pendingBytes, unfinishedBytes } = this.#parser;
     const { heldBytes } = this.#session.transaction;
     const bytes = heldBytes + Math.max(unfinishedBytes, pendingBytes);
-    if (bytes === 0 && this.#arrivedBytes === 0) return;
-    this.#arrivedBytes = bytes;
+    this.#uncountedBytes = bytes === 0 ? 0 : Number.POSITIVE_INFINITY;
     const inputBytes = isWaiting || unfinishedBytes === 0 ? pendingBytes : 0;
     this.#memory.arrived(bytes - inputBytes, inputBytes);
   }
