@@ -72,6 +72,13 @@ test("An exhausted reserve evicts stalled clients, and then the largest", () => 
   assert.deepEqual(mibOf(clients), [0, 0, 60, 55, 10]);
 });
 
+test("Small healthy clients stay if their memory cannot end an overdraft", () => {
+  const { account } = start();
+  const clients = [1 / 8, 1].map((mib) => slowClient(account, "etcd-calls", mib));
+  account.count("redis-pipelines", 130 * MIB);
+  assert.deepEqual(mibOf(clients), [1 / 8, 0]);
+});
+
 test("Lasting uses keep no request waiting, and never count as stalled", () => {
   const { clock, account } = start();
   const calls = slowClient(account, "etcd-calls", 70);

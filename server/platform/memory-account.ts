@@ -46,7 +46,9 @@ const OWN_SHARE = 1 / 6;
 const PROGRESS_BYTES = MIB;
 /** A smaller holding takes less than its connection does, and is never evicted. */
 const LISTED_BYTES = 4 * KIB;
-/** The pause after a search for stalled clients that did not help. */
+/** A healthy client with no more than this is evicted only if that can end an overdraft. */
+const MODEST_BYTES = 256 * KIB;
+/** The pause after a search for clients to evict that did not help. */
 const SEARCH_PAUSE_MS = 100;
 
 /** The sum of the holdings of one client. */
@@ -66,6 +68,7 @@ export class MemoryAccount {
   #largest: Client = { bytes: 0 };
   #refusedMs = Number.NEGATIVE_INFINITY;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
+  #nextReliefMs = Number.NEGATIVE_INFINITY;
   #isEvicting = false;
 
   constructor(clock: Pick<Clock, "after" | "now">, limits = ACCOUNT_LIMITS) {
@@ -108,6 +111,7 @@ export class MemoryAccount {
     this.#byUse[use] += bytes;
     this.#bytes += bytes;
     if (bytes <= 0 || this.#bytes <= this.limits.bytes) return;
+    if (bytes <= LISTED_BYTES && this.clock.now() < this.#nextReliefMs) return;
     if (this.#isOverdrawn()) this.#evictBeyondReserve();
   }
 
@@ -175,8 +179,12 @@ export class MemoryAccount {
   #evictBeyondReserve(): void {
     if (this.#isEvicting) return;
     const all = this.#evictable();
-    const stalledFirst = new Set([...all.filter(({ isStalled }) => isStalled), ...all]);
+    const freedBytes = all.reduce((sum, { bytes }) => sum + bytes, 0);
+    const canEnd = this.#bytes - freedBytes <= this.#ceilingBytes;
+    const others = canEnd ? all : all.filter(({ bytes }) => bytes > MODEST_BYTES);
+    const stalledFirst = new Set([...all.filter(({ isStalled }) => isStalled), ...others]);
     this.#evictWhile(stalledFirst, () => this.#isOverdrawn());
+    if (this.#isOverdrawn()) this.#nextReliefMs = this.clock.now() + SEARCH_PAUSE_MS;
   }
 
   /** The largest first. */
@@ -283,7 +291,7 @@ export class Holding {
     this.#change(bytes);
   }
 
-  /** The client has read so many bytes. Shrinking counts as such progress by itself. */
+  /** The client has sent or read so many bytes. Shrinking counts as such progress by itself. */
   progressed(bytes: number): void {
     this.#progressBytes += bytes;
     if (this.#progressBytes >= PROGRESS_BYTES) this.#restartPatience();

@@ -67,7 +67,7 @@ export const PROCESS_FIGURES: readonly Figure[] = [
     read: ({ memory }) => memory.limits.bytes,
   },
   {
-    name: "raft_kv_client_memory_evictions_total",
+    name: "raft_kv_client_memory_shed_total",
     type: "counter",
     help: "Slow clients that were refused or disconnected to free their memory, by use.",
     read: ({ memory }) => USES.map((use) => [{ use }, memory.evictionsOf(use)] as const),

@@ -161,6 +161,7 @@ export class NodeRequest implements RequestView {
         holding ??= memory.open("http-bodies").waitsForClient(drop);
         chunks ??= [first];
         chunks.push(chunk);
+        holding.progressed(chunk.length);
         if (bytes <= SMALL_BYTES) holding.add(chunk.length);
         else if (!holding.reserve(chunk.length)) drop();
       }

@@ -125,7 +125,10 @@ export class Connection {
 
   /** The client learns of it when the rest of its command, or its EXEC, has arrived. */
   #refuseArriving(): void {
-    this.#parser.drop();
+    const { unfinishedBytes, pendingBytes } = this.#parser;
+    // A small command stays, since it may be a MULTI on which the following commands rely.
+    const ownBytes = unfinishedBytes - (this.#mayStart() ? 0 : pendingBytes);
+    if (ownBytes > UNCOUNTED_BYTES_MAX) this.#parser.drop();
     this.#session.transaction.drop();
     this.#parts.accounts.parts.work(() => {
       this.#advance();

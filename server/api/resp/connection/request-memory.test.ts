@@ -88,6 +88,43 @@ test("A stalled command and an idle MULTI give way to another port, and do nothi
   );
 });
 
+test("A lost WATCH fails the next transaction, whose MULTI may have half arrived", async () => {
+  const talker = await client();
+  await talker.command("WATCH", ...keys(1_000));
+  const multi = encode(["MULTI"]);
+  await talker.say(multi.slice(0, -4));
+  fillUp(talker);
+  talker.clock.advance(talker.memory.limits.patienceMs);
+  assert.ok(talker.memory.hasRoom("http-bodies", 1));
+  const rest = `${multi.slice(-4)}SET k v\r\nEXEC\r\n`;
+  assert.equal(await talker.say(rest), "+OK\r\n+QUEUED\r\n*-1\r\n");
+});
+
+test("Watching a key again does not make up for a lost WATCH", async () => {
+  const talker = await client();
+  await talker.command("WATCH", ...keys(1_000));
+  fillUp(talker);
+  talker.clock.advance(talker.memory.limits.patienceMs);
+  assert.ok(talker.memory.hasRoom("http-bodies", 1));
+  await talker.command("WATCH", "key 0");
+  assert.match(await talker.say("MULTI\r\nSET k v\r\nEXEC\r\n"), /\*-1\r\n$/u);
+});
+
+test("A MULTI that is being filled is not stalled", async () => {
+  const talker = await client();
+  await talker.say(`MULTI\r\n${SET}`);
+  talker.clock.advance(talker.memory.limits.patienceMs);
+  await talker.say(SET);
+  fillUp(talker);
+  assert.equal(talker.memory.hasRoom("http-bodies", 1), false);
+});
+
+test("A transaction that has published gets its reply while the account is full", async () => {
+  const talker = await client();
+  fill(talker.memory, "redis-replies");
+  assert.ok((await talker.say("MULTI\r\nPUBLISH c m\r\nGET large\r\nEXEC\r\n")).endsWith(FOUND));
+});
+
 const LARGE_READS = {
   "GET large\r\n": FOUND,
   "HGET h f\r\n": FOUND,

@@ -64,6 +64,7 @@ export class RequestMemory {
   /** Counts what has arrived and is not executing. Refuses a large request that does not fit. */
   arrived(requestBytes: number, inputBytes: number): void {
     const arriving = this.#arriving;
+    if (requestBytes > arriving.bytes) arriving.progressed(requestBytes - arriving.bytes);
     const isAsking = requestBytes > SMALL_BYTES && requestBytes > arriving.bytes;
     if (isAsking && !arriving.hasRoomFor(requestBytes - arriving.bytes)) this.#refuse();
     else arriving.resize(requestBytes);

@@ -63,6 +63,8 @@ export class TransactionState {
   /** The number of keys and elements that the log would have to decode. */
   #named = 0;
   #watched = new Map<ByteString, number>();
+  /** Watched keys were dropped, so no later WATCH may make EXEC succeed. */
+  #isWatchLost = false;
 
   constructor(node: NodeLimits) {
     this.#node = node;
@@ -79,6 +81,7 @@ export class TransactionState {
     const [watchedKey] = this.#watched.keys();
     this.reset();
     if (watchedKey !== undefined) this.#watched.set(watchedKey, UNSEEN);
+    this.#isWatchLost = watchedKey !== undefined;
     if (!isOpen) return;
     this.#queued = [];
     this.#abortion = DROPPED;
@@ -104,6 +107,7 @@ export class TransactionState {
     this.#arguments = 0;
     this.#named = 0;
     this.#watched = new Map();
+    this.#isWatchLost = false;
   }
 
   begin(): Action {
@@ -222,10 +226,11 @@ export class TransactionState {
       watched.set(key, UNSEEN);
       this.#watchedBytes += memoryOf(1, key.length);
     }
+    const seen = this.#isWatchLost ? [] : keys;
     return {
       kind: "look",
       look: (reader, reply) => {
-        for (const key of keys) {
+        for (const key of seen) {
           if (watched.get(key) === UNSEEN) watched.set(key, reader.revision);
         }
         reply.ok();

@@ -27,7 +27,7 @@ export interface Read {
   /** The steps write to this buffer, which may already have earlier replies. */
   readonly reply: Reply;
   readonly hasGone: () => boolean;
-  /** The steps answer a write that is done, so they are never refused for want of room. */
+  /** The steps have an effect or follow a write, so they are never refused for want of room. */
   readonly isCommitted?: boolean | undefined;
 }
 

@@ -257,7 +257,8 @@ export class Runs {
         action.kind === "exec"
           ? this.#readTogether(reader, action, reply)
           : this.#answer(reader, action, reply);
-      if (!largeReads.begin({ reader, steps, reply, hasGone }, untilMs, end)) return;
+      const isCommitted = action.kind === "exec" && !isRepeatable(action);
+      if (!largeReads.begin({ reader, steps, reply, hasGone, isCommitted }, untilMs, end)) return;
       length = reply.length;
     }
     done(answered);

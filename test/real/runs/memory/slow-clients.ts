@@ -69,7 +69,7 @@ async function beSlow(node: ClusterNode): Promise<Outcome> {
   await until({ what: "the account is empty", limitMs: PATIENCE_MS }, async () =>
     (await sumOf(node, "raft_kv_client_memory_bytes")) === 0 ? true : undefined,
   );
-  const evictions = await sumOf(node, "raft_kv_client_memory_evictions_total");
+  const evictions = await sumOf(node, "raft_kv_client_memory_shed_total");
   return { kind: "answered", text: `${evictions} of ${sockets.length} clients were evicted` };
 }
 
